@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // BackupService calls the endpoints of backups on a remote.
@@ -54,13 +54,13 @@ func (s *BackupService) Receive(ctx context.Context, b v1.BackupReceive, opts ..
 	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "receive"), b, opts)
 }
 
-// Received returns the state of the transfer that Receive started with the given ID.
-func (s *BackupService) Received(ctx context.Context, id string, opts ...Option) (v1.BackupReceived, error) {
+// ReceiveStatus returns the state of the transfer that Receive started with the given ID.
+func (s *BackupService) ReceiveStatus(ctx context.Context, id string, opts ...Option) (v1.BackupReceived, error) {
 	return get[v1.BackupReceived](ctx, s.c, path("internal", "backups", "receive", id), opts)
 }
 
-// EndReceive aborts the transfer with the given ID.
-func (s *BackupService) EndReceive(ctx context.Context, id string, opts ...Option) (*Reply, error) {
+// AbortReceive aborts the transfer with the given ID.
+func (s *BackupService) AbortReceive(ctx context.Context, id string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("internal", "backups", "receive", id), nil, opts)
 }
 

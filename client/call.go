@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // maxErrorBody limits how much of a non-JSON response body an error retains.
@@ -37,8 +37,8 @@ func path(parts ...string) string {
 	return b.String()
 }
 
-func options(opts []Option) *call {
-	o := &call{query: url.Values{}, header: map[string]string{}}
+func applyOptions(opts []Option) *requestOptions {
+	o := &requestOptions{query: url.Values{}, header: map[string]string{}}
 	for _, opt := range opts {
 		opt(o)
 	}
@@ -53,7 +53,7 @@ func get[T any](ctx context.Context, c *Client, path string, opts []Option) (T, 
 // doJSON sends a request with a JSON body and decodes the response.
 func doJSON[T any](ctx context.Context, c *Client, method, path string, body any, opts []Option) (T, error) {
 	var out T
-	o := options(opts)
+	o := applyOptions(opts)
 	res, err := c.roundTrip(ctx, method, path, body, o)
 	if err != nil {
 		return out, err
@@ -72,7 +72,7 @@ func doJSON[T any](ctx context.Context, c *Client, method, path string, body any
 
 // change sends a mutating request.
 func (c *Client) change(ctx context.Context, method, path string, body any, opts []Option) (*Reply, error) {
-	o := options(opts)
+	o := applyOptions(opts)
 	res, err := c.roundTrip(ctx, method, path, body, o)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func apiError(method, path string, res *response) error {
 
 // roundTrip sends the request to the current controller, and fails over to the other controllers if it is
 // unreachable.
-func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o *call) (*response, error) {
+func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o *requestOptions) (*response, error) {
 	var payload []byte
 	if body != nil {
 		var err error
@@ -136,7 +136,7 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o
 		defer cancel()
 	}
 	var res *response
-	err := c.eachEndpoint(ctx, method, path, func(e Endpoint) error {
+	err := c.tryEndpoints(ctx, method, path, func(e Endpoint) error {
 		hr, err := c.send(ctx, e, method, path, payload, o)
 		if err != nil {
 			return err
@@ -158,15 +158,15 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o
 	return res, nil
 }
 
-// redirect is the error that asks to repeat the request at a TLS endpoint. The original endpoint has not
-// executed it.
-type redirect struct{ to Endpoint }
+// redirectError asks the caller to repeat the request at a TLS endpoint. The original endpoint has not
+// executed the request.
+type redirectError struct{ to Endpoint }
 
-func (redirect) Error() string { return "redirected" }
+func (redirectError) Error() string { return "redirected" }
 
-// eachEndpoint calls try for each controller, starting with the current controller, until a call succeeds.
-func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func(Endpoint) error) error {
-	if err := c.choose(ctx); err != nil {
+// tryEndpoints calls try for each controller, starting with the current controller, until a call succeeds.
+func (c *Client) tryEndpoints(ctx context.Context, method, path string, try func(Endpoint) error) error {
+	if err := c.selectController(ctx); err != nil {
 		return err
 	}
 	var attempts []Attempt
@@ -175,7 +175,7 @@ func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func
 		i := (first + n) % len(c.endpoints)
 		e := *c.endpoints[i].Load()
 		err := try(e)
-		if r, ok := errors.AsType[redirect](err); ok {
+		if r, ok := errors.AsType[redirectError](err); ok {
 			c.endpoints[i].Store(&r.to)
 			e = r.to
 			err = try(e)
@@ -184,13 +184,13 @@ func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func
 			c.current.Store(int64(i))
 			return nil
 		}
-		c.chosen.Store(false)
+		c.selected.Store(false)
 		c.log.LogAttrs(ctx, slog.LevelDebug, "request failed", slog.String("op", method+" "+path),
 			slog.String("controller", e.String()), slog.Any("err", err))
 		if fatal := c.fatalError(ctx, e, method, path, err); fatal != nil {
 			return fatal
 		}
-		attempts = append(attempts, Attempt{Controller: e.String(), Err: cause(err)})
+		attempts = append(attempts, Attempt{Controller: e.String(), Err: unwrapURLError(err)})
 	}
 	return &ConnectError{Attempts: attempts}
 }
@@ -199,29 +199,29 @@ func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func
 // controller.
 func (c *Client) fatalError(ctx context.Context, e Endpoint, method, path string, err error) error {
 	var auth *insecureAuthError
-	var hook *hookError
+	var final *finalError
 	switch {
 	case errors.As(err, &auth):
 		return auth
-	case errors.As(err, &hook):
-		return hook.err
+	case errors.As(err, &final):
+		return final.err
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
 	case ctx.Err() != nil:
-		if isDial(err) {
-			return &ConnectError{Attempts: []Attempt{{Controller: e.String(), Err: cause(err)}}}
+		if isDialError(err) {
+			return &ConnectError{Attempts: []Attempt{{Controller: e.String(), Err: unwrapURLError(err)}}}
 		}
 		return &TimeoutError{Controller: e.String(), Method: method, Path: path, Err: err}
-	case isDial(err), errors.Is(err, errNoLeader), method == http.MethodGet, method == http.MethodOptions:
+	case isDialError(err), errors.Is(err, errNoLeader), method == http.MethodGet, method == http.MethodOptions:
 		return nil
 	default:
 		return fmt.Errorf("%s %s at %s: the connection was lost, and the change may or may not have been applied: %w",
-			method, path, e, cause(err))
+			method, path, e, unwrapURLError(err))
 	}
 }
 
-// isDial reports whether the error occurred before the request was sent.
-func isDial(err error) bool {
+// isDialError reports whether the error occurred before the request was sent.
+func isDialError(err error) bool {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
 		return true
@@ -233,15 +233,15 @@ func isDial(err error) bool {
 	return strings.Contains(err.Error(), "tls: ") || strings.Contains(err.Error(), "x509: ")
 }
 
-// cause strips the url.Error wrapper of net/http, which repeats the address.
-func cause(err error) error {
+// unwrapURLError strips the url.Error wrapper of net/http, which repeats the address.
+func unwrapURLError(err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err
 	}
 	return err
 }
 
-func num[T int32 | int64](n T) string { return strconv.FormatInt(int64(n), 10) }
+func formatInt[T int32 | int64](n T) string { return strconv.FormatInt(int64(n), 10) }
 
 // appendOptional appends part to the path base, unless part is empty.
 func appendOptional(base, part string) string {
@@ -266,7 +266,7 @@ func getOne[T any](ctx context.Context, c *Client, path string, opts []Option) (
 
 // download reads an endpoint that responds with a file, and returns its content and name.
 func (c *Client) download(ctx context.Context, path string, opts []Option) ([]byte, string, error) {
-	res, err := c.roundTrip(ctx, http.MethodGet, path, nil, options(append(opts, header("Accept", "*/*"))))
+	res, err := c.roundTrip(ctx, http.MethodGet, path, nil, applyOptions(append(opts, withHeader("Accept", "*/*"))))
 	if err != nil {
 		return nil, "", err
 	}

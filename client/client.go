@@ -38,7 +38,7 @@ type Client struct {
 	log       *slog.Logger
 	endpoints []atomic.Pointer[Endpoint]
 	current   atomic.Int64
-	chosen    atomic.Bool // the current controller has responded
+	selected  atomic.Bool // the current controller has responded to a probe
 }
 
 // New returns a client. It does not connect until the first request.
@@ -97,7 +97,7 @@ func (c *Client) Endpoint() Endpoint { return *c.endpoints[c.current.Load()].Loa
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // timeout returns the timeout of a request, or 0 if there is none.
-func (c *Client) timeout(o *call) time.Duration {
+func (c *Client) timeout(o *requestOptions) time.Duration {
 	switch {
 	case o.timeout != 0:
 		return max(o.timeout, 0)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -294,7 +294,7 @@ func TestEvents(t *testing.T) {
 	defer srv.Close()
 	c := connect(t, client.Config{Controllers: []string{srv.URL}})
 	var got []string
-	for e, err := range c.Events.Promotion(context.Background(), true) {
+	for e, err := range c.Events.MayPromoteChanges(context.Background(), true) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ControllerService calls the endpoints of the controller itself.
@@ -85,12 +85,12 @@ func (s *ControllerService) CreateToken(ctx context.Context, t v1.CreateAuthToke
 func (s *ControllerService) ModifyToken(
 	ctx context.Context, id int64, t v1.ModifyAuthToken, opts ...Option,
 ) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("controller", "auth", "token", num(id)), t, opts)
+	return s.c.change(ctx, http.MethodPut, path("controller", "auth", "token", formatInt(id)), t, opts)
 }
 
 // DeleteToken revokes a token.
 func (s *ControllerService) DeleteToken(ctx context.Context, id int64, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("controller", "auth", "token", num(id)), nil, opts)
+	return s.c.change(ctx, http.MethodDelete, path("controller", "auth", "token", formatInt(id)), nil, opts)
 }
 
 // InitTokenAuth enables token authentication.

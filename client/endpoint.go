@@ -97,9 +97,9 @@ func ParseEndpoint(s string) (Endpoint, error) {
 }
 
 func splitHostPort(s string) (host, port string, err error) {
-	bare := strings.HasPrefix(s, "[") && strings.HasSuffix(s, "]")
+	bracketedWithoutPort := strings.HasPrefix(s, "[") && strings.HasSuffix(s, "]")
 	switch {
-	case bare:
+	case bracketedWithoutPort:
 		host = s[1 : len(s)-1]
 	case strings.Count(s, ":") > 1 && !strings.HasPrefix(s, "["):
 		host = s // an IPv6 address without brackets cannot carry a port
@@ -130,8 +130,8 @@ func isIPv6(host string) bool {
 	return err == nil && addr.Is6()
 }
 
-// redirected returns the TLS endpoint to which the Location header of a plain endpoint points.
-func (e Endpoint) redirected(location string) (Endpoint, bool) {
+// redirectTarget returns the TLS endpoint to which the Location header of a plain endpoint points.
+func (e Endpoint) redirectTarget(location string) (Endpoint, bool) {
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "https" {
 		return e, false

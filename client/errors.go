@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // APIError is an error response from the controller.

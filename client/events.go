@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // maxEventLine limits the length of a line in an event stream.
@@ -27,9 +27,9 @@ type Event struct {
 	Data []byte
 }
 
-// Stream reads events from a path below /v1, such as "events", "nodes", until the context or the stream ends
-// or an error occurs. lastID is the ID after which to resume, "current" to receive the current state first,
-// or empty.
+// Stream reads events until the context or the stream ends or an error occurs. parts are the segments of the
+// path below /v1, such as "events", "nodes". lastID is the ID after which to resume, "current" to receive the
+// current state first, or empty.
 func (s *EventService) Stream(ctx context.Context, lastID string, parts ...string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		body, err := s.open(ctx, lastID, path(parts...))
@@ -50,13 +50,13 @@ func (s *EventService) Stream(ctx context.Context, lastID string, parts ...strin
 }
 
 func (s *EventService) open(ctx context.Context, lastID, path string) (io.ReadCloser, error) {
-	opts := []Option{header("Accept", "text/event-stream")}
+	opts := []Option{withHeader("Accept", "text/event-stream")}
 	if lastID != "" {
-		opts = append(opts, header("Last-Event-ID", lastID))
+		opts = append(opts, withHeader("Last-Event-ID", lastID))
 	}
-	o := options(opts)
+	o := applyOptions(opts)
 	var body io.ReadCloser
-	err := s.c.eachEndpoint(ctx, http.MethodGet, path, func(e Endpoint) error {
+	err := s.c.tryEndpoints(ctx, http.MethodGet, path, func(e Endpoint) error {
 		res, err := s.c.send(ctx, e, http.MethodGet, path, nil, o)
 		if err != nil {
 			return err
@@ -70,7 +70,7 @@ func (s *EventService) open(ctx context.Context, lastID, path string) (io.ReadCl
 		if err != nil {
 			return fmt.Errorf("cannot read the response: %w", err)
 		}
-		return &hookError{apiError(http.MethodGet, path, &response{status: res.StatusCode, body: text})}
+		return &finalError{apiError(http.MethodGet, path, &response{status: res.StatusCode, body: text})}
 	})
 	return body, err
 }
@@ -111,9 +111,9 @@ func readEvents(r io.Reader) iter.Seq2[Event, error] {
 	}
 }
 
-// Promotion streams changes in which nodes may promote which resources. If replay is set, the current state
-// is sent first.
-func (s *EventService) Promotion(ctx context.Context, replay bool) iter.Seq2[v1.EventMayPromoteChange, error] {
+// MayPromoteChanges streams an event whenever a node becomes able or unable to promote a resource. If replay
+// is set, the current state is sent first.
+func (s *EventService) MayPromoteChanges(ctx context.Context, replay bool) iter.Seq2[v1.EventMayPromoteChange, error] {
 	lastID := ""
 	if replay {
 		lastID = "current"

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // GatewayProtocol is the protocol over which a target is exported.
@@ -101,7 +101,7 @@ func (s *GatewayService) DeleteVolume(
 // change sends a mutating request. The reply contains a plan for a dry run, and otherwise only the target's
 // JSON.
 func (s *GatewayService) change(ctx context.Context, method, path string, body any, opts []Option) (*Reply, error) {
-	if options(opts).dryRun {
+	if applyOptions(opts).dryRun {
 		r, err := s.c.change(ctx, method, path, body, opts)
 		return r, gatewayError(err)
 	}

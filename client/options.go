@@ -5,13 +5,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Option configures a single request.
-type Option func(*call)
+type Option func(*requestOptions)
 
-type call struct {
+type requestOptions struct {
 	query   url.Values
 	header  map[string]string
 	dryRun  bool
@@ -21,7 +21,7 @@ type call struct {
 
 // DryRun requests the Plan of a change instead of applying the change.
 func DryRun() Option {
-	return func(c *call) {
+	return func(c *requestOptions) {
 		c.dryRun = true
 		c.query.Set("dry_run", "true")
 	}
@@ -33,7 +33,7 @@ func Wait(wait bool) Option { return Query("wait", strconv.FormatBool(wait)) }
 
 // Query sets a query parameter. The parameter is repeated for each value.
 func Query(key string, values ...string) Option {
-	return func(c *call) {
+	return func(c *requestOptions) {
 		c.query.Del(key)
 		for _, v := range values {
 			c.query.Add(key, v)
@@ -43,7 +43,7 @@ func Query(key string, values ...string) Option {
 
 // Filter limits a list to the given names, as in Filter("nodes", "a", "b"). Without names it has no effect.
 func Filter(key string, values ...string) Option {
-	return func(c *call) {
+	return func(c *requestOptions) {
 		for _, v := range values {
 			c.query.Add(key, v)
 		}
@@ -52,7 +52,7 @@ func Filter(key string, values ...string) Option {
 
 // Page requests a range of a list. A limit of 0 means unlimited.
 func Page(offset, limit int) Option {
-	return func(c *call) {
+	return func(c *requestOptions) {
 		c.query.Set("offset", strconv.Itoa(offset))
 		c.query.Set("limit", strconv.Itoa(limit))
 	}
@@ -68,13 +68,13 @@ func WithVolumeDefinitions() Option { return Query("with_volume_definitions", "t
 func KeepTieBreaker() Option { return Query("keep_tiebreaker", "True") }
 
 // Raw stores the unmodified response body in dst.
-func Raw(dst *[]byte) Option { return func(c *call) { c.raw = dst } }
+func Raw(dst *[]byte) Option { return func(c *requestOptions) { c.raw = dst } }
 
 // Timeout sets the timeout of the request.
-func Timeout(d time.Duration) Option { return func(c *call) { c.timeout = d } }
+func Timeout(d time.Duration) Option { return func(c *requestOptions) { c.timeout = d } }
 
-func header(key, value string) Option {
-	return func(c *call) { c.header[key] = value }
+func withHeader(key, value string) Option {
+	return func(c *requestOptions) { c.header[key] = value }
 }
 
 // Reply is the response to a mutating request.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ResourceGroupService calls the endpoints of resource groups and volume groups.
@@ -92,7 +92,7 @@ func (s *ResourceGroupService) VolumeGroups(
 func (s *ResourceGroupService) VolumeGroup(
 	ctx context.Context, group string, nr int32, opts ...Option,
 ) (v1.VolumeGroup, error) {
-	return get[v1.VolumeGroup](ctx, s.c, path("resource-groups", group, "volume-groups", num(nr)), opts)
+	return get[v1.VolumeGroup](ctx, s.c, path("resource-groups", group, "volume-groups", formatInt(nr)), opts)
 }
 
 // CreateVolumeGroup adds a volume group.
@@ -106,14 +106,14 @@ func (s *ResourceGroupService) CreateVolumeGroup(
 func (s *ResourceGroupService) ModifyVolumeGroup(
 	ctx context.Context, group string, nr int32, m v1.VolumeGroupModify, opts ...Option,
 ) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-groups", group, "volume-groups", num(nr)), m, opts)
+	return s.c.change(ctx, http.MethodPut, path("resource-groups", group, "volume-groups", formatInt(nr)), m, opts)
 }
 
 // DeleteVolumeGroup removes a volume group.
 func (s *ResourceGroupService) DeleteVolumeGroup(
 	ctx context.Context, group string, nr int32, opts ...Option,
 ) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("resource-groups", group, "volume-groups", num(nr)), nil, opts)
+	return s.c.change(ctx, http.MethodDelete, path("resource-groups", group, "volume-groups", formatInt(nr)), nil, opts)
 }
 
 // PropertiesInfo returns the properties that can be set on a group.

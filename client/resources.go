@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ResourceService calls the endpoints of resources and their volumes.
@@ -105,12 +105,13 @@ func (s *ResourceService) ToggleDiskless(
 		opts)
 }
 
-// MigrateDisk moves the disk of the replica on the node from to the replica on node.
+// MigrateDisk moves a resource's disk from sourceNode to node.
 func (s *ResourceService) MigrateDisk(
-	ctx context.Context, resource, node, from, pool string, opts ...Option,
+	ctx context.Context, resource, node, sourceNode, pool string, opts ...Option,
 ) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut,
-		appendOptional(path("resource-definitions", resource, "resources", node, "migrate-disk", from), pool), nil,
+		appendOptional(path("resource-definitions", resource, "resources", node, "migrate-disk", sourceNode), pool),
+		nil,
 		opts)
 }
 
@@ -123,7 +124,8 @@ func (s *ResourceService) Volumes(ctx context.Context, resource, node string, op
 func (s *ResourceService) Volume(
 	ctx context.Context, resource, node string, nr int32, opts ...Option,
 ) (v1.Volume, error) {
-	return get[v1.Volume](ctx, s.c, path("resource-definitions", resource, "resources", node, "volumes", num(nr)), opts)
+	return get[v1.Volume](ctx, s.c, path("resource-definitions", resource, "resources", node, "volumes", formatInt(nr)),
+		opts)
 }
 
 // ModifyVolume changes a volume's properties.
@@ -131,7 +133,7 @@ func (s *ResourceService) ModifyVolume(
 	ctx context.Context, resource, node string, nr int32, m v1.VolumeModify, opts ...Option,
 ) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut,
-		path("resource-definitions", resource, "resources", node, "volumes", num(nr)), m, opts)
+		path("resource-definitions", resource, "resources", node, "volumes", formatInt(nr)), m, opts)
 }
 
 // PropertiesInfo returns the properties that can be set on a resource.

@@ -7,17 +7,18 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// ErrStop aborts a request without trying another controller if the error of a custom Transport wraps it.
-// That error is returned to the caller unchanged.
+// ErrStop lets a custom Transport abort a request. If the Transport's error wraps ErrStop, no other
+// controller is tried, and the error is returned to the caller unchanged.
 var ErrStop = errors.New("stopped by the transport")
 
-type hookError struct{ err error }
+// finalError wraps an error that is returned to the caller without trying another controller.
+type finalError struct{ err error }
 
-func (e *hookError) Error() string { return e.err.Error() }
-func (e *hookError) Unwrap() error { return e.err }
+func (e *finalError) Error() string { return e.err.Error() }
+func (e *finalError) Unwrap() error { return e.err }
 
 // ErrInsecureAuth is wrapped by the error that is returned instead of sending a password without TLS.
 var ErrInsecureAuth = errors.New("password authentication requires TLS")
@@ -33,7 +34,7 @@ func (e *insecureAuthError) Unwrap() error { return ErrInsecureAuth }
 
 // send performs one HTTP exchange. The caller must close the response body.
 func (c *Client) send(
-	ctx context.Context, e Endpoint, method, path string, payload []byte, o *call,
+	ctx context.Context, e Endpoint, method, path string, payload []byte, o *requestOptions,
 ) (*http.Response, error) {
 	target := e.BaseURL() + path
 	if q := o.query.Encode(); q != "" {
@@ -67,16 +68,16 @@ func (c *Client) exchange(req *http.Request, e Endpoint) (*http.Response, error)
 	res, err := c.http.Do(req)
 	if err != nil {
 		if errors.Is(err, ErrStop) {
-			return nil, &hookError{cause(err)}
+			return nil, &finalError{unwrapURLError(err)}
 		}
 		return nil, err
 	}
-	if to, ok := e.redirected(res.Header.Get("Location")); ok && isRedirect(res.StatusCode) {
+	if to, ok := e.redirectTarget(res.Header.Get("Location")); ok && isRedirect(res.StatusCode) {
 		res.Body.Close()
 		if to == e {
-			return nil, &hookError{errors.New("the controller at " + e.String() + " redirects to itself")}
+			return nil, &finalError{errors.New("the controller at " + e.String() + " redirects to itself")}
 		}
-		return nil, redirect{to}
+		return nil, redirectError{to}
 	}
 	if res.Header.Get(v1.HeaderStandby) != "" && len(c.endpoints) > 1 {
 		res.Body.Close()

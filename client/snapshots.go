@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // SnapshotService calls the endpoints of snapshots.
@@ -31,7 +31,7 @@ func (s *SnapshotService) Extents(
 	ctx context.Context, resource, name string, volume int32, opts ...Option,
 ) (v1.SnapshotExtents, error) {
 	return get[v1.SnapshotExtents](ctx, s.c,
-		path("resource-definitions", resource, "snapshots", name, "extents", num(volume)), opts)
+		path("resource-definitions", resource, "snapshots", name, "extents", formatInt(volume)), opts)
 }
 
 // Create takes a snapshot.

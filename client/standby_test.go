@@ -6,13 +6,14 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
 func TestControllerWithoutLeaderIsSkipped(t *testing.T) {
 	var deletes atomic.Int32
-	// The server that receives the first DELETE has lost its lease since the client selected it.
+	// The server that receives the first DELETE responds like a controller that has lost its lease since the
+	// client selected it.
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete && deletes.Add(1) == 1 {
 			w.Header().Set(v1.HeaderStandby, "true")

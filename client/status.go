@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Status returns the health of the cluster and its alerts.

@@ -1,10 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // StoragePoolService calls the endpoints of storage pools and their definitions.
@@ -25,13 +26,14 @@ func (s *StoragePoolService) Get(ctx context.Context, node, name string, opts ..
 	return get[v1.StoragePool](ctx, s.c, path("nodes", node, "storage-pools", name), opts)
 }
 
-// Create adds a pool. Only the name, provider, properties, free space manager and external locking flag are
-// sent.
+// Create adds a pool. Only the name, provider, properties, shared space and external locking flag are sent.
 func (s *StoragePoolService) Create(
 	ctx context.Context, node string, p v1.StoragePool, opts ...Option,
 ) (*Reply, error) {
+	// LINSTOR's own client sends the shared space in the older field free_space_mgr_name.
+	sharedSpace := cmp.Or(p.SharedSpace, p.FreeSpaceMgrName)
 	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools"),
-		storagePoolCreate{p.StoragePoolName, p.ProviderKind, p.Props, p.FreeSpaceMgrName, p.ExternalLocking}, opts)
+		storagePoolCreate{p.StoragePoolName, p.ProviderKind, p.Props, sharedSpace, p.ExternalLocking}, opts)
 }
 
 // Modify changes the properties of a pool.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // VolumeDefinitionService calls the endpoints of volume definitions.
@@ -21,7 +21,8 @@ func (s *VolumeDefinitionService) List(
 func (s *VolumeDefinitionService) Get(
 	ctx context.Context, resource string, nr int32, opts ...Option,
 ) (v1.VolumeDefinition, error) {
-	return get[v1.VolumeDefinition](ctx, s.c, path("resource-definitions", resource, "volume-definitions", num(nr)),
+	return get[v1.VolumeDefinition](ctx, s.c,
+		path("resource-definitions", resource, "volume-definitions", formatInt(nr)),
 		opts)
 }
 
@@ -36,7 +37,8 @@ func (s *VolumeDefinitionService) Create(
 func (s *VolumeDefinitionService) Modify(
 	ctx context.Context, resource string, nr int32, m v1.VolumeDefinitionModify, opts ...Option,
 ) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "volume-definitions", num(nr)), m,
+	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "volume-definitions", formatInt(nr)),
+		m,
 		opts)
 }
 
@@ -44,7 +46,8 @@ func (s *VolumeDefinitionService) Modify(
 func (s *VolumeDefinitionService) Delete(
 	ctx context.Context, resource string, nr int32, opts ...Option,
 ) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", resource, "volume-definitions", num(nr)),
+	return s.c.change(ctx, http.MethodDelete,
+		path("resource-definitions", resource, "volume-definitions", formatInt(nr)),
 		nil, opts)
 }
 
@@ -53,7 +56,7 @@ func (s *VolumeDefinitionService) SetPassphrase(
 	ctx context.Context, resource string, nr int32, p v1.VolumeDefinitionModifyPassphrase, opts ...Option,
 ) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut,
-		path("resource-definitions", resource, "volume-definitions", num(nr), "encryption-passphrase"), p, opts)
+		path("resource-definitions", resource, "volume-definitions", formatInt(nr), "encryption-passphrase"), p, opts)
 }
 
 // PropertiesInfo returns the properties that can be set on a volume definition.

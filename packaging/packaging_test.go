@@ -46,8 +46,8 @@ func TestControllerExample(t *testing.T) {
 		t.Errorf("the example sets %s, which has no effect: %s", w.Key, w.Reason)
 	}
 	d := config.DefaultController()
-	got := []any{c.HTTP, c.HTTPS, c.DB, c.Logging, c.Wait}
-	want := []any{d.HTTP, d.HTTPS, d.DB, d.Logging, d.Wait}
+	got := []any{c.HTTP, c.HTTPS, c.DB, c.Logging, c.SatelliteTimeout}
+	want := []any{d.HTTP, d.HTTPS, d.DB, d.Logging, d.SatelliteTimeout}
 	if !slices.Equal(got, want) {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", c, d)
 	}
@@ -60,8 +60,8 @@ func TestSatelliteExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := config.DefaultSatellite()
-	got := []any{s.Type, s.Address, s.Port, s.Logging, s.StateDir, s.Workers, s.Protocol}
-	want := []any{d.Type, d.Address, d.Port, d.Logging, d.StateDir, d.Workers, d.Protocol}
+	got := []any{s.Type, s.Address, s.Port, s.Logging, s.StateDir, s.Workers, s.MinTLSVersion}
+	want := []any{d.Type, d.Address, d.Port, d.Logging, d.StateDir, d.Workers, d.MinTLSVersion}
 	if !slices.Equal(got, want) {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", s, d)
 	}

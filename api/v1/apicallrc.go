@@ -32,7 +32,7 @@ func (c Code) IsInfo() bool { return c&MaskBitsType == MaskInfo }
 // Number returns the code without the type, operation and object bits.
 func (c Code) Number() int { return int(c & MaskBitsCode) }
 
-// With returns c with the operation and object masks added, unless c already has them.
+// With returns c with the operation and the object added. An operation or object that c already has is kept.
 func (c Code) With(op, object Code) Code {
 	if c&MaskBitsOp == 0 {
 		c |= op

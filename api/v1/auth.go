@@ -21,3 +21,29 @@ type AuthTokenListResponse struct {
 	Count int64       `json:"count"`
 	List  []AuthToken `json:"list"`
 }
+
+// CreateAuthToken is the request to create an API token.
+type CreateAuthToken struct {
+	Description string `json:"description"`
+	// ExpiresAt is a date. The token expires at the start of that day in UTC.
+	ExpiresAt string `json:"expires_at,omitempty"`
+	IpFilter  string `json:"ip_filter,omitempty"`
+	// Role is reader, pool-creator, operator, provisioner or administrator. The default is administrator.
+	Role string `json:"role,omitempty"`
+	// ResourceGroups restricts an operator to the resources in these groups.
+	ResourceGroups []string `json:"resource_groups,omitempty"`
+}
+
+// ModifyAuthToken changes an API token.
+type ModifyAuthToken struct {
+	Description string `json:"description,omitempty"`
+	IpFilter    string `json:"ip_filter,omitempty"`
+	IsActive    *bool  `json:"is_active,omitempty"`
+}
+
+// InitAuthTokenRequest enables token authentication and creates the first token.
+type InitAuthTokenRequest struct {
+	OnlySatellites bool   `json:"only_satellites"`
+	Description    string `json:"description,omitempty"`
+	NoHTTPS        bool   `json:"no_https,omitempty"`
+}

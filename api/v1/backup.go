@@ -27,8 +27,8 @@ type Backup struct {
 	BasedOnID         string              `json:"based_on_id,omitempty"`
 	Verification      *BackupVerification `json:"verification,omitempty"`
 	Progress          *BackupProgress     `json:"progress,omitempty"`
-	// AgeMS is the age of the backup in milliseconds, that is, the period of changes that would be lost with
-	// the resource. It is set only for this cluster's newest valid backup of each resource.
+	// AgeMS is the age of the backup in milliseconds. If the resource were lost now, the changes of this
+	// period would be lost. It is set only for this cluster's newest valid backup of each resource.
 	AgeMS int64 `json:"age_ms,omitempty"`
 	// Unreplicated is set if the resource had no DRBD layer. The backup then contains only the data of
 	// OriginNode.
@@ -199,7 +199,7 @@ type BackupSchedule struct {
 	ForceMvRscGrp  bool              `json:"force_mv_rsc_grp,omitempty"`
 }
 
-// BackupQueues lists the transfers that are waiting for a free slot.
+// BackupQueues lists the transfers that are waiting to start.
 type BackupQueues struct {
 	NodeQueues []NodeQueue `json:"node_queues,omitempty"`
 	SnapQueues []SnapQueue `json:"snap_queues,omitempty"`
@@ -215,8 +215,8 @@ type BackupReceive struct {
 	// Base is the sending cluster's ID of the transfer on which this incremental transfer is based. If the
 	// receiver does not have the base snapshot, it responds with FAIL_NOT_FOUND_SNAPSHOT.
 	Base string `json:"base,omitempty"`
-	// Schedule is the schedule that triggered the transfer. Keep is the number of that schedule's snapshots
-	// to retain, counted in full transfers; 0 retains all.
+	// Schedule is the schedule that triggered the transfer. Keep is the number of that schedule's full
+	// transfers whose snapshots the receiver retains; 0 retains all.
 	Schedule string `json:"schedule,omitempty"`
 	Keep     int    `json:"keep,omitempty"`
 	// Restore describes how to restore the snapshot. Its source fields are ignored. If it names no node, the

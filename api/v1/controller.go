@@ -97,3 +97,8 @@ type ControllerVersion struct {
 	// has it configured as netcom.cluster cannot be claimed by any other cluster.
 	Cluster string `json:"cluster,omitempty"`
 }
+
+// DatabaseBackupRequest names the database backup to create.
+type DatabaseBackupRequest struct {
+	BackupName string `json:"backup_name,omitempty"`
+}

@@ -48,7 +48,7 @@ const DoctorReconnect = "reconnect"
 // anymore.
 const DoctorRestart = "restart"
 
-// DoctorMarkUpToDate is the action that marks a node's data UpToDate. It applies if all replicas are present,
+// DoctorMarkUpToDate is the action that marks a node's data UpToDate. It applies if all replicas are
 // connected, identical and Outdated.
 const DoctorMarkUpToDate = "mark-up-to-date"
 
@@ -62,7 +62,8 @@ type Diagnosis struct {
 	SafeActions []DoctorAction `json:"safe_actions"`
 	// AutoHeal reports whether Holdfast performs the safe actions automatically.
 	AutoHeal bool `json:"auto_heal"`
-	// Choices lists the options that the user must decide between. Each option keeps the data of one side.
+	// Choices lists the options that the user must decide between. Each option keeps the data of one side of
+	// a split brain.
 	Choices []DoctorChoice `json:"choices"`
 	// Pending lists the accepted choices that are waiting for a snapshot of the data to be discarded.
 	Pending []DoctorPending `json:"pending,omitempty"`
@@ -125,13 +126,15 @@ type DoctorAction struct {
 	Peer string `json:"peer"`
 	// Reason explains why no data is lost.
 	Reason string `json:"reason"`
-	// Situation identifies the state of the two nodes. Ineffective reports that the action was already tried
-	// in the same situation without success, so Holdfast does not repeat it automatically.
+	// Situation is an opaque string that identifies the state of the two nodes. Ineffective reports that the
+	// action was already tried in the same situation without success, so Holdfast does not repeat it
+	// automatically.
 	Situation   string `json:"situation,omitempty"`
 	Ineffective bool   `json:"ineffective,omitempty"`
 }
 
-// DoctorChoice is an option that keeps the data of one node and discards the data of other nodes.
+// DoctorChoice is an option that keeps the data of one node, the survivor, and discards the data of other
+// nodes, the victims.
 type DoctorChoice struct {
 	Survivor string `json:"survivor"`
 	// SameData lists the nodes that have the same data as the survivor.
@@ -139,8 +142,8 @@ type DoctorChoice struct {
 	Victims  []string `json:"victims"`
 	// InUse lists the victims that are in use. They must be released first.
 	InUse []string `json:"in_use,omitempty"`
-	// NoSnapshot gives the reason for each victim of which no snapshot can be taken; the discarded data of
-	// such a victim is lost. If NoSnapshot is empty, a snapshot is taken first.
+	// NoSnapshot explains, for each victim that cannot be snapshotted, why not. The discarded data of such a
+	// victim is lost. If NoSnapshot is empty, a snapshot is taken first.
 	NoSnapshot []string `json:"no_snapshot,omitempty"`
 	// Loss describes the data that is discarded.
 	Loss string `json:"loss"`
@@ -148,8 +151,8 @@ type DoctorChoice struct {
 	Command string `json:"command"`
 }
 
-// DoctorRequest asks the doctor to reconnect the nodes of a resource: with Reconnect if no data is lost, or
-// with Survivor by discarding the data of the other nodes.
+// DoctorRequest asks the doctor to reconnect the nodes of a resource. Reconnect does so only if no data is
+// lost. Survivor does so by discarding the data of the other nodes.
 type DoctorRequest struct {
 	// Survivor is the node whose data is kept.
 	Survivor string `json:"survivor,omitempty"`

@@ -33,12 +33,12 @@ type Node struct {
 	// Unauthenticated reports that the satellite does not use TLS, and therefore accepts instructions from
 	// any client.
 	Unauthenticated bool `json:"unauthenticated,omitempty"`
-	// OpenAPI reports that the controller's API requires no authentication, so any client that reaches it
-	// controls this node.
-	OpenAPI bool `json:"open_api,omitempty"`
+	// APIUnauthenticated reports that the controller's API requires no authentication, so any client that
+	// reaches it controls this node.
+	APIUnauthenticated bool `json:"open_api,omitempty"`
 }
 
-// NodeAdopt lets another host replace a node.
+// NodeAdopt is the request to accept a replaced or reinstalled host as an existing node.
 type NodeAdopt struct {
 	// Force allows the replacement even if the node has volumes.
 	Force bool `json:"force,omitempty"`

@@ -58,7 +58,8 @@ type ResourceCreate struct {
 	Active *bool `json:"active,omitempty"`
 }
 
-// ResourceMakeAvailable is the request to make a resource usable on a node in the cheapest way.
+// ResourceMakeAvailable is the request to make a resource usable on a node, with a diskless replica if that
+// is sufficient.
 type ResourceMakeAvailable struct {
 	LayerList    []LayerType `json:"layer_list,omitempty"`
 	Diskful      bool        `json:"diskful,omitempty"`

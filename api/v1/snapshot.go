@@ -76,3 +76,8 @@ type SnapQueue struct {
 	Reason string      `json:"reason,omitempty"`
 	Queue  []NodeQueue `json:"queue,omitempty"`
 }
+
+// CreateMultiSnapshotRequest is the request to take several snapshots at the same point in time.
+type CreateMultiSnapshotRequest struct {
+	Snapshots []Snapshot `json:"snapshots,omitempty"`
+}

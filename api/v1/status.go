@@ -22,8 +22,8 @@ type ResourceCounts struct {
 	Syncing int `json:"syncing"`
 	// Degraded resources are usable, but are missing replicas that are not currently being restored.
 	Degraded int `json:"degraded"`
-	// Unreachable resources currently have no usable replica.
-	Unreachable int `json:"unreachable"`
+	// Unavailable resources currently have no usable replica.
+	Unavailable int `json:"unreachable"`
 	// Unknown resources may or may not be usable, because the satellites that could report their state are
 	// offline.
 	Unknown int `json:"unknown"`
@@ -47,8 +47,8 @@ const (
 
 // The kinds of alerts.
 const (
-	// AlertUnreachable means that a resource has no usable replica.
-	AlertUnreachable = "unreachable"
+	// AlertUnavailable means that a resource has no usable replica.
+	AlertUnavailable = "unreachable"
 	// AlertUnknown means that the satellites of all possibly UpToDate replicas are offline.
 	AlertUnknown = "unknown"
 	// AlertService means that a service or gateway target is not running on any node, or that a node cannot
@@ -56,8 +56,8 @@ const (
 	AlertService = "service"
 	// AlertConfig means that a setting refers to an object that does not exist, or is not in effect.
 	AlertConfig = "config"
-	// AlertSplit means that a DRBD connection is StandAlone, with or without a split brain.
-	AlertSplit = "split"
+	// AlertStandAlone means that a DRBD connection is StandAlone, with or without a split brain.
+	AlertStandAlone = "split"
 	// AlertSuspended means that writes are suspended or rejected.
 	AlertSuspended = "suspended"
 	// AlertSafeMode means that the controller sends no instructions to the nodes until an operator confirms.
@@ -87,7 +87,7 @@ const (
 
 // Alert is a condition that requires an operator's attention. It exists only as long as its cause does.
 type Alert struct {
-	// Kind is one of the alert kinds, such as AlertSplit.
+	// Kind is one of the alert kinds, such as AlertStandAlone.
 	Kind     string `json:"kind"`
 	Severity string `json:"severity"`
 	// Message describes the condition in one sentence. Cause gives the reason, and Correction the remedy.
@@ -111,7 +111,7 @@ type Alert struct {
 
 // AlertKinds returns all alert kinds, most severe first.
 func AlertKinds() []string {
-	return []string{AlertSplit, AlertUnreachable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
+	return []string{AlertStandAlone, AlertUnavailable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
 		AlertUnknown,
 		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertRedundancy, AlertUnreplicated,
 		AlertConfig, AlertUnauthenticated}

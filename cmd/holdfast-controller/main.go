@@ -67,9 +67,9 @@ func run(st daemon.Streams, args []string) int {
 	}
 	level := new(slog.LevelVar)
 	level.Set(c.Logging.SlogLevel())
-	log := logging.New(os.Stderr, logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"),
-		os.Stderr), level)
-	log, recent := logging.WithRecent(log, recentLogBytes)
+	format := logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr)
+	log := logging.New(os.Stderr, format, level)
+	log, recent := logging.WithRecentLines(log, recentLogBytes)
 	for _, w := range c.Warnings() {
 		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
 	}
@@ -77,7 +77,7 @@ func run(st daemon.Streams, args []string) int {
 	if err != nil {
 		return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 	}
-	cfg.Recent = recent
+	cfg.RecentLog = recent
 	log.Info("starting", "op", binaryName, "version", version.Get().String())
 	alive := daemon.HTTPProbe("/health")
 	if cfg.HTTP == "" {
@@ -95,17 +95,17 @@ func run(st daemon.Streams, args []string) int {
 
 func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (server.Config, error) {
 	cfg := server.Config{
-		HTTP:             daemon.Wildcard(c.HTTP.Addr()),
-		HTTPS:            daemon.Wildcard(c.HTTPS.Addr()),
-		Gateway:          daemon.Wildcard(c.Gateway.Addr()),
+		HTTP:             daemon.AdaptWildcard(c.HTTP.Addr()),
+		HTTPS:            daemon.AdaptWildcard(c.HTTPS.Addr()),
+		GatewayHTTP:      daemon.AdaptWildcard(c.Gateway.Addr()),
 		LogDir:           c.Logging.Directory,
-		Wait:             c.Wait,
+		DefaultWait:      c.SatelliteTimeout,
 		Log:              log,
 		Level:            level,
-		Special:          special.Start,
-		GUI:              c.GUI,
+		StartSpecialNode: special.Start,
+		GUIDir:           c.GUIDir,
 		MasterPassphrase: c.MasterPassphrase,
-		JoinToken:        c.JoinToken,
+		RequireJoinToken: c.RequireJoinToken,
 		Settings:         c.Settings(),
 		Version:          version.Get().API(),
 	}
@@ -125,14 +125,15 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		}
 		cfg.Archives = append(cfg.Archives, backups)
 	}
-	cfg.TokenFile, cfg.HA = c.Access.TokenFile, c.DB.IsRemote() || dbconfig.MemberDir(c).IsMember()
+	cfg.TokenFile = c.Access.TokenFile
+	cfg.HA = c.DB.IsRemote() || dbconfig.MemberDir(c).IsMember()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
-	if cfg.Open, err = dbconfig.Opener(c, log); err != nil {
+	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}
 	if c.HTTPS.Enabled {
-		if cfg.TLS, err = certs.Server(certs.Files(c.HTTPSPEM), tls.VersionTLS12, log); err != nil {
+		if cfg.TLS, err = certs.ServerConfig(certs.Files(c.HTTPSPEM), tls.VersionTLS12, log); err != nil {
 			return cfg, fmt.Errorf("[https]: %w", err)
 		}
 		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != authz.ByCertificate || cfg.HA) {
@@ -142,14 +143,14 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		}
 	}
 	if addr := c.DefaultHTTPSAddr(); addr != "" && cfg.Access.Mode != authz.Open {
-		cfg.OfferHTTPS = daemon.Wildcard(addr)
+		cfg.SelfSignedHTTPS = daemon.AdaptWildcard(addr)
 	}
-	if c.Satellites.IsSet() || c.SatelliteKeystores.Keystore != "" {
-		var source certs.Source = certs.Files(c.Satellites)
-		if !c.Satellites.IsSet() {
+	if c.SatellitePEM.IsSet() || c.SatelliteKeystores.Keystore != "" {
+		var source certs.Source = certs.Files(c.SatellitePEM)
+		if !c.SatellitePEM.IsSet() {
 			source = certs.Keystores(c.SatelliteKeystores)
 		}
-		if cfg.SatelliteTLS, err = certs.Client(source, log); err != nil {
+		if cfg.SatelliteTLS, err = certs.ClientConfig(source, log); err != nil {
 			return cfg, fmt.Errorf("[satellites]: %w", err)
 		}
 	}

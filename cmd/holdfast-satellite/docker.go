@@ -22,9 +22,9 @@ import (
 const dockerCommand = "docker-volume"
 
 const (
-	// dockerPlugins is the directory in which Docker discovers drivers. NAME.sock is the driver NAME.
-	dockerPlugins = "/run/docker/plugins"
-	dockerRoot    = "/run/holdfast-docker"
+	// dockerPluginDir is the directory in which Docker discovers drivers. NAME.sock is the driver NAME.
+	dockerPluginDir = "/run/docker/plugins"
+	dockerRootDir   = "/run/holdfast-docker"
 )
 
 // runDockerDriver serves volumes to Docker until it receives SIGINT or SIGTERM. Mounted volumes stay mounted.
@@ -58,10 +58,10 @@ func runDockerDriver(st daemon.Streams, args []string) int {
 	if err != nil {
 		return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 	}
-	cfg.Host, cfg.Root = oshost.New(), dockerRoot
+	cfg.Host, cfg.Root = oshost.New(), dockerRootDir
 	cfg.Log = logging.New(st.Err, logging.Resolve(logging.Format("auto"), os.Getenv("JOURNAL_STREAM"), os.Stderr),
 		slog.LevelInfo)
-	if err := docker.Serve(ctx, cfg, filepath.Join(dockerPlugins, *name+".sock")); err != nil {
+	if err := docker.Serve(ctx, cfg, filepath.Join(dockerPluginDir, *name+".sock")); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
 	return daemon.ExitOK

@@ -15,7 +15,7 @@ func runEBSHelper(st daemon.Streams, args []string) int {
 	defer stop()
 	m, err := ec2.LocalMachine()
 	if err == nil {
-		err = ec2.Command(ctx, m, args, st.In, st.Out)
+		err = ec2.RunCommand(ctx, m, args, st.In, st.Out)
 	}
 	if err != nil {
 		return daemon.Fail(st.Err, 1, binaryName, err)

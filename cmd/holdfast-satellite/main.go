@@ -29,14 +29,15 @@ func main() {
 	os.Exit(run(daemon.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args[1:]))
 }
 
-// runStandalone runs the subcommands that parse their own arguments. It reports whether args named one.
+// runStandalone runs the subcommands that parse their own arguments. It reports whether args named such a
+// subcommand.
 func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 	if len(args) == 0 {
 		return 0, false
 	}
 	switch command, rest := args[0], args[1:]; {
-	case command == oshost.GuardCommand && len(rest) == 0:
-		return helperExitCode(st, oshost.RunGuard(st.In, oshost.New())), true
+	case command == oshost.WatchdogCommand && len(rest) == 0:
+		return helperExitCode(st, oshost.RunWatchdog(st.In, oshost.New())), true
 	case command == oshost.FreezeCommand:
 		return helperExitCode(st, oshost.RunFreeze(rest, st.In, st.Out)), true
 	case command == reactorCommand:
@@ -88,8 +89,8 @@ func run(st daemon.Streams, args []string) int {
 	}
 	level := new(slog.LevelVar)
 	level.Set(s.Logging.SlogLevel())
-	log := logging.New(os.Stderr, logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"),
-		os.Stderr), level)
+	format := logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr)
+	log := logging.New(os.Stderr, format, level)
 	for _, w := range s.Warnings() {
 		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
 	}
@@ -105,7 +106,7 @@ func run(st daemon.Streams, args []string) int {
 		alive = daemon.AlwaysAlive
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
-		cfg.Ready = ready
+		cfg.OnReady = ready
 		return server.Run(ctx, cfg)
 	})
 }
@@ -116,27 +117,27 @@ func load(args []string) (*config.Satellite, error) {
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 	cfg := server.Config{
-		Listen:      daemon.Wildcard(s.Addr()),
-		Node:        s.Node,
-		StateDir:    s.StateDir,
-		Workers:     s.Workers,
-		Plain:       s.Plain,
-		ClaimTime:   s.ClaimTime,
-		Cluster:     s.Cluster,
-		Handlers:    s.Handlers,
-		ExtFileDirs: s.ExtFileDirs,
-		Log:         log,
-		Version:     version.Get().Number,
-		Host:        logged.Host(oshost.New(), log),
-		Disks:       oshost.New(),
-		Guard:       oshost.Guard,
-		Freezer:     oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},
+		Listen:        daemon.AdaptWildcard(s.Addr()),
+		Node:          s.Node,
+		StateDir:      s.StateDir,
+		Workers:       s.Workers,
+		DisableTLS:    s.DisableTLS,
+		ClaimTime:     s.ClaimWindow,
+		Cluster:       s.Cluster,
+		Handlers:      s.Handlers,
+		ExtFileDirs:   s.ExtFileDirs,
+		Log:           log,
+		Version:       version.Get().Number,
+		Host:          logged.Host(oshost.New(), log),
+		Disks:         oshost.New(),
+		StartWatchdog: oshost.StartWatchdog,
+		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},
 	}
-	if !s.SSL() {
+	if !s.IsSSL() {
 		return cfg, nil
 	}
 	minVersion := uint16(tls.VersionTLS12)
-	if strings.EqualFold(s.Protocol, "TLSv1.3") {
+	if strings.EqualFold(s.MinTLSVersion, "TLSv1.3") {
 		minVersion = tls.VersionTLS13
 	}
 	var err error
@@ -144,7 +145,7 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 	if !s.PEM.IsSet() {
 		source = certs.Keystores(s.Keystores)
 	}
-	if cfg.UserTLS, err = certs.Server(source, minVersion, log); err != nil {
+	if cfg.UserTLS, err = certs.ServerConfig(source, minVersion, log); err != nil {
 		return cfg, fmt.Errorf("[netcom]: %w", err)
 	}
 	return cfg, nil

@@ -78,12 +78,12 @@ func printStatus(out io.Writer, s *config.Satellite, asJSON bool) error {
 		line("Identity:", st.Identity)
 	}
 	switch {
-	case s.Plain:
+	case s.DisableTLS:
 		line("Cluster:", "any (netcom.plain is set: any client that can reach the port controls this node's disks)")
 	case st.Cluster != "":
 		line("Cluster:", st.Cluster+", since "+st.Since.Local().Format("2006-01-02 15:04"))
-	case st.Invited != "":
-		line("Cluster:", "none yet; invited by "+st.Invited)
+	case st.TokenIssuer != "":
+		line("Cluster:", "none yet; invited by "+st.TokenIssuer)
 	default:
 		line("Cluster:", "none yet")
 	}
@@ -115,6 +115,6 @@ func leave(out io.Writer, s *config.Satellite, force bool) error {
 		return err
 	}
 	fmt.Fprintln(out, "This satellite has left its cluster. Delete the node from that cluster, "+
-		"or its controller will claim it again.")
+		"or its controller will make the satellite rejoin.")
 	return nil
 }

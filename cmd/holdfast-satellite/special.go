@@ -39,7 +39,7 @@ func runSpecial(st daemon.Streams, node string) int {
 
 // runSPDKHelper manages the volumes of an SPDK target. The SPDK storage provider runs it as a subprocess.
 func runSPDKHelper(st daemon.Streams, args []string) int {
-	if err := spdkrpc.Command(context.Background(), args, st.In, st.Out); err != nil {
+	if err := spdkrpc.RunCommand(context.Background(), args, st.In, st.Out); err != nil {
 		return daemon.Fail(st.Err, 1, binaryName, err)
 	}
 	return daemon.ExitOK

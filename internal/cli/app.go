@@ -29,15 +29,15 @@ func (a *App) Run(ctx context.Context, words []string) int {
 		a.Complete(ctx, words[1:])
 		return ExitOK
 	}
-	prefix, conf, err := a.presets(words)
+	prefix, conf, err := a.presetOptions(words)
 	if err != nil {
-		return a.fail(nil, err)
+		return a.reportResult(nil, err)
 	}
-	// The presets are placed before the command line, so explicit options override them and they never reach
-	// a subcommand's arguments.
+	// The preset options are placed before the command line. Explicit options therefore override them, and
+	// they are never parsed as arguments of a subcommand.
 	globals, rest, err := globalSpec(a.Prog, true).Parse(append(prefix, words...), nil)
 	if err != nil {
-		return a.fail(nil, a.withCommands(err))
+		return a.reportResult(nil, a.withCommandList(err))
 	}
 	if globals.Bool(args.HelpDest) {
 		fmt.Fprint(a.Env.Out, a.help())
@@ -53,10 +53,11 @@ func (a *App) Run(ctx context.Context, words []string) int {
 	return a.execute(ctx, rest, globals, conf)
 }
 
-// presets returns the options from the configuration files and the environment as command-line words.
-func (a *App) presets(words []string) ([]string, config, error) {
+// presetOptions returns the options from the configuration files and the environment as command-line words.
+func (a *App) presetOptions(words []string) ([]string, config, error) {
 	env := envWords(a.Env.Environ)
-	// The last list wins and lists are never merged, because they may name different clusters.
+	// LS_CONTROLLERS replaces the controller list of the configuration files. Two lists are never merged,
+	// because they may name different clusters.
 	if list := strings.TrimSpace(a.Env.Getenv("LS_CONTROLLERS")); list != "" {
 		env = append([]string{"--controllers", list}, env...)
 	}
@@ -79,11 +80,15 @@ func disablesConfig(word string) bool {
 func (a *App) execute(ctx context.Context, words []string, globals *args.Values, conf config) int {
 	cmd, path, rest, err := a.resolve(words)
 	if err != nil {
-		return a.fail(nil, err)
+		return a.reportResult(nil, err)
 	}
 	prog := a.Prog + " " + strings.Join(path, " ")
-	if cmd.Verbatim != nil && (cmd.Remote == nil || !cmd.Remote(rest)) {
-		return a.fail(nil, cmd.Verbatim(ctx, &a.Env, rest))
+	if cmd.RunVerbatim != nil && (cmd.UsesController == nil || !cmd.UsesController(rest)) {
+		if globals.Bool("dry-run") {
+			return a.reportResult(nil, Exitf(ExitArgs, "Error: '%s' does not support --dry-run; nothing was done",
+				prog))
+		}
+		return a.reportResult(nil, cmd.RunVerbatim(ctx, &a.Env, rest))
 	}
 	if cmd.Run == nil {
 		return a.runGroup(cmd, prog, rest)
@@ -94,14 +99,14 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 	}
 	values, _, err := spec.Parse(rest, globals)
 	if err != nil {
-		return a.fail(nil, err)
+		return a.reportResult(nil, err)
 	}
 	if values.Bool(args.HelpDest) {
 		fmt.Fprint(a.Env.Out, spec.Help(a.Env.Width))
 		return ExitOK
 	}
 	if err := applyDefaults(conf, path, spec, values); err != nil {
-		return a.fail(nil, err)
+		return a.reportResult(nil, err)
 	}
 	call := &Call{
 		App:          a,
@@ -112,17 +117,18 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 		globalValues: globals,
 		conf:         conf,
 	}
-	if a.session.inTransaction && !cmd.Transaction {
-		return a.fail(call, Exitf(ExitIllegalState, "Error: The command '%s' is not allowed in the current state",
-			strings.Join(path, " ")))
+	if a.session.inTransaction && !cmd.AllowedInTransaction {
+		return a.reportResult(call,
+			Exitf(ExitIllegalState, "Error: The command '%s' is not allowed in the current state",
+				strings.Join(path, " ")))
 	}
 	defer call.close()
-	return a.fail(call, cmd.Run(ctx, call))
+	return a.reportResult(call, cmd.Run(ctx, call))
 }
 
 // applyDefaults merges the command's defaults from the configuration files into values.
 func applyDefaults(conf config, path []string, spec *args.Spec, values *args.Values) error {
-	defaults, err := conf.listDefaults(strings.Join(path, "."))
+	defaults, err := conf.commandDefaults(strings.Join(path, "."))
 	if err != nil {
 		return err
 	}
@@ -150,14 +156,14 @@ func (a *App) resolve(words []string) (cmd *Command, path, rest []string, err er
 		if strings.HasPrefix(w, "-") {
 			return cmd, path, words[i:], nil
 		}
-		next, err := find(list, w)
+		next, err := findCommand(list, w)
 		if err != nil {
 			return nil, nil, nil, &args.Error{Prog: prog, Usage: groupUsage(prog, list, a.Env.Width), Msg: err.Error()}
 		}
 		cmd = next
 		path = append(path, cmd.Name)
 		prog += " " + cmd.Name
-		if cmd.Run != nil || cmd.Verbatim != nil {
+		if cmd.Run != nil || cmd.RunVerbatim != nil {
 			return cmd, path, words[i+1:], nil
 		}
 		list = cmd.Sub
@@ -165,7 +171,8 @@ func (a *App) resolve(words []string) (cmd *Command, path, rest []string, err er
 	return cmd, path, nil, nil
 }
 
-// runGroup handles an object without a verb by printing its help or an error.
+// runGroup handles a command line that names an object but no verb, such as "node". It prints the object's
+// help or an error.
 func (a *App) runGroup(cmd *Command, prog string, rest []string) int {
 	if len(rest) > 0 && (rest[0] == "-h" || rest[0] == "--help") {
 		fmt.Fprint(a.Env.Out, groupHelp(prog, cmd, a.Env.Width))
@@ -175,7 +182,7 @@ func (a *App) runGroup(cmd *Command, prog string, rest []string) int {
 	if len(rest) > 0 {
 		msg = "unrecognized arguments: " + strings.Join(rest, " ")
 	}
-	return a.fail(nil, &args.Error{Prog: prog, Usage: groupUsage(prog, cmd.Sub, a.Env.Width), Msg: msg})
+	return a.reportResult(nil, &args.Error{Prog: prog, Usage: groupUsage(prog, cmd.Sub, a.Env.Width), Msg: msg})
 }
 
 func (a *App) help() string {
@@ -183,16 +190,16 @@ func (a *App) help() string {
 	return text + "\n" + strings.TrimPrefix(groupHelp(a.Prog, &Command{Sub: a.Commands}, a.Env.Width), "")
 }
 
-// withCommands appends the list of commands to the usage text of an error in the global options.
-func (a *App) withCommands(err error) error {
+// withCommandList appends the list of commands to the usage text of an error in the global options.
+func (a *App) withCommandList(err error) error {
 	if e, ok := errors.AsType[*args.Error](err); ok {
-		e.Usage += args.Wrap("{"+choices(a.Commands)+"} ...", a.Env.Width-2, "       ") + "\n"
+		e.Usage += args.Wrap("{"+quotedCommandNames(a.Commands)+"} ...", a.Env.Width-2, "       ") + "\n"
 	}
 	return err
 }
 
-// fail prints err and returns the corresponding exit code. A nil error means success.
-func (a *App) fail(c *Call, err error) int {
+// reportResult prints err, if it is not nil, and returns the corresponding exit code.
+func (a *App) reportResult(c *Call, err error) int {
 	var exit *Exit
 	var usage *args.Error
 	var api *client.APIError
@@ -225,7 +232,7 @@ func (a *App) fail(c *Call, err error) int {
 	case errors.As(err, &timeout):
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)
 		return ExitTimeout
-	case c != nil && c.Globals.Curl && c.printed:
+	case c != nil && c.Globals.Curl && c.curlPrinted:
 		return ExitOK // the rest of the command depends on a response that --curl does not fetch
 	default:
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)

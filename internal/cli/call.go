@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
@@ -25,14 +25,14 @@ type Call struct {
 	Args *args.Values
 	// Path is the command's full name.
 	Path []string
-	// PlacementFirst prints the placer's decisions before the rest of a plan, for commands whose main result
-	// they are.
+	// PlacementFirst prints the placer's decisions before the rest of a plan. It is for commands that mainly
+	// report placement.
 	PlacementFirst bool
 
-	globalValues *args.Values // globalValues of the global options
+	globalValues *args.Values // the parsed global options, from which Globals is built
 	conf         config
 	ownedClient  *client.Client
-	printed      bool // a curl command was printed
+	curlPrinted  bool // a curl command was printed
 }
 
 // Prog returns the name of the binary for use in messages.
@@ -44,14 +44,14 @@ func (c *Call) Printf(format string, a ...any) { fmt.Fprintf(c.Env.Out, format, 
 // Table returns a table that honors the global options and the command's --pastable option.
 func (c *Call) Table() *table.Table {
 	plain := c.Args.Bool("pastable")
-	return table.New(table.Options{UTF8: !c.Globals.NoUTF8 && !plain, Color: c.color() && !plain})
+	return table.New(table.Options{UTF8: !c.Globals.NoUTF8 && !plain, Color: c.useColor() && !plain})
 }
 
-func (c *Call) color() bool { return !c.Globals.NoColor }
+func (c *Call) useColor() bool { return !c.Globals.NoColor }
 
 // Paint colors text if color is enabled.
 func (c *Call) Paint(text string, color table.Color) string {
-	return table.Paint(text, color, c.color())
+	return table.Paint(text, color, c.useColor())
 }
 
 // Opts returns the request options for a change: extra, plus client.DryRun if --dry-run was given.
@@ -91,7 +91,8 @@ func (c *Call) close() {
 }
 
 func (c *Call) connect() (*client.Client, error) {
-	// An unset shell variable must not send the command to the default controller.
+	// An empty --controllers, as from an unset shell variable, must not send the command to the default
+	// controller.
 	if len(c.Globals.Controllers) == 0 && c.globalValues != nil && c.globalValues.Given("controllers") {
 		return nil, Exitf(ExitArgs, "Error: --controllers is empty; specify a controller or omit the option")
 	}
@@ -158,7 +159,7 @@ func (c *Call) tlsConfig() (*tls.Config, error) {
 }
 
 // token returns the API token from the file named in the environment or, by default, from this host's token
-// file. Only some users can read the latter, so a permission error is ignored.
+// file. Only some users can read the host's token file, so a permission error on it is ignored.
 func (c *Call) token() (string, error) {
 	if name := c.Env.Getenv(client.TokenFileEnv); name != "" {
 		text, err := os.ReadFile(name)
@@ -202,8 +203,8 @@ func (c *Call) Secret(dest, prompt string) (value string, ok bool, err error) {
 	return value, true, err
 }
 
-// PromptSecret reads a secret from the terminal. If that fails, the error suggests passing the secret in the
-// named command-line argument.
+// PromptSecret reads a secret from the terminal. If that fails, the error suggests passing the secret on the
+// command line as argument.
 func (c *Call) PromptSecret(argument, prompt string) (string, error) {
 	secret, err := c.Env.ReadPassword(prompt)
 	if err != nil {
@@ -217,9 +218,9 @@ func HasFlag(flags []string, flag string) bool {
 	return slices.Contains(flags, flag)
 }
 
-// Layers parses a comma-separated list of layers. It returns nil if the option is absent, and an empty list
+// ParseLayers parses a comma-separated list of layers. It returns nil if the option is absent, and an empty list
 // if its value is empty.
-func (c *Call) Layers(dest string) ([]v1.LayerType, error) {
+func (c *Call) ParseLayers(dest string) ([]v1.LayerType, error) {
 	if !c.Args.Given(dest) {
 		return nil, nil
 	}

@@ -41,21 +41,21 @@ type Command struct {
 	Sub  []*Command
 	Args func(*args.Spec)
 	Run  func(context.Context, *Call) error
-	// Verbatim, if set, runs a command that has its own grammar. It receives the unparsed words, and Args and
-	// Run are unused.
-	Verbatim func(context.Context, *Env, []string) error
-	// Remote, if set, reports whether the words of a Verbatim command should be handled by Args and Run
-	// instead.
-	Remote func(words []string) bool
-	// Local commands need no controller and never connect.
+	// RunVerbatim, if set, runs a command that has its own grammar. It receives the unparsed words, and Args
+	// and Run are unused.
+	RunVerbatim func(context.Context, *Env, []string) error
+	// UsesController, if set, reports whether this invocation goes through the controller. It is then handled
+	// by Args and Run instead of RunVerbatim.
+	UsesController func(words []string) bool
+	// Local marks a command that needs no controller and never connects.
 	Local bool
-	// Transaction commands are allowed during a resource creation transaction.
-	Transaction bool
+	// AllowedInTransaction marks a command that may run during a resource creation transaction.
+	AllowedInTransaction bool
 }
 
-// find returns the command whose name or alias is word or, failing that, the only command whose name starts
+// findCommand returns the command whose name or alias is word or, failing that, the only command whose name starts
 // with word.
-func find(list []*Command, word string) (*Command, error) {
+func findCommand(list []*Command, word string) (*Command, error) {
 	for _, c := range list {
 		if c.Name == word || slices.Contains(c.Aliases, word) {
 			return c, nil
@@ -71,7 +71,7 @@ func find(list []*Command, word string) (*Command, error) {
 	case 1:
 		return matches[0], nil
 	case 0:
-		return nil, fmt.Errorf("invalid choice: '%s' (choose from %s)", word, choices(list))
+		return nil, fmt.Errorf("invalid choice: '%s' (choose from %s)", word, quotedCommandNames(list))
 	default:
 		names := make([]string, len(matches))
 		for i, m := range matches {
@@ -81,7 +81,7 @@ func find(list []*Command, word string) (*Command, error) {
 	}
 }
 
-func choices(list []*Command) string {
+func quotedCommandNames(list []*Command) string {
 	var out []string
 	for _, c := range list {
 		if c.Hidden {
@@ -94,8 +94,8 @@ func choices(list []*Command) string {
 	return strings.Join(out, ", ")
 }
 
-// visible returns the commands that are not hidden, sorted by name.
-func visible(list []*Command) []*Command {
+// visibleCommands returns the commands that are not hidden, sorted by name.
+func visibleCommands(list []*Command) []*Command {
 	var out []*Command
 	for _, c := range list {
 		if !c.Hidden {
@@ -109,7 +109,7 @@ func visible(list []*Command) []*Command {
 // groupUsage returns the usage text of an object.
 func groupUsage(prog string, list []*Command, width int) string {
 	var names []string
-	for _, c := range visible(list) {
+	for _, c := range visibleCommands(list) {
 		names = append(names, c.Name)
 	}
 	head := "usage: " + prog + " [-h]"
@@ -127,7 +127,7 @@ func groupHelp(prog string, c *Command, width int) string {
 		b.WriteString("\n" + args.Wrap(c.Short, width-2, "") + "\n")
 	}
 	b.WriteString("\ncommands:\n")
-	for _, s := range visible(c.Sub) {
+	for _, s := range visibleCommands(c.Sub) {
 		b.WriteString("  " + label(s) + "\n")
 		if s.Short != "" {
 			b.WriteString(args.Wrap(s.Short, width-2, "        ") + "\n")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -41,7 +41,7 @@ func (a *App) Complete(ctx context.Context, words []string) {
 
 func (a *App) candidates(ctx context.Context, before []string, partial string) []candidate {
 	global := globalSpec(a.Prog, true)
-	prefix, _, err := a.presets(before)
+	prefix, _, err := a.presetOptions(before)
 	if err != nil {
 		prefix = nil
 	}
@@ -58,7 +58,7 @@ func (a *App) candidates(ctx context.Context, before []string, partial string) [
 	}
 	cmd, path, words, err := a.resolve(rest)
 	switch {
-	case err != nil || cmd.Verbatim != nil:
+	case err != nil || cmd.RunVerbatim != nil:
 		return nil
 	case cmd.Run == nil:
 		return commandsOf(cmd.Sub)
@@ -88,7 +88,7 @@ func (a *App) candidates(ctx context.Context, before []string, partial string) [
 }
 
 func commandsOf(list []*Command) (out []candidate) {
-	for _, c := range visible(list) {
+	for _, c := range visibleCommands(list) {
 		out = append(out, candidate{c.Name, c.Short})
 	}
 	return out
@@ -114,8 +114,8 @@ func choicesOf(list []*args.Arg) (out []candidate) {
 	return out
 }
 
-// objectKinds maps arguments to the kind of object that they name. Each line has a kind followed by argument
-// keys.
+// objectKinds maps arguments to the kind of object that they name. Each line has a kind, followed by the keys
+// (Arg.Dest) of the arguments that name such an object.
 const objectKinds = `
 node      node node_name node_name_a node_name_b node_a node_b nodes target do-not-target migrate-from source-node target-node target_node exclude-nodes node_names
 resource  resource resource_name resource_names resources resource_definition resource_definition_name resource-definitions rd rscs from-resource to-resource source_resource do-not-place-with
@@ -187,17 +187,19 @@ func (c *Call) namesOf(ctx context.Context, kind string, words []string) (out []
 	}
 	switch kind {
 	case "node":
-		collect(ctx, api.Nodes.List, func(n v1.Node) { add(n.Name, strings.ToLower(string(n.ConnectionStatus))) })
+		forEachListed(ctx, api.Nodes.List, func(n v1.Node) { add(n.Name, strings.ToLower(string(n.ConnectionStatus))) })
 	case "resource":
-		collect(ctx, api.ResourceDefinitions.List, func(d v1.ResourceDefinition) {
+		forEachListed(ctx, api.ResourceDefinitions.List, func(d v1.ResourceDefinition) {
 			add(d.Name, "resource of group "+d.ResourceGroupName)
 		})
 	case "group":
-		collect(ctx, api.ResourceGroups.List, func(g v1.ResourceGroup) { add(g.Name, g.Description) })
+		forEachListed(ctx, api.ResourceGroups.List, func(g v1.ResourceGroup) { add(g.Name, g.Description) })
 	case "pool":
-		collect(ctx, api.StoragePools.View, func(p v1.StoragePool) { add(p.StoragePoolName, string(p.ProviderKind)) })
+		forEachListed(ctx, api.StoragePools.View, func(p v1.StoragePool) {
+			add(p.StoragePoolName, string(p.ProviderKind))
+		})
 	case "snapshot":
-		collect(ctx, api.Snapshots.View, func(s v1.Snapshot) {
+		forEachListed(ctx, api.Snapshots.View, func(s v1.Snapshot) {
 			if len(words) == 0 || slices.ContainsFunc(words, func(w string) bool {
 				return strings.EqualFold(w, s.ResourceName)
 			}) {
@@ -220,14 +222,16 @@ func (c *Call) namesOf(ctx context.Context, kind string, words []string) (out []
 			}
 		}
 	case "file":
-		collect(ctx, api.Files.List, func(f v1.ExternalFile) { add(f.Path, "") })
+		forEachListed(ctx, api.Files.List, func(f v1.ExternalFile) { add(f.Path, "") })
 	case "store":
-		collect(ctx, api.KeyValues.List, func(s v1.KeyValueStore) { add(s.Name, "") })
+		forEachListed(ctx, api.KeyValues.List, func(s v1.KeyValueStore) { add(s.Name, "") })
 	}
 	return out
 }
 
-func collect[T any](ctx context.Context, list func(context.Context, ...client.Option) ([]T, error), each func(T)) {
+func forEachListed[T any](
+	ctx context.Context, list func(context.Context, ...client.Option) ([]T, error), each func(T),
+) {
 	all, err := list(ctx)
 	if err != nil {
 		return

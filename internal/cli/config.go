@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// The locations of the configuration files, relative to the root directory (userConfig: to the home
-// directory).
+// The locations of the configuration files. userConfig is relative to the home directory, and the others are
+// relative to the root directory.
 const (
 	systemDropIns = "etc/linstor/linstor-client.d"
 	systemConfig  = "etc/linstor/linstor-client.conf"
@@ -54,7 +54,7 @@ func (a *App) readConfig() (config, error) {
 // and an indented line continues the previous value.
 func parseINI(text string) (config, error) {
 	c := config{}
-	section, last := "", ""
+	section, lastKey := "", ""
 	for n, line := range strings.Split(text, "\n") {
 		trimmed := strings.TrimSpace(line)
 		if trimmed == "" || strings.HasPrefix(trimmed, "#") || strings.HasPrefix(trimmed, ";") {
@@ -65,23 +65,23 @@ func parseINI(text string) (config, error) {
 			if end < 0 {
 				return nil, fmt.Errorf("line %d: missing ] after the section name", n+1)
 			}
-			section, last = trimmed[1:end], ""
+			section, lastKey = trimmed[1:end], ""
 			c[section] = map[string]string{}
 			continue
 		}
 		if section == "" {
 			return nil, fmt.Errorf("line %d: key before the first [section]", n+1)
 		}
-		if last != "" && (line[0] == ' ' || line[0] == '\t') {
-			c[section][last] += "\n" + trimmed
+		if lastKey != "" && (line[0] == ' ' || line[0] == '\t') {
+			c[section][lastKey] += "\n" + trimmed
 			continue
 		}
 		i := strings.IndexAny(trimmed, "=:")
 		if i < 0 {
 			i = len(trimmed)
 		}
-		last = strings.ToLower(strings.TrimSpace(trimmed[:i]))
-		c[section][last] = strings.TrimSpace(strings.TrimLeft(strings.TrimSpace(trimmed[i:]), "=:"))
+		lastKey = strings.ToLower(strings.TrimSpace(trimmed[:i]))
+		c[section][lastKey] = strings.TrimSpace(strings.TrimLeft(strings.TrimSpace(trimmed[i:]), "=:"))
 	}
 	return c, nil
 }
@@ -116,9 +116,9 @@ func envWords(environ []string) []string {
 	return words
 }
 
-// listDefaults returns the option defaults from a command's section, such as [node.list]. Each value is a
+// commandDefaults returns the option defaults from a command's section, such as [node.list]. Each value is a
 // JSON string, list of strings or boolean.
-func (c config) listDefaults(command string) (map[string][]string, error) {
+func (c config) commandDefaults(command string) (map[string][]string, error) {
 	out := map[string][]string{}
 	for key, raw := range c[command] {
 		key = strings.ReplaceAll(key, "_", "-")

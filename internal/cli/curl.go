@@ -14,19 +14,19 @@ import (
 // errCurl ends a command after its request has been printed.
 var errCurl = errors.New("request not sent because of --curl")
 
-// curlTransport prints requests instead of sending them. A read ends the command, because the rest of the
-// command depends on the response. A change gets an empty response, so that a command with several changes
-// prints all of them.
+// curlTransport prints requests instead of sending them. A read request ends the command, because the rest of
+// the command depends on the response. A modifying request gets an empty response, so that a command with
+// several such requests prints all of them.
 type curlTransport struct{ call *Call }
 
 // RoundTrip prints the request.
 func (t *curlTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	line, err := t.line(req)
+	line, err := t.commandLine(req)
 	if err != nil {
 		return nil, err
 	}
 	t.call.Printf("%s\n", line)
-	t.call.printed = true
+	t.call.curlPrinted = true
 	if req.Method == http.MethodGet || req.Method == http.MethodOptions {
 		return nil, fmt.Errorf("%w: %w", client.ErrStop, errCurl)
 	}
@@ -36,7 +36,7 @@ func (t *curlTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-func (t *curlTransport) line(req *http.Request) (string, error) {
+func (t *curlTransport) commandLine(req *http.Request) (string, error) {
 	words := []string{"curl", "-X", req.Method}
 	if req.Body != nil {
 		body, err := io.ReadAll(req.Body)

@@ -9,8 +9,8 @@ import (
 
 const dateLayout = "2006-01-02 15:04:05"
 
-// Date formats Unix milliseconds as local time. It returns "" for zero and negative values.
-func Date(ms int64) string {
+// FormatDate formats Unix milliseconds as local time. It returns "" for zero and negative values.
+func FormatDate(ms int64) string {
 	if ms <= 0 {
 		return ""
 	}
@@ -19,8 +19,8 @@ func Date(ms int64) string {
 
 var agePattern = regexp.MustCompile(`^(?:(\d+)d)?\s*(?:(\d+)h?)?$`)
 
-// Since parses an age, such as 1d10h or 3h, and returns the time that long before now in Unix milliseconds.
-func Since(text string, now time.Time) (int64, error) {
+// ParseAge parses an age, such as 1d10h or 3h, and returns the time that long before now in Unix milliseconds.
+func ParseAge(text string, now time.Time) (int64, error) {
 	m := agePattern.FindStringSubmatch(strings.TrimSpace(text))
 	if text == "" || m == nil {
 		return 0, Usagef("Error: '%s' is not a valid age; use days and hours, such as 1d10h or 3h", text)
@@ -44,8 +44,8 @@ func atoi(s string) (int64, error) {
 	return strconv.ParseInt(s, 10, 32)
 }
 
-// EndOfDay parses a date and returns the last second of that day in Unix milliseconds.
-func EndOfDay(text string) (int64, error) {
+// ParseEndOfDay parses a date and returns the last second of that day in Unix milliseconds.
+func ParseEndOfDay(text string) (int64, error) {
 	t, err := time.ParseInLocation("2006-01-02", text, time.Local)
 	if err != nil {
 		return 0, Usagef("Error: '%s' is not a valid date; use YYYY-MM-DD", text)
@@ -53,12 +53,12 @@ func EndOfDay(text string) (int64, error) {
 	return t.AddDate(0, 0, 1).Add(-time.Second).UnixMilli(), nil
 }
 
-// SinceOrDate parses an age, as Since does, or a timestamp whose trailing components may be omitted.
-func SinceOrDate(text string, now time.Time) (int64, error) {
+// ParseAgeOrDate parses an age, as ParseAge does, or a timestamp whose trailing components may be omitted.
+func ParseAgeOrDate(text string, now time.Time) (int64, error) {
 	for _, layout := range []string{dateLayout, "2006-01-02 15:04", "2006-01-02 15", "2006-01-02", "2006-01"} {
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			return t.UnixMilli(), nil
 		}
 	}
-	return Since(text, now)
+	return ParseAge(text, now)
 }

@@ -54,14 +54,15 @@ func (o DRBDOption) Flag() string {
 // Key returns the option's property key.
 func (o DRBDOption) Key() string { return "DrbdOptions/" + string(o.Section) + "/" + o.Name }
 
-// DRBDOptions returns the drbd-options or drbd-peer-options command of an object.
+// DRBDOptions returns the drbd-options or drbd-peer-options command of an object. The positional arguments
+// identify the object, and modify sends the change.
 func DRBDOptions(name, alias string, object []Positional, sections []Section,
 	modify func(context.Context, *Call, *client.Client, PropsPatch) (*client.Reply, error)) *Command {
 	return &Command{
 		Name: name, Aliases: []string{alias},
 		Short: "Sets DRBD options; --unset-OPTION removes an option.",
 		Args: func(s *args.Spec) {
-			declare(s, object)
+			declarePositionals(s, object)
 			for _, o := range drbdOptions() {
 				if slices.Contains(sections, o.Section) {
 					o.declare(s)
@@ -77,7 +78,7 @@ func DRBDOptions(name, alias string, object []Positional, sections []Section,
 			if err != nil {
 				return err
 			}
-			return c.Change(modify(ctx, c, api, patch))
+			return c.ShowChange(modify(ctx, c, api, patch))
 		},
 	}
 }
@@ -115,7 +116,7 @@ func drbdPatch(c *Call, sections []Section) (PropsPatch, error) {
 		case set && unset:
 			return p, Usagef("Error: You are not allowed to set and unset %s at the same time!", o.Flag())
 		case set:
-			v, err := o.value(c.Args.Str(o.Flag()))
+			v, err := o.parseValue(c.Args.Str(o.Flag()))
 			if err != nil {
 				return p, err
 			}
@@ -127,13 +128,13 @@ func drbdPatch(c *Call, sections []Section) (PropsPatch, error) {
 	return p, nil
 }
 
-// value validates and converts a value. Sizes and rates accept a unit suffix. Without a suffix they are in
-// bytes, regardless of the unit that DRBD uses.
-func (o DRBDOption) value(text string) (string, error) {
+// parseValue validates a value and converts it to DRBD's unit. Sizes and rates accept a unit suffix. Without
+// a suffix they are in bytes, regardless of the unit that DRBD uses.
+func (o DRBDOption) parseValue(text string) (string, error) {
 	if !o.Numeric || slices.Contains(o.Choices, text) {
 		return text, nil
 	}
-	v, err := o.scaled(text)
+	v, err := o.parseNumber(text)
 	if err != nil {
 		return "", err
 	}
@@ -144,8 +145,8 @@ func (o DRBDOption) value(text string) (string, error) {
 	return strconv.FormatInt(v, 10), nil
 }
 
-// perUnit returns the size of the option's unit in bytes.
-func (o DRBDOption) perUnit() int64 {
+// unitSize returns the size of the option's unit in bytes.
+func (o DRBDOption) unitSize() int64 {
 	switch o.Unit {
 	case unitKiBps:
 		return 1024
@@ -156,7 +157,7 @@ func (o DRBDOption) perUnit() int64 {
 	}
 }
 
-func (o DRBDOption) scaled(text string) (int64, error) {
+func (o DRBDOption) parseNumber(text string) (int64, error) {
 	number, suffix := splitNumber(text)
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
@@ -166,21 +167,21 @@ func (o DRBDOption) scaled(text string) (int64, error) {
 	switch {
 	case suffix == "":
 		per = 1
-	case !ok || !o.hasSize():
+	case !ok || !o.acceptsSizeSuffix():
 		return 0, Usagef("Error: --%s: '%s': invalid unit for this option", o.Flag(), text)
 	}
 	if n > math.MaxInt64/per {
 		return 0, Usagef("Error: --%s: %s is too large", o.Flag(), text)
 	}
-	v := n * per / o.perUnit()
+	v := n * per / o.unitSize()
 	if v == 0 && n > 0 {
-		return 0, Usagef("Error: --%s: %s is less than one unit of %s; a number without a unit is in bytes, "+
+		return 0, Usagef("Error: --%s: %s would be rounded down to 0 %s; a number without a unit is in bytes, "+
 			"so use a value such as %sK", o.Flag(), text, o.Unit, number)
 	}
 	return v, nil
 }
 
-// hasSize reports whether the value accepts a size suffix.
-func (o DRBDOption) hasSize() bool {
+// acceptsSizeSuffix reports whether the value accepts a size suffix.
+func (o DRBDOption) acceptsSizeSuffix() bool {
 	return slices.Contains([]string{unitBytes, unitKiBps, unitSectors, ""}, o.Unit)
 }

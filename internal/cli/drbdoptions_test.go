@@ -25,7 +25,7 @@ func TestDRBDTableIsComplete(t *testing.T) {
 		}
 	}
 	if options != 91 {
-		t.Errorf("the table has %d options", options)
+		t.Errorf("interface.tsv lists %d DRBD options, want 91", options)
 	}
 }
 
@@ -55,13 +55,13 @@ func TestDRBDOptionValue(t *testing.T) {
 		{"quorum", "majority", "majority"}, {"quorum", "3", "3"}, {"verify-alg", "sha1", "sha1"},
 	}
 	for _, tt := range tests {
-		if got, err := find(tt.name).value(tt.text); err != nil || got != tt.want {
+		if got, err := find(tt.name).parseValue(tt.text); err != nil || got != tt.want {
 			t.Errorf("%s %s: %q, %v, want %q", tt.name, tt.text, got, err, tt.want)
 		}
 	}
 	for _, bad := range [][2]string{{"max-buffers", "1"}, {"max-buffers", "x"}, {"c-min-rate", "250"},
 		{"ping-int", "1K"}, {"quorum", "99"}, {"sndbuf-size", "9999999999999T"}} {
-		if got, err := find(bad[0]).value(bad[1]); err == nil {
+		if got, err := find(bad[0]).parseValue(bad[1]); err == nil {
 			t.Errorf("%s %s: got %q, want an error", bad[0], bad[1], got)
 		}
 	}

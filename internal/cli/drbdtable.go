@@ -30,12 +30,12 @@ func drbdOptions() []DRBDOption {
 }
 
 func newDRBDOption(section Section, name string, p *prop.Property) DRBDOption {
-	o := DRBDOption{Section: section, Name: name, Choices: p.Rule.Symbols}
-	switch p.Rule.Kind {
+	o := DRBDOption{Section: section, Name: name, Choices: p.Constraint.Symbols}
+	switch p.Constraint.Kind {
 	case prop.KindYesNo:
 		o.Choices = []string{"yes", "no"}
 	case prop.KindRange, prop.KindNumberOrSymbols:
-		o.Numeric, o.Min, o.Max, o.Unit = true, p.Rule.Min, p.Rule.Max, drbdUnit(p)
+		o.Numeric, o.Min, o.Max, o.Unit = true, p.Constraint.Min, p.Constraint.Max, drbdUnit(p)
 	}
 	return o
 }
@@ -43,9 +43,9 @@ func newDRBDOption(section Section, name string, p *prop.Property) DRBDOption {
 // drbdUnit returns the unit of a numeric property's range.
 func drbdUnit(p *prop.Property) string {
 	switch {
-	case p.Rule.Scale == 'k':
+	case p.Constraint.Scale == 'k':
 		return unitKiBps
-	case p.Rule.Scale == 's':
+	case p.Constraint.Scale == 's':
 		return unitSectors
 	case p.Unit == "1/10 seconds":
 		return unitTenths

@@ -30,11 +30,11 @@ type Env struct {
 	ReadPassword func(prompt string) (string, error)
 	// Edit opens content in the user's editor and returns the result.
 	Edit func(content []byte) ([]byte, error)
-	// Satellite runs a command of the satellite binary on this host. A nonzero exit code is returned as an
+	// RunSatellite runs a command of the satellite binary on this host. A nonzero exit code is returned as an
 	// *Exit.
-	Satellite func(ctx context.Context, words []string) error
-	// Controller is like Satellite for the controller binary.
-	Controller func(ctx context.Context, words []string) error
+	RunSatellite func(ctx context.Context, words []string) error
+	// RunController is like RunSatellite for the controller binary.
+	RunController func(ctx context.Context, words []string) error
 	// LookupHost resolves a node's name.
 	LookupHost func(name string) ([]string, error)
 	// Transport replaces the HTTP transport in tests. If it is nil, the network is used.

@@ -9,30 +9,31 @@ import (
 
 // Globals holds the global options, which precede the object on the command line.
 type Globals struct {
-	NoColor     bool
-	NoUTF8      bool
-	WarnAsError bool
-	Curl        bool
-	Controllers []string
-	Machine     bool
-	V0          bool
-	Verbose     bool
-	DryRun      bool
-	Timeout     time.Duration
-	User        string
-	Password    string
-	CertFile    string
-	KeyFile     string
-	CAFile      string
+	NoColor         bool
+	NoUTF8          bool
+	WarnAsError     bool
+	Curl            bool
+	Controllers     []string
+	MachineReadable bool
+	OutputV0        bool
+	Verbose         bool
+	DryRun          bool
+	Timeout         time.Duration
+	User            string
+	Password        string
+	CertFile        string
+	KeyFile         string
+	CAFile          string
 	// AllowInsecureAuth allows a password over plain HTTP.
 	AllowInsecureAuth bool
 }
 
-const defaultTimeout = 300
+const defaultTimeoutSeconds = 300
 
-// globalSpec declares the global options. If stop is true, parsing stops at the object.
-func globalSpec(prog string, stop bool) *args.Spec {
-	s := &args.Spec{Prog: prog, StopEarly: stop}
+// globalSpec declares the global options. If stopAtCommand is true, parsing stops at the first word of the
+// command.
+func globalSpec(prog string, stopAtCommand bool) *args.Spec {
+	s := &args.Spec{Prog: prog, StopAtPositional: stopAtCommand}
 	s.Flag("--version,-v", "show the program's version number and exit")
 	s.Flag("--no-color", "disable colored output")
 	s.Flag("--no-utf8", "draw tables with ASCII characters")
@@ -62,11 +63,11 @@ func (a *App) globals(v *args.Values) Globals {
 		NoUTF8:            v.Bool("no-utf8") || !a.Env.UTF8,
 		WarnAsError:       v.Bool("warn-as-error"),
 		Curl:              v.Bool("curl"),
-		Machine:           v.Bool("machine-readable"),
-		V0:                a.Env.Getenv("LS_OUTPUT_VERSION") == "v0",
+		MachineReadable:   v.Bool("machine-readable"),
+		OutputV0:          a.Env.Getenv("LS_OUTPUT_VERSION") == "v0",
 		Verbose:           v.Bool("verbose"),
 		DryRun:            v.Bool("dry-run"),
-		Timeout:           defaultTimeout * time.Second,
+		Timeout:           defaultTimeoutSeconds * time.Second,
 		User:              v.Str("user"),
 		Password:          v.Str("password"),
 		CertFile:          v.Str("certfile"),
@@ -75,7 +76,7 @@ func (a *App) globals(v *args.Values) Globals {
 		AllowInsecureAuth: v.Bool("allow-insecure-auth"),
 	}
 	if s := v.Str("output-version"); s != "" {
-		g.V0 = s == "v0"
+		g.OutputV0 = s == "v0"
 	}
 	if v.Given("timeout") {
 		g.Timeout = time.Duration(v.Int("timeout")) * time.Second

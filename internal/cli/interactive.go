@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -15,21 +15,21 @@ import (
 type session struct {
 	active bool
 	client *client.Client
-	// inTransaction is true between create-transactional begin and commit.
+	// inTransaction is true between "create-transactional begin" and "create-transactional commit".
 	inTransaction    bool
 	terminateOnError bool
-	queue            []Queued
+	queue            []QueuedResource
 	done             bool
 }
 
-// Queued is a resource that is waiting for create-transactional commit.
-type Queued struct {
+// QueuedResource is a resource that is waiting for "create-transactional commit".
+type QueuedResource struct {
 	Resource string
 	Create   v1.ResourceCreate
 }
 
-// Begin starts a resource creation transaction.
-func (c *Call) Begin(terminateOnError bool) error {
+// BeginTransaction starts a resource creation transaction.
+func (c *Call) BeginTransaction(terminateOnError bool) error {
 	if !c.App.session.active {
 		return Exitf(ExitIllegalState, "Error: Transactions are only possible in interactive mode")
 	}
@@ -41,12 +41,12 @@ func (c *Call) Begin(terminateOnError bool) error {
 func (c *Call) InTransaction() bool { return c.App.session.inTransaction }
 
 // Enqueue adds resources to the transaction.
-func (c *Call) Enqueue(list ...Queued) {
+func (c *Call) Enqueue(list ...QueuedResource) {
 	c.App.session.queue = append(c.App.session.queue, list...)
 }
 
-// End ends the transaction and returns the queued resources.
-func (c *Call) End() ([]Queued, error) {
+// EndTransaction ends the transaction and returns the queued resources.
+func (c *Call) EndTransaction() ([]QueuedResource, error) {
 	s := &c.App.session
 	if !s.inTransaction {
 		return nil, Exitf(ExitIllegalState,
@@ -98,7 +98,7 @@ func (c *Call) Interactive(ctx context.Context) error {
 			c.Leave()
 			break
 		}
-		words, err := split(in.Text())
+		words, err := splitWords(in.Text())
 		if err != nil {
 			fmt.Fprintln(c.Env.Err, "Error:", err)
 			continue
@@ -141,7 +141,7 @@ func (a *App) CommandList(tree bool) string {
 }
 
 func writeCommands(b *strings.Builder, list []*Command, depth int, tree bool) {
-	for _, c := range visible(list) {
+	for _, c := range visibleCommands(list) {
 		fmt.Fprintf(b, "%s- %s\n", strings.Repeat("  ", depth), label(c))
 		if tree {
 			writeCommands(b, c.Sub, depth+1, tree)

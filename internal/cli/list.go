@@ -12,28 +12,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Shape selects how --machine-readable prints a response.
-type Shape int
+// JSONShape selects how --machine-readable prints a response.
+type JSONShape int
 
 // Wrapped prints the response inside an additional array, and Bare prints it unchanged.
 const (
-	Wrapped Shape = iota
+	Wrapped JSONShape = iota
 	Bare
 )
 
-// Fetch reads a list from the controller or from the --from-file file, and prints it as JSON in
-// machine-readable mode, or with show otherwise. legacy converts the list to the v0 output format; if it is
-// nil, v0 and v1 are the same.
-func Fetch[T any](c *Call, shape Shape, get func(api *client.Client, opts ...client.Option) (T, error),
+// Fetch reads a list from the controller, or from the file named by --from-file, and prints it. It prints
+// JSON in machine-readable mode, and calls show otherwise. legacy converts the list to the v0 output format;
+// if it is nil, v0 and v1 are the same.
+func Fetch[T any](c *Call, shape JSONShape, get func(api *client.Client, opts ...client.Option) (T, error),
 	legacy func(T) any, show func(T) error) error {
 	v, raw, err := Read(c, get)
 	if err != nil {
 		return err
 	}
-	if !c.Globals.Machine {
+	if !c.Globals.MachineReadable {
 		return show(v)
 	}
-	if c.Globals.V0 && legacy != nil {
+	if c.Globals.OutputV0 && legacy != nil {
 		return c.PrintJSON([]any{legacy(v)})
 	}
 	if shape == Bare {
@@ -42,7 +42,7 @@ func Fetch[T any](c *Call, shape Shape, get func(api *client.Client, opts ...cli
 	return c.PrintJSON([]json.RawMessage{raw})
 }
 
-// Read returns a value and its JSON text from the controller or from the --from-file file.
+// Read returns a value and its JSON text from the controller, or from the file named by --from-file.
 func Read[T any](c *Call, get func(api *client.Client, opts ...client.Option) (T, error)) (T, []byte, error) {
 	var v T
 	if name := c.Args.Str("from-file"); name != "" {
@@ -64,31 +64,31 @@ func Read[T any](c *Call, get func(api *client.Client, opts ...client.Option) (T
 	return v, raw, err
 }
 
-// Pastable declares -p.
-func Pastable(s *args.Spec) {
+// DeclarePastable declares --pastable.
+func DeclarePastable(s *args.Spec) {
 	s.Flag("-p,--pastable", "plain output for pasting into emails and tickets")
 }
 
-// FromFile declares --from-file.
-func FromFile(s *args.Spec) { s.Opt("--from-file", "read the JSON to display from a file") }
+// DeclareFromFile declares --from-file.
+func DeclareFromFile(s *args.Spec) { s.Opt("--from-file", "read the JSON to display from a file") }
 
-// GroupBy declares -g.
-func GroupBy(s *args.Spec, columns ...string) {
+// DeclareGroupBy declares --groupby.
+func DeclareGroupBy(s *args.Spec, columns ...string) {
 	s.Opt("-g,--groupby", "columns to sort by").OneOrMore().Choose(columns...).IgnoreCase()
 }
 
-// Props declares the server-side filter for properties.
-func Props(s *args.Spec) {
+// DeclarePropsFilter declares --props, which makes the controller filter a list by properties.
+func DeclarePropsFilter(s *args.Spec) {
 	s.Opt("--props", "show only objects with the property KEY or KEY=VALUE").OneOrMore()
 }
 
-// ShowProps declares the option that adds property columns. names is "-s,--show-props" or "--show-props".
-func ShowProps(s *args.Spec, names string) {
+// DeclareShowProps declares the option that adds property columns. names is "-s,--show-props" or "--show-props".
+func DeclareShowProps(s *args.Spec, names string) {
 	s.Opt(names, "add a column for a property: KEY or KEY=TITLE").OneOrMore()
 }
 
-// PropColumns adds the columns of --show-props to a table.
-func (c *Call) PropColumns(t *table.Table) {
+// AddPropColumns adds the columns of --show-props to a table.
+func (c *Call) AddPropColumns(t *table.Table) {
 	for _, p := range c.Args.List("show-props") {
 		key, title, ok := strings.Cut(p, "=")
 		if !ok {

@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
 // showPlan prints the result of a dry run.
 func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
 	if c.PlacementFirst {
-		if err := c.planPlacement(p.Placement); err != nil {
+		if err := c.showPlacement(p.Placement); err != nil {
 			return err
 		}
 		c.Printf("\n")
@@ -27,16 +27,16 @@ func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 	if len(p.Changes) == 0 && len(p.Nodes) == 0 && len(p.Placement) == 0 {
 		c.Printf("Nothing would be changed.\n")
 	}
-	c.planChanges(p.Changes)
+	c.showPlanChanges(p.Changes)
 	for _, n := range p.Nodes {
-		c.PlanNode(n)
+		c.ShowNodePlan(n)
 	}
-	c.planRedundancy(p.Redundancy)
+	c.showRedundancyChanges(p.Redundancy)
 	if !c.PlacementFirst {
 		if len(p.Placement) > 0 {
 			c.Printf("\n")
 		}
-		if err := c.planPlacement(p.Placement); err != nil {
+		if err := c.showPlacement(p.Placement); err != nil {
 			return err
 		}
 	}
@@ -46,7 +46,7 @@ func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 	return nil
 }
 
-func (c *Call) planChanges(changes []v1.PlanChange) {
+func (c *Call) showPlanChanges(changes []v1.PlanChange) {
 	if len(changes) == 0 {
 		return
 	}
@@ -72,8 +72,8 @@ func (c *Call) planChanges(changes []v1.PlanChange) {
 	}
 }
 
-// PlanNode prints the steps of one node.
-func (c *Call) PlanNode(n v1.NodePlan) {
+// ShowNodePlan prints the steps of one node.
+func (c *Call) ShowNodePlan(n v1.NodePlan) {
 	switch {
 	case !n.Reachable:
 		c.Printf("\nNode %s: %s\n", n.Node, c.Paint(strings.TrimSpace("cannot be queried. "+n.Reason), table.Red))
@@ -111,7 +111,7 @@ func (c *Call) PlanNode(n v1.NodePlan) {
 	}
 }
 
-func (c *Call) planRedundancy(changes []v1.RedundancyChange) {
+func (c *Call) showRedundancyChanges(changes []v1.RedundancyChange) {
 	if len(changes) == 0 {
 		return
 	}
@@ -124,12 +124,12 @@ func (c *Call) planRedundancy(changes []v1.RedundancyChange) {
 	}
 }
 
-func (c *Call) planPlacement(list []v1.PlacementDecision) error {
+func (c *Call) showPlacement(list []v1.PlacementDecision) error {
 	if len(list) == 0 {
 		return nil
 	}
 	c.Printf("Placement:\n")
-	t := c.Table().Fit(c.Env.Width).Columns("Node", "StoragePool", "Decision").Right("Score").Columns("Reason")
+	t := c.Table().Fit(c.Env.Width).Columns("Node", "StoragePool", "Decision").RightColumns("Score").Columns("Reason")
 	for _, v := range list {
 		color := table.None
 		switch strings.ToLower(v.Decision) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -17,7 +17,7 @@ type Positional struct{ Name, Help string }
 // Pos returns a Positional.
 func Pos(name, help string) Positional { return Positional{name, help} }
 
-func declare(s *args.Spec, list []Positional) {
+func declarePositionals(s *args.Spec, list []Positional) {
 	for _, p := range list {
 		s.Pos(p.Name, p.Help)
 	}
@@ -38,7 +38,7 @@ func SetProperty(
 		Name: "set-property", Aliases: []string{"sp"},
 		Short: "Sets a property, or removes it if no value is given.",
 		Args: func(s *args.Spec) {
-			declare(s, object)
+			declarePositionals(s, object)
 			s.Flag("--aux", "prefix the key with Aux/")
 			s.Pos("key", "property key")
 			s.Pos("value", "new value; omit it to remove the property").Optional()
@@ -56,7 +56,7 @@ func SetProperty(
 			if err != nil {
 				return err
 			}
-			return c.Change(modify(ctx, c, api, patch))
+			return c.ShowChange(modify(ctx, c, api, patch))
 		},
 	}
 }
@@ -70,10 +70,10 @@ func ListProperties(
 		Name: "list-properties", Aliases: []string{"lp"},
 		Short: "Prints the properties that are set.",
 		Args: func(s *args.Spec) {
-			declare(s, object)
-			Pastable(s)
+			declarePositionals(s, object)
+			DeclarePastable(s)
 			if fromFile {
-				FromFile(s)
+				DeclareFromFile(s)
 			}
 		},
 		Run: func(ctx context.Context, c *Call) error {
@@ -91,10 +91,10 @@ type keyValue struct {
 	Value string `json:"value"`
 }
 
-// ShowProps prints properties, sorted by key.
+// DeclareShowProps prints properties, sorted by key.
 func (c *Call) ShowProps(props map[string]string) error {
 	keys := slices.Sorted(maps.Keys(props))
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		list := []keyValue{}
 		for _, k := range keys {
 			list = append(list, keyValue{k, props[k]})
@@ -103,7 +103,7 @@ func (c *Call) ShowProps(props map[string]string) error {
 	}
 	t := c.Table().Columns("Key", "Value")
 	for _, k := range keys {
-		t.Strings(k, props[k])
+		t.TextRow(k, props[k])
 	}
 	return t.Render(c.Env.Out)
 }
@@ -123,8 +123,8 @@ func FindByName[T any](list []T, kind, want string, name func(T) string) (T, err
 // SameName reports whether two object names are equal, ignoring case.
 func SameName(a, b string) bool { return strings.EqualFold(a, b) }
 
-// InsertNumber inserts a positional argument for a volume number at the given index.
-func InsertNumber(s *args.Spec, at int, name string) {
+// InsertVolumeNumber inserts a positional argument for a volume number at the given index.
+func InsertVolumeNumber(s *args.Spec, at int, name string) {
 	s.InsertPos(at, name, "volume number").Range(0, maxVolumeNumber)
 }
 

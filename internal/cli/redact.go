@@ -20,12 +20,12 @@ func redact(path string, body []byte) string {
 	if strings.HasSuffix(path, "/encryption/passphrase") && len(body) > 0 && body[0] == '"' {
 		return `"` + redactedWord + `"`
 	}
-	hasAny := func(f string) bool { return strings.Contains(string(body), `"`+f+`"`) }
+	bodyHasField := func(f string) bool { return strings.Contains(string(body), `"`+f+`"`) }
 	var v any
-	if !slices.ContainsFunc(secretFields, hasAny) || json.Unmarshal(body, &v) != nil || !maskSecrets(v) {
+	if !slices.ContainsFunc(secretFields, bodyHasField) || json.Unmarshal(body, &v) != nil || !maskSecrets(v) {
 		return string(body)
 	}
-	// Encoding a decoded value cannot fail.
+	// Marshaling a value that was just unmarshaled cannot fail.
 	out, _ := json.Marshal(v)
 	return string(out)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Described is a command with its arguments, for generating reference documentation.
-type Described struct {
+// CommandDescription is a command with its arguments, for generating reference documentation.
+type CommandDescription struct {
 	// Path is the command's full name.
 	Path []string
 	*Command
@@ -16,12 +16,12 @@ type Described struct {
 }
 
 // Describe lists all visible commands in depth-first order, each after its parent.
-func Describe(list []*Command) []Described { return describe(nil, list) }
+func Describe(list []*Command) []CommandDescription { return describe(nil, list) }
 
-func describe(path []string, list []*Command) (out []Described) {
-	for _, c := range visible(list) {
+func describe(path []string, list []*Command) (out []CommandDescription) {
+	for _, c := range visibleCommands(list) {
 		here := append(slices.Clip(path), c.Name)
-		d := Described{Path: here, Command: c}
+		d := CommandDescription{Path: here, Command: c}
 		if c.Run != nil {
 			d.Spec = &args.Spec{}
 			if c.Args != nil {
@@ -44,7 +44,7 @@ func PathOf(list []*Command, words []string) (path []string) {
 		return nil
 	}
 	for _, w := range rest {
-		next, err := find(list, w)
+		next, err := findCommand(list, w)
 		if err != nil {
 			return path
 		}

@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Change prints the reply to one change and returns the command's result.
-func (c *Call) Change(r *client.Reply, err error) error {
-	return c.Each([]string{""}, func(string) (*client.Reply, error) { return r, err })
+// ShowChange prints the reply to one modifying request and returns the command's result.
+func (c *Call) ShowChange(r *client.Reply, err error) error {
+	return c.ChangeEach([]string{""}, func(string) (*client.Reply, error) { return r, err })
 }
 
-// Each applies one change per name and prints all replies together. An error response to one change does not
-// prevent the remaining changes.
-func (c *Call) Each(names []string, change func(name string) (*client.Reply, error)) error {
+// ChangeEach calls change once per name and prints all replies together. An error response to one change does
+// not prevent the remaining changes.
+func (c *Call) ChangeEach(names []string, change func(name string) (*client.Reply, error)) error {
 	var rcs []v1.ApiCallRc
 	var raw []json.RawMessage
 	for _, name := range names {
@@ -63,13 +63,13 @@ func (c *Call) showAPIError(e *client.APIError) int {
 		fmt.Fprintf(c.Env.Err, "Error: HTTP-Status(%d)/%s\n", e.Status, e.Error())
 		return ExitUnknown
 	}
-	return c.App.fail(c, c.showReplies(e.RCs, rawList(e.Raw)))
+	return c.App.reportResult(c, c.showReplies(e.RCs, rawList(e.Raw)))
 }
 
 // showReplies prints messages. It returns an Exit if they include an error or, with --warn-as-error, a
 // warning.
 func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		if len(raw) == 0 {
 			raw = []json.RawMessage{}
 		}
@@ -99,7 +99,8 @@ func (c *Call) ShowReply(rc v1.ApiCallRc) {
 	case rc.RetCode.IsInfo():
 		tag, color = "INFO", table.Blue
 	}
-	// The newline is inside the colored part because scripts compare this exact text.
+	// The newline is inside the colored part, as in the linstor client, because scripts compare this exact
+	// text.
 	c.Printf("%s", c.Paint(tag+":\n", color))
 	if rc.Cause != "" || rc.Correction != "" || rc.Details != "" {
 		c.Printf("Description:\n")

@@ -4,17 +4,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// SelectOptions declares the options that select nodes and pools. count, layers and providers are the names
-// of the options for the replica count, the layers and the providers. An option with an empty name is not
-// declared.
-func SelectOptions(s *args.Spec, count, layers, providers string) {
+// DeclareSelectOptions declares the options that select nodes and pools. count, layers and providers are the
+// names of the options for the replica count, the layers and the providers. An option with an empty name is
+// not declared.
+func DeclareSelectOptions(s *args.Spec, count, layers, providers string) {
 	if count != "" {
-		s.Opt(count, "number of replicas: N, or +N for N more, or max for all nodes").Metavar("REPLICA_COUNT")
+		s.Opt(count, "number of replicas: N, +N to add N replicas, or max for all nodes").Metavar("REPLICA_COUNT")
 	}
 	if layers != "" {
 		s.Opt(layers, "comma-separated layers from top to bottom, such as drbd,luks,storage")
@@ -37,11 +37,11 @@ func SelectOptions(s *args.Spec, count, layers, providers string) {
 		Choose("true", "false").IgnoreCase()
 }
 
-// SelectFilter reads the options that SelectOptions declared. Absent options are omitted from the filter, so
+// SelectFilter reads the options that DeclareSelectOptions declared. Absent options are omitted from the filter, so
 // that the controller keeps their current values.
 func (c *Call) SelectFilter(count string) (*v1.AutoSelectFilter, error) {
 	f := &v1.AutoSelectFilter{}
-	if err := c.placeCount(f, count); err != nil {
+	if err := c.setPlaceCount(f, count); err != nil {
 		return nil, err
 	}
 	list := func(dest string, dst *[]string) {
@@ -58,19 +58,19 @@ func (c *Call) SelectFilter(count string) (*v1.AutoSelectFilter, error) {
 	}
 	list("replicas-on-same", &f.ReplicasOnSame)
 	list("replicas-on-different", &f.ReplicasOnDifferent)
-	addAux(f.ReplicasOnSame)
-	addAux(f.ReplicasOnDifferent)
-	if err := c.xReplicas(f); err != nil {
+	addAuxPrefix(f.ReplicasOnSame)
+	addAuxPrefix(f.ReplicasOnDifferent)
+	if err := c.setXReplicasOnDifferent(f); err != nil {
 		return nil, err
 	}
 	if c.Args.Given("diskless-on-remaining") {
 		on := c.Args.Str("diskless-on-remaining") != "false"
 		f.DisklessOnRemaining = &on
 	}
-	return f, c.layersAndProviders(f)
+	return f, c.setLayersAndProviders(f)
 }
 
-func (c *Call) placeCount(f *v1.AutoSelectFilter, dest string) error {
+func (c *Call) setPlaceCount(f *v1.AutoSelectFilter, dest string) error {
 	if !c.Args.Given(dest) {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (c *Call) placeCount(f *v1.AutoSelectFilter, dest string) error {
 	return nil
 }
 
-func addAux(keys []string) {
+func addAuxPrefix(keys []string) {
 	for i, k := range keys {
 		if k != "" && !strings.HasPrefix(k, "Aux/") {
 			keys[i] = "Aux/" + k
@@ -102,7 +102,7 @@ func addAux(keys []string) {
 	}
 }
 
-func (c *Call) xReplicas(f *v1.AutoSelectFilter) error {
+func (c *Call) setXReplicasOnDifferent(f *v1.AutoSelectFilter) error {
 	if !c.Args.Given("x-replicas-on-different") {
 		return nil
 	}
@@ -117,14 +117,14 @@ func (c *Call) xReplicas(f *v1.AutoSelectFilter) error {
 			return Usagef("Error: --x-replicas-on-different: '%s' is not a number", pairs[i+1])
 		}
 		key := []string{pairs[i]}
-		addAux(key)
+		addAuxPrefix(key)
 		f.XReplicasOnDifferentMap[key[0]] = v1.FlexInt(n)
 	}
 	return nil
 }
 
-// providers returns the names that --providers accepts.
-func providers() []string {
+// providerNames returns the names that --providers accepts.
+func providerNames() []string {
 	var out []string
 	for _, k := range capability.Pools(0) {
 		out = append(out, string(k.Kind))
@@ -132,8 +132,8 @@ func providers() []string {
 	return out
 }
 
-func (c *Call) layersAndProviders(f *v1.AutoSelectFilter) error {
-	layers, err := c.Layers("layer-list")
+func (c *Call) setLayersAndProviders(f *v1.AutoSelectFilter) error {
+	layers, err := c.ParseLayers("layer-list")
 	if err != nil {
 		return err
 	}
@@ -151,9 +151,9 @@ func (c *Call) layersAndProviders(f *v1.AutoSelectFilter) error {
 		if name = strings.ToUpper(strings.TrimSpace(name)); name == "" {
 			continue
 		}
-		if !HasFlag(providers(), name) {
+		if !HasFlag(providerNames(), name) {
 			return Usagef("Error: Storage provider '%s' not valid. Possible storage providers: %s",
-				name, strings.Join(providers(), ","))
+				name, strings.Join(providerNames(), ","))
 		}
 		f.ProviderList = append(f.ProviderList, name)
 	}

@@ -70,8 +70,8 @@ func splitNumber(text string) (number, suffix string) {
 	return text[:end], strings.TrimSpace(text[end:])
 }
 
-// SizeArg parses a volume size argument. The default unit is GiB.
-func SizeArg(text string) (int64, error) {
+// ParseSizeArg parses a volume size argument. The default unit is GiB.
+func ParseSizeArg(text string) (int64, error) {
 	n, err := ParseSize(text, "GiB")
 	if err != nil {
 		return 0, Usagef("Error: %s", err)
@@ -79,8 +79,8 @@ func SizeArg(text string) (int64, error) {
 	return n, nil
 }
 
-// IntList formats numbers and joins them with sep.
-func IntList[T ~int32 | ~int64](list []T, sep string) string {
+// JoinInts formats numbers and joins them with sep.
+func JoinInts[T ~int32 | ~int64](list []T, sep string) string {
 	out := make([]string, len(list))
 	for i, n := range list {
 		out[i] = strconv.FormatInt(int64(n), 10)

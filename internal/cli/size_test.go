@@ -39,7 +39,7 @@ func TestFormatSize(t *testing.T) {
 	}
 }
 
-func TestSince(t *testing.T) {
+func TestParseAge(t *testing.T) {
 	now := time.Date(2026, 5, 2, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Duration{
 		"3h":    3 * time.Hour,
@@ -47,13 +47,13 @@ func TestSince(t *testing.T) {
 		"1d10h": 34 * time.Hour,
 		"5":     5 * time.Hour,
 	} {
-		if got, err := cli.Since(text, now); err != nil || got != now.Add(-want).UnixMilli() {
-			t.Errorf("Since(%q) = %d, %v", text, got, err)
+		if got, err := cli.ParseAge(text, now); err != nil || got != now.Add(-want).UnixMilli() {
+			t.Errorf("ParseAge(%q) = %d, %v", text, got, err)
 		}
 	}
 	for _, bad := range []string{"", "foo", "1w", "-1d"} {
-		if _, err := cli.Since(bad, now); err == nil {
-			t.Errorf("Since(%q) succeeded, want an error", bad)
+		if _, err := cli.ParseAge(bad, now); err == nil {
+			t.Errorf("ParseAge(%q) succeeded, want an error", bad)
 		}
 	}
 }

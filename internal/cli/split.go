@@ -6,9 +6,9 @@ import (
 	"unicode"
 )
 
-// split splits a line into words as a shell does. Quotes keep spaces inside a word, and a backslash escapes
+// splitWords splits a line into words as a shell does. Quotes keep spaces inside a word, and a backslash escapes
 // the next character.
-func split(line string) ([]string, error) {
+func splitWords(line string) ([]string, error) {
 	var out []string
 	var word strings.Builder
 	quote, inWord, escaped := rune(0), false, false

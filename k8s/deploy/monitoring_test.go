@@ -16,7 +16,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 	"github.com/holdfast-storage/holdfast/test/tools"
@@ -37,7 +37,7 @@ func readYAML(t *testing.T, name string, into any) {
 func scrapeMetrics(t *testing.T) (healthy, broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
-		c.Network, c.Rescan = simhost.NewNetwork(), time.Minute
+		c.Network, c.RescanInterval = simhost.NewNetwork(), time.Minute
 		c.StartController()
 		defer c.Close()
 		scrape := func() string {
@@ -68,16 +68,16 @@ func scrapeMetrics(t *testing.T) (healthy, broken string) {
 
 		c.Must("DELETE", "/v1/resource-definitions/lost/resources/n2", nil)
 		c.Node("n3").DRBD.FailDisk("web", 0)
-		scrape() // the controller marks the disk as failed, so the satellite does not reattach it
-		err := c.Node("n1").Machine.Hold("/dev/drbd1000")
+		scrape() // lets time pass, so that the controller marks the disk as failed and it is not reattached
+		err := c.Node("n1").Machine.HoldOpen("/dev/drbd1000")
 		c.Network.Isolate("n1")
-		if err = errors.Join(err, c.Node("n2").Machine.WriteThrough("/dev/drbd1001", 4096, "new")); err != nil {
+		if err = errors.Join(err, c.Node("n2").Machine.WriteAndAllocate("/dev/drbd1001", 4096, "new")); err != nil {
 			t.Fatal(err)
 		}
 		c.Node("n2").Machine.Fill("/pool", 1<<20)
 		c.Node("n5").Machine.RemoveDir("/pool")
 		c.Node("n4").Stop()
-		// Only a bug produces an error report, so fake the counter.
+		// Only a bug produces an error report, so the test fakes the counter.
 		broken = strings.Replace(scrape(), "linstor_error_reports_count 0", "linstor_error_reports_count 1", 1)
 	})
 	return healthy, broken
@@ -107,6 +107,8 @@ func TestAlertsFire(t *testing.T) {
 	var rules struct{ Spec object }
 	readYAML(t, "monitoring/rules.yaml", &rules)
 	healthy, broken := scrapeMetrics(t)
+	// values holds each series for the two hours in promtool's notation: "V+0x59" is 60 samples of the value V, and
+	// "_x60" is 60 missing samples.
 	values := map[string]*[2]string{}
 	for hour, text := range []string{healthy, broken} {
 		for _, m := range regexp.MustCompile(`(?m)^((?:linstor|holdfast)_.*) (\S+)$`).FindAllStringSubmatch(text, -1) {

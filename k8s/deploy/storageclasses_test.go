@@ -90,8 +90,8 @@ func TestStorageClassPolicy(t *testing.T) {
 			continue
 		}
 		names := strings.Fields(strings.NewReplacer("[", "", "]", "", "'", "", ",", " ").Replace(v.Expression))
-		if !reflect.DeepEqual(names, class.Names()) {
-			t.Errorf("the policy knows the parameters %v, but the driver knows %v", names, class.Names())
+		if !reflect.DeepEqual(names, class.ParameterNames()) {
+			t.Errorf("the policy knows the parameters %v, but the driver knows %v", names, class.ParameterNames())
 		}
 	}
 }

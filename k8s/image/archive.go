@@ -144,7 +144,8 @@ func writeFile(path string, write func(io.Writer) error) error {
 	return os.Rename(f.Name(), path)
 }
 
-func compressed(w io.Writer, write func(io.Writer) error) error {
+// writeGzip calls write with a writer that compresses into w.
+func writeGzip(w io.Writer, write func(io.Writer) error) error {
 	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ import (
 const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 // builder holds the settings of the build command.
-type builder struct{ bin, out, tag, cache, mirror string }
+type builder struct{ binDir, outDir, tag, cacheDir, mirror string }
 
 // file is an entry of a layer: a symbolic link, or a regular file.
 type file struct {
@@ -44,7 +44,7 @@ func (b builder) build(ctx context.Context, architectures, only []string) error 
 	for _, d := range all {
 		var images []v1.Image
 		for _, arch := range architectures {
-			files, err := d.addedFiles(filepath.Join(b.bin, arch), arch)
+			files, err := d.addedFiles(filepath.Join(b.binDir, arch), arch)
 			if err != nil {
 				return fmt.Errorf("%s: %w", d.name, err)
 			}
@@ -60,7 +60,7 @@ func (b builder) build(ctx context.Context, architectures, only []string) error 
 			}
 			images = append(images, image)
 		}
-		archive := filepath.Join(b.out, d.name+".tar")
+		archive := filepath.Join(b.outDir, d.name+".tar")
 		if err := writeArchive(archive, d.name+":"+b.tag, images); err != nil {
 			return fmt.Errorf("cannot write %s: %w", archive, err)
 		}
@@ -69,15 +69,15 @@ func (b builder) build(ctx context.Context, architectures, only []string) error 
 	return nil
 }
 
-func selectDefinitions(only []string) ([]definition, error) {
+func selectDefinitions(only []string) ([]imageDefinition, error) {
 	if len(only) == 0 {
-		return definitions(), nil
+		return imageDefinitions(), nil
 	}
-	known := map[string]definition{}
-	for _, d := range definitions() {
+	known := map[string]imageDefinition{}
+	for _, d := range imageDefinitions() {
 		known[d.name] = d
 	}
-	var out []definition
+	var out []imageDefinition
 	for _, name := range only {
 		d, ok := known[name]
 		if !ok {
@@ -90,7 +90,7 @@ func selectDefinitions(only []string) ([]definition, error) {
 }
 
 // addedFiles returns the files that an image adds to its base, by path.
-func (d definition) addedFiles(bin, arch string) (map[string]file, error) {
+func (d imageDefinition) addedFiles(bin, arch string) (map[string]file, error) {
 	machine, ok := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]
 	if !ok {
 		return nil, fmt.Errorf("architecture %q is not supported; use amd64 or arm64", arch)
@@ -115,7 +115,7 @@ func (d definition) addedFiles(bin, arch string) (map[string]file, error) {
 	return files, nil
 }
 
-func (d definition) assemble(root rootFS, files map[string]file, arch string) (v1.Image, error) {
+func (d imageDefinition) assemble(root rootFS, files map[string]file, arch string) (v1.Image, error) {
 	missing := slices.DeleteFunc(slices.Clone(d.tools), func(tool string) bool { return root.executables[tool] })
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("base %s is missing %s; add the packages to it",
@@ -145,7 +145,7 @@ func imageOf(arch, entry string, env []string, layers ...v1.Layer) (v1.Image, er
 // layerOf packs files sorted by path and without timestamps, so that builds are reproducible.
 func layerOf(files map[string]file) (v1.Layer, error) {
 	var packed bytes.Buffer
-	err := compressed(&packed, func(w io.Writer) error {
+	err := writeGzip(&packed, func(w io.Writer) error {
 		t := tar.NewWriter(w)
 		for _, path := range slices.Sorted(maps.Keys(files)) {
 			if err := addFile(t, path, files[path]); err != nil {
@@ -161,8 +161,8 @@ func layerOf(files map[string]file) (v1.Layer, error) {
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
 }
 
-// wrap builds an image from the binary at the first path and the files at the other paths.
-func wrap(name, out string, paths []string) error {
+// wrapBinary builds an image from the binary at the first path and the files at the other paths.
+func wrapBinary(name, out string, paths []string) error {
 	if name == "" || len(paths) == 0 {
 		return errors.New("usage: image wrap -name NAME:TAG -out DIR BINARY [FILE...]")
 	}

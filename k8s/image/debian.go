@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-const suite = "bookworm"
+const debianSuite = "bookworm"
 
 // rootFS is a base that has been built for one architecture.
 type rootFS struct {
@@ -30,27 +30,28 @@ type rootFS struct {
 
 // bootstrapArguments returns the arguments for mmdebstrap, which writes the root file system to standard
 // output.
-func bootstrapArguments(b base, arch, mirror string) []string {
+func bootstrapArguments(b baseImage, arch, mirror string) []string {
 	return []string{
 		"--quiet", "--variant=essential", "--format=tar", "--skip=output/dev", "--architectures=" + arch,
 		"--include=" + strings.Join(b.packages, ","),
 		"--dpkgopt=path-exclude=/usr/share/doc/*", "--dpkgopt=path-include=/usr/share/doc/*/copyright",
 		"--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/info/*",
 		"--dpkgopt=path-exclude=/usr/share/locale/*",
-		// The first two files come from the build host, and the others must differ between nodes.
+		// resolv.conf and hostname are copies of the build host's files. The other files hold IDs that must
+		// differ between nodes.
 		`--customize-hook=cd "$1/etc" && rm -f resolv.conf hostname machine-id hostid nvme/hostnqn nvme/hostid`,
-		suite, "-",
-		"deb " + mirror + "/debian " + suite + " main contrib",
-		"deb " + mirror + "/debian " + suite + "-updates main",
-		"deb " + mirror + "/debian-security " + suite + "-security main",
+		debianSuite, "-",
+		"deb " + mirror + "/debian " + debianSuite + " main contrib",
+		"deb " + mirror + "/debian " + debianSuite + "-updates main",
+		"deb " + mirror + "/debian-security " + debianSuite + "-security main",
 	}
 }
 
 // bootstrap builds a base unless it is in the cache.
-func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS, error) {
+func (b builder) bootstrap(ctx context.Context, from baseImage, arch string) (rootFS, error) {
 	args := bootstrapArguments(from, arch, b.mirror)
 	key := sha256.Sum256([]byte(strings.Join(args, "\n")))
-	file := filepath.Join(b.cache, fmt.Sprintf("%s-%s-%x.tar.gz", from.name, arch, key[:6]))
+	file := filepath.Join(b.cacheDir, fmt.Sprintf("%s-%s-%x.tar.gz", from.name, arch, key[:6]))
 	if _, err := os.Stat(file); err != nil {
 		fmt.Fprintf(os.Stderr, "image: installing the Debian packages of base %s for %s\n", from.name, arch)
 		if err := runBootstrap(ctx, args, file); err != nil {
@@ -62,7 +63,7 @@ func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS,
 	if err != nil {
 		return rootFS{}, fmt.Errorf("cannot read %s: %w", file, err)
 	}
-	names, err := executables(layer)
+	names, err := listExecutables(layer)
 	if err != nil {
 		return rootFS{}, fmt.Errorf("cannot read %s: %w", file, err)
 	}
@@ -71,7 +72,7 @@ func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS,
 
 func runBootstrap(ctx context.Context, args []string, file string) error {
 	return writeFile(file, func(w io.Writer) error {
-		return compressed(w, func(w io.Writer) error {
+		return writeGzip(w, func(w io.Writer) error {
 			c := exec.CommandContext(ctx, "mmdebstrap", args...)
 			c.Stdout, c.Stderr = w, os.Stderr
 			// mmdebstrap unmounts its root file system on SIGINT.
@@ -81,7 +82,7 @@ func runBootstrap(ctx context.Context, args []string, file string) error {
 	})
 }
 
-func executables(layer v1.Layer) (map[string]bool, error) {
+func listExecutables(layer v1.Layer) (map[string]bool, error) {
 	content, err := layer.Uncompressed()
 	if err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func TestPush(t *testing.T) {
 		check(t, validate.Image(image))
 		layers, err := image.Layers()
 		check(t, err)
-		if tools, err := executables(layers[0]); err != nil || len(tools) != 1 || !tools[arch] {
+		if tools, err := listExecutables(layers[0]); err != nil || len(tools) != 1 || !tools[arch] {
 			t.Errorf("the image for %s has %v, %v", arch, tools, err)
 		}
 	}
@@ -80,9 +80,9 @@ func TestBadInput(t *testing.T) {
 	self, err := os.Executable()
 	check(t, err)
 	check(t, os.Symlink(self, filepath.Join(bin, "app")))
-	d := definition{
+	d := imageDefinition{
 		name:     "app",
-		base:     base{name: "small"},
+		base:     baseImage{name: "small"},
 		binaries: []string{"app"},
 		tools:    []string{"lvs", "lvextend"},
 	}

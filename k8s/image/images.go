@@ -1,16 +1,16 @@
 package main
 
-// base is a Debian root file system that several images share as their first layer.
-type base struct {
+// baseImage is a Debian root file system that several images share as their first layer.
+type baseImage struct {
 	name string
 	// packages are installed in addition to Debian's essential packages.
 	packages []string
 }
 
-// definition describes one image.
-type definition struct {
+// imageDefinition describes one image.
+type imageDefinition struct {
 	name string
-	base base
+	base baseImage
 	// binaries lists the Holdfast binaries in the image. The first is the entry point.
 	binaries []string
 	// links maps the paths of symbolic links to their targets, and files maps the paths of files to their
@@ -21,8 +21,9 @@ type definition struct {
 	tools []string
 }
 
-// lvmConfig makes LVM independent of the host's udev rules and daemons. A container cannot wait for
-// udev: the host may have no rule that completes the wait, and its semaphores are in another namespace.
+// lvmConfig makes LVM independent of the host's udev rules and daemons. LVM in a container cannot wait for
+// udev: the host may have no udev rule that signals completion, and the semaphores for that signal are in
+// another IPC namespace.
 const lvmConfig = `devices {
 	obtain_device_list_from_udev = 0
 	external_device_info_source = "none"
@@ -36,21 +37,21 @@ activation {
 }
 `
 
-// withoutUdev makes cryptsetup and dmsetup independent of udev. They then create their device nodes
+// disableUdevEnv makes cryptsetup and dmsetup independent of udev. They then create their device nodes
 // themselves.
-const withoutUdev = "DM_DISABLE_UDEV=1"
+const disableUdevEnv = "DM_DISABLE_UDEV=1"
 
-func definitions() []definition {
-	minimal := base{name: "minimal", packages: []string{"ca-certificates"}}
-	nfs := base{name: "nfs", packages: []string{"nfs-ganesha", "nfs-ganesha-vfs"}}
-	storage := base{name: "storage", packages: []string{
+func imageDefinitions() []imageDefinition {
+	minimal := baseImage{name: "minimal", packages: []string{"ca-certificates"}}
+	nfs := baseImage{name: "nfs", packages: []string{"nfs-ganesha", "nfs-ganesha-vfs"}}
+	storage := baseImage{name: "storage", packages: []string{
 		"bcache-tools", "btrfs-progs", "ca-certificates", "cryptsetup-bin", "dmsetup", "drbd-utils", "e2fsprogs",
 		"iproute2", "kmod", "lvm2", "mount", "nvme-cli", "procps", "socat", "thin-provisioning-tools", "udev",
 		"xfsprogs", "zfsutils-linux", "zstd",
 	}}
 	client := map[string]string{"usr/bin/linstor": "holdfast"}
 	lvm := map[string]string{"etc/lvm/lvmlocal.conf": lvmConfig}
-	return []definition{
+	return []imageDefinition{
 		{
 			name:     "holdfast-controller",
 			base:     minimal,
@@ -65,12 +66,12 @@ func definitions() []definition {
 		{name: "holdfast-nfs", base: nfs, binaries: []string{"holdfast-nfs"}, tools: []string{"ganesha.nfsd"},
 			links: map[string]string{"etc/mtab": "/proc/self/mounts"}},
 		{name: "holdfast-pools", base: storage, binaries: []string{"holdfast-pools"}, tools: []string{"lvs", "vgs"},
-			files: lvm, env: []string{withoutUdev}},
+			files: lvm, env: []string{disableUdevEnv}},
 		{name: "holdfast-csi", base: storage, binaries: []string{"holdfast-csi"},
 			tools: []string{"e2fsck", "mount", "resize2fs", "umount", "xfs_growfs", "xfs_io", "xfs_logprint"}},
 		{name: "holdfast-satellite", base: storage, binaries: []string{"holdfast-satellite", "holdfast"}, links: client,
 			files: lvm, tools: satelliteTools(),
-			env: []string{withoutUdev, "HOLDFAST_SATELLITE_STATE_DIRECTORY=/var/lib/linstor.d/holdfast-satellite"}},
+			env: []string{disableUdevEnv, "HOLDFAST_SATELLITE_STATE_DIRECTORY=/var/lib/linstor.d/holdfast-satellite"}},
 	}
 }
 

@@ -44,10 +44,11 @@ func run(ctx context.Context, args []string) error {
 	switch args[0] {
 	case "build":
 		var b builder
-		flags.StringVar(&b.bin, "bin", "bin", "directory with a subdirectory of binaries for each architecture")
-		flags.StringVar(&b.out, "out", "dist/images", "directory for the archives")
+		flags.StringVar(&b.binDir, "bin", "bin", "directory with a subdirectory of binaries for each architecture")
+		flags.StringVar(&b.outDir, "out", "dist/images", "directory for the archives")
 		flags.StringVar(&b.tag, "tag", "dev", "tag of the images")
-		flags.StringVar(&b.cache, "cache", ".cache/images", "directory for the Debian layers; delete it to get updates")
+		flags.StringVar(&b.cacheDir, "cache", ".cache/images",
+			"directory for the Debian layers; delete it to get updates")
 		flags.StringVar(&b.mirror, "mirror", "http://deb.debian.org", "Debian mirror")
 		architectures := flags.String("arch", runtime.GOARCH, "comma-separated list of architectures")
 		only := parse()
@@ -60,7 +61,7 @@ func run(ctx context.Context, args []string) error {
 		name := flags.String("name", "", "name and tag of the image")
 		out := flags.String("out", ".", "directory for the archive")
 		paths := parse()
-		return wrap(*name, *out, paths)
+		return wrapBinary(*name, *out, paths)
 	}
 	return usage
 }

@@ -14,7 +14,8 @@ import (
 
 // TestSatelliteTools compares the commands in the satellite's source with the tools of its image.
 func TestSatelliteTools(t *testing.T) {
-	// The gateway's services, and their part of a support report, need the host's systemd and do not run in pods.
+	// These tools serve the gateway and its part of an SOS report. The gateway needs the host's systemd, so
+	// it does not run in pods.
 	hostOnly := []string{"drbd-reactorctl", "ip6tables", "iptables", "journalctl", "ping", "rpc.nfsd", "systemctl",
 		"systemd-run"}
 	commands := commandsIn(satelliteSource(t))
@@ -64,7 +65,7 @@ func commandsIn(files []*ast.File) map[string]string {
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.CallExpr:
-				if i, ok := positions[qualified(f, n.Fun)]; ok && i < len(n.Args) {
+				if i, ok := positions[qualifiedName(f, n.Fun)]; ok && i < len(n.Args) {
 					record(n.Args[i])
 				}
 			case *ast.AssignStmt:
@@ -84,7 +85,7 @@ func commandsIn(files []*ast.File) map[string]string {
 
 // commandParameters returns the position of the parameter argv or tool, by package and function.
 func commandParameters(files []*ast.File) map[string]int {
-	positions := map[string]int{"run.Command": 0}
+	positions := map[string]int{"hostio.Command": 0}
 	for _, f := range files {
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
@@ -105,13 +106,13 @@ func commandParameters(files []*ast.File) map[string]int {
 	return positions
 }
 
-func qualified(f *ast.File, function ast.Expr) string {
+func qualifiedName(f *ast.File, function ast.Expr) string {
 	switch e := function.(type) {
 	case *ast.Ident:
 		return f.Name.Name + "." + e.Name
 	case *ast.SelectorExpr:
 		if e.Sel.Name == "Command" {
-			return "run.Command"
+			return "hostio.Command"
 		}
 		return f.Name.Name + "." + e.Sel.Name
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 )
 
@@ -19,37 +19,37 @@ import (
 func TestEveryEndpointHasAuthzRule(t *testing.T) {
 	run(t, 0, func(e *env) {
 		endpoints := e.Controller().Endpoints()
-		known := authz.Routes()
-		for _, c := range endpoints {
-			if !slices.Contains(known, c) {
+		authzRoutes := authz.Routes()
+		for _, endpoint := range endpoints {
+			if !slices.Contains(authzRoutes, endpoint) {
 				t.Errorf("%s has no row in internal/controller/api/authz/routes.go; "+
-					"add a row that defines who may call it", c)
+					"add a row that defines who may call it", endpoint)
 			}
 		}
-		for _, k := range known {
-			if !slices.Contains(endpoints, k) {
-				t.Errorf("%s has a row in internal/controller/api/authz/routes.go, but is not an endpoint", k)
+		for _, route := range authzRoutes {
+			if !slices.Contains(endpoints, route) {
+				t.Errorf("%s has a row in internal/controller/api/authz/routes.go, but is not an endpoint", route)
 			}
 		}
 	})
 }
 
-// runWithTokenAuth runs a test on a cluster with token authentication enabled. The test receives a function
-// that sends a request with a given token, and the root token.
+// runWithTokenAuth runs a test on a cluster with token authentication enabled. It passes two things to the
+// test: sendAs, which sends a request with a given token, and rootToken, the administrator's token.
 func runWithTokenAuth(
-	t *testing.T, test func(e *env, sendAs func(token, method, path, body string) response, root string),
+	t *testing.T, test func(e *env, sendAs func(token, method, path, body string) response, rootToken string),
 ) {
 	t.Helper()
 	run(t, 2, func(e *env) {
-		root := e.mustSend("POST", "/v1/controller/auth/initialize-token-auth", `{}`).first().ObjRefs["token"]
+		rootToken := e.mustSend("POST", "/v1/controller/auth/initialize-token-auth", `{}`).firstEntry().ObjRefs["token"]
 		test(e, func(token, method, path, body string) response {
 			return e.send(method, path, body, "Authorization", "Bearer "+token)
-		}, root)
+		}, rootToken)
 	})
 }
 
 func TestRequestsWithoutTokenAreRejected(t *testing.T) {
-	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
+	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
 		for _, endpoint := range e.Controller().Endpoints() {
 			method, path, _ := strings.Cut(endpoint, " ")
 			want := http.StatusUnauthorized
@@ -57,8 +57,9 @@ func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 				want = http.StatusOK
 			}
 			if strings.Contains(path, "/internal/backups/request") {
-				// LINSTOR controllers call these endpoints without credentials. The tests of package
-				// backuprunner cover the checks that apply instead.
+				// LINSTOR controllers call these endpoints without credentials, so a token is not required.
+				// An empty request must still be rejected, except by the endpoints whose name ends in "Done".
+				// The tests of package backuprunner cover the checks that replace authentication.
 				if status, body := e.Call(method, path, map[string]string{}); status < 400 &&
 					!strings.HasSuffix(path, "Done") {
 					t.Errorf("%s accepts any caller: %s", endpoint, body)
@@ -77,89 +78,90 @@ func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 				}
 			}
 		}
-		sendAs(root, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
-		// The web UI requires the same authentication as the API, and asks for a token otherwise.
+		sendAs(rootToken, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
+		// The web UI requires the same authentication as the API. Without a token, it refers to its login
+		// page.
 		if r := e.send("GET", "/", ""); r.status != http.StatusUnauthorized ||
 			!strings.Contains(string(r.body), "/web/login") {
 			t.Errorf("the web UI returned %d %s", r.status, r.body)
 		}
 		e.send("GET", "/web/events", "").wantStatus(http.StatusUnauthorized)
-		e.send("GET", "/", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("token:"+root))).
+		e.send("GET", "/", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("token:"+rootToken))).
 			wantStatus(http.StatusOK)
 	})
 }
 
 func TestTokensHaveRoles(t *testing.T) {
-	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
+	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
 		createToken := func(body string) string {
-			r := sendAs(root, "POST", "/v1/controller/auth/token", body)
+			r := sendAs(rootToken, "POST", "/v1/controller/auth/token", body)
 			r.wantStatus(http.StatusCreated)
-			return r.first().ObjRefs["token"]
+			return r.firstEntry().ObjRefs["token"]
 		}
 		for _, g := range []string{"web", "db"} {
-			sendAs(root, "POST", "/v1/resource-groups",
+			sendAs(rootToken, "POST", "/v1/resource-groups",
 				`{"name":"`+g+`","select_filter":{"place_count":1,"layer_stack":["STORAGE"]}}`).
 				wantStatus(http.StatusCreated)
 		}
-		spawn := func(name string) string {
+		spawnBody := func(name string) string {
 			return `{"resource_definition_name":"` + name + `","volume_sizes":[65536]}`
 		}
-		sendAs(root, "POST", "/v1/resource-groups/db/spawn", spawn("foreign")).wantStatus(http.StatusCreated)
-		reader, tenant, operator := createToken(`{"description":"r","role":"reader"}`),
-			createToken(`{"description":"t","resource_groups":["WEB"]}`),
-			createToken(`{"description":"o","role":"operator"}`)
-		provisioner, pools := createToken(`{"description":"p","role":"provisioner"}`),
-			createToken(`{"description":"c","role":"pool-creator"}`)
-		const pool = `{"storage_pool_name":"more","provider_kind":"DISKLESS"}`
+		sendAs(rootToken, "POST", "/v1/resource-groups/db/spawn", spawnBody("db1")).wantStatus(http.StatusCreated)
+		reader := createToken(`{"description":"r","role":"reader"}`)
+		tenant := createToken(`{"description":"t","resource_groups":["WEB"]}`) // restricted to the group "web"
+		operator := createToken(`{"description":"o","role":"operator"}`)
+		provisioner := createToken(`{"description":"p","role":"provisioner"}`)
+		poolCreator := createToken(`{"description":"c","role":"pool-creator"}`)
+		const poolBody = `{"storage_pool_name":"more","provider_kind":"DISKLESS"}`
 		tests := []struct {
 			token, method, path, body string
 			want                      int
 		}{
 			{reader, "GET", "/v1/view/resources", "", 200},
-			{reader, "POST", "/v1/resource-groups/web/spawn", spawn("no"), 403},
+			{reader, "POST", "/v1/resource-groups/web/spawn", spawnBody("denied"), 403},
 			{reader, "GET", "/v1/key-value-store", "", 403},
 			{reader, "GET", "/v1/files?content=false", "", 200},
 			{reader, "GET", "/v1/files?content=true", "", 403},
-			{tenant, "POST", "/v1/resource-groups/web/spawn", spawn("owned"), 201},
-			{tenant, "POST", "/v1/resource-groups/db/spawn", spawn("no"), 403},
-			{tenant, "POST", "/v1/resource-definitions", `{"resource_definition":{"name":"no"}}`, 403},
+			{tenant, "POST", "/v1/resource-groups/web/spawn", spawnBody("web1"), 201},
+			{tenant, "POST", "/v1/resource-groups/db/spawn", spawnBody("denied"), 403},
+			{tenant, "POST", "/v1/resource-definitions", `{"resource_definition":{"name":"denied"}}`, 403},
 			{
 				tenant, "POST", "/v1/resource-definitions",
-				`{"resource_definition":{"name":"no","resource_group_name":"db"}}`, 403,
+				`{"resource_definition":{"name":"denied","resource_group_name":"db"}}`, 403,
 			},
 			{
 				tenant, "POST", "/v1/resource-definitions",
-				`{"resource_definition":{"name":"also","resource_group_name":"web"}}`, 201,
+				`{"resource_definition":{"name":"web2","resource_group_name":"web"}}`, 201,
 			},
-			{tenant, "PUT", "/v1/resource-definitions/owned", `{"resource_group":"db"}`, 403},
-			{tenant, "PUT", "/v1/resource-definitions/owned", `{"override_props":{"files/etc/x":"True"}}`, 403},
-			{root, "PUT", "/v1/resource-definitions/owned", `{"override_props":{"files/etc/x":"True"}}`, 200},
-			{tenant, "PUT", "/v1/resource-definitions/owned", `{"override_props":{"Aux/a":"b"}}`, 200},
-			{tenant, "DELETE", "/v1/resource-definitions/foreign", "", 403},
-			{tenant, "DELETE", "/v1/resource-definitions/foreign?dry_run=true", "", 403},
-			{tenant, "PUT", "/v1/resource-definitions/foreign/doctor", `{}`, 403},
+			{tenant, "PUT", "/v1/resource-definitions/web1", `{"resource_group":"db"}`, 403},
+			{tenant, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"files/etc/x":"True"}}`, 403},
+			{rootToken, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"files/etc/x":"True"}}`, 200},
+			{tenant, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"Aux/a":"b"}}`, 200},
+			{tenant, "DELETE", "/v1/resource-definitions/db1", "", 403},
+			{tenant, "DELETE", "/v1/resource-definitions/db1?dry_run=true", "", 403},
+			{tenant, "PUT", "/v1/resource-definitions/db1/doctor", `{}`, 403},
 			{tenant, "PUT", "/v1/resource-groups/web", `{}`, 403},
 			{tenant, "PUT", "/v1/nodes/n1", `{}`, 403},
 			{tenant, "GET", "/v1/key-value-store", "", 403},
-			{tenant, "DELETE", "/v1/resource-definitions/owned", "", 200},
-			{operator, "DELETE", "/v1/resource-definitions/foreign", "", 200},
+			{tenant, "DELETE", "/v1/resource-definitions/web1", "", 200},
+			{operator, "DELETE", "/v1/resource-definitions/db1", "", 200},
 			{operator, "PUT", "/v1/nodes/n1", `{}`, 403},
 			{operator, "GET", "/v1/controller/auth/token", "", 403},
-			{operator, "POST", "/v1/resource-groups", `{"name":"class"}`, 403},
-			{operator, "POST", "/v1/nodes/n1/storage-pools", pool, 403},
-			{provisioner, "POST", "/v1/resource-groups", `{"name":"class"}`, 201},
-			{provisioner, "PUT", "/v1/resource-definitions/also", `{"override_props":{"files/etc/x":"True"}}`, 403},
-			{provisioner, "POST", "/v1/nodes/n1/storage-pools", pool, 403},
-			{provisioner, "POST", "/v1/controller/auth/token", `{"description":"no"}`, 403},
-			{pools, "POST", "/v1/nodes/n1/storage-pools", pool, 201},
-			{pools, "DELETE", "/v1/nodes/n1/storage-pools/more", "", 403},
-			{pools, "DELETE", "/v1/resource-definitions/also", "", 403},
+			{operator, "POST", "/v1/resource-groups", `{"name":"newgroup"}`, 403},
+			{operator, "POST", "/v1/nodes/n1/storage-pools", poolBody, 403},
+			{provisioner, "POST", "/v1/resource-groups", `{"name":"newgroup"}`, 201},
+			{provisioner, "PUT", "/v1/resource-definitions/web2", `{"override_props":{"files/etc/x":"True"}}`, 403},
+			{provisioner, "POST", "/v1/nodes/n1/storage-pools", poolBody, 403},
+			{provisioner, "POST", "/v1/controller/auth/token", `{"description":"denied"}`, 403},
+			{poolCreator, "POST", "/v1/nodes/n1/storage-pools", poolBody, 201},
+			{poolCreator, "DELETE", "/v1/nodes/n1/storage-pools/more", "", 403},
+			{poolCreator, "DELETE", "/v1/resource-definitions/web2", "", 403},
 		}
 		for _, tt := range tests {
 			sendAs(tt.token, tt.method, tt.path, tt.body).wantStatus(tt.want)
 		}
 		for d := range e.World().Definitions.All {
-			if d.Name == "no" {
+			if d.Name == "denied" {
 				t.Error("a rejected request created a resource definition")
 			}
 		}
@@ -167,33 +169,33 @@ func TestTokensHaveRoles(t *testing.T) {
 }
 
 func TestTokenRevocation(t *testing.T) {
-	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
+	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
 		createToken := func(body string) (text, path string) {
-			rc := sendAs(root, "POST", "/v1/controller/auth/token", body).first()
+			rc := sendAs(rootToken, "POST", "/v1/controller/auth/token", body).firstEntry()
 			return rc.ObjRefs["token"], "/v1/controller/auth/token/" + rc.ObjRefs["id"]
 		}
-		toggled, path := createToken(`{"description":"off"}`)
-		sendAs(root, "PUT", path, `{"is_active":false}`).wantStatus(200)
-		sendAs(toggled, "GET", "/v1/nodes", "").wantStatus(401)
-		sendAs(root, "PUT", path, `{"is_active":true}`).wantStatus(200)
-		sendAs(toggled, "GET", "/v1/nodes", "").wantStatus(200)
-		sendAs(root, "DELETE", path, "").wantStatus(200)
-		sendAs(toggled, "GET", "/v1/nodes", "").wantStatus(401)
-		sendAs(root, "PUT", path, `{"is_active":true}`).wantStatus(404)
+		token, path := createToken(`{"description":"off"}`)
+		sendAs(rootToken, "PUT", path, `{"is_active":false}`).wantStatus(200)
+		sendAs(token, "GET", "/v1/nodes", "").wantStatus(401)
+		sendAs(rootToken, "PUT", path, `{"is_active":true}`).wantStatus(200)
+		sendAs(token, "GET", "/v1/nodes", "").wantStatus(200)
+		sendAs(rootToken, "DELETE", path, "").wantStatus(200)
+		sendAs(token, "GET", "/v1/nodes", "").wantStatus(401)
+		sendAs(rootToken, "PUT", path, `{"is_active":true}`).wantStatus(404)
 		// Requests come from 192.0.2.1.
-		wrongIP, _ := createToken(`{"description":"elsewhere","ip_filter":"192.0.2.2"}`)
-		sendAs(wrongIP, "GET", "/v1/nodes", "").wantStatus(401)
-		rightIP, _ := createToken(`{"description":"here","ip_filter":"192.0.2.1"}`)
-		sendAs(rightIP, "GET", "/v1/nodes", "").wantStatus(200)
-		sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"past","expires_at":"1999-01-02"}`).
+		wrongIPToken, _ := createToken(`{"description":"elsewhere","ip_filter":"192.0.2.2"}`)
+		sendAs(wrongIPToken, "GET", "/v1/nodes", "").wantStatus(401)
+		rightIPToken, _ := createToken(`{"description":"here","ip_filter":"192.0.2.1"}`)
+		sendAs(rightIPToken, "GET", "/v1/nodes", "").wantStatus(200)
+		sendAs(rootToken, "POST", "/v1/controller/auth/token", `{"description":"past","expires_at":"1999-01-02"}`).
 			wantStatus(500)
-		list := sendAs(root, "GET", "/v1/controller/auth/token", "")
+		list := sendAs(rootToken, "GET", "/v1/controller/auth/token", "")
 		if got := decode[v1.AuthTokenListResponse](list); got.Count != 4 || got.List[1].DeletedAt == "" {
 			t.Errorf("token list = %s", list.body)
 		}
 		for tok := range e.World().Tokens.All {
 			if strings.Contains(string(list.body), tok.Hash) ||
-				slices.Contains([]string{root, toggled, rightIP}, tok.Hash) {
+				slices.Contains([]string{rootToken, token, rightIPToken}, tok.Hash) {
 				t.Error("a token hash is exposed, or a token is stored in plaintext")
 			}
 		}
@@ -203,19 +205,20 @@ func TestTokenRevocation(t *testing.T) {
 // TestAuditStream checks that the audit stream reports every mutating request with its actor and its result,
 // and never contains a secret.
 func TestAuditStream(t *testing.T) {
-	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
+	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
 		ctx, cancel := context.WithCancel(e.t.Context())
 		r := httptest.NewRequestWithContext(ctx, "GET", "/v1/events/audit", nil)
-		r.Header.Set("Authorization", "Bearer "+root)
+		r.Header.Set("Authorization", "Bearer "+rootToken)
 		stream, done := httptest.NewRecorder(), make(chan struct{})
 		go func() {
 			defer close(done)
 			e.Controller().API().ServeHTTP(stream, r)
 		}()
 		synctest.Wait()
-		sendAs(root, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).wantStatus(http.StatusCreated)
+		sendAs(rootToken, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).
+			wantStatus(http.StatusCreated)
 		sendAs("wrong", "DELETE", "/v1/nodes/n1", "").wantStatus(http.StatusUnauthorized)
-		sendAs(root, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
+		sendAs(rootToken, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
 		synctest.Wait()
 		cancel()
 		<-done
@@ -232,15 +235,16 @@ func TestAuditStream(t *testing.T) {
 	})
 }
 
-// TestRevocationEndsStreams checks that a stream ends when its token is revoked, however the token was sent.
+// TestRevocationEndsStreams checks that a stream ends when its token is revoked, whether the token was sent
+// with Bearer or with Basic authentication.
 func TestRevocationEndsStreams(t *testing.T) {
 	for scheme, authenticate := range map[string]func(r *http.Request, token string){
 		"Bearer": func(r *http.Request, token string) { r.Header.Set("Authorization", "Bearer "+token) },
 		"Basic":  func(r *http.Request, token string) { r.SetBasicAuth("token", token) },
 	} {
-		runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
-			rc := sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"a","role":"administrator"}`).
-				first()
+		runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
+			rc := sendAs(rootToken, "POST", "/v1/controller/auth/token", `{"description":"a","role":"administrator"}`).
+				firstEntry()
 			ctx, cancel := context.WithCancel(e.t.Context())
 			r := httptest.NewRequestWithContext(ctx, "GET", "/v1/events/audit", nil)
 			authenticate(r, rc.ObjRefs["token"])
@@ -250,8 +254,8 @@ func TestRevocationEndsStreams(t *testing.T) {
 				e.Controller().API().ServeHTTP(stream, r)
 			}()
 			synctest.Wait()
-			sendAs(root, "DELETE", "/v1/controller/auth/token/"+rc.ObjRefs["id"], "").wantStatus(http.StatusOK)
-			sendAs(root, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).
+			sendAs(rootToken, "DELETE", "/v1/controller/auth/token/"+rc.ObjRefs["id"], "").wantStatus(http.StatusOK)
+			sendAs(rootToken, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).
 				wantStatus(http.StatusCreated)
 			synctest.Wait()
 			cancel()

@@ -7,25 +7,25 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
-const s3Remote = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH",` +
+const s3RemoteBody = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH",` +
 	`"secret_key":"hushhush"}`
 
 // TestRemotes creates, modifies and deletes remotes, and checks that no response contains a secret.
 func TestRemotes(t *testing.T) {
 	run(t, 0, func(e *env) {
-		if r := e.send("POST", "/v1/remotes/s3", s3Remote); r.first().
+		if r := e.send("POST", "/v1/remotes/s3", s3RemoteBody); r.firstEntry().
 			RetCode.Number() != v1.FailNotFoundCryptKey.Number() {
 			t.Errorf("without a master passphrase: %s", r.body)
 		}
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
-		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
+		e.mustSend("POST", "/v1/remotes/s3", s3RemoteBody)
 		e.mustSend("POST", "/v1/remotes/linstor",
 			`{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
 		e.mustSend("POST", "/v1/remotes/ebs",
@@ -45,7 +45,7 @@ func TestRemotes(t *testing.T) {
 			t.Errorf("remotes = %+v", all)
 		}
 		for call, code := range map[string]v1.Code{
-			"POST /v1/remotes/s3 " + s3Remote:                                    v1.FailExistsRemote,
+			"POST /v1/remotes/s3 " + s3RemoteBody:                                v1.FailExistsRemote,
 			`POST /v1/remotes/s3 {"remote_name":"xx","endpoint":"h"}`:            v1.FailInvalidBackupConfig,
 			`POST /v1/remotes/linstor {"remote_name":"xx","url":"a/b"}`:          v1.FailInvalidBackupConfig,
 			`POST /v1/remotes/linstor {"remote_name":".","url":"a"}`:             v1.FailInvalidRemoteName,
@@ -61,7 +61,7 @@ func TestRemotes(t *testing.T) {
 			`DELETE /v1/remotes/s3r/backups?timestamp=soon&dryrun=true`:          v1.FailInvalidTimeParam,
 		} {
 			parts := append(strings.SplitN(call, " ", 3), "")
-			if got := e.send(parts[0], parts[1], parts[2]).first(); got.RetCode.Number() != code.Number() ||
+			if got := e.send(parts[0], parts[1], parts[2]).firstEntry(); got.RetCode.Number() != code.Number() ||
 				got.Cause == "" || got.Correction == "" {
 				t.Errorf("%s returned %+v", call, got)
 			}
@@ -72,7 +72,7 @@ func TestRemotes(t *testing.T) {
 			}
 			return nil
 		})
-		if r := e.send("POST", "/v1/remotes/s3", strings.Replace(s3Remote, "S3r", "broken", 1)); r.status < 400 {
+		if r := e.send("POST", "/v1/remotes/s3", strings.Replace(s3RemoteBody, "S3r", "broken", 1)); r.status < 400 {
 			t.Errorf("a remote with an unwritable bucket was accepted: %s", r.body)
 		}
 		e.mustSend("DELETE", "/v1/remotes?remote_name=s3r", "")
@@ -85,7 +85,7 @@ func TestRemotes(t *testing.T) {
 func TestDryRunOfBackups(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
-		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
+		e.mustSend("POST", "/v1/remotes/s3", s3RemoteBody)
 		e.mustSend("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com"}`)
 		e.mustSend("POST", "/v1/remotes/ebs",
 			`{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}`)
@@ -119,7 +119,7 @@ DELETE /v1/remotes/s3r/backups?all=true`
 		covered := map[string]bool{}
 		for line := range strings.SplitSeq(strings.TrimSpace(calls), "\n") {
 			parts := append(strings.SplitN(line, " ", 3), "")
-			if p := e.plan(parts[0], parts[1], parts[2]); len(p.Messages) == 0 || v1.HasError(p.Messages) {
+			if p := e.dryRun(parts[0], parts[1], parts[2]); len(p.Messages) == 0 || v1.HasError(p.Messages) {
 				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
 			path, _, _ := strings.Cut(parts[1], "?")

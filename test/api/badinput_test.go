@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // badInput is a request that must be rejected with an actionable error and must not change any state.
@@ -34,36 +34,36 @@ func expectRejected(e *env, tests []badInput) {
 }
 
 func TestBadJSONIsRejected(t *testing.T) {
-	const rd, parse = "/v1/resource-definitions", v1.APICallParseError
-	runPlain(t, func(e *env) {
+	const rd, parseError = "/v1/resource-definitions", v1.APICallParseError
+	runWithResource(t, func(e *env) {
 		expectRejected(e, []badInput{
-			{"invalid JSON", "POST", rd, `{`, 400, parse, []string{"not valid JSON"}},
-			{"no body", "POST", rd, ``, 400, parse, []string{"no body"}},
-			{"two documents", "POST", rd, `{}{}`, 400, parse, []string{"data after the first JSON document"}},
-			{"unknown field", "POST", rd, `{"resource_definition":{"nome":"x"}}`, 400, parse, []string{"nome"}},
-			{"unknown top-level field", "POST", rd, `{"resource_dfn":{}}`, 400, parse, []string{"resource_dfn"}},
-			{"list for a string", "POST", rd, `{"resource_definition":{"name":["x"]}}`, 400, parse,
+			{"invalid JSON", "POST", rd, `{`, 400, parseError, []string{"not valid JSON"}},
+			{"no body", "POST", rd, ``, 400, parseError, []string{"no body"}},
+			{"two documents", "POST", rd, `{}{}`, 400, parseError, []string{"data after the first JSON document"}},
+			{"unknown field", "POST", rd, `{"resource_definition":{"nome":"x"}}`, 400, parseError, []string{"nome"}},
+			{"unknown top-level field", "POST", rd, `{"resource_dfn":{}}`, 400, parseError, []string{"resource_dfn"}},
+			{"list for a string", "POST", rd, `{"resource_definition":{"name":["x"]}}`, 400, parseError,
 				[]string{"resource_definition.name", "array"}},
 			{"string for a boolean", "POST", "/v1/resource-definitions/data/resources/n2/make-available",
-				`{"diskful":"perhaps"}`, 400, parse, []string{"diskful"}},
+				`{"diskful":"perhaps"}`, 400, parseError, []string{"diskful"}},
 			{"boolean for a size", "PUT", "/v1/resource-definitions/data/volume-definitions/0", `{"size_kib":true}`,
-				400, parse, []string{"size_kib"}},
+				400, parseError, []string{"size_kib"}},
 			{"fractional size as a string", "PUT", "/v1/resource-definitions/data/volume-definitions/0",
-				`{"size_kib":"1.5"}`, 400, parse, []string{"size_kib"}},
-			{"list for an object", "POST", rd, `[]`, 400, parse, []string{"body", "array"}},
-			{"object for a list", "POST", "/v1/resource-definitions/data/resources", `{}`, 400, parse,
+				`{"size_kib":"1.5"}`, 400, parseError, []string{"size_kib"}},
+			{"list for an object", "POST", rd, `[]`, 400, parseError, []string{"body", "array"}},
+			{"object for a list", "POST", "/v1/resource-definitions/data/resources", `{}`, 400, parseError,
 				[]string{"body", "object"}},
 			{"non-numeric place count", "POST", "/v1/resource-groups",
-				`{"name":"rg","select_filter":{"place_count":"two"}}`, 400, parse, []string{"place_count"}},
+				`{"name":"rg","select_filter":{"place_count":"two"}}`, 400, parseError, []string{"place_count"}},
 			{"fractional place count", "POST", "/v1/resource-groups",
-				`{"name":"rg","select_filter":{"place_count":1.5}}`, 400, parse, []string{"place_count"}},
+				`{"name":"rg","select_filter":{"place_count":1.5}}`, 400, parseError, []string{"place_count"}},
 			{"non-numeric size", "POST", "/v1/resource-definitions/data/volume-definitions",
-				`{"volume_definition":{"size_kib":"10G"}}`, 400, parse, []string{"size_kib"}},
+				`{"volume_definition":{"size_kib":"10G"}}`, 400, parseError, []string{"size_kib"}},
 			{"fractional size", "POST", "/v1/resource-definitions/data/volume-definitions",
-				`{"volume_definition":{"size_kib":1.5}}`, 400, parse, []string{"size_kib"}},
+				`{"volume_definition":{"size_kib":1.5}}`, 400, parseError, []string{"size_kib"}},
 			{"number too large", "POST", "/v1/resource-definitions/data/volume-definitions",
-				`{"volume_definition":{"size_kib":99999999999999999999}}`, 400, parse, []string{"size_kib"}},
-			{"property not a string", "PUT", "/v1/nodes/n1", `{"override_props":{"Aux/x":{}}}`, 400, parse,
+				`{"volume_definition":{"size_kib":99999999999999999999}}`, 400, parseError, []string{"size_kib"}},
+			{"property not a string", "PUT", "/v1/nodes/n1", `{"override_props":{"Aux/x":{}}}`, 400, parseError,
 				[]string{"override_props"}},
 			{"no object", "POST", rd, `{}`, 500, v1.FailInvalidRequest, []string{"resource_definition"}},
 			{"null object", "POST", rd, `null`, 500, v1.FailInvalidRequest, []string{"resource_definition"}},
@@ -88,7 +88,7 @@ func TestBadJSONIsRejected(t *testing.T) {
 // TestScalarsAreAcceptedInEitherForm checks that the field's type, not the JSON quoting, determines whether a
 // value is a number, a boolean or a string. Perl and Python clients send either form.
 func TestScalarsAreAcceptedInEitherForm(t *testing.T) {
-	runPlain(t, func(e *env) {
+	runWithResource(t, func(e *env) {
 		e.mustSend("POST", "/v1/resource-groups",
 			`{"name":"rg","select_filter":{"place_count":"1","layer_stack":["storage"],`+
 				`"diskless_on_remaining":"False","x_replicas_on_different_map":{"Aux/site":"2"}}}`)
@@ -111,7 +111,7 @@ func TestScalarsAreAcceptedInEitherForm(t *testing.T) {
 // TestKeyValueStoreKeysAreNormalized checks that keys are normalized, because the Python library writes them
 // with a leading slash and reads them without it.
 func TestKeyValueStoreKeysAreNormalized(t *testing.T) {
-	runPlain(t, func(e *env) {
+	runWithResource(t, func(e *env) {
 		const store = "/v1/key-value-store/store"
 		e.mustSend("PUT", store, `{"override_props":{"/ns1/one":"1","ns1//two/":"2","/ns2/one":"3"}}`)
 		want := map[string]string{"ns1/one": "1", "ns1/two": "2", "ns2/one": "3"}
@@ -126,8 +126,8 @@ func TestKeyValueStoreKeysAreNormalized(t *testing.T) {
 	})
 }
 
-// runPlain runs a test on two nodes with an unreplicated 64 MiB resource "data".
-func runPlain(t *testing.T, test func(e *env)) {
+// runWithResource runs a test on two nodes with an unreplicated 64 MiB resource "data".
+func runWithResource(t *testing.T, test func(e *env)) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
 		synctest.Wait()
@@ -139,7 +139,7 @@ func TestBadNamesAreRejected(t *testing.T) {
 	objects := []struct {
 		kind, method, path, body string
 		code                     v1.Code
-		max                      int
+		maxLen                   int
 	}{
 		{"node", "POST", "/v1/nodes", `{"name":%q,"type":"Auxiliary"}`, v1.FailInvalidNodeName, 255},
 		{"interface", "POST", "/v1/nodes/n1/net-interfaces", `{"name":%q,"address":"10.0.0.1"}`,
@@ -154,11 +154,11 @@ func TestBadNamesAreRejected(t *testing.T) {
 		{"spawned resource", "POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":%q,"volume_sizes":[65536]}`, v1.FailInvalidResourceName, 48},
 	}
-	runPlain(t, func(e *env) {
+	runWithResource(t, func(e *env) {
 		for _, o := range objects {
 			var tests []badInput
 			for i, n := range []string{"", "a", "-a", "a b", "a/b", "ä-ö", "$(reboot)", "a;rm", "..", "a\nb",
-				strings.Repeat("a", o.max+1), strings.Repeat("a", 1<<16)} {
+				strings.Repeat("a", o.maxLen+1), strings.Repeat("a", 1<<16)} {
 				if o.kind == "interface" && n == "" {
 					continue // the first interface has a default name
 				}
@@ -192,7 +192,7 @@ func TestBadNodesAreRejected(t *testing.T) {
 	nodeWithInterface := func(fields string) string {
 		return `{"name":"n9","type":"satellite","net_interfaces":[{"name":"default"` + fields + `}]}`
 	}
-	runPlain(t, func(e *env) {
+	runWithResource(t, func(e *env) {
 		e.mustSend("POST", nodes, `{"name":"ctl","type":"Controller"}`)
 		expectRejected(e, []badInput{
 			{"unknown type", "POST", nodes, `{"name":"n9","type":"Satelite"}`, 500, v1.FailInvalidNodeType,
@@ -208,7 +208,8 @@ func TestBadNodesAreRejected(t *testing.T) {
 				[]string{"address"}},
 			{"bad address", "POST", nodes, nodeWithInterface(`,"address":"10.0.0","satellite_port":3366`), 500,
 				v1.FailInvalidNetAddr, []string{"10.0.0"}},
-			{"address of another node", "POST", nodes, nodeAt("n9", nodeAddress("n1")), 500, v1.FailExistsNode,
+			{"address of another node", "POST", nodes, nodeBodyWithAddress("n9", nodeAddress("n1")), 500,
+				v1.FailExistsNode,
 				[]string{"n1", "10."}},
 			{"bad port", "POST", nodes, nodeWithInterface(`,"address":"10.0.0.1","satellite_port":70000`), 500,
 				v1.FailInvalidNetPort, []string{"satellite_port", "70000"}},
@@ -259,26 +260,27 @@ func TestBadNodesAreRejected(t *testing.T) {
 
 func TestBadPoolsAreRejected(t *testing.T) {
 	const path = "/v1/nodes/n1/storage-pools"
-	pool := func(kind, backing string) string {
+	poolBody := func(kind, backing string) string {
 		return fmt.Sprintf(`{"storage_pool_name":"other","provider_kind":%q,"props":{"StorDriver/StorPoolName":%q}}`,
 			kind, backing)
 	}
-	runPlain(t, func(e *env) {
+	runWithResource(t, func(e *env) {
 		expectRejected(e, []badInput{
-			{"missing node", "POST", "/v1/nodes/n9/storage-pools", pool("FILE", "/x"), 404, v1.FailNotFoundNode,
+			{"missing node", "POST", "/v1/nodes/n9/storage-pools", poolBody("FILE", "/x"), 404, v1.FailNotFoundNode,
 				[]string{"n9"}},
-			{"unknown kind", "POST", path, pool("LVMM", "/x"), 500, v1.FailInvalidStorageDriver,
+			{"unknown kind", "POST", path, poolBody("LVMM", "/x"), 500, v1.FailInvalidStorageDriver,
 				[]string{"provider_kind", "LVMM"}},
 			{"no kind", "POST", path, `{"storage_pool_name":"other"}`, 500, v1.FailInvalidStorageDriver,
 				[]string{"provider_kind"}},
 			{"no backing", "POST", path, `{"storage_pool_name":"other","provider_kind":"LVM"}`, 500, v1.FailInvalidProp,
 				[]string{"StorDriver/StorPoolName"}},
-			{"relative path", "POST", path, pool("FILE", "pool"), 500, v1.FailInvalidProp, []string{"'pool'"}},
-			{"no thin pool", "POST", path, pool("LVM_THIN", "vg"), 500, v1.FailInvalidProp, []string{"'vg'"}},
-			{"option as a name", "POST", path, pool("LVM", "--force"), 500, v1.FailInvalidProp, []string{"--force"}},
+			{"relative path", "POST", path, poolBody("FILE", "pool"), 500, v1.FailInvalidProp, []string{"'pool'"}},
+			{"no thin pool", "POST", path, poolBody("LVM_THIN", "vg"), 500, v1.FailInvalidProp, []string{"'vg'"}},
+			{"option as a name", "POST", path, poolBody("LVM", "--force"), 500, v1.FailInvalidProp,
+				[]string{"--force"}},
 			{"duplicate", "POST", path, `{"storage_pool_name":"POOL","provider_kind":"DISKLESS"}`, 500,
 				v1.FailExistsStoragePool, []string{"pool", "n1"}},
-			{"same storage twice", "POST", path, pool("FILE_THIN", "/pool"), 500, v1.FailExistsStoragePool,
+			{"same storage twice", "POST", path, poolBody("FILE_THIN", "/pool"), 500, v1.FailExistsStoragePool,
 				[]string{"/pool", "n1"}},
 			{
 				"unknown property", "POST", path,
@@ -321,8 +323,8 @@ func TestBadPoolsAreRejected(t *testing.T) {
 
 func TestBadDefinitionsAreRejected(t *testing.T) {
 	const rd, vd = "/v1/resource-definitions", "/v1/resource-definitions/data/volume-definitions"
-	size := func(kib int64) string { return fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, kib) }
-	runPlain(t, func(e *env) {
+	sizeBody := func(kib int64) string { return fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, kib) }
+	runWithResource(t, func(e *env) {
 		expectRejected(e, []badInput{
 			{"duplicate", "POST", rd, `{"resource_definition":{"name":"Data"}}`, 500, v1.FailExistsResourceDefinition,
 				[]string{"data"}},
@@ -352,11 +354,12 @@ func TestBadDefinitionsAreRejected(t *testing.T) {
 				v1.FailNotFoundResourceGroup, []string{"nosuch"}},
 			{"change the layers of a placed definition", "PUT", rd + "/data", `{"layer_stack":["LUKS","STORAGE"]}`, 500,
 				v1.FailInvalidLayerStack, []string{"data"}},
-			{"size 0", "POST", vd, size(0), 500, v1.FailInvalidVolumeSize, []string{"size_kib", "0"}},
-			{"negative size", "POST", vd, size(-4), 500, v1.FailInvalidVolumeSize, []string{"size_kib", "-4"}},
-			{"huge size", "POST", vd, size(1<<40 + 1), 500, v1.FailInvalidVolumeSize, []string{"size_kib", "1 PiB"}},
-			{"largest number", "POST", vd, size(1<<63 - 1), 500, v1.FailInvalidVolumeSize, []string{"size_kib"}},
-			{"larger than the pool", "POST", vd, size(1 << 40), 500, v1.FailNotEnoughFreeSpace,
+			{"size 0", "POST", vd, sizeBody(0), 500, v1.FailInvalidVolumeSize, []string{"size_kib", "0"}},
+			{"negative size", "POST", vd, sizeBody(-4), 500, v1.FailInvalidVolumeSize, []string{"size_kib", "-4"}},
+			{"huge size", "POST", vd, sizeBody(1<<40 + 1), 500, v1.FailInvalidVolumeSize,
+				[]string{"size_kib", "1 PiB"}},
+			{"largest number", "POST", vd, sizeBody(1<<63 - 1), 500, v1.FailInvalidVolumeSize, []string{"size_kib"}},
+			{"larger than the pool", "POST", vd, sizeBody(1 << 40), 500, v1.FailNotEnoughFreeSpace,
 				[]string{"pool", "n1", "KiB"}},
 			{"volume number", "POST", vd, `{"volume_definition":{"volume_number":65535,"size_kib":4096}}`, 500,
 				v1.FailInvalidVolumeNumber, []string{"65535"}},
@@ -366,7 +369,7 @@ func TestBadDefinitionsAreRejected(t *testing.T) {
 				v1.FailExistsVolumeDefinition, []string{"0", "data"}},
 			{"minor number", "POST", vd, `{"drbd_minor_number":-5,"volume_definition":{"size_kib":4096}}`, 500,
 				v1.FailInvalidMinorNumber, []string{"-5"}},
-			{"add a volume to a missing definition", "POST", rd + "/nosuch/volume-definitions", size(4096), 404,
+			{"add a volume to a missing definition", "POST", rd + "/nosuch/volume-definitions", sizeBody(4096), 404,
 				v1.FailNotFoundResourceDefinition, []string{"nosuch"}},
 			{"modify a missing volume", "PUT", vd + "/5", `{"size_kib":4096}`, 404, v1.FailNotFoundVolumeDefinition,
 				[]string{"5", "data"}},
@@ -386,32 +389,36 @@ func TestBadDefinitionsAreRejected(t *testing.T) {
 
 func TestBadGroupsAreRejected(t *testing.T) {
 	const rg = "/v1/resource-groups"
-	filter := func(f string) string { return `{"name":"new","select_filter":{` + f + `}}` }
-	runPlain(t, func(e *env) {
+	groupWithFilter := func(f string) string { return `{"name":"new","select_filter":{` + f + `}}` }
+	runWithResource(t, func(e *env) {
 		expectRejected(e, []badInput{
 			{"duplicate", "POST", rg, `{"name":"GRP"}`, 500, v1.FailExistsResourceGroup, []string{"grp"}},
-			{"negative place count", "POST", rg, filter(`"place_count":-2`), 500, v1.FailInvalidPlaceCount,
+			{"negative place count", "POST", rg, groupWithFilter(`"place_count":-2`), 500, v1.FailInvalidPlaceCount,
 				[]string{"place_count", "-2"}},
-			{"unknown layer", "POST", rg, filter(`"layer_stack":["raid","storage"]`), 500, v1.FailInvalidLayerKind,
+			{"unknown layer", "POST", rg, groupWithFilter(`"layer_stack":["raid","storage"]`), 500,
+				v1.FailInvalidLayerKind,
 				[]string{"raid"}},
-			{"layers in the wrong order", "POST", rg, filter(`"layer_stack":["storage","luks"]`), 500,
+			{"layers in the wrong order", "POST", rg, groupWithFilter(`"layer_stack":["storage","luks"]`), 500,
 				v1.FailInvalidLayerStack, []string{"STORAGE"}},
-			{"unknown provider", "POST", rg, filter(`"provider_list":["tape"]`), 500, v1.FailInvalidProvider,
+			{"unknown provider", "POST", rg, groupWithFilter(`"provider_list":["tape"]`), 500, v1.FailInvalidProvider,
 				[]string{"provider_list", "tape"}},
-			{"bad expression", "POST", rg, filter(`"not_place_with_rsc_regex":"("`), 500, v1.FailInvalidRequest,
+			{"bad expression", "POST", rg, groupWithFilter(`"not_place_with_rsc_regex":"("`), 500,
+				v1.FailInvalidRequest,
 				[]string{"not_place_with_rsc_regex"}},
-			{"bad rule", "POST", rg, filter(`"replicas_on_same":["=x"]`), 500, v1.FailInvalidRequest,
+			{"bad constraint", "POST", rg, groupWithFilter(`"replicas_on_same":["=x"]`), 500, v1.FailInvalidRequest,
 				[]string{"replicas_on_same"}},
-			{"bad number of replicas", "POST", rg, filter(`"x_replicas_on_different_map":{"Aux/rack":0}`), 500,
+			{"bad number of replicas", "POST", rg, groupWithFilter(`"x_replicas_on_different_map":{"Aux/rack":0}`), 500,
 				v1.FailInvalidRequest, []string{"x_replicas_on_different_map", "Aux/rack"}},
 			{"peer slots", "POST", rg, `{"name":"new","peer_slots":99}`, 500, v1.FailInvalidRequest, []string{"99"}},
 			{"modify a missing group", "PUT", rg + "/nosuch", `{}`, 404, v1.FailNotFoundResourceGroup,
 				[]string{"nosuch"}},
-			{"place count for all nodes", "POST", rg, filter(`"place_count":-1`), 500, v1.FailInvalidPlaceCount,
+			{"place count for all nodes", "POST", rg, groupWithFilter(`"place_count":-1`), 500,
+				v1.FailInvalidPlaceCount,
 				[]string{"place_count", "-1"}},
-			{"place count 0", "POST", rg, filter(`"place_count":"0"`), 500, v1.FailInvalidPlaceCount,
+			{"place count 0", "POST", rg, groupWithFilter(`"place_count":"0"`), 500, v1.FailInvalidPlaceCount,
 				[]string{"place_count", "0"}},
-			{"unknown node in the filter", "POST", rg, filter(`"node_name_list":["n1","n9"]`), 404, v1.FailNotFoundNode,
+			{"unknown node in the filter", "POST", rg, groupWithFilter(`"node_name_list":["n1","n9"]`), 404,
+				v1.FailNotFoundNode,
 				[]string{"node_name_list", "n9"}},
 			{
 				"spawn on an unknown node", "POST", rg + "/grp/spawn",
@@ -489,37 +496,39 @@ func TestBadResourcesAreRejected(t *testing.T) {
 	const rsc = "/v1/resource-definitions/data/resources"
 	run(t, 3, func(e *env) {
 		e.spawn("data", 64*mib)
-		var free string
+		var emptyNode string
 		replicas := e.replicas("data")
 		for i := range 3 {
 			if _, taken := replicas[nodeName(i)]; !taken {
-				free = nodeName(i)
+				emptyNode = nodeName(i)
 			}
 		}
-		e.mustSend("PUT", "/v1/nodes/"+free, `{"override_props":{"Aux/x":"y"}}`)
+		e.mustSend("PUT", "/v1/nodes/"+emptyNode, `{"override_props":{"Aux/x":"y"}}`)
 		resourceBody := func(fields string) string { return `{"resource":{` + fields + `}}` }
 		expectRejected(e, []badInput{
 			{"missing node", "POST", rsc + "/n9", `{}`, 404, v1.FailNotFoundNode, []string{"n9"}},
 			{"missing definition", "POST", "/v1/resource-definitions/nosuch/resources/n1", `{}`, 404,
 				v1.FailNotFoundResourceDefinition, []string{"nosuch"}},
-			{"missing pool", "POST", rsc + "/" + free, resourceBody(`"props":{"StorPoolName":"nosuch"}`), 404,
-				v1.FailNotFoundStoragePool, []string{"nosuch", free}},
-			{"diskless pool", "POST", rsc + "/" + free, resourceBody(`"props":{"StorPoolName":"DfltDisklessStorPool"}`),
+			{"missing pool", "POST", rsc + "/" + emptyNode, resourceBody(`"props":{"StorPoolName":"nosuch"}`), 404,
+				v1.FailNotFoundStoragePool, []string{"nosuch", emptyNode}},
+			{"diskless pool", "POST", rsc + "/" + emptyNode,
+				resourceBody(`"props":{"StorPoolName":"DfltDisklessStorPool"}`),
 				500, v1.FailInvalidStoragePoolName, []string{"DfltDisklessStorPool"}},
-			{"diskless without replication", "POST", rsc + "/" + free, resourceBody(`"flags":["DISKLESS"]`), 500,
+			{"diskless without replication", "POST", rsc + "/" + emptyNode, resourceBody(`"flags":["DISKLESS"]`), 500,
 				v1.FailInvalidLayerStack, []string{"layer stack"}},
-			{"unknown flag", "POST", rsc + "/" + free, resourceBody(`"flags":["FAST"]`), 500, v1.FailInvalidRequest,
+			{"unknown flag", "POST", rsc + "/" + emptyNode, resourceBody(`"flags":["FAST"]`), 500,
+				v1.FailInvalidRequest,
 				[]string{"flags", "FAST"}},
 			{
-				"unsupported layer", "POST", rsc + "/" + free,
+				"unsupported layer", "POST", rsc + "/" + emptyNode,
 				`{"layer_list":["DRBD","STORAGE"],"resource":{"props":{"StorPoolName":"pool"}}}`, 500,
-				v1.FailSatelliteDoesNotSupportLayer, []string{"DRBD", free},
+				v1.FailSatelliteDoesNotSupportLayer, []string{"DRBD", emptyNode},
 			},
-			{"layers in the wrong order", "POST", rsc + "/" + free, `{"layer_list":["STORAGE","LUKS"]}`, 500,
+			{"layers in the wrong order", "POST", rsc + "/" + emptyNode, `{"layer_list":["STORAGE","LUKS"]}`, 500,
 				v1.FailInvalidLayerStack, []string{"STORAGE"}},
 			{
 				"second of two resources invalid", "POST", rsc,
-				`[{"resource":{"node_name":"` + free +
+				`[{"resource":{"node_name":"` + emptyNode +
 					`","props":{"StorPoolName":"pool"}}},{"resource":{"node_name":"n9"}}]`, 404, v1.FailNotFoundNode,
 				[]string{"n9"},
 			},
@@ -544,31 +553,33 @@ func TestBadResourcesAreRejected(t *testing.T) {
 				[]string{"n9"}},
 			{"controller property", "POST", "/v1/controller/properties", `{"override_props":{"Nosuch":"x"}}`, 500,
 				v1.FailInvalidProp, []string{"Nosuch"}},
-			{"cluster identity", "DELETE", "/v1/controller/properties/Cluster/LocalID", ``, 500, v1.FailInvalidProp,
+			{"delete the cluster ID", "DELETE", "/v1/controller/properties/Cluster/LocalID", ``, 500,
+				v1.FailInvalidProp,
 				[]string{"Cluster/LocalID"}},
 			{"empty key", "PUT", "/v1/key-value-store/store", `{"override_props":{"":"x"}}`, 500, v1.FailInvalidProp,
 				[]string{"override_props"}},
 			{"log level", "PUT", "/v1/controller/config", `{"log":{"level":"LOUD"}}`, 500, v1.FailInvalidRequest,
 				[]string{"log.level"}},
 		})
-		pools := "/v1/nodes/" + free + "/storage-pools"
+		pools := "/v1/nodes/" + emptyNode + "/storage-pools"
 		e.mustSend("DELETE", pools+"/pool", "")
 		expectRejected(e, []badInput{
-			{"node without storage", "POST", rsc + "/" + free, `{}`, 404, v1.FailNotFoundDefaultStoragePool,
-				[]string{"storage pool", free}},
+			{"node without storage", "POST", rsc + "/" + emptyNode, `{}`, 404, v1.FailNotFoundDefaultStoragePool,
+				[]string{"storage pool", emptyNode}},
 		})
 		e.mustSend("POST", pools,
 			`{"storage_pool_name":"pool","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/pool"}}`)
-		e.mustSend("PUT", "/v1/nodes/"+free+"/evacuate", "")
+		e.mustSend("PUT", "/v1/nodes/"+emptyNode+"/evacuate", "")
 		expectRejected(e, []badInput{
-			{"evacuated node", "POST", rsc + "/" + free, resourceBody(`"props":{"StorPoolName":"pool"}`), 500,
-				v1.FailEvacuating, []string{free}},
+			{"evacuated node", "POST", rsc + "/" + emptyNode, resourceBody(`"props":{"StorPoolName":"pool"}`), 500,
+				v1.FailEvacuating, []string{emptyNode}},
 			{"autoplace with an evacuated node", "POST", "/v1/resource-definitions/data/autoplace",
-				`{"select_filter":{"place_count":3}}`, 500, v1.FailNotEnoughNodes, []string{free, "evacuat"}},
-			{"make available on an evacuated node", "POST", rsc + "/" + free + "/make-available", `{"diskful":true}`,
-				500, v1.FailNotFoundStoragePool, []string{free, "evacuat"}},
-			{"make available without DRBD", "POST", rsc + "/" + free + "/make-available", ``, 500,
-				v1.FailInvalidLayerStack, []string{free, "without DRBD"}},
+				`{"select_filter":{"place_count":3}}`, 500, v1.FailNotEnoughNodes, []string{emptyNode, "evacuat"}},
+			{"make available on an evacuated node", "POST", rsc + "/" + emptyNode + "/make-available",
+				`{"diskful":true}`,
+				500, v1.FailNotFoundStoragePool, []string{emptyNode, "evacuat"}},
+			{"make available without DRBD", "POST", rsc + "/" + emptyNode + "/make-available", ``, 500,
+				v1.FailInvalidLayerStack, []string{emptyNode, "without DRBD"}},
 		})
 	})
 }

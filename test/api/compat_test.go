@@ -3,7 +3,7 @@ package api
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // TestDefaultGroupIsRecreated checks that a deleted default group is recreated with its original settings as
@@ -44,7 +44,7 @@ func TestUnknownPoolsAreReported(t *testing.T) {
 			{"/v1/resource-definitions/data/autoplace", `{` + filter + `}`},
 		} {
 			r := e.mustSend("POST", call[0], call[1])
-			if rc, ok := r.entry(v1.WarnNotFound); !ok || rc.ObjRefs["StorPoolDfn"] != "typo" {
+			if rc, ok := r.findEntry(v1.WarnNotFound); !ok || rc.ObjRefs["StorPoolDfn"] != "typo" {
 				t.Errorf("%s returned %s", call[0], r.body)
 			}
 		}

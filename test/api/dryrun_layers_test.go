@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// runLayered runs a test on three hosts with DRBD, LUKS, caches and cgroups.
-func runLayered(t *testing.T, test func(e *env)) {
+// runWithLayers runs a test on three hosts with DRBD, LUKS, caches and cgroups.
+func runWithLayers(t *testing.T, test func(e *env)) {
 	t.Helper()
 	run(t, 3, func(e *env) {
 		for i := range 3 {
@@ -38,7 +38,8 @@ func runLayered(t *testing.T, test func(e *env)) {
 // plannedCall is a request whose dry-run plan is compared with the commands that it really runs.
 type plannedCall struct {
 	name, method, path, body string
-	// optional maps prefixes of planned commands that may turn out to be unnecessary to the reason.
+	// optional lists planned commands that may turn out to be unnecessary. It maps the prefix of each such
+	// command to the reason.
 	optional map[string]string
 }
 
@@ -68,7 +69,7 @@ func TestLayeredPlansMatchExecution(t *testing.T) {
 	}
 	for name, c := range stacks {
 		t.Run(name, func(t *testing.T) {
-			runLayered(t, func(e *env) {
+			runWithLayers(t, func(e *env) {
 				e.mustSend("POST", "/v1/resource-groups",
 					fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":2,"layer_stack":%s}}`,
 						c[1], c[0]))
@@ -155,15 +156,15 @@ func layeredCalls(replicated bool) []plannedCall {
 		plannedCall{name: "delete", method: "DELETE", path: "/v1/resource-definitions/data"})
 }
 
-// checkPlan plans a request, sends it, and compares the planned commands with the executed commands. It
-// returns the planned commands by node.
+// checkPlan sends a request first as a dry run and then for real, and compares the planned commands with the
+// executed commands. It returns the planned commands by node.
 func (e *env) checkPlan(call plannedCall) map[string][]string {
 	e.t.Helper()
 	body := call.body
 	if body == "" {
 		body = "{}"
 	}
-	p := e.plan(call.method, call.path, body)
+	p := e.dryRun(call.method, call.path, body)
 	for _, n := range p.Nodes {
 		for _, st := range n.Steps {
 			if st.Effect == "blocked" {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TestRemoteCachePlansMatchExecution checks that the plan for a volume that another node uses through a cache
-// lists the commands of both nodes.
+// TestRemoteCachePlansMatchExecution covers a volume that another node accesses over NVMe-oF, with or without
+// a cache. It checks that the plan lists the commands of both the target and the initiator.
 func TestRemoteCachePlansMatchExecution(t *testing.T) {
 	for stack, props := range map[string]string{
 		`["NVME","STORAGE"]`:              `{}`,
@@ -21,7 +21,7 @@ func TestRemoteCachePlansMatchExecution(t *testing.T) {
 			`"Writecache/Size":"20%"}`,
 	} {
 		t.Run(stack, func(t *testing.T) {
-			runNVMe(t, func(e *env) {
+			runWithNVMe(t, func(e *env) {
 				e.mustSend("POST", "/v1/resource-groups",
 					fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":1,"layer_stack":%s}}`,
 						props, stack))
@@ -53,7 +53,7 @@ func TestRemoteCachePlansMatchExecution(t *testing.T) {
 					},
 					{name: "deactivate", method: "POST", path: "/v1/resource-definitions/data/resources/n2/deactivate"},
 					{
-						name:   "delete without its cache",
+						name:   "delete the deactivated initiator",
 						method: "DELETE",
 						path:   "/v1/resource-definitions/data/resources/n2",
 					},
@@ -65,7 +65,7 @@ func TestRemoteCachePlansMatchExecution(t *testing.T) {
 					},
 				} {
 					got := e.checkPlan(call)
-					if cache := strings.Contains(fmt.Sprint(got["n1"]), "dmsetup"); cache {
+					if hasCache := strings.Contains(fmt.Sprint(got["n1"]), "dmsetup"); hasCache {
 						t.Errorf("%s: a cache is planned on the target: %q", call.name, got["n1"])
 					}
 					if strings.HasPrefix(call.name, "initiator") && strings.Contains(stack, "CACHE") &&
@@ -78,8 +78,8 @@ func TestRemoteCachePlansMatchExecution(t *testing.T) {
 	}
 }
 
-// runNVMe runs a test on three hosts with caches and NVMe.
-func runNVMe(t *testing.T, test func(e *env)) {
+// runWithNVMe runs a test on three hosts with caches and NVMe.
+func runWithNVMe(t *testing.T, test func(e *env)) {
 	t.Helper()
 	var fabric *simhost.Fabric
 	run(t, 3, func(e *env) {

@@ -9,15 +9,15 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
 )
 
-// plan sends a request as a dry run, checks that it changes nothing, and returns the plan.
-func (e *env) plan(method, path, body string) v1.Plan {
+// dryRun sends a request as a dry run, checks that it changes nothing, and returns the plan.
+func (e *env) dryRun(method, path, body string) v1.Plan {
 	e.t.Helper()
 	synctest.Wait() // background work must not be attributed to the dry run
-	rev, ran := e.World().Rev, e.countMutations()
+	rev, mutations := e.World().Rev, e.countMutations()
 	separator := "?"
 	if strings.Contains(path, "?") {
 		separator = "&"
@@ -33,8 +33,8 @@ func (e *env) plan(method, path, body string) v1.Plan {
 	if got := e.World().Rev; got != rev {
 		e.t.Errorf("%s: the dry run changed the state from revision %d to %d", r.request, rev, got)
 	}
-	if got := e.countMutations(); got != ran {
-		e.t.Errorf("%s: the dry run ran %d mutating commands", r.request, got-ran)
+	if got := e.countMutations(); got != mutations {
+		e.t.Errorf("%s: the dry run ran %d mutating commands", r.request, got-mutations)
 	}
 	return out
 }
@@ -55,12 +55,12 @@ const mutatingRequests = `
 POST /v1/nodes {"name":"n9","type":"Auxiliary"}
 PUT /v1/nodes/n1 {"override_props":{"Aux/x":"1"}}
 DELETE /v1/nodes/n3
-DELETE /v1/nodes/spare/lost
-PUT /v1/nodes/spare/restore
+DELETE /v1/nodes/aux1/lost
+PUT /v1/nodes/aux1/restore
 PUT /v1/nodes/n1/evacuate
 PUT /v1/nodes/n1/reconnect
-PUT /v1/nodes/spare/adopt
-PUT /v1/nodes/spare/leave
+PUT /v1/nodes/aux1/adopt
+PUT /v1/nodes/aux1/leave
 POST /v1/nodes/n1/join-token
 POST /v1/nodes/n1/net-interfaces {"name":"eth1","address":"10.0.0.1"}
 PUT /v1/nodes/n1/net-interfaces/default {"address":"10.0.0.2"}
@@ -124,8 +124,9 @@ POST /v1/encryption/passphrase {"new_passphrase":"correct horse"}
 POST /v1/physical-storage/n1 {"provider_kind":"LVM","device_paths":["/dev/vdb"]}
 `
 
-// skippedEndpoints lists the endpoints that cannot change anything in a cluster without DRBD or encryption
-// whose nodes are all online. The endpoints for remotes have their own test.
+// skippedEndpoints lists the endpoints that are missing from mutatingRequests. Most of them need DRBD,
+// encryption or an offline node, which the test cluster does not have. TestDryRunOfBackups covers remotes,
+// schedules and backups.
 const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evict /encryption-passphrase /remotes " +
 	"/schedules /internal/backups"
 
@@ -138,7 +139,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		for _, prepare := range []string{"/v1/resource-groups/grp/volume-groups {}",
 			`/v1/resource-groups {"name":"empty"}`,
 			`/v1/storage-pool-definitions {"storage_pool_name":"unused"}`,
-			`/v1/nodes {"name":"spare","type":"Auxiliary"}`,
+			`/v1/nodes {"name":"aux1","type":"Auxiliary"}`,
 			`/v1/resource-definitions {"resource_definition":{"name":"copy"}}`,
 			`/v1/controller/properties {"override_props":{"Aux/here":"1"}}`} {
 			path, body, _ := strings.Cut(prepare, " ")
@@ -147,7 +148,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"kept","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		e.takeSnapshot("kept", "s1", "n1", "n2")
-		e.mustSend("PUT", "/v1/nodes/spare/evacuate", "")
+		e.mustSend("PUT", "/v1/nodes/aux1/evacuate", "")
 		e.mustSend("PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`)
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
 		e.mustSend("POST", "/v1/controller/auth/token", `{"description":"first"}`)
@@ -161,7 +162,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 				e.send(parts[0], parts[1]+"?dry_run=true", parts[2])
 				continue
 			}
-			p := e.plan(parts[0], parts[1], parts[2])
+			p := e.dryRun(parts[0], parts[1], parts[2])
 			if len(p.Messages) == 0 || v1.HasError(p.Messages) {
 				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
@@ -241,7 +242,7 @@ func TestPlansMatchExecution(t *testing.T) {
 	}
 	run(t, 3, func(e *env) {
 		for _, call := range calls {
-			p := e.plan(call.method, call.path, call.body)
+			p := e.dryRun(call.method, call.path, call.body)
 			want := plannedCommands(p)
 			if len(want) == 0 || len(p.Changes) == 0 {
 				t.Errorf("%s: the plan has no steps or no changes: %+v", call.name, p)
@@ -258,14 +259,14 @@ func TestPlansMatchExecution(t *testing.T) {
 	})
 }
 
-// compareCommands checks that every planned command was run on a node and that no other mutating command was.
-// Which loop device is free is known only when the command runs.
+// compareCommands checks that every planned command was run on a node and that no other mutating command was
+// run.
 func compareCommands(e *env, call, node string, want []string) {
 	e.t.Helper()
 	var ran, changed []string
 	for _, r := range e.Node(node).Machine.Commands() {
 		ran = append(ran, r.String())
-		if r.Changing {
+		if r.Modified {
 			changed = append(changed, r.String())
 		}
 	}
@@ -285,7 +286,7 @@ func compareCommands(e *env, call, node string, want []string) {
 // unreachable nodes.
 func TestPlanReportsConsequences(t *testing.T) {
 	run(t, 3, func(e *env) {
-		p := e.plan("POST", "/v1/resource-groups/grp/spawn",
+		p := e.dryRun("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		startsEmpty := len(p.Redundancy) == 1 && p.Redundancy[0].Before == "0 diskful"
 		if !startsEmpty ||
@@ -294,7 +295,7 @@ func TestPlanReportsConsequences(t *testing.T) {
 		}
 		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
-		p = e.plan("DELETE", "/v1/resource-definitions/data/resources/n1", "")
+		p = e.dryRun("DELETE", "/v1/resource-definitions/data/resources/n1", "")
 		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" ||
 			!strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {
 			t.Errorf("deleting a replica: %+v", p.Redundancy)
@@ -309,7 +310,7 @@ func TestPlanReportsConsequences(t *testing.T) {
 		if !onlyN1 || !p.Nodes[0].Reachable || destructive == 0 {
 			t.Errorf("deleting a replica: %+v", p.Nodes)
 		}
-		p = e.plan("DELETE", "/v1/resource-definitions/data", "")
+		p = e.dryRun("DELETE", "/v1/resource-definitions/data", "")
 		if len(p.Redundancy) != 1 || !strings.Contains(p.Redundancy[0].Warning, "last replica") {
 			t.Errorf("deleting the definition: %+v", p.Redundancy)
 		}
@@ -318,12 +319,12 @@ func TestPlanReportsConsequences(t *testing.T) {
 		}) {
 			t.Errorf("deleting the definition: changes = %+v", p.Changes)
 		}
-		if p = e.plan("PUT", dataVolumePath, `{"size_kib":131072}`); len(p.Redundancy) != 0 ||
+		if p = e.dryRun("PUT", dataVolumePath, `{"size_kib":131072}`); len(p.Redundancy) != 0 ||
 			!strings.Contains(p.Changes[0].Details, "131072") {
 			t.Errorf("growing: %+v", p)
 		}
 		e.stopSatellite("n2")
-		p = e.plan("PUT", dataVolumePath, `{"size_kib":131072}`)
+		p = e.dryRun("PUT", dataVolumePath, `{"size_kib":131072}`)
 		onlyN2Offline := len(p.Nodes) == 2 && p.Nodes[0].Reachable && !p.Nodes[1].Reachable
 		if !onlyN2Offline || !strings.Contains(p.Nodes[1].Reason, "OFFLINE") {
 			t.Errorf("with n2 offline: %+v", p.Nodes)
@@ -336,7 +337,7 @@ func TestPlanReportsConsequences(t *testing.T) {
 func TestPlacementIsExplained(t *testing.T) {
 	run(t, 3, func(e *env) {
 		e.mustSend("PUT", "/v1/nodes/n2", `{"override_props":{"AutoplaceTarget":"false"}}`)
-		p := e.plan("POST", "/v1/resource-groups/grp/spawn",
+		p := e.dryRun("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		chosen := 0
 		seen := map[string]bool{}
@@ -357,12 +358,13 @@ func TestPlacementIsExplained(t *testing.T) {
 			"")); len(seen) != len(pools) || chosen != 2 {
 			t.Errorf("%d of %d pools were evaluated, %d chosen: %+v", len(seen), len(pools), chosen, p.Placement)
 		}
-		const three = `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":3}}`
-		p = e.plan("POST", "/v1/resource-groups/grp/spawn", three)
+		const threeReplicas = `{"resource_definition_name":"data","volume_sizes":[65536],` +
+			`"select_filter":{"place_count":3}}`
+		p = e.dryRun("POST", "/v1/resource-groups/grp/spawn", threeReplicas)
 		if len(p.Placement) == 0 || !v1.HasError(p.Messages) || len(p.Changes)+len(p.Nodes) != 0 {
 			t.Errorf("plan of a failing placement = %+v", p)
 		}
-		rc := e.send("POST", "/v1/resource-groups/grp/spawn", three).first()
+		rc := e.send("POST", "/v1/resource-groups/grp/spawn", threeReplicas).firstEntry()
 		for _, v := range p.Placement {
 			if v.Node == "n2" && v.StoragePool == "pool" && !strings.Contains(rc.Details, v.Reason) {
 				t.Errorf("the details do not contain %q: %s", v.Reason, rc.Details)

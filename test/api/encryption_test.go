@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestMasterPassphrase(t *testing.T) {
@@ -21,7 +21,7 @@ func TestMasterPassphrase(t *testing.T) {
 		expectRejected := func(method, body string, code v1.Code) {
 			t.Helper()
 			r := e.send(method, path, body)
-			got := r.first()
+			got := r.firstEntry()
 			if r.status != 500 || got.RetCode.Number() != code.Number() || !isActionable(got) {
 				t.Errorf("%s returned %d %+v", r.request, r.status, got)
 			}
@@ -46,7 +46,8 @@ func TestMasterPassphrase(t *testing.T) {
 		expectStatus("locked")
 		// The master key survives property changes and restarts.
 		e.mustSend("POST", "/v1/controller/properties", `{"override_props":{"Aux/x":"y"}}`)
-		if got := e.mustSend("PATCH", path, `"hush2"`).first(); got.RetCode.Number() != v1.PassphraseAccepted.Number() {
+		if got := e.mustSend("PATCH", path, `"hush2"`).
+			firstEntry(); got.RetCode.Number() != v1.PassphraseAccepted.Number() {
 			t.Errorf("entering the passphrase returned %+v", got)
 		}
 		expectStatus("unlocked")
@@ -69,7 +70,7 @@ func TestEncryptedNeedsMasterPassphrase(t *testing.T) {
 		for _, body := range []string{`{"volume_definition":{"size_kib":65536},"passphrase":"hush"}`,
 			`{"volume_definition":{"size_kib":65536,"flags":["ENCRYPTED"]}}`,
 			`{"volume_definition":{"size_kib":65536,"props":{"Encryption/Passphrase":"hush"}}}`} {
-			if r := e.send("POST", vd, body); r.first().RetCode.Number() != v1.FailNotFoundCryptKey.Number() ||
+			if r := e.send("POST", vd, body); r.firstEntry().RetCode.Number() != v1.FailNotFoundCryptKey.Number() ||
 				strings.Contains(string(r.body), "hush") {
 				t.Errorf("%s returned %d %s", r.request, r.status, r.body)
 			}
@@ -79,18 +80,18 @@ func TestEncryptedNeedsMasterPassphrase(t *testing.T) {
 		if body := string(e.mustSend("GET", vd, "").body); strings.Contains(body, "Passphrase") {
 			t.Errorf("the passphrase is exposed: %s", body)
 		}
-		if r := e.send("PUT", vd+"/0", `{"override_props":{"Encryption/Passphrase":"hush"}}`); r.first().
+		if r := e.send("PUT", vd+"/0", `{"override_props":{"Encryption/Passphrase":"hush"}}`); r.firstEntry().
 			RetCode.Number() != v1.FailInvalidProp.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}
-		if r := e.send("PUT", vd+"/0/encryption-passphrase", `{"new_passphrase":"hush"}`); r.first().
+		if r := e.send("PUT", vd+"/0/encryption-passphrase", `{"new_passphrase":"hush"}`); r.firstEntry().
 			RetCode.Number() != v1.FailInvalidLayerStack.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}
 		// A volume with a passphrase is never created unencrypted.
 		r := e.send("POST", "/v1/resource-definitions/rr/resources",
 			`[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}},"layer_list":["STORAGE"]}]`)
-		if r.first().RetCode.Number() != v1.FailInvalidLayerStack.Number() {
+		if r.firstEntry().RetCode.Number() != v1.FailInvalidLayerStack.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -50,7 +50,7 @@ func (e *env) startSatellite(node string) {
 // entryFor returns the entry of a response that reports on a node's replica.
 func entryFor(r response, node string) v1.ApiCallRc {
 	r.t.Helper()
-	for _, rc := range r.rcs() {
+	for _, rc := range r.entries() {
 		if rc.ObjRefs["Node"] == node && !strings.HasPrefix(rc.Message, "New ") {
 			return rc
 		}
@@ -67,7 +67,7 @@ func wantOfflineWarning(r response, node string) {
 	if !isOfflineWarning || !strings.Contains(rc.Message, node) || !isActionable(rc) {
 		r.t.Errorf("%s: warning for %s = %+v", r.request, node, rc)
 	}
-	if v1.HasError(r.rcs()) {
+	if v1.HasError(r.entries()) {
 		r.t.Errorf("%s: an offline satellite must not cause an error: %s", r.request, r.body)
 	}
 }
@@ -96,8 +96,8 @@ func TestOfflineSatellite(t *testing.T) {
 		e.stopSatellite("n2")
 		wantOfflineWarning(e.mustSend("DELETE", "/v1/resource-definitions/data", ""), "n2")
 		rd := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/data", ""))
-		if left := e.replicas("data"); len(left) != 1 || len(rd.Flags) != 1 || rd.Flags[0] != "DELETE" {
-			t.Errorf("while n2 is offline: replicas %+v, definition %+v", left, rd)
+		if remaining := e.replicas("data"); len(remaining) != 1 || len(rd.Flags) != 1 || rd.Flags[0] != "DELETE" {
+			t.Errorf("while n2 is offline: replicas %+v, definition %+v", remaining, rd)
 		}
 		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`).
 			wantError(500, v1.FailExistsResourceDefinition, "data", "deleted")
@@ -138,8 +138,9 @@ func TestCreatingOnAnOfflineSatellite(t *testing.T) {
 	})
 }
 
-// failWithFind makes a command fail if its first argument is --find.
-func failWithFind(command string) simhost.Faults {
+// failFindOption returns faults that make a command fail if its first argument is --find, as in "losetup
+// --find".
+func failFindOption(command string) simhost.Faults {
 	return simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 		runsCommand := p.Op == simhost.OpRun && p.Cmd.Argv[0] == command
 		if runsCommand && len(p.Cmd.Argv) > 1 && p.Cmd.Argv[1] == "--find" {
@@ -153,7 +154,7 @@ func failWithFind(command string) simhost.Faults {
 // other nodes finish, and that the failing node is retried until it succeeds.
 func TestOneNodeFails(t *testing.T) {
 	run(t, 3, func(e *env) {
-		e.Node("n2").Machine.SetFaults(failWithFind("losetup"))
+		e.Node("n2").Machine.SetFaults(failFindOption("losetup"))
 		r := spawnOnAllNodes(e).wantStatus(http.StatusInternalServerError)
 		rc := entryFor(r, "n2")
 		failedOnN2 := rc.RetCode.IsError() && strings.Contains(rc.Message, "n2")
@@ -193,7 +194,7 @@ func TestFullFileSystem(t *testing.T) {
 	run(t, 3, func(e *env) {
 		e.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 			if p.Op == simhost.OpWrite && strings.HasPrefix(p.Path, "/pool") {
-				return simhost.Fault{Kind: simhost.Full}
+				return simhost.Fault{Kind: simhost.DiskFull}
 			}
 			return simhost.Fault{}
 		}))
@@ -252,7 +253,7 @@ func TestPoolWithoutItsDirectory(t *testing.T) {
 	run(t, 2, func(e *env) {
 		r := e.mustSend("POST", "/v1/nodes/n1/storage-pools",
 			`{"storage_pool_name":"nodir","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/nodir"}}`)
-		rc := r.rcs()[1]
+		rc := r.entries()[1]
 		if !rc.RetCode.IsWarning() || !strings.Contains(rc.Message, "/nodir") || !isActionable(rc) {
 			t.Errorf("creating the pool returned %+v", rc)
 		}
@@ -307,8 +308,8 @@ func TestDevicesInUse(t *testing.T) {
 		if err := m.Release(device); err != nil {
 			t.Fatal(err)
 		}
-		// No report announces that the device was closed. The delete request triggers a rescan and then
-		// succeeds.
+		// The satellite does not report on its own that the device was closed. The delete request triggers a
+		// rescan and then succeeds.
 		e.mustSend("DELETE", "/v1/resource-definitions/data", "")
 	})
 }
@@ -319,7 +320,7 @@ func TestDeviceOpenedUnnoticed(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
 		m, device := e.Node("n1").Machine, e.replicas("data")["n1"].Volumes[0].DevicePath
-		if err := m.Hold(device); err != nil {
+		if err := m.HoldOpen(device); err != nil {
 			t.Fatal(err)
 		}
 		r := e.send("DELETE", "/v1/resource-definitions/data", "")
@@ -391,7 +392,7 @@ func TestHangingSatellite(t *testing.T) {
 		for attempt := range 2 {
 			r = e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0?wait=false",
 				`{"size_kib":131072}`)
-			if rc, ok := r.entry(v1.WarnVolumeDefinitionResizeSameSize); attempt > 0 && !ok {
+			if rc, ok := r.findEntry(v1.WarnVolumeDefinitionResizeSameSize); attempt > 0 && !ok {
 				t.Errorf("the repeated resize returned %+v: %s", rc, r.body)
 			}
 		}
@@ -407,7 +408,7 @@ func TestHangingSatellite(t *testing.T) {
 		}
 	}, func(e *env) {
 		release = make(chan struct{})
-		e.Host = func(n *cluster.Node, h hostio.Host) hostio.Host {
+		e.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
 			if n.Name != "n2" {
 				return h
 			}
@@ -424,11 +425,11 @@ func TestLostNode(t *testing.T) {
 		device := e.replicas("data")["n2"].Volumes[0].DevicePath
 		e.stopSatellite("n2")
 		r := e.mustSend("DELETE", "/v1/nodes/n2/lost", "").wantFirst(200, v1.MaskNode|v1.MaskDelete|v1.Deleted)
-		if r.first().Correction == "" {
+		if r.firstEntry().Correction == "" {
 			t.Errorf("the response does not mention what remains on the host: %s", r.body)
 		}
-		if left := e.replicas("data"); len(left) != 2 {
-			t.Errorf("%d replicas remain, want 2", len(left))
+		if remaining := e.replicas("data"); len(remaining) != 2 {
+			t.Errorf("%d replicas remain, want 2", len(remaining))
 		}
 		if e.Node("n2").Machine.DeviceSize(device) < 0 {
 			t.Error("the lost node's device was removed")
@@ -468,7 +469,7 @@ func TestClientDisconnects(t *testing.T) {
 		}
 	}, func(e *env) {
 		release = make(chan struct{})
-		e.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+		e.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 			return &hangingHost{Host: h, hangs: &hangs, release: release}
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -20,8 +20,8 @@ const (
 
 func withExtFileDirs(e *env) { e.ExtFileDirs = []string{"/etc/app.d"} }
 
-// content returns the content of a file on a node, or "-" if the file does not exist.
-func (e *env) content(node, path string) string {
+// fileContent returns the content of a file on a node, or "-" if the file does not exist.
+func (e *env) fileContent(node, path string) string {
 	data, err := e.Node(node).Machine.ReadFile(context.Background(), path)
 	if err != nil {
 		return "-"
@@ -45,8 +45,8 @@ func TestFilesFollowTheirResource(t *testing.T) {
 		expectContents := func(n1, n2, n3 string) {
 			t.Helper()
 			time.Sleep(time.Second) // simulated time
-			if got := [3]string{e.content("n1", hostPath), e.content("n2", hostPath),
-				e.content("n3", hostPath)}; got != [3]string{n1, n2, n3} {
+			if got := [3]string{e.fileContent("n1", hostPath), e.fileContent("n2", hostPath),
+				e.fileContent("n3", hostPath)}; got != [3]string{n1, n2, n3} {
 				t.Errorf("file contents on the nodes = %q", got)
 			}
 		}
@@ -85,13 +85,13 @@ func TestFilesFollowTheirResource(t *testing.T) {
 		}
 		e.mustSend("PUT", filePath, fileBody("three"))
 		expectContents("-", "three", "three")
-		if got := e.content("n1", hostPath+".disabled"); got != "three" {
+		if got := e.fileContent("n1", hostPath+".disabled"); got != "three" {
 			t.Errorf("the disabled file has %q", got)
 		}
 
 		// An offline node catches up when it returns.
 		e.stopSatellite("n2")
-		if _, ok := e.mustSend("DELETE", deployPath, "").entry(v1.WarnNotConnected); ok {
+		if _, ok := e.mustSend("DELETE", deployPath, "").findEntry(v1.WarnNotConnected); ok {
 			t.Error("unexpected warning about an offline node from which the file is only removed")
 		}
 		e.startSatellite("n2")
@@ -114,13 +114,13 @@ func TestForeignFilesAreNotTouched(t *testing.T) {
 			t.Fatal(err)
 		}
 		e.mustSend("PUT", filePath, fileBody("cluster's"))
-		if rc, ok := e.mustSend("POST", deployPath, "").entry(v1.WarnInvalidConfig); !ok || rc.Cause == "" ||
-			e.content("n1", hostPath) != "local" {
-			t.Errorf("%+v; the file has %q", rc, e.content("n1", hostPath))
+		if rc, ok := e.mustSend("POST", deployPath, "").findEntry(v1.WarnInvalidConfig); !ok || rc.Cause == "" ||
+			e.fileContent("n1", hostPath) != "local" {
+			t.Errorf("%+v; the file has %q", rc, e.fileContent("n1", hostPath))
 		}
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fcron.d%2Fx", fileBody("* * * * * root evil"))
 		if rc, ok := e.mustSend("POST", "/v1/resource-definitions/data/files/%2Fetc%2Fcron.d%2Fx",
-			"").entry(v1.WarnInvalidConfig); !ok || e.content("n1", "/etc/cron.d/x") != "-" {
+			"").findEntry(v1.WarnInvalidConfig); !ok || e.fileContent("n1", "/etc/cron.d/x") != "-" {
 			t.Errorf("%+v", rc)
 		}
 		for path, allowed := range map[string]bool{
@@ -135,15 +135,15 @@ func TestForeignFilesAreNotTouched(t *testing.T) {
 		}
 		m.Unlink(hostPath)
 		e.mustSend("PUT", filePath, fileBody("cluster's newer"))
-		if got := e.content("n1", hostPath); got != "cluster's newer" {
+		if got := e.fileContent("n1", hostPath); got != "cluster's newer" {
 			t.Fatalf("after the foreign file was removed, the file has %q, want the cluster's content", got)
 		}
 		// A file that was edited manually belongs to the host, even if Holdfast created it.
 		if err := m.WriteFile(t.Context(), hostio.File{Path: hostPath, Data: []byte("edited")}); err != nil {
 			t.Fatal(err)
 		}
-		_, warned := e.mustSend("PUT", filePath, fileBody("cluster's newest")).entry(v1.WarnInvalidConfig)
-		if got := e.content("n1", hostPath); got != "edited" || !warned {
+		_, warned := e.mustSend("PUT", filePath, fileBody("cluster's newest")).findEntry(v1.WarnInvalidConfig)
+		if got := e.fileContent("n1", hostPath); got != "edited" || !warned {
 			t.Errorf("the edited file has %q, warning %t; want it unchanged, with a warning", got, warned)
 		}
 	}, withExtFileDirs)

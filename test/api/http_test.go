@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // TestListQueries checks the query parameters of list endpoints in the forms that clients send, and the
@@ -73,8 +73,8 @@ func TestListQueries(t *testing.T) {
 	})
 }
 
-// TestVolumeDefinitionsOnlyOnRequest checks that boolean parameters are accepted as Python and Perl write
-// them.
+// TestVolumeDefinitionsOnlyOnRequest checks that volume definitions are listed only if
+// with_volume_definitions is true, and that this boolean is accepted as Python and Perl write it.
 func TestVolumeDefinitionsOnlyOnRequest(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
@@ -117,7 +117,7 @@ func TestMissingObjectsReturn404(t *testing.T) {
 		e.spawn("data", 64*mib)
 		for _, test := range tests {
 			r := e.send("GET", test.path, "").wantStatus(http.StatusNotFound)
-			if got := r.first().RetCode.Number(); got != test.code.Number() {
+			if got := r.firstEntry().RetCode.Number(); got != test.code.Number() {
 				t.Errorf("%s: code %d, want %d", r.request, got, test.code.Number())
 			}
 		}
@@ -127,7 +127,7 @@ func TestMissingObjectsReturn404(t *testing.T) {
 	})
 }
 
-// TestNamesAreCaseInsensitive checks that a name keeps its original spelling and is found in any case.
+// TestNamesAreCaseInsensitive checks that a name keeps its original spelling and that lookups ignore case.
 func TestNamesAreCaseInsensitive(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("DaTa", 64*mib)

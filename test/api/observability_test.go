@@ -58,7 +58,7 @@ func TestLogLevelsCanBeChanged(t *testing.T) {
 			"/v1/nodes/n1/config":   `{"log":{"level":"LOUD"}}`,
 			"/v1/controller/config": `{"log":{"level":"INFO","level_linstor":"DEBUG"}}`,
 		} {
-			if r := e.send("PUT", path, body); r.status < http.StatusBadRequest || r.first().Correction == "" {
+			if r := e.send("PUT", path, body); r.status < http.StatusBadRequest || r.firstEntry().Correction == "" {
 				t.Errorf("PUT %s %s returned %d: %s", path, body, r.status, r.body)
 			}
 		}
@@ -78,7 +78,7 @@ func (unresponsivePeer) Hello(ctx context.Context, _ wire.Hello) (wire.Welcome, 
 func TestUnresponsiveSatelliteDoesNotBlockRequest(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.AddNode("n2", gib)
-		e.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
+		e.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
 			if n.Name == "n2" {
 				return unresponsivePeer{p}
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// undocumentedEndpoints lists the endpoints that real servers have but the specification does not.
+// undocumentedEndpoints lists the endpoints that LINSTOR serves but the specification does not describe.
 const undocumentedEndpoints = `
 GET /
 GET /health
@@ -40,7 +40,7 @@ func TestUndocumentedOperationsAreServed(t *testing.T) {
 			r := e.send(method, path, "{}")
 			switch {
 			case r.status == http.StatusOK, r.isUnimplemented():
-			case strings.HasSuffix(path, "/evict") && r.first().Correction != "":
+			case strings.HasSuffix(path, "/evict") && r.firstEntry().Correction != "":
 				// Only an offline node can be evicted.
 			default:
 				t.Errorf("%s returned %d: %s", r.request, r.status, r.body)
@@ -78,13 +78,13 @@ func TestEveryDocumentedOperationIsKnown(t *testing.T) {
 		e.spawn("data", 64*mib)
 		forEachOperation(func(method, path string, _ *openapi3.Operation) {
 			if strings.HasPrefix(path, "/v1/events/") {
-				return // an endless stream, which its own package tests
+				return // an endless stream; see TestStreams
 			}
 			r := e.send(method, path+"?dry_run=true", "")
 			if r.status < http.StatusBadRequest {
 				return
 			}
-			rc := r.first()
+			rc := r.firstEntry()
 			if r.status == http.StatusMethodNotAllowed || strings.HasPrefix(rc.Message, "Path '") {
 				t.Errorf("%s %s is not served: %d %s", method, path, r.status, rc.Message)
 			}

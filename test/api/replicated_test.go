@@ -109,11 +109,11 @@ func TestResourceConnection(t *testing.T) {
 			`{"override_props":{"Paths/p/n3":"default"}}`:            v1.FailInvalidProp,
 			`{"override_props":{"DrbdOptions/Net/ping-int":"1000"}}`: v1.FailInvalidProp,
 		} {
-			if r := e.send("PUT", path, body); r.first().RetCode.Number() != code.Number() {
+			if r := e.send("PUT", path, body); r.firstEntry().RetCode.Number() != code.Number() {
 				t.Errorf("%s returned %s", r.request, r.body)
 			}
 		}
-		if r := e.send("PUT", proxy, `{"compression_type":"zip"}`); r.first().
+		if r := e.send("PUT", proxy, `{"compression_type":"zip"}`); r.firstEntry().
 			RetCode.Number() != v1.FailInvalidDRBDProxyCompressionType.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}

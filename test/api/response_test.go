@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// TestReturnCodes checks the complete return code of the first entry, because the clients' own tests compare
-// it.
+// TestReturnCodes checks the complete return code of the first entry, because the test suites of the clients
+// compare all of its bits.
 func TestReturnCodes(t *testing.T) {
 	const (
 		node, netif   = v1.MaskNode, v1.MaskNetInterface
@@ -107,14 +107,14 @@ func TestSecondEntryOfPropertyChanges(t *testing.T) {
 		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"override_props":{"Aux/x":"2"}}`,
 			`{"delete_props":["Aux/x"]}`,
 			`{"override_props":{"DrbdOptions/Net/max-buffers":"8000"}}`} {
-			all := e.mustSend("PUT", "/v1/resource-definitions/data", body).rcs()
+			all := e.mustSend("PUT", "/v1/resource-definitions/data", body).entries()
 			if want := v1.MaskResourceDefinition | v1.MaskModify | v1.Modified; len(all) < 2 || all[1].RetCode != want {
 				t.Errorf("resource definition, %s: %+v", body, all)
 			}
 		}
 		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"delete_props":["Aux/x"]}`,
 			`{"override_props":{"DrbdOptions/Disk/on-io-error":"detach"}}`} {
-			all := e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0", body).rcs()
+			all := e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0", body).entries()
 			if want := v1.MaskVolumeDefinition | v1.MaskModify | v1.Modified; len(all) != 2 || all[0].RetCode != want ||
 				all[1].RetCode != want {
 				t.Errorf("volume definition, %s: %+v", body, all)
@@ -157,7 +157,8 @@ func TestGeneratedName(t *testing.T) {
 		}
 		seen := map[string]bool{"data": true}
 		for _, test := range tests {
-			ref := e.mustSend("POST", "/v1/resource-definitions", test.body).wantStatus(http.StatusCreated).first().
+			ref := e.mustSend("POST", "/v1/resource-definitions", test.body).wantStatus(http.StatusCreated).
+				firstEntry().
 				ObjRefs["RscDfn"]
 			if ref == "" || seen[ref] {
 				t.Errorf("%s got the name %q", test.body, ref)
@@ -172,10 +173,10 @@ func TestGeneratedName(t *testing.T) {
 			wantError(500, v1.FailExistsExternalName, tests[0].external)
 		spawned := e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_external_name":"vm 100","volume_sizes":[4096],"definitions_only":true}`)
-		if ref := spawned.first().ObjRefs["RscDfn"]; ref == "" {
+		if ref := spawned.firstEntry().ObjRefs["RscDfn"]; ref == "" {
 			t.Errorf("spawning with an external name returned no name: %s", spawned.body)
 		}
-		if _, ok := spawned.entry(v1.InfoNoResourceSpawned); !ok {
+		if _, ok := spawned.findEntry(v1.InfoNoResourceSpawned); !ok {
 			t.Errorf("the response does not say that only definitions were spawned: %s", spawned.body)
 		}
 	})
@@ -187,14 +188,14 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 		before := time.Now()
 		r := e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
-		for _, rc := range r.rcs() {
+		for _, rc := range r.entries() {
 			unexpected := rc.RetCode.IsWarning() && !strings.Contains(rc.Message, "is not replicated")
 			if rc.RetCode.IsError() || unexpected || rc.CreatedAt == nil {
 				t.Errorf("spawning returned %+v", rc)
 			}
 		}
-		first := e.replicas("data")
-		for node, r := range first {
+		beforeRestart := e.replicas("data")
+		for node, r := range beforeRestart {
 			v := r.Volumes[0]
 			if r.State == nil || r.State.InUse == nil || *r.State.InUse {
 				t.Errorf("%s: state is %+v", node, r.State)
@@ -229,9 +230,9 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		for node, r := range e.replicas("data") {
-			if r.UUID != first[node].UUID || r.Volumes[0].UUID != first[node].Volumes[0].UUID ||
-				r.CreateTimestamp != first[node].CreateTimestamp {
-				t.Errorf("%s: the identity has changed from %+v to %+v", node, first[node], r)
+			if r.UUID != beforeRestart[node].UUID || r.Volumes[0].UUID != beforeRestart[node].Volumes[0].UUID ||
+				r.CreateTimestamp != beforeRestart[node].CreateTimestamp {
+				t.Errorf("%s: the identity has changed from %+v to %+v", node, beforeRestart[node], r)
 			}
 		}
 	})
@@ -254,7 +255,7 @@ func TestMakeAvailable(t *testing.T) {
 		}
 		rev := e.World().Rev
 		again := e.mustSend("POST", path+"/make-available", `{"diskful":true}`)
-		if e.World().Rev != rev || again.first().Message != "Resource already deployed as requested" {
+		if e.World().Rev != rev || again.firstEntry().Message != "Resource already deployed as requested" {
 			t.Errorf("the repeated request returned %s", again.body)
 		}
 	})

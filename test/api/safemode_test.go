@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
-// TestSafeModeWaitsForConfirmation checks that a controller whose database has lost a replica sends no
-// instructions and evicts no node, however long it takes until the user has reviewed and confirmed the
-// changes.
+// TestSafeModeWaitsForConfirmation starts a controller whose database has lost a replica. The controller must
+// send no instructions and evict no node until the user has reviewed and confirmed the changes, however long
+// that takes.
 func TestSafeModeWaitsForConfirmation(t *testing.T) {
 	run(t, 3, func(e *env) {
 		spawnOnAllNodes(e)
@@ -24,10 +24,10 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 			t.Fatalf("got %+v", got)
 		}
 		for _, n := range got.Nodes {
-			undefined := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
+			missingFromDatabase := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
 				return s.Resource == "data" && strings.Contains(s.Reason, "the controller's database does not")
 			})
-			if !n.Reachable || undefined != (n.Node == "n1") {
+			if !n.Reachable || missingFromDatabase != (n.Node == "n1") {
 				t.Errorf("node %s: %+v", n.Node, n)
 			}
 		}
@@ -36,12 +36,12 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertSafeMode }) {
 			t.Errorf("no safe mode alert: %+v", status.Alerts)
 		}
-		if slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertUnreachable }) {
+		if slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertUnavailable }) {
 			t.Errorf("resources are reported as unreachable although no node was queried: %+v", status.Alerts)
 		}
-		e.Node("n2").Cut(true)
+		e.Node("n2").Disconnect()
 		e.send("PUT", "/v1/controller/comparison", "").wantStatus(500)
-		e.Node("n2").Cut(false)
+		e.Node("n2").AllowConnections()
 		e.mustSend("PUT", "/v1/controller/comparison", "")
 		for _, node := range []string{"n1", "n2", "n3"} {
 			if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool {

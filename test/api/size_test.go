@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
@@ -45,19 +45,20 @@ func testQueriedSize(t *testing.T, kind string) {
 		if got := all.Result["sized"].SpaceInfo; got == nil || got.MaxVlmSizeInKiB != maxKiB {
 			t.Errorf("%s: all groups: %+v", kind, got)
 		}
-		free := maxKiB // without oversubscription
+		availableKiB := maxKiB // without oversubscription
 		if kind == "FILE_THIN" {
-			free = *decode[v1.StoragePool](e.mustSend("GET", "/v1/nodes/n1/storage-pools/sized", "")).FreeCapacity
+			availableKiB = *decode[v1.StoragePool](e.mustSend("GET", "/v1/nodes/n1/storage-pools/sized", "")).
+				FreeCapacity
 		}
-		if got := info.SpaceInfo.AvailableSizeInKiB; got != free || got > gib {
-			t.Errorf("%s: %d KiB are available, want %d", kind, got, free)
+		if got := info.SpaceInfo.AvailableSizeInKiB; got != availableKiB || got > gib {
+			t.Errorf("%s: %d KiB are available, want %d", kind, got, availableKiB)
 		}
 		// The query must not assume DRBD, which these nodes do not have.
 		sizes := decode[v1.MaxVolumeSizes](e.mustSend("OPTIONS", "/v1/query-max-volume-size",
 			`{"place_count":"2","storage_pool_list":["sized"]}`))
-		if len(sizes.Candidates) != 1 || sizes.Candidates[0].MaxVolumeSizeKiB != free ||
+		if len(sizes.Candidates) != 1 || sizes.Candidates[0].MaxVolumeSizeKiB != availableKiB ||
 			len(sizes.Candidates[0].NodeNames) != 2 {
-			t.Errorf("%s: %+v, want %d", kind, sizes.Candidates, free)
+			t.Errorf("%s: %+v, want %d", kind, sizes.Candidates, availableKiB)
 		}
 		spawn := func(name string, size int64) response {
 			return e.send("POST", "/v1/resource-groups/sized/spawn",
@@ -120,10 +121,10 @@ func TestHigherPlaceCountIsAppliedAtOnce(t *testing.T) {
 // get an "already exists" error. Plugins race like this and treat that error as success.
 func TestConcurrentCreates(t *testing.T) {
 	run(t, 2, func(e *env) {
-		const racers = 8
-		status := make([]int, racers)
+		const clients = 8
+		status := make([]int, clients)
 		var wg sync.WaitGroup
-		for i := range racers {
+		for i := range clients {
 			wg.Go(func() {
 				r := e.send("POST", "/v1/resource-groups/grp/spawn",
 					`{"resource_definition_name":"data","volume_sizes":[65536]}`)
@@ -140,7 +141,7 @@ func TestConcurrentCreates(t *testing.T) {
 			}
 		}
 		if created != 1 {
-			t.Errorf("%d of %d requests created the resource, want 1: %v", created, racers, status)
+			t.Errorf("%d of %d requests created the resource, want 1: %v", created, clients, status)
 		}
 	})
 }
@@ -150,7 +151,7 @@ func TestConcurrentCreates(t *testing.T) {
 func TestUnreachableNodeIsRegistered(t *testing.T) {
 	run(t, 1, func(e *env) {
 		r := e.mustSend("POST", "/v1/nodes", nodeBody("n9")).wantFirst(201, v1.MaskNode|v1.MaskCreate|v1.Created)
-		rc, ok := r.entry(v1.WarnNotConnected)
+		rc, ok := r.findEntry(v1.WarnNotConnected)
 		if !ok || !isActionable(rc) || rc.ObjRefs["Node"] != "n9" {
 			t.Errorf("response = %s", r.body)
 		}

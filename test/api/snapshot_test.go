@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -74,9 +74,9 @@ func TestSnapshotEndpoints(t *testing.T) {
 			e.send("GET", path, "").wantStatus(http.StatusNotFound)
 		}
 		r := e.send("DELETE", "/v1/resource-definitions/data", "")
-		if code := r.first().RetCode; r.status != http.StatusInternalServerError ||
+		if code := r.firstEntry().RetCode; r.status != http.StatusInternalServerError ||
 			code.Number() != v1.FailExistsSnapshotDefinition.Number() {
-			t.Errorf("deleting the definition returned %d, %+v", r.status, r.first())
+			t.Errorf("deleting the definition returned %d, %+v", r.status, r.firstEntry())
 		}
 		e.mustSend("DELETE", "/v1/resource-definitions/data/snapshots/first?nodes=n1", "")
 		synctest.Wait()
@@ -84,7 +84,7 @@ func TestSnapshotEndpoints(t *testing.T) {
 			"")); !slices.Equal(s.Nodes, []string{"n2"}) {
 			t.Errorf("snapshot after deleting it on n1 = %+v", s)
 		}
-		rcs := e.mustSend("DELETE", "/v1/resource-definitions/data/snapshots/first", "").rcs()
+		rcs := e.mustSend("DELETE", "/v1/resource-definitions/data/snapshots/first", "").entries()
 		refsOK := rcs[0].ObjRefs["Snapshot"] == "first" && rcs[0].ObjRefs["RscDfn"] == "data"
 		if !refsOK || (!strings.Contains(rcs[0].Message, "snapshot 'first' of resource 'data'") &&
 			!strings.Contains(rcs[0].Message, "Snapshot 'first' of resource 'data'")) {
@@ -94,7 +94,7 @@ func TestSnapshotEndpoints(t *testing.T) {
 			"/v1/resource-definitions/data/snapshots/first", "/v1/resource-definitions/none/snapshots/first",
 			"/v1/resource-definitions/data/snapshots/second?nodes=n1",
 		} {
-			if rcs := e.mustSend("DELETE", missing, "").rcs(); rcs[0].RetCode.Number() != v1.WarnNotFound.Number() {
+			if rcs := e.mustSend("DELETE", missing, "").entries(); rcs[0].RetCode.Number() != v1.WarnNotFound.Number() {
 				t.Errorf("%s returned %+v", missing, rcs)
 			}
 		}

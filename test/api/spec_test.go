@@ -11,14 +11,14 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // apiSpec describes the API that LINSTOR clients expect.
 var apiSpec = mustLoadSpec("testdata/interface.txt")
 
-// relaxSchema relaxes a schema where the specification is stricter than real servers and clients: enum values
+// relaxSchema relaxes a schema where the specification is stricter than LINSTOR and its clients: enum values
 // may be in upper case, and a value may match several alternatives that share fields.
 func relaxSchema(s *openapi3.Schema, seen map[*openapi3.Schema]bool) {
 	if s == nil || seen[s] {
@@ -74,8 +74,8 @@ func matchPath(template, path string) (literals int, ok bool) {
 	return literals, true
 }
 
-// undocumentedStatuses lists the success statuses that real servers return although the specification
-// differs.
+// undocumentedStatuses lists the success statuses that LINSTOR returns although the specification does not
+// list them.
 var undocumentedStatuses = map[string]int{
 	"POST /v1/resource-groups/{resource_group}/adjust":            http.StatusOK,
 	"POST /v1/resource-definitions/{resource}/volume-definitions": http.StatusOK,
@@ -84,7 +84,7 @@ var undocumentedStatuses = map[string]int{
 	"POST /v1/remotes/{remote_name}/backups/restore":              http.StatusCreated,
 }
 
-// misdocumentedBodies lists the responses that the specification describes incorrectly: it promises a list,
+// misdocumentedBodies lists the responses that the specification describes incorrectly: it describes a list,
 // but clients read a single object.
 var misdocumentedBodies = []string{"GET /v1/encryption/passphrase", "GET /v1/remotes",
 	"GET /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}"}
@@ -225,8 +225,8 @@ func checkError(t *testing.T, request string, w *httptest.ResponseRecorder) {
 			t.Errorf("%s returned %d, but code %d maps to %d", request, w.Code, first.RetCode.Number(), want)
 		}
 	}
-	// A satellite's error report describes a problem on its host. An error report from the controller always
-	// indicates a bug.
+	// A satellite's error report describes a problem on its host. An error report from the controller, whose
+	// ID contains "-00000-", always indicates a bug.
 	if slices.ContainsFunc(first.ErrorReportIDs, func(id string) bool { return strings.Contains(id, "-00000-") }) {
 		t.Errorf("%s created a controller error report: %s", request, w.Body)
 	}

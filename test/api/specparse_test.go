@@ -22,7 +22,7 @@ func mustLoadSpec(file string) *openapi3.T {
 		case "#":
 		case "type":
 			_, rest, _ := strings.Cut(strings.TrimSpace(line), fields[1]+" ")
-			*types.named(fields[1]) = *types.parse(&rest)
+			*types.getOrCreate(fields[1]) = *types.parse(&rest)
 		default:
 			doc.AddOperation(fields[1], fields[0], types.parseOperation(fields[2:]))
 		}
@@ -36,7 +36,8 @@ func mustLoadSpec(file string) *openapi3.T {
 // schemaTable holds the schemas by type name. A type may be referenced before the line that defines it.
 type schemaTable map[string]*openapi3.Schema
 
-func (t schemaTable) named(name string) *openapi3.Schema {
+// getOrCreate returns the schema with the given name, and creates an empty one if it is not defined yet.
+func (t schemaTable) getOrCreate(name string) *openapi3.Schema {
 	if t[name] == nil {
 		t[name] = &openapi3.Schema{}
 	}
@@ -67,12 +68,12 @@ func (t schemaTable) parse(text *string) *openapi3.Schema {
 	case '[':
 		*text = (*text)[1:]
 		out := openapi3.NewArraySchema()
-		out.Items = t.ref(text)
+		out.Items = t.parseRef(text)
 		return expectClose(text, "]", out)
 	case '{':
 		*text = (*text)[1:]
 		out := openapi3.NewObjectSchema()
-		out.AdditionalProperties = openapi3.AdditionalProperties{Schema: t.ref(text)}
+		out.AdditionalProperties = openapi3.AdditionalProperties{Schema: t.parseRef(text)}
 		return expectClose(text, "}", out)
 	case '(':
 		return t.parseCombination(text)
@@ -97,12 +98,12 @@ func (t schemaTable) parse(text *string) *openapi3.Schema {
 	case "":
 		panic(fmt.Sprintf("expected a type at %.20q", *text))
 	}
-	return t.named(word)
+	return t.getOrCreate(word)
 }
 
 const identChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-func (t schemaTable) ref(text *string) *openapi3.SchemaRef {
+func (t schemaTable) parseRef(text *string) *openapi3.SchemaRef {
 	return &openapi3.SchemaRef{Value: t.parse(text)}
 }
 
@@ -124,7 +125,7 @@ func (t schemaTable) parseCombination(text *string) *openapi3.Schema {
 	for (*text)[0] != ')' {
 		operator = (*text)[0]
 		*text = (*text)[1:]
-		parts = append(parts, t.ref(text))
+		parts = append(parts, t.parseRef(text))
 	}
 	if operator == '&' {
 		out.AllOf = parts
@@ -144,7 +145,7 @@ func (t schemaTable) parseObject(text *string) *openapi3.Schema {
 			out.Required = append(out.Required, name)
 		}
 		*text = rest
-		out.Properties[name] = t.ref(text)
+		out.Properties[name] = t.parseRef(text)
 	}
 	return expectClose(text, ">", out)
 }

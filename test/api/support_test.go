@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -94,7 +94,8 @@ func TestSupportReportHasNoSecrets(t *testing.T) {
 		}
 
 		// Write a report for a single node to a file on the controller's host.
-		rc := e.mustSend("GET", "/v1/sos-report?nodes=n2&include-ctrl=false", "").wantStatus(http.StatusCreated).first()
+		rc := e.mustSend("GET", "/v1/sos-report?nodes=n2&include-ctrl=false", "").wantStatus(http.StatusCreated).
+			firstEntry()
 		data, err := os.ReadFile(rc.ObjRefs["path"])
 		if err != nil {
 			t.Fatal(err)
@@ -114,7 +115,7 @@ func TestSupportReportHasNoSecrets(t *testing.T) {
 func TestDatabaseBackup(t *testing.T) {
 	run(t, 1, func(e *env) {
 		file := e.mustSend("POST", "/v1/controller/backup/db", `{"backup_name":"before-upgrade"}`).
-			wantStatus(http.StatusCreated).first().ObjRefs["path"]
+			wantStatus(http.StatusCreated).firstEntry().ObjRefs["path"]
 		data, err := os.ReadFile(file)
 		info, err2 := os.Stat(file)
 		if err := errors.Join(err, err2); err != nil {
@@ -159,7 +160,7 @@ func TestReactorExec(t *testing.T) {
 		}
 		got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/disable",
 			`{"nodes":["n1"],"config":"web"}`))
-		if got[0].ExitCode != 0 || e.content("n1", file) != "-" || e.content("n1", file+".disabled") == "-" {
+		if got[0].ExitCode != 0 || e.fileContent("n1", file) != "-" || e.fileContent("n1", file+".disabled") == "-" {
 			t.Errorf("%+v", got)
 		}
 		if got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/enable",

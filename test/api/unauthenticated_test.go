@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
@@ -27,7 +27,7 @@ func TestNodeWithoutTLSIsReported(t *testing.T) {
 			if n.Unauthenticated != (n.Name == "n2") {
 				t.Errorf("node %s: Unauthenticated = %v", n.Name, n.Unauthenticated)
 			}
-			if !n.OpenAPI {
+			if !n.APIUnauthenticated {
 				t.Errorf("node %s does not report that the API is open", n.Name)
 			}
 		}
@@ -41,7 +41,7 @@ func TestNodeWithoutTLSIsReported(t *testing.T) {
 			t.Errorf("plain health: %d %q", status, body)
 		}
 	}, func(e *env) {
-		e.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
+		e.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
 			if n.Name == "n2" {
 				return plaintextPeer{p}
 			}

@@ -13,7 +13,7 @@ import (
 func TestPureCode(t *testing.T) {
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
 	for _, s := range sources(t) {
-		if s.test || !matches(s.dir, pure()...) {
+		if s.test || !matches(s.dir, purePackages()...) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -62,7 +62,7 @@ func TestNoGlobalState(t *testing.T) {
 		if s.test {
 			continue
 		}
-		for _, w := range writes(s.file) {
+		for _, w := range assignedNames(s.file) {
 			if globals[s.dir][w.Name] {
 				t.Errorf("%s:%d: the package variable %s is modified; move it into a struct", s.path, s.line(w), w.Name)
 			}
@@ -81,8 +81,8 @@ func packageVars(f *ast.File) (specs []*ast.ValueSpec) {
 	return specs
 }
 
-// writes returns the non-local identifiers that functions assign to.
-func writes(f *ast.File) (names []*ast.Ident) {
+// assignedNames returns the non-local identifiers that functions assign to.
+func assignedNames(f *ast.File) (names []*ast.Ident) {
 	// An identifier is local if the parser resolved it to a declaration in this file that is not a
 	// package-level variable.
 	packageLevel := map[any]bool{}
@@ -226,7 +226,7 @@ func TestExportedDocs(t *testing.T) {
 		if s.test || s.file.Name.Name == "main" {
 			continue
 		}
-		for name, ok := range exported(s.file) {
+		for name, ok := range exportedNames(s.file) {
 			all++
 			if !ok {
 				missing[s.dir] = append(missing[s.dir], path.Base(s.path)+":"+name)
@@ -247,8 +247,8 @@ func TestExportedDocs(t *testing.T) {
 	}
 }
 
-// exported maps each exported name of a file to whether it has a comment.
-func exported(f *ast.File) map[string]bool {
+// exportedNames maps each exported name of a file to whether it has a comment.
+func exportedNames(f *ast.File) map[string]bool {
 	out := map[string]bool{}
 	for _, d := range f.Decls {
 		switch d := d.(type) {

@@ -49,7 +49,7 @@ func parse(t *testing.T) *ast.File {
 
 func TestWritesAreFound(t *testing.T) {
 	var got []string
-	for _, w := range writes(parse(t)) {
+	for _, w := range assignedNames(parse(t)) {
 		got = append(got, w.Name)
 	}
 	// The blank identifier is also unresolved, but is never a global.
@@ -60,7 +60,7 @@ func TestWritesAreFound(t *testing.T) {
 }
 
 func TestExportedAreFound(t *testing.T) {
-	got := exported(parse(t))
+	got := exportedNames(parse(t))
 	if want := map[string]bool{"Good": true, "Documented": true, "Good.Bare": false}; !maps.Equal(got, want) {
 		t.Errorf("found %v", got)
 	}

@@ -13,9 +13,9 @@ const (
 	platform   = "internal/platform/"
 )
 
-// pure returns the packages that only compute decisions. They use no I/O, clock, randomness or
+// purePackages returns the packages that only compute decisions. They use no I/O, clock, randomness or
 // goroutines, so the same input always produces the same result.
-func pure() []string {
+func purePackages() []string {
 	return []string{
 		"api/...",
 		platform + "apierror", platform + "redact", platform + "spelling",
@@ -85,7 +85,7 @@ func partRules() []importRule {
 		fix:      "use only api/v1",
 	}, {
 		reason:   "pure packages compute on values only",
-		packages: pure(),
+		packages: purePackages(),
 		banned:   ioPackages(),
 		fix:      "pass the value as an argument",
 	}}
@@ -177,7 +177,7 @@ func TestImports(t *testing.T) {
 				continue
 			}
 			for _, i := range p.Imports {
-				in := listed{ImportPath: i}.name()
+				in := goPackage{ImportPath: i}.name()
 				notAllowed := len(r.allowed) > 0 && inModule(i) && !matches(in, r.allowed...)
 				if notAllowed || matches(in, r.banned...) {
 					t.Errorf("%s imports %s: %s; %s", p.name(), in, r.reason, r.fix)
@@ -303,7 +303,7 @@ func TestRulesMatchPackages(t *testing.T) {
 	all := packages(t)
 	for _, r := range importRules() {
 		for _, pattern := range slices.Concat(r.packages, r.except) {
-			hit := slices.ContainsFunc(all, func(l listed) bool { return matches(l.name(), pattern) })
+			hit := slices.ContainsFunc(all, func(l goPackage) bool { return matches(l.name(), pattern) })
 			if !hit {
 				t.Errorf("no package matches %s, of the rule %q", pattern, r.reason)
 			}

@@ -24,7 +24,7 @@ func TestNoDirectoryCycles(t *testing.T) {
 	for _, p := range packages(t) {
 		from := partDirectory(p.name())
 		for _, i := range p.Imports {
-			to := partDirectory(listed{ImportPath: i}.name())
+			to := partDirectory(goPackage{ImportPath: i}.name())
 			if from == "" || to == "" || from == to {
 				continue
 			}

@@ -25,8 +25,8 @@ const (
 	module = "github.com/holdfast-storage/holdfast"
 )
 
-// listed is a package as printed by "go list".
-type listed struct {
+// goPackage is a package as printed by "go list".
+type goPackage struct {
 	ImportPath string
 	Imports    []string
 	Deps       []string
@@ -34,11 +34,11 @@ type listed struct {
 }
 
 // name returns the package's path within the module.
-func (l listed) name() string { return strings.TrimPrefix(l.ImportPath, module+"/") }
+func (l goPackage) name() string { return strings.TrimPrefix(l.ImportPath, module+"/") }
 
 func inModule(importPath string) bool { return strings.HasPrefix(importPath, module+"/") }
 
-var goList = sync.OnceValues(func() ([]listed, error) {
+var goList = sync.OnceValues(func() ([]goPackage, error) {
 	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Deps,Standard", "-deps", "./...")
 	cmd.Dir = root
 	var stderr bytes.Buffer
@@ -47,9 +47,9 @@ var goList = sync.OnceValues(func() ([]listed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w\n%s", err, stderr.String())
 	}
-	var all []listed
+	var all []goPackage
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		var l listed
+		var l goPackage
 		if err := dec.Decode(&l); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
@@ -60,13 +60,13 @@ var goList = sync.OnceValues(func() ([]listed, error) {
 })
 
 // packages returns the packages of this module.
-func packages(t *testing.T) []listed {
+func packages(t *testing.T) []goPackage {
 	t.Helper()
 	all, err := goList()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return !inModule(l.ImportPath) })
+	return slices.DeleteFunc(slices.Clone(all), func(l goPackage) bool { return !inModule(l.ImportPath) })
 }
 
 // source is one parsed Go file.
@@ -81,8 +81,8 @@ type source struct {
 
 func (s source) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }
 
-var parsed = sync.OnceValues(func() ([]source, error) {
-	names, err := tracked()
+var parseSources = sync.OnceValues(func() ([]source, error) {
+	names, err := projectFiles()
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ var parsed = sync.OnceValues(func() ([]source, error) {
 
 func sources(t *testing.T) []source {
 	t.Helper()
-	all, err := parsed()
+	all, err := parseSources()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,14 +121,14 @@ func sources(t *testing.T) []source {
 	return all
 }
 
-// tracked returns the project's files: those that git tracks or does not ignore or, outside a git checkout,
-// all files except hidden directories and build output.
-var tracked = sync.OnceValues(func() ([]string, error) {
+// projectFiles returns all files that git does not ignore. Outside a git checkout, it returns all files except
+// hidden directories and build output.
+var projectFiles = sync.OnceValues(func() ([]string, error) {
 	cmd := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	cmd.Dir = root
 	out, err := cmd.Output()
 	if err != nil {
-		return walk()
+		return walkProject()
 	}
 	var names []string
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(out), "\x00"), "\x00") {
@@ -140,7 +140,7 @@ var tracked = sync.OnceValues(func() ([]string, error) {
 	return names, nil
 })
 
-func walk() (names []string, err error) {
+func walkProject() (names []string, err error) {
 	err = fs.WalkDir(os.DirFS(root), ".", func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

@@ -111,7 +111,7 @@ func TestRetiredTerms(t *testing.T) {
 	for _, s := range sources(t) {
 		texts[s.path] = goText(s.file)
 	}
-	names, err := tracked()
+	names, err := projectFiles()
 	if err != nil {
 		t.Fatal(err)
 	}

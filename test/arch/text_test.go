@@ -25,7 +25,7 @@ func TestTexts(t *testing.T) {
 			patterns["the word "+w] = regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(w) + `\b`)
 		}
 	}
-	names, err := tracked()
+	names, err := projectFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestTexts(t *testing.T) {
 // TestFileSize keeps build output and downloads out of the repository.
 func TestFileSize(t *testing.T) {
 	const maxKiB = 512
-	names, err := tracked()
+	names, err := projectFiles()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/test/cluster"

@@ -90,7 +90,7 @@ func (b *bench) measureSize(definitions int) {
 
 // idleMemory waits until the controller has released its startup memory and returns its resident memory in
 // kB. It also resets the kernel's peak counter.
-func (c started) idleMemory() int64 {
+func (c controllerProcess) idleMemory() int64 {
 	now := rss(c.pid)
 	for before := 2 * now; now < before; before, now = now, rss(c.pid) {
 		time.Sleep(2 * time.Second)
@@ -103,7 +103,7 @@ func (c started) idleMemory() int64 {
 
 // changes sets a property on the first count resource definitions. It returns the throughput and the latency
 // of each request.
-func (c started) changes(count, inFlight int) (perSecond float64, took []time.Duration) {
+func (c controllerProcess) changes(count, inFlight int) (perSecond float64, took []time.Duration) {
 	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: inFlight}}
 	defer client.CloseIdleConnections()
 	took = make([]time.Duration, count)

@@ -81,7 +81,8 @@ func main() {
 	for _, m := range []struct {
 		name string
 		run  func()
-	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closed}, {"paced", b.paced}, {"stored", b.stored},
+	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closedLoop}, {"paced", b.pacedLoop},
+		{"stored", b.commitOnly},
 		{"replicated", b.replicated}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli}, {"idle", b.idle}} {
 		if only == "" || only == m.name {
 			m.run()

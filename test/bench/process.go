@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -147,8 +147,8 @@ func (b *bench) start() {
 	b.add("  resident memory at that point", "< 200 MB", fmt.Sprintf("%d MB", mem/1000), mem < 200000)
 }
 
-// started is a running controller process.
-type started struct {
+// controllerProcess is a running controller process.
+type controllerProcess struct {
 	url  string
 	pid  int
 	took time.Duration
@@ -157,7 +157,7 @@ type started struct {
 
 // controller starts a controller on a database and waits until it serves the resource definition last. dbKeys
 // are additional lines for the [db] section.
-func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
+func (b *bench) controller(dir, path, last string, dbKeys ...string) controllerProcess {
 	port := freePort()
 	conf := filepath.Join(dir, "linstor.toml")
 	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n%s\n[access]\n"+
@@ -175,7 +175,7 @@ func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
 			err = json.NewDecoder(resp.Body).Decode(&d)
 			resp.Body.Close()
 			if err == nil && d.Name != "" {
-				return started{url: url, pid: cmd.Process.Pid, took: time.Since(t), stop: stop}
+				return controllerProcess{url: url, pid: cmd.Process.Pid, took: time.Since(t), stop: stop}
 			}
 		}
 		if time.Since(t) > time.Minute {

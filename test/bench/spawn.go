@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
@@ -119,23 +119,23 @@ func (m medians) String() string {
 		m.p99.Round(tenth), m.p50.Round(tenth), m.max.Round(tenth), m.perSecond, m.cpu.Round(10*time.Microsecond))
 }
 
-// closed measures three-replica spawns in a closed loop.
-func (b *bench) closed() {
+// closedLoop measures three-replica spawns in a closed loop.
+func (b *bench) closedLoop() {
 	m := b.spawns(load{prefix: "r", spawns: 1000, inFlight: 16})
 	b.add("1 000 three-replica spawns on 100 satellites, 16 in flight", "≥ 300/s", fmt.Sprintf("%.0f/s", m.perSecond),
 		m.perSecond >= 300)
 	b.add("  latency in that closed loop, until deployed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }
 
-// paced measures three-replica spawns that arrive at the target rate.
-func (b *bench) paced() {
+// pacedLoop measures three-replica spawns that arrive at the target rate.
+func (b *bench) pacedLoop() {
 	m := b.spawns(load{prefix: "p", spawns: 1000, inFlight: 16, perSecond: 300})
 	b.add("  latency at 300 requests/s, until deployed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }
 
-// stored measures requests that return as soon as the change is committed, while the satellites deploy in the
+// commitOnly measures requests that return as soon as the change is committed, while the satellites deploy in the
 // background.
-func (b *bench) stored() {
+func (b *bench) commitOnly() {
 	m := b.spawns(load{prefix: "a", query: "?wait=false", spawns: 1000, inFlight: 16})
 	b.add("  latency in a closed loop, until committed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }

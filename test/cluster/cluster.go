@@ -18,7 +18,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
@@ -45,36 +45,37 @@ type TB interface {
 
 // Cluster is a controller with its nodes.
 type Cluster struct {
-	tb    TB
-	log   *slog.Logger
-	disk  *mem.Disk
-	open  func() store.Store
-	nodes map[string]*Node
+	tb        TB
+	log       *slog.Logger
+	disk      *mem.Disk
+	openStore func() store.Store
+	nodes     map[string]*Node
 
 	mu      sync.Mutex
-	current *Running
-	// Wire, if set, wraps the connection to a node, for example to drop or duplicate messages.
-	Wire func(n *Node, p link.Peer) link.Peer
-	// Host, if set, wraps the interface through which a satellite accesses its host, for example to slow it
-	// down.
-	Host func(n *Node, h hostio.Host) hostio.Host
+	current *ControllerInstance
+	// WrapLink, if set, wraps the connection to a node, for example to drop or duplicate messages.
+	WrapLink func(n *Node, p link.Peer) link.Peer
+	// WrapHost, if set, wraps the interface through which a satellite accesses its host, for example to slow
+	// it down.
+	WrapHost func(n *Node, h hostio.Host) hostio.Host
 	// Freezer freezes and thaws the file systems of all nodes. If it is nil, there are no file systems to
 	// freeze.
 	Freezer agent.Freezer
 	// Access configures authentication for controllers that are started later. By default the API is open.
 	Access authn.Config
-	// Started, if set, is called with each new controller before it runs.
-	Started func(*ctrlserver.Controller)
-	// Rescan is the interval at which satellites scan their host unprompted.
-	Rescan time.Duration
+	// OnControllerStart, if set, is called with each new controller before it runs.
+	OnControllerStart func(*ctrlserver.Controller)
+	// RescanInterval is the interval at which satellites scan their host unprompted.
+	RescanInterval time.Duration
 	// Bucket is the object store behind every remote, regardless of the remote's name.
 	Bucket *shippingtest.Bucket
-	// Others are the clusters that the controller can reach, keyed by the host in their URLs. Offers is the
-	// simulated transport over which the nodes of all these clusters exchange volumes.
-	Others map[string]*Cluster
-	Offers *shippingtest.Offers
-	// AsLinstor makes the other clusters behave like LINSTOR: they do not serve Holdfast-only endpoints.
-	AsLinstor bool
+	// OtherClusters are the clusters that the controller can reach, keyed by the host in their URLs. Offers
+	// is the simulated transport over which the nodes of all these clusters exchange volumes.
+	OtherClusters map[string]*Cluster
+	Offers        *shippingtest.Offers
+	// OthersActAsLinstor makes the other clusters behave like LINSTOR: they do not serve Holdfast-only
+	// endpoints.
+	OthersActAsLinstor bool
 	// Dir is the directory for controller logs and database backups. If it is empty, neither is written.
 	Dir string
 	// Export writes the contents of a database backup.
@@ -97,13 +98,13 @@ type Node struct {
 	// Address is the network address of the host.
 	Address string
 
-	cluster *Cluster
-	mu      sync.Mutex
-	peer    link.Peer
-	agent   *agent.Agent
-	process *simhost.Process
-	stop    func()
-	cut     bool
+	cluster     *Cluster
+	mu          sync.Mutex
+	peer        link.Peer
+	agent       *agent.Agent
+	process     *simhost.Process
+	stop        func()
+	unreachable bool
 	// broken is closed to terminate all currently open connections.
 	broken chan struct{}
 }
@@ -122,7 +123,7 @@ func New(tb TB, log *slog.Logger) *Cluster {
 		Bucket: shippingtest.New(),
 		Offers: &shippingtest.Offers{},
 	}
-	c.open = func() store.Store { return c.disk.Open() }
+	c.openStore = func() store.Store { return c.disk.Open() }
 	return c
 }
 
@@ -130,7 +131,7 @@ func New(tb TB, log *slog.Logger) *Cluster {
 func (c *Cluster) Logger() *slog.Logger { return c.log }
 
 // UseStore makes the controller use the database that open returns instead of the in-memory database.
-func (c *Cluster) UseStore(open func() store.Store) { c.open = open }
+func (c *Cluster) UseStore(open func() store.Store) { c.openStore = open }
 
 // Disk returns the simulated disk of the in-memory database.
 func (c *Cluster) Disk() *mem.Disk { return c.disk }
@@ -138,7 +139,7 @@ func (c *Cluster) Disk() *mem.Disk { return c.disk }
 // World returns the current cluster state.
 func (c *Cluster) World() *model.World { return c.Controller().Engine().World() }
 
-func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
+func (c *Cluster) openRemote(r wire.Remote) (shipping.Store, error) {
 	if len(r.Listen) > 0 {
 		return c.Offers.Listen(r.Listen), nil
 	}
@@ -150,7 +151,7 @@ func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
 
 // RoundTrip delivers the controller's HTTP requests to other clusters.
 func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
-	if c.AsLinstor && strings.Contains(r.URL.Path, "/internal/backups/receive") {
+	if c.OthersActAsLinstor && strings.Contains(r.URL.Path, "/internal/backups/receive") {
 		body := `[{"ret_code":-4611686018427387904,"message":"Path '` + r.URL.Path + `' not found on server."}]`
 		return &http.Response{
 			StatusCode: http.StatusNotFound,
@@ -159,8 +160,8 @@ func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 			Request:    r,
 		}, nil
 	}
-	other := c.Others[r.URL.Hostname()]
-	if other == nil || other.running() == nil {
+	other := c.OtherClusters[r.URL.Hostname()]
+	if other == nil || other.currentInstance() == nil {
 		return nil, fmt.Errorf("dial %s: no route to host", r.URL.Host)
 	}
 	in := r.Clone(r.Context())
@@ -169,14 +170,14 @@ func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 		in.Body = http.NoBody
 	}
 	w := httptest.NewRecorder()
-	other.running().ctl.API().ServeHTTP(w, in)
+	other.currentInstance().ctl.API().ServeHTTP(w, in)
 	return w.Result(), nil
 }
 
 func (c *Cluster) dial(n *model.Node) (link.Peer, error) {
 	c.mu.Lock()
 	node, ok := c.nodes[n.Name]
-	wire := c.Wire
+	wire := c.WrapLink
 	c.mu.Unlock()
 	if !ok {
 		return nil, fmt.Errorf("no host named %s", n.Name)
@@ -214,25 +215,25 @@ func (n *Node) Start(log *slog.Logger) {
 	n.Machine.Restart()
 	process := n.Machine.Process()
 	var host hostio.Host = process
-	if n.cluster.Host != nil {
-		host = n.cluster.Host(n, process)
+	if n.cluster.WrapHost != nil {
+		host = n.cluster.WrapHost(n, process)
 	}
 	ag := agent.New(agent.Config{
-		Host:      host,
-		Providers: all.Providers(),
-		Layers:    layers.Layers(),
-		Finishers: layers.Finishers(),
-		Log:       log,
-		Workers:   4,
-		Rescan:    n.cluster.Rescan,
-		Freezer:   n.cluster.Freezer,
-		Disks:     process,
-		Remote:    n.cluster.remote,
-		Offer:     n.cluster.Offers.Offer,
-		Deliver:   n.cluster.Offers.Deliver,
-		StateDir:  "/var/lib",
-		Node:      n.Name,
-		Version:   "test",
+		Host:           host,
+		Providers:      all.Providers(),
+		Layers:         layers.Layers(),
+		Finishers:      layers.Finishers(),
+		Log:            log,
+		Workers:        4,
+		RescanInterval: n.cluster.RescanInterval,
+		Freezer:        n.cluster.Freezer,
+		Disks:          process,
+		OpenRemote:     n.cluster.openRemote,
+		Offer:          n.cluster.Offers.Offer,
+		Deliver:        n.cluster.Offers.Deliver,
+		StateDir:       "/var/lib",
+		Node:           n.Name,
+		Version:        "test",
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -248,7 +249,7 @@ func (n *Node) Start(log *slog.Logger) {
 	}, ag, nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.peer, n.agent, n.process = &direct{Peer: svc, ctx: ctx}, ag, process
+	n.peer, n.agent, n.process = &inProcessPeer{Peer: svc, ctx: ctx}, ag, process
 	n.stop = func() { cancel(); wg.Wait() }
 }
 
@@ -264,7 +265,7 @@ func (n *Node) Stop() {
 	n.mu.Lock()
 	stop := n.stop
 	n.peer, n.stop = nil, nil
-	n.breakAll()
+	n.breakConnections()
 	n.mu.Unlock()
 	n.Machine.Crash()
 	if stop != nil {

@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// direct is an in-process peer whose calls are canceled when the satellite is killed.
-type direct struct {
+// inProcessPeer is an in-process peer whose calls are canceled when the satellite is killed.
+type inProcessPeer struct {
 	link.Peer
 	ctx context.Context
 }
 
-func (d *direct) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
+func (d *inProcessPeer) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(d.ctx, cancel)
@@ -23,25 +23,31 @@ func (d *direct) Watch(ctx context.Context, f wire.Fence, report func(wire.Repor
 	return d.Peer.Watch(ctx, f, report)
 }
 
-// Cut disconnects the node from the controllers if cut is true, and allows connections again otherwise.
-func (n *Node) Cut(cut bool) {
+// Disconnect breaks the node's connections to the controllers and rejects new ones until AllowConnections is called.
+// DRBD's connections are not affected.
+func (n *Node) Disconnect() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.cut = cut
-	if cut {
-		n.breakAll()
-	}
+	n.unreachable = true
+	n.breakConnections()
 }
 
-// Dead reports whether the satellite was started and its process has since exited.
-func (n *Node) Dead() bool {
+// AllowConnections undoes Disconnect.
+func (n *Node) AllowConnections() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.unreachable = false
+}
+
+// SatelliteExited reports whether the satellite was started and its process has since exited.
+func (n *Node) SatelliteExited() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process != nil && !n.process.Alive()
 }
 
-// breakAll terminates all open connections. The caller must hold n.mu.
-func (n *Node) breakAll() {
+// breakConnections terminates all open connections. The caller must hold n.mu.
+func (n *Node) breakConnections() {
 	close(n.broken)
 	n.broken = make(chan struct{})
 }
@@ -49,29 +55,30 @@ func (n *Node) breakAll() {
 func (n *Node) connect() (link.Peer, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.peer == nil || n.cut || !n.process.Alive() {
+	if n.peer == nil || n.unreachable || !n.process.Alive() {
 		return nil, errors.New("connection refused")
 	}
 	return &connection{Peer: n.peer, process: n.process, broken: n.broken}, nil
 }
 
-// connection is a link to a satellite. It fails permanently once the node is cut off or the satellite exits.
+// connection is a link to a satellite. It fails permanently once the node is disconnected or the satellite
+// exits.
 type connection struct {
 	link.Peer
 	process *simhost.Process
 	broken  <-chan struct{}
 }
 
-var errCut = errors.New("no route to host")
+var errNoRoute = errors.New("no route to host")
 
 func (c *connection) check() error {
 	select {
 	case <-c.broken:
-		return errCut
+		return errNoRoute
 	default:
 	}
 	if !c.process.Alive() {
-		return errCut
+		return errNoRoute
 	}
 	return nil
 }
@@ -79,9 +86,9 @@ func (c *connection) check() error {
 // deliverResponse returns out and err, or an error if the connection broke before the response arrived. The
 // request has taken effect in either case.
 func deliverResponse[T any](c *connection, out T, err error) (T, error) {
-	if cut := c.check(); cut != nil {
+	if connErr := c.check(); connErr != nil {
 		var zero T
-		return zero, cut
+		return zero, connErr
 	}
 	return out, err
 }
@@ -94,9 +101,9 @@ func (c *connection) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, err
 	return deliverResponse(c, w, err)
 }
 
-func (c *connection) Apply(ctx context.Context, s wire.Set) (wire.Applied, error) {
+func (c *connection) Apply(ctx context.Context, s wire.Set) (wire.SetResponse, error) {
 	if err := c.check(); err != nil {
-		return wire.Applied{}, err
+		return wire.SetResponse{}, err
 	}
 	a, err := c.Peer.Apply(ctx, s)
 	return deliverResponse(c, a, err)
@@ -119,7 +126,7 @@ func (c *connection) Watch(ctx context.Context, f wire.Fence, report func(wire.R
 		select {
 		case <-ctx.Done():
 		case <-c.broken:
-			cancel(errCut)
+			cancel(errNoRoute)
 		}
 	}()
 	err := c.Peer.Watch(ctx, f, func(r wire.Report) {

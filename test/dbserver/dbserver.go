@@ -47,7 +47,7 @@ func (s *Server) Start() {
 	defer log.Close()
 	s.cmd = exec.Command(s.argv[0], s.argv[1:]...)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
-	s.cmd.Dir, s.cmd.SysProcAttr = s.Dir, unprivileged(s.t)
+	s.cmd.Dir, s.cmd.SysProcAttr = s.Dir, unprivilegedAttr(s.t)
 	s.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
@@ -100,9 +100,9 @@ func (s *Server) Configure(name, text string) {
 	}
 }
 
-// unprivileged returns the attributes that run a process as an unprivileged user, because database servers
-// refuse to run as root.
-func unprivileged(t testing.TB) *syscall.SysProcAttr {
+// unprivilegedAttr returns the attributes that run a process as an unprivileged user, because database
+// servers refuse to run as root.
+func unprivilegedAttr(t testing.TB) *syscall.SysProcAttr {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		return &syscall.SysProcAttr{}
@@ -147,7 +147,7 @@ func runCommand(t testing.TB, dir string, argv ...string) {
 	t.Helper()
 	c := exec.Command(argv[0], argv[1:]...)
 	var out bytes.Buffer
-	c.Stdout, c.Stderr, c.Dir, c.SysProcAttr = &out, &out, dir, unprivileged(t)
+	c.Stdout, c.Stderr, c.Dir, c.SysProcAttr = &out, &out, dir, unprivilegedAttr(t)
 	c.Env = append(os.Environ(), "HOME="+dir, "LC_ALL=C")
 	if err := c.Run(); err != nil {
 		t.Fatalf("%s: %v\n%s", argv[0], err, out.String())
@@ -165,7 +165,7 @@ func FreeAddr(t testing.TB) string {
 	return l.Addr().String()
 }
 
-func port(addr string) string {
+func portOf(addr string) string {
 	_, p, _ := net.SplitHostPort(addr)
 	return p
 }
@@ -225,7 +225,7 @@ func Postgres(t testing.TB, options ...string) *Server {
 	data := filepath.Join(dir, "data")
 	runCommand(t, dir, initdb, "-D", data, "-U", "holdfast", "-A", "scram-sha-256", "--pwfile", password, "--no-sync",
 		"--locale=C", "-E", "UTF8")
-	argv := []string{postgres, "-D", data, "-h", "127.0.0.1", "-p", port(addr), "-k", dir, "-c", "fsync=off"}
+	argv := []string{postgres, "-D", data, "-h", "127.0.0.1", "-p", portOf(addr), "-k", dir, "-c", "fsync=off"}
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }
 
@@ -243,7 +243,7 @@ func MariaDB(t testing.TB, options ...string) *Server {
 	if err := os.WriteFile(grant, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	argv := []string{server, "--no-defaults", "--datadir=" + data, "--bind-address=127.0.0.1", "--port=" + port(addr),
+	argv := []string{server, "--no-defaults", "--datadir=" + data, "--bind-address=127.0.0.1", "--port=" + portOf(addr),
 		"--socket=" + filepath.Join(dir, "socket"),
 		"--init-file=" + grant, "--skip-name-resolve", "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M",
 		"--innodb-flush-log-at-trx-commit=2"}

@@ -18,16 +18,16 @@ type FailureSuite struct {
 	IsCommit func(request []byte) bool
 }
 
-var change = []store.Change{{Kind: "k", Key: "a", Data: []byte("1")}}
+var sampleChanges = []store.Change{{Kind: "k", Key: "a", Data: []byte("1")}}
 
 // Run runs the tests.
 func (s FailureSuite) Run(t *testing.T) {
-	t.Run("a write waits for a restarting server", s.restart)
-	t.Run("a write times out on a hanging server", s.hang)
-	t.Run("a lost response does not duplicate a write", s.lostResponse)
+	t.Run("a write waits for a restarting server", s.testRestart)
+	t.Run("a write times out on a hanging server", s.testHang)
+	t.Run("a lost response does not duplicate a write", s.testLostResponse)
 }
 
-func lead(t *testing.T, st store.Store, holder string, now time.Time) store.Lease {
+func acquireLease(t *testing.T, st store.Store, holder string, now time.Time) store.Lease {
 	t.Helper()
 	l, err := st.Lead(t.Context(), holder, now, time.Hour)
 	if err != nil {
@@ -43,13 +43,13 @@ func wantOneRecord(t *testing.T, st store.Store) {
 	}
 }
 
-func (s FailureSuite) restart(t *testing.T) {
+func (s FailureSuite) testRestart(t *testing.T) {
 	st := s.Open(t)
-	l := lead(t, st, "a", time.Now())
+	l := acquireLease(t, st, "a", time.Now())
 	s.Server.Kill()
 	done := make(chan error, 1)
 	go func() {
-		_, err := st.Apply(t.Context(), l, 0, change)
+		_, err := st.Apply(t.Context(), l, 0, sampleChanges)
 		done <- err
 	}()
 	s.Server.Start()
@@ -59,30 +59,30 @@ func (s FailureSuite) restart(t *testing.T) {
 	wantOneRecord(t, st)
 }
 
-func (s FailureSuite) hang(t *testing.T) {
+func (s FailureSuite) testHang(t *testing.T) {
 	s.Open(t)
 	p := NewProxy(t, s.Server.Addr, s.IsCommit)
 	st := s.OpenAt(t, p.Addr)
 	now := time.Now()
-	l := lead(t, st, "a", now)
+	l := acquireLease(t, st, "a", now)
 	p.Hang.Store(true)
 	defer p.Hang.Store(false)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	_, err := st.Apply(ctx, l, 0, change)
+	_, err := st.Apply(ctx, l, 0, sampleChanges)
 	if took := time.Since(now); err == nil || took > 5*time.Second {
 		t.Errorf("got %v after %s", err, took)
 	}
-	lead(t, s.OpenAt(t, s.Server.Addr), "b", now.Add(2*time.Hour))
+	acquireLease(t, s.OpenAt(t, s.Server.Addr), "b", now.Add(2*time.Hour))
 }
 
-func (s FailureSuite) lostResponse(t *testing.T) {
+func (s FailureSuite) testLostResponse(t *testing.T) {
 	st := s.Open(t)
-	l := lead(t, st, "a", time.Now())
+	l := acquireLease(t, st, "a", time.Now())
 	p := NewProxy(t, s.Server.Addr, s.IsCommit)
 	proxied := s.OpenAt(t, p.Addr)
 	p.DropResponse.Store(true)
-	if _, err := proxied.Apply(t.Context(), l, 0, change); err != nil {
+	if _, err := proxied.Apply(t.Context(), l, 0, sampleChanges); err != nil {
 		t.Fatal(err)
 	}
 	if p.DropResponse.Load() {

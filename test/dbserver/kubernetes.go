@@ -49,7 +49,7 @@ func Kubernetes(t testing.TB) *Server {
 		Backend:    backend,
 		checkReady: checkReadyz,
 		argv: []string{binary, "--etcd-servers", "http://" + backend.Addr, "--cert-dir", filepath.Join(dir, "cert"),
-			"--bind-address", "127.0.0.1", "--secure-port", port(addr),
+			"--bind-address", "127.0.0.1", "--secure-port", portOf(addr),
 			"--advertise-address", "127.0.0.1", "--service-cluster-ip-range", "10.96.0.0/16",
 			"--service-account-issuer", "https://kubernetes.default.svc",
 			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens,

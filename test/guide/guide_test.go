@@ -34,7 +34,7 @@ func TestGuide(t *testing.T) {
 	for _, file := range []string{"guide.txt", "beyond.txt"} {
 		runFile(t, file, requests)
 	}
-	compatibility(t, requests)
+	checkCompatibilityPage(t, requests)
 }
 
 // runFile runs each section of a file on its own cluster.

@@ -23,7 +23,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
@@ -47,34 +47,34 @@ func envInt(variable string, fallback int) int {
 // failover time, which applies to an otherwise idle host.
 const failoverTimeout, failoverTarget = 15 * time.Second, 5 * time.Second
 
-const controllers = 3
+const controllerCount = 3
 
 type cluster struct {
 	t    testing.TB
 	bin  string
 	dir  string
 	port string
-	// network is the prefix of the controllers' addresses. namespaces holds their network namespaces; an
+	// subnet is the /24 prefix of the controllers' addresses. namespaces holds their network namespaces; an
 	// empty name means the namespace of the test.
-	network    string
-	namespaces [controllers]string
-	procs      [controllers]*exec.Cmd
+	subnet     string
+	namespaces [controllerCount]string
+	procs      [controllerCount]*exec.Cmd
 	client     http.Client
 }
 
 // newCluster creates the directory for a cluster. It does not start any controller.
-func newCluster(t testing.TB, network string) *cluster {
+func newCluster(t testing.TB, subnet string) *cluster {
 	t.Helper()
 	// Keep the path short, because the length of a socket path is limited.
-	dir, err := os.MkdirTemp("", "several-")
+	dir, err := os.MkdirTemp("", "ha-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return &cluster{t: t, bin: build(t), dir: dir, port: port(dbserver.FreeAddr(t)), network: network}
+	return &cluster{t: t, bin: buildController(t), dir: dir, port: portOf(dbserver.FreeAddr(t)), subnet: subnet}
 }
 
-func build(t testing.TB) string {
+func buildController(t testing.TB) string {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "holdfast-controller")
 	args := []string{"build", "-o", bin}
@@ -92,7 +92,7 @@ func build(t testing.TB) string {
 	return bin
 }
 
-func (c *cluster) host(i int) string { return fmt.Sprintf("%s.%d", c.network, i+1) }
+func (c *cluster) host(i int) string { return fmt.Sprintf("%s.%d", c.subnet, i+1) }
 
 func (c *cluster) url(i int) string { return "http://" + c.host(i) + ":" + c.port }
 
@@ -122,8 +122,8 @@ func (c *cluster) start(i int) {
 	c.procs[i] = cmd
 }
 
-// command runs a subcommand on a host and returns its output.
-func (c *cluster) command(i int, input string, args ...string) string {
+// runSubcommand runs a subcommand of the controller binary on a host and returns its output.
+func (c *cluster) runSubcommand(i int, input string, args ...string) string {
 	c.t.Helper()
 	cmd := c.controllerCmd(i, args...)
 	var stderr bytes.Buffer
@@ -152,23 +152,24 @@ func (c *cluster) configure(i int, db string) {
 // startMembers configures the hosts, starts the first controller, and joins the others to it.
 func (c *cluster) startMembers() {
 	c.t.Helper()
-	peerPort := port(dbserver.FreeAddr(c.t))
-	for i := range controllers {
+	peerPort := portOf(dbserver.FreeAddr(c.t))
+	for i := range controllerCount {
 		c.configure(i, "")
 	}
-	c.command(0, "", "member", "init", c.host(0)+":"+peerPort)
-	for i := range controllers {
+	c.runSubcommand(0, "", "member", "init", c.host(0)+":"+peerPort)
+	for i := range controllerCount {
 		if i > 0 {
-			c.command(i, c.command(0, "", "member", "add", fmt.Sprintf("host-%d", i), c.host(i)+":"+peerPort),
+			c.runSubcommand(i,
+				c.runSubcommand(0, "", "member", "add", fmt.Sprintf("host-%d", i), c.host(i)+":"+peerPort),
 				"member", "join")
 		}
 		c.start(i)
 		c.t.Cleanup(func() { c.kill(i) })
-		c.leader()
+		c.awaitLeader()
 	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		list := c.command(0, "", "member", "list")
-		if strings.Count(list, "https://") == controllers && !strings.Contains(list, "syncing") &&
+		list := c.runSubcommand(0, "", "member", "list")
+		if strings.Count(list, "https://") == controllerCount && !strings.Contains(list, "syncing") &&
 			!strings.Contains(list, "invited") {
 			return
 		}
@@ -184,11 +185,11 @@ func (c *cluster) kill(i int) {
 	_ = c.procs[i].Wait()
 }
 
-// leader waits for a leader and returns its index.
-func (c *cluster) leader() int {
+// awaitLeader waits for a leader and returns its index.
+func (c *cluster) awaitLeader() int {
 	c.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		for i := range controllers {
+		for i := range controllerCount {
 			resp, err := c.client.Get(c.url(i) + "/health?verbose")
 			if err != nil {
 				continue
@@ -206,7 +207,7 @@ func (c *cluster) leader() int {
 }
 
 func (c *cluster) dumpLogs() {
-	for i := range controllers {
+	for i := range controllerCount {
 		text, _ := os.ReadFile(filepath.Join(c.dir, c.host(i)+".log"))
 		c.t.Logf("%s:\n%s", c.host(i), text)
 	}
@@ -242,7 +243,7 @@ func (c *cluster) post(i int, path string, body any) bool {
 
 func (c *cluster) mustPost(path string, body any) {
 	c.t.Helper()
-	if !c.post(c.leader(), path, body) {
+	if !c.post(c.awaitLeader(), path, body) {
 		c.t.Fatalf("%s was rejected", path)
 	}
 }
@@ -270,7 +271,7 @@ func (c *cluster) startSatellites(n int) {
 				Workers:   2,
 				Log:       slog.New(slog.DiscardHandler),
 				Version:   "test",
-				Ready:     func(string) { close(ready) },
+				OnReady:   func(string) { close(ready) },
 			})
 		})
 		<-ready
@@ -303,7 +304,7 @@ func (c *cluster) startSatellites(n int) {
 // standby forwards requests from any client, and must not attach its own identity to them.
 func (c *cluster) checkInternalEndpoints() {
 	c.t.Helper()
-	for i := range controllers {
+	for i := range controllerCount {
 		for _, path := range []string{"/holdfast/root-token", "//holdfast/root-token", "/holdfast/%72oot-token",
 			"/holdfast/leader"} {
 			resp, err := http.Post(c.url(i)+path+"?root="+url.QueryEscape(`{"host":"stranger","hash":"0123"}`),
@@ -334,7 +335,7 @@ func TestLeaderFailover(t *testing.T) {
 		clients.Go(func() {
 			repeat(stop, func(i int) bool {
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				ok := c.post(n%controllers, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+				ok := c.post(n%controllerCount, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
 					ResourceDefinitionName: name,
 					VolumeSizes:            []int64{4096},
 				})
@@ -345,8 +346,8 @@ func TestLeaderFailover(t *testing.T) {
 			})
 		})
 	}
-	// A change that involves no satellite measures the controllers' own share of the delay.
-	for n := range controllers {
+	// A property change involves no satellite, so it measures only the delay that the controllers cause.
+	for n := range controllerCount {
 		clients.Go(func() {
 			repeat(stop, func(i int) bool {
 				key := fmt.Sprintf("Aux/caller-%d", n)
@@ -354,25 +355,25 @@ func TestLeaderFailover(t *testing.T) {
 					v1.ControllerPropsModify{OverrideProps: map[string]string{key: strconv.Itoa(i)}}) {
 					properties.add(key)
 				}
-				return false
+				return false // always pause between requests
 			})
 		})
 	}
 	var propertyDelays, spawnDelays []time.Duration
 	for round := range killCount() {
-		i := c.leader()
+		i := c.awaitLeader()
 		time.Sleep(300 * time.Millisecond) // let some changes accumulate
 		died := time.Now()
-		hangs := round%3 == 1
-		if hangs {
+		freeze := round%3 == 1
+		if freeze {
 			// The process resumes later and still believes that it is the leader.
 			_ = c.procs[i].Process.Signal(syscall.SIGSTOP)
 		} else {
 			c.kill(i)
 		}
-		propertyDelays, spawnDelays = append(propertyDelays, c.failoverTime(&properties, died)), append(spawnDelays,
-			c.failoverTime(&spawns, died))
-		if hangs {
+		propertyDelays = append(propertyDelays, c.failoverTime(&properties, died))
+		spawnDelays = append(spawnDelays, c.failoverTime(&spawns, died))
+		if freeze {
 			_ = c.procs[i].Process.Signal(syscall.SIGCONT)
 		} else {
 			c.start(i)
@@ -384,7 +385,7 @@ func TestLeaderFailover(t *testing.T) {
 	t.Logf("time from leader failure to the next spawn: %s", summarize(spawnDelays))
 
 	var all []string
-	for i := range controllers {
+	for i := range controllerCount {
 		all = append(all, c.url(i))
 	}
 	cl, err := client.New(client.Config{Controllers: all})
@@ -403,7 +404,7 @@ func TestLeaderFailover(t *testing.T) {
 	spawns.check(t, exists)
 }
 
-func port(addr string) string {
+func portOf(addr string) string {
 	_, p, _ := strings.Cut(addr, ":")
 	return p
 }
@@ -426,9 +427,8 @@ func (c *cluster) get(i int, path string) string {
 // awaitOnline waits until a satellite has reported the capacity of its pool.
 func (c *cluster) awaitOnline(i int) {
 	c.t.Helper()
-	for deadline := time.Now().
-		Add(time.Minute); !strings.Contains(c.get(i, "/v1/view/storage-pools?storage_pools=pool"),
-		`"total_capacity":1`); {
+	deadline := time.Now().Add(time.Minute)
+	for !strings.Contains(c.get(i, "/v1/view/storage-pools?storage_pools=pool"), `"total_capacity":1`) {
 		if now := <-time.After(20 * time.Millisecond); now.After(deadline) {
 			c.dumpLogs()
 			c.t.Fatal("no satellite came online")

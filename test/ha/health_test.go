@@ -31,34 +31,36 @@ func (c *cluster) eventually(description string, cond func() bool) {
 // TestIsolatedLeader checks that a leader isolated by a partition serves no stale state, and that the other
 // controllers report it.
 func TestIsolatedLeader(t *testing.T) {
-	c := newCluster(t, network)
+	c := newCluster(t, namespaceSubnet)
 	useNamespaces(t, c)
 	c.startMembers()
-	old := c.leader()
-	others := []int{(old + 1) % controllers, (old + 2) % controllers}
+	oldLeader := c.awaitLeader()
+	others := []int{(oldLeader + 1) % controllerCount, (oldLeader + 2) % controllerCount}
 	for _, i := range others {
-		c.cut(old, i)
+		c.blockTraffic(oldLeader, i)
 	}
-	const fresh = "/v1/resource-definitions/fresh"
+	const definitionPath = "/v1/resource-definitions/fresh"
 	c.eventually("a new leader stores a change", func() bool {
 		body := strings.NewReader(`{"resource_definition":{"name":"fresh"}}`)
 		resp, err := c.client.Post(c.url(others[0])+"/v1/resource-definitions", "application/json", body)
 		if err == nil {
 			_ = resp.Body.Close()
 		}
-		return c.status(others[0], fresh) == http.StatusOK
+		return c.status(others[0], definitionPath) == http.StatusOK
 	})
-	for _, path := range []string{fresh, "/health"} {
-		if got := c.status(old, path); got != http.StatusServiceUnavailable {
+	for _, path := range []string{definitionPath, "/health"} {
+		if got := c.status(oldLeader, path); got != http.StatusServiceUnavailable {
 			t.Errorf("%s at the isolated controller: %d", path, got)
 		}
 	}
-	alerts := func() int { return strings.Count(c.get(others[0], "/v1/status"), `"kind":"controller"`) }
-	c.eventually("one alert", func() bool { return alerts() == 1 })
+	alertCount := func() int { return strings.Count(c.get(others[0], "/v1/status"), `"kind":"controller"`) }
+	c.eventually("one alert", func() bool { return alertCount() == 1 })
 	for _, i := range others {
-		c.heal(old, i)
+		c.unblockTraffic(oldLeader, i)
 	}
-	c.eventually("recovery", func() bool { return c.status(old, "/health") == http.StatusOK && alerts() == 0 })
+	c.eventually("recovery", func() bool {
+		return c.status(oldLeader, "/health") == http.StatusOK && alertCount() == 0
+	})
 
 	const removed = 2
 	// etcd refuses to remove a member for a few seconds after a partition.

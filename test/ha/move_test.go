@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
@@ -37,7 +37,7 @@ func TestDatabaseMovesOnline(t *testing.T) {
 			c.dumpLogs()
 			t.Fatalf("%s: want %q, got %v\n%s", step.command, step.want, err, out)
 		}
-		// Do not retry: the listener must have stayed open.
+		// Do not retry: the API must have stayed reachable during the move.
 		name := fmt.Sprint("volume-", i)
 		if !c.post(0, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
 			ResourceDefinitionName: name,
@@ -53,7 +53,7 @@ func TestDatabaseMovesOnline(t *testing.T) {
 			t.Fatalf("after %s there are %d volumes, want %d", step.command, got, i+1)
 		}
 	}
-	if export := c.command(0, "", "db", "export"); !strings.Contains(export, "volume-6") {
+	if export := c.runSubcommand(0, "", "db", "export"); !strings.Contains(export, "volume-6") {
 		t.Error("the last change is not in the SQLite file")
 	}
 	// PostgreSQL still has the cluster state from before the last move.

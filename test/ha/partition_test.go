@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// network is the /24 prefix of the network namespaces. The test process has the last address.
-const network = "10.213.77"
+// namespaceSubnet is the /24 prefix of the addresses in the network namespaces. The test process has the last
+// address.
+const namespaceSubnet = "10.213.77"
 
 // ip runs the ip command.
 func ip(t testing.TB, args ...string) {
@@ -34,9 +35,9 @@ func useNamespaces(t testing.TB, c *cluster) {
 		t.Skipf("cannot create a bridge: %v %s", err, out)
 	}
 	t.Cleanup(func() { ip(t, "link", "del", bridge) })
-	ip(t, "addr", "add", network+".254/24", "dev", bridge)
+	ip(t, "addr", "add", namespaceSubnet+".254/24", "dev", bridge)
 	ip(t, "link", "set", bridge, "up")
-	for i := range controllers {
+	for i := range controllerCount {
 		ns := fmt.Sprintf("%s-%d", bridge, i)
 		ip(t, "netns", "add", ns)
 		t.Cleanup(func() { ip(t, "netns", "del", ns) })
@@ -51,11 +52,12 @@ func useNamespaces(t testing.TB, c *cluster) {
 	}
 }
 
-// cut blocks the traffic between two controllers; clients can still reach both. heal undoes it.
-func (c *cluster) cut(i, j int)  { c.route("add", i, j) }
-func (c *cluster) heal(i, j int) { c.route("del", i, j) }
+// blockTraffic blocks the traffic between two controllers; clients can still reach both. unblockTraffic
+// undoes it.
+func (c *cluster) blockTraffic(i, j int)   { c.changeBlackholeRoutes("add", i, j) }
+func (c *cluster) unblockTraffic(i, j int) { c.changeBlackholeRoutes("del", i, j) }
 
-func (c *cluster) route(op string, i, j int) {
+func (c *cluster) changeBlackholeRoutes(op string, i, j int) {
 	c.t.Helper()
 	ip(c.t, "-n", c.namespaces[i], "route", op, "blackhole", c.host(j)+"/32")
 	ip(c.t, "-n", c.namespaces[j], "route", op, "blackhole", c.host(i)+"/32")
@@ -64,15 +66,16 @@ func (c *cluster) route(op string, i, j int) {
 // TestPartitions checks that changes are accepted if and only if a majority of the controllers are connected,
 // and that no acknowledged change is lost.
 func TestPartitions(t *testing.T) {
-	c := newCluster(t, network)
+	c := newCluster(t, namespaceSubnet)
 	useNamespaces(t, c)
 	c.startMembers()
 	w := c.startWriters()
 	for _, p := range []struct {
 		name string
-		// cuts lists pairs of controllers: 0 is the leader, 1 and 2 are the standbys.
-		cuts      [][2]int
-		available bool
+		// blockedPairs lists the pairs of controllers that cannot reach each other: 0 is the leader, 1 and 2
+		// are the standbys.
+		blockedPairs [][2]int
+		available    bool
 	}{
 		{"the leader is isolated", [][2]int{{0, 1}, {0, 2}}, true},
 		{"a standby is isolated", [][2]int{{1, 0}, {1, 2}}, true},
@@ -80,10 +83,10 @@ func TestPartitions(t *testing.T) {
 		{"the standbys cannot reach each other", [][2]int{{1, 2}}, true},
 		{"all controllers are isolated", [][2]int{{0, 1}, {0, 2}, {1, 2}}, false},
 	} {
-		first := c.leader()
-		at := func(n int) int { return (first + n) % controllers }
-		for _, pair := range p.cuts {
-			c.cut(at(pair[0]), at(pair[1]))
+		leader := c.awaitLeader()
+		offsetToIndex := func(n int) int { return (leader + n) % controllerCount }
+		for _, pair := range p.blockedPairs {
+			c.blockTraffic(offsetToIndex(pair[0]), offsetToIndex(pair[1]))
 		}
 		start := time.Now()
 		if p.available {
@@ -91,12 +94,12 @@ func TestPartitions(t *testing.T) {
 		} else {
 			time.Sleep(4 * time.Second)
 			// Responses to earlier commits may still be in flight for a while.
-			if at, ok := w.acknowledged.firstAfter(start.Add(2 * time.Second)); ok {
-				t.Errorf("%s: a change was acknowledged %s after the partition", p.name, at.Sub(start))
+			if offsetToIndex, ok := w.acknowledged.firstAfter(start.Add(2 * time.Second)); ok {
+				t.Errorf("%s: a change was acknowledged %s after the partition", p.name, offsetToIndex.Sub(start))
 			}
 		}
-		for _, pair := range p.cuts {
-			c.heal(at(pair[0]), at(pair[1]))
+		for _, pair := range p.blockedPairs {
+			c.unblockTraffic(offsetToIndex(pair[0]), offsetToIndex(pair[1]))
 		}
 		w.await(p.name+", after healing", time.Now())
 	}
@@ -113,7 +116,7 @@ type writers struct {
 
 func (c *cluster) startWriters() *writers {
 	w := &writers{c: c, stop: make(chan struct{})}
-	for n := range 2 * controllers {
+	for n := range 2 * controllerCount {
 		w.clients.Go(func() {
 			for i := 0; ; i++ {
 				select {
@@ -122,7 +125,7 @@ func (c *cluster) startWriters() *writers {
 				case <-time.After(20 * time.Millisecond):
 				}
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				if c.post(n%controllers, "/v1/resource-definitions",
+				if c.post(n%controllerCount, "/v1/resource-definitions",
 					v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
 					w.acknowledged.add(name)
 				}
@@ -144,7 +147,7 @@ func (w *writers) verify() {
 	w.c.t.Helper()
 	close(w.stop)
 	w.clients.Wait()
-	cl, err := client.New(client.Config{Controllers: []string{w.c.url(w.c.leader())}})
+	cl, err := client.New(client.Config{Controllers: []string{w.c.url(w.c.awaitLeader())}})
 	if err != nil {
 		w.c.t.Fatal(err)
 	}

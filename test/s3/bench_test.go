@@ -22,11 +22,11 @@ import (
 
 const benchBytes = 512 << 20
 
-// BenchmarkUpload uploads the same volume alternately with Holdfast and with "cat | zstd | upload", where cat
-// stands in for thin_send or zfs send. The metric "x-pipeline" is the ratio of the throughputs, and
-// "MiB-heap" is the peak heap growth of a stream, including garbage.
+// BenchmarkUpload uploads the same volume alternately with Holdfast and with the pipeline "cat | zstd |
+// upload", where cat stands in for thin_send or zfs send. The metric "x-pipeline" is Holdfast's throughput
+// divided by the pipeline's. "MiB-heap" is the peak heap growth during one upload, including garbage.
 func BenchmarkUpload(b *testing.B) {
-	s := start(b)
+	s := startServer(b)
 	s.remote.Endpoint = "http://" + s.addr
 	store, err := s3.New(s.remote)
 	noError(b, err)
@@ -36,14 +36,14 @@ func BenchmarkUpload(b *testing.B) {
 	}
 	for name, src := range map[string]shipping.Source{
 		"blocks": {Data: volume, Extents: []shipping.Extent{{Length: benchBytes}}},
-		"stream": {Native: &shipping.Native{Open: cat, Bytes: benchBytes}},
+		"stream": {Native: &shipping.NativeStream{Open: cat, Bytes: benchBytes}},
 	} {
 		b.Run(name, func(b *testing.B) {
 			var holdfastTime, pipelineTime time.Duration
 			var heap uint64
 			for b.Loop() {
 				startTime := time.Now()
-				pipeline(b, store, volume.Name())
+				uploadWithPipeline(b, store, volume.Name())
 				pipelineTime += time.Since(startTime)
 				heap = max(heap, heapGrowth(func() {
 					startTime := time.Now()
@@ -73,7 +73,7 @@ func benchVolume(b *testing.B) *os.File {
 	f, err := os.Create(filepath.Join(b.TempDir(), "volume"))
 	noError(b, err)
 	b.Cleanup(func() { _ = f.Close() })
-	block := append(random(16<<20), binary[:16<<20]...)
+	block := append(randomImage(16<<20), binary[:16<<20]...)
 	for range benchBytes / len(block) {
 		_, err = f.Write(block)
 		noError(b, err)
@@ -82,8 +82,8 @@ func benchVolume(b *testing.B) *os.File {
 	return f
 }
 
-// pipeline uploads the parts sequentially, as LINSTOR does.
-func pipeline(b *testing.B, store shipping.Store, path string) {
+// uploadWithPipeline compresses a file with zstd and uploads the parts sequentially, as LINSTOR does.
+func uploadWithPipeline(b *testing.B, store shipping.Store, path string) {
 	cmd := exec.CommandContext(b.Context(), "sh", "-c", `cat "$0" | zstd`, path)
 	out, err := cmd.StdoutPipe()
 	noError(b, errors.Join(err, cmd.Start()))

@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func start(t testing.TB) *server {
+func startServer(t testing.TB) *server {
 	t.Helper()
 	binary, err := serverBinary()
 	if err != nil {
@@ -125,8 +125,8 @@ func isPartUpload(r *http.Request) bool {
 	return r.Method == http.MethodPut && r.URL.Query().Has("partNumber")
 }
 
-// cutAfter reads the given number of bytes of a request and closes the connection.
-func cutAfter(w http.ResponseWriter, r *http.Request, bytes int64) {
+// hangUpAfter reads the given number of bytes of a request and closes the connection.
+func hangUpAfter(w http.ResponseWriter, r *http.Request, bytes int64) {
 	_, _ = io.CopyN(io.Discard, r.Body, bytes)
 	hangUp(w)
 }

@@ -23,13 +23,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
+// image is a volume in memory.
 type image []byte
 
-func (v image) WriteAt(b []byte, offset int64) (int, error) { return copy(v[offset:], b), nil }
+func (v image) WriteAt(bucket []byte, offset int64) (int, error) {
+	return copy(v[offset:], bucket), nil
+}
 
 func (v image) ZeroRange(offset, n int64) error { clear(v[offset : offset+n]); return nil }
 
-func random(n int) image {
+func randomImage(n int) image {
 	v := make(image, n)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(v)
 	return v
@@ -38,15 +41,16 @@ func random(n int) image {
 // TestFaults checks that a transfer survives each kind of fault, and that the received data equals the sent
 // data.
 func TestFaults(t *testing.T) {
-	s := start(t)
-	b, err := s3.New(s.remote)
+	s := startServer(t)
+	bucket, err := s3.New(s.remote)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := shipping.Check(t.Context(), b); err != nil {
+	if err := shipping.Check(t.Context(), bucket); err != nil {
 		t.Fatal(err)
 	}
-	v, retry := random(30<<20), shipping.RetryPolicy{
+	v := randomImage(30 << 20)
+	retry := shipping.RetryPolicy{
 		MaxAttempts:  6,
 		InitialDelay: 10 * time.Millisecond,
 		MaxDelay:     50 * time.Millisecond,
@@ -57,7 +61,7 @@ func TestFaults(t *testing.T) {
 			return true
 		},
 		"disconnect in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool {
-			cutAfter(w, r, 1<<20)
+			hangUpAfter(w, r, 1<<20)
 			return true
 		},
 		"busy": func(w http.ResponseWriter, _ *http.Request) bool {
@@ -73,7 +77,7 @@ func TestFaults(t *testing.T) {
 			return false
 		},
 		"response lost": func(w http.ResponseWriter, r *http.Request) bool {
-			cutAfter(w, r, r.ContentLength)
+			hangUpAfter(w, r, r.ContentLength)
 			return true
 		},
 		"HTML error response": func(w http.ResponseWriter, _ *http.Request) bool {
@@ -84,39 +88,39 @@ func TestFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var count atomic.Int64
 			s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
-				// Fail every third request, so that consecutive requests also succeed.
-				if isDownload := r.Method == http.MethodGet && !r.URL.Query().Has("uploads"); !isPartUpload(r) &&
-					!isDownload {
+				// Fail only every third part upload or download, so that a retry can succeed.
+				isDownload := r.Method == http.MethodGet && !r.URL.Query().Has("uploads")
+				if !isPartUpload(r) && !isDownload {
 					return false
 				}
 				return count.Add(1)%3 == 1 && f(w, r)
 			})
 			defer s.setFault(nil)
-			tx := shipping.Sender{Store: b, Retry: retry}
-			sent, err := tx.Send(t.Context(), "volume", shipping.Source{
+			sender := shipping.Sender{Store: bucket, Retry: retry}
+			sent, err := sender.Send(t.Context(), "volume", shipping.Source{
 				Data:    bytes.NewReader(v),
 				Extents: []shipping.Extent{{Length: int64(len(v))}},
 			}, shipping.Progress{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Retry: retry}
-			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil ||
+			got, receiver := make(image, len(v)), shipping.Receiver{Store: bucket, Retry: retry}
+			if err := receiver.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil ||
 				!bytes.Equal(got, v) {
-				t.Errorf("received: %v", err)
+				t.Errorf("the received data differs, or receiving failed: %v", err)
 			}
-			if remaining, err := b.ListUploads(t.Context(), ""); err != nil || len(remaining) != 0 {
+			if remaining, err := bucket.ListUploads(t.Context(), ""); err != nil || len(remaining) != 0 {
 				t.Errorf("unfinished uploads: %v, %v", remaining, err)
 			}
 		})
 	}
 	for range 2 {
-		if _, err := b.CreateUpload(t.Context(), "volume"); err != nil {
+		if _, err := bucket.CreateUpload(t.Context(), "volume"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	err = shipping.AbortUploads(t.Context(), b, retry, "volume")
-	if remaining, lerr := b.ListUploads(t.Context(), ""); err != nil || lerr != nil || len(remaining) != 0 {
+	err = shipping.AbortUploads(t.Context(), bucket, retry, "volume")
+	if remaining, lerr := bucket.ListUploads(t.Context(), ""); err != nil || lerr != nil || len(remaining) != 0 {
 		t.Errorf("uploads after the abort: %v, %v, %v", remaining, err, lerr)
 	}
 	// A flipped bit in the bucket is detected even without the checksums of the parts.
@@ -129,8 +133,8 @@ func TestFaults(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rx := shipping.Receiver{Store: b, Retry: retry}
-	if err := rx.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, shipping.ErrDamaged) {
+	receiver := shipping.Receiver{Store: bucket, Retry: retry}
+	if err := receiver.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, shipping.ErrDamaged) {
 		t.Errorf("a damaged object: %v", err)
 	}
 }
@@ -138,7 +142,7 @@ func TestFaults(t *testing.T) {
 // TestUnusableRemote checks that the error for an unusable remote has a cause and a correction, and does not
 // reveal its keys.
 func TestUnusableRemote(t *testing.T) {
-	s := start(t)
+	s := startServer(t)
 	for want, change := range map[string]func(*link.Remote){
 		"bucket does not exist":         func(r *link.Remote) { r.Bucket = "nope" },
 		"does not know the access key":  func(r *link.Remote) { r.AccessKey = "nope" },
@@ -179,7 +183,7 @@ func TestUnusableRemote(t *testing.T) {
 
 // TestPrivateCA checks that an endpoint with a private certificate works only if its CA is configured.
 func TestPrivateCA(t *testing.T) {
-	s := start(t)
+	s := startServer(t)
 	tlsServer := httptest.NewTLSServer(s.proxy(s.addr))
 	defer tlsServer.Close()
 	r := s.remote
@@ -194,11 +198,11 @@ func TestPrivateCA(t *testing.T) {
 }
 
 func checkRemote(t *testing.T, r link.Remote) error {
-	b, err := s3.New(r)
+	bucket, err := s3.New(r)
 	if err != nil {
 		return err
 	}
-	return shipping.Check(t.Context(), b)
+	return shipping.Check(t.Context(), bucket)
 }
 
 func wantAPIError(t *testing.T, err error, want string) {

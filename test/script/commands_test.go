@@ -46,8 +46,8 @@ func run(ts *testscript.TestScript, name string, args ...string) int {
 	return exit.ExitCode()
 }
 
-// unstable maps a placeholder to the pattern of output that differs between runs.
-var unstable = map[string]*regexp.Regexp{
+// volatileOutput maps a placeholder to the pattern of output that differs between runs.
+var volatileOutput = map[string]*regexp.Regexp{
 	"UUID":                             regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`),
 	"FINGERPRINT of 128 random bits..": regexp.MustCompile(`\b[0-9a-f]{32}\b`),
 	// The reported reason depends on timing.
@@ -62,7 +62,7 @@ var unstable = map[string]*regexp.Regexp{
 // normalize replaces output that differs between runs with placeholders. Addresses keep their length, so that
 // tables stay aligned.
 func (w *world) normalize(s string) string {
-	for text, re := range unstable {
+	for text, re := range volatileOutput {
 		s = re.ReplaceAllString(s, text)
 	}
 	s = regexp.MustCompile(`\b`+strconv.Itoa(w.port)+`\b`).ReplaceAllString(s, "13366")

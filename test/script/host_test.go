@@ -16,7 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -110,7 +110,7 @@ func (h *host) tryStart(w *world) error {
 		Workers:   2,
 		Log:       w.log.With("node", h.name),
 		Version:   "scripted",
-		Ready:     func(string) { close(ready) },
+		OnReady:   func(string) { close(ready) },
 	}
 	h.end = background(func(ctx context.Context) { failed <- satserver.Run(ctx, cfg) })
 	select {
@@ -157,17 +157,23 @@ var verbs = map[string]func(h *host, args []string) (string, error){
 		return "", err
 	},
 	// use opens a device as a user would; release closes it.
-	"use":     func(h *host, a []string) (string, error) { return "", h.machine.Hold(a[0]) },
+	"use":     func(h *host, a []string) (string, error) { return "", h.machine.HoldOpen(a[0]) },
 	"release": func(h *host, a []string) (string, error) { return "", h.machine.Release(a[0]) },
 	// write writes text to a device, and read prints it.
-	"write": func(h *host, a []string) (string, error) { return "", h.machine.SetMark(a[0], simhost.MarkData, a[1]) },
-	"read":  func(h *host, a []string) (string, error) { return h.machine.Mark(a[0], simhost.MarkData) + "\n", nil },
+	"write": func(h *host, a []string) (string, error) {
+		return "", h.machine.WriteContent(a[0], simhost.KeyUserData, a[1])
+	},
+	"read": func(h *host, a []string) (string, error) {
+		return h.machine.ReadContent(a[0], simhost.KeyUserData) + "\n", nil
+	},
 	// faildisk fails the backing disk of a replicated volume.
 	"faildisk": func(h *host, a []string) (string, error) { h.drbd.FailDisk(a[0], 0); return "", nil },
 	// powerloss simulates a power failure, which keeps only synced data.
 	"powerloss": func(h *host, _ []string) (string, error) { h.stop(); h.machine.PowerLoss(0); return "", nil },
 	// disturbed lists the foreign objects that were modified.
-	"disturbed": func(h *host, _ []string) (string, error) { return strings.Join(h.machine.Disturbed(), "\n"), nil },
+	"disturbed": func(h *host, _ []string) (string, error) {
+		return strings.Join(h.machine.ModifiedForeignObjects(), "\n"), nil
+	},
 }
 
 // hostCmd is the script command "host".

@@ -19,25 +19,27 @@ type dataTracker struct {
 	mu sync.Mutex
 	// latest holds the most recently written value, by volume definition UUID.
 	latest map[string]string
-	// quorate marks the volumes whose latest value was written under majority quorum. Every node with quorum
-	// must return that value.
-	quorate map[string]bool
-	// abandoned marks the volumes whose last UpToDate replica a user has deliberately removed.
+	// writtenWithQuorum is set for the volumes whose latest value was written under majority quorum. Every
+	// node with quorum must return that value.
+	writtenWithQuorum map[string]bool
+	// abandoned is set for the volumes whose last UpToDate replica a user has deliberately removed. Their
+	// data is no longer checked.
 	abandoned map[string]bool
 	// pendingRemovals counts the in-flight operations that may remove a replica, by replicaKey.
 	pendingRemovals map[string]int
-	// held maps the devices that a user has open to their hosts.
-	held map[string]*machine
+	// openDevices holds the hosts of the devices that a user has open. The key is the device path followed by
+	// the host name.
+	openDevices map[string]*machine
 }
 
 func newDataTracker(s *simulation) *dataTracker {
 	return &dataTracker{
-		s:               s,
-		latest:          map[string]string{},
-		quorate:         map[string]bool{},
-		abandoned:       map[string]bool{},
-		pendingRemovals: map[string]int{},
-		held:            map[string]*machine{},
+		s:                 s,
+		latest:            map[string]string{},
+		writtenWithQuorum: map[string]bool{},
+		abandoned:         map[string]bool{},
+		pendingRemovals:   map[string]int{},
+		openDevices:       map[string]*machine{},
 	}
 }
 
@@ -46,8 +48,8 @@ func replicaKey(definition, node string) string {
 }
 
 // beginRemoval records the start of an operation that may remove replicas. The caller calls end when the
-// operation returns; known reports whether its outcome is known.
-func (d *dataTracker) beginRemoval(o op) (end func(known bool)) {
+// operation returns, and passes whether its outcome is known.
+func (d *dataTracker) beginRemoval(o op) (end func(outcomeKnown bool)) {
 	noop := func(bool) {}
 	if !d.s.replicated || d.s.watcher.world() == nil {
 		return noop
@@ -78,9 +80,9 @@ func (d *dataTracker) beginRemoval(o op) (end func(known bool)) {
 	}
 	d.addPending(keys, 1)
 	d.noteLastReplicaLoss(o, p, volume)
-	return func(known bool) {
+	return func(outcomeKnown bool) {
 		d.noteLastReplicaLoss(o, p, volume)
-		if known {
+		if outcomeKnown {
 			d.addPending(keys, -1)
 		}
 	}
@@ -108,8 +110,9 @@ func (d *dataTracker) addPending(keys []string, delta int) {
 	}
 }
 
-// noteLastReplicaLoss finds the volumes that have no UpToDate replica left if the operation is carried out,
-// provided that the operation allows a user to cause this.
+// noteLastReplicaLoss relaxes the checks for the volumes that have no UpToDate replica left after a deletion
+// or deactivation. The user has asked for that, so missing or stale data is then not a violation. p holds the
+// segments of the request path.
 func (d *dataTracker) noteLastReplicaLoss(o op, p []string, volume int) {
 	w := d.s.watcher.world()
 	for def := range w.Definitions.All {
@@ -144,7 +147,7 @@ func (d *dataTracker) abandon(uuid string) {
 func (d *dataTracker) allowStale(uuid string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.quorate[uuid] = false
+	d.writtenWithQuorum[uuid] = false
 }
 
 // countUpToDate counts the replicas of a volume that are UpToDate, hold the latest value and are not about to
@@ -162,27 +165,27 @@ func (d *dataTracker) countUpToDate(w *model.World, def *model.Definition, vd mo
 		if !replica.WillBeDiskful(w, r) || replica.MigrationTarget(rs, r.Node) != nil {
 			continue
 		}
-		if v := m.DRBD.Inspect(def.Name, vd.Number); v.Disk == "UpToDate" && d.read(def, vd, m, v) == want {
+		if v := m.DRBD.Inspect(def.Name, vd.Number); v.Disk == "UpToDate" && d.readUserData(m, v) == want {
 			n++
 		}
 	}
 	return n
 }
 
-// read returns the value that a user reads from a volume on a host with a local disk.
-func (d *dataTracker) read(_ *model.Definition, _ model.VolumeDefinition, m *machine, v simhost.DiskView) string {
-	return m.Machine.Mark(v.Path, simhost.MarkData)
+// readUserData returns the value that a user reads from a volume on a host.
+func (d *dataTracker) readUserData(m *machine, v simhost.DiskView) string {
+	return m.Machine.ReadContent(v.Path, simhost.KeyUserData)
 }
 
-// expected returns the value that a volume must hold, and whether the volume was abandoned.
-func (d *dataTracker) expected(uuid string) (value string, abandoned bool) {
+// expectedValue returns the value that a volume must hold, and whether the volume was abandoned.
+func (d *dataTracker) expectedValue(uuid string) (value string, abandoned bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.latest[uuid], d.abandoned[uuid]
 }
 
-// write simulates users who write to replicated volumes and sometimes keep them open.
-func (d *dataTracker) write() {
+// writeRandom simulates users who write to replicated volumes and sometimes keep them open.
+func (d *dataTracker) writeRandom() {
 	w := d.s.watcher.world()
 	if w == nil {
 		return
@@ -192,7 +195,7 @@ func (d *dataTracker) write() {
 		vd  model.VolumeDefinition
 		r   *model.Resource
 	}
-	var all []target
+	var targets []target
 	for r := range w.Resources.All {
 		def, ok := w.Definitions.Get(r.Definition)
 		live := ok && def.Deleting == nil && r.Deleting == nil
@@ -201,57 +204,58 @@ func (d *dataTracker) write() {
 		}
 		for _, vd := range def.Volumes {
 			if vd.Deleting == nil {
-				all = append(all, target{def, vd, r})
+				targets = append(targets, target{def, vd, r})
 			}
 		}
 	}
-	for range min(4, len(all)) {
-		p := all[d.s.rnd.IntN(len(all))]
+	for range min(4, len(targets)) {
+		p := targets[d.s.rnd.IntN(len(targets))]
 		d.writeTo(p.def, p.vd, p.r)
 	}
 }
 
 func (d *dataTracker) writeTo(def *model.Definition, vd model.VolumeDefinition, r *model.Resource) {
 	m := d.s.machines[r.Node]
-	want, abandoned := d.expected(vd.UUID)
+	want, abandoned := d.expectedValue(vd.UUID)
 	v := m.DRBD.Inspect(def.Name, vd.Number)
 	if abandoned || v.Path == "" || !vd.Initialized {
 		return
 	}
-	if old := m.Machine.Mark(v.Path, simhost.MarkData); old != want {
+	if old := m.Machine.ReadContent(v.Path, simhost.KeyUserData); old != want {
 		d.checkStaleRead(def, vd, r, v, old, want)
 		return
 	}
 	next := fmt.Sprintf("value %d", d.s.journal.length())
-	if err := m.Machine.SetMark(v.Path, simhost.MarkData, next); err != nil {
+	if err := m.Machine.WriteContent(v.Path, simhost.KeyUserData, next); err != nil {
 		d.s.counts.inc("writes rejected", 1)
 		return
 	}
 	d.s.counts.inc("replicated writes", 1)
 	d.mu.Lock()
 	d.latest[vd.UUID] = next
-	d.quorate[vd.UUID] = d.s.hasMajorityQuorumEverywhere(def.Name)
+	d.writtenWithQuorum[vd.UUID] = d.s.hasMajorityQuorumEverywhere(def.Name)
 	d.mu.Unlock()
 	d.s.journal.logf("%s/%d on %s: wrote %q (%s)", def.Name, vd.Number, r.Node, next, v.Disk)
-	if _, held := d.held[v.Path+m.Name]; !held && d.s.rnd.IntN(5) == 0 && m.Machine.Hold(v.Path) == nil {
-		d.held[v.Path+m.Name] = m
+	if _, held := d.openDevices[v.Path+m.Name]; !held && d.s.rnd.IntN(5) == 0 && m.Machine.HoldOpen(v.Path) == nil {
+		d.openDevices[v.Path+m.Name] = m
 		d.s.journal.logf("%s/%d on %s is in use", def.Name, vd.Number, r.Node)
 	}
 }
 
-// checkStaleRead fails the run if a node would let a user open a volume with stale data. Without quorum this
-// is allowed, because the two sides of a partition cannot know about each other.
+// checkStaleRead fails the run if a node would let a user open a volume with stale data. If quorum is not
+// configured, this is allowed, because the two sides of a partition cannot know about each other.
 func (d *dataTracker) checkStaleRead(
 	def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, want string,
 ) {
 	m := d.s.machines[r.Node]
-	if _, open := d.held[v.Path+m.Name]; open || v.Primary {
+	if _, open := d.openDevices[v.Path+m.Name]; open || v.Primary {
 		return // I/O on an open device is suspended, which is not visible here
 	}
-	if def.Props[replica.KeyQuorum] != "majority" || !d.quorate[vd.UUID] || m.Machine.Hold(v.Path) != nil {
+	if def.Props[replica.KeyQuorum] != "majority" || !d.writtenWithQuorum[vd.UUID] ||
+		m.Machine.HoldOpen(v.Path) != nil {
 		return
 	}
-	if got := m.Machine.Mark(v.Path, simhost.MarkData); got != want {
+	if got := m.Machine.ReadContent(v.Path, simhost.KeyUserData); got != want {
 		d.s.fail("volume %d of %s is usable on %s (%+v) with stale data %q (before opening: %q), want %q; "+
 			"its configuration is\n%s",
 			vd.Number, def.Name, r.Node, v, got, old, want, m.resourceFile(def.Name))
@@ -274,6 +278,7 @@ func (m *machine) hasMajorityQuorum(resource string) bool {
 	if m == nil {
 		return false
 	}
+	// The satellite keeps the last resource file that DRBD has accepted in .backup.
 	accepted, _ := m.Machine.Observer().ReadFile(context.Background(), resDir+"/.backup/"+resource+".res")
 	return strings.Contains(string(accepted), "quorum majority")
 }
@@ -284,13 +289,13 @@ func (m *machine) resourceFile(resource string) string {
 	return string(conf)
 }
 
-// release closes all devices that users have open.
-func (d *dataTracker) release() {
-	for _, k := range sortedKeys(d.held) {
-		m := d.held[k]
+// releaseAll closes all devices that users have open.
+func (d *dataTracker) releaseAll() {
+	for _, k := range sortedKeys(d.openDevices) {
+		m := d.openDevices[k]
 		_ = m.Machine.Release(strings.TrimSuffix(k, m.Name))
 	}
-	clear(d.held)
+	clear(d.openDevices)
 }
 
 // check compares the data on the disks with the data that was written.
@@ -300,7 +305,7 @@ func (d *dataTracker) check(w *model.World) {
 			continue
 		}
 		for _, vd := range def.Volumes {
-			if want, abandoned := d.expected(vd.UUID); want != "" && !abandoned && vd.Deleting == nil {
+			if want, abandoned := d.expectedValue(vd.UUID); want != "" && !abandoned && vd.Deleting == nil {
 				d.checkVolume(w, def, vd, want)
 			}
 		}
@@ -311,18 +316,18 @@ func (d *dataTracker) checkVolume(w *model.World, def *model.Definition, vd mode
 	upToDate := 0
 	var mismatches []string
 	for _, r := range replica.Replicas(w, def.Name) {
-		if r.Deleting != nil || r.Inactive || d.s.isObstructed(r) {
+		if r.Deleting != nil || r.Inactive || d.s.hasNameConflict(r) {
 			continue
 		}
 		m := d.s.machines[r.Node]
 		v := m.DRBD.Inspect(def.Name, vd.Number)
-		got := m.Machine.Mark(v.Path, simhost.MarkData)
+		got := m.Machine.ReadContent(v.Path, simhost.KeyUserData)
 		d.s.counts.inc("replicas checked", 1)
 		switch {
 		case got == "" && r.Diskless != model.Diskful && hasInactiveDisk(w, def.Name):
 			// The diskless node may have seen data, possibly of another volume, that only the inactive
-			// replica has.
-		case got != want && !d.s.isAnyObstructed(w, def.Name):
+			// replica has. DRBD then refuses to read from the other replicas.
+		case got != want && !d.s.anyReplicaHasNameConflict(w, def.Name):
 			mismatches = append(mismatches, fmt.Sprintf("volume %d of %s on %s (%s) reads %q, want %q",
 				vd.Number, def.Name, r.Node, v.Disk, got, want))
 		case got == want && v.Disk == "UpToDate":
@@ -332,8 +337,8 @@ func (d *dataTracker) checkVolume(w *model.World, def *model.Definition, vd mode
 	if upToDate == 0 && hasInactiveDisk(w, def.Name) {
 		return // the data may be only on the inactive replica
 	}
-	for _, b := range mismatches {
-		d.s.fail("%s", b)
+	for _, mismatch := range mismatches {
+		d.s.fail("%s", mismatch)
 	}
 	if upToDate == 0 {
 		d.s.fail("volume %d of %s has no UpToDate replica with the latest value %q", vd.Number, def.Name, want)

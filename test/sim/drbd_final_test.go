@@ -23,9 +23,10 @@ func (m *machine) glob(pattern string) []string {
 	return files
 }
 
-// replicationPending returns why the replication of a ready replica has not settled, or "" if it has.
-func (s *simulation) replicationPending(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
-	if r.DRBD == nil || s.isAnyObstructed(w, r.Definition) {
+// replicationWaitReason returns why the replication of a ready replica has not reached its final state, or ""
+// if it has.
+func (s *simulation) replicationWaitReason(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
+	if r.DRBD == nil || s.anyReplicaHasNameConflict(w, r.Definition) {
 		return ""
 	}
 	d, ok := w.Definitions.Get(r.Definition)
@@ -45,13 +46,13 @@ func (s *simulation) replicationPending(w *model.World, r *model.Resource, st *m
 	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 &&
 		!s.machines[r.Node].hasMajorityQuorum(d.Name):
 		return "majority quorum is not configured yet"
-	case r.DRBD.RepairRequested != nil && !hasInactiveDisk(w, d.Name): // otherwise the links are checked
+	case r.DRBD.RepairRequested != nil && !hasInactiveDisk(w, d.Name): // with an inactive disk, linksWaitReason decides
 		return "it has not rejoined its peers"
 	}
-	return s.volumesPending(w, d, r, st)
+	return s.volumesWaitReason(w, d, r, st)
 }
 
-func (s *simulation) volumesPending(
+func (s *simulation) volumesWaitReason(
 	w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus,
 ) string {
 	for _, vd := range d.Volumes {
@@ -64,7 +65,7 @@ func (s *simulation) volumesPending(
 			continue
 		case vd.Resize != nil && !hasInactiveDisk(w, d.Name):
 			return fmt.Sprintf("volume %d is still being resized: %+v", vd.Number, *vd.Resize)
-		case !ok && awaitsInactiveInitializer(w, r, vd):
+		case !ok && awaitsInactiveWinner(w, r, vd):
 			continue
 		case !ok:
 			return fmt.Sprintf("no report about volume %d", vd.Number)
@@ -72,11 +73,12 @@ func (s *simulation) volumesPending(
 			if r.Diskless != model.Diskful {
 				want = "Diskless"
 			}
-			// Its sync source may be an inactive replica.
+			// The replica's only sync source may be an inactive replica.
 			if vs.DiskState != want && !maybeWaitsForInactiveDisk(w, r) {
 				return fmt.Sprintf("volume %d is %s", vd.Number, vs.DiskState)
 			}
-			// Recording a report is delayed if the database has failed.
+			// The controller may not have recorded the latest report yet, because database failures delay
+			// that.
 			if actual := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; actual != "" &&
 				actual != vs.DiskState {
 				return fmt.Sprintf("volume %d is %s, but %s was reported", vd.Number, actual, vs.DiskState)
@@ -86,27 +88,27 @@ func (s *simulation) volumesPending(
 	if r.Diskless != model.Diskful && hasUpToDatePeer(w, r) && seesNoUpToDatePeer(st) {
 		return "it sees no peer as UpToDate"
 	}
-	return linksPending(w, r, st)
+	return linksWaitReason(w, r, st)
 }
 
-// hasAbandonedVolume reports whether the user has deleted the last replica from which the other replicas of
-// any volume could sync.
+// hasAbandonedVolume reports whether, for any volume, the user has deleted the last replica from which the
+// other replicas could sync.
 func (s *simulation) hasAbandonedVolume(d *model.Definition) bool {
 	return slices.ContainsFunc(d.Volumes, s.isAbandoned)
 }
 
 // isAbandoned is like hasAbandonedVolume for a single volume.
 func (s *simulation) isAbandoned(vd model.VolumeDefinition) bool {
-	_, abandoned := s.data.expected(vd.UUID)
+	_, abandoned := s.data.expectedValue(vd.UUID)
 	return abandoned
 }
 
-// awaitsInactiveInitializer reports whether a diskless node omits a volume for now because the replica that
-// must initialize it is inactive. No node has any data of the volume yet.
-func awaitsInactiveInitializer(w *model.World, r *model.Resource, vd model.VolumeDefinition) bool {
-	initializer, ok := w.Resources.Get(r.Definition, vd.Props[drbdalloc.KeyWinner])
-	initializerInactive := ok && initializer.Inactive
-	return initializerInactive && r.Diskless != model.Diskful && !vd.Initialized
+// awaitsInactiveWinner reports whether a diskless node omits a volume for now because the winner, the replica
+// that must initialize the volume, is inactive. No node has any data of the volume yet.
+func awaitsInactiveWinner(w *model.World, r *model.Resource, vd model.VolumeDefinition) bool {
+	winner, ok := w.Resources.Get(r.Definition, vd.Props[drbdalloc.KeyWinner])
+	winnerInactive := ok && winner.Inactive
+	return winnerInactive && r.Diskless != model.Diskful && !vd.Initialized
 }
 
 // seesNoUpToDatePeer reports whether a diskless node has a volume for which it sees no peer as UpToDate.
@@ -140,7 +142,7 @@ func (s *simulation) keepsLastDisk(w *model.World, r *model.Resource, st *model.
 	}
 	for _, v := range r.Volumes {
 		if vd, has := d.Volume(v.Number); has && (!vd.Initialized || s.isAbandoned(vd)) {
-			continue // no node has ever had its data, or has it anymore
+			continue // the volume has never had data, or its data was abandoned
 		}
 		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != "UpToDate" {
 			return false
@@ -149,9 +151,10 @@ func (s *simulation) keepsLastDisk(w *model.World, r *model.Resource, st *model.
 	return true
 }
 
-// linksPending returns which connection is not established, or "". A diskless node does not connect to data
-// that is older than the data it has seen, and the newer data may be only on an inactive replica.
-func linksPending(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
+// linksWaitReason describes a connection that is not established, or returns "". If a diskful replica is
+// inactive, it ignores connections that involve a diskless node: such a node does not connect to data that is
+// older than the data it has seen, and the newer data may be only on the inactive replica.
+func linksWaitReason(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
 	if st.DRBD == nil {
 		return ""
 	}
@@ -180,7 +183,7 @@ func hasUpToDatePeer(w *model.World, r *model.Resource) bool {
 }
 
 // hasInactiveDisk reports whether an inactive replica currently has a disk. The other replicas may be waiting
-// for its data or for it to be resized.
+// for its data, or for its disk to be resized.
 func hasInactiveDisk(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
 		if r.Inactive && (r.Diskless == model.Diskful || replica.IsRemovingDisk(r)) {
@@ -198,7 +201,7 @@ func hasInactiveMetadata(w *model.World, definition string) bool {
 	})
 }
 
-// checkReplicas checks the replication invariants of a settled state.
+// checkReplicas checks the replication invariants that hold at the end of a run.
 func (s *simulation) checkReplicas() {
 	if !s.replicated {
 		return
@@ -209,7 +212,7 @@ func (s *simulation) checkReplicas() {
 		s.checkKernel(w, s.machines[n])
 	}
 	for d := range w.Definitions.All {
-		if d.Deleting != nil || s.isAnyObstructed(w, d.Name) {
+		if d.Deleting != nil || s.anyReplicaHasNameConflict(w, d.Name) {
 			continue
 		}
 		for r := range w.Resources.Under(d.Name) {
@@ -226,7 +229,7 @@ func (s *simulation) checkDRBDSize(w *model.World, d *model.Definition, r *model
 	for _, vd := range d.Volumes {
 		v := m.DRBD.Inspect(d.Name, vd.Number)
 		// A volume that has never had a disk has no device either.
-		if _, abandoned := s.data.expected(vd.UUID); abandoned || !vd.Initialized {
+		if _, abandoned := s.data.expectedValue(vd.UUID); abandoned || !vd.Initialized {
 			continue
 		}
 		got := m.Machine.DeviceSize(v.Path) >> 10
@@ -258,9 +261,9 @@ func (s *simulation) checkKernel(w *model.World, m *machine) {
 		if !ok || r.DRBD == nil {
 			return false
 		}
-		return !r.Inactive || s.isObstructed(r)
+		return !r.Inactive || s.hasNameConflict(r)
 	}
-	for _, name := range m.DRBD.Running() {
+	for _, name := range m.DRBD.ResourceNames() {
 		if !shouldBeUp(name) {
 			s.fail("DRBD resource %s is left over in the kernel of %s", name, m.Name)
 		}
@@ -270,7 +273,7 @@ func (s *simulation) checkKernel(w *model.World, m *machine) {
 			s.fail("the file %s is left over on %s", f, m.Name)
 		}
 	}
-	for _, name := range m.LUKS.Mappings() {
+	for _, name := range m.LUKS.OpenContainers() {
 		definition, _, _ := strings.Cut(strings.TrimPrefix(name, "Linstor-Crypt-"), "_")
 		if !shouldBeUp(definition) {
 			s.fail("the mapping %s is left over on %s", name, m.Name)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -24,9 +24,9 @@ func (s *simulation) randomGroup() string {
 	return "grp"
 }
 
-// layers returns the layer list for requests. It is nil in replicated runs, where the definition determines
-// the layers.
-func (s *simulation) layers() []v1.LayerType {
+// layerList returns the layer list for requests. It is nil in replicated runs, where the definition
+// determines the layers.
+func (s *simulation) layerList() []v1.LayerType {
 	if s.replicated {
 		return nil
 	}
@@ -44,8 +44,8 @@ func (s *simulation) replicaExpectation(key, value string) map[string]string {
 
 func (s *simulation) replicatedOps() []weightedOp {
 	return []weightedOp{{9, s.toggleDiskless}, {9, s.toggleDiskful}, {6, s.migrate}, {4, s.createDiskless},
-		{3, s.deactivate},
-		{4, s.evacuate}, {2, s.quorumPolicy}, {6, s.resize}, {4, s.createVolume}}
+		{3, s.deactivateOrActivate},
+		{4, s.evacuateOrRestore}, {2, s.setAutoTiebreaker}, {6, s.resize}, {4, s.createVolume}}
 }
 
 func (s *simulation) replicaPath(n, node string) string {
@@ -69,32 +69,32 @@ func (s *simulation) randomReplica() (name, node string) {
 	return r.Definition, r.Node
 }
 
-func (s *simulation) replicaOp(method, tail string) op {
+func (s *simulation) replicaOp(method, suffix string) op {
 	n, node := s.randomReplica()
-	return op{method: method, path: s.replicaPath(n, node) + tail, affects: []string{key("res", n, "*")}}
+	return op{method: method, path: s.replicaPath(n, node) + suffix, affects: []string{ledgerKey("res", n, "*")}}
 }
 
 func (s *simulation) toggleDiskless() op { return s.replicaOp("PUT", "/toggle-disk/diskless") }
 
 func (s *simulation) toggleDiskful() op {
-	tail := "/toggle-disk/diskful"
+	suffix := "/toggle-disk/diskful"
 	if s.rnd.IntN(3) > 0 {
-		tail += "/" + s.randomPoolName()
+		suffix += "/" + s.randomPoolName()
 	}
-	return s.replicaOp("PUT", tail)
+	return s.replicaOp("PUT", suffix)
 }
 
-// flipFlop starts an operation and then its opposite before the first has finished.
-func (s *simulation) flipFlop() {
+// doAndUndo starts an operation and then its opposite before the first has finished.
+func (s *simulation) doAndUndo() {
 	do, undo := s.oppositeOps()
 	for range 1 + s.rnd.IntN(3) {
-		s.background(do)
-		s.sleep(s.rnd.IntN(2) * s.rnd.IntN(3000))
+		s.callInBackground(do)
+		s.sleepMillis(s.rnd.IntN(2) * s.rnd.IntN(3000))
 		if s.rnd.IntN(2) == 0 {
 			s.randomFault()
 		}
-		s.background(undo)
-		s.sleep(s.rnd.IntN(2) * s.rnd.IntN(3000))
+		s.callInBackground(undo)
+		s.sleepMillis(s.rnd.IntN(2) * s.rnd.IntN(3000))
 	}
 }
 
@@ -102,7 +102,7 @@ func (s *simulation) flipFlop() {
 func (s *simulation) oppositeOps() (do, undo op) {
 	n, node := s.randomReplica()
 	newOp := func(method, path string, body any) op {
-		return op{method: method, path: path, body: body, affects: []string{key("res", n, "*")}}
+		return op{method: method, path: path, body: body, affects: []string{ledgerKey("res", n, "*")}}
 	}
 	path, nr := s.replicaPath(n, node), int32(s.rnd.IntN(2))
 	volumes := "/v1/resource-definitions/" + n + "/volume-definitions"
@@ -117,7 +117,7 @@ func (s *simulation) oppositeOps() (do, undo op) {
 				VolumeNumber: &nr,
 				SizeKiB:      s.randomSizeKiB(),
 			}},
-			nil, []string{key("size", n, strconv.Itoa(int(nr)))}}
+			nil, []string{ledgerKey("size", n, strconv.Itoa(int(nr)))}}
 	}
 	return newOp("PUT", path+"/toggle-disk/diskless", nil), newOp("PUT", path+"/toggle-disk/diskful", nil)
 }
@@ -132,15 +132,15 @@ func (s *simulation) createDiskless() op {
 	return o
 }
 
-// quorumPolicy enables or disables the automatic tiebreaker of a definition.
-func (s *simulation) quorumPolicy() op {
+// setAutoTiebreaker enables or disables the automatic tiebreaker of a definition.
+func (s *simulation) setAutoTiebreaker() op {
 	props := map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": []string{"true", "false"}[s.rnd.IntN(2)]}
 	n := s.randomName()
 	return op{
 		method:  "PUT",
 		path:    "/v1/resource-definitions/" + n,
 		body:    v1.ResourceDefinitionModify{OverrideProps: props},
-		affects: []string{key("res", n, "*")},
+		affects: []string{ledgerKey("res", n, "*")},
 	}
 }
 
@@ -148,8 +148,8 @@ func (s *simulation) enterPassphrase() op {
 	return op{method: "PATCH", path: passphrasePath, body: passphrase}
 }
 
-// unlock enters the passphrase until it is accepted.
-func (s *simulation) unlock() {
+// unlockMasterKey enters the passphrase until it is accepted.
+func (s *simulation) unlockMasterKey() {
 	for range 10 {
 		if !s.encrypted {
 			return
@@ -158,14 +158,14 @@ func (s *simulation) unlock() {
 		if _, unlocked := s.c.World().MasterKey(); unlocked {
 			return
 		}
-		s.sleep(1000)
+		s.sleepMillis(1000)
 	}
 }
 
 func (s *simulation) replicatedFaults() []weightedFault {
 	return []weightedFault{{8, "replication partition", s.partitionReplication}, {3, "replication healed", func() {
 		s.c.Network.HealAll()
-	}}, {3, "host down", s.hostDown},
+	}}, {3, "host down", s.powerOffHost},
 		{4, "slow resync", func() { s.c.Network.HoldResync(s.rnd.IntN(2) == 0) }}, {3, "failed disk", s.failDisk}}
 }
 
@@ -181,8 +181,8 @@ func (s *simulation) partitionReplication() {
 	s.c.Network.Cut(a, b)
 }
 
-// hostDown cuts the power of a host. The host is restarted some steps later.
-func (s *simulation) hostDown() {
+// powerOffHost cuts the power of a host. The host is restarted some steps later.
+func (s *simulation) powerOffHost() {
 	m := s.randomMachine()
 	s.journal.logf("host %s is down", m.Name)
 	m.Machine.PowerLoss(s.rnd.IntN(4) - 1)
@@ -191,7 +191,7 @@ func (s *simulation) hostDown() {
 // failDisk makes a DRBD backing disk fail once.
 func (s *simulation) failDisk() {
 	m := s.randomMachine()
-	if running := m.DRBD.Running(); len(running) > 0 {
+	if running := m.DRBD.ResourceNames(); len(running) > 0 {
 		r := running[s.rnd.IntN(len(running))]
 		s.journal.logf("host %s: the disk of %s fails", m.Name, r)
 		m.DRBD.FailDisk(r, 0)
@@ -207,7 +207,7 @@ func (s *simulation) reinstall(m *machine) {
 			m.Machine.Unlink(f)
 		}
 	}
-	s.restart(m)
+	s.restartSatellite(m)
 }
 
 // clearSkipDisk clears SkipDisk on all replicas, as a user does after replacing the failed disks.
@@ -223,8 +223,8 @@ func (s *simulation) clearSkipDisk() {
 	}
 }
 
-// deleteInconsistentReplicas deletes Inconsistent replicas that keep a peer's disk detached, as a user does
-// who has no other source for the data.
+// deleteInconsistentReplicas deletes the Inconsistent replicas of a resource if a peer's disk stays detached
+// because of them. A user who has no other source for the data would do the same.
 func (s *simulation) deleteInconsistentReplicas() {
 	for d := range s.c.World().Definitions.All {
 		var inconsistent []string
@@ -232,7 +232,8 @@ func (s *simulation) deleteInconsistentReplicas() {
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
 			diskDetached = diskDetached ||
-				(ok && strings.Contains(st.Activity, "stays detached: it was detached earlier"))
+				(ok && strings.Contains(st.Activity,
+					"stays detached, because other replicas may have received newer data"))
 			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
 				return v.DiskState == "Inconsistent"
 			}) {
@@ -244,16 +245,16 @@ func (s *simulation) deleteInconsistentReplicas() {
 				s.call(op{
 					method:  "DELETE",
 					path:    s.replicaPath(d.Name, node),
-					affects: []string{key("res", d.Name, "*")},
+					affects: []string{ledgerKey("res", d.Name, "*")},
 				})
 			}
 		}
 	}
 }
 
-// acceptOutdatedSurvivors chooses the last replica of a volume as the survivor if DRBD marks it Outdated, as
-// a user does who has no other replica. A node that could not see the Primary may be the only node with a
-// disk.
+// acceptOutdatedSurvivors accepts the doctor's choices that discard no replica, for resources with an
+// Outdated disk. A user would do the same if the Outdated replica is the last one with a disk, which happens
+// if its node could not reach the Primary.
 func (s *simulation) acceptOutdatedSurvivors() {
 	for d := range s.c.World().Definitions.All {
 		outdated := false

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkNumbers checks that DRBD minor numbers, node IDs and ports are unique.
-func (s *simulation) checkNumbers(w *model.World) {
+// checkUniqueNumbers checks that DRBD minor numbers, node IDs and ports are unique.
+func (s *simulation) checkUniqueNumbers(w *model.World) {
 	minors, ports := map[int]string{}, map[string]string{}
 	for d := range w.Definitions.All {
 		for _, vd := range d.Volumes {
@@ -39,8 +39,8 @@ func (s *simulation) checkNumbers(w *model.World) {
 	}
 }
 
-// checkGrowth checks that background workers never create more diskful replicas than desired.
-func (s *simulation) checkGrowth(old, now *model.World) {
+// checkReplicaCount checks that background workers never create more diskful replicas than desired.
+func (s *simulation) checkReplicaCount(old, now *model.World) {
 	for d := range now.Definitions.All {
 		prev, ok := old.Definitions.Get(d.Name)
 		if !ok || prev.UUID != d.UUID || !replica.IsReplicated(d) {

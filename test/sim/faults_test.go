@@ -21,12 +21,14 @@ type weightedFault struct {
 func (s *simulation) randomFault() {
 	faults := []weightedFault{
 		{6, "controller killed", s.killController}, {2, "controller restarted", s.restartController},
-		{3, "takeover", s.takeover}, {5, "failing write", s.failingWrite}, {2, "slow database", s.slowStore},
+		{3, "takeover", s.takeover}, {5, "failing write", s.failDatabaseWrite},
+		{2, "slow database", s.slowDownDatabase},
 		{6, "satellite killed", s.killSatellite}, {4, "satellite killed at a step", s.killAtStep},
-		{3, "power loss", s.powerLoss},
-		{6, "failing commands", s.failingCommands}, {4, "partition", s.partition}, {6, "bad network", s.badNetwork},
-		{3, "stale message", func() { s.links.replay(s.rnd.IntN) }}, {2, "full pool", s.fullPool},
-		{2, "node lost", s.nodeLost}, {2, "all faults cleared", s.clearFaults},
+		{3, "power loss", s.powerCycleHost},
+		{6, "failing commands", s.failRandomCommands}, {4, "partition", s.togglePartition},
+		{6, "bad network", s.degradeLinks},
+		{3, "stale message", func() { s.links.replay(s.rnd.IntN) }}, {2, "full pool", s.toggleFullPool},
+		{2, "node lost", s.loseNode}, {2, "all faults cleared", s.clearFaults},
 	}
 	if s.replicated {
 		faults = append(faults, s.replicatedFaults()...)
@@ -52,7 +54,7 @@ func (s *simulation) killController() {
 	s.counts.inc("crashes", 1)
 	s.db.kill()
 	s.c.StopController()
-	s.sleep(s.rnd.IntN(4000))
+	s.sleepMillis(s.rnd.IntN(4000))
 	s.startController()
 }
 
@@ -70,35 +72,35 @@ func (s *simulation) startController() {
 }
 
 // takeover cuts the controller off from its database until another controller has taken over, and then
-// restores its access. The old controller becomes the zombie.
+// restores its access. The old controller may keep running as s.oldLeader, but must not change anything.
 func (s *simulation) takeover() {
-	s.stopZombie()
-	s.zombieDB = s.db
-	s.zombieDB.setUnavailable(true)
-	s.zombie = s.c.Release()
+	s.stopOldLeader()
+	s.oldLeaderDB = s.db
+	s.oldLeaderDB.setUnavailable(true)
+	s.oldLeader = s.c.DetachController()
 	s.startController()
-	s.sleep(s.rnd.IntN(3000))
-	s.zombieDB.setUnavailable(false)
-	status, data := s.zombie.Call("PUT", "/v1/key-value-store/zombie?wait=1s",
+	s.sleepMillis(s.rnd.IntN(3000))
+	s.oldLeaderDB.setUnavailable(false)
+	status, data := s.oldLeader.Call("PUT", "/v1/key-value-store/old-leader?wait=1s",
 		map[string]any{"override_props": map[string]string{"a": "b"}})
 	if status < 400 {
 		s.fail("a controller that was replaced acknowledged a change: %d %s", status, data)
 	}
 	s.journal.logf("the old controller returned %d", status)
 	if s.rnd.IntN(2) == 0 {
-		s.stopZombie()
+		s.stopOldLeader()
 	}
 }
 
-func (s *simulation) stopZombie() {
-	if s.zombie != nil {
-		s.zombieDB.kill()
-		s.zombie.Stop()
-		s.zombie = nil
+func (s *simulation) stopOldLeader() {
+	if s.oldLeader != nil {
+		s.oldLeaderDB.kill()
+		s.oldLeader.Stop()
+		s.oldLeader = nil
 	}
 }
 
-func (s *simulation) failingWrite() {
+func (s *simulation) failDatabaseWrite() {
 	s.c.Disk().Inject([]mem.Fault{
 		{
 			Err:     store.ErrUnknownOutcome,
@@ -107,14 +109,14 @@ func (s *simulation) failingWrite() {
 	}[s.rnd.IntN(4)])
 }
 
-func (s *simulation) slowStore() {
+func (s *simulation) slowDownDatabase() {
 	s.storeDelay.Store(int64(time.Duration(s.rnd.IntN(2000)) * time.Millisecond))
 }
 
 func (s *simulation) randomMachine() *machine { return s.machines[s.randomNode()] }
 
-// restart restarts a satellite that was stopped or has crashed.
-func (s *simulation) restart(m *machine) {
+// restartSatellite restarts a satellite that was stopped or has crashed.
+func (s *simulation) restartSatellite(m *machine) {
 	m.Stop()
 	s.links.forget(m.Name)
 	m.Start(s.log)
@@ -127,74 +129,85 @@ func (s *simulation) killSatellite() {
 	s.journal.logf("satellite %s is killed", m.Name)
 	m.Stop()
 	if s.rnd.IntN(2) == 0 {
-		s.sleep(s.rnd.IntN(8000))
+		s.sleepMillis(s.rnd.IntN(8000))
 	}
-	s.restart(m)
+	s.restartSatellite(m)
 }
 
 func (s *simulation) killAtStep() {
 	m := s.randomMachine()
 	f := simhost.Fault{Kind: simhost.Crash}
 	if s.rnd.IntN(3) == 0 {
-		f = simhost.Fault{Kind: simhost.Power, Lost: s.rnd.IntN(4) - 1}
+		f = simhost.Fault{Kind: simhost.PowerLoss, LostChanges: s.rnd.IntN(4) - 1}
 	}
 	n := s.rnd.IntN(8)
 	s.journal.logf("host %s: fault %+v after %d changes", m.Name, f, n)
 	m.Machine.SetFaults(simhost.AfterChange(n, f))
 }
 
-func (s *simulation) powerLoss() {
+func (s *simulation) powerCycleHost() {
 	m := s.randomMachine()
 	s.counts.inc("crashes", 1)
 	s.journal.logf("host %s loses power", m.Name)
 	m.Machine.PowerLoss(s.rnd.IntN(4) - 1)
-	s.sleep(s.rnd.IntN(5000))
-	s.restart(m)
+	s.sleepMillis(s.rnd.IntN(5000))
+	s.restartSatellite(m)
 }
 
-func (s *simulation) failingCommands() {
+func (s *simulation) failRandomCommands() {
 	m := s.randomMachine()
-	rates := simhost.Rates{Fail: .04, Full: .02, Hang: .03, UnknownOutcome: .04, Crash: .02, Power: .01}
+	rates := simhost.FaultRates{Fail: .04, DiskFull: .02, Hang: .03, UnknownOutcome: .04, Crash: .02, PowerLoss: .01}
 	s.journal.logf("host %s: commands fail at random", m.Name)
-	m.Machine.SetFaults(simhost.Seeded(s.rnd.Uint64(), rates))
+	m.Machine.SetFaults(simhost.RandomFaults(s.rnd.Uint64(), rates))
 }
 
-func (s *simulation) partition() {
+func (s *simulation) togglePartition() {
 	m := s.randomMachine()
-	m.cut = !m.cut
-	s.journal.logf("host %s cut off: %v", m.Name, m.cut)
-	m.Cut(m.cut)
+	m.disconnected = !m.disconnected
+	s.journal.logf("host %s disconnected: %v", m.Name, m.disconnected)
+	if m.disconnected {
+		m.Disconnect()
+	} else {
+		m.AllowConnections()
+	}
 }
 
-func (s *simulation) badNetwork() {
-	p := func() float64 { return s.rnd.Float64() * .3 * float64(s.rnd.IntN(2)) }
-	t := linkFaults{dropRequest: p(), dropReply: p(), duplicate: p(), delay: p(), replay: 2 * p(), breakStream: p()}
-	s.journal.logf("link: fault rates %+v", t)
-	s.links.setFaults(t)
+func (s *simulation) degradeLinks() {
+	randomRate := func() float64 { return s.rnd.Float64() * .3 * float64(s.rnd.IntN(2)) }
+	faults := linkFaults{
+		dropRequest: randomRate(),
+		dropReply:   randomRate(),
+		duplicate:   randomRate(),
+		delay:       randomRate(),
+		replay:      2 * randomRate(),
+		breakStream: randomRate(),
+	}
+	s.journal.logf("link: fault rates %+v", faults)
+	s.links.setFaults(faults)
 }
 
-// fullPool fills a file pool, or frees it if it is full.
-func (s *simulation) fullPool() {
+// toggleFullPool fills a file pool, or frees it if it is full.
+func (s *simulation) toggleFullPool() {
 	m := s.randomMachine()
-	_, full := m.filled["/pool"]
-	if m.fill("/pool", !full) {
+	_, full := m.filledBytes["/pool"]
+	if m.setPoolFull("/pool", !full) {
 		s.journal.logf("host %s: pool full: %v", m.Name, !full)
 	}
 }
 
-// nodeLost cuts a node off and declares it lost.
-func (s *simulation) nodeLost() {
+// loseNode disconnects a node and declares it lost.
+func (s *simulation) loseNode() {
 	m := s.randomMachine()
-	m.cut = true
-	m.Cut(true)
-	s.sleep(1000)
+	m.disconnected = true
+	m.Disconnect()
+	s.sleepMillis(1000)
 	s.call(s.deleteNodeNamed(m.Name, "/lost"))
 	if s.replicated {
 		s.reinstall(m)
 	}
 	if s.rnd.IntN(2) == 0 {
-		m.cut = false
-		m.Cut(false)
+		m.disconnected = false
+		m.AllowConnections()
 		s.call(s.createNodeNamed(m.Name))
 		for i := range m.pools {
 			s.call(s.createPoolOn(m, i))
@@ -213,16 +226,16 @@ func (s *simulation) clearFaults() {
 	for _, n := range sortedKeys(s.machines) {
 		m := s.machines[n]
 		m.Machine.SetFaults(nil)
-		m.cut = false
-		m.Cut(false)
-		if m.Dead() {
-			s.restart(m)
+		m.disconnected = false
+		m.AllowConnections()
+		if m.SatelliteExited() {
+			s.restartSatellite(m)
 		}
 	}
 }
 
-// sleep advances simulated time and waits until all goroutines are idle.
-func (s *simulation) sleep(millis int) {
+// sleepMillis advances simulated time and waits until all goroutines are idle.
+func (s *simulation) sleepMillis(millis int) {
 	time.Sleep(time.Duration(millis) * time.Millisecond)
 	synctest.Wait()
 }

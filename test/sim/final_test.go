@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// unsettled lists the work that has not finished yet.
-func (s *simulation) unsettled() (out []string) {
+// pendingWork lists the work that has not finished yet.
+func (s *simulation) pendingWork() (out []string) {
 	w := s.c.World()
 	addf := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for n := range w.Nodes.All {
@@ -29,16 +29,16 @@ func (s *simulation) unsettled() (out []string) {
 		}
 	}
 	for r := range w.Resources.All {
-		if reason := s.replicaPending(w, r); reason != "" {
+		if reason := s.replicaWaitReason(w, r); reason != "" {
 			addf("%s on %s (deleting: %v): %s", r.Definition, r.Node, r.Deleting != nil, reason)
 		}
 	}
 	for d := range w.Definitions.All {
-		if d.Deleting != nil && !s.isAnyObstructed(w, d.Name) {
+		if d.Deleting != nil && !s.anyReplicaHasNameConflict(w, d.Name) {
 			addf("definition %s is still being deleted", d.Name)
 		}
 		for _, v := range d.Volumes {
-			if v.Deleting != nil && !s.isAnyObstructed(w, d.Name) {
+			if v.Deleting != nil && !s.anyReplicaHasNameConflict(w, d.Name) {
 				addf("volume definition %s/%d is still being deleted", d.Name, v.Number)
 			}
 		}
@@ -46,23 +46,23 @@ func (s *simulation) unsettled() (out []string) {
 	return out
 }
 
-// replicaPending returns why a replica has not settled, or "" if it has.
-func (s *simulation) replicaPending(w *model.World, r *model.Resource) string {
+// replicaWaitReason returns why a replica has not reached its final state, or "" if it has.
+func (s *simulation) replicaWaitReason(w *model.World, r *model.Resource) string {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	switch {
 	case !ok:
 		return "no report"
 	case st.Fingerprint != desired.Resource(w, r).Fingerprint:
 		return "the report refers to a different instruction"
-	case st.Progress == model.ProgressFailed && s.isObstructed(r):
+	case st.Progress == model.ProgressFailed && s.hasNameConflict(r):
 		if st.Problem == nil || st.Problem.Message == "" || st.Problem.Correction == "" {
 			return fmt.Sprintf("the problem has no message or no correction: %+v", st.Problem)
 		}
 		return ""
 	case isWorking(st) && s.keepsLastDisk(w, r, st):
-		return linksPending(w, r, st)
+		return linksWaitReason(w, r, st)
 	case isWorking(st) && isRepairRequested(r) && hasInactiveDisk(w, r.Definition):
-		return linksPending(w, r, st) // it may need the inactive replica to rejoin its peers
+		return linksWaitReason(w, r, st) // it may need the inactive replica to rejoin its peers
 	case isWorking(st) && isDeletionWaiting(w, r) && maybeWaitsForInactiveDisk(w, r):
 		return "" // the peers must be activated first to receive its data
 	case st.Progress != model.ProgressReady:
@@ -72,7 +72,7 @@ func (s *simulation) replicaPending(w *model.World, r *model.Resource) string {
 	case r.Deleting != nil:
 		return "ready, but it is being deleted"
 	}
-	return s.replicationPending(w, r, st)
+	return s.replicationWaitReason(w, r, st)
 }
 
 func isWorking(st *model.ResourceStatus) bool {
@@ -87,13 +87,13 @@ func isDeletionWaiting(w *model.World, r *model.Resource) bool {
 	return r.Deleting != nil && replica.IsDeletionBlocked(w, r)
 }
 
-// isObstructed reports whether the storage name of one of the replica's volumes is occupied by a foreign
+// hasNameConflict reports whether the storage name of one of the replica's volumes is occupied by a foreign
 // device or by a leftover from a lost node.
-func (s *simulation) isObstructed(r *model.Resource) bool {
+func (s *simulation) hasNameConflict(r *model.Resource) bool {
 	m := s.machines[r.Node]
 	for _, v := range r.Volumes {
 		name := agent.StorageName(r.Definition, "", v.Number)
-		if m.planted[v.Pool][name] {
+		if m.foreignNames[v.Pool][name] {
 			return true
 		}
 		for _, p := range m.pools {
@@ -109,19 +109,19 @@ func (s *simulation) isObstructed(r *model.Resource) bool {
 	return false
 }
 
-func (s *simulation) isAnyObstructed(w *model.World, definition string) bool {
+func (s *simulation) anyReplicaHasNameConflict(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
-		if s.isObstructed(r) {
+		if s.hasNameConflict(r) {
 			return true
 		}
 	}
 	return false
 }
 
-// checkWorld checks the invariants of a settled state.
+// checkWorld checks the invariants of the cluster state that hold at the end of a run.
 func (s *simulation) checkWorld() {
 	w := s.c.World()
-	s.recount(w)
+	s.checkIndexes(w)
 	for r := range w.Resources.All {
 		d, ok := w.Definitions.Get(r.Definition)
 		if !ok || r.Deleting != nil {
@@ -140,7 +140,7 @@ func (s *simulation) checkWorld() {
 
 // devices returns the volumes that actually exist in a pool on the host, regardless of the controller's
 // state.
-func (m *machine) devices(p provider.Pool) map[string]provider.Observed {
+func (m *machine) devices(p provider.Pool) map[string]provider.ObservedDevice {
 	for _, prov := range all.Providers() {
 		for _, t := range prov.Kinds() {
 			if t.Kind != p.Kind {
@@ -155,9 +155,9 @@ func (m *machine) devices(p provider.Pool) map[string]provider.Observed {
 }
 
 type desiredVolume struct {
-	r    *model.Resource
-	v    model.Volume
-	size int64
+	r       *model.Resource
+	v       model.Volume
+	sizeKiB int64
 	// optional marks a volume that may or may not exist, because its deletion or creation is pending.
 	optional bool
 }
@@ -183,7 +183,7 @@ func (s *simulation) checkMachine(m *machine) {
 		}
 	}
 	for _, uuid := range sortedKeys(want) {
-		if x := want[uuid]; !x.optional && !s.isObstructed(x.r) {
+		if x := want[uuid]; !x.optional && !s.hasNameConflict(x.r) {
 			s.fail("volume %d of %s is missing or incomplete on %s", x.v.Number, x.r.Definition, m.Name)
 		}
 	}
@@ -192,11 +192,11 @@ func (s *simulation) checkMachine(m *machine) {
 
 // checkDevice checks one device and removes it from want if it matches.
 func (s *simulation) checkDevice(
-	m *machine, p provider.Pool, name string, d provider.Observed, want map[string]desiredVolume,
+	m *machine, p provider.Pool, name string, d provider.ObservedDevice, want map[string]desiredVolume,
 ) {
 	x, isDesired := want[d.UUID]
 	switch {
-	case m.planted[p.Name][name]:
+	case m.foreignNames[p.Name][name]:
 		return
 	case !isDesired && s.watcher.isLost(d.UUID):
 		return
@@ -206,19 +206,19 @@ func (s *simulation) checkDevice(
 	case x.v.Pool != p.Name || agent.StorageName(x.r.Definition, "", x.v.Number) != name:
 		s.fail("volume %d of %s is at %s/%s on %s", x.v.Number, x.r.Definition, p.Name, name, m.Name)
 		return
-	case d.SizeKiB < x.size || m.Machine.DeviceSize(d.Path) < x.size<<10:
-		if x.optional || s.isObstructed(x.r) {
+	case d.SizeKiB < x.sizeKiB || m.Machine.DeviceSize(d.Path) < x.sizeKiB<<10:
+		if x.optional || s.hasNameConflict(x.r) {
 			return
 		}
 		s.fail("volume %d of %s on %s has %d KiB (%q: %d bytes), want %d",
 			x.v.Number, x.r.Definition, m.Name, d.SizeKiB, d.Path,
-			m.Machine.DeviceSize(d.Path), x.size)
+			m.Machine.DeviceSize(d.Path), x.sizeKiB)
 		return
 	}
 	delete(want, d.UUID)
-	if written, wasWritten := s.written[d.UUID]; wasWritten && !s.watcher.isDoomed(d.UUID) {
+	if written, wasWritten := s.written[d.UUID]; wasWritten && !s.watcher.isDeletedOrLost(d.UUID) {
 		s.counts.inc("writes checked", 1)
-		if got := m.Machine.Mark(d.Path, simhost.MarkData); got != written {
+		if got := m.Machine.ReadContent(d.Path, simhost.KeyUserData); got != written {
 			s.fail("volume %d of %s on %s has lost its data: got %q, want %q",
 				x.v.Number, x.r.Definition, m.Name, got, written)
 		}
@@ -250,36 +250,36 @@ func (s *simulation) checkFiles(m *machine) {
 	}
 }
 
-// write simulates users who write to unreplicated volumes that are ready.
-func (s *simulation) write() {
+// writeUnreplicated simulates users who write to unreplicated volumes that are ready.
+func (s *simulation) writeUnreplicated() {
 	if s.c.Controller() == nil {
 		return
 	}
 	synctest.Wait()
 	w := s.c.World()
-	var ready []func()
+	var writes []func()
 	for r := range w.Resources.All {
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 		m := s.machines[r.Node]
 		isReady := ok && r.Deleting == nil && st.Progress == model.ProgressReady
-		if !isReady || r.DRBD != nil || m.Dead() {
+		if !isReady || r.DRBD != nil || m.SatelliteExited() {
 			continue
 		}
 		for _, v := range r.Volumes {
 			vs, _ := st.Volume(v.Number)
-			if vs.DevicePath == "" || s.watcher.isDoomed(v.UUID) || !m.isDeviceOf(v.UUID, vs.DevicePath) {
+			if vs.DevicePath == "" || s.watcher.isDeletedOrLost(v.UUID) || !m.isDeviceOf(v.UUID, vs.DevicePath) {
 				continue
 			}
-			ready = append(ready, func() {
+			writes = append(writes, func() {
 				value := fmt.Sprintf("value %d", len(s.journal.lines))
-				must(m.Machine.SetMark(vs.DevicePath, simhost.MarkData, value))
+				must(m.Machine.WriteContent(vs.DevicePath, simhost.KeyUserData, value))
 				s.written[v.UUID] = value
 				s.journal.logf("%s on %s: wrote %q to %s", r.Definition, r.Node, value, vs.DevicePath)
 			})
 		}
 	}
-	for range min(3, len(ready)) {
-		ready[s.rnd.IntN(len(ready))]()
+	for range min(3, len(writes)) {
+		writes[s.rnd.IntN(len(writes))]()
 	}
 }
 

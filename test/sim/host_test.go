@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// lockedRand is a random source for goroutines that run concurrently with the driver.
+// lockedRand is a random source for goroutines that run concurrently with the simulation's main goroutine.
 type lockedRand struct {
 	mu  sync.Mutex
 	rnd *rand.Rand
@@ -28,7 +28,7 @@ func (d *lockedRand) chance(p float64) bool {
 	return d.rnd.Float64() < p
 }
 
-func (d *lockedRand) upTo(limit time.Duration) time.Duration {
+func (d *lockedRand) durationUpTo(limit time.Duration) time.Duration {
 	if limit <= 0 {
 		return 0
 	}
@@ -45,13 +45,13 @@ type slowHost struct {
 	detector busyLoopDetector
 }
 
-// busyLoopDetector detects a satellite that is in a busy loop: it runs far more commands per second than the
-// hundred that real work needs.
+// busyLoopDetector detects a satellite that is in a busy loop. Real work needs about a hundred commands per
+// second, far fewer than maxCommandsPerSecond.
 type busyLoopDetector struct {
-	s     *simulation
-	mu    sync.Mutex
-	since time.Time
-	last  []string
+	s      *simulation
+	mu     sync.Mutex
+	since  time.Time
+	recent []string
 }
 
 const maxCommandsPerSecond = 1500
@@ -60,11 +60,12 @@ func (c *busyLoopDetector) record(cmd hostio.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); now.Sub(c.since) > time.Second {
-		c.since, c.last = now, c.last[:0]
+		c.since, c.recent = now, c.recent[:0]
 	}
-	c.last = append(c.last, cmd.String())
-	if len(c.last) > maxCommandsPerSecond {
-		panic("a satellite is running commands in a busy loop:\n" + strings.Join(c.last[len(c.last)-60:], "\n") + "\n" +
+	c.recent = append(c.recent, cmd.String())
+	if len(c.recent) > maxCommandsPerSecond {
+		panic("a satellite is running commands in a busy loop:\n" + strings.Join(c.recent[len(c.recent)-60:],
+			"\n") + "\n" +
 			c.s.failureReport())
 	}
 }
@@ -80,9 +81,9 @@ func perturbSchedule() {
 	}
 }
 
-func (h *slowHost) wait(ctx context.Context) {
+func (h *slowHost) delay(ctx context.Context) {
 	perturbSchedule()
-	if d := h.rnd.upTo(h.maxDelay); d > 0 {
+	if d := h.rnd.durationUpTo(h.maxDelay); d > 0 {
 		select {
 		case <-time.After(d):
 		case <-ctx.Done():
@@ -91,7 +92,7 @@ func (h *slowHost) wait(ctx context.Context) {
 }
 
 func (h *slowHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	h.wait(ctx)
+	h.delay(ctx)
 	h.detector.record(c)
 	defer perturbSchedule()
 	return h.Host.Run(ctx, c)
@@ -107,11 +108,11 @@ func (h *slowHost) Stream(ctx context.Context, c hostio.Cmd, line func(string)) 
 }
 
 func (h *slowHost) WriteFile(ctx context.Context, f hostio.File) error {
-	h.wait(ctx)
+	h.delay(ctx)
 	return h.Host.WriteFile(ctx, f)
 }
 
 func (h *slowHost) Remove(ctx context.Context, path string) error {
-	h.wait(ctx)
+	h.delay(ctx)
 	return h.Host.Remove(ctx, path)
 }

@@ -66,6 +66,7 @@ func (s *simulation) failureReport() string {
 	s.journal.mu.Unlock()
 	fmt.Fprintf(&b, "\nto reproduce:\n  go test ./test/sim -run TestSim -count=1 -v -args -runs=1 -seed=%d -repeat=20",
 		s.seed)
+	fmt.Fprintf(&b, " -replicated=%t", *withDRBD)
 	if *steps > 0 {
 		fmt.Fprintf(&b, " -steps=%d", *steps)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // ledger records the state that the API has acknowledged. That state must hold until another operation
-// changes it, regardless of any faults in between.
+// changes it, regardless of any faults in between. Its keys are built by ledgerKey and resolved by lookup.
 type ledger struct {
 	mu      sync.Mutex
 	entries map[string]entry
@@ -25,9 +25,11 @@ func newLedger() *ledger {
 }
 
 type entry struct {
-	// value is present, absent or a concrete value. It is empty if the state is unknown.
+	// value is the constant present, the constant absent, or a concrete value. It is empty if the state is
+	// unknown.
 	value string
-	gen   int
+	// gen is incremented by every operation that may change the entry.
+	gen int
 }
 
 const (
@@ -64,7 +66,7 @@ func (l *ledger) begin(wants map[string]string, affects ...string) *pendingOp {
 		p.patterns = append(p.patterns, key)
 	}
 	l.inFlight[p] = true
-	touch := func(key string) {
+	invalidate := func(key string) {
 		e := l.entries[key]
 		p.previous[key] = e.value
 		l.entries[key] = entry{gen: e.gen + 1}
@@ -73,7 +75,7 @@ func (l *ledger) begin(wants map[string]string, affects ...string) *pendingOp {
 	for _, c := range affects {
 		for key := range l.entries {
 			if matches(c, key) {
-				touch(key)
+				invalidate(key)
 			}
 		}
 	}
@@ -87,7 +89,7 @@ func (l *ledger) begin(wants map[string]string, affects ...string) *pendingOp {
 			continue
 		}
 		if _, done := p.gens[key]; !done {
-			touch(key)
+			invalidate(key)
 		}
 		p.wants[key] = v
 	}
@@ -108,11 +110,11 @@ func matches(pattern, key string) bool {
 	return true
 }
 
-// acknowledged records that the operation succeeded.
-func (p *pendingOp) acknowledged() { p.end(func(key string) string { return p.wants[key] }) }
+// markAcknowledged records that the operation succeeded.
+func (p *pendingOp) markAcknowledged() { p.end(func(key string) string { return p.wants[key] }) }
 
-// rejected records that the operation changed nothing.
-func (p *pendingOp) rejected() { p.end(func(key string) string { return p.previous[key] }) }
+// markRejected records that the operation changed nothing.
+func (p *pendingOp) markRejected() { p.end(func(key string) string { return p.previous[key] }) }
 
 func (p *pendingOp) end(value func(key string) string) {
 	p.l.mu.Lock()
@@ -122,7 +124,7 @@ func (p *pendingOp) end(value func(key string) string) {
 	delete(l.inFlight, p)
 	l.ended[p] = l.clock
 	for key, gen := range p.gens {
-		if l.contested(p, key) {
+		if l.hasOverlappingOp(p, key) {
 			l.entries[key] = entry{gen: gen + 1}
 		} else if l.entries[key].gen == gen {
 			l.entries[key] = entry{value: value(key), gen: gen}
@@ -130,9 +132,9 @@ func (p *pendingOp) end(value func(key string) string) {
 	}
 }
 
-// contested reports whether another operation that affects the key overlapped with p, so that their order is
-// unknown.
-func (l *ledger) contested(p *pendingOp, key string) bool {
+// hasOverlappingOp reports whether another operation that affects the key overlapped with p, so that their
+// order is unknown.
+func (l *ledger) hasOverlappingOp(p *pendingOp, key string) bool {
 	affectsKey := func(q *pendingOp) bool {
 		for _, pattern := range q.patterns {
 			if matches(pattern, key) {
@@ -154,8 +156,8 @@ func (l *ledger) contested(p *pendingOp, key string) bool {
 	return false
 }
 
-// unknown records that the outcome of the operation is unknown.
-func (p *pendingOp) unknown() { p.end(func(string) string { return "" }) }
+// markUnknown records that the outcome of the operation is unknown.
+func (p *pendingOp) markUnknown() { p.end(func(string) string { return "" }) }
 
 // check compares the ledger with a World. If final is set, deletions must have completed.
 func (l *ledger) check(w *model.World, final bool, failf func(format string, args ...any)) {

@@ -1,12 +1,10 @@
 package sim_test
 
 import (
-	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
-	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -17,20 +15,24 @@ type machine struct {
 	pools []provider.Pool
 	lvm   *simhost.LVM
 	zfs   *simhost.ZFS
-	// filled holds the number of bytes that were taken from each filled pool directory.
-	filled map[string]int64
-	cut    bool
-	// planted holds the storage names that foreign volumes occupy, by pool.
-	planted map[string]map[string]bool
+	// filledBytes holds, for each full pool directory, the number of bytes that were used to fill it.
+	filledBytes  map[string]int64
+	disconnected bool
+	// foreignNames holds the storage names that foreign volumes occupy, by pool.
+	foreignNames map[string]map[string]bool
 }
 
 const poolKiB = 4 << 20
 
 func (s *simulation) addMachine(name string) *machine {
-	m := &machine{Node: s.c.AddNode(name, poolKiB), filled: map[string]int64{}, planted: map[string]map[string]bool{}}
+	m := &machine{
+		Node:         s.c.AddNode(name, poolKiB),
+		filledBytes:  map[string]int64{},
+		foreignNames: map[string]map[string]bool{},
+	}
 	m.pools = append(m.pools, provider.Pool{Name: "pool", Kind: v1.ProviderKindFileThin, Backing: "/pool"})
 	secondPool := s.rnd.IntN(6)
-	if s.replicated && !s.exact {
+	if s.replicated && !s.exactSize {
 		// DRBD cannot combine devices whose sizes are rounded up differently, so use file pools only.
 		secondPool = 0
 	}
@@ -47,12 +49,12 @@ func (s *simulation) addMachine(name string) *machine {
 		m.addPool(map[int]v1.ProviderKind{3: v1.ProviderKindZfs, 4: v1.ProviderKindZfsThin}[secondPool], "tank")
 	}
 	for _, p := range m.pools {
-		m.planted[p.Name] = map[string]bool{}
+		m.foreignNames[p.Name] = map[string]bool{}
 		// In a replicated run, a name conflict would block the peers too.
 		if !s.replicated && s.rnd.IntN(2) == 0 {
-			m.plant(p, fmt.Sprintf("a%d_%05d", s.rnd.IntN(numNames), s.rnd.IntN(2)), s.rnd.IntN(3))
+			m.addForeignVolume(p, fmt.Sprintf("a%d_%05d", s.rnd.IntN(numNames), s.rnd.IntN(2)), s.rnd.IntN(3))
 		}
-		m.plant(p, "other_00000", s.rnd.IntN(3))
+		m.addForeignVolume(p, "other_00000", s.rnd.IntN(3))
 	}
 	return m
 }
@@ -77,49 +79,50 @@ func (m *machine) addLVM(thin bool) {
 // otherUUID is the UUID of the volumes that belong to another cluster.
 const otherUUID = "aaaaaaaa-2222-4333-8444-555555555555"
 
-// plant creates a foreign object that looks like a Holdfast volume.
-func (m *machine) plant(p provider.Pool, name string, variant int) {
-	m.planted[p.Name][name] = true
+// addForeignVolume creates a foreign volume that is named like a Holdfast volume. Variant 0 is a plain
+// volume, variant 1 has an unrelated tag or loop device, and variant 2 has the ownership tag of another
+// cluster.
+func (m *machine) addForeignVolume(p provider.Pool, name string, variant int) {
+	m.foreignNames[p.Name][name] = true
 	switch p.Kind {
 	case v1.ProviderKindFile, v1.ProviderKindFileThin:
-		m.plantFile(p.Backing, name, variant)
+		m.addForeignImage(p.Backing, name, variant)
 	case v1.ProviderKindLvm, v1.ProviderKindLvmThin:
 		pool := map[bool]string{true: "thin"}[p.Kind == v1.ProviderKindLvmThin]
 		tags := [][]string{nil, {"backup"}, {"holdfast.uuid." + otherUUID}}[variant]
-		must(m.lvm.PlantLV("vg", pool, name, 8<<20, tags...))
+		must(m.lvm.AddForeignLV("vg", pool, name, 8<<20, tags...))
 	default:
 		props := []map[string]string{nil, {"other:uuid": "x"}, {"holdfast:uuid": otherUUID}}[variant]
-		m.zfs.PlantVolume(p.Backing+"/"+name, 8<<20, props)
+		m.zfs.AddForeignVolume(p.Backing+"/"+name, 8<<20, props)
 	}
 }
 
-func (m *machine) plantFile(dir, name string, variant int) {
+func (m *machine) addForeignImage(dir, name string, variant int) {
 	img := dir + "/" + name + ".img"
-	must(m.Machine.PlantFile(img, 'f', 1<<20))
+	must(m.Machine.AddForeignFile(img, 'f', 1<<20))
 	switch variant {
 	case 1:
-		_, err := m.Machine.PlantLoop(img, 0)
+		_, err := m.Machine.AddForeignLoop(img, 0)
 		must(err)
 	case 2:
 		sidecar := dir + "/." + name + ".img.holdfast"
 		data := fmt.Appendf(nil, `{"uuid":%q,"phase":"ready","size_kib":1024}`, otherUUID)
-		must(m.Machine.WriteFile(context.Background(), hostio.File{Path: sidecar, Data: data}))
-		m.Machine.Guard("file "+sidecar, func() string { return "" })
+		must(m.Machine.AddForeignFileWithData(sidecar, data))
 	}
 }
 
-// fill uses up the free space of a file pool, or frees it again. It reports whether anything changed.
-func (m *machine) fill(dir string, full bool) bool {
-	taken, isFull := m.filled[dir]
+// setPoolFull uses up the free space of a file pool, or frees it again. It reports whether anything changed.
+func (m *machine) setPoolFull(dir string, full bool) bool {
+	taken, isFull := m.filledBytes[dir]
 	switch {
 	case full == isFull:
 		return false
 	case full:
 		free := m.Machine.FreeBytes(dir)
-		m.filled[dir] = free - 300<<10
+		m.filledBytes[dir] = free - 300<<10
 		m.Machine.Fill(dir, 300<<10)
 	default:
-		delete(m.filled, dir)
+		delete(m.filledBytes, dir)
 		m.Machine.Fill(dir, m.Machine.FreeBytes(dir)+taken)
 	}
 	return true

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -60,8 +60,9 @@ func (s *simulation) randomOp() op {
 	ops := []weightedOp{
 		{14, s.spawn}, {4, s.createDefinition}, {6, s.createVolume}, {10, s.createResource}, {5, s.autoplace},
 		{5, s.makeAvailable}, {8, s.resize}, {4, s.deleteVolume}, {8, s.deleteResource}, {8, s.deleteDefinition},
-		{5, s.setProps}, {4, s.keyValue}, {2, s.deactivate}, {3, s.createNode}, {2, s.deleteNode}, {3, s.createPool},
-		{2, s.deletePool}, {2, s.evacuate},
+		{5, s.setProps}, {4, s.setKeyValue}, {2, s.deactivateOrActivate}, {3, s.createNode}, {2, s.deleteNode},
+		{3, s.createPool},
+		{2, s.deletePool}, {2, s.evacuateOrRestore},
 	}
 	if s.replicated {
 		ops = append(ops, s.replicatedOps()...)
@@ -79,7 +80,8 @@ func (s *simulation) randomOp() op {
 	panic("unreachable")
 }
 
-func key(parts ...string) string {
+// ledgerKey builds a key from a kind of object, such as "rd", and the names that identify the object.
+func ledgerKey(parts ...string) string {
 	return parts[0] + "/" + strings.ToUpper(strings.Join(parts[1:], "/"))
 }
 
@@ -90,56 +92,58 @@ func (s *simulation) spawnNamed(n string) op {
 	if s.rnd.IntN(3) == 0 {
 		sizes = append(sizes, s.randomSizeKiB())
 	}
-	wants := map[string]string{key("rd", n): present}
+	wants := map[string]string{ledgerKey("rd", n): present}
 	for i, size := range sizes {
-		wants[key("size", n, strconv.Itoa(i))] = strconv.FormatInt(size, 10)
+		wants[ledgerKey("size", n, strconv.Itoa(i))] = strconv.FormatInt(size, 10)
 	}
 	return op{"POST", "/v1/resource-groups/" + s.randomGroup() + "/spawn", v1.ResourceGroupSpawn{
 		ResourceDefinitionName: n,
 		VolumeSizes:            sizes,
 		SelectFilter:           &v1.AutoSelectFilter{PlaceCount: flexInt(1 + s.rnd.IntN(3))},
-	}, wants, []string{key("res", n, "*")}}
+	}, wants, []string{ledgerKey("res", n, "*")}}
 }
 
 func (s *simulation) createDefinition() op {
 	n := s.randomName()
 	return op{"POST", "/v1/resource-definitions",
 		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: n,
-			ResourceGroupName: "grp"}}, map[string]string{key("rd", n): present}, nil}
+			ResourceGroupName: "grp"}}, map[string]string{ledgerKey("rd", n): present}, nil}
 }
 
 func (s *simulation) createVolume() op {
 	n, nr, size := s.randomName(), int32(s.rnd.IntN(2)), s.randomSizeKiB()
 	return op{"POST", "/v1/resource-definitions/" + n + "/volume-definitions",
 		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: &nr, SizeKiB: size}},
-		map[string]string{key("size", n, strconv.Itoa(int(nr))): strconv.FormatInt(size, 10)}, nil}
+		map[string]string{ledgerKey("size", n, strconv.Itoa(int(nr))): strconv.FormatInt(size, 10)}, nil}
 }
 
 func (s *simulation) createResource() op {
 	n, node := s.randomName(), s.randomNode()
-	return op{"POST", "/v1/resource-definitions/" + n + "/resources/" + node, v1.ResourceCreate{LayerList: s.layers(),
-		Resource: &v1.Resource{Props: map[string]string{"StorPoolName": s.randomPoolName()}}},
-		s.replicaExpectation(key("res", n, node), present), []string{key("res", n, node)}}
+	return op{"POST", "/v1/resource-definitions/" + n + "/resources/" + node, v1.ResourceCreate{
+		LayerList: s.layerList(),
+		Resource:  &v1.Resource{Props: map[string]string{"StorPoolName": s.randomPoolName()}},
+	},
+		s.replicaExpectation(ledgerKey("res", n, node), present), []string{ledgerKey("res", n, node)}}
 }
 
 func (s *simulation) autoplace() op {
 	n := s.randomName()
-	return op{"POST", "/v1/resource-definitions/" + n + "/autoplace", v1.AutoPlaceRequest{LayerList: s.layers(),
-		SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: flexInt(1)}}, nil, []string{key("res", n, "*")}}
+	return op{"POST", "/v1/resource-definitions/" + n + "/autoplace", v1.AutoPlaceRequest{LayerList: s.layerList(),
+		SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: flexInt(1)}}, nil, []string{ledgerKey("res", n, "*")}}
 }
 
 func (s *simulation) makeAvailable() op {
 	n, node := s.randomName(), s.randomNode()
 	return op{"POST", "/v1/resource-definitions/" + n + "/resources/" + node + "/make-available",
 		v1.ResourceMakeAvailable{Diskful: s.replicated && s.rnd.IntN(2) == 0},
-		s.replicaExpectation(key("res", n, node), present), []string{key("res", n, node)}}
+		s.replicaExpectation(ledgerKey("res", n, node), present), []string{ledgerKey("res", n, node)}}
 }
 
 func (s *simulation) resize() op {
 	n, nr, size := s.randomName(), s.rnd.IntN(2), s.randomSizeKiB()+16<<10
 	return op{"PUT", "/v1/resource-definitions/" + n + "/volume-definitions/" + strconv.Itoa(nr),
 		v1.VolumeDefinitionModify{SizeKiB: &size},
-		map[string]string{key("size", n, strconv.Itoa(nr)): strconv.FormatInt(size, 10)}, nil}
+		map[string]string{ledgerKey("size", n, strconv.Itoa(nr)): strconv.FormatInt(size, 10)}, nil}
 }
 
 func (s *simulation) deleteVolume() op {
@@ -149,20 +153,20 @@ func (s *simulation) deleteVolume() op {
 func (s *simulation) deleteVolumeOf(n string, number int) op {
 	nr := strconv.Itoa(number)
 	return op{"DELETE", "/v1/resource-definitions/" + n + "/volume-definitions/" + nr, nil,
-		map[string]string{key("size", n, nr): absent}, nil}
+		map[string]string{ledgerKey("size", n, nr): absent}, nil}
 }
 
 func (s *simulation) deleteResource() op {
 	n, node := s.randomName(), s.randomNode()
 	return op{"DELETE", "/v1/resource-definitions/" + n + "/resources/" + node, nil,
-		s.replicaExpectation(key("res", n, node), absent), []string{key("res", n, node)}}
+		s.replicaExpectation(ledgerKey("res", n, node), absent), []string{ledgerKey("res", n, node)}}
 }
 
 func (s *simulation) deleteDefinition() op {
 	n := s.randomName()
 	return op{"DELETE", "/v1/resource-definitions/" + n, nil,
-		map[string]string{key("rd", n): absent, key("res", n, "*"): absent},
-		[]string{key("res", n, "*"), key("size", n, "*")}}
+		map[string]string{ledgerKey("rd", n): absent, ledgerKey("res", n, "*"): absent},
+		[]string{ledgerKey("res", n, "*"), ledgerKey("size", n, "*")}}
 }
 
 func (s *simulation) setProps() op {
@@ -197,13 +201,13 @@ func (s *simulation) setProps() op {
 	}
 }
 
-func (s *simulation) keyValue() op {
+func (s *simulation) setKeyValue() op {
 	k, v := strconv.Itoa(s.rnd.IntN(3)), strconv.Itoa(s.rnd.IntN(1000))
 	return op{"PUT", "/v1/key-value-store/sim", v1.KeyValueStoreModify{OverrideProps: map[string]string{k: v}},
 		map[string]string{"kv/" + k: v}, nil}
 }
 
-func (s *simulation) deactivate() op {
+func (s *simulation) deactivateOrActivate() op {
 	action := []string{"deactivate", "activate"}[s.rnd.IntN(2)]
 	return op{
 		method: "POST",
@@ -220,17 +224,17 @@ func (s *simulation) createNodeNamed(n string) op {
 		Type: "satellite",
 		NetInterfaces: []v1.NetInterface{{Name: "default",
 			Address: s.machines[n].Address, SatellitePort: &port, SatelliteEncryptionType: "plain"}},
-	}, map[string]string{key("node", n): present}, nil}
+	}, map[string]string{ledgerKey("node", n): present}, nil}
 }
 
 func (s *simulation) deleteNode() op { return s.deleteNodeNamed(s.randomNode(), "") }
 
 func (s *simulation) deleteNodeNamed(n, suffix string) op {
 	return op{"DELETE", "/v1/nodes/" + n + suffix, nil, map[string]string{
-		key("node", n):      absent,
-		key("res", "*", n):  absent,
-		key("pool", n, "*"): absent,
-	}, []string{key("res", "*", n), key("pool", n, "*")}}
+		ledgerKey("node", n):      absent,
+		ledgerKey("res", "*", n):  absent,
+		ledgerKey("pool", n, "*"): absent,
+	}, []string{ledgerKey("res", "*", n), ledgerKey("pool", n, "*")}}
 }
 
 func (s *simulation) createPool() op {
@@ -244,16 +248,16 @@ func (s *simulation) createPoolOn(m *machine, i int) op {
 		StoragePoolName: p.Name,
 		ProviderKind:    p.Kind,
 		Props:           map[string]string{model.KeyPoolBacking: p.Backing},
-	}, map[string]string{key("pool", m.Name, p.Name): present}, nil}
+	}, map[string]string{ledgerKey("pool", m.Name, p.Name): present}, nil}
 }
 
 func (s *simulation) deletePool() op {
 	n, p := s.randomNode(), s.randomPoolName()
 	return op{"DELETE", "/v1/nodes/" + n + "/storage-pools/" + p, nil,
-		map[string]string{key("pool", n, p): absent}, nil}
+		map[string]string{ledgerKey("pool", n, p): absent}, nil}
 }
 
-func (s *simulation) evacuate() op {
+func (s *simulation) evacuateOrRestore() op {
 	return op{
 		method: "PUT",
 		path:   "/v1/nodes/" + s.randomNode() + "/" + []string{"evacuate", "restore", "restore"}[s.rnd.IntN(3)],
@@ -266,39 +270,39 @@ func (s *simulation) call(o op) {
 	responded := s.watcher.beginRequest()
 	p := s.ledger.begin(o.wants, o.affects...)
 	endRemoval := s.data.beginRemoval(o)
-	s.dropDoomed(p)
+	s.ignoreDeletedVolumes(p)
 	id := s.callID.Add(1)
 	s.journal.logf("call %d: %s %s %s", id, o.method, o.path, formatBody(o.body))
 	status, data := s.c.Call(o.method, o.path+"?wait="+s.waitTimeout, o.body)
 	var rcs []v1.ApiCallRc
 	_ = json.Unmarshal(data, &rcs)
-	first := "no response"
+	message := "no response"
 	if len(rcs) > 0 {
-		first = rcs[0].Message
+		message = rcs[0].Message
 		if rcs[0].Cause != "" {
-			first += " (" + rcs[0].Cause + ")"
+			message += " (" + rcs[0].Cause + ")"
 		}
 	}
 	switch {
 	case len(rcs) > 0 && !rcs[0].RetCode.IsError():
 		s.counts.inc("acknowledged", 1)
-		s.dropDoomed(p)
-		p.acknowledged()
+		s.ignoreDeletedVolumes(p)
+		p.markAcknowledged()
 		endRemoval(true)
-	case len(rcs) > 0 && !isUnknownOutcome(first):
-		p.rejected()
+	case len(rcs) > 0 && !isUnknownOutcome(message):
+		p.markRejected()
 		endRemoval(true)
 	default:
-		p.unknown()
+		p.markUnknown()
 		endRemoval(false)
 	}
 	if len(rcs) > 0 {
 		responded()
 	}
-	if strings.Contains(first, "unexpected error") && !strings.Contains(first, context.Canceled.Error()) {
-		s.fail("call %d: %s", id, first)
+	if strings.Contains(message, "unexpected error") && !strings.Contains(message, context.Canceled.Error()) {
+		s.fail("call %d: %s", id, message)
 	}
-	s.journal.logf("call %d: %d %s", id, status, first)
+	s.journal.logf("call %d: %d %s", id, status, message)
 	for _, rc := range rcs[min(1, len(rcs)):] {
 		if rc.RetCode.IsError() {
 			s.journal.logf("call %d:     %s (%s)", id, rc.Message, rc.Cause)
@@ -306,9 +310,9 @@ func (s *simulation) call(o op) {
 	}
 }
 
-// dropDoomed drops the expected sizes of volume definitions that are being deleted. Such a definition can be
-// modified, but that does not cancel its deletion.
-func (s *simulation) dropDoomed(p *pendingOp) {
+// ignoreDeletedVolumes drops the expected sizes of volume definitions that are being deleted. Such a
+// definition can be modified, but that does not cancel its deletion.
+func (s *simulation) ignoreDeletedVolumes(p *pendingOp) {
 	w := s.watcher.world()
 	for k := range p.wants {
 		part := strings.Split(k, "/")

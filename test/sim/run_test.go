@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -34,23 +34,24 @@ type simulation struct {
 	hostDelay   time.Duration
 	// A replicated run uses DRBD. An encrypted run also uses LUKS below it.
 	replicated, encrypted bool
-	// An exact run uses all kinds of pools and sets DrbdOptions/ExactSize.
-	exact bool
-	data  *dataTracker
+	// exactSize is set if the run sets DrbdOptions/ExactSize, which allows DRBD on all kinds of pools.
+	exactSize bool
+	data      *dataTracker
 	// written holds the values that were written to unreplicated volumes, by volume UUID.
 	written map[string]string
 
-	db         *faultyStore
-	zombie     *cluster.Running
-	zombieDB   *faultyStore
-	storeDelay atomic.Int64
-	callID     atomic.Int64
-	inFlight   sync.WaitGroup
+	db          *faultyStore
+	oldLeader   *cluster.ControllerInstance
+	oldLeaderDB *faultyStore
+	storeDelay  atomic.Int64
+	callID      atomic.Int64
+	inFlight    sync.WaitGroup
 
 	mu         sync.Mutex
 	violations []string
 }
 
+// simTB implements cluster.TB for a run.
 type simTB struct{ s *simulation }
 
 func (simTB) Helper() {}
@@ -70,8 +71,10 @@ func newSimulation(seed uint64) *simulation {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	s.watcher, s.links = newWatcher(s), newFaultyLinks(s, newLockedRand(seed, 2))
-	s.exact = seed%4 == 0
-	s.replicated, s.encrypted, s.data = *withDRBD && seed%2 == 0, *withDRBD && seed%6 == 0, newDataTracker(s)
+	s.exactSize = seed%4 == 0
+	s.replicated = *withDRBD && seed%2 == 0
+	s.encrypted = *withDRBD && seed%6 == 0
+	s.data = newDataTracker(s)
 	s.waitTimeout = []string{"0s", "2s", "30s"}[s.rnd.IntN(3)]
 	s.hostDelay = []time.Duration{0, 10 * time.Millisecond, time.Second}[s.rnd.IntN(3)]
 	return s
@@ -81,9 +84,9 @@ func (s *simulation) run() {
 	s.counts.inc("runs", 1)
 	// A host operation that was in flight when its satellite stopped ends within a minute.
 	defer time.Sleep(2 * time.Minute)
-	s.build()
+	s.buildCluster()
 	defer s.c.Close()
-	defer s.stopZombie()
+	defer s.stopOldLeader()
 	n := *steps
 	if n == 0 {
 		n = 8 + s.rnd.IntN(16)
@@ -95,24 +98,24 @@ func (s *simulation) run() {
 			break
 		}
 	}
-	s.settle()
+	s.finish()
 }
 
-func (s *simulation) build() {
+func (s *simulation) buildCluster() {
 	s.c = cluster.New(simTB{s}, s.log)
-	s.c.Rescan = time.Minute
-	s.c.Wire = s.links.wrap
+	s.c.RescanInterval = time.Minute
+	s.c.WrapLink = s.links.wrap
 	delays := newLockedRand(s.seed, 3)
-	s.c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+	s.c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 		return &slowHost{Host: h, rnd: delays, maxDelay: s.hostDelay, detector: busyLoopDetector{s: s}}
 	}
 	s.c.UseStore(func() store.Store {
 		s.db = newFaultyStore(s.c.Disk().Open(), func() time.Duration {
-			return delays.upTo(time.Duration(s.storeDelay.Load()))
+			return delays.durationUpTo(time.Duration(s.storeDelay.Load()))
 		})
 		return s.db
 	})
-	s.c.Started = s.watcher.started
+	s.c.OnControllerStart = s.watcher.onControllerStart
 	if s.replicated {
 		s.c.Network = simhost.NewNetwork()
 	}
@@ -137,43 +140,43 @@ func (s *simulation) build() {
 	for i := range 2 + s.rnd.IntN(numNames-1) {
 		s.call(s.spawnNamed(fmt.Sprintf("a%d", i)))
 	}
-	s.write()
+	s.writeUnreplicated()
 }
 
 // step runs an operation, injects a fault, or does both concurrently.
 func (s *simulation) step() {
 	switch n := s.rnd.IntN(10); {
 	case n == 0 && s.replicated:
-		s.flipFlop()
+		s.doAndUndo()
 	case n < 3:
 		s.call(s.randomOp())
 	case n < 6:
 		for range 1 + s.rnd.IntN(3) {
-			s.background(s.randomOp())
+			s.callInBackground(s.randomOp())
 		}
-		s.sleep(s.rnd.IntN(2000))
+		s.sleepMillis(s.rnd.IntN(2000))
 	case n < 8:
-		s.background(s.randomOp())
-		s.sleep(s.rnd.IntN(1500))
+		s.callInBackground(s.randomOp())
+		s.sleepMillis(s.rnd.IntN(1500))
 		s.randomFault()
 	case n == 8:
 		s.randomFault()
 	default:
-		s.sleep(s.rnd.IntN(20000))
-		s.write()
+		s.sleepMillis(s.rnd.IntN(20000))
+		s.writeUnreplicated()
 	}
 	if s.rnd.IntN(3) == 0 {
-		s.write()
+		s.writeUnreplicated()
 	}
 	if s.replicated && s.rnd.IntN(2) == 0 {
-		s.data.write()
+		s.data.writeRandom()
 	}
 	if s.rnd.IntN(4) == 0 {
-		s.data.release()
+		s.data.releaseAll()
 	}
 	for _, n := range sortedKeys(s.machines) {
-		if m := s.machines[n]; m.Dead() && s.rnd.IntN(2) == 0 {
-			s.restart(m)
+		if m := s.machines[n]; m.SatelliteExited() && s.rnd.IntN(2) == 0 {
+			s.restartSatellite(m)
 		}
 	}
 }
@@ -181,7 +184,7 @@ func (s *simulation) step() {
 // groups returns the resource groups of the run. The first is "grp".
 func (s *simulation) groups() []v1.ResourceGroup {
 	var props map[string]string
-	if s.exact {
+	if s.exactSize {
 		props = map[string]string{"DrbdOptions/ExactSize": "True"}
 	}
 	group := func(name string, stack ...string) v1.ResourceGroup {
@@ -200,15 +203,15 @@ func (s *simulation) groups() []v1.ResourceGroup {
 	return []v1.ResourceGroup{group("grp", "storage")}
 }
 
-func (s *simulation) background(o op) { s.inFlight.Go(func() { s.call(o) }) }
+func (s *simulation) callInBackground(o op) { s.inFlight.Go(func() { s.call(o) }) }
 
-// settle clears all faults, waits until the cluster reaches its desired state, and runs the final checks.
-func (s *simulation) settle() {
+// finish clears all faults, waits until the cluster reaches its desired state, and runs the final checks.
+func (s *simulation) finish() {
 	s.journal.logf("clearing all faults")
 	s.clearFaults()
-	s.data.release()
+	s.data.releaseAll()
 	for _, n := range sortedKeys(s.machines) {
-		s.machines[n].fill("/pool", false)
+		s.machines[n].setPoolFull("/pool", false)
 	}
 	restarts := s.rnd.IntN(4)
 	if restarts&1 != 0 {
@@ -216,13 +219,13 @@ func (s *simulation) settle() {
 	}
 	if restarts&2 != 0 {
 		for _, n := range sortedKeys(s.machines) {
-			s.restart(s.machines[n])
+			s.restartSatellite(s.machines[n])
 		}
 	}
 	s.inFlight.Wait()
-	s.unlock()
-	// Without a restart, a satellite backs off for up to ten minutes between retries, but it rescans every
-	// minute.
+	s.unlockMasterKey()
+	// A satellite that was not restarted may back off for up to ten minutes between retries. Five minutes are
+	// still enough, because it also rescans every minute.
 	var pending []string
 	for i := range 300 {
 		if i%20 == 0 {
@@ -232,13 +235,13 @@ func (s *simulation) settle() {
 			s.acceptOutdatedSurvivors()
 			s.deleteInconsistentReplicas()
 		}
-		s.sleep(1000)
-		if pending = s.unsettled(); len(pending) == 0 || s.failed() {
+		s.sleepMillis(1000)
+		if pending = s.pendingWork(); len(pending) == 0 || s.failed() {
 			break
 		}
 	}
 	for _, l := range pending {
-		s.fail("did not settle: %s", l)
+		s.fail("still pending at the end: %s", l)
 	}
 	s.checkInvariants(true)
 	if s.failed() && s.replicated {
@@ -246,10 +249,11 @@ func (s *simulation) settle() {
 	}
 }
 
-// checkInvariants checks the invariants that must always hold and, if final is set, those of a settled state.
+// checkInvariants checks the invariants that must always hold. If final is set, it also checks those that
+// hold at the end of a run.
 func (s *simulation) checkInvariants(final bool) {
 	for _, n := range sortedKeys(s.machines) {
-		for _, d := range s.machines[n].Machine.Disturbed() {
+		for _, d := range s.machines[n].Machine.ModifiedForeignObjects() {
 			s.fail("host %s: modified foreign %s", n, d)
 		}
 	}
@@ -263,20 +267,20 @@ func (s *simulation) checkInvariants(final bool) {
 	}
 	synctest.Wait()
 	s.ledger.check(s.c.World(), true, func(format string, args ...any) {
-		if line := fmt.Sprintf(format, args...); !s.isExcused(line) {
+		if line := fmt.Sprintf(format, args...); !s.isBlockedDeletion(line) {
 			s.fail("%s", line)
 		}
 	})
 }
 
-// isExcused reports whether a ledger violation is a deletion that cannot finish because a foreign volume
-// occupies its storage name.
-func (s *simulation) isExcused(line string) bool {
+// isBlockedDeletion reports whether a ledger violation is a deletion that cannot finish because a foreign
+// volume occupies its storage name.
+func (s *simulation) isBlockedDeletion(line string) bool {
 	if !strings.Contains(line, "deleting: true") {
 		return false
 	}
 	for r := range s.c.World().Resources.All {
-		if r.Deleting != nil && s.isObstructed(r) && strings.Contains(line, strings.ToUpper(r.Definition)) {
+		if r.Deleting != nil && s.hasNameConflict(r) && strings.Contains(line, strings.ToUpper(r.Definition)) {
 			return true
 		}
 	}

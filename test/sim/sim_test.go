@@ -20,7 +20,8 @@ var (
 	steps      = flag.Int("steps", 0, "number of steps per run; 0 derives it from the seed")
 	repeat     = flag.Int("repeat", 1, "number of times to run each seed")
 	randomSeed = flag.Bool("fresh", false, "start at a random seed")
-	// Replicated runs are off by default here. test/sim/replay runs them, where a failure can be reproduced.
+	// Replicated runs are off by default here. Package test/sim/replay runs them instead, because it can
+	// reproduce a failure exactly.
 	withDRBD    = flag.Bool("replicated", false, "use DRBD for every second seed, and LUKS below it for every sixth")
 	printResult = flag.Bool("result", false, "print a machine-readable result for test/sim/replay")
 	printLogs   = flag.Bool("log", false, "print the controller and satellite logs")
@@ -155,7 +156,7 @@ func (c *counts) print() {
 	data, err := json.Marshal(map[string]any{
 		"totals":  c.n,
 		"digest":  fmt.Sprintf("%016x", c.digest),
-		"stories": c.reports,
+		"reports": c.reports,
 	})
 	if err != nil {
 		panic(err)

@@ -14,24 +14,25 @@ import (
 type watcher struct {
 	s  *simulation
 	mu sync.Mutex
-	// term counts the controller starts. Only the newest controller may change anything.
-	term int
-	last *model.World
-	// pending counts the unanswered requests by controller term. A request without a response may still be
+	// controllerNumber counts the controller starts and thus identifies the newest controller. Only that
+	// controller may change anything.
+	controllerNumber int
+	last             *model.World
+	// pending counts the unanswered requests by controller number. A request without a response may still be
 	// carried out for as long as its controller runs.
 	pending map[int]int
-	// doomed holds the UUIDs of the volumes whose deletion was ever requested.
-	doomed map[string]bool
+	// deletionRequested holds the UUIDs of the volumes whose deletion was ever requested.
+	deletionRequested map[string]bool
 	// lost holds the UUIDs of the volumes that were removed from the state together with their node.
 	lost map[string]bool
 }
 
 func newWatcher(s *simulation) *watcher {
-	return &watcher{s: s, pending: map[int]int{}, doomed: map[string]bool{}, lost: map[string]bool{}}
+	return &watcher{s: s, pending: map[int]int{}, deletionRequested: map[string]bool{}, lost: map[string]bool{}}
 }
 
-// started is called with each new controller before it runs.
-func (w *watcher) started(c *ctrlserver.Controller) {
+// onControllerStart is called with each new controller before it runs.
+func (w *watcher) onControllerStart(c *ctrlserver.Controller) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := c.Engine().World()
@@ -39,7 +40,7 @@ func (w *watcher) started(c *ctrlserver.Controller) {
 	if bad := c.Engine().BadRecords(); len(bad) > 0 {
 		w.s.fail("stored objects cannot be read: %v", bad)
 	}
-	w.s.recount(now)
+	w.s.checkIndexes(now)
 	if w.last != nil {
 		switch {
 		case now.Rev < w.last.Rev:
@@ -50,16 +51,16 @@ func (w *watcher) started(c *ctrlserver.Controller) {
 		}
 		w.checkTransition(w.last, now, true)
 	}
-	w.term++
-	term := w.term
+	w.controllerNumber++
+	number := w.controllerNumber
 	w.last = now
-	c.Engine().Listen(func(_, now *model.World, t model.Touched) { w.onChange(term, now, t) })
+	c.Engine().Listen(func(_, now *model.World, t model.Touched) { w.onChange(number, now, t) })
 }
 
-func (w *watcher) onChange(term int, now *model.World, t model.Touched) {
+func (w *watcher) onChange(number int, now *model.World, t model.Touched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if term != w.term {
+	if number != w.controllerNumber {
 		if now.Rev > w.last.Rev {
 			w.s.fail("a controller that was replaced created revision %d", now.Rev)
 		}
@@ -68,11 +69,11 @@ func (w *watcher) onChange(term int, now *model.World, t model.Touched) {
 	if now.Rev != w.last.Rev {
 		w.s.counts.inc("revisions", 1)
 	}
-	w.s.recount(now)
+	w.s.checkIndexes(now)
 	if w.s.replicated && now.Rev != w.last.Rev {
-		w.s.checkNumbers(now)
-		if w.pending[term] == 0 {
-			w.s.checkGrowth(w.last, now)
+		w.s.checkUniqueNumbers(now)
+		if w.pending[number] == 0 {
+			w.s.checkReplicaCount(w.last, now)
 		}
 	}
 	w.checkTransition(w.last, now, t.All)
@@ -84,18 +85,17 @@ func (w *watcher) onChange(term int, now *model.World, t model.Touched) {
 func (w *watcher) beginRequest() (responded func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	term := w.term
-	w.pending[term]++
+	number := w.controllerNumber
+	w.pending[number]++
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.pending[term]--
+		w.pending[number]--
 	}
 }
 
-// checkTransition checks the difference between two consecutive Worlds. If coarse is set, several changes may
-// lie between them.
-func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
+// checkTransition checks the difference between two Worlds. They are consecutive unless mayHaveGap is set.
+func (w *watcher) checkTransition(old, now *model.World, mayHaveGap bool) {
 	for r := range old.Resources.All {
 		node, exists := now.Nodes.Get(r.Node)
 		oldNode, _ := old.Nodes.Get(r.Node)
@@ -113,7 +113,7 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 			switch {
 			case nodeRemoved:
 				w.lost[v.UUID] = true
-			case !w.doomed[v.UUID] && !coarse:
+			case !w.deletionRequested[v.UUID] && !mayHaveGap:
 				w.s.fail("volume %d of %s on %s has vanished from the state without a deletion",
 					v.Number, r.Definition, r.Node)
 			}
@@ -134,7 +134,7 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 				w.s.fail("volume %d of %s on %s has no definition", v.Number, r.Definition, r.Node)
 			}
 			if r.Deleting != nil || vd.Deleting != nil {
-				w.doomed[v.UUID] = true
+				w.deletionRequested[v.UUID] = true
 			}
 			if _, ok := now.Pools.Get(r.Node, v.Pool); !ok {
 				w.s.fail("volume %d of %s on %s is in pool %s, which does not exist",
@@ -149,10 +149,10 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 	}
 }
 
-func (w *watcher) isDoomed(uuid string) bool {
+func (w *watcher) isDeletedOrLost(uuid string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.doomed[uuid] || w.lost[uuid]
+	return w.deletionRequested[uuid] || w.lost[uuid]
 }
 
 // world returns the newest state that was observed, even while no controller is running.
@@ -191,10 +191,10 @@ func dump[T any](enc *json.Encoder, t model.Table[T]) {
 	}
 }
 
-// recount compares the tallies and indexes of a World with values that are computed from scratch.
-func (s *simulation) recount(w *model.World) {
+// checkIndexes compares the counters and indexes of a World with values that are computed from scratch.
+func (s *simulation) checkIndexes(w *model.World) {
 	count, indexed, inPool := map[string]int{}, map[string]int{}, map[string]int{}
-	tallies := map[string]model.Reservation{}
+	reservations := map[string]model.Reservation{}
 	for r := range w.Resources.All {
 		n := model.Key(r.Node)
 		count[n]++
@@ -211,13 +211,13 @@ func (s *simulation) recount(w *model.World) {
 			if !ok {
 				continue
 			}
-			t := tallies[k]
+			t := reservations[k]
 			size := model.StorageKiB(&vd, r, &v)
 			t.ReservedKiB += size
 			if vs, ok := st.Volume(v.Number); ok {
 				t.PresentKiB += min(size, vs.StorageKiB())
 			}
-			tallies[k] = t
+			reservations[k] = t
 		}
 		for k := range pools {
 			inPool[k]++
@@ -238,9 +238,9 @@ func (s *simulation) recount(w *model.World) {
 		for range w.ResourcesIn(p.Node, p.Name) {
 			n++
 		}
-		if got := w.PoolReservation(p.Node, p.Name); got != tallies[k] || n != inPool[k] {
-			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d",
-				w.Rev, p.Node, p.Name, got, tallies[k], n, inPool[k])
+		if got := w.PoolReservation(p.Node, p.Name); got != reservations[k] || n != inPool[k] {
+			s.fail("revision %d: pool %s/%s: reservation %+v, want %+v; %d replicas, want %d",
+				w.Rev, p.Node, p.Name, got, reservations[k], n, inPool[k])
 		}
 	}
 	groups := map[string]int{}

@@ -7,43 +7,43 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// options holds the parsed arguments of a tool.
+// options holds the parsed arguments of a tool: the options by long name, and the positional arguments.
 type options struct {
-	set  map[string]string
-	rest []string
+	values map[string]string
+	args   []string
 }
 
-func (o options) has(name string) bool { _, found := o.set[name]; return found }
+func (o options) has(name string) bool { _, found := o.values[name]; return found }
 
 // parseArgs parses a command line according to a getopt-like specification. Each entry has the form "long" or
 // "l|long", followed by ":" if the option takes a value. An unknown option results in a usage error.
 func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
-	o := options{set: map[string]string{}}
+	o := options{values: map[string]string{}}
 	args := c.Argv[1:]
 	for i := 0; i < len(args); i++ {
 		a := args[i]
 		if a == "--" {
-			o.rest = append(o.rest, args[i+1:]...)
+			o.args = append(o.args, args[i+1:]...)
 			break
 		}
 		if len(a) < 2 || a[0] != '-' {
-			o.rest = append(o.rest, a)
+			o.args = append(o.args, a)
 			continue
 		}
 		word, value, inline := strings.Cut(strings.TrimLeft(a, "-"), "=")
 		name, takesValue, known := lookupOption(spec, word)
 		if !known {
-			u := usage(c, "option "+a)
+			u := notModeled(c, "option "+a)
 			return o, &u
 		}
 		if takesValue && !inline {
 			if i++; i >= len(args) {
-				u := usage(c, "option "+a+" without a value")
+				u := notModeled(c, "option "+a+" without a value")
 				return o, &u
 			}
 			value = args[i]
 		}
-		o.set[name] = value
+		o.values[name] = value
 	}
 	return o, nil
 }
@@ -51,13 +51,13 @@ func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 // lookupOption returns the long name of an option and whether it takes a value.
 func lookupOption(spec []string, word string) (full string, takesValue, known bool) {
 	for _, s := range spec {
-		name, value := strings.CutSuffix(s, ":")
-		short, full, both := strings.Cut(name, "|")
-		if !both {
+		name, hasValue := strings.CutSuffix(s, ":")
+		short, full, hasShort := strings.Cut(name, "|")
+		if !hasShort {
 			full = short
 		}
 		if word == short || word == full {
-			return full, value, true
+			return full, hasValue, true
 		}
 	}
 	return "", false, false

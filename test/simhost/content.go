@@ -2,79 +2,79 @@ package simhost
 
 import "maps"
 
-// Marks that the base tools write to devices. Other tool families use their own names, such as "luks" or
-// "drbd-md".
+// Keys of the content entries that the base tools write. The other simulated tools have their own keys, such
+// as "luks" or "drbd-md".
 const (
-	// MarkFS holds the file system type, and MarkUUID holds its UUID.
-	MarkFS   = "fs"
-	MarkUUID = "fs-uuid"
-	// MarkPartitions holds the partition table type.
-	MarkPartitions = "partition-table"
-	// MarkData represents user data.
-	MarkData = "data"
+	// KeyFSType holds the file system type, and KeyFSUUID holds the file system's UUID.
+	KeyFSType = "fs"
+	KeyFSUUID = "fs-uuid"
+	// KeyPartitionTable holds the partition table type.
+	KeyPartitionTable = "partition-table"
+	// KeyUserData holds a string that stands for all user data on the device.
+	KeyUserData = "data"
 )
 
-// Content models the data on a device as a set of named values called marks. A mark represents a signature,
+// Content models the data on a device as key-value entries instead of bytes. An entry represents a signature,
 // metadata or a piece of user data. A loop device shares the content of its backing file.
 type Content struct {
-	marks  map[string]string
-	writes int
-	// via redirects all accesses for a device that is stacked on another device, such as an open LUKS
-	// container. If it is set, marks is unused.
-	via view
+	entries map[string]string
+	writes  int
+	// redirect receives all accesses if the device is stacked on another device, as an open LUKS container
+	// is. If redirect is set, entries is unused.
+	redirect stackedContent
 }
 
-// view is content that is stored on another device.
-type view interface {
-	get(mark string) string
-	set(mark, value string)
+// stackedContent is content that is stored on another device.
+type stackedContent interface {
+	get(key string) string
+	set(key, value string)
 	wipe()
 	all() map[string]string
 }
 
-func newContent() *Content { return &Content{marks: map[string]string{}} }
+func newContent() *Content { return &Content{entries: map[string]string{}} }
 
-// Get returns the value of a mark, or "" if it is not set.
-func (c *Content) Get(mark string) string {
-	if c.via != nil {
-		return c.via.get(mark)
+// Get returns the value of an entry, or "" if there is no entry with that key.
+func (c *Content) Get(key string) string {
+	if c.redirect != nil {
+		return c.redirect.get(key)
 	}
-	return c.marks[mark]
+	return c.entries[key]
 }
 
-// Set writes a mark. An empty value removes it.
-func (c *Content) Set(mark, value string) {
+// Set writes an entry. An empty value removes it.
+func (c *Content) Set(key, value string) {
 	c.writes++
-	if c.via != nil {
-		c.via.set(mark, value)
+	if c.redirect != nil {
+		c.redirect.set(key, value)
 		return
 	}
 	if value == "" {
-		delete(c.marks, mark)
+		delete(c.entries, key)
 		return
 	}
-	c.marks[mark] = value
+	c.entries[key] = value
 }
 
-// Wipe removes every mark.
+// Wipe removes every entry.
 func (c *Content) Wipe() {
 	c.writes++
-	if c.via != nil {
-		c.via.wipe()
+	if c.redirect != nil {
+		c.redirect.wipe()
 		return
 	}
-	clear(c.marks)
+	clear(c.entries)
 }
 
-// all returns a copy of all marks.
+// all returns a copy of all entries.
 func (c *Content) all() map[string]string {
-	if c.via != nil {
-		return c.via.all()
+	if c.redirect != nil {
+		return c.redirect.all()
 	}
-	return maps.Clone(c.marks)
+	return maps.Clone(c.entries)
 }
 
 // clone returns an independent copy, for example for a snapshot.
 func (c *Content) clone() *Content {
-	return &Content{marks: c.all(), writes: c.writes}
+	return &Content{entries: c.all(), writes: c.writes}
 }

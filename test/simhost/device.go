@@ -11,7 +11,7 @@ import (
 // userHolder is the holder name for a device that a test has opened or mounted.
 const userHolder = "user"
 
-// Device is a simulated block device. Tool families create devices with addDevice, and tests create disks
+// Device is a simulated block device. Simulated tools create devices with addDevice, and tests create disks
 // with AddDisk.
 type Device struct {
 	// Path is the path of the device in /dev.
@@ -35,32 +35,32 @@ type Device struct {
 
 	holders map[string]bool
 	loop    *loop
-	gate    gate
+	opener  openHandler
 }
 
-// gate controls opening a device that cannot always be opened, such as a DRBD device.
-type gate interface {
-	// enter opens the device, and leave closes it.
-	enter() error
-	leave()
+// openHandler is notified when a device is opened and closed. It can reject the open, as DRBD does without
+// quorum.
+type openHandler interface {
+	onOpen() error
+	onClose()
 }
 
-// use opens the device for a single write by a user.
-func (d *Device) use(write func()) error {
-	if d.gate != nil {
-		if err := d.gate.enter(); err != nil {
+// writeAsUser opens the device, calls write and closes the device again.
+func (d *Device) writeAsUser(write func()) error {
+	if d.opener != nil {
+		if err := d.opener.onOpen(); err != nil {
 			return fmt.Errorf("open %s: %w", d.Path, err)
 		}
-		defer d.gate.leave()
+		defer d.opener.onClose()
 	}
 	write()
 	return nil
 }
 
-// hold keeps the device open until it is released.
-func (d *Device) hold() error {
-	if d.gate != nil && !d.holders[userHolder] {
-		if err := d.gate.enter(); err != nil {
+// holdOpen keeps the device open until it is released.
+func (d *Device) holdOpen() error {
+	if d.opener != nil && !d.holders[userHolder] {
+		if err := d.opener.onOpen(); err != nil {
 			return fmt.Errorf("open %s: %w", d.Path, err)
 		}
 	}
@@ -106,8 +106,8 @@ func (m *Machine) removeDevice(p string) {
 	if d == nil {
 		return
 	}
-	for _, up := range d.Parents {
-		if parent := m.findDevice(up); parent != nil {
+	for _, parentPath := range d.Parents {
+		if parent := m.findDevice(parentPath); parent != nil {
 			delete(parent.holders, d.kname())
 		}
 	}
@@ -139,7 +139,7 @@ func (m *Machine) deviceList() []*Device {
 
 // AddDisk adds an empty disk.
 func (m *Machine) AddDisk(p, serial string, sizeBytes int64) {
-	m.do(func() {
+	m.withLock(func() {
 		m.addDevice(&Device{Path: p, Serial: serial, SizeBytes: sizeBytes, Type: "disk",
 			Aliases: []string{"/dev/disk/by-id/virtio-" + serial}})
 	})
@@ -147,7 +147,7 @@ func (m *Machine) AddDisk(p, serial string, sizeBytes int64) {
 
 // DeviceSize returns the size of a device in bytes, or -1 if it does not exist.
 func (m *Machine) DeviceSize(p string) (size int64) {
-	m.do(func() {
+	m.withLock(func() {
 		size = -1
 		if d := m.findDevice(p); d != nil {
 			size = d.size()
@@ -156,36 +156,36 @@ func (m *Machine) DeviceSize(p string) (size int64) {
 	return size
 }
 
-// Mark returns the value of a mark on a device, or "" if it is not set.
-func (m *Machine) Mark(device, mark string) (value string) {
-	m.do(func() {
+// ReadContent returns the value of a content entry on a device, or "" if there is no such entry.
+func (m *Machine) ReadContent(device, key string) (value string) {
+	m.withLock(func() {
 		if d := m.findDevice(device); d != nil {
-			value = d.content().Get(mark)
+			value = d.content().Get(key)
 		}
 	})
 	return value
 }
 
-// SetMark writes a mark to a device, as a user of the device would.
-func (m *Machine) SetMark(device, mark, value string) error {
+// WriteContent writes a content entry to a device, as a user of the device would.
+func (m *Machine) WriteContent(device, key, value string) error {
 	return m.withDevice(device, func(d *Device) error {
-		return d.use(func() { d.content().Set(mark, value) })
+		return d.writeAsUser(func() { d.content().Set(key, value) })
 	})
 }
 
-// Hold opens a device as a user would and keeps it open until Release.
-func (m *Machine) Hold(device string) error {
-	return m.withDevice(device, (*Device).hold)
+// HoldOpen opens a device as a user would and keeps it open until Release.
+func (m *Machine) HoldOpen(device string) error {
+	return m.withDevice(device, (*Device).holdOpen)
 }
 
-// Release undoes Hold and Mount.
+// Release undoes HoldOpen and Mount.
 func (m *Machine) Release(device string) error {
 	return m.withDevice(device, func(d *Device) error {
 		held := d.holders[userHolder]
 		delete(d.holders, userHolder)
 		delete(m.mounts, d.Path)
-		if held && d.gate != nil {
-			d.gate.leave()
+		if held && d.opener != nil {
+			d.opener.onClose()
 		}
 		if d.loop != nil && d.loop.autoclear && !d.isOpen() {
 			m.dropLoop(d.loop)
@@ -194,10 +194,10 @@ func (m *Machine) Release(device string) error {
 	})
 }
 
-// Mount mounts a device, which also holds it.
+// Mount mounts a device, which also keeps it open.
 func (m *Machine) Mount(device, dir string) error {
 	return m.withDevice(device, func(d *Device) error {
-		if err := d.hold(); err != nil {
+		if err := d.holdOpen(); err != nil {
 			return err
 		}
 		m.mounts[d.Path] = dir
@@ -205,8 +205,8 @@ func (m *Machine) Mount(device, dir string) error {
 	})
 }
 
-// HoldAs makes a kernel device, such as drbd1000, a holder of another device.
-func (m *Machine) HoldAs(device, holder string) error {
+// AddHolder makes a kernel device, such as drbd1000, a holder of another device.
+func (m *Machine) AddHolder(device, holder string) error {
 	return m.withDevice(device, func(d *Device) error {
 		d.holders[holder] = true
 		return nil
@@ -214,7 +214,7 @@ func (m *Machine) HoldAs(device, holder string) error {
 }
 
 func (m *Machine) withDevice(device string, f func(d *Device) error) (err error) {
-	m.do(func() {
+	m.withLock(func() {
 		d := m.findDevice(device)
 		if d == nil {
 			err = fmt.Errorf("open %s: %w", device, syscall.ENXIO)

@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// markBytes is the maximum size of a device's encoded marks.
-const markBytes = 64 << 10
+// maxContentBytes is the maximum size of a device's content entries when they are encoded as JSON.
+const maxContentBytes = 64 << 10
 
-var _ hostio.Disks = (*Process)(nil)
+var _ hostio.DiskOpener = (*Process)(nil)
 
-// disk presents the marks of a device as bytes: a JSON object at the start, followed by zeros.
+// disk presents the content entries of a device as bytes: a JSON object at the start, followed by zeros.
 type disk struct {
 	p       *Process
 	path    string
@@ -28,7 +28,7 @@ type disk struct {
 
 // OpenDisk opens a device or an image.
 func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
-	d := &disk{p: p, path: path, head: make([]byte, markBytes)}
+	d := &disk{p: p, path: path, head: make([]byte, maxContentBytes)}
 	err := p.operate(ctx, Point{Op: OpRead, Path: path}, func() error {
 		if dev := p.m.findDevice(path); dev != nil {
 			d.content, d.size = dev.content(), dev.size()
@@ -37,10 +37,10 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio
 		} else {
 			return pathErr("open", path, syscall.ENOENT)
 		}
-		if marks := d.content.all(); len(marks) > 0 {
-			text, err := json.Marshal(marks)
-			if err != nil || len(text) > markBytes {
-				return fmt.Errorf("sim: the marks of %s do not fit: %w", path, err)
+		if entries := d.content.all(); len(entries) > 0 {
+			text, err := json.Marshal(entries)
+			if err != nil || len(text) > maxContentBytes {
+				return fmt.Errorf("sim: the content of %s is too large: %w", path, err)
 			}
 			copy(d.head, text)
 		}
@@ -52,12 +52,12 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio
 	return d, nil
 }
 
-// OpenDisk opens a device or an image as the machine's own process.
+// OpenDisk opens a device or an image as the machine's default process.
 func (m *Machine) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
-	return m.ownProcess().OpenDisk(ctx, path, write)
+	return m.defaultProcess().OpenDisk(ctx, path, write)
 }
 
-// OpenOutput implements hostio.Disks.
+// OpenOutput implements hostio.DiskOpener.
 func (p *Process) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
 	r, err := p.Run(ctx, c)
 	if err != nil {
@@ -69,25 +69,25 @@ func (p *Process) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, 
 	return io.NopCloser(bytes.NewReader(r.Stdout)), nil
 }
 
-// OpenOutput runs the command as the machine's own process.
+// OpenOutput runs the command as the machine's default process.
 func (m *Machine) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
-	return m.ownProcess().OpenOutput(ctx, c)
+	return m.defaultProcess().OpenOutput(ctx, c)
 }
 
 func (d *disk) Size() int64 { return d.size }
 
-func (d *disk) alive() (err error) {
-	d.p.m.do(func() { err = d.p.alive() })
+func (d *disk) checkAlive() (err error) {
+	d.p.m.withLock(func() { err = d.p.checkAlive() })
 	return err
 }
 
 func (d *disk) ReadAt(b []byte, off int64) (int, error) {
-	if err := d.alive(); err != nil {
+	if err := d.checkAlive(); err != nil {
 		return 0, err
 	}
 	n := int(min(int64(len(b)), max(d.size-off, 0)))
 	clear(b[:n])
-	if off < markBytes {
+	if off < maxContentBytes {
 		copy(b[:n], d.head[off:])
 	}
 	if n < len(b) {
@@ -97,13 +97,13 @@ func (d *disk) ReadAt(b []byte, off int64) (int, error) {
 }
 
 func (d *disk) WriteAt(b []byte, off int64) (int, error) {
-	if err := d.alive(); err != nil {
+	if err := d.checkAlive(); err != nil {
 		return 0, err
 	}
 	if off+int64(len(b)) > d.size {
 		return 0, pathErr("write", d.path, syscall.ENOSPC)
 	}
-	if off < markBytes {
+	if off < maxContentBytes {
 		copy(d.head[off:], b)
 		d.written = true
 	}
@@ -111,19 +111,19 @@ func (d *disk) WriteAt(b []byte, off int64) (int, error) {
 }
 
 func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
-	yield(0, min(d.size, markBytes))
+	yield(0, min(d.size, maxContentBytes))
 	return nil
 }
 
 func (d *disk) ZeroRange(off, length int64) error {
-	if off < markBytes {
-		clear(d.head[off:min(off+length, markBytes)])
+	if off < maxContentBytes {
+		clear(d.head[off:min(off+length, maxContentBytes)])
 		d.written = true
 	}
-	return d.alive()
+	return d.checkAlive()
 }
 
-// Sync decodes the written bytes and stores the marks on the device.
+// Sync decodes the written bytes and stores them as the content entries of the device.
 func (d *disk) Sync() error {
 	return d.p.operate(context.Background(), Point{Op: OpWrite, Path: d.path}, func() error {
 		if !d.written {
@@ -133,17 +133,18 @@ func (d *disk) Sync() error {
 		for len(text) > 0 && text[len(text)-1] == 0 {
 			text = text[:len(text)-1]
 		}
-		marks := map[string]string{}
+		entries := map[string]string{}
 		if len(text) > 0 {
-			if err := json.Unmarshal(text, &marks); err != nil {
-				return fmt.Errorf("sim: the data written to %s is not a valid set of marks: %w", d.path, err)
+			if err := json.Unmarshal(text, &entries); err != nil {
+				return fmt.Errorf("sim: the data written to %s is not a JSON object of content entries: %w",
+					d.path, err)
 			}
 		}
 		d.content.Wipe()
-		for k, v := range marks {
+		for k, v := range entries {
 			d.content.Set(k, v)
 		}
-		d.p.m.changed()
+		d.p.m.noteChange()
 		return nil
 	})
 }

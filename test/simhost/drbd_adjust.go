@@ -14,8 +14,8 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 		steps = append(steps, admStep{fmt.Sprintf(format, args...), do})
 	}
 	host, r := conf.hosts[d.m.name], d.res[conf.name]
-	fresh := r == nil
-	if fresh {
+	isNew := r == nil
+	if isNew {
 		r = &drbdRes{
 			d:       d,
 			name:    conf.name,
@@ -26,13 +26,13 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 		}
 		add(func() *hostio.Result {
 			d.res[r.name] = r
-			d.m.changed()
+			d.m.noteChange()
 			return nil
 		}, "drbdsetup new-resource %s %d%s", r.name, r.nodeID, optionWords(conf.options))
 	} else if !maps.Equal(r.options, conf.options) {
 		add(func() *hostio.Result {
 			r.options = conf.options
-			d.m.changed()
+			d.m.noteChange()
 			return nil
 		}, "drbdsetup resource-options %s --set-defaults%s", r.name, optionWords(conf.options))
 	}
@@ -56,17 +56,17 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 			}, "drbdsetup new-minor %s %d %d", r.name, cv.minor, nr)
 		}
 	}
-	connects := d.linkSteps(conf, r, add)
+	connectIDs := d.linkSteps(conf, r, add)
 	for _, nr := range slices.Sorted(maps.Keys(host.vols)) {
 		if !skipDisk {
 			d.diskSteps(r, nr, host.vols[nr], add)
 		}
 	}
-	for _, id := range connects {
+	for _, id := range connectIDs {
 		add(func() *hostio.Result {
 			if l := r.links[id]; l != nil && l.state == linkStandAlone && len(l.paths) > 0 {
 				l.state = linkConnecting
-				d.m.changed()
+				d.m.noteChange()
 			}
 			return nil
 		}, "drbdsetup connect %s %d", r.name, id)
@@ -74,11 +74,12 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	return steps
 }
 
-// attachSteps returns the commands that attach the disks of the chosen existing volumes.
-func (d *DRBD) attachSteps(conf *drbdConf, chosen func(nr int) bool) (steps []admStep) {
+// attachSteps returns the commands that attach the disks of the volumes for which isSelected returns true.
+// The volumes must already exist in the kernel.
+func (d *DRBD) attachSteps(conf *drbdConf, isSelected func(nr int) bool) (steps []admStep) {
 	host, r := conf.hosts[d.m.name], d.res[conf.name]
 	for _, nr := range slices.Sorted(maps.Keys(host.vols)) {
-		if !chosen(nr) || host.vols[nr].disk == "" {
+		if !isSelected(nr) || host.vols[nr].disk == "" {
 			continue
 		}
 		if r == nil || r.vols[nr] == nil || r.vols[nr].md != nil {
@@ -96,7 +97,9 @@ func (d *DRBD) attachSteps(conf *drbdConf, chosen func(nr int) bool) (steps []ad
 }
 
 // linkSteps adds the commands that adjust the peers, and returns the node IDs to connect afterwards.
-func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Result, string, ...any)) (connects []int) {
+func (d *DRBD) linkSteps(
+	conf *drbdConf, r *drbdRes, add func(func() *hostio.Result, string, ...any),
+) (connectIDs []int) {
 	want := map[int]*drbdLink{}
 	for _, conn := range conf.conns {
 		if l := d.linkOf(conf, conn, r); l != nil {
@@ -106,9 +109,9 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Res
 	for _, id := range slices.Sorted(maps.Keys(r.links)) {
 		if want[id] == nil || want[id].name != r.links[id].name {
 			add(func() *hostio.Result {
-				r.links[id].lose(linkStandAlone)
+				r.links[id].drop(linkStandAlone)
 				delete(r.links, id)
-				d.m.changed()
+				d.m.noteChange()
 				return nil
 			}, "drbdsetup del-peer %s %d", r.name, id)
 		}
@@ -126,13 +129,13 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Res
 					return w.addPaths(p)
 				}, "drbdsetup new-path %s %d %s %s", r.name, id, p.local, p.remote)
 			}
-			connects = append(connects, id)
+			connectIDs = append(connectIDs, id)
 			continue
 		}
 		if !maps.Equal(old.opts, w.opts) {
 			add(func() *hostio.Result {
 				old.opts = w.opts
-				d.m.changed()
+				d.m.noteChange()
 				return nil
 			}, "drbdsetup net-options %s %d --set-defaults%s", r.name, id, optionWords(w.opts))
 		}
@@ -145,19 +148,19 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Res
 		for nr, p := range w.vols {
 			if q := old.vols[nr]; q == nil || q.bitmap != p.bitmap {
 				add(func() *hostio.Result {
-					return r.peerVolume(old, nr, p)
+					return r.updatePeerVolume(old, nr, p)
 				}, "drbdsetup peer-device-options %s %d %d --set-defaults --bitmap=%v", r.name, id, nr, p.bitmap)
 			}
 		}
 		if old.state == linkStandAlone {
-			connects = append(connects, id)
+			connectIDs = append(connectIDs, id)
 		}
 	}
-	return connects
+	return connectIDs
 }
 
-// linkOf returns a connection section from the perspective of this host, or nil if it does not involve this
-// host.
+// linkOf converts a connection section to this host's end of the connection. It returns nil if the section
+// does not involve this host.
 func (d *DRBD) linkOf(conf *drbdConf, conn drbdConn, r *drbdRes) *drbdLink {
 	l := &drbdLink{res: r, state: linkStandAlone, opts: conn.net, established: -1, vols: map[int]*drbdPeer{}}
 	for _, p := range conn.paths {
@@ -181,7 +184,7 @@ func (d *DRBD) linkOf(conf *drbdConf, conn drbdConn, r *drbdRes) *drbdLink {
 
 func (r *drbdRes) newPeer(l *drbdLink) *hostio.Result {
 	r.links[l.peerID] = l
-	r.d.m.changed()
+	r.d.m.noteChange()
 	for _, v := range r.sortedVols() {
 		p := l.vols[v.nr]
 		needsSlot := v.md != nil && p != nil && p.bitmap
@@ -194,8 +197,8 @@ func (r *drbdRes) newPeer(l *drbdLink) *hostio.Result {
 	return nil
 }
 
-// peerVolume applies the change of a peer volume between diskful and diskless.
-func (r *drbdRes) peerVolume(l *drbdLink, nr int, p *drbdPeer) *hostio.Result {
+// updatePeerVolume adds a peer's volume, or changes whether it is configured as diskful.
+func (r *drbdRes) updatePeerVolume(l *drbdLink, nr int, p *drbdPeer) *hostio.Result {
 	v := r.vols[nr]
 	if v.hasDisk() && p.bitmap && !v.md.allocSlot(l.peerID) {
 		f := fail(10, "%s: Failure: (173) Not enough bitmap slots in the meta-data.", r.name)
@@ -203,21 +206,21 @@ func (r *drbdRes) peerVolume(l *drbdLink, nr int, p *drbdPeer) *hostio.Result {
 	}
 	if old := l.vols[nr]; old != nil {
 		if v.hasDisk() && old.bitmap && !p.bitmap {
-			delete(v.md.Seen, l.peerID)
+			delete(v.md.SeenDiskful, l.peerID)
 		}
 		old.bitmap = p.bitmap
 	} else {
 		l.vols[nr] = p
-		if o := l.other(); l.state == linkConnected && o != nil {
+		if o := l.peerEnd(); l.state == linkConnected && o != nil {
 			l.negotiate(o, nr)
 		}
 	}
-	r.d.m.changed()
+	r.d.m.noteChange()
 	return nil
 }
 
 func (d *DRBD) newMinor(r *drbdRes, nr int, cv *drbdConfVol) *hostio.Result {
-	for _, other := range d.sorted() {
+	for _, other := range d.sortedResources() {
 		for _, v := range other.vols {
 			if v.minor == cv.minor {
 				f := fail(10, "new-minor %s %d %d: sysfs node '/sys/devices/virtual/block/drbd%d' (already? "+
@@ -229,11 +232,15 @@ func (d *DRBD) newMinor(r *drbdRes, nr int, cv *drbdConfVol) *hostio.Result {
 		}
 	}
 	v := &drbdVol{res: r, nr: nr, minor: cv.minor, disk: diskDiskless, meta: "internal", client: cv.disk == ""}
-	v.dev = d.m.addDevice(&Device{Path: fmt.Sprintf("/dev/drbd%d", cv.minor), Type: "disk", Content: &Content{via: v},
-		Aliases: []string{fmt.Sprintf("/dev/drbd/by-res/%s/%d", r.name, nr)}})
-	v.dev.gate = v
+	v.dev = d.m.addDevice(&Device{
+		Path:    fmt.Sprintf("/dev/drbd%d", cv.minor),
+		Type:    "disk",
+		Content: &Content{redirect: v},
+		Aliases: []string{fmt.Sprintf("/dev/drbd/by-res/%s/%d", r.name, nr)},
+	})
+	v.dev.opener = v
 	r.vols[nr] = v
-	d.m.changed()
+	d.m.noteChange()
 	return nil
 }
 
@@ -250,7 +257,7 @@ func (d *DRBD) delMinor(v *drbdVol) *hostio.Result {
 	for _, l := range v.res.links {
 		delete(l.vols, v.nr)
 	}
-	d.m.changed()
+	d.m.noteChange()
 	return nil
 }
 
@@ -265,7 +272,7 @@ func (d *DRBD) diskSteps(r *drbdRes, nr int, cv *drbdConfVol, add func(func() *h
 	if !attached && v != nil && v.client != (cv.disk == "") {
 		add(func() *hostio.Result {
 			v.client = cv.disk == ""
-			d.m.changed()
+			d.m.noteChange()
 			return nil
 		}, "drbdsetup disk-options %d", v.minor)
 	}
@@ -276,7 +283,7 @@ func (d *DRBD) diskSteps(r *drbdRes, nr int, cv *drbdConfVol, add func(func() *h
 		if !maps.Equal(v.opts, cv.opts) {
 			add(func() *hostio.Result {
 				v.opts = cv.opts
-				d.m.changed()
+				d.m.noteChange()
 				return nil
 			}, "drbdsetup disk-options %d --set-defaults%s", v.minor, optionWords(cv.opts))
 		}

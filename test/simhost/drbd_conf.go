@@ -50,8 +50,8 @@ type stmt struct {
 	hasBlock bool
 }
 
-// confTokens splits a resource file into tokens. A quoted token keeps its leading quote as a marker.
-func confTokens(text string) ([]string, error) {
+// tokenize splits a resource file into tokens. A quoted token keeps its leading quote as a marker.
+func tokenize(text string) ([]string, error) {
 	var out []string
 	for i := 0; i < len(text); {
 		switch c := text[i]; {
@@ -89,8 +89,8 @@ func confTokens(text string) ([]string, error) {
 	return out, nil
 }
 
-// confStmts parses statements up to the end of their block.
-func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error) {
+// parseStmts parses statements up to the end of their block.
+func parseStmts(tokens []string, top bool) (out []stmt, rest []string, err error) {
 	var words []string
 	for len(tokens) > 0 {
 		t := tokens[0]
@@ -100,7 +100,7 @@ func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error)
 			out, words = append(out, stmt{words: words}), nil
 		case "{":
 			s := stmt{words: words, hasBlock: true}
-			if s.block, tokens, err = confStmts(tokens, false); err != nil {
+			if s.block, tokens, err = parseStmts(tokens, false); err != nil {
 				return nil, nil, err
 			}
 			out, words = append(out, s), nil
@@ -119,13 +119,13 @@ func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error)
 	return out, nil, nil
 }
 
-// parseRes parses the resources of one file.
-func parseRes(file string, data []byte) (out []*drbdConf, err error) {
-	tokens, err := confTokens(string(data))
+// parseResourceFile parses the resources of one file.
+func parseResourceFile(file string, data []byte) (out []*drbdConf, err error) {
+	tokens, err := tokenize(string(data))
 	if err != nil {
 		return nil, err
 	}
-	stmts, _, err := confStmts(tokens, true)
+	stmts, _, err := parseStmts(tokens, true)
 	if err != nil {
 		return nil, err
 	}
@@ -143,18 +143,18 @@ func parseRes(file string, data []byte) (out []*drbdConf, err error) {
 			tree:    []stmt{s},
 		}
 		for _, sub := range s.block {
-			if err := c.section(sub); err != nil {
+			if err := c.parseSection(sub); err != nil {
 				return nil, fmt.Errorf("resource %s: %w", c.name, err)
 			}
 		}
-		c.inherit()
+		c.inheritDiskOptions()
 		out = append(out, c)
 	}
 	return out, nil
 }
 
-// inherit applies the resource's disk options to the volumes that do not override them.
-func (c *drbdConf) inherit() {
+// inheritDiskOptions applies the resource's disk options to the volumes that do not override them.
+func (c *drbdConf) inheritDiskOptions() {
 	for _, h := range c.hosts {
 		for _, v := range h.vols {
 			opts := maps.Clone(c.disk)
@@ -164,25 +164,25 @@ func (c *drbdConf) inherit() {
 	}
 }
 
-func (c *drbdConf) section(s stmt) error {
+func (c *drbdConf) parseSection(s stmt) error {
 	switch s.words[0] {
 	case "options":
-		return pairs(s.block, c.options)
+		return parseOptions(s.block, c.options)
 	case "net":
-		return pairs(s.block, c.net)
+		return parseOptions(s.block, c.net)
 	case "on":
-		return c.host(s)
+		return c.parseHost(s)
 	case "connection":
-		return c.connection(s)
+		return c.parseConnection(s)
 	case "disk":
-		return pairs(s.block, c.disk)
+		return parseOptions(s.block, c.disk)
 	case "handlers", "startup", "proxy":
 		return nil
 	}
 	return fmt.Errorf("unknown section %q", s.words)
 }
 
-func pairs(block []stmt, to map[string]string) error {
+func parseOptions(block []stmt, to map[string]string) error {
 	for _, s := range block {
 		if s.hasBlock || len(s.words) != 2 {
 			return fmt.Errorf("want an option and a value, found %q", s.words)
@@ -192,14 +192,14 @@ func pairs(block []stmt, to map[string]string) error {
 	return nil
 }
 
-func (c *drbdConf) host(s stmt) (err error) {
+func (c *drbdConf) parseHost(s stmt) (err error) {
 	h := &drbdHost{nodeID: -1, vols: map[int]*drbdConfVol{}}
 	for _, sub := range s.block {
 		switch {
 		case len(sub.words) == 2 && sub.words[0] == "node-id":
 			h.nodeID, err = strconv.Atoi(sub.words[1])
 		case len(sub.words) == 2 && sub.words[0] == "volume" && sub.hasBlock:
-			err = h.volume(sub)
+			err = h.parseVolume(sub)
 		default:
 			err = fmt.Errorf("unknown statement in a host section: %q", sub.words)
 		}
@@ -214,14 +214,14 @@ func (c *drbdConf) host(s stmt) (err error) {
 	return nil
 }
 
-func (h *drbdHost) volume(s stmt) error {
+func (h *drbdHost) parseVolume(s stmt) error {
 	nr, err := strconv.Atoi(s.words[1])
 	v := &drbdConfVol{minor: -1, meta: "internal", opts: map[string]string{}}
 	for _, sub := range s.block {
 		last := sub.words[len(sub.words)-1]
 		switch {
 		case sub.words[0] == "disk" && sub.hasBlock:
-			err = pairs(sub.block, v.opts)
+			err = parseOptions(sub.block, v.opts)
 		case sub.words[0] == "disk":
 			if v.disk = last; last == "none" {
 				v.disk = ""
@@ -242,24 +242,24 @@ func (h *drbdHost) volume(s stmt) error {
 	return err
 }
 
-func (c *drbdConf) connection(s stmt) error {
+func (c *drbdConf) parseConnection(s stmt) error {
 	conn := drbdConn{net: maps.Clone(c.net), disk: map[string]string{}}
-	plain := map[string]string{}
+	implicitPath := map[string]string{}
 	for _, sub := range s.block {
 		var err error
 		switch sub.words[0] {
 		case "net":
-			err = pairs(sub.block, conn.net)
+			err = parseOptions(sub.block, conn.net)
 		case "disk":
-			err = pairs(sub.block, conn.disk)
+			err = parseOptions(sub.block, conn.disk)
 		case "volume":
 			// Per-volume connection settings are not modeled.
 		case "host":
-			err = hostAddress(sub, plain)
+			err = parseHostAddress(sub, implicitPath)
 		case "path":
 			p := map[string]string{}
 			for _, h := range sub.block {
-				if e := hostAddress(h, p); e != nil {
+				if e := parseHostAddress(h, p); e != nil {
 					err = e
 				}
 			}
@@ -271,8 +271,8 @@ func (c *drbdConf) connection(s stmt) error {
 			return err
 		}
 	}
-	if len(plain) > 0 {
-		conn.paths = append(conn.paths, plain)
+	if len(implicitPath) > 0 {
+		conn.paths = append(conn.paths, implicitPath)
 	}
 	for _, p := range conn.paths {
 		if len(p) != 2 {
@@ -283,8 +283,8 @@ func (c *drbdConf) connection(s stmt) error {
 	return nil
 }
 
-// hostAddress parses "host NAME address [FAMILY] ADDRESS:PORT [via ...]".
-func hostAddress(s stmt, to map[string]string) error {
+// parseHostAddress parses "host NAME address [FAMILY] ADDRESS:PORT [via ...]".
+func parseHostAddress(s stmt, to map[string]string) error {
 	w := s.words
 	if len(w) < 4 || w[0] != "host" || w[2] != "address" {
 		return fmt.Errorf("want a host with its address, found %q", w)
@@ -302,10 +302,10 @@ func hostAddress(s stmt, to map[string]string) error {
 // drbdDir is the directory of the resource files that drbdadm includes.
 const drbdDir = "/var/lib/linstor.d/"
 
-// config parses all resource files, or only the file that was given with -c.
-func (d *DRBD) config(only string, stdin []byte) (map[string]*drbdConf, *hostio.Result) {
-	files := []string{only}
-	if only == "" {
+// loadConfig parses all resource files, or only the file onlyFile if it is not empty (drbdadm -c).
+func (d *DRBD) loadConfig(onlyFile string, stdin []byte) (map[string]*drbdConf, *hostio.Result) {
+	files := []string{onlyFile}
+	if onlyFile == "" {
 		files, _ = d.m.glob(drbdDir + "*.res")
 	}
 	out := map[string]*drbdConf{}
@@ -318,7 +318,7 @@ func (d *DRBD) config(only string, stdin []byte) (map[string]*drbdConf, *hostio.
 			r := fail(20, "Can not open '%s'.", f)
 			return nil, &r
 		}
-		confs, err := parseRes(f, data)
+		confs, err := parseResourceFile(f, data)
 		if err != nil {
 			r := fail(10, "%s:1: Parse error: %v", f, err)
 			return nil, &r

@@ -10,15 +10,16 @@ import (
 // the data it has written. The kernel forgets the exposed UUID only when the volume is removed, not on a role
 // change or when all peers are lost.
 
-// expose records the generation that is exposed to users from now on.
+// expose records the generation that is exposed to users from now on. Here and elsewhere, &^ 1 clears the
+// lowest bit of a UUID, which only records whether the node was Primary.
 func (v *drbdVol) expose(u uint64) {
 	if u != drbdJustCreated {
 		v.exposed = u &^ 1
 	}
 }
 
-// current returns the current UUID of the disk, without the role bit.
-func (v *drbdVol) current() uint64 { return v.md.Current &^ 1 }
+// currentUUID returns the current UUID of the disk, without the role bit.
+func (v *drbdVol) currentUUID() uint64 { return v.md.Current &^ 1 }
 
 // distrusts reports whether this diskless node distrusts a peer's UpToDate disk because its generation
 // differs from the exposed generation. A peer that was trusted once remains trusted as long as it stays
@@ -29,18 +30,18 @@ func (l *drbdLink) distrusts(nr int, w *drbdVol) bool {
 		return false
 	}
 	exposedDiskless := v.md == nil && v.exposed != 0
-	return exposedDiskless && w.md != nil && w.current() != v.exposed
+	return exposedDiskless && w.md != nil && w.currentUUID() != v.exposed
 }
 
 // updateExposed updates the exposed generation of every volume and the trust in every peer.
 func (n *Network) updateExposed() {
 	for _, l := range n.links() {
 		for nr, p := range l.vols {
-			l.learn(nr, p)
+			l.recordPeerDisk(nr, p)
 		}
 	}
-	for _, d := range n.sorted() {
-		for _, r := range d.sorted() {
+	for _, d := range n.sortedNodes() {
+		for _, r := range d.sortedResources() {
 			for _, v := range r.sortedVols() {
 				v.updateExposed()
 			}
@@ -48,29 +49,29 @@ func (n *Network) updateExposed() {
 	}
 }
 
-// learn records the generations that a peer reports.
-func (l *drbdLink) learn(nr int, p *drbdPeer) {
+// recordPeerDisk records whether a peer's disk is trusted, and the bitmap UUIDs that the peer reports.
+func (l *drbdLink) recordPeerDisk(nr int, p *drbdPeer) {
 	other := l.peer()
 	if other == nil || other.vols[nr] == nil || other.vols[nr].md == nil {
 		p.trusted = false
 		return
 	}
 	p.trusted = l.peerDisk(nr) == diskUpToDate
-	p.bitmaps = p.bitmaps[:0]
+	p.bitmapUUIDs = p.bitmapUUIDs[:0]
 	for _, u := range other.vols[nr].md.Bitmap {
 		if u != 0 {
-			p.bitmaps = append(p.bitmaps, u&^1)
+			p.bitmapUUIDs = append(p.bitmapUUIDs, u&^1)
 		}
 	}
 }
 
-// updateExposed sets the exposed generation to that of the data that users of the volume can read.
+// updateExposed sets the exposed generation to the generation of the data that users of the volume can read.
 func (v *drbdVol) updateExposed() {
 	if v.md != nil && v.disk == diskUpToDate {
 		v.expose(v.md.Current)
 		return
 	}
-	if l := v.peerUpToDate(); l != nil {
+	if l := v.upToDatePeer(); l != nil {
 		v.expose(l.peer().vols[v.nr].md.Current)
 	}
 }
@@ -100,7 +101,7 @@ func (l *drbdLink) compareExposed(nr int, w *drbdVol) exposedMatch {
 		}
 	}
 	for _, third := range l.res.links {
-		if p := third.vols[nr]; third != l && p != nil && slices.Contains(p.bitmaps, w.current()) {
+		if p := third.vols[nr]; third != l && p != nil && slices.Contains(p.bitmapUUIDs, w.currentUUID()) {
 			return peerOlder
 		}
 	}
@@ -145,7 +146,7 @@ func (v *drbdVol) advanceExposed(u uint64) {
 			continue
 		}
 		w := p.vols[v.nr]
-		hadExposedData := w.hasDiskIn(diskUpToDate) && w.current() == previous
+		hadExposedData := w.hasDiskIn(diskUpToDate) && w.currentUUID() == previous
 		if hadExposedData && p.role() != rolePrimary && !w.hasAncestor(v.exposed) {
 			w.setDisk(diskOutdated)
 		}
@@ -162,18 +163,18 @@ func (v *drbdVol) hasAncestor(u uint64) bool {
 // syncWithDisklessPrimary updates the state of a disk that connects to a diskless Primary. The disk is
 // UpToDate if it has the generation that the Primary exposes, and cannot be UpToDate otherwise.
 func (l *drbdLink) syncWithDisklessPrimary(nr int) {
-	w, v := l.res.vols[nr], l.disklessPrimary(nr)
+	w, v := l.res.vols[nr], l.disklessPrimaryVolume(nr)
 	switch {
 	case v == nil || !w.hasDisk() || w.stalled:
-	case w.current() != v.exposed && (w.disk == diskUpToDate || w.disk == diskConsistent):
+	case w.currentUUID() != v.exposed && (w.disk == diskUpToDate || w.disk == diskConsistent):
 		w.setDisk(diskConsistent)
-	case w.current() == v.exposed && w.hasDiskIn(diskConsistent, diskOutdated) && w.res.noActiveResync(nr):
+	case w.currentUUID() == v.exposed && w.hasDiskIn(diskConsistent, diskOutdated) && w.res.noActiveResync(nr):
 		w.setDisk(diskUpToDate)
 	}
 }
 
-// disklessPrimary returns the peer's volume if the peer is a diskless Primary, and nil otherwise.
-func (l *drbdLink) disklessPrimary(nr int) *drbdVol {
+// disklessPrimaryVolume returns the peer's volume if the peer is a diskless Primary, and nil otherwise.
+func (l *drbdLink) disklessPrimaryVolume(nr int) *drbdVol {
 	p := l.peer()
 	if p == nil || p.role() != rolePrimary {
 		return nil
@@ -184,33 +185,35 @@ func (l *drbdLink) disklessPrimary(nr int) *drbdVol {
 	return nil
 }
 
-// mismatch reports whether a connected diskless Primary exposes a different generation than this disk has.
-func (v *drbdVol) mismatch() bool {
+// differsFromDisklessPrimary reports whether a connected diskless Primary exposes a different generation than
+// this disk has.
+func (v *drbdVol) differsFromDisklessPrimary() bool {
 	for _, l := range v.res.links {
-		if p := l.disklessPrimary(v.nr); p != nil && v.md != nil && p.exposed != v.current() {
+		if p := l.disklessPrimaryVolume(v.nr); p != nil && v.md != nil && p.exposed != v.currentUUID() {
 			return true
 		}
 	}
 	return false
 }
 
-// stuckConsistent reports whether a disk is only Consistent because of a mismatch. It stays in that state
-// until a connection is lost, even if the Primary becomes Secondary.
-func (v *drbdVol) stuckConsistent() bool {
-	return v.disk == diskConsistent && (v.stuck || v.mismatch())
+// isStuckConsistent reports whether a disk is Consistent rather than UpToDate because its generation differs,
+// or differed, from that of a diskless Primary. It stays in that state until a connection is lost, even if
+// the Primary becomes Secondary.
+func (v *drbdVol) isStuckConsistent() bool {
+	return v.disk == diskConsistent && (v.stuck || v.differsFromDisklessPrimary())
 }
 
-// replicates reports whether the peer receives this node's writes.
-func (l *drbdLink) replicates(nr int, w *drbdVol) bool {
+// peerReceivesWrites reports whether the peer's volume w receives this node's writes.
+func (l *drbdLink) peerReceivesWrites(nr int, w *drbdVol) bool {
 	if w.md == nil || l.vols[nr].repl == replOff {
 		return false
 	}
-	return w.disk != diskOutdated && !w.stuckConsistent() && !l.distrusts(nr, w)
+	return w.disk != diskOutdated && !w.isStuckConsistent() && !l.distrusts(nr, w)
 }
 
-// lostData reports whether this Primary has exposed a different generation than that of the disk about to be
-// attached, and no peer has the exposed data.
-func (v *drbdVol) lostData(d *drbdMD) bool {
+// wouldAttachWrongData reports whether this node is Primary, the disk with metadata d is not of the exposed
+// generation, and no peer has the exposed data either.
+func (v *drbdVol) wouldAttachWrongData(d *drbdMD) bool {
 	differs := v.exposed != 0 && v.exposed != d.Current&^1
-	return v.res.role() == rolePrimary && differs && v.peerUpToDate() == nil
+	return v.res.role() == rolePrimary && differs && v.upToDatePeer() == nil
 }

@@ -10,13 +10,13 @@ import (
 func loseOnlyCurrentDisk(t *testing.T, inUse bool, takeOffline func(*drbdLab)) *drbdLab {
 	t.Helper()
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "old")
 	takeOffline(lab)
 	mustRun(t, lab.m[2], "drbdsetup", "detach", "1000", "--diskless=yes")
 	if inUse {
-		if err := lab.m[2].Hold(drbdDev); err != nil {
+		if err := lab.m[2].HoldOpen(drbdDev); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,10 +31,10 @@ func isolateN2(lab *drbdLab) { lab.net.Isolate("n2") }
 // wantUnusable checks that node i can neither read nor write.
 func (l *drbdLab) wantUnusable(i int) {
 	l.t.Helper()
-	if got := l.m[i].Mark(drbdDev, MarkData); got != "" {
+	if got := l.m[i].ReadContent(drbdDev, KeyUserData); got != "" {
 		l.t.Errorf("n%d can read %q, want no data", i+1, got)
 	}
-	if err := l.m[i].SetMark(drbdDev, MarkData, "newer"); err == nil {
+	if err := l.m[i].WriteContent(drbdDev, KeyUserData, "newer"); err == nil {
 		l.t.Errorf("n%d can write, want an error", i+1)
 	}
 }
@@ -46,14 +46,14 @@ func (l *drbdLab) recoverAndCheck() {
 		mustRun(l.t, l.m[i], "drbdadm", "adjust", "web")
 	}
 	l.wantOnDisk("new", "new", "new")
-	if got := l.m[2].Mark(drbdDev, MarkData); got != "new" {
+	if got := l.m[2].ReadContent(drbdDev, KeyUserData); got != "new" {
 		l.t.Errorf("n3 reads %q", got)
 	}
 }
 
 // TestDRBDPrimaryRejectsOlderData checks that a Primary that has lost the only current replica does not use
-// an older replica, and that the older replica is not UpToDate. The node whose disk has failed does not know
-// that the data is older, so it does not connect to that replica at all.
+// an older replica, and that the older replica is not UpToDate. The node whose disk has failed cannot tell
+// how the older data relates to its own, so it does not connect to that replica at all.
 func TestDRBDPrimaryRejectsOlderData(t *testing.T) {
 	lab := loseOnlyCurrentDisk(t, true, isolateN2)
 	lab.net.HealAll()
@@ -130,11 +130,11 @@ func TestDRBDUnrelatedDataIsNotConnected(t *testing.T) {
 func TestDRBDNewerData(t *testing.T) {
 	for _, inUse := range []bool{false, true} {
 		lab := newDRBDLab(t, 3, 2)
-		lab.setup(true)
-		lab.adjust()
+		lab.createMetadata(true)
+		lab.adjustAll()
 		lab.writeData(0, "old")
 		if inUse {
-			if err := lab.m[2].Hold(drbdDev); err != nil {
+			if err := lab.m[2].HoldOpen(drbdDev); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -156,9 +156,9 @@ func TestDRBDNewerData(t *testing.T) {
 // newer data makes the old data Outdated.
 func TestDRBDDisklessNodeOutdatesOldData(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
+	lab.createMetadata(true)
 	lab.net.Isolate("n3")
-	lab.adjust()
+	lab.adjustAll()
 	lab.writeData(0, "old")
 	lab.net.Cut("n1", "n2")
 	lab.writeData(0, "new")
@@ -172,7 +172,7 @@ func TestDRBDDisklessNodeOutdatesOldData(t *testing.T) {
 		"Outdated Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
-	if got := lab.m[2].Mark(drbdDev, MarkData); got != "new" {
+	if got := lab.m[2].ReadContent(drbdDev, KeyUserData); got != "new" {
 		t.Errorf("n3 reads %q", got)
 	}
 }

@@ -10,11 +10,11 @@ import (
 
 // drbdLab is a test cluster of nodes n1, n2 and so on, each with a volume group.
 type drbdLab struct {
-	t     *testing.T
-	net   *Network
-	m     []*Machine
-	d     []*DRBD
-	disks int
+	t            *testing.T
+	net          *Network
+	m            []*Machine
+	d            []*DRBD
+	diskfulCount int
 	// options, fencing and secret are written to the resource files.
 	options, fencing, secret string
 }
@@ -22,18 +22,18 @@ type drbdLab struct {
 const (
 	drbdDev  = "/dev/drbd1000"
 	lowerDev = "/dev/vg/web_00000"
-	day0     = "A0B0C0D0E0F01234"
+	day0UUID = "A0B0C0D0E0F01234"
 )
 
-// newDRBDLab returns a cluster with the given number of nodes, of which the first disks nodes are diskful.
-func newDRBDLab(t *testing.T, nodes, disks int) *drbdLab {
+// newDRBDLab returns a cluster with the given number of nodes. The first diskfulCount nodes are diskful.
+func newDRBDLab(t *testing.T, nodes, diskfulCount int) *drbdLab {
 	lab := &drbdLab{
-		t:       t,
-		net:     NewNetwork(),
-		disks:   disks,
-		options: "quorum off;",
-		fencing: "dont-care",
-		secret:  "c2VjcmV0",
+		t:            t,
+		net:          NewNetwork(),
+		diskfulCount: diskfulCount,
+		options:      "quorum off;",
+		fencing:      "dont-care",
+		secret:       "c2VjcmV0",
 	}
 	for i := range nodes {
 		m := NewMachine(fmt.Sprintf("n%d", i+1))
@@ -43,22 +43,22 @@ func newDRBDLab(t *testing.T, nodes, disks int) *drbdLab {
 		}
 		lab.m, lab.d = append(lab.m, m), append(lab.d, NewDRBD(m, lab.net))
 		mustRun(t, m, "mkdir", "-p", drbdDir)
-		if i < disks {
+		if i < diskfulCount {
 			wantExit(t, 0, runLVM(t, m, "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
 		}
 	}
 	return lab
 }
 
-// file returns the resource file for node i with the given shared secret.
-func (l *drbdLab) file(i int, secret string) string {
+// resourceFile returns the resource file for node i with the given shared secret.
+func (l *drbdLab) resourceFile(i int, secret string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# a comment with { and ;\nresource \"web\" {\n    options { %s }\n    net {\n"+
 		"        fencing %s;\n"+
 		"        cram-hmac-alg sha1;\n        shared-secret \"%s\";\n    }\n", l.options, l.fencing, secret)
 	for j := range l.m {
 		disk := "none"
-		if j < l.disks {
+		if j < l.diskfulCount {
 			disk = `"` + lowerDev + `"`
 		}
 		fmt.Fprintf(&b, "    on \"n%d\" {\n        volume 0 {\n            disk %s;\n"+
@@ -67,7 +67,7 @@ func (l *drbdLab) file(i int, secret string) string {
 			j+1, disk, j)
 	}
 	for j := range l.m {
-		if j != i && (i < l.disks || j < l.disks) {
+		if j != i && (i < l.diskfulCount || j < l.diskfulCount) {
 			fmt.Fprintf(&b, "    connection {\n        host \"n%d\" address ipv4 10.0.0.%d:7000;\n"+
 				"        host \"n%d\" address ipv4 10.0.0.%d:7000;\n    }\n", i+1, i+1, j+1, j+1)
 		}
@@ -79,36 +79,37 @@ func (l *drbdLab) writeConfig(i int, secret string) {
 	l.t.Helper()
 	if err := l.m[i].WriteFile(bg, hostio.File{
 		Path: drbdDir + "web.res",
-		Data: []byte(l.file(i, secret)),
+		Data: []byte(l.resourceFile(i, secret)),
 	}); err != nil {
 		l.t.Fatal(err)
 	}
 }
 
-// setup creates the metadata. The first node provides the initial data. If skip is set, the other nodes skip
-// the initial sync.
-func (l *drbdLab) setup(skip bool) {
+// createMetadata creates the metadata. The first node provides the initial data. If skipInitialSync is set,
+// the other nodes get the day-0 UUID, the generation that all replicas of a new volume share, and start as
+// UpToDate.
+func (l *drbdLab) createMetadata(skipInitialSync bool) {
 	l.t.Helper()
-	for i := range l.disks {
+	for i := range l.diskfulCount {
 		meta := func(args ...string) {
 			mustRun(l.t, l.m[i], append([]string{"drbdmeta", "--force"}, args...)...)
 		}
 		meta("1000", "v09", lowerDev, "internal", "create-md", "7")
-		set := func(id int, arg string) {
+		setGI := func(id int, arg string) {
 			meta("--node-id", fmt.Sprint(id), "1000", "v09", lowerDev, "internal", "set-gi", arg)
 		}
 		if i == 0 {
 			for id := 1; id < 32; id++ {
-				set(id, ":"+day0+"::::")
+				setGI(id, ":"+day0UUID+"::::")
 			}
-			set(0, "1122334455667788:"+day0+":::1:1")
-		} else if skip {
-			set(i, day0+"::::1:1")
+			setGI(0, "1122334455667788:"+day0UUID+":::1:1")
+		} else if skipInitialSync {
+			setGI(i, day0UUID+"::::1:1")
 		}
 	}
 }
 
-func (l *drbdLab) adjust() {
+func (l *drbdLab) adjustAll() {
 	l.t.Helper()
 	for i := range l.m {
 		l.writeConfig(i, l.secret)
@@ -120,7 +121,7 @@ func (l *drbdLab) adjust() {
 func (l *drbdLab) state(i int) string {
 	l.t.Helper()
 	var out string
-	l.d[i].m.do(func() {
+	l.d[i].m.withLock(func() {
 		r := l.d[i].res["web"]
 		if r == nil {
 			out = "down"
@@ -145,7 +146,7 @@ func (l *drbdLab) wantStates(states ...string) {
 
 func (l *drbdLab) writeData(i int, value string) {
 	l.t.Helper()
-	if err := l.m[i].SetMark(drbdDev, MarkData, value); err != nil {
+	if err := l.m[i].WriteContent(drbdDev, KeyUserData, value); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -153,13 +154,13 @@ func (l *drbdLab) writeData(i int, value string) {
 func (l *drbdLab) wantOnDisk(want ...string) {
 	l.t.Helper()
 	for i, w := range want {
-		if got := l.m[i].Mark(lowerDev, MarkData); got != w {
+		if got := l.m[i].ReadContent(lowerDev, KeyUserData); got != w {
 			l.t.Errorf("n%d has %q on its disk, want %q", i+1, got, w)
 		}
 	}
 }
 
 const (
-	bothUp         = "UpToDate Secondary Connected:Established:UpToDate"
-	disconnectedUp = "UpToDate Secondary Connecting:Off:DUnknown"
+	connectedUpToDate    = "UpToDate Secondary Connected:Established:UpToDate"
+	disconnectedUpToDate = "UpToDate Secondary Connecting:Off:DUnknown"
 )

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// markDRBD is the mark for DRBD's metadata. Its value is a JSON-encoded drbdMD.
-const markDRBD = "drbd-md"
+// keyDRBD is the content key of DRBD's metadata. Its value is a JSON-encoded drbdMD.
+const keyDRBD = "drbd-md"
 
 // drbdJustCreated is the current UUID of unused metadata.
 const drbdJustCreated = 4
 
 // noPeer is the key in drbdMD.Dirty for the bitmaps that are not assigned to a peer yet. They track all
-// writes since day 0.
+// writes since the volume was created.
 const noPeer = -1
 
 // drbdMD is DRBD's metadata on a device.
@@ -31,20 +31,22 @@ type drbdMD struct {
 	// Bitmap maps node IDs to bitmap UUIDs, and Slots maps them to bitmap indexes.
 	Bitmap map[int]uint64
 	Slots  map[int]int
-	// Dirty holds the out-of-sync marks by node ID. Full is set for peers that need a full sync.
-	Dirty map[int]map[string]bool
-	Full  map[int]bool
-	// Seen holds the peers that were ever connected with a disk, and Exists the peers that were connected
-	// without a disk.
-	Seen, Exists                                           map[int]bool
+	// Dirty is the out-of-sync bitmap: for each node ID, the content keys that the peer has missed.
+	// NeedsFullSync is set for peers that must receive all data.
+	Dirty         map[int]map[string]bool
+	NeedsFullSync map[int]bool `json:"Full"`
+	// SeenDiskful holds the peers that were ever connected with a disk. KnownNodes holds the peers that were
+	// connected without a disk, or that are known from another node's metadata.
+	SeenDiskful                                            map[int]bool `json:"Seen"`
+	KnownNodes                                             map[int]bool `json:"Exists"`
 	Consistent, UpToDate, Primary, CrashedPrimary, Unclean bool
 	// AgreedKiB is the size that the peers agreed on.
 	AgreedKiB int64
 	// DeviceBytes is the size that the device had when the internal metadata was placed at its end.
 	DeviceBytes int64
 	// FormerEndKiB is where the internal metadata ended before it was moved to the end of a grown device. The
-	// old metadata differs on every node, and becomes data when the volume grows over it. DiffersAtKiB is the
-	// offset at which this happened without a resync, or 0.
+	// old metadata differs on every node, and becomes part of the data area when the volume grows over it.
+	// DiffersAtKiB is the offset from which the volume grew over it without a resync, or 0.
 	FormerEndKiB int64 `json:",omitempty"`
 	DiffersAtKiB int64 `json:",omitempty"`
 }
@@ -74,12 +76,12 @@ func (d *drbdMD) netKiB(deviceBytes int64, internal bool) int64 {
 }
 
 func readMD(d *Device) *drbdMD {
-	text := d.content().Get(markDRBD)
+	text := d.content().Get(keyDRBD)
 	md := &drbdMD{}
 	if text == "" || json.Unmarshal([]byte(text), md) != nil {
 		return nil
 	}
-	for _, m := range []*map[int]bool{&md.Full, &md.Seen, &md.Exists} {
+	for _, m := range []*map[int]bool{&md.NeedsFullSync, &md.SeenDiskful, &md.KnownNodes} {
 		if *m == nil {
 			*m = map[int]bool{}
 		}
@@ -91,12 +93,12 @@ func readMD(d *Device) *drbdMD {
 func writeMD(d *Device, md *drbdMD) bool {
 	text, err := json.Marshal(md)
 	if err != nil {
-		panic(fmt.Sprintf("sim: DRBD metadata: %v", err))
+		panic(fmt.Sprintf("sim: cannot encode the DRBD metadata: %v", err))
 	}
-	if d.content().Get(markDRBD) == string(text) {
+	if d.content().Get(keyDRBD) == string(text) {
 		return false
 	}
-	d.content().Set(markDRBD, string(text))
+	d.content().Set(keyDRBD, string(text))
 	return true
 }
 
@@ -132,10 +134,10 @@ func (d *drbdMD) allocSlot(id int) bool {
 		}
 		d.Slots[id] = i
 		d.Dirty[id] = map[string]bool{}
-		for mark := range d.Dirty[noPeer] {
-			d.Dirty[id][mark] = true
+		for key := range d.Dirty[noPeer] {
+			d.Dirty[id][key] = true
 		}
-		d.Full[id] = d.Current == drbdJustCreated
+		d.NeedsFullSync[id] = d.Current == drbdJustCreated
 		return true
 	}
 	return false
@@ -144,13 +146,13 @@ func (d *drbdMD) allocSlot(id int) bool {
 // learnNodes copies the set of known nodes from a peer's metadata, as the kernel does in every UUID exchange.
 // A peer that has not forgotten a removed node therefore reintroduces it.
 func (d *drbdMD) learnNodes(peer *drbdMD, self int) {
-	known := maps.Clone(peer.Exists)
+	known := maps.Clone(peer.KnownNodes)
 	for id := range peer.Slots {
 		known[id] = true
 	}
 	for id := range known {
 		if _, has := d.Slots[id]; known[id] && !has && id != self {
-			d.Exists[id] = true
+			d.KnownNodes[id] = true
 		}
 	}
 }
@@ -158,11 +160,11 @@ func (d *drbdMD) learnNodes(peer *drbdMD, self int) {
 // peerFlags returns the metadata flags for a peer: whether it had a disk, whether it exists, and whether it
 // has a bitmap.
 func (d *drbdMD) peerFlags(id int) (w uint32) {
-	_, slot := d.Slots[id]
+	_, hasSlot := d.Slots[id]
 	for _, f := range []struct {
 		on  bool
 		bit uint32
-	}{{d.Seen[id], 1 << 4}, {d.Exists[id], 1 << 16}, {slot, 1 << 31}} {
+	}{{d.SeenDiskful[id], 1 << 4}, {d.KnownNodes[id], 1 << 16}, {hasSlot, 1 << 31}} {
 		if f.on {
 			w |= f.bit
 		}
@@ -174,26 +176,26 @@ func (d *drbdMD) peerFlags(id int) (w uint32) {
 func (d *drbdMD) forget(id int) {
 	delete(d.Slots, id)
 	delete(d.Dirty, id)
-	delete(d.Full, id)
-	delete(d.Seen, id)
-	delete(d.Exists, id)
+	delete(d.NeedsFullSync, id)
+	delete(d.SeenDiskful, id)
+	delete(d.KnownNodes, id)
 	delete(d.Bitmap, id)
 }
 
-// dirty records a write that a peer has missed.
-func (d *drbdMD) dirty(id int, mark string) {
+// setOutOfSync records a write that a peer has missed.
+func (d *drbdMD) setOutOfSync(id int, key string) {
 	if d.Dirty[id] == nil {
 		d.Dirty[id] = map[string]bool{}
 	}
-	d.Dirty[id][mark] = true
+	d.Dirty[id][key] = true
 }
 
-// clean records that a peer is in sync.
-func (d *drbdMD) clean(id int) {
+// setInSync records that a peer is in sync.
+func (d *drbdMD) setInSync(id int) {
 	d.pushHistory(d.Bitmap[id])
 	d.Bitmap[id] = 0
 	d.Dirty[id] = map[string]bool{}
-	delete(d.Full, id)
+	delete(d.NeedsFullSync, id)
 }
 
 // syncDecision is the result of comparing the UUIDs of two nodes.
@@ -210,19 +212,20 @@ const (
 	unrelated
 )
 
-// missedEnd reports whether node b has received node a's generation from a third node without a knowing about
-// it. Node b may then be missing writes that a has tracked in its bitmap since.
-func missedEnd(x, y *drbdMD, a, b int) bool {
+// missedResyncEnd reports whether node b (with metadata y) has received the generation of node a (with
+// metadata x) through a third node, without node a being notified. Node a has kept tracking writes for node b
+// in its bitmap, and node b may be missing them.
+func missedResyncEnd(x, y *drbdMD, a, b int) bool {
 	bitmapUUID := x.Bitmap[b] &^ 1
 	tracking := bitmapUUID != 0 && bitmapUUID != x.Current&^1
-	outOfSync := x.Full[b] || len(x.Dirty[b]) > 0
+	outOfSync := x.NeedsFullSync[b] || len(x.Dirty[b]) > 0
 	return tracking && y.Bitmap[a] == 0 && outOfSync
 }
 
-// compareMD compares the data of node a with that of node b.
+// compareMD compares the metadata x of node a with the metadata y of node b.
 func compareMD(x, y *drbdMD, a, b int) syncDecision {
-	xs, ys := x.Current&^1, y.Current&^1
-	xb, yb := x.Bitmap[b]&^1, y.Bitmap[a]&^1
+	xCurrent, yCurrent := x.Current&^1, y.Current&^1
+	xBitmap, yBitmap := x.Bitmap[b]&^1, y.Bitmap[a]&^1
 	isAncestor := func(u uint64, in *drbdMD) bool {
 		if slices.Contains(in.History, u) {
 			return true
@@ -235,27 +238,27 @@ func compareMD(x, y *drbdMD, a, b int) syncDecision {
 		return false
 	}
 	switch {
-	case xs == drbdJustCreated && ys == drbdJustCreated:
+	case xCurrent == drbdJustCreated && yCurrent == drbdJustCreated:
 		return inSync
-	case xs == drbdJustCreated:
+	case xCurrent == drbdJustCreated:
 		return targetFull
-	case ys == drbdJustCreated:
+	case yCurrent == drbdJustCreated:
 		return sourceFull
-	case xs == ys && missedEnd(x, y, a, b):
+	case xCurrent == yCurrent && missedResyncEnd(x, y, a, b):
 		return sourceBitmap
-	case xs == ys && missedEnd(y, x, b, a):
+	case xCurrent == yCurrent && missedResyncEnd(y, x, b, a):
 		return targetBitmap
-	case xs == ys:
+	case xCurrent == yCurrent:
 		return inSync
-	case xb == ys:
+	case xBitmap == yCurrent:
 		return sourceBitmap
-	case yb == xs:
+	case yBitmap == xCurrent:
 		return targetBitmap
-	case isAncestor(ys, x):
+	case isAncestor(yCurrent, x):
 		return sourceFull
-	case isAncestor(xs, y):
+	case isAncestor(xCurrent, y):
 		return targetFull
-	case xb != 0 && (xb == yb || isAncestor(xb, y)), yb != 0 && isAncestor(yb, x):
+	case xBitmap != 0 && (xBitmap == yBitmap || isAncestor(xBitmap, y)), yBitmap != 0 && isAncestor(yBitmap, x):
 		return splitBrain
 	}
 	return unrelated
@@ -266,7 +269,7 @@ func (d *drbdMD) giLine(id int, connected bool) string {
 	history := append(slices.Clone(d.History), 0, 0)
 	bit := map[bool]string{false: "0", true: "1"}
 	flags := []bool{d.Consistent, d.UpToDate, d.Primary, d.CrashedPrimary, !d.Unclean, false, false, connected, false,
-		false, false, d.Seen[id]}
+		false, false, d.SeenDiskful[id]}
 	var line strings.Builder
 	fmt.Fprintf(&line, "%016X:%016X:%016X:%016X", d.currentWithRole(), d.Bitmap[id], history[0], history[1])
 	for _, f := range flags {

@@ -12,15 +12,15 @@ import (
 // Network connects machines so that their DRBD resources can reach each other. All machines of a network
 // share one lock, so a machine must join before it is used.
 //
-// The effects of a command, a write or a network cut reach all nodes immediately: connections come up or go
-// down, and resyncs run to completion unless HoldResync pauses them.
+// The effects of a command, a write or a network partition reach all nodes immediately: connections come up
+// or go down, and resyncs run to completion unless HoldResync pauses them.
 type Network struct {
-	mu        sync.Mutex
-	nodes     map[string]*DRBD
-	cut       map[[2]string]bool
-	deadAddrs map[string]bool
-	hold      bool
-	uuids     uint64
+	mu          sync.Mutex
+	nodes       map[string]*DRBD
+	cut         map[[2]string]bool
+	deadAddrs   map[string]bool
+	resyncsHeld bool
+	uuidCount   uint64
 }
 
 // NewNetwork returns a network without machines.
@@ -28,10 +28,10 @@ func NewNetwork() *Network {
 	return &Network{nodes: map[string]*DRBD{}, cut: map[[2]string]bool{}, deadAddrs: map[string]bool{}}
 }
 
-// pair returns the order-independent key for the connection between two machines.
-func pair(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
+// pairKey returns the order-independent key for the connection between two machines.
+func pairKey(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
-// change runs f with the lock held and then lets the nodes settle.
+// change runs f with the lock held and then calls settle.
 func (n *Network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -40,23 +40,23 @@ func (n *Network) change(f func()) {
 }
 
 // Cut breaks the connection between two machines until Heal is called.
-func (n *Network) Cut(a, b string) { n.change(func() { n.cut[pair(a, b)] = true }) }
+func (n *Network) Cut(a, b string) { n.change(func() { n.cut[pairKey(a, b)] = true }) }
 
 // Heal undoes Cut.
-func (n *Network) Heal(a, b string) { n.change(func() { delete(n.cut, pair(a, b)) }) }
+func (n *Network) Heal(a, b string) { n.change(func() { delete(n.cut, pairKey(a, b)) }) }
 
 // Isolate cuts a machine off from all other machines.
 func (n *Network) Isolate(name string) {
 	n.change(func() {
 		for other := range n.nodes {
 			if other != name {
-				n.cut[pair(name, other)] = true
+				n.cut[pairKey(name, other)] = true
 			}
 		}
 	})
 }
 
-// HealAll undoes all cuts.
+// HealAll undoes all calls of Cut, Isolate and CutAddress.
 func (n *Network) HealAll() { n.change(func() { clear(n.cut); clear(n.deadAddrs) }) }
 
 // CutAddress makes one address, such as ipv4:10.0.0.1:7000, unreachable. It simulates the failure of one of
@@ -64,27 +64,27 @@ func (n *Network) HealAll() { n.change(func() { clear(n.cut); clear(n.deadAddrs)
 func (n *Network) CutAddress(addr string) { n.change(func() { n.deadAddrs[addr] = true }) }
 
 // HoldResync controls whether resyncs are paused until FinishResync is called.
-func (n *Network) HoldResync(hold bool) { n.change(func() { n.hold = hold }) }
+func (n *Network) HoldResync(hold bool) { n.change(func() { n.resyncsHeld = hold }) }
 
 // FinishResync completes all running resyncs and the resyncs that were waiting for them.
 func (n *Network) FinishResync() {
 	n.change(func() {
-		hold := n.hold
-		n.hold = false
+		hold := n.resyncsHeld
+		n.resyncsHeld = false
 		n.settle()
-		n.hold = hold
+		n.resyncsHeld = hold
 	})
 }
 
 // newUUID returns a new unique generation UUID.
 func (n *Network) newUUID() uint64 {
-	n.uuids++
-	sum := sha256.Sum256(fmt.Appendf(nil, "generation %d", n.uuids))
+	n.uuidCount++
+	sum := sha256.Sum256(fmt.Appendf(nil, "generation %d", n.uuidCount))
 	return binary.BigEndian.Uint64(sum[:]) &^ 1
 }
 
-// sorted returns all nodes sorted by name.
-func (n *Network) sorted() (out []*DRBD) {
+// sortedNodes returns all nodes sorted by name.
+func (n *Network) sortedNodes() (out []*DRBD) {
 	for _, name := range slices.Sorted(maps.Keys(n.nodes)) {
 		out = append(out, n.nodes[name])
 	}
@@ -93,8 +93,8 @@ func (n *Network) sorted() (out []*DRBD) {
 
 // links returns all connections in a deterministic order.
 func (n *Network) links() (out []*drbdLink) {
-	for _, d := range n.sorted() {
-		for _, r := range d.sorted() {
+	for _, d := range n.sortedNodes() {
+		for _, r := range d.sortedResources() {
 			out = append(out, r.sortedLinks()...)
 		}
 	}
@@ -107,56 +107,56 @@ func (n *Network) settle() {
 		changed := false
 		n.updateExposed()
 		for _, l := range n.links() {
-			changed = l.checkPeer() || changed
+			changed = l.dropIfUnreachable() || changed
 		}
 		for _, l := range n.links() {
 			changed = l.tryConnect() || changed
 		}
 		for _, l := range n.links() {
-			changed = l.progress() || changed
+			changed = l.advanceResync() || changed
 		}
-		for _, d := range n.sorted() {
-			for _, r := range d.sorted() {
+		for _, d := range n.sortedNodes() {
+			for _, r := range d.sortedResources() {
 				changed = r.refresh() || changed
 			}
 		}
 		if !changed {
-			n.finish()
+			n.saveAndEmit()
 			return
 		}
 	}
 	panic("sim: DRBD does not settle")
 }
 
-// finish writes the metadata and emits the events of all nodes.
-func (n *Network) finish() {
-	for _, d := range n.sorted() {
-		for _, r := range d.sorted() {
+// saveAndEmit writes the metadata and emits the events of all nodes.
+func (n *Network) saveAndEmit() {
+	for _, d := range n.sortedNodes() {
+		for _, r := range d.sortedResources() {
 			for _, v := range r.sortedVols() {
-				v.save()
+				v.saveMetadata()
 			}
 		}
 		d.emitEvents()
 	}
 }
 
-// checkPeer drops a connection whose other end has disappeared. It reports whether it did.
-func (l *drbdLink) checkPeer() bool {
+// dropIfUnreachable drops a connection whose other end is no longer reachable. It reports whether it did.
+func (l *drbdLink) dropIfUnreachable() bool {
 	if l.state != linkConnected {
 		return false
 	}
-	o := l.other()
-	if o != nil && o.state == linkConnected && l.path(o) >= 0 {
-		l.established = l.path(o)
+	o := l.peerEnd()
+	if o != nil && o.state == linkConnected && l.usablePath(o) >= 0 {
+		l.established = l.usablePath(o)
 		return false
 	}
-	l.lose(linkConnecting)
-	l.res.outdateWeak()
+	l.drop(linkConnecting)
+	l.res.outdateIfWeak()
 	return true
 }
 
-// lose closes a connection and stops its replication.
-func (l *drbdLink) lose(state string) {
+// drop closes a connection, leaves it in the given state and stops its replication.
+func (l *drbdLink) drop(state string) {
 	l.state, l.established = state, -1
 	for _, p := range l.vols {
 		p.repl, p.older = replOff, false
@@ -167,10 +167,10 @@ func (l *drbdLink) lose(state string) {
 	l.res.unstall()
 }
 
-// path returns the index of the first reachable path that is configured on both ends, or -1.
-func (l *drbdLink) path(o *drbdLink) int {
+// usablePath returns the index of the first reachable path that is configured on both ends, or -1.
+func (l *drbdLink) usablePath(o *drbdLink) int {
 	n := l.res.d.net
-	if n.cut[pair(l.res.d.m.name, o.res.d.m.name)] {
+	if n.cut[pairKey(l.res.d.m.name, o.res.d.m.name)] {
 		return -1
 	}
 	for i, p := range l.paths {
@@ -183,9 +183,9 @@ func (l *drbdLink) path(o *drbdLink) int {
 
 // tryConnect establishes a connection if both ends are Connecting. It reports whether the state changed.
 func (l *drbdLink) tryConnect() bool {
-	o := l.other()
+	o := l.peerEnd()
 	bothConnecting := l.state == linkConnecting && o != nil && o.state == linkConnecting
-	if !bothConnecting || l.path(o) < 0 {
+	if !bothConnecting || l.usablePath(o) < 0 {
 		return false
 	}
 	a, b := l.res, o.res
@@ -194,34 +194,34 @@ func (l *drbdLink) tryConnect() bool {
 	authenticated := same("shared-secret") && same("cram-hmac-alg")
 	idsMatch := o.peerID == a.nodeID && l.peerID == b.nodeID
 	allowed := authenticated && idsMatch && !twoPrimaries
-	if !allowed || !l.compatible(o) {
-		l.lose(linkStandAlone)
-		o.lose(linkStandAlone)
+	if !allowed || !l.isCompatible(o) {
+		l.drop(linkStandAlone)
+		o.drop(linkStandAlone)
 		return true
 	}
 	if connect, retry := l.checkExposedBothWays(o); !connect {
 		if !retry {
-			l.lose(linkStandAlone)
-			o.lose(linkStandAlone)
+			l.drop(linkStandAlone)
+			o.drop(linkStandAlone)
 		}
 		return !retry
 	}
 	l.state, o.state = linkConnected, linkConnected
-	l.established, o.established = l.path(o), o.path(l)
+	l.established, o.established = l.usablePath(o), o.usablePath(l)
 	for nr := range l.vols {
 		l.syncWithDisklessPrimary(nr)
 		o.syncWithDisklessPrimary(nr)
 		l.negotiate(o, nr)
 	}
-	l.discard, o.discard = false, false
-	for _, w := range a.cluster() {
-		w.outdateWeak()
+	l.discardMyData, o.discardMyData = false, false
+	for _, w := range a.partition() {
+		w.outdateIfWeak()
 	}
 	return true
 }
 
-// compatible reports whether the volumes of two nodes can be connected at all.
-func (l *drbdLink) compatible(o *drbdLink) bool {
+// isCompatible reports whether the volumes of two nodes can be connected at all.
+func (l *drbdLink) isCompatible(o *drbdLink) bool {
 	for nr, v := range l.res.vols {
 		w := o.res.vols[nr]
 		if l.hasUnexpectedDisk(o, nr) || o.hasUnexpectedDisk(l, nr) {
@@ -231,7 +231,7 @@ func (l *drbdLink) compatible(o *drbdLink) bool {
 			continue
 		}
 		if c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); (c == splitBrain || c == unrelated) &&
-			l.discard == o.discard {
+			l.discardMyData == o.discardMyData {
 			return false
 		}
 		if !v.agreeOnSize(w) {
@@ -256,7 +256,7 @@ func (v *drbdVol) agreeOnSize(w *drbdVol) bool {
 	}
 	switch {
 	case small.sizeKiB == large.sizeKiB:
-	case len(large.md.Seen) == 0 && large.res.role() != rolePrimary:
+	case len(large.md.SeenDiskful) == 0 && large.res.role() != rolePrimary:
 		large.setSize(small.sizeKiB)
 	case small.maxSizeKiB() >= large.sizeKiB:
 		small.setSize(large.sizeKiB)
@@ -279,15 +279,15 @@ func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 	p.client, q.client = w.client, v.client
 	for _, side := range []struct{ local, remote *drbdVol }{{v, w}, {w, v}} {
 		if side.local.md != nil && side.remote.md == nil {
-			side.local.md.Exists[side.remote.res.nodeID] = true
+			side.local.md.KnownNodes[side.remote.res.nodeID] = true
 		}
 	}
 	stalled := v.stalled || w.stalled
 	if v.md == nil || w.md == nil || stalled {
 		return
 	}
-	v.md.Seen[o.res.nodeID], w.md.Seen[l.res.nodeID] = true, true
-	l.exchange(o, nr)
+	v.md.SeenDiskful[o.res.nodeID], w.md.SeenDiskful[l.res.nodeID] = true, true
+	l.exchangeKnownNodes(o, nr)
 	switch c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); c {
 	case inSync:
 		l.connectSameGeneration(o, nr)
@@ -296,7 +296,7 @@ func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 	case targetBitmap, targetFull:
 		o.startSync(l, nr, c == targetFull)
 	default:
-		if l.discard {
+		if l.discardMyData {
 			o.startSync(l, nr, true)
 		} else {
 			l.startSync(o, nr, true)
@@ -304,8 +304,8 @@ func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 	}
 }
 
-// exchange makes two disks exchange the sets of nodes that they know.
-func (l *drbdLink) exchange(o *drbdLink, nr int) {
+// exchangeKnownNodes makes two disks exchange the sets of nodes that they know.
+func (l *drbdLink) exchangeKnownNodes(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	if v.md != nil && w.md != nil {
 		v.md.learnNodes(w.md, l.res.nodeID)
@@ -319,22 +319,22 @@ func (l *drbdLink) connectSameGeneration(o *drbdLink, nr int) {
 	switch {
 	case v.disk == diskInconsistent && w.disk == diskInconsistent:
 	case w.disk == diskInconsistent:
-		l.startSync(o, nr, w.md.Full[l.res.nodeID])
+		l.startSync(o, nr, w.md.NeedsFullSync[l.res.nodeID])
 	case v.disk == diskInconsistent:
-		o.startSync(l, nr, v.md.Full[o.res.nodeID])
+		o.startSync(l, nr, v.md.NeedsFullSync[o.res.nodeID])
 	default:
 		if v.disk != w.disk && v.disk != diskUpToDate && w.disk != diskUpToDate {
 			return
 		}
-		if v.stuckConsistent() || w.stuckConsistent() {
+		if v.isStuckConsistent() || w.isStuckConsistent() {
 			return
 		}
 		if v.disk == diskConsistent || v.disk != w.disk {
 			v.setDisk(diskUpToDate)
 			w.setDisk(diskUpToDate)
 		}
-		v.md.clean(o.res.nodeID)
-		w.md.clean(l.res.nodeID)
+		v.md.setInSync(o.res.nodeID)
+		w.md.setInSync(l.res.nodeID)
 	}
 }
 
@@ -348,7 +348,7 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 		v.setDisk(diskUpToDate)
 	}
 	if full {
-		v.md.Full[o.res.nodeID] = true
+		v.md.NeedsFullSync[o.res.nodeID] = true
 	}
 	l.logf(nr, "Began resync as SyncSource")
 	o.logf(nr, "Began resync as SyncTarget")
@@ -357,7 +357,7 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	l.vols[nr].repl, o.vols[nr].repl = replSyncSource, replSyncTarget
 	for _, other := range o.res.links {
 		if other != o && other.vols[nr] != nil && other.vols[nr].repl == replSyncTarget {
-			l.vols[nr].repl, o.vols[nr].repl = pausedSource, pausedTarget
+			l.vols[nr].repl, o.vols[nr].repl = replPausedSource, replPausedTarget
 			return
 		}
 	}
@@ -367,15 +367,15 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 // the peer's or the peer has no data. The target then becomes Outdated too.
 func (v *drbdVol) canBeSource() bool {
 	if v.disk == diskConsistent {
-		return !v.stuckConsistent()
+		return !v.isStuckConsistent()
 	}
 	return v.disk == diskUpToDate || v.disk == diskOutdated
 }
 
-// progress finishes a resync whose target is l's node and resumes waiting resyncs. It reports whether the
-// state changed.
-func (l *drbdLink) progress() bool {
-	o := l.other()
+// advanceResync finishes a resync whose target is l's node and resumes waiting resyncs. It reports whether
+// the state changed.
+func (l *drbdLink) advanceResync() bool {
+	o := l.peerEnd()
 	if l.state != linkConnected || o == nil {
 		return false
 	}
@@ -387,10 +387,10 @@ func (l *drbdLink) progress() bool {
 		}
 		onlyOneUpToDate := (v.disk == diskUpToDate) != (w.disk == diskUpToDate)
 		switch {
-		case p.repl == pausedTarget && l.res.noActiveResync(nr):
+		case p.repl == replPausedTarget && l.res.noActiveResync(nr):
 			// The resync that this one was waiting for has been aborted.
-			changed = l.resume(o, nr) || changed
-		case p.repl == replSyncTarget && (!l.res.d.net.hold || o.outOfSyncKiB(nr) == 0):
+			changed = l.resumeResync(o, nr) || changed
+		case p.repl == replSyncTarget && (!l.res.d.net.resyncsHeld || o.outOfSyncKiB(nr) == 0):
 			l.finishSync(o, nr)
 			changed = true
 		case p.repl == replEstablished && o.vols[nr].repl != replBitmapSource && onlyOneUpToDate:
@@ -401,14 +401,14 @@ func (l *drbdLink) progress() bool {
 	return changed
 }
 
-// resume continues a resync that was waiting for another resync.
-func (l *drbdLink) resume(o *drbdLink, nr int) bool {
-	if p := l.vols[nr]; p == nil || p.repl != pausedTarget {
+// resumeResync continues a resync that was waiting for another resync.
+func (l *drbdLink) resumeResync(o *drbdLink, nr int) bool {
+	if p := l.vols[nr]; p == nil || p.repl != replPausedTarget {
 		return false
 	}
 	l.vols[nr].repl, o.vols[nr].repl = replEstablished, replEstablished
 	l.negotiate(o, nr)
-	return l.vols[nr].repl != pausedTarget
+	return l.vols[nr].repl != replPausedTarget
 }
 
 // noActiveResync reports whether the volume is not the target of any running resync.
@@ -426,22 +426,22 @@ func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	self, src := l.res.nodeID, o.res.nodeID
 	from, to := w.lowerContent(), v.lowerContent()
-	marks := maps.Clone(w.md.Dirty[self])
-	if marks == nil {
-		marks = map[string]bool{}
+	keys := maps.Clone(w.md.Dirty[self])
+	if keys == nil {
+		keys = map[string]bool{}
 	}
-	maps.Copy(marks, v.md.Dirty[src])
-	if w.md.Full[self] || v.md.Full[src] {
-		for mark := range from.all() {
-			marks[mark] = true
+	maps.Copy(keys, v.md.Dirty[src])
+	if w.md.NeedsFullSync[self] || v.md.NeedsFullSync[src] {
+		for key := range from.all() {
+			keys[key] = true
 		}
-		for mark := range to.all() {
-			marks[mark] = true
+		for key := range to.all() {
+			keys[key] = true
 		}
 	}
-	for _, mark := range slices.Sorted(maps.Keys(marks)) {
-		if mark != markDRBD && from.Get(mark) != to.Get(mark) {
-			to.Set(mark, from.Get(mark))
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		if key != keyDRBD && from.Get(key) != to.Get(key) {
+			to.Set(key, from.Get(key))
 		}
 	}
 	v.md.pushHistory(v.md.Current)
@@ -454,30 +454,30 @@ func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 			continue
 		}
 		v.md.Bitmap[id] = w.md.Bitmap[id]
-		for mark := range w.md.Dirty[id] {
-			v.md.dirty(id, mark)
+		for key := range w.md.Dirty[id] {
+			v.md.setOutOfSync(id, key)
 		}
-		v.md.Full[id] = w.md.Full[id]
+		v.md.NeedsFullSync[id] = w.md.NeedsFullSync[id]
 	}
-	v.md.clean(src)
-	w.md.clean(self)
+	v.md.setInSync(src)
+	w.md.setInSync(self)
 	v.setDisk(w.disk)
-	l.exchange(o, nr)
+	l.exchangeKnownNodes(o, nr)
 	// This resync must be finished before the waiting resyncs resume.
 	l.vols[nr].repl, o.vols[nr].repl = replEstablished, replEstablished
 	for _, other := range l.res.links {
-		q := other.other()
+		q := other.peerEnd()
 		isThirdNode := other != l && q != nil && q.vols[nr] != nil
-		if isThirdNode && !other.resume(q, nr) {
+		if isThirdNode && !other.resumeResync(q, nr) {
 			other.offerResync(q, nr)
 		}
 	}
-	l.res.announceSynced(nr, l.res.nodeID)
-	o.res.announceSynced(nr, l.res.nodeID)
+	l.res.notifyPeersOfSync(nr, l.res.nodeID)
+	o.res.notifyPeersOfSync(nr, l.res.nodeID)
 }
 
 // offerResync compares the data with a third node again after a resync has changed the local disk. The kernel
-// offers a resync to all its peers when a resync has made it UpToDate.
+// offers a resync to all its peers when a resync has made the local disk UpToDate.
 func (l *drbdLink) offerResync(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	established := l.state == linkConnected && l.vols[nr] != nil && l.vols[nr].repl == replEstablished
@@ -490,9 +490,9 @@ func (l *drbdLink) offerResync(o *drbdLink, nr int) {
 	}
 }
 
-// announceSynced notifies the connected nodes that node id is now in sync, so that they can clear their
+// notifyPeersOfSync notifies the connected nodes that node id is now in sync, so that they can clear their
 // bitmap for it.
-func (r *drbdRes) announceSynced(nr, id int) {
+func (r *drbdRes) notifyPeersOfSync(nr, id int) {
 	v := r.vols[nr]
 	for _, l := range r.links {
 		p := l.peer()
@@ -501,9 +501,9 @@ func (r *drbdRes) announceSynced(nr, id int) {
 		}
 		w := p.vols[nr]
 		knownInSync := r.nodeID == id || v.md.Bitmap[id] == 0
-		if w.current() == v.current() && w.md.Bitmap[id] != 0 && knownInSync {
-			w.md.clean(id)
-			w.save()
+		if w.currentUUID() == v.currentUUID() && w.md.Bitmap[id] != 0 && knownInSync {
+			w.md.setInSync(id)
+			w.saveMetadata()
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 // addPaths adds paths to a connection. If a path is refused, the connection is left StandAlone, because
 // drbdadm disconnects it before it replaces the last path.
 func (l *drbdLink) addPaths(paths ...drbdPath) *hostio.Result {
-	defer l.res.d.m.changed()
+	defer l.res.d.m.noteChange()
 	for _, p := range paths {
 		if reason := l.res.pathConflict(p); reason != "" {
-			l.lose(linkStandAlone)
+			l.drop(linkStandAlone)
 			f := fail(10, "%s: Failure: %s", l.res.name, reason)
 			return &f
 		}
@@ -24,7 +24,7 @@ func (l *drbdLink) addPaths(paths ...drbdPath) *hostio.Result {
 // pathConflict returns the kernel's reason for refusing a path, or "". Resources can share neither a local
 // nor a remote endpoint.
 func (r *drbdRes) pathConflict(p drbdPath) string {
-	for _, other := range r.d.sorted() {
+	for _, other := range r.d.sortedResources() {
 		if other == r {
 			continue
 		}

@@ -7,27 +7,28 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestDRBDLaterNode checks that a node that is added later with the day-0 UUID receives only the data written
-// since day 0.
-func TestDRBDLaterNode(t *testing.T) {
+// TestDRBDNodeAddedLater checks that a node that is added later with the day-0 UUID receives only the data
+// that was written through DRBD since the volume was created.
+func TestDRBDNodeAddedLater(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
-	lab.adjust()
-	if err := lab.m[0].SetMark(lowerDev, "old", "garbage"); err != nil {
+	lab.createMetadata(true)
+	lab.adjustAll()
+	if err := lab.m[0].WriteContent(lowerDev, "old", "garbage"); err != nil {
 		t.Fatal(err)
 	}
 	lab.writeData(0, "one")
-	lab.disks = 3
+	lab.diskfulCount = 3
 	wantExit(t, 0, runLVM(t, lab.m[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
-	for _, argv := range [][]string{{"create-md", "7"}, {"set-gi", day0 + "::::1:1"}} {
+	for _, argv := range [][]string{{"create-md", "7"}, {"set-gi", day0UUID + "::::1:1"}} {
 		mustRun(t, lab.m[2],
 			append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
 	}
-	lab.adjust()
-	lab.wantStates(bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate",
-		bothUp+" Connected:Established:UpToDate")
+	lab.adjustAll()
+	lab.wantStates(connectedUpToDate+" Connected:Established:UpToDate",
+		connectedUpToDate+" Connected:Established:UpToDate",
+		connectedUpToDate+" Connected:Established:UpToDate")
 	lab.wantOnDisk("one", "one", "one")
-	if got := lab.m[2].Mark(lowerDev, "old"); got != "" {
+	if got := lab.m[2].ReadContent(lowerDev, "old"); got != "" {
 		t.Errorf("the resync copied data that was not written through DRBD: %q", got)
 	}
 }
@@ -38,11 +39,11 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		lab := newDRBDLab(t, 3, 3)
 		lab.options = "quorum majority; on-no-quorum io-error;"
-		lab.setup(true)
-		lab.adjust()
+		lab.createMetadata(true)
+		lab.adjustAll()
 		accepted := map[string]string{}
 		node := rapid.IntRange(0, 2)
-		up := func(i int) {
+		bringUp := func(i int) {
 			lab.m[i].Restart()
 			runLVM(t, lab.m[i], "lvchange", "--activate", "y", "vg/web_00000")
 			mustRun(t, lab.m[i], "drbdadm", "adjust", "web")
@@ -53,9 +54,9 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 			switch rapid.SampledFrom([]string{"write", "write", "cut", "heal", "isolate", "down", "power", "up",
 				"hold"}).Draw(rt, "what") {
 			case "write":
-				mark, value := fmt.Sprintf("m%d", j), fmt.Sprint(step)
-				if lab.m[i].SetMark(drbdDev, mark, value) == nil {
-					accepted[mark] = value
+				key, value := fmt.Sprintf("m%d", j), fmt.Sprint(step)
+				if lab.m[i].WriteContent(drbdDev, key, value) == nil {
+					accepted[key] = value
 				}
 			case "cut":
 				if i != j {
@@ -73,7 +74,7 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 				lab.m[i].PowerLoss(0)
 				lab.m[i].Restart()
 			case "up":
-				up(i)
+				bringUp(i)
 			case "hold":
 				lab.net.HoldResync(j == 0)
 			}
@@ -81,15 +82,15 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		lab.net.HoldResync(false)
 		lab.net.HealAll()
 		for i := range lab.m {
-			up(i)
+			bringUp(i)
 		}
 		for i := range lab.m {
-			if got, want := lab.state(i), bothUp+" Connected:Established:UpToDate"; got != want {
+			if got, want := lab.state(i), connectedUpToDate+" Connected:Established:UpToDate"; got != want {
 				rt.Fatalf("final state of n%d: %s", i+1, got)
 			}
-			for mark, value := range accepted {
-				if got := lab.m[i].Mark(lowerDev, mark); got != value {
-					rt.Fatalf("n%d has %s = %q, want the accepted write %q", i+1, mark, got, value)
+			for key, value := range accepted {
+				if got := lab.m[i].ReadContent(lowerDev, key); got != value {
+					rt.Fatalf("n%d has %s = %q, want the accepted write %q", i+1, key, got, value)
 				}
 			}
 		}

@@ -9,7 +9,7 @@ func (r *drbdRes) quorumEnabled() bool {
 	return r.options["quorum"] != "" && r.options["quorum"] != "off"
 }
 
-func (r *drbdRes) suspendedQuorum() bool {
+func (r *drbdRes) isSuspendedForQuorum() bool {
 	if r.role() != rolePrimary || !r.quorumEnabled() || r.options["on-no-quorum"] == "io-error" {
 		return false
 	}
@@ -23,9 +23,9 @@ func (r *drbdRes) suspendedQuorum() bool {
 
 // WriteError returns the result that a write to the open volume 0 of a resource would have now.
 func (d *DRBD) WriteError(resource string) (err error) {
-	d.m.do(func() {
+	d.m.withLock(func() {
 		if r := d.res[resource]; r != nil && r.vols[0] != nil {
-			err = r.vols[0].writable()
+			err = r.vols[0].checkWritable()
 		}
 	})
 	return err
@@ -33,34 +33,35 @@ func (d *DRBD) WriteError(resource string) (err error) {
 
 // hasQuorum counts votes as the kernel does. Diskful nodes vote. If exactly half of them are present and the
 // volume had quorum before, the diskless nodes break the tie. A connected peer that is configured with a disk
-// counts as present regardless of its disk state. A diskless node has quorum if a peer has both the data and
-// quorum.
+// counts as present regardless of its disk state. A diskless node also has quorum if it is connected to an
+// UpToDate peer that has quorum.
 func (v *drbdVol) hasQuorum() bool {
 	if !v.res.quorumEnabled() {
 		return true
 	}
-	n := v.votes()
+	n := v.countVotes()
 	switch q := v.res.options["quorum"]; q {
 	case "all":
-		return n.quorate || n.present == n.voters
+		return n.peerHasQuorum || n.present == n.voters
 	case "majority":
 		tied := n.voters > 0 && n.voters%2 == 0 && n.present == n.voters/2
 		keptByTiebreaker := tied && n.disklessPresent > n.diskless/2 && v.quorum
-		return n.quorate || n.present > n.voters/2 || keptByTiebreaker
+		return n.peerHasQuorum || n.present > n.voters/2 || keptByTiebreaker
 	default:
 		required, err := strconv.Atoi(q)
-		return err == nil && (n.quorate || n.present >= required)
+		return err == nil && (n.peerHasQuorum || n.present >= required)
 	}
 }
 
-// votes holds the counts that determine quorum.
-type votes struct {
+// voteCount holds the counts that determine quorum: the diskful nodes (voters) and the diskless nodes, and
+// how many of each are present.
+type voteCount struct {
 	voters, present           int
 	diskless, disklessPresent int
-	quorate                   bool
+	peerHasQuorum             bool
 }
 
-func (v *drbdVol) votes() (n votes) {
+func (v *drbdVol) countVotes() (n voteCount) {
 	selfDiskless := v.md == nil
 	switch {
 	case !selfDiskless:
@@ -77,12 +78,12 @@ func (v *drbdVol) votes() (n votes) {
 		}
 		disk := l.peerDisk(v.nr)
 		absentDiskless := !p.bitmap && disk == diskUnknown
-		if !selfDiskless && absentDiskless && !v.md.Exists[l.peerID] {
+		if !selfDiskless && absentDiskless && !v.md.KnownNodes[l.peerID] {
 			continue // A diskless node counts only after it has connected once.
 		}
 		n.addPeer(p.bitmap, selfDiskless, disk)
 		if selfDiskless && disk == diskUpToDate && l.peer().vols[v.nr].quorum {
-			n.quorate = true
+			n.peerHasQuorum = true
 		}
 	}
 	if !selfDiskless {
@@ -91,22 +92,22 @@ func (v *drbdVol) votes() (n votes) {
 	return n
 }
 
-// addUnconfigured adds the votes of peers that are not in the configuration. Peers that are in the metadata
-// count until they are forgotten.
-func (n *votes) addUnconfigured(v *drbdVol) {
-	known := maps.Clone(v.md.Exists)
+// addUnconfigured counts the peers that are in the metadata but not in the configuration. They count as
+// absent until forget-peer removes them.
+func (n *voteCount) addUnconfigured(v *drbdVol) {
+	known := maps.Clone(v.md.KnownNodes)
 	for id := range v.md.Slots {
 		known[id] = true
 	}
 	for id := range known {
 		if l := v.res.links[id]; id != v.res.nodeID && (l == nil || l.vols[v.nr] == nil) {
-			n.addPeer(v.md.Seen[id], false, diskUnknown)
+			n.addPeer(v.md.SeenDiskful[id], false, diskUnknown)
 		}
 	}
 }
 
 // addPeer adds the vote of one peer. diskful is whether the peer is configured with a disk.
-func (n *votes) addPeer(diskful, selfDiskless bool, disk string) {
+func (n *voteCount) addPeer(diskful, selfDiskless bool, disk string) {
 	connected := disk != diskUnknown
 	bothDiskless := connected && selfDiskless && disk == diskDiskless
 	switch {

@@ -13,12 +13,12 @@ import (
 func TestDRBDQuorum(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.options = "quorum majority; on-no-quorum io-error;"
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "one")
 	lab.net.Isolate("n2")
 	lab.writeData(0, "two")
-	if err := lab.m[1].SetMark(drbdDev, MarkData, "lost"); err == nil {
+	if err := lab.m[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
 	res := runCmd(t, lab.m[1], "drbdadm", "primary", "web")
@@ -30,12 +30,12 @@ func TestDRBDQuorum(t *testing.T) {
 
 	// With suspend-io, writes on a Primary that loses quorum are suspended.
 	lab.options = "quorum majority; on-no-quorum suspend-io;"
-	lab.adjust()
-	if err := lab.m[0].Hold(drbdDev); err != nil {
+	lab.adjustAll()
+	if err := lab.m[0].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
 	lab.net.Isolate("n1")
-	if err := lab.m[0].SetMark(drbdDev, MarkData, "held"); !errors.Is(err, ErrSuspended) {
+	if err := lab.m[0].WriteContent(drbdDev, KeyUserData, "held"); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a write without quorum: %v", err)
 	}
 	if got := mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got,
@@ -49,10 +49,10 @@ func TestDRBDQuorum(t *testing.T) {
 func TestDRBDUnconfiguredPeerHasVote(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	lab.options = "quorum majority; on-no-quorum io-error;"
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.net.Isolate("n2")
-	withoutPeers, _, _ := strings.Cut(lab.file(1, lab.secret), "    connection {")
+	withoutPeers, _, _ := strings.Cut(lab.resourceFile(1, lab.secret), "    connection {")
 	if err := lab.m[1].WriteFile(bg, hostio.File{
 		Path: drbdDir + "web.res",
 		Data: []byte(withoutPeers + "}\n"),
@@ -61,7 +61,7 @@ func TestDRBDUnconfiguredPeerHasVote(t *testing.T) {
 	}
 	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
 	lab.wantStates("UpToDate Secondary Connecting:Off:DUnknown", "UpToDate Secondary")
-	if err := lab.m[1].SetMark(drbdDev, MarkData, "lost"); err == nil {
+	if err := lab.m[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
 	mustRun(t, lab.m[1], "drbdsetup", "down", "web")

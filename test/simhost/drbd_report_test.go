@@ -11,8 +11,8 @@ import (
 
 func TestDRBDEvents(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.d[0].Events()
 	lab.net.Cut("n1", "n2")
 	got := lab.d[0].Events()
@@ -51,8 +51,8 @@ func keysOf(lines string) map[string]string {
 func TestDRBDMatchesRealOutput(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.options = "quorum majority; on-no-quorum suspend-io; auto-promote yes;"
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	for name, got := range map[string]string{
 		"status-tiebreaker-healthy.json": mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json",
 			"--verbose", "--statistics"),
@@ -61,7 +61,7 @@ func TestDRBDMatchesRealOutput(t *testing.T) {
 		"show-r1-two-paths.json": mustRun(t, lab.m[0], "drbdsetup", "show", "web", "--json"),
 	} {
 		var want, have []map[string]any
-		for data, to := range map[string]*[]map[string]any{string(sample(t, name)): &want, got: &have} {
+		for data, to := range map[string]*[]map[string]any{string(recordedOutput(t, name)): &want, got: &have} {
 			if err := json.Unmarshal([]byte(data), to); err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func TestDRBDMatchesRealOutput(t *testing.T) {
 		}
 	}
 	now := mustRun(t, lab.m[0], "drbdsetup", "events2", "--now", "--timestamps", "--statistics", "web")
-	if diff := cmp.Diff(keysOf(string(sample(t, "events2-now.txt"))), keysOf(now)); diff != "" {
+	if diff := cmp.Diff(keysOf(string(recordedOutput(t, "events2-now.txt"))), keysOf(now)); diff != "" {
 		t.Errorf("events2 (-real +model):\n%s", diff)
 	}
 }

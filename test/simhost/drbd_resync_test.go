@@ -6,8 +6,8 @@ import "testing"
 // aborted.
 func TestDRBDPausedResyncResumes(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.net.Isolate("n3")
 	lab.writeData(0, "two")
 	lab.net.HoldResync(true)
@@ -22,7 +22,7 @@ func TestDRBDPausedResyncResumes(t *testing.T) {
 		t.Errorf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
-	if got := lab.m[2].Mark(lowerDev, MarkData); got != "two" {
+	if got := lab.m[2].ReadContent(lowerDev, KeyUserData); got != "two" {
 		t.Errorf("n3 has %q", got)
 	}
 }
@@ -31,8 +31,8 @@ func TestDRBDPausedResyncResumes(t *testing.T) {
 // one of which has newer data. The empty node first syncs from the older node and then from the newer node.
 func TestDRBDResyncFromTwoGenerations(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.net.Isolate("n1")
 	lab.net.HoldResync(true)
 	lab.recreateMetadata(2)
@@ -43,7 +43,7 @@ func TestDRBDResyncFromTwoGenerations(t *testing.T) {
 		t.Fatalf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
-	if got := lab.m[2].Mark(lowerDev, MarkData); got != "one" {
+	if got := lab.m[2].ReadContent(lowerDev, KeyUserData); got != "one" {
 		t.Errorf("n3 has %q", got)
 	}
 }
@@ -52,8 +52,8 @@ func TestDRBDResyncFromTwoGenerations(t *testing.T) {
 // a diskless Primary.
 func TestDRBDPrimaryKeepsLastDataSource(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	if err := lab.m[2].Mount(drbdDev, "/mnt"); err != nil {
 		t.Fatal(err)
 	}
@@ -81,8 +81,8 @@ func (l *drbdLab) recreateMetadata(i int) {
 // on to a third node that the source cannot reach.
 func TestDRBDResyncReachesThirdNode(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(1, "old")
 	lab.net.Isolate("n2")
 	lab.writeData(1, "newer")
@@ -96,8 +96,8 @@ func TestDRBDResyncReachesThirdNode(t *testing.T) {
 // too.
 func TestDRBDOutdatedDiskIsSyncSource(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "late")
 	lab.net.Isolate("n2")
 	mustRun(t, lab.m[0], "drbdsetup", "outdate", "1000")
@@ -108,12 +108,12 @@ func TestDRBDOutdatedDiskIsSyncSource(t *testing.T) {
 	lab.wantOnDisk("late", "late")
 }
 
-// TestDRBDOutdatedIsNewer checks that the generation, not the disk state, determines which node has the newer
-// data.
-func TestDRBDOutdatedIsNewer(t *testing.T) {
+// TestDRBDOutdatedDiskCanBeNewer checks that the generation, not the disk state, determines which node has
+// the newer data.
+func TestDRBDOutdatedDiskCanBeNewer(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "older")
 	lab.net.Isolate("n2")
 	lab.writeData(0, "newer")

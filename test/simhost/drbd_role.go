@@ -16,13 +16,14 @@ func (r *drbdRes) stateError(code int, reason string) hostio.Result {
 	return fail(exit, "%s: State change failed: (%d) %s", r.name, code, reason)
 }
 
-// mayPromote returns the reason why the node cannot become Primary, or an empty reason if it can.
-func (r *drbdRes) mayPromote(force bool) (code int, reason string) {
+// checkPromotion returns the kernel's error code and reason if the node cannot become Primary. The reason is
+// empty if it can.
+func (r *drbdRes) checkPromotion(force bool) (code int, reason string) {
 	if r.failIO {
 		return -12, "Device is held open by someone"
 	}
-	for _, other := range r.cluster() {
-		if other != r && other.role() == rolePrimary && !r.twoPrimaries() {
+	for _, other := range r.partition() {
+		if other != r && other.role() == rolePrimary && !r.allowsTwoPrimaries() {
 			return -1, "Multiple primaries not allowed by config"
 		}
 	}
@@ -30,18 +31,18 @@ func (r *drbdRes) mayPromote(force bool) (code int, reason string) {
 		if r.quorumEnabled() && !v.quorum && !force {
 			return -27, "No quorum"
 		}
-		noData := v.source() == nil || (v.stuckConsistent() && v.peerUpToDate() == nil)
+		noData := v.readSource() == nil || (v.isStuckConsistent() && v.upToDatePeer() == nil)
 		if noData && (!force || v.md == nil) {
 			return -2, "Need access to UpToDate data"
 		}
-		if v.hasDiskIn(diskOutdated) && v.peerUpToDate() == nil && !force {
+		if v.hasDiskIn(diskOutdated) && v.upToDatePeer() == nil && !force {
 			return -7, "Refusing to be Primary while peer is not outdated"
 		}
 	}
 	return 0, ""
 }
 
-func (r *drbdRes) twoPrimaries() bool {
+func (r *drbdRes) allowsTwoPrimaries() bool {
 	for _, l := range r.links {
 		if l.opts["allow-two-primaries"] == "yes" {
 			return true
@@ -50,7 +51,7 @@ func (r *drbdRes) twoPrimaries() bool {
 	return false
 }
 
-func (v *drbdVol) peerUpToDate() *drbdLink {
+func (v *drbdVol) upToDatePeer() *drbdLink {
 	for _, l := range v.res.sortedLinks() {
 		if l.peerDisk(v.nr) == diskUpToDate {
 			return l
@@ -63,28 +64,28 @@ func (v *drbdVol) peerUpToDate() *drbdLink {
 func (r *drbdRes) promote(force bool) {
 	for _, v := range r.sortedVols() {
 		switch {
-		case v.md == nil || v.disk == diskUpToDate || v.peerUpToDate() != nil:
+		case v.md == nil || v.disk == diskUpToDate || v.upToDatePeer() != nil:
 		case v.disk == diskConsistent:
 			v.setDisk(diskUpToDate)
 		case force && v.disk == diskOutdated:
-			v.newGeneration()
+			v.startNewGeneration()
 			v.setDisk(diskUpToDate)
 		case force:
 			old := v.md.Current
 			v.md.pushHistory(old)
 			v.md.Current = r.d.net.newUUID()
 			for id := range v.md.Slots {
-				v.md.Bitmap[id], v.md.Full[id] = old, true
+				v.md.Bitmap[id], v.md.NeedsFullSync[id] = old, true
 			}
 			v.setDisk(diskUpToDate)
 		}
 	}
 	for _, l := range r.links {
-		l.discard = false
+		l.discardMyData = false
 	}
 	r.promoted, r.autoPromoted = true, false
 	r.outdateWeakPeers()
-	r.d.m.changed()
+	r.d.m.noteChange()
 }
 
 // demote makes the node Secondary.
@@ -95,8 +96,8 @@ func (r *drbdRes) demote(force bool) hostio.Result {
 		}
 	}
 	if r.role() == rolePrimary {
-		r.promoted, r.autoPromoted, r.failIO = false, false, r.opens > 0
-		r.d.m.changed()
+		r.promoted, r.autoPromoted, r.failIO = false, false, r.openCount > 0
+		r.d.m.noteChange()
 	}
 	return ok("")
 }
@@ -107,7 +108,7 @@ func (r *drbdRes) refresh() (changed bool) {
 		if q := v.hasQuorum(); q != v.quorum {
 			v.quorum, changed = q, true
 		}
-		if v.hasDiskIn(diskConsistent) && !v.missesPeer(v.md) && !v.stuckConsistent() {
+		if v.hasDiskIn(diskConsistent) && !v.mustWaitForPeer(v.md) && !v.isStuckConsistent() {
 			v.setDisk(diskUpToDate)
 			changed = true
 		}
@@ -160,11 +161,11 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 			return refuse("(173) Not enough bitmap slots in the meta-data.")
 		}
 	}
-	if v.lostData(d) {
+	if v.wouldAttachWrongData(d) {
 		return refuse("(150) Can only attach to the data we lost last (see kernel log).")
 	}
 	maxKiB := d.netKiB(dev.size(), meta == "internal")
-	if want := sizeOption(opts); want > 0 {
+	if want := sizeOptionKiB(opts); want > 0 {
 		if want > maxKiB {
 			return refuse("(111) Low.dev. smaller than requested DRBD-dev. size.")
 		}
@@ -201,48 +202,51 @@ func (v *drbdVol) finishAttach(
 	if v.maybeStall() {
 		return
 	}
-	v.setDisk(v.diskOf(d))
-	v.res.d.m.changed()
+	v.setDisk(v.initialDiskState(d))
+	v.res.d.m.noteChange()
 	v.negotiateWithPeers()
 }
 
 // negotiateWithPeers compares the data of a volume with that of all connected peers.
 func (v *drbdVol) negotiateWithPeers() {
 	for _, l := range v.res.sortedLinks() {
-		o := l.other()
+		o := l.peerEnd()
 		if l.state != linkConnected || o == nil {
 			continue
 		}
-		if !l.compatible(o) {
-			l.lose(linkStandAlone)
-			o.lose(linkStandAlone)
+		if !l.isCompatible(o) {
+			l.drop(linkStandAlone)
+			o.drop(linkStandAlone)
 			continue
 		}
 		l.negotiate(o, v.nr)
 	}
 }
 
-// diskOf returns the initial disk state for the given metadata.
-func (v *drbdVol) diskOf(d *drbdMD) string {
+// initialDiskState returns the state of a disk that is attached with the given metadata.
+func (v *drbdVol) initialDiskState(d *drbdMD) string {
 	switch {
 	case !d.Consistent || d.Current == drbdJustCreated:
 		return diskInconsistent
 	case !d.UpToDate:
 		return diskOutdated
 	}
-	if v.mismatch() || v.missesPeer(d) {
+	if v.differsFromDisklessPrimary() || v.mustWaitForPeer(d) {
 		return diskConsistent // a peer may have newer data
 	}
 	return diskUpToDate
 }
 
-// missesPeer reports whether the disk has to wait for an unreachable peer that is configured with a disk and
-// once had one. A connected peer without its disk cannot have newer data. Without fencing, the kernel waits
-// for no peer: data that was UpToDate when it was last used is UpToDate again, however old it is.
-func (v *drbdVol) missesPeer(d *drbdMD) bool {
-	for id := range d.Seen {
+// mustWaitForPeer reports whether the disk must wait for an unreachable peer that may have newer data. That
+// is a peer that is configured with a disk and once had one. A peer that is connected but has no disk
+// attached cannot have newer data.
+//
+// Without fencing, the kernel waits for no peer: data that was UpToDate when it was last used is UpToDate
+// again, however old it is.
+func (v *drbdVol) mustWaitForPeer(d *drbdMD) bool {
+	for id := range d.SeenDiskful {
 		l := v.res.links[id]
-		if _, slot := d.Slots[id]; !slot || l == nil || !l.hasFencing() {
+		if _, hasSlot := d.Slots[id]; !hasSlot || l == nil || !l.hasFencing() {
 			continue
 		}
 		if l.vols[v.nr] == nil || !l.vols[v.nr].bitmap {
@@ -281,7 +285,7 @@ func (r *drbdRes) dependsOn(other *drbdRes) bool {
 		return false
 	}
 	for _, v := range r.sortedVols() {
-		if v.hasDiskIn(diskUpToDate) || v.source() == nil || v.source().res != other {
+		if v.hasDiskIn(diskUpToDate) || v.readSource() == nil || v.readSource().res != other {
 			continue
 		}
 		onlySource := true
@@ -295,7 +299,8 @@ func (r *drbdRes) dependsOn(other *drbdRes) bool {
 	return false
 }
 
-// gracefulDisconnect closes a connection on request. A node refuses this if it would lose access to its data.
+// gracefulDisconnect closes a connection on request. It fails if either node is Primary and would lose access
+// to its data.
 func (l *drbdLink) gracefulDisconnect() *hostio.Result {
 	if l.state == linkStandAlone {
 		return nil
@@ -308,8 +313,8 @@ func (l *drbdLink) gracefulDisconnect() *hostio.Result {
 		return &refused
 	}
 	l.res.outdateForPrimary(l)
-	l.lose(linkStandAlone)
-	l.res.d.m.changed()
+	l.drop(linkStandAlone)
+	l.res.d.m.noteChange()
 	return nil
 }
 
@@ -334,13 +339,14 @@ func (d *DRBD) down(r *drbdRes) hostio.Result {
 		d.m.removeDevice(v.dev.Path)
 	}
 	delete(d.res, r.name)
-	d.m.changed()
+	d.m.noteChange()
 	return ok("")
 }
 
-// resize grows a volume to the size that the backing devices of all nodes allow, or sets it to want KiB.
-func (v *drbdVol) resize(want int64, assumeClean bool) hostio.Result {
-	if v.md == nil && v.peerUpToDate() == nil {
+// resize grows a volume to the size that the backing devices of all nodes allow, or sets it to wantKiB if
+// that is not 0.
+func (v *drbdVol) resize(wantKiB int64, assumeClean bool) hostio.Result {
+	if v.md == nil && v.upToDatePeer() == nil {
 		return fail(10, "%d: Failure: (138) Device does not have a disk-config", v.minor)
 	}
 	maxKiB := int64(-1)
@@ -367,35 +373,35 @@ func (v *drbdVol) resize(want int64, assumeClean bool) hostio.Result {
 			}
 		}
 	}
-	if want > 0 {
-		maxKiB = min(maxKiB, want)
+	if wantKiB > 0 {
+		maxKiB = min(maxKiB, wantKiB)
 	}
 	if maxKiB == v.sizeKiB {
 		return ok("") // no size change, so the metadata is not moved
 	}
-	if maxKiB < v.sizeKiB && want == 0 {
+	if maxKiB < v.sizeKiB && wantKiB == 0 {
 		return fail(10, "%d: Failure: (111) Low.dev. smaller than requested DRBD-dev. size.", v.minor)
 	}
-	before := v.sizeKiB
-	grown := maxKiB - before
+	oldKiB := v.sizeKiB
+	growthKiB := maxKiB - oldKiB
 	for _, w := range all {
 		if w.md != nil {
 			if dev := w.res.d.m.findDevice(w.lower); w.meta == "internal" {
 				w.md.moveTo(dev.size())
 			}
-			coversOldMetadata := grown > 0 && before < w.md.FormerEndKiB
+			coversOldMetadata := growthKiB > 0 && oldKiB < w.md.FormerEndKiB
 			switch {
-			case grown < 0 && maxKiB <= w.md.DiffersAtKiB:
+			case growthKiB < 0 && maxKiB <= w.md.DiffersAtKiB:
 				w.md.DiffersAtKiB = 0
 			case coversOldMetadata && assumeClean && w.md.DiffersAtKiB == 0:
-				w.md.DiffersAtKiB = before
+				w.md.DiffersAtKiB = oldKiB
 			}
 			w.md.AgreedKiB = maxKiB
 		}
 		w.setSize(maxKiB)
 	}
-	if grown > 0 {
-		v.res.d.m.changed()
+	if growthKiB > 0 {
+		v.res.d.m.noteChange()
 		if !assumeClean {
 			v.syncGrown(all)
 		}
@@ -410,15 +416,15 @@ func (v *drbdVol) syncGrown(all []*drbdVol) {
 	}
 	for _, w := range all[1:] {
 		l := v.res.links[w.res.nodeID]
-		if o := l.other(); o != nil && w.md != nil && w.disk == diskUpToDate {
-			v.md.dirty(w.res.nodeID, "")
+		if o := l.peerEnd(); o != nil && w.md != nil && w.disk == diskUpToDate {
+			v.md.setOutOfSync(w.res.nodeID, "")
 			l.startSync(o, v.nr, false)
 		}
 	}
 }
 
-// sizeOption returns the size option of a disk section in KiB, or 0 if it is not set.
-func sizeOption(opts map[string]string) int64 {
+// sizeOptionKiB returns the size option of a disk section in KiB, or 0 if it is not set.
+func sizeOptionKiB(opts map[string]string) int64 {
 	s := strings.ToLower(opts["size"])
 	if s == "" {
 		return 0

@@ -5,9 +5,10 @@ import "github.com/holdfast-storage/holdfast/internal/shared/hostio"
 // diskNegotiating is the state of a disk that waits for the responses of its peers.
 const diskNegotiating = "Negotiating"
 
-// StallAttach makes the next attach that happens while a diskful peer is connected miss that peer's response,
-// as real DRBD does if the response arrives too early. The disk stays Negotiating until a connection is lost.
-func (d *DRBD) StallAttach() { d.net.change(func() { d.stall = true }) }
+// StallAttach stalls the next attach that happens while a diskful peer is connected. The attach misses that
+// peer's response, as in real DRBD if the response arrives too early. The disk stays Negotiating until a
+// connection is lost.
+func (d *DRBD) StallAttach() { d.net.change(func() { d.stallNextAttach = true }) }
 
 // maybeStall stalls the attach if StallAttach was called, and reports whether it did.
 func (v *drbdVol) maybeStall() bool {
@@ -15,9 +16,9 @@ func (v *drbdVol) maybeStall() bool {
 	for _, l := range v.res.sortedLinks() {
 		disk := l.peerDisk(v.nr)
 		peerHasDisk := disk != diskUnknown && disk != diskDiskless
-		if d.stall && l.state == linkConnected && peerHasDisk {
-			d.stall, v.stalled, v.disk = false, true, diskNegotiating
-			d.m.changed()
+		if d.stallNextAttach && l.state == linkConnected && peerHasDisk {
+			d.stallNextAttach, v.stalled, v.disk = false, true, diskNegotiating
+			d.m.noteChange()
 			return true
 		}
 	}
@@ -32,7 +33,7 @@ func (r *drbdRes) unstall() {
 		}
 		v.stalled = false
 		if v.md != nil {
-			v.setDisk(v.diskOf(v.md))
+			v.setDisk(v.initialDiskState(v.md))
 			v.negotiateWithPeers()
 		}
 	}
@@ -41,17 +42,17 @@ func (r *drbdRes) unstall() {
 // BlockStateChanges makes ordinary disconnects on this node fail while its disk is stalled. DRBD 9.3.3
 // behaves like this if another node has started a cluster-wide state change to which the stalled node cannot
 // respond.
-func (d *DRBD) BlockStateChanges() { d.net.change(func() { d.blocked = true }) }
+func (d *DRBD) BlockStateChanges() { d.net.change(func() { d.blockStateChanges = true }) }
 
 // disconnect closes a connection. A forced disconnect is a local state change, which no peer can refuse.
 func (l *drbdLink) disconnect(force bool) *hostio.Result {
 	if force && l.state != linkStandAlone {
-		l.lose(linkStandAlone)
-		l.res.d.m.changed()
+		l.drop(linkStandAlone)
+		l.res.d.m.noteChange()
 		return nil
 	}
 	for _, v := range l.res.vols {
-		if v.stalled && l.res.d.blocked {
+		if v.stalled && l.res.d.blockStateChanges {
 			refused := l.res.stateError(-19, "Concurrent state changes detected and aborted")
 			return &refused
 		}

@@ -21,8 +21,8 @@ const (
 	replSyncSource   = "SyncSource"
 	replSyncTarget   = "SyncTarget"
 	replBitmapSource = "WFBitMapS"
-	pausedSource     = "PausedSyncS"
-	pausedTarget     = "PausedSyncT"
+	replPausedSource = "PausedSyncS"
+	replPausedTarget = "PausedSyncT"
 
 	diskDiskless     = "Diskless"
 	diskFailed       = "Failed"
@@ -33,7 +33,7 @@ const (
 
 	rolePrimary   = "Primary"
 	roleSecondary = "Secondary"
-	unknown       = "Unknown"
+	roleUnknown   = "Unknown"
 	diskUnknown   = "DUnknown"
 )
 
@@ -41,8 +41,8 @@ const (
 //
 // The model covers configuration through resource files, internal and external metadata, generation
 // identifiers, connections, resync of the data that is out of sync, quorum with tiebreakers, roles with
-// auto-promote, and sizes. It does not cover time, fencing, proxies, stacking, protocols other than C, or
-// connection failures between nodes that have different volumes.
+// auto-promote, and sizes. It does not cover time, fence handlers, proxies, stacking, protocols other than C,
+// or connection failures between nodes that have different volumes.
 type DRBD struct {
 	m   *Machine
 	net *Network
@@ -51,13 +51,13 @@ type DRBD struct {
 	// object.
 	events   []string
 	reported map[string]string
-	// stall makes the next attach stall.
-	stall bool
-	// blocked makes cluster-wide state changes fail during a stall.
-	blocked bool
-	// log is the kernel log, and logged the number of lines ever written to it.
-	log    []byte
-	logged int
+	// stallNextAttach is set by StallAttach.
+	stallNextAttach bool
+	// blockStateChanges makes cluster-wide state changes fail while an attach is stalled.
+	blockStateChanges bool
+	// log is the kernel log, and logLineCount is the number of lines ever written to it.
+	log          []byte
+	logLineCount int
 }
 
 // drbdRes is a resource in the kernel.
@@ -68,7 +68,7 @@ type drbdRes struct {
 	options       map[string]string
 	promoted      bool // promoted explicitly
 	autoPromoted  bool // promoted by opening the device
-	opens         int
+	openCount     int
 	userSuspended bool // I/O was suspended explicitly
 	failIO        bool // demoted by force: I/O fails until the last opener closes its device
 	vols          map[int]*drbdVol
@@ -89,43 +89,45 @@ type drbdVol struct {
 	quorum  bool
 	stalled bool    // see StallAttach
 	exposed uint64  // generation exposed to users; 0 if none
-	stuck   bool    // see stuckConsistent
+	stuck   bool    // see isStuckConsistent
 	md      *drbdMD // nil while the volume is diskless
 	dev     *Device
 }
 
 // drbdLink is the connection to one peer.
 type drbdLink struct {
-	res         *drbdRes
-	peerID      int
-	name        string
-	state       string
-	opts        map[string]string
-	paths       []drbdPath
-	established int // index of the path in use, or -1
-	discard     bool
-	vols        map[int]*drbdPeer
+	res           *drbdRes
+	peerID        int
+	name          string
+	state         string
+	opts          map[string]string
+	paths         []drbdPath
+	established   int // index of the path in use, or -1
+	discardMyData bool
+	vols          map[int]*drbdPeer
 }
 
 type drbdPath struct{ local, remote string }
 
-// drbdPeer is a volume of a peer.
+// drbdPeer is a volume of a peer. bitmap is set if the peer is configured with a disk, and client if it is
+// intentionally diskless.
 type drbdPeer struct {
 	repl   string
 	client bool
 	bitmap bool
-	// trusted is set if the peer's disk was accepted as UpToDate, and older if it was found to be older at
-	// connect time. bitmaps holds the bitmap UUIDs that the peer reported, and is kept after it disconnects.
-	trusted bool
-	older   bool
-	bitmaps []uint64
+	// trusted is set if the peer's disk was accepted as UpToDate. older is set if its data was found to be
+	// older than the exposed generation when the nodes connected. bitmapUUIDs holds the bitmap UUIDs that the
+	// peer reported, and is kept after it disconnects.
+	trusted     bool
+	older       bool
+	bitmapUUIDs []uint64
 }
 
 // errWrongMedium is Linux's EMEDIUMTYPE, which is returned when a device without usable data is opened. It is
 // a number because the simulation also runs on systems that do not define the name.
 const errWrongMedium = syscall.Errno(124)
 
-func (d *DRBD) sorted() (out []*drbdRes) {
+func (d *DRBD) sortedResources() (out []*drbdRes) {
 	for _, n := range slices.Sorted(maps.Keys(d.res)) {
 		out = append(out, d.res[n])
 	}
@@ -153,10 +155,10 @@ func (r *drbdRes) role() string {
 	return roleSecondary
 }
 
-// other returns the peer's end of the connection, or nil if it does not exist.
-func (l *drbdLink) other() *drbdLink {
+// peerEnd returns the peer's end of the connection, or nil if it does not exist.
+func (l *drbdLink) peerEnd() *drbdLink {
 	d := l.res.d.net.nodes[l.name]
-	if d == nil || d.m.off || d.res[l.res.name] == nil {
+	if d == nil || d.m.poweredOff || d.res[l.res.name] == nil {
 		return nil
 	}
 	for _, o := range d.res[l.res.name].links {
@@ -172,7 +174,7 @@ func (l *drbdLink) peer() *drbdRes {
 	if l.state != linkConnected {
 		return nil
 	}
-	if o := l.other(); o != nil {
+	if o := l.peerEnd(); o != nil {
 		return o.res
 	}
 	return nil
@@ -197,7 +199,7 @@ func (l *drbdLink) peerRole() string {
 	if p := l.peer(); p != nil {
 		return p.role()
 	}
-	return unknown
+	return roleUnknown
 }
 
 // outOfSyncKiB returns the amount of data that is out of sync with the peer, in either direction.
@@ -206,7 +208,7 @@ func (l *drbdLink) outOfSyncKiB(nr int) int64 {
 		switch {
 		case v == nil || v.md == nil:
 			return 0
-		case v.md.Full[id]:
+		case v.md.NeedsFullSync[id]:
 			return v.sizeKiB
 		}
 		return min(4*int64(len(v.md.Dirty[id])), v.sizeKiB)
@@ -233,14 +235,14 @@ func (v *drbdVol) metaDevice() *Device {
 	return v.res.d.m.findDevice(v.meta)
 }
 
-// save writes the in-memory metadata to its device.
-func (v *drbdVol) save() {
+// saveMetadata writes the in-memory metadata to its device.
+func (v *drbdVol) saveMetadata() {
 	if v.md == nil {
 		return
 	}
 	v.md.Primary = v.res.role() == rolePrimary
 	if dev := v.metaDevice(); dev != nil && writeMD(dev, v.md) {
-		v.res.d.m.changed()
+		v.res.d.m.noteChange()
 	}
 }
 
@@ -251,7 +253,7 @@ func (v *drbdVol) maxSizeKiB() int64 {
 		return 0
 	}
 	n := v.md.netKiB(dev.size(), v.meta == "internal")
-	if want := sizeOption(v.opts); want > 0 {
+	if want := sizeOptionKiB(v.opts); want > 0 {
 		n = min(n, want)
 	}
 	return n
@@ -264,7 +266,7 @@ func (v *drbdVol) setSize(kib int64) {
 
 func (v *drbdVol) setDisk(state string) {
 	v.disk = state
-	v.stuck = state == diskConsistent && (v.stuck || v.mismatch())
+	v.stuck = state == diskConsistent && (v.stuck || v.differsFromDisklessPrimary())
 	if v.md != nil {
 		v.md.Consistent = state != diskInconsistent
 		v.md.UpToDate = state == diskUpToDate || state == diskConsistent
@@ -275,7 +277,7 @@ func (v *drbdVol) setDisk(state string) {
 func (v *drbdVol) detach() {
 	if v.md != nil {
 		v.md.Unclean = false
-		v.save()
+		v.saveMetadata()
 	}
 	for _, p := range []string{v.lower, v.meta} {
 		if dev := v.res.d.m.findDevice(p); dev != nil {
@@ -287,12 +289,12 @@ func (v *drbdVol) detach() {
 	for _, l := range v.res.links {
 		if p := l.vols[v.nr]; p != nil && p.repl != replOff {
 			p.repl = replEstablished
-			if o := l.other(); o != nil && o.vols[v.nr] != nil {
+			if o := l.peerEnd(); o != nil && o.vols[v.nr] != nil {
 				o.vols[v.nr].repl = replEstablished
 			}
 		}
 	}
-	v.res.d.m.changed()
+	v.res.d.m.noteChange()
 }
 
 // lowerContent returns the content of the backing device.
@@ -303,8 +305,8 @@ func (v *drbdVol) lowerContent() *Content {
 	return newContent()
 }
 
-// source returns the volume that serves reads, or nil if there is none.
-func (v *drbdVol) source() *drbdVol {
+// readSource returns the volume that serves reads, or nil if there is none.
+func (v *drbdVol) readSource() *drbdVol {
 	if v.md != nil && v.disk != diskInconsistent {
 		return v
 	}
@@ -323,15 +325,16 @@ func (v *drbdVol) writeTargets() map[int]*drbdVol {
 		out[v.res.nodeID] = v
 	}
 	for _, l := range v.res.links {
-		if p := l.peer(); p != nil && p.vols[v.nr] != nil && l.replicates(v.nr, p.vols[v.nr]) {
+		if p := l.peer(); p != nil && p.vols[v.nr] != nil && l.peerReceivesWrites(v.nr, p.vols[v.nr]) {
 			out[l.peerID] = p.vols[v.nr]
 		}
 	}
 	return out
 }
 
-// cluster returns this resource and all resources that are directly or indirectly connected to it.
-func (r *drbdRes) cluster() []*drbdRes {
+// partition returns this resource and its instances on all nodes that are directly or indirectly connected to
+// this node.
+func (r *drbdRes) partition() []*drbdRes {
 	out := []*drbdRes{r}
 	for i := 0; i < len(out); i++ {
 		for _, l := range out[i].sortedLinks() {
@@ -345,7 +348,7 @@ func (r *drbdRes) cluster() []*drbdRes {
 
 // outdateOthers outdates the disks that a write did not reach but whose nodes are indirectly connected.
 func (v *drbdVol) outdateOthers(reached map[int]*drbdVol) {
-	for _, r := range v.res.cluster() {
+	for _, r := range v.res.partition() {
 		if w := r.vols[v.nr]; w != nil && w.disk == diskUpToDate && reached[r.nodeID] == nil {
 			w.setDisk(diskOutdated)
 		}
@@ -365,7 +368,7 @@ func (v *drbdVol) rotateUUID(reached map[int]*drbdVol) {
 	if len(missing) == 0 {
 		return
 	}
-	fresh := v.res.d.net.newUUID()
+	newUUID := v.res.d.net.newUUID()
 	for _, w := range reached {
 		if w.disk != diskUpToDate {
 			continue
@@ -376,93 +379,93 @@ func (v *drbdVol) rotateUUID(reached map[int]*drbdVol) {
 			}
 		}
 		w.md.pushHistory(w.md.Current)
-		w.md.Current = fresh
+		w.md.Current = newUUID
 	}
 }
 
-func (v *drbdVol) get(mark string) string {
-	if s := v.source(); s != nil && mark != markDRBD {
-		return s.lowerContent().Get(mark)
+func (v *drbdVol) get(key string) string {
+	if s := v.readSource(); s != nil && key != keyDRBD {
+		return s.lowerContent().Get(key)
 	}
 	return ""
 }
 
 func (v *drbdVol) all() map[string]string {
 	out := map[string]string{}
-	if s := v.source(); s != nil {
+	if s := v.readSource(); s != nil {
 		maps.Copy(out, s.lowerContent().all())
 	}
 	if v.meta == "internal" {
-		delete(out, markDRBD)
+		delete(out, keyDRBD)
 	}
 	return out
 }
 
 func (v *drbdVol) wipe() {
-	for _, mark := range slices.Sorted(maps.Keys(v.all())) {
-		v.set(mark, "")
+	for _, key := range slices.Sorted(maps.Keys(v.all())) {
+		v.set(key, "")
 	}
 }
 
-func (v *drbdVol) set(mark, value string) {
-	if mark == markDRBD {
+func (v *drbdVol) set(key, value string) {
+	if key == keyDRBD {
 		return // the metadata cannot be written through the DRBD device
 	}
 	reached := v.writeTargets()
 	v.rotateUUID(reached)
 	v.outdateOthers(reached)
 	for _, w := range reached {
-		w.lowerContent().Set(mark, value)
-		w.md.dirty(noPeer, mark)
+		w.lowerContent().Set(key, value)
+		w.md.setOutOfSync(noPeer, key)
 		for id := range w.md.Slots {
 			if reached[id] == nil {
-				w.md.dirty(id, mark)
+				w.md.setOutOfSync(id, key)
 			}
 		}
 	}
 	v.res.d.net.updateExposed()
 }
 
-// enter opens the device. With auto-promote, this makes the node Primary.
-func (v *drbdVol) enter() error {
+// onOpen implements openHandler. With auto-promote, opening the device makes the node Primary.
+func (v *drbdVol) onOpen() error {
 	r := v.res
 	if r.role() != rolePrimary {
 		if r.options["auto-promote"] == "no" {
 			return fmt.Errorf("%w (secondary)", syscall.EROFS)
 		}
-		if _, msg := r.mayPromote(false); msg != "" {
+		if _, msg := r.checkPromotion(false); msg != "" {
 			return fmt.Errorf("%w (%s)", errWrongMedium, msg)
 		}
 		r.promote(false)
 		r.promoted, r.autoPromoted = false, true
 	}
-	if err := v.writable(); err != nil {
-		if r.opens == 0 {
+	if err := v.checkWritable(); err != nil {
+		if r.openCount == 0 {
 			r.autoPromoted = false
 		}
 		return err
 	}
-	r.opens++
+	r.openCount++
 	r.d.net.settle()
 	return nil
 }
 
-func (v *drbdVol) writable() error {
+func (v *drbdVol) checkWritable() error {
 	switch {
 	case v.res.failIO:
 		return fmt.Errorf("%w (forced demotion)", syscall.EIO)
-	case v.res.userSuspended || v.res.suspendedQuorum():
+	case v.res.userSuspended || v.res.isSuspendedForQuorum():
 		return ErrSuspended
 	case v.res.quorumEnabled() && !v.quorum:
 		return fmt.Errorf("%w (no quorum)", syscall.EIO)
-	case v.source() == nil:
+	case v.readSource() == nil:
 		return fmt.Errorf("%w (no data)", syscall.EIO)
 	}
 	return nil
 }
 
-func (v *drbdVol) leave() {
-	if v.res.opens = max(v.res.opens-1, 0); v.res.opens == 0 {
+func (v *drbdVol) onClose() {
+	if v.res.openCount = max(v.res.openCount-1, 0); v.res.openCount == 0 {
 		v.res.autoPromoted, v.res.failIO = false, false
 	}
 	v.res.d.net.settle()

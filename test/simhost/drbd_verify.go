@@ -12,40 +12,41 @@ import (
 // logf adds a line about one volume of a peer to the kernel log.
 func (l *drbdLink) logf(nr int, format string, args ...any) {
 	d := l.res.d
-	prefix := fmt.Sprintf("[%d.000000] drbd %s/%d drbd%d %s: ", d.logged, l.res.name, nr, l.res.vols[nr].minor, l.name)
+	prefix := fmt.Sprintf("[%d.000000] drbd %s/%d drbd%d %s: ",
+		d.logLineCount, l.res.name, nr, l.res.vols[nr].minor, l.name)
 	d.log = append(d.log, prefix+fmt.Sprintf(format, args...)+"\n"...)
-	d.logged++
+	d.logLineCount++
 }
 
 // verifyCommand models verify and invalidate-remote.
 func (l *drbdLink) verifyCommand(c hostio.Cmd, o options) hostio.Result {
-	nr, err := strconv.Atoi(o.rest[len(o.rest)-1])
-	if err != nil || len(o.rest) != 4 {
-		return usage(c, "a command without a volume")
+	nr, err := strconv.Atoi(o.args[len(o.args)-1])
+	if err != nil || len(o.args) != 4 {
+		return notModeled(c, "a command without a volume")
 	}
 	if l.peerDisk(nr) != diskUpToDate || l.res.vols[nr].disk != diskUpToDate {
 		return l.res.stateError(-15, "Need a connection to start verify or resync")
 	}
-	if o.rest[0] == "verify" {
-		l.verify(l.other(), nr)
+	if o.args[0] == "verify" {
+		l.verify(l.peerEnd(), nr)
 	} else {
-		l.startSync(l.other(), nr, o.set["reset-bitmap"] != "no")
+		l.startSync(l.peerEnd(), nr, o.values["reset-bitmap"] != "no")
 	}
-	l.res.d.m.changed()
+	l.res.d.m.noteChange()
 	return ok("")
 }
 
-// verify marks the differences as out of sync on both nodes. Like DRBD, it never clears a mark.
+// verify records the differences in the out-of-sync bitmaps of both nodes. Like DRBD, it never clears a bit.
 func (l *drbdLink) verify(o *drbdLink, nr int) {
 	l.logf(nr, "Starting Online Verify from sector 0")
 	local, remote := l.res.vols[nr].lowerContent(), o.res.vols[nr].lowerContent()
-	marks := map[string]string{}
-	maps.Copy(marks, local.all())
-	maps.Copy(marks, remote.all())
+	entries := map[string]string{}
+	maps.Copy(entries, local.all())
+	maps.Copy(entries, remote.all())
 	for _, end := range []*drbdLink{l, o} {
-		for _, mark := range slices.Sorted(maps.Keys(marks)) {
-			if mark != markDRBD && local.Get(mark) != remote.Get(mark) {
-				end.res.vols[nr].md.dirty(end.peerID, mark)
+		for _, key := range slices.Sorted(maps.Keys(entries)) {
+			if key != keyDRBD && local.Get(key) != remote.Get(key) {
+				end.res.vols[nr].md.setOutOfSync(end.peerID, key)
 				end.logf(nr, "Out of sync: start=0, size=8 (sectors)")
 			}
 		}
@@ -53,13 +54,13 @@ func (l *drbdLink) verify(o *drbdLink, nr int) {
 	}
 }
 
-// MarkStale marks the user data of a volume as out of sync with a peer although it is identical, as DRBD
+// SetOutOfSync marks the user data of a volume as out of sync with a peer although it is identical, as DRBD
 // 9.3.3 may do after a paused resync.
-func (d *DRBD) MarkStale(resource string, volume, peerID int) {
-	d.net.change(func() { d.res[resource].vols[volume].md.dirty(peerID, MarkData) })
+func (d *DRBD) SetOutOfSync(resource string, volume, peerID int) {
+	d.net.change(func() { d.res[resource].vols[volume].md.setOutOfSync(peerID, KeyUserData) })
 }
 
 // Corrupt changes the user data on the disk of a volume without DRBD's knowledge.
 func (d *DRBD) Corrupt(resource string, volume int, data string) {
-	d.net.change(func() { d.res[resource].vols[volume].lowerContent().Set(MarkData, data) })
+	d.net.change(func() { d.res[resource].vols[volume].lowerContent().Set(KeyUserData, data) })
 }

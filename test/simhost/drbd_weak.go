@@ -1,16 +1,16 @@
 package simhost
 
 // A node that is only indirectly connected to a Primary does not receive its writes. The kernel calls such a
-// node weak, and outdates its disk as soon as a two-phase commit reveals the Primary: when this node or two
-// other nodes connect, when it loses a connection, and when another node becomes Primary. No write is needed
-// for this.
+// node weak. It outdates the node's disk as soon as a two-phase commit reveals the Primary, even if nothing
+// has been written. That happens when any two nodes connect, when the weak node loses a connection, and when
+// another node becomes Primary.
 
-// outdateWeak outdates the disks of a node that is only indirectly connected to a Primary.
-func (r *drbdRes) outdateWeak() {
+// outdateIfWeak outdates the disks of this node if it is only indirectly connected to a Primary.
+func (r *drbdRes) outdateIfWeak() {
 	if r.role() == rolePrimary || r.seesPrimary() {
 		return
 	}
-	for _, p := range r.cluster() {
+	for _, p := range r.partition() {
 		if p.role() == rolePrimary {
 			r.outdate()
 			return
@@ -20,9 +20,9 @@ func (r *drbdRes) outdateWeak() {
 
 // outdateWeakPeers outdates the disks of all nodes that are only indirectly connected to this Primary.
 func (r *drbdRes) outdateWeakPeers() {
-	for _, w := range r.cluster() {
+	for _, w := range r.partition() {
 		if w != r {
-			w.outdateWeak()
+			w.outdateIfWeak()
 		}
 	}
 }

@@ -10,11 +10,11 @@ import (
 // written since.
 func TestDRBDWeakNodeIsOutdated(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.net.Isolate("n1")
 	lab.writeData(1, "new")
-	if err := lab.m[1].Hold(drbdDev); err != nil {
+	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
 	lab.d[2].FailDisk("web", 0)
@@ -22,20 +22,20 @@ func TestDRBDWeakNodeIsOutdated(t *testing.T) {
 	if got := lab.state(0); !strings.HasPrefix(got, "Outdated ") {
 		t.Errorf("n1 is %q", got)
 	}
-	if err := lab.m[0].SetMark(drbdDev, MarkData, "other"); err == nil {
+	if err := lab.m[0].WriteContent(drbdDev, KeyUserData, "other"); err == nil {
 		t.Error("n1 accepts a write although it has old data")
 	}
 	lab.net.HealAll()
 	lab.wantOnDisk("new", "new")
 }
 
-// TestDRBDLostPrimaryOutdates checks that losing the direct connection to a Primary outdates a node, and that
+// TestDRBDLosingPrimaryOutdatesNode checks that losing the direct connection to a Primary outdates a node, and that
 // reconnecting with the same data makes it UpToDate again.
-func TestDRBDLostPrimaryOutdates(t *testing.T) {
+func TestDRBDLosingPrimaryOutdatesNode(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
-	if err := lab.m[1].Hold(drbdDev); err != nil {
+	lab.createMetadata(true)
+	lab.adjustAll()
+	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
 	lab.d[2].FailDisk("web", 0)
@@ -53,13 +53,13 @@ func TestDRBDLostPrimaryOutdates(t *testing.T) {
 // thereby link it indirectly to a Primary.
 func TestDRBDWeakOnceOthersConnect(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.d[2].FailDisk("web", 0)
 	lab.net.Cut("n1", "n2")
 	lab.net.Cut("n2", "n3")
 	lab.writeData(1, "new")
-	if err := lab.m[1].Hold(drbdDev); err != nil {
+	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal("cannot open the device on the isolated node n2:", err)
 	}
 	lab.net.Heal("n2", "n3")

@@ -42,19 +42,19 @@ type Point struct {
 	Path string
 	// After is set for the point after the operation.
 	After bool
-	// Changing is set after an operation that modified the machine.
-	Changing bool
+	// Modified is set after an operation that modified the machine.
+	Modified bool
 	// Err is the error of the operation. It is set only after the operation.
 	Err error
 }
 
-// Kind is the type of a fault.
-type Kind int
+// FaultKind is the type of a fault.
+type FaultKind int
 
-// Kinds of faults. Fail and Full take effect only before an operation.
+// Kinds of faults. Fail and DiskFull take effect only before an operation.
 const (
-	// None injects no fault.
-	None Kind = iota
+	// NoFault injects no fault.
+	NoFault FaultKind = iota
 	// Fail makes a command exit with Fault.Exit, or makes a file operation fail.
 	Fail
 	// Hang returns ErrHung. The operation has taken effect if the fault is injected after it.
@@ -63,19 +63,19 @@ const (
 	UnknownOutcome
 	// Crash kills every process.
 	Crash
-	// Power cuts the machine's power and discards Fault.Lost unsynced changes.
-	Power
-	// Full makes every file system appear full during the operation.
-	Full
+	// PowerLoss cuts the machine's power and discards Fault.LostChanges unsynced changes.
+	PowerLoss
+	// DiskFull makes every file system and storage pool appear full during the operation.
+	DiskFull
 )
 
 // Fault is a fault to inject.
 type Fault struct {
-	Kind   Kind
+	Kind   FaultKind
 	Exit   int
 	Stderr string
-	// Lost is the number of unsynced changes that a power loss discards; -1 discards all.
-	Lost int
+	// LostChanges is the number of unsynced changes that a power loss discards; -1 discards all.
+	LostChanges int
 }
 
 // Faults decides which faults to inject. It is called before and after each operation with the machine's lock
@@ -101,7 +101,7 @@ func (f FaultFunc) At(p Point) Fault { return f(p) }
 func AfterChange(n int, f Fault) Faults {
 	seen, injected := 0, false
 	return FaultFunc(func(p Point) Fault {
-		if p.After && p.Changing {
+		if p.After && p.Modified {
 			seen++
 		}
 		due := seen >= n && (n <= 0 || p.After)
@@ -113,13 +113,13 @@ func AfterChange(n int, f Fault) Faults {
 	})
 }
 
-// Rates holds the probability (0 to 1) of each kind of fault per operation.
-type Rates struct {
-	Fail, Hang, UnknownOutcome, Crash, Power, Full float64
+// FaultRates holds the probability (0 to 1) of each kind of fault per operation.
+type FaultRates struct {
+	Fail, Hang, UnknownOutcome, Crash, PowerLoss, DiskFull float64
 }
 
-// Seeded injects random faults. The same seed and operations yield the same faults.
-func Seeded(seed uint64, r Rates) Faults {
+// RandomFaults injects random faults. The same seed and operations yield the same faults.
+func RandomFaults(seed uint64, r FaultRates) Faults {
 	rnd := rand.New(rand.NewPCG(seed, seed^0x9e3779b97f4a7c15))
 	return FaultFunc(func(p Point) Fault {
 		x := rnd.Float64() * 2 // At is called twice per operation
@@ -130,11 +130,11 @@ func Seeded(seed uint64, r Rates) Faults {
 			beforeOnly bool // only injected before an operation, so its rate is doubled
 		}{
 			{r.Fail, Fault{Kind: Fail, Exit: 5, Stderr: "simulated failure"}, true},
-			{r.Full, Fault{Kind: Full}, true},
+			{r.DiskFull, Fault{Kind: DiskFull}, true},
 			{r.Hang, Fault{Kind: Hang}, false},
 			{r.UnknownOutcome, Fault{Kind: UnknownOutcome}, false},
 			{r.Crash, Fault{Kind: Crash}, false},
-			{r.Power, Fault{Kind: Power, Lost: lost}, false},
+			{r.PowerLoss, Fault{Kind: PowerLoss, LostChanges: lost}, false},
 		} {
 			rate := c.rate
 			if c.beforeOnly {
@@ -152,7 +152,7 @@ func Seeded(seed uint64, r Rates) Faults {
 	})
 }
 
-// exitFault carries a simulated exit code through operate.
+// exitFault is the error that passes a simulated exit code from Process.operate to Process.Run.
 type exitFault struct{ result hostio.Result }
 
 func (e *exitFault) Error() string { return "sim: simulated exit" }
@@ -160,7 +160,7 @@ func (e *exitFault) Error() string { return "sim: simulated exit" }
 // inject applies a fault. done is true if the operation ends here.
 func (m *Machine) inject(f Fault, p Point) (done bool, err error) {
 	switch f.Kind {
-	case None, Full:
+	case NoFault, DiskFull:
 		return false, nil
 	case Fail:
 		if p.After {
@@ -175,11 +175,11 @@ func (m *Machine) inject(f Fault, p Point) (done bool, err error) {
 	case UnknownOutcome:
 		return true, ErrUnknown
 	case Crash:
-		m.gen++
-		m.wakeFollowers()
+		m.processGen++
+		m.wakeStreams()
 		return true, ErrCrashed
-	case Power:
-		m.powerOff(f.Lost)
+	case PowerLoss:
+		m.powerOff(f.LostChanges)
 		return true, ErrPowerLoss
 	}
 	panic(fmt.Sprintf("sim: fault of unknown kind %d", f.Kind))

@@ -43,7 +43,7 @@ func (m *Machine) writeFile(f hostio.File) error {
 		return pathErr("create", f.Path, syscall.ENOENT)
 	}
 	node := m.files.newNode(f.Path, 'f')
-	if m.full {
+	if m.diskFull {
 		return pathErr("write", f.Path, syscall.ENOSPC)
 	}
 	if err := m.files.setAlloc(node, int64(len(f.Data))); err != nil {
@@ -54,7 +54,7 @@ func (m *Machine) writeFile(f hostio.File) error {
 	if err := m.files.link(f.Path, node); err != nil {
 		return pathErr("create", f.Path, err)
 	}
-	m.changed()
+	m.noteChange()
 	return nil
 }
 
@@ -67,7 +67,7 @@ func (m *Machine) removeFile(p string) error {
 		return pathErr("remove", p, syscall.EISDIR)
 	}
 	m.files.unlink(p)
-	m.changed()
+	m.noteChange()
 	return nil
 }
 

@@ -173,10 +173,10 @@ func TestPowerLossDiscardsLatestUnsyncedChanges(t *testing.T) {
 
 func TestGuard(t *testing.T) {
 	m := NewMachine("n1")
-	if err := m.PlantFile("/tmp/foreign", 'f', 8192); err != nil {
+	if err := m.AddForeignFile("/tmp/foreign", 'f', 8192); err != nil {
 		t.Fatal(err)
 	}
-	dev, err := m.PlantLoop("/tmp/foreign", 4096)
+	dev, err := m.AddForeignLoop("/tmp/foreign", 4096)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,12 +184,12 @@ func TestGuard(t *testing.T) {
 		t.Errorf("the partial loop device has %d bytes, want 4096", m.DeviceSize(dev))
 	}
 	mustRun(t, m, "truncate", "--size=>4096", "/tmp/foreign")
-	if d := m.Disturbed(); len(d) != 0 {
-		t.Errorf("Disturbed() = %v after a no-op, want none", d)
+	if d := m.ModifiedForeignObjects(); len(d) != 0 {
+		t.Errorf("ModifiedForeignObjects() = %v after a no-op, want none", d)
 	}
 	mustRun(t, m, "mkfs.ext4", "-q", dev)
 	mustRun(t, m, "losetup", "--detach", dev)
-	if d := m.Disturbed(); len(d) != 2 {
-		t.Errorf("Disturbed() = %v, want the formatted file and the detached device", d)
+	if d := m.ModifiedForeignObjects(); len(d) != 2 {
+		t.Errorf("ModifiedForeignObjects() = %v, want the formatted file and the detached device", d)
 	}
 }

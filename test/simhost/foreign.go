@@ -18,8 +18,8 @@ type foreignObject struct {
 	volatile bool
 }
 
-// guard records the current state of a foreign object. Tool families call it from their Plant helpers with
-// the lock held.
+// guard records the current state of a foreign object, so that ModifiedForeignObjects reports any change to
+// it. The caller must hold the lock.
 func (m *Machine) guard(name string, state func() string) {
 	m.foreign = append(m.foreign, foreignObject{name: name, state: state, initial: state()})
 }
@@ -29,15 +29,15 @@ func (m *Machine) guardVolatile(name string, state func() string) {
 	m.foreign = append(m.foreign, foreignObject{name: name, state: state, initial: state(), volatile: true})
 }
 
-// Guard records the current state of an object, so that Disturbed reports any change to it. state runs with
-// the machine's lock held.
+// Guard records the current state of an object, so that ModifiedForeignObjects reports any change to it.
+// state runs with the machine's lock held.
 func (m *Machine) Guard(name string, state func() string) {
-	m.do(func() { m.guard(name, state) })
+	m.withLock(func() { m.guard(name, state) })
 }
 
-// Disturbed describes the guarded foreign objects that have been modified.
-func (m *Machine) Disturbed() (out []string) {
-	m.do(func() {
+// ModifiedForeignObjects describes the guarded foreign objects that have been modified.
+func (m *Machine) ModifiedForeignObjects() (out []string) {
+	m.withLock(func() {
 		for _, p := range m.foreign {
 			if now := p.state(); now != p.initial {
 				out = append(out, fmt.Sprintf("%s: was %q, is %q", p.name, p.initial, now))
@@ -56,20 +56,21 @@ func (n *inode) fingerprint() string {
 		n.ino, n.size, n.alloc, n.nlink, n.data, n.content.writes)
 }
 
-// PlantFile creates a foreign file and guards it. kind is 'f' (file), 'd' (directory) or 'l' (symbolic link).
-func (m *Machine) PlantFile(p string, kind byte, sizeBytes int64) (err error) {
-	m.do(func() {
+// AddForeignFile creates a foreign file and guards it (see Guard). kind is 'f' (file), 'd' (directory) or 'l'
+// (symbolic link).
+func (m *Machine) AddForeignFile(p string, kind byte, sizeBytes int64) (err error) {
+	m.withLock(func() {
 		if kind == 'd' {
 			m.files.mkdirAll(p)
 		} else {
 			node := m.files.newNode(p, kind)
 			node.size = sizeBytes
-			node.content.Set(MarkData, "foreign")
+			node.content.Set(KeyUserData, "foreign")
 			if err = m.files.setAlloc(node, sizeBytes); err != nil {
 				return
 			}
 			if err = m.files.link(p, node); err != nil {
-				err = pathErr("plant", p, err)
+				err = pathErr("create", p, err)
 				return
 			}
 		}
@@ -78,9 +79,9 @@ func (m *Machine) PlantFile(p string, kind byte, sizeBytes int64) (err error) {
 	return err
 }
 
-// PlantData creates a small foreign file with the given contents and guards it.
-func (m *Machine) PlantData(p string, data []byte) (err error) {
-	m.do(func() {
+// AddForeignFileWithData creates a small foreign file with the given contents and guards it.
+func (m *Machine) AddForeignFileWithData(p string, data []byte) (err error) {
+	m.withLock(func() {
 		if err = m.writeFile(hostio.File{Path: p, Data: data}); err == nil {
 			m.guard("file "+p, func() string { return m.files.at(p).fingerprint() })
 		}
@@ -88,13 +89,13 @@ func (m *Machine) PlantData(p string, data []byte) (err error) {
 	return err
 }
 
-// PlantLoop attaches a file to a foreign loop device and guards the attachment. With an offset, the device
-// covers only part of the file.
-func (m *Machine) PlantLoop(p string, offset int64) (device string, err error) {
-	m.do(func() {
+// AddForeignLoop attaches a file to a foreign loop device and guards the attachment. With an offset, the
+// device covers only part of the file.
+func (m *Machine) AddForeignLoop(p string, offset int64) (device string, err error) {
+	m.withLock(func() {
 		node := m.files.at(p)
 		if node == nil {
-			err = pathErr("plant loop", p, errNoFile)
+			err = pathErr("attach loop device", p, errNoFile)
 			return
 		}
 		l := m.attachLoop(p, node)
@@ -116,16 +117,16 @@ func (m *Machine) PlantLoop(p string, offset int64) (device string, err error) {
 // The following methods modify files without going through the code under test.
 
 // MakeDir creates a directory and its parents.
-func (m *Machine) MakeDir(p string) { m.do(func() { m.files.mkdirAll(p) }) }
+func (m *Machine) MakeDir(p string) { m.withLock(func() { m.files.mkdirAll(p) }) }
 
 // RemoveDir removes a directory and its contents.
-func (m *Machine) RemoveDir(p string) { m.do(func() { m.files.rmdir(path.Clean(p)) }) }
+func (m *Machine) RemoveDir(p string) { m.withLock(func() { m.files.rmdir(path.Clean(p)) }) }
 
 // MountFS creates a directory and mounts a file system on it.
-func (m *Machine) MountFS(dir string, f FileSystem) { m.do(func() { m.files.mount(dir, f) }) }
+func (m *Machine) MountFS(dir string, f FileSystem) { m.withLock(func() { m.files.mount(dir, f) }) }
 
 // Unlink removes a file as a careless user would.
-func (m *Machine) Unlink(p string) { m.do(func() { m.files.unlink(p) }) }
+func (m *Machine) Unlink(p string) { m.withLock(func() { m.files.unlink(p) }) }
 
 // ResizeFile changes a file's size as a careless user would.
 func (m *Machine) ResizeFile(p string, sizeBytes int64) (err error) {
@@ -148,7 +149,7 @@ func (m *Machine) HardLink(from, to string) error {
 
 // Fill uses up space in a file system until only freeBytes are left.
 func (m *Machine) Fill(dir string, freeBytes int64) {
-	m.do(func() {
+	m.withLock(func() {
 		f := m.files.fsOf(dir)
 		f.used = f.CapacityBytes - freeBytes
 	})
@@ -173,12 +174,12 @@ func (m *Machine) File(p string) (info FileInfo, ok bool) {
 
 // FreeBytes returns the free space of the file system that contains dir.
 func (m *Machine) FreeBytes(dir string) (free int64) {
-	m.do(func() { free = m.files.fsOf(dir).free() })
+	m.withLock(func() { free = m.files.fsOf(dir).free() })
 	return free
 }
 
 func (m *Machine) withFile(p string, f func(n *inode) error) (err error) {
-	m.do(func() {
+	m.withLock(func() {
 		n := m.files.at(p)
 		if n == nil {
 			err = pathErr("open", p, errNoFile)

@@ -46,8 +46,8 @@ func (m *Machine) kernelFile(p string) ([]byte, bool) {
 	return nil, false
 }
 
-// kernelPaths returns the paths below /sys/class/block (devices, sizes or holders) that have the same depth
-// as pattern.
+// kernelPaths returns the paths below /sys/class/block that have the same depth as pattern. Depending on the
+// depth, these are the device directories, their size files or their holders.
 func (m *Machine) kernelPaths(pattern string) []string {
 	var out []string
 	depth := strings.Count(pattern[len(sysBlock):], "/")
@@ -85,7 +85,7 @@ func (m *Machine) mountinfo() []byte {
 
 func (m *Machine) fsTypeOf(dev string) string {
 	if d := m.findDevice(dev); d != nil {
-		if t := d.content().Get(MarkFS); t != "" {
+		if t := d.content().Get(KeyFSType); t != "" {
 			return t
 		}
 	}

@@ -13,7 +13,7 @@ type loop struct {
 	path      string
 	offset    int64
 	sizeLimit int64
-	dio       bool
+	directIO  bool
 	autoclear bool
 	readOnly  bool
 	dev       *Device
@@ -21,8 +21,8 @@ type loop struct {
 
 func (l *loop) name() string { return l.dev.Path }
 
-// backing returns the backing file name as the kernel reports it.
-func (m *Machine) backing(l *loop) string {
+// backingFileName returns the backing file name as the kernel reports it.
+func (m *Machine) backingFileName(l *loop) string {
 	if l.node.nlink == 0 || m.files.at(l.path) != l.node {
 		return l.path + " (deleted)"
 	}
@@ -53,7 +53,7 @@ func (m *Machine) attachLoop(p string, node *inode) *loop {
 	l.dev.loop = l
 	m.loops[n] = l
 	node.opens++
-	m.changed()
+	m.noteChange()
 	return l
 }
 
@@ -64,7 +64,7 @@ func (m *Machine) dropLoop(l *loop) {
 	delete(m.mounts, l.name())
 	l.node.opens--
 	m.files.release(l.node)
-	m.changed()
+	m.noteChange()
 }
 
 func (m *Machine) loopList() []*loop {
@@ -75,15 +75,15 @@ func (m *Machine) loopList() []*loop {
 	return out
 }
 
-// WriteThrough writes data to a device. For a loop device, it makes sure that the given total number of bytes
-// is allocated in the backing file, and fails if the file system is full.
-func (m *Machine) WriteThrough(device string, bytes int64, data string) error {
+// WriteAndAllocate writes user data to a device. For a loop device, it also allocates space in the backing
+// file until the file has allocBytes in total, and fails if the file system is full.
+func (m *Machine) WriteAndAllocate(device string, allocBytes int64, data string) error {
 	return m.withDevice(device, func(d *Device) error {
 		if d.loop != nil {
-			if err := m.files.setAlloc(d.loop.node, max(d.loop.node.alloc, bytes)); err != nil {
+			if err := m.files.setAlloc(d.loop.node, max(d.loop.node.alloc, allocBytes)); err != nil {
 				return fmt.Errorf("write %s: %w", device, err)
 			}
 		}
-		return d.use(func() { d.content().Set(MarkData, data) })
+		return d.writeAsUser(func() { d.content().Set(KeyUserData, data) })
 	})
 }

@@ -15,31 +15,31 @@ type Tool func(m *Machine, c hostio.Cmd) hostio.Result
 // Machine is a simulated host. When it is used as a hostio.Host, it acts as its own default process. See
 // Process for additional processes.
 type Machine struct {
-	mu      *sync.Mutex // shared with the network after joining one
-	name    string
-	tools   map[string]Tool
-	files   *tree
-	devices map[string]*Device
-	aliases map[string]string
-	loops   map[int]*loop
-	mounts  map[string]string // device path → mount point
-	dm      int               // next device-mapper number
+	mu           *sync.Mutex // shared with the network after joining one
+	name         string
+	tools        map[string]Tool
+	files        *tree
+	devices      map[string]*Device
+	aliases      map[string]string
+	loops        map[int]*loop
+	mounts       map[string]string // device path → mount point
+	nextDMNumber int               // next device-mapper number
 
-	faults      Faults
-	full        bool // a Full fault is in effect for the current operation
-	records     []Record
-	noRecording bool // commands are not recorded
-	seq         int
-	touched     bool
+	faults         Faults
+	diskFull       bool // a DiskFull fault is in effect for the current operation
+	records        []Record
+	noRecording    bool // commands are not recorded
+	operationCount int
+	modified       bool
 
-	self      Process
-	gen       int
-	off       bool
-	powerLoss []func()
-	foreign   []foreignObject
-	// follows holds the tools that can be streamed, and followers the active streams.
-	follows   map[string]Follow
-	followers []*follower
+	defaultProc    Process
+	processGen     int // incremented by every crash and power loss, which kills the processes with a lower value
+	poweredOff     bool
+	powerLossHooks []func()
+	foreign        []foreignObject
+	// streamTools holds the tools whose output can be streamed, and streams holds the active streams.
+	streamTools map[string]StreamTool
+	streams     []*outputStream
 	// onZeroed, if not nil, is called with the range of a device that was overwritten with zeros.
 	onZeroed func(d *Device, fromKiB, toKiB int64)
 }
@@ -49,18 +49,18 @@ var _ hostio.Host = (*Machine)(nil)
 // NewMachine returns a machine with a root file system (ext4, 64 GiB, no reflinks) and the base tools.
 func NewMachine(name string) *Machine {
 	m := &Machine{
-		mu:      &sync.Mutex{},
-		name:    name,
-		tools:   map[string]Tool{},
-		files:   newTree(),
-		devices: map[string]*Device{},
-		aliases: map[string]string{},
-		loops:   map[int]*loop{},
-		mounts:  map[string]string{},
-		faults:  NoFaults{},
-		follows: map[string]Follow{},
+		mu:          &sync.Mutex{},
+		name:        name,
+		tools:       map[string]Tool{},
+		files:       newTree(),
+		devices:     map[string]*Device{},
+		aliases:     map[string]string{},
+		loops:       map[int]*loop{},
+		mounts:      map[string]string{},
+		faults:      NoFaults{},
+		streamTools: map[string]StreamTool{},
 	}
-	m.self.m = m
+	m.defaultProc.m = m
 	m.files.mount("/", FileSystem{Type: "ext4", CapacityBytes: 64 << 30})
 	for _, dir := range []string{"/dev", "/etc", "/tmp", "/var/lib", "/run"} {
 		m.files.mkdirAll(dir)
@@ -113,26 +113,26 @@ func (m *Machine) SetFaults(f Faults) {
 func (m *Machine) OnPowerLoss(hook func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.powerLoss = append(m.powerLoss, hook)
+	m.powerLossHooks = append(m.powerLossHooks, hook)
 }
 
-// do runs f with the machine's lock held. Exported test helpers use it to access unexported state.
-func (m *Machine) do(f func()) {
+// withLock runs f with the machine's lock held. Exported test helpers use it to access unexported state.
+func (m *Machine) withLock(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
 }
 
-// changed records that the current operation has modified the machine.
-func (m *Machine) changed() { m.touched = true }
+// noteChange records that the current operation has modified the machine.
+func (m *Machine) noteChange() { m.modified = true }
 
 // nextDM returns the kernel name for a new device-mapper device.
 func (m *Machine) nextDM() string {
-	m.dm++
-	return fmt.Sprintf("dm-%d", m.dm-1)
+	m.nextDMNumber++
+	return fmt.Sprintf("dm-%d", m.nextDMNumber-1)
 }
 
-// Helpers that build the results of tools.
+// The following functions build the results of tools.
 
 func ok(format string, args ...any) hostio.Result {
 	if len(args) == 0 {
@@ -145,7 +145,8 @@ func fail(code int, format string, args ...any) hostio.Result {
 	return hostio.Result{ExitCode: code, Stderr: fmt.Appendf(nil, format+"\n", args...)}
 }
 
-// usage returns the result for a command line that the tool's model does not support.
-func usage(c hostio.Cmd, unsupported string) hostio.Result {
+// notModeled returns the usage error (exit code 64) for a command line that the tool's model does not
+// support. unsupported describes the offending part.
+func notModeled(c hostio.Cmd, unsupported string) hostio.Result {
 	return fail(64, "%s: sim: not modeled: %s (in: %s)", c.Argv[0], unsupported, c)
 }

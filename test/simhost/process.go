@@ -25,8 +25,8 @@ var _ hostio.Host = (*Process)(nil)
 func (m *Machine) Process() *Process {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.off = false
-	return &Process{m: m, gen: m.gen}
+	m.poweredOff = false
+	return &Process{m: m, gen: m.processGen}
 }
 
 // Observer returns a process with which a test can run the machine's tools in any state. Its operations are
@@ -38,30 +38,30 @@ func (m *Machine) Observer() *Process { return &Process{m: m, observer: true} }
 func (m *Machine) Restart() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.off = false
-	m.self.gen = m.gen
+	m.poweredOff = false
+	m.defaultProc.gen = m.processGen
 }
 
 // Crash kills every process at once.
 func (m *Machine) Crash() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.gen++
-	m.wakeFollowers()
+	m.processGen++
+	m.wakeStreams()
 }
 
-// PowerLoss cuts the power. lost is the number of the latest unsynced file changes that are discarded; -1
-// discards all.
-func (m *Machine) PowerLoss(lost int) {
+// PowerLoss cuts the power. lostChanges is the number of the latest unsynced file changes that are discarded;
+// -1 discards all.
+func (m *Machine) PowerLoss(lostChanges int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.powerOff(lost)
+	m.powerOff(lostChanges)
 }
 
-func (m *Machine) powerOff(lost int) {
-	m.gen++
-	m.off = true
-	m.wakeFollowers()
+func (m *Machine) powerOff(lostChanges int) {
+	m.processGen++
+	m.poweredOff = true
+	m.wakeStreams()
 	for _, l := range m.loops {
 		m.dropLoop(l)
 	}
@@ -70,25 +70,25 @@ func (m *Machine) powerOff(lost int) {
 	for _, d := range m.devices {
 		clear(d.holders)
 	}
-	m.files.loseUnsynced(lost)
-	for _, hook := range m.powerLoss {
+	m.files.loseUnsynced(lostChanges)
+	for _, hook := range m.powerLossHooks {
 		hook()
 	}
 }
 
 // Alive reports whether the process is still running.
 func (p *Process) Alive() (alive bool) {
-	p.m.do(func() { alive = p.alive() == nil })
+	p.m.withLock(func() { alive = p.checkAlive() == nil })
 	return alive
 }
 
-func (p *Process) alive() error {
+func (p *Process) checkAlive() error {
 	switch {
 	case p.observer:
 		return nil
-	case p.m.off:
+	case p.m.poweredOff:
 		return ErrPowerLoss
-	case p.gen != p.m.gen:
+	case p.gen != p.m.processGen:
 		return ErrCrashed
 	}
 	return nil
@@ -102,23 +102,23 @@ func (p *Process) operate(ctx context.Context, pt Point, do func() error) error 
 	if p.observer {
 		return do()
 	}
-	if err := p.alive(); err != nil {
+	if err := p.checkAlive(); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	m.seq++
-	pt.Seq, m.touched = m.seq, false
+	m.operationCount++
+	pt.Seq, m.modified = m.operationCount, false
 	before := m.faults.At(pt)
 	if done, err := m.inject(before, pt); done {
 		return err
 	}
-	m.full = before.Kind == Full
-	m.files.full = m.full
+	m.diskFull = before.Kind == DiskFull
+	m.files.full = m.diskFull
 	err := do()
-	m.full, m.files.full = false, false
-	pt.After, pt.Changing, pt.Err = true, m.touched, err
+	m.diskFull, m.files.full = false, false
+	pt.After, pt.Modified, pt.Err = true, m.modified, err
 	if done, ferr := m.inject(m.faults.At(pt), pt); done {
 		return ferr
 	}
@@ -139,7 +139,7 @@ func (p *Process) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) 
 		return nil
 	})
 	if f, isExit := errors.AsType[*exitFault](err); isExit {
-		p.m.do(func() { p.m.touched = false; p.m.record(c, f.result) })
+		p.m.withLock(func() { p.m.modified = false; p.m.record(c, f.result) })
 		return f.result, nil
 	}
 	if err != nil {
@@ -178,36 +178,36 @@ func (p *Process) Glob(ctx context.Context, pattern string) ([]string, error) {
 	return out, err
 }
 
-// The following methods implement hostio.Host for the machine's own process.
+// The following methods implement hostio.Host for the machine's default process.
 
-// Run runs one command as the machine's own process.
+// Run runs one command as the machine's default process.
 func (m *Machine) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	return m.ownProcess().Run(ctx, c)
+	return m.defaultProcess().Run(ctx, c)
 }
 
-// ReadFile reads a file as the machine's own process.
+// ReadFile reads a file as the machine's default process.
 func (m *Machine) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	return m.ownProcess().ReadFile(ctx, path)
+	return m.defaultProcess().ReadFile(ctx, path)
 }
 
-// WriteFile writes a file as the machine's own process.
+// WriteFile writes a file as the machine's default process.
 func (m *Machine) WriteFile(ctx context.Context, f hostio.File) error {
-	return m.ownProcess().WriteFile(ctx, f)
+	return m.defaultProcess().WriteFile(ctx, f)
 }
 
-// Remove removes a file as the machine's own process.
+// Remove removes a file as the machine's default process.
 func (m *Machine) Remove(ctx context.Context, path string) error {
-	return m.ownProcess().Remove(ctx, path)
+	return m.defaultProcess().Remove(ctx, path)
 }
 
-// Glob returns the matching paths as the machine's own process.
+// Glob returns the matching paths as the machine's default process.
 func (m *Machine) Glob(ctx context.Context, pattern string) ([]string, error) {
-	return m.ownProcess().Glob(ctx, pattern)
+	return m.defaultProcess().Glob(ctx, pattern)
 }
 
-func (m *Machine) ownProcess() *Process {
+func (m *Machine) defaultProcess() *Process {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p := m.self
+	p := m.defaultProc
 	return &p
 }

@@ -57,11 +57,11 @@ func TestCrashedProcessStaysDead(t *testing.T) {
 		t.Errorf("old process after the restart: %v", err)
 	}
 	if err := m.Remove(bg, "/tmp/a"); !errors.Is(err, ErrCrashed) {
-		t.Errorf("the machine's own process: %v", err)
+		t.Errorf("the machine's default process: %v", err)
 	}
 	m.Restart()
 	if err := m.Remove(bg, "/tmp/a"); err != nil {
-		t.Errorf("the machine's own process after Restart: %v", err)
+		t.Errorf("the machine's default process after Restart: %v", err)
 	}
 }
 
@@ -77,9 +77,9 @@ func TestFaultKinds(t *testing.T) {
 		"unknown outcome":                {Fault{Kind: UnknownOutcome}, false, ErrUnknown, true},
 		"crash before":                   {Fault{Kind: Crash}, true, ErrCrashed, false},
 		"crash after":                    {Fault{Kind: Crash}, false, ErrCrashed, true},
-		"power before":                   {Fault{Kind: Power}, true, ErrPowerLoss, false},
-		"power after":                    {Fault{Kind: Power}, false, ErrPowerLoss, true},
-		"power loss discards the change": {Fault{Kind: Power, Lost: -1}, false, ErrPowerLoss, false},
+		"power before":                   {Fault{Kind: PowerLoss}, true, ErrPowerLoss, false},
+		"power after":                    {Fault{Kind: PowerLoss}, false, ErrPowerLoss, true},
+		"power loss discards the change": {Fault{Kind: PowerLoss, LostChanges: -1}, false, ErrPowerLoss, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := NewMachine("n1")
@@ -101,7 +101,7 @@ func TestFaultKinds(t *testing.T) {
 	}
 }
 
-func TestFailAndFull(t *testing.T) {
+func TestFailAndDiskFullFaults(t *testing.T) {
 	m := NewMachine("n1")
 	mustWrite(t, m, "/tmp/a", "")
 	m.SetFaults(FaultFunc(func(p Point) Fault { return Fault{Kind: Fail, Exit: 5, Stderr: "no"} }))
@@ -111,7 +111,7 @@ func TestFailAndFull(t *testing.T) {
 	if err := m.WriteFile(bg, hostio.File{Path: "/tmp/b"}); err == nil {
 		t.Error("WriteFile succeeded despite the fault")
 	}
-	m.SetFaults(FaultFunc(func(p Point) Fault { return Fault{Kind: Full} }))
+	m.SetFaults(FaultFunc(func(p Point) Fault { return Fault{Kind: DiskFull} }))
 	if err := m.WriteFile(bg, hostio.File{Path: "/tmp/b", Data: []byte("x")}); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("write to a full file system: %v", err)
 	}
@@ -145,10 +145,17 @@ func TestAfterChangeCountsChanges(t *testing.T) {
 	}
 }
 
-func TestSeededIsDeterministic(t *testing.T) {
+func TestRandomFaultsAreDeterministic(t *testing.T) {
 	results := func(seed uint64) (out []string) {
 		m := NewMachine("n1")
-		m.SetFaults(Seeded(seed, Rates{Fail: .1, Hang: .1, UnknownOutcome: .1, Crash: .1, Power: .1, Full: .1}))
+		m.SetFaults(RandomFaults(seed, FaultRates{
+			Fail:           .1,
+			Hang:           .1,
+			UnknownOutcome: .1,
+			Crash:          .1,
+			PowerLoss:      .1,
+			DiskFull:       .1,
+		}))
 		for i := range 60 {
 			err := m.WriteFile(bg, hostio.File{Path: fmt.Sprintf("/tmp/%d", i), Data: []byte("x")})
 			out = append(out, fmt.Sprint(err))
@@ -177,7 +184,7 @@ func TestCommandsAreRecorded(t *testing.T) {
 	mustRun(t, m, "truncate", "--size=8192", "/tmp/a")
 	runCmd(t, m, "stat", "--format=%s", "/tmp/b")
 	want := []Record{
-		{Argv: []string{"truncate", "--size=8192", "/tmp/a"}, Changing: true},
+		{Argv: []string{"truncate", "--size=8192", "/tmp/a"}, Modified: true},
 		{Argv: []string{"truncate", "--size=8192", "/tmp/a"}},
 		{Argv: []string{"stat", "--format=%s", "/tmp/b"}, ExitCode: 1},
 	}

@@ -9,9 +9,9 @@ import (
 // Record is a command that was run.
 type Record struct {
 	Argv []string
-	// Changing is set if the command modified the machine. It is not set for read-only commands or for
+	// Modified is set if the command modified the machine. It is not set for read-only commands or for
 	// commands that had nothing to do.
-	Changing bool
+	Modified bool
 	ExitCode int
 }
 
@@ -19,13 +19,13 @@ type Record struct {
 func (r Record) String() string { return hostio.Command(r.Argv...).String() }
 
 // DisableRecording stops recording commands, which saves memory in tests that do not read the records.
-func (m *Machine) DisableRecording() { m.do(func() { m.noRecording = true }) }
+func (m *Machine) DisableRecording() { m.withLock(func() { m.noRecording = true }) }
 
 func (m *Machine) record(c hostio.Cmd, res hostio.Result) {
 	if m.noRecording {
 		return
 	}
-	m.records = append(m.records, Record{Argv: slices.Clone(c.Argv), Changing: m.touched, ExitCode: res.ExitCode})
+	m.records = append(m.records, Record{Argv: slices.Clone(c.Argv), Modified: m.modified, ExitCode: res.ExitCode})
 }
 
 // Commands returns all commands that have run to completion since the last ForgetCommands.
@@ -44,5 +44,5 @@ func (m *Machine) ForgetCommands() {
 
 // Changes returns the recorded commands that modified the machine.
 func (m *Machine) Changes() []Record {
-	return slices.DeleteFunc(m.Commands(), func(r Record) bool { return !r.Changing })
+	return slices.DeleteFunc(m.Commands(), func(r Record) bool { return !r.Modified })
 }

@@ -10,19 +10,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Follow models a long-running command. It returns the initial output lines; later lines are added with
-// follower.publish. It runs with the machine's lock held.
-type Follow func(m *Machine, c hostio.Cmd, f *follower) ([]string, error)
+// StreamTool models a long-running command. It returns the initial output lines; later lines are added with
+// outputStream.publish. It runs with the machine's lock held.
+type StreamTool func(m *Machine, c hostio.Cmd, f *outputStream) ([]string, error)
 
-// follower is the output stream of one long-running command.
-type follower struct {
+// outputStream is the output of one long-running command.
+type outputStream struct {
 	lines []string
 	// wake holds a token while there may be work. It is a channel so that a waiting goroutine counts as idle
 	// in a synctest bubble.
 	wake chan struct{}
 }
 
-func (f *follower) notify() {
+func (f *outputStream) notify() {
 	select {
 	case f.wake <- struct{}{}:
 	default:
@@ -30,7 +30,7 @@ func (f *follower) notify() {
 }
 
 // publish appends a line to the stream.
-func (f *follower) publish(line string) {
+func (f *outputStream) publish(line string) {
 	f.lines = append(f.lines, line)
 	f.notify()
 }
@@ -40,28 +40,28 @@ var (
 	_ hostio.Streamer = (*Machine)(nil)
 )
 
-// Stream follows a command until ctx is done or the process ends. It is neither subject to faults nor
-// recorded, because the time at which a watcher starts is not deterministic.
+// Stream passes each output line of a command to line, until ctx is done or the process ends. It is neither
+// subject to faults nor recorded, because the time at which a watcher starts is not deterministic.
 func (p *Process) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
-	m, f := p.m, &follower{wake: make(chan struct{}, 1)}
+	m, f := p.m, &outputStream{wake: make(chan struct{}, 1)}
 	var lines []string
 	var err error
-	m.do(func() {
-		follow, found := m.follows[c.Argv[0]]
-		switch err = p.alive(); {
+	m.withLock(func() {
+		tool, found := m.streamTools[c.Argv[0]]
+		switch err = p.checkAlive(); {
 		case err != nil:
 		case !found:
 			err = fmt.Errorf("run %s: executable not found: %w", c.Argv[0], fs.ErrNotExist)
 		default:
-			if lines, err = follow(m, c, f); err == nil {
-				m.followers = append(m.followers, f)
+			if lines, err = tool(m, c, f); err == nil {
+				m.streams = append(m.streams, f)
 			}
 		}
 	})
 	if err != nil {
 		return err
 	}
-	defer m.do(func() { m.followers = slices.DeleteFunc(m.followers, func(o *follower) bool { return o == f }) })
+	defer m.withLock(func() { m.streams = slices.DeleteFunc(m.streams, func(o *outputStream) bool { return o == f }) })
 	for {
 		for _, l := range lines {
 			if ctx.Err() != nil {
@@ -74,44 +74,44 @@ func (p *Process) Stream(ctx context.Context, c hostio.Cmd, line func(string)) e
 			return ctx.Err()
 		case <-f.wake:
 		}
-		m.do(func() { lines, f.lines, err = f.lines, nil, p.alive() })
+		m.withLock(func() { lines, f.lines, err = f.lines, nil, p.checkAlive() })
 		if err != nil {
 			return err
 		}
 	}
 }
 
-// Stream follows a command as the machine's own process.
+// Stream streams the output of a command as the machine's default process.
 func (m *Machine) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
-	return m.ownProcess().Stream(ctx, c, line)
+	return m.defaultProcess().Stream(ctx, c, line)
 }
 
-// wakeFollowers makes every follower check whether its process is still alive.
-func (m *Machine) wakeFollowers() {
-	for _, f := range m.followers {
+// wakeStreams makes every stream check whether its process is still alive.
+func (m *Machine) wakeStreams() {
+	for _, f := range m.streams {
 		f.notify()
 	}
 }
 
-// followEvents models drbdsetup events2 [--statistics] [--full] without --now.
-func (d *DRBD) followEvents(_ *Machine, c hostio.Cmd, _ *follower) ([]string, error) {
+// streamEvents models "drbdsetup events2 --statistics [--full]" without --now.
+func (d *DRBD) streamEvents(_ *Machine, c hostio.Cmd, _ *outputStream) ([]string, error) {
 	o, bad := parseArgs(c, "statistics", "full")
-	if bad != nil || !slices.Equal(o.rest, []string{"events2"}) || !o.has("statistics") {
+	if bad != nil || !slices.Equal(o.args, []string{"events2"}) || !o.has("statistics") {
 		return nil, errors.New("drbdsetup: sim: only events2 --statistics can be followed")
 	}
 	var out []string
-	for _, r := range d.sorted() {
-		for _, n := range r.lines() {
+	for _, r := range d.sortedResources() {
+		for _, n := range r.eventLines() {
 			out = append(out, "exists "+n.String())
 		}
 	}
 	return append(out, "exists -"), nil
 }
 
-// emit queues an event for Events and publishes it to the followers.
+// emit queues an event for Events and publishes it to the active streams.
 func (d *DRBD) emit(line string) {
 	d.events = append(d.events, line)
-	for _, f := range d.m.followers {
+	for _, f := range d.m.streams {
 		f.publish(line)
 	}
 }

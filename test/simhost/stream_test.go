@@ -25,8 +25,8 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				lab := newDRBDLab(t, 2, 2)
-				lab.setup(true)
-				lab.adjust()
+				lab.createMetadata(true)
+				lab.adjustAll()
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				process := lab.m[0].Process()
@@ -51,9 +51,9 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 				if err := <-ended; !errors.Is(err, end.want) {
 					t.Errorf("error: %v", err)
 				}
-				lab.m[0].do(func() {
-					if n := len(lab.m[0].followers); n > 0 {
-						t.Errorf("%d followers are left", n)
+				lab.m[0].withLock(func() {
+					if n := len(lab.m[0].streams); n > 0 {
+						t.Errorf("%d streams are still active", n)
 					}
 				})
 			})

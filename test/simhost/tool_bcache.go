@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// bcacheDir is the sysfs directory of cache sets. markBcache is the mark for a superblock, with a value such
-// as "cache UUID" or "data UUID writeback".
+// bcacheDir is the sysfs directory of cache sets. keyBcache is the content key of a superblock, with a value
+// such as "cache UUID" or "data UUID writeback".
 const (
-	bcacheDir  = "/sys/fs/bcache"
-	markBcache = "bcache-super"
+	bcacheDir = "/sys/fs/bcache"
+	keyBcache = "bcache-super"
 )
 
 // Bcache models the bcache kernel module of a machine.
@@ -31,24 +31,24 @@ type Bcache struct {
 	// caches holds the cache devices of the registered sets, and backing holds the registered backing
 	// devices. Both are keyed by the UUID of the set.
 	caches  map[string]*Device
-	backing map[string]*bcached
+	backing map[string]*bcacheBacking
 	// fallback holds the previously registered tools, which handle all commands unrelated to bcache.
 	fallback map[string]Tool
 }
 
-// bcached is a registered backing device.
-type bcached struct {
-	b       *Bcache
-	uuid    string
-	lower   *Device
-	top     *Device
-	mode    string
-	percent string
+// bcacheBacking is a registered backing device.
+type bcacheBacking struct {
+	b                *Bcache
+	uuid             string
+	lower            *Device
+	top              *Device
+	mode             string
+	writebackPercent string
 }
 
 // NewBcache installs bcache on a machine, including make-bcache and the tools that access its sysfs files.
 func NewBcache(m *Machine) *Bcache {
-	b := &Bcache{m: m, caches: map[string]*Device{}, backing: map[string]*bcached{}, fallback: map[string]Tool{}}
+	b := &Bcache{m: m, caches: map[string]*Device{}, backing: map[string]*bcacheBacking{}, fallback: map[string]Tool{}}
 	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{
 		"make-bcache": b.makeBcache, "modprobe": b.modprobe, "tee": b.tee, "grep": b.grep, "dd": b.dd,
 	} {
@@ -71,11 +71,11 @@ func (b *Bcache) runFallback(c hostio.Cmd) hostio.Result {
 	if t := b.fallback[c.Argv[0]]; t != nil {
 		return t(b.m, c)
 	}
-	return usage(c, "anything but bcache")
+	return notModeled(c, "anything but bcache")
 }
 
-// put creates a sysfs file.
-func (b *Bcache) put(p, value string) {
+// putSysfs creates a sysfs file.
+func (b *Bcache) putSysfs(p, value string) {
 	t := b.m.files
 	t.mkdirAll(path.Dir(p))
 	t.unlink(p)
@@ -89,8 +89,8 @@ func (b *Bcache) modprobe(c hostio.Cmd) hostio.Result {
 	case slices.Contains(c.Argv, "--dry-run"):
 		return ok("")
 	case slices.Contains(c.Argv, "bcache"):
-		b.put(bcacheDir+"/register_quiet", "")
-		b.m.changed()
+		b.putSysfs(bcacheDir+"/register_quiet", "")
+		b.m.noteChange()
 		return ok("")
 	}
 	return b.runFallback(c)
@@ -103,43 +103,43 @@ func (b *Bcache) makeBcache(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if o.has("help") || len(o.rest) != 1 {
+	if o.has("help") || len(o.args) != 1 {
 		return hostio.Result{
 			ExitCode: 1,
 			Stdout:   []byte("Usage: make-bcache [options] device\n\t    --cset-uuid\t\tUUID for the cache set\n"),
 		}
 	}
-	d := b.m.findDevice(o.rest[0])
+	d := b.m.findDevice(o.args[0])
 	switch {
 	case d == nil:
-		return fail(1, "Can't open dev %s: No such file or directory", o.rest[0])
+		return fail(1, "Can't open dev %s: No such file or directory", o.args[0])
 	case d.isOpen():
-		return fail(1, "Can't open dev %s: Device or resource busy", o.rest[0])
-	case d.content().Get(markBcache) != "":
-		return fail(1, "Already a bcache device on %s, overwrite with --wipe-bcache", o.rest[0])
+		return fail(1, "Can't open dev %s: Device or resource busy", o.args[0])
+	case d.content().Get(keyBcache) != "":
+		return fail(1, "Already a bcache device on %s, overwrite with --wipe-bcache", o.args[0])
 	case fsType(d) != "":
-		return fail(1, "Device %s already has a non-bcache superblock, remove it using wipefs and wipefs -a", o.rest[0])
+		return fail(1, "Device %s already has a non-bcache superblock, remove it using wipefs and wipefs -a", o.args[0])
 	}
 	kind := "data"
 	if o.has("cache") {
 		kind = "cache"
 	}
-	super := kind + " " + o.set["cset-uuid"]
+	super := kind + " " + o.values["cset-uuid"]
 	if o.has("writeback") {
 		super += " writeback"
 	}
 	d.content().Wipe()
-	d.content().Set(markBcache, super)
-	b.m.changed()
+	d.content().Set(keyBcache, super)
+	b.m.noteChange()
 	if b.Udev {
 		b.register(d)
 	}
-	return ok("Set UUID:\t\t%s\n", o.set["cset-uuid"])
+	return ok("Set UUID:\t\t%s\n", o.values["cset-uuid"])
 }
 
 // register models a write to register_quiet.
 func (b *Bcache) register(d *Device) bool {
-	f := strings.Fields(d.content().Get(markBcache))
+	f := strings.Fields(d.content().Get(keyBcache))
 	switch {
 	case d.isOpen():
 		return true
@@ -147,26 +147,26 @@ func (b *Bcache) register(d *Device) bool {
 		return false
 	case f[0] == "cache":
 		b.caches[f[1]] = d
-		b.put(path.Join(bcacheDir, f[1], "stop"), "")
+		b.putSysfs(path.Join(bcacheDir, f[1], "stop"), "")
 	default:
 		mode := "writethrough"
 		if len(f) > 2 {
 			mode = f[2]
 		}
-		b.backing[f[1]] = &bcached{b: b, uuid: f[1], lower: d, mode: mode, percent: "10"}
+		b.backing[f[1]] = &bcacheBacking{b: b, uuid: f[1], lower: d, mode: mode, writebackPercent: "10"}
 	}
 	d.holders["bcache"] = true
 	if s := b.backing[f[1]]; s != nil && b.caches[f[1]] != nil && s.top == nil {
 		s.start()
 	}
-	b.m.changed()
+	b.m.noteChange()
 	return true
 }
 
 // superKiB is the space that the superblock uses before the data.
 const superKiB = 8
 
-func (s *bcached) start() {
+func (s *bcacheBacking) start() {
 	n := 0
 	for s.b.m.findDevice(fmt.Sprintf("/dev/bcache%d", n)) != nil {
 		n++
@@ -176,31 +176,31 @@ func (s *bcached) start() {
 		SizeBytes: s.lower.SizeBytes - superKiB<<10,
 		Type:      "disk",
 		Parents:   []string{s.lower.Path},
-		Content:   &Content{via: s},
+		Content:   &Content{redirect: s},
 	})
 	s.updateSysfs()
 }
 
 // updateSysfs rewrites the device's sysfs files.
-func (s *bcached) updateSysfs() {
+func (s *bcacheBacking) updateSysfs() {
 	state := "clean"
-	if len(s.dirty()) > 0 {
+	if len(s.dirtyKeys()) > 0 {
 		state = "dirty"
 	}
 	dir := path.Join(bcacheDir, s.uuid, "bdev0")
 	modes := "writethrough writeback writearound none"
 	for file, value := range map[string]string{"state": state,
 		"cache_mode":        strings.Replace(modes, s.mode, "["+s.mode+"]", 1),
-		"writeback_percent": s.percent, "writeback_delay": "30", "writeback_running": "1",
-		"dirty_data": fmt.Sprintf("%d.0k", 4*len(s.dirty())),
+		"writeback_percent": s.writebackPercent, "writeback_delay": "30", "writeback_running": "1",
+		"dirty_data": fmt.Sprintf("%d.0k", 4*len(s.dirtyKeys())),
 		"stop":       "", "dev/size": strconv.FormatInt(s.top.SizeBytes/512, 10),
 		"dev/uevent": "MAJOR=252\nDEVNAME=" + s.top.kname()} {
-		s.b.put(path.Join(dir, file), value)
+		s.b.putSysfs(path.Join(dir, file), value)
 	}
 	s.b.m.files.rmdir(path.Join(dir, "dev/holders"))
 	for h := range s.top.holders {
 		if h != userHolder {
-			s.b.put(path.Join(dir, "dev/holders", h), "")
+			s.b.putSysfs(path.Join(dir, "dev/holders", h), "")
 		}
 	}
 }
@@ -253,17 +253,17 @@ func (b *Bcache) tee(c hostio.Cmd) hostio.Result {
 		}
 	case "cache_mode":
 		s.mode = value
-		super := strings.Fields(s.lower.content().Get(markBcache))
-		s.lower.content().Set(markBcache, strings.Join(append(super[:2], value), " "))
+		super := strings.Fields(s.lower.content().Get(keyBcache))
+		s.lower.content().Set(keyBcache, strings.Join(append(super[:2], value), " "))
 		s.updateSysfs()
 	case "writeback_percent":
-		s.percent = value
+		s.writebackPercent = value
 		s.updateSysfs()
 	case "writeback_delay", "writeback_running":
 	default:
-		return usage(c, "the file")
+		return notModeled(c, "this sysfs file")
 	}
-	b.m.changed()
+	b.m.noteChange()
 	return ok("%s\n", value)
 }
 
@@ -297,25 +297,26 @@ func (b *Bcache) grep(c hostio.Cmd) hostio.Result {
 
 // dd models reading and clearing the superblock.
 func (b *Bcache) dd(c hostio.Cmd) hostio.Result {
-	clear := slices.Contains(c.Argv, "seek=1")
-	if !clear && !slices.Contains(c.Argv, "skip=1") {
+	isWrite := slices.Contains(c.Argv, "seek=1")
+	if !isWrite && !slices.Contains(c.Argv, "skip=1") {
 		return b.runFallback(c)
 	}
-	operand := map[bool]string{true: "of=", false: "if="}[clear]
+	operand := map[bool]string{true: "of=", false: "if="}[isWrite]
 	i := slices.IndexFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, operand) })
 	d := b.m.findDevice(strings.TrimPrefix(c.Argv[i], operand))
 	switch {
 	case d == nil:
 		return fail(1, "dd: failed to open '%s': No such file or directory", strings.TrimPrefix(c.Argv[i], operand))
-	case d.content().Get(markCacheSuper) != "":
+	case d.content().Get(keyCacheSuper) != "":
 		return b.runFallback(c)
-	case clear:
-		d.content().Set(markBcache, "")
-		b.m.changed()
+	case isWrite:
+		d.content().Set(keyBcache, "")
+		b.m.noteChange()
 		return ok("")
 	}
 	head := make([]byte, 4096)
-	if f := strings.Fields(d.content().Get(markBcache)); len(f) > 1 {
+	if f := strings.Fields(d.content().Get(keyBcache)); len(f) > 1 {
+		// A superblock has its magic number at offset 24 and the UUID of its cache set at offset 56.
 		copy(head[24:], "\xc6\x85\x73\xf6\x4e\x1a\x45\xca\x82\x65\xf5\x7f\x48\xba\x6d\x81")
 		set, _ := hex.DecodeString(strings.ReplaceAll(f[1], "-", ""))
 		copy(head[56:], set)
@@ -324,14 +325,14 @@ func (b *Bcache) dd(c hostio.Cmd) hostio.Result {
 }
 
 // cache returns the content of the cache device, or empty content if the device is missing.
-func (s *bcached) cache() *Content {
+func (s *bcacheBacking) cache() *Content {
 	if d := s.b.caches[s.uuid]; d != nil {
 		return d.content()
 	}
 	return newContent()
 }
 
-func (s *bcached) dirty() []string {
+func (s *bcacheBacking) dirtyKeys() []string {
 	var out []string
 	for m := range s.cache().all() {
 		if strings.HasPrefix(m, dirtyPrefix) {
@@ -342,42 +343,42 @@ func (s *bcached) dirty() []string {
 	return out
 }
 
-func (s *bcached) writeBack() {
-	if d := s.dirty(); len(d) > 0 {
+func (s *bcacheBacking) writeBack() {
+	if d := s.dirtyKeys(); len(d) > 0 {
 		s.lower.content().Set(strings.TrimPrefix(d[0], dirtyPrefix), s.cache().Get(d[0]))
 		s.cache().Set(d[0], "")
 	}
 }
 
-func (s *bcached) get(mark string) string {
-	if mark == markBcache {
+func (s *bcacheBacking) get(key string) string {
+	if key == keyBcache {
 		return ""
 	}
-	if v := s.cache().Get(dirtyPrefix + mark); v != "" {
+	if v := s.cache().Get(dirtyPrefix + key); v != "" {
 		return v
 	}
-	return s.lower.content().Get(mark)
+	return s.lower.content().Get(key)
 }
 
-func (s *bcached) set(mark, value string) {
+func (s *bcacheBacking) set(key, value string) {
 	if s.mode != "writeback" || value == "" {
-		s.cache().Set(dirtyPrefix+mark, "")
-		s.lower.content().Set(mark, value)
+		s.cache().Set(dirtyPrefix+key, "")
+		s.lower.content().Set(key, value)
 		return
 	}
-	s.cache().Set(dirtyPrefix+mark, value)
+	s.cache().Set(dirtyPrefix+key, value)
 }
 
-func (s *bcached) wipe() {
+func (s *bcacheBacking) wipe() {
 	for m := range s.all() {
 		s.set(m, "")
 	}
 }
 
-func (s *bcached) all() map[string]string {
+func (s *bcacheBacking) all() map[string]string {
 	out := maps.Clone(s.lower.content().all())
-	delete(out, markBcache)
-	for _, m := range s.dirty() {
+	delete(out, keyBcache)
+	for _, m := range s.dirtyKeys() {
 		out[strings.TrimPrefix(m, dirtyPrefix)] = s.cache().Get(m)
 	}
 	return out

@@ -19,7 +19,7 @@ func blockdev(m *Machine, c hostio.Cmd) hostio.Result {
 		return *bad
 	}
 	var res hostio.Result
-	for _, p := range o.rest {
+	for _, p := range o.args {
 		d := m.findDevice(p)
 		if d == nil {
 			return fail(1, "blockdev: cannot open %s: No such file or directory", p)
@@ -36,15 +36,15 @@ func blockdev(m *Machine, c hostio.Cmd) hostio.Result {
 
 // fsType returns the signature that blkid and lsblk report for a device.
 func fsType(d *Device) string {
-	for _, s := range []struct{ mark, shown string }{
-		{markBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"},
+	for _, s := range []struct{ key, fsType string }{
+		{keyBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"},
 		{"zfs", "zfs_member"},
 	} {
-		if d.content().Get(s.mark) != "" {
-			return s.shown
+		if d.content().Get(s.key) != "" {
+			return s.fsType
 		}
 	}
-	return d.content().Get(MarkFS)
+	return d.content().Get(KeyFSType)
 }
 
 // blkid models blkid [-p] -o export DEVICE. Exit code 2 means that there is no signature.
@@ -53,14 +53,14 @@ func blkid(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 1 || o.set["output"] != "export" {
-		return usage(c, "anything but -o export DEVICE")
+	if len(o.args) != 1 || o.values["output"] != "export" {
+		return notModeled(c, "anything but -o export DEVICE")
 	}
-	d := m.findDevice(o.rest[0])
+	d := m.findDevice(o.args[0])
 	if d == nil || fsType(d) == "" {
 		return hostio.Result{ExitCode: 2}
 	}
-	return ok("DEVNAME=%s\nUUID=%s\nTYPE=%s\n", d.Path, d.content().Get(MarkUUID), fsType(d))
+	return ok("DEVNAME=%s\nUUID=%s\nTYPE=%s\n", d.Path, d.content().Get(KeyFSUUID), fsType(d))
 }
 
 func wipefs(m *Machine, c hostio.Cmd) hostio.Result {
@@ -68,26 +68,26 @@ func wipefs(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if !o.has("all") || len(o.rest) != 1 {
-		return usage(c, "anything but --all DEVICE")
+	if !o.has("all") || len(o.args) != 1 {
+		return notModeled(c, "anything but --all DEVICE")
 	}
-	d := m.findDevice(o.rest[0])
+	d := m.findDevice(o.args[0])
 	switch {
 	case d == nil:
-		return fail(1, "wipefs: error: %s: probing initialization failed: No such file or directory", o.rest[0])
+		return fail(1, "wipefs: error: %s: probing initialization failed: No such file or directory", o.args[0])
 	case d.isOpen() && !o.has("force"):
-		return fail(1, "wipefs: error: %s: probing initialization failed: Device or resource busy", o.rest[0])
+		return fail(1, "wipefs: error: %s: probing initialization failed: Device or resource busy", o.args[0])
 	}
 	if fsType(d) != "" {
-		err := d.use(func() {
-			for _, mark := range []string{markBcache, "drbd-md", "luks", "lvm", "zfs", MarkFS, MarkUUID} {
-				d.content().Set(mark, "")
+		err := d.writeAsUser(func() {
+			for _, key := range []string{keyBcache, "drbd-md", "luks", "lvm", "zfs", KeyFSType, KeyFSUUID} {
+				d.content().Set(key, "")
 			}
 		})
 		if err != nil {
 			return fail(1, "wipefs: error: %v", err)
 		}
-		m.changed()
+		m.noteChange()
 	}
 	return ok("")
 }
@@ -99,13 +99,13 @@ func lsblk(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if !o.has("json") || !o.has("bytes") || o.set["output"] == "" {
-		return usage(c, "anything but --json --bytes --output")
+	if !o.has("json") || !o.has("bytes") || o.values["output"] == "" {
+		return notModeled(c, "anything but --json --bytes --output")
 	}
 	devices := m.deviceList()
-	if len(o.rest) > 0 {
+	if len(o.args) > 0 {
 		devices = devices[:0]
-		for _, p := range o.rest {
+		for _, p := range o.args {
 			d := m.findDevice(p)
 			if d == nil {
 				return fail(32, "lsblk: %s: not a block device", p)
@@ -115,9 +115,9 @@ func lsblk(m *Machine, c hostio.Cmd) hostio.Result {
 	}
 	rows := []map[string]any{}
 	for _, d := range devices {
-		row, known := m.lsblkRow(d, strings.Split(strings.ToLower(o.set["output"]), ","))
+		row, known := m.lsblkRow(d, strings.Split(strings.ToLower(o.values["output"]), ","))
 		if !known {
-			return usage(c, "a column")
+			return notModeled(c, "an unknown column")
 		}
 		rows = append(rows, row)
 	}
@@ -143,10 +143,10 @@ func (m *Machine) lsblkRow(d *Device, cols []string) (map[string]any, bool) {
 	}
 	all := map[string]any{"name": strings.TrimPrefix(strings.TrimPrefix(d.Path, "/dev/mapper/"), "/dev/"),
 		"kname": d.kname(), "path": d.Path, "size": d.size(), "type": d.Type, "serial": orNull(d.Serial),
-		"model": orNull(d.Model), "fstype": orNull(fsType(d)), "uuid": orNull(d.content().Get(MarkUUID)),
+		"model": orNull(d.Model), "fstype": orNull(fsType(d)), "uuid": orNull(d.content().Get(KeyFSUUID)),
 		"mountpoint": orNull(m.mounts[d.Path]), "mountpoints": []any{orNull(m.mounts[d.Path])},
 		"rota": d.Rotational, "ro": d.ReadOnly, "log-sec": d.SectorBytes, "pkname": orNull(parent),
-		"wwn": nil, "pttype": orNull(d.content().Get(MarkPartitions)), "maj:min": nil}
+		"wwn": nil, "pttype": orNull(d.content().Get(KeyPartitionTable)), "maj:min": nil}
 	row := map[string]any{}
 	for _, c := range cols {
 		v, known := all[c]

@@ -17,29 +17,29 @@ func coreTools() map[string]Tool {
 	}
 }
 
-// truncate models --size=N and --size=>N (at least).
+// truncate models "--size=N", and "--size=>N", which only grows the file.
 func truncate(m *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "s|size:", "c|no-create")
 	if bad != nil {
 		return *bad
 	}
-	size, valid := parseBytes(strings.TrimPrefix(o.set["size"], ">"))
-	if !valid || len(o.rest) != 1 {
-		return usage(c, "arguments")
+	size, valid := parseBytes(strings.TrimPrefix(o.values["size"], ">"))
+	if !valid || len(o.args) != 1 {
+		return notModeled(c, "arguments")
 	}
-	atLeast := strings.HasPrefix(o.set["size"], ">")
-	node := m.files.at(o.rest[0])
+	atLeast := strings.HasPrefix(o.values["size"], ">")
+	node := m.files.at(o.args[0])
 	switch {
 	case node == nil && o.has("no-create"):
 		return ok("")
 	case node == nil:
-		node = m.files.newNode(o.rest[0], 'f')
-		if m.files.link(o.rest[0], node) != nil {
-			return fail(1, "truncate: cannot open '%s' for writing: No such file or directory", o.rest[0])
+		node = m.files.newNode(o.args[0], 'f')
+		if m.files.link(o.args[0], node) != nil {
+			return fail(1, "truncate: cannot open '%s' for writing: No such file or directory", o.args[0])
 		}
-		m.changed()
+		m.noteChange()
 	case node.kind == 'd':
-		return fail(1, "truncate: cannot open '%s' for writing: Is a directory", o.rest[0])
+		return fail(1, "truncate: cannot open '%s' for writing: Is a directory", o.args[0])
 	}
 	if (atLeast && node.size >= size) || node.size == size {
 		return ok("")
@@ -55,8 +55,8 @@ func truncate(m *Machine, c hostio.Cmd) hostio.Result {
 func (m *Machine) resize(node *inode, size int64) {
 	old := node.size
 	node.size = size
-	m.files.notSynced(node, func() { node.size = old })
-	m.changed()
+	m.files.addUnsynced(node, func() { node.size = old })
+	m.noteChange()
 }
 
 func fallocate(m *Machine, c hostio.Cmd) hostio.Result {
@@ -64,14 +64,14 @@ func fallocate(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	length, valid := parseBytes(o.set["length"])
-	offset, _ := parseBytes(o.set["offset"])
-	if !valid || len(o.rest) != 1 {
-		return usage(c, "arguments")
+	length, valid := parseBytes(o.values["length"])
+	offset, _ := parseBytes(o.values["offset"])
+	if !valid || len(o.args) != 1 {
+		return notModeled(c, "arguments")
 	}
-	node := m.files.at(o.rest[0])
+	node := m.files.at(o.args[0])
 	if node == nil || node.kind == 'd' {
-		return fail(1, "fallocate: cannot open %s: No such file or directory", o.rest[0])
+		return fail(1, "fallocate: cannot open %s: No such file or directory", o.args[0])
 	}
 	if node.fs.NoFallocate {
 		return fail(1, "fallocate: fallocate failed: Operation not supported")
@@ -87,8 +87,8 @@ func fallocate(m *Machine, c hostio.Cmd) hostio.Result {
 		return fail(1, "fallocate: fallocate failed: No space left on device")
 	}
 	if node.alloc != oldAlloc {
-		m.files.notSynced(node, func() { _ = m.files.setAlloc(node, oldAlloc) })
-		m.changed()
+		m.files.addUnsynced(node, func() { _ = m.files.setAlloc(node, oldAlloc) })
+		m.noteChange()
 	}
 	if end > node.size {
 		m.resize(node, end)
@@ -101,17 +101,17 @@ func syncFile(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) == 0 && len(m.files.unsynced) > 0 {
+	if len(o.args) == 0 && len(m.files.unsynced) > 0 {
 		m.files.unsynced = nil
-		m.changed()
+		m.noteChange()
 	}
-	for _, p := range o.rest {
+	for _, p := range o.args {
 		node := m.files.at(p)
 		if node == nil {
 			return fail(1, "sync: error opening '%s': No such file or directory", p)
 		}
 		if m.files.sync(node) {
-			m.changed()
+			m.noteChange()
 		}
 	}
 	return ok("")
@@ -122,11 +122,11 @@ func df(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if o.set["block-size"] != "1K" || o.set["output"] == "" {
-		return usage(c, "anything but --block-size=1K with --output")
+	if o.values["block-size"] != "1K" || o.values["output"] == "" {
+		return notModeled(c, "anything but --block-size=1K with --output")
 	}
 	var res hostio.Result
-	cols := strings.Split(o.set["output"], ",")
+	cols := strings.Split(o.values["output"], ",")
 	heads := map[string]string{
 		"fstype": "Type",
 		"size":   "1K-blocks",
@@ -139,7 +139,7 @@ func df(m *Machine, c hostio.Cmd) hostio.Result {
 		res.Stdout = fmt.Appendf(res.Stdout, "%s%-9s", strings.Repeat(" ", min(i, 1)), heads[col])
 	}
 	res.Stdout = append(res.Stdout, '\n')
-	for _, p := range o.rest {
+	for _, p := range o.args {
 		f := m.files.fsOf(p)
 		if m.files.at(p) == nil {
 			res.Stderr = fmt.Appendf(res.Stderr, "df: %s: No such file or directory\n", p)
@@ -162,25 +162,25 @@ func cp(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	fullCopy := o.set["sparse"] == "always"
-	if (o.set["reflink"] == "always") == fullCopy || !o.has("no-target-directory") || len(o.rest) != 2 {
-		return usage(c, "anything but --reflink=always or --sparse=always, and --no-target-directory SOURCE DEST")
+	fullCopy := o.values["sparse"] == "always"
+	if (o.values["reflink"] == "always") == fullCopy || !o.has("no-target-directory") || len(o.args) != 2 {
+		return notModeled(c, "anything but --reflink=always or --sparse=always, and --no-target-directory SOURCE DEST")
 	}
-	src, dst := m.files.at(o.rest[0]), m.files.at(o.rest[1])
+	src, dst := m.files.at(o.args[0]), m.files.at(o.args[1])
 	switch {
 	case src == nil:
-		return fail(1, "cp: cannot stat '%s': No such file or directory", o.rest[0])
+		return fail(1, "cp: cannot stat '%s': No such file or directory", o.args[0])
 	case dst == nil:
-		dst = m.files.newNode(o.rest[1], 'f')
-		if m.files.link(o.rest[1], dst) != nil {
-			return fail(1, "cp: cannot create regular file '%s': No such file or directory", o.rest[1])
+		dst = m.files.newNode(o.args[1], 'f')
+		if m.files.link(o.args[1], dst) != nil {
+			return fail(1, "cp: cannot create regular file '%s': No such file or directory", o.args[1])
 		}
-		m.changed()
+		m.noteChange()
 	case dst.kind == 'd':
-		return fail(1, "cp: cannot overwrite directory '%s' with non-directory", o.rest[1])
+		return fail(1, "cp: cannot overwrite directory '%s' with non-directory", o.args[1])
 	}
 	if !fullCopy && (!src.fs.Reflink || src.fs != dst.fs) {
-		return fail(1, "cp: failed to clone '%s' from '%s': Operation not supported", o.rest[1], o.rest[0])
+		return fail(1, "cp: failed to clone '%s' from '%s': Operation not supported", o.args[1], o.args[0])
 	}
 	old := *dst
 	dst.fs.used -= dst.charged
@@ -189,13 +189,13 @@ func cp(m *Machine, c hostio.Cmd) hostio.Result {
 	if fullCopy {
 		dst.alloc = 0
 		if m.files.setAlloc(dst, src.alloc) != nil {
-			return fail(1, "cp: error writing '%s': No space left on device", o.rest[1])
+			return fail(1, "cp: error writing '%s': No space left on device", o.args[1])
 		}
 	}
-	m.files.notSynced(dst, func() {
+	m.files.addUnsynced(dst, func() {
 		dst.size, dst.alloc, dst.data, dst.content = old.size, old.alloc, old.data, old.content
 	})
-	m.changed()
+	m.noteChange()
 	return ok("")
 }
 
@@ -204,10 +204,10 @@ func mv(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if !o.has("no-target-directory") || len(o.rest) != 2 {
-		return usage(c, "anything but --no-target-directory SOURCE DEST")
+	if !o.has("no-target-directory") || len(o.args) != 2 {
+		return notModeled(c, "anything but --no-target-directory SOURCE DEST")
 	}
-	from, to := o.rest[0], o.rest[1]
+	from, to := o.args[0], o.args[1]
 	node := m.files.at(from)
 	if node == nil {
 		return fail(1, "mv: cannot stat '%s': No such file or directory", from)
@@ -221,7 +221,7 @@ func mv(m *Machine, c hostio.Cmd) hostio.Result {
 	}
 	node.nlink++
 	m.files.unlink(from)
-	m.changed()
+	m.noteChange()
 	return ok("")
 }
 
@@ -230,7 +230,7 @@ func mkdir(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	for _, p := range o.rest {
+	for _, p := range o.args {
 		switch node := m.files.at(p); {
 		case node != nil && node.kind == 'd' && o.has("parents"):
 			continue
@@ -240,7 +240,7 @@ func mkdir(m *Machine, c hostio.Cmd) hostio.Result {
 			return fail(1, "mkdir: cannot create directory '%s': No such file or directory", p)
 		}
 		m.files.mkdirAll(p)
-		m.changed()
+		m.noteChange()
 	}
 	return ok("")
 }
@@ -250,12 +250,12 @@ func stat(m *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if o.set["format"] == "" {
-		return usage(c, "no --format")
+	if o.values["format"] == "" {
+		return notModeled(c, "no --format")
 	}
 	var res hostio.Result
 	kinds := map[byte]string{'f': "regular file", 'd': "directory", 'l': "symbolic link"}
-	for _, p := range o.rest {
+	for _, p := range o.args {
 		n := m.files.at(p)
 		if n == nil {
 			res.Stderr = fmt.Appendf(res.Stderr, "stat: cannot statx '%s': No such file or directory\n", p)
@@ -264,7 +264,7 @@ func stat(m *Machine, c hostio.Cmd) hostio.Result {
 		}
 		line := strings.NewReplacer("%s", fmt.Sprint(n.size), "%b", fmt.Sprint(n.alloc/512), "%B", "512",
 			"%i", fmt.Sprint(n.ino), "%h", fmt.Sprint(n.nlink), "%F", kinds[n.kind], "%n", p,
-			"%d", fmt.Sprint(n.fs.dev)).Replace(o.set["format"])
+			"%d", fmt.Sprint(n.fs.dev)).Replace(o.values["format"])
 		res.Stdout = append(append(res.Stdout, line...), '\n')
 	}
 	return res

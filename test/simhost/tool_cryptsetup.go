@@ -15,7 +15,7 @@ import (
 
 // Exit codes of cryptsetup.
 const (
-	cryptBad      = 1 // invalid parameters, or any error without its own code
+	cryptError    = 1 // invalid parameters, or any error without its own code
 	cryptNoKey    = 2
 	cryptNoDevice = 4
 	cryptBusy     = 5
@@ -80,27 +80,27 @@ func (l *LUKS) cryptsetup(c hostio.Cmd) hostio.Result {
 		if bad != nil {
 			return *bad
 		}
-		if len(o.rest) == 0 || o.rest[0] != w {
-			return usage(c, "an option value that equals the name of an action")
+		if len(o.args) == 0 || o.args[0] != w {
+			return notModeled(c, "an option value that equals the name of an action")
 		}
-		if (len(o.rest) != a.args+1 && !o.has("test-passphrase")) || len(o.rest) < 2 {
-			return usage(c, "this number of arguments")
+		if (len(o.args) != a.args+1 && !o.has("test-passphrase")) || len(o.args) < 2 {
+			return notModeled(c, "this number of arguments")
 		}
-		return a.do(&cryptCall{cmd: c, o: o, args: o.rest[1:], in: c.Stdin})
+		return a.do(&cryptCall{cmd: c, o: o, args: o.args[1:], in: c.Stdin})
 	}
-	return usage(c, "the action")
+	return notModeled(c, "the action")
 }
 
 // passphrase reads the next passphrase from standard input: the entire input if it is used as a key file, and
 // one line otherwise.
 func (c *cryptCall) passphrase() ([]byte, *hostio.Result) {
-	file, isFile := c.o.set["key-file"]
+	file, isFile := c.o.values["key-file"]
 	if isFile && file != "-" {
-		r := usage(c.cmd, "a key file other than standard input")
+		r := notModeled(c.cmd, "a key file other than standard input")
 		return nil, &r
 	}
 	if len(c.in) == 0 {
-		r := fail(cryptBad, "Nothing to read on input.")
+		r := fail(cryptError, "Nothing to read on input.")
 		return nil, &r
 	}
 	if isFile {
@@ -122,7 +122,7 @@ func (l *LUKS) luksDevice(c *cryptCall) (*Device, luksHeader, *hostio.Result) {
 	}
 	h, found := readHeader(d)
 	if !found {
-		r := fail(cryptBad, "Device %s is not a valid LUKS device.", c.args[0])
+		r := fail(cryptError, "Device %s is not a valid LUKS device.", c.args[0])
 		return nil, luksHeader{}, &r
 	}
 	return d, h, nil
@@ -142,14 +142,14 @@ func (l *LUKS) format(c *cryptCall) hostio.Result {
 	}
 	h := l.newHeader(d)
 	if !h.applyOptions(c.o) {
-		return fail(cryptBad, "Unsupported LUKS parameters.")
+		return fail(cryptError, "Unsupported LUKS parameters.")
 	}
 	if d.size() <= h.OffsetBytes {
-		return fail(cryptBad, "Device %s is too small.", c.args[0])
+		return fail(cryptError, "Device %s is too small.", c.args[0])
 	}
 	h.Slots[0] = passDigest(pass)
 	writeHeader(d, h)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("")
 }
 
@@ -161,13 +161,13 @@ func (h *luksHeader) applyOptions(o options) bool {
 		"cipher": &h.Cipher,
 		"pbkdf":  &h.PBKDF,
 	} {
-		if v, given := o.set[name]; given {
+		if v, given := o.values[name]; given {
 			*to = v
 		}
 	}
 	allValid := true
 	number := func(name string) int64 {
-		v, given := o.set[name]
+		v, given := o.values[name]
 		if !given {
 			return 0
 		}
@@ -175,7 +175,7 @@ func (h *luksHeader) applyOptions(o options) bool {
 		allValid = allValid && valid
 		return n
 	}
-	switch t := strings.ToLower(o.set["type"]); t {
+	switch t := strings.ToLower(o.values["type"]); t {
 	case "", "luks", "luks2":
 		if md, slots := number("luks2-metadata-size"), number("luks2-keyslots-size"); md+slots > 0 {
 			if md == 0 {
@@ -208,8 +208,8 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	test := c.o.has("test-passphrase")
-	if !test {
+	testOnly := c.o.has("test-passphrase")
+	if !testOnly {
 		if l.m.findDevice("/dev/mapper/"+c.args[1]) != nil {
 			return fail(cryptBusy, "Device %s already exists.", c.args[1])
 		}
@@ -224,7 +224,7 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	if h.slotOf(pass) < 0 {
 		return fail(cryptNoKey, "No key available with this passphrase.")
 	}
-	if test {
+	if testOnly {
 		return ok("")
 	}
 	l.activate(&mapping{
@@ -238,11 +238,13 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// opened returns the open container with the given name or /dev/mapper path.
-func (l *LUKS) opened(name string) *mapping { return l.open[strings.TrimPrefix(name, "/dev/mapper/")] }
+// findMapping returns the open container with the given name or /dev/mapper path.
+func (l *LUKS) findMapping(name string) *mapping {
+	return l.open[strings.TrimPrefix(name, "/dev/mapper/")]
+}
 
 func (l *LUKS) closeContainer(c *cryptCall) hostio.Result {
-	p := l.opened(c.args[0])
+	p := l.findMapping(c.args[0])
 	switch {
 	case p == nil:
 		return fail(cryptNoDevice, "Device %s is not active.", c.args[0])
@@ -254,7 +256,7 @@ func (l *LUKS) closeContainer(c *cryptCall) hostio.Result {
 }
 
 func (l *LUKS) resize(c *cryptCall) hostio.Result {
-	p := l.opened(c.args[0])
+	p := l.findMapping(c.args[0])
 	if p == nil {
 		return fail(cryptNoDevice, "Device %s is not active.", c.args[0])
 	}
@@ -274,27 +276,27 @@ func (l *LUKS) resize(c *cryptCall) hostio.Result {
 	maxBytes := lower.size() - p.header.OffsetBytes
 	want := maxBytes
 	for name, unit := range map[string]int64{"size": 512, "device-size": 1} {
-		if v, given := c.o.set[name]; given {
+		if v, given := c.o.values[name]; given {
 			n, valid := parseBytes(v)
 			if !valid {
-				return fail(cryptBad, "Invalid device size specification.")
+				return fail(cryptError, "Invalid device size specification.")
 			}
 			want = n * unit
 		}
 	}
 	if want > maxBytes || want <= 0 {
-		return fail(cryptBad, "Device %s is too small.", p.lower)
+		return fail(cryptError, "Device %s is too small.", p.lower)
 	}
 	if want != p.dev.SizeBytes {
 		p.dev.SizeBytes = want
-		l.m.changed()
+		l.m.noteChange()
 	}
 	return ok("")
 }
 
 // refresh changes the flags of an open container. Flags that are not given are cleared.
 func (l *LUKS) refresh(c *cryptCall) hostio.Result {
-	p := l.opened(c.args[0])
+	p := l.findMapping(c.args[0])
 	if p == nil {
 		return fail(cryptNoDevice, "Device %s is not active.", c.args[0])
 	}
@@ -311,7 +313,7 @@ func (l *LUKS) refresh(c *cryptCall) hostio.Result {
 	}
 	if on := c.o.has("allow-discards"); on != p.discards {
 		p.discards = on
-		l.m.changed()
+		l.m.noteChange()
 	}
 	return ok("")
 }
@@ -334,7 +336,7 @@ func (l *LUKS) removeKey(c *cryptCall) hostio.Result {
 	delete(h.Slots, slot)
 	h.Epoch++
 	writeHeader(d, h)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("")
 }
 
@@ -344,27 +346,27 @@ func (l *LUKS) changeKey(c *cryptCall) hostio.Result {
 		return *bad
 	}
 	if c.o.has("key-file") {
-		return usage(c.cmd, "both passphrases in one key file; give them as two lines")
+		return notModeled(c.cmd, "both passphrases in one key file; give them as two lines")
 	}
-	old, bad := c.passphrase()
+	oldPass, bad := c.passphrase()
 	if bad != nil {
 		return *bad
 	}
-	fresh, bad := c.passphrase()
+	newPass, bad := c.passphrase()
 	if bad != nil {
 		return *bad
 	}
-	slot := h.slotOf(old)
-	if want, given := c.o.set["key-slot"]; given && want != strconv.Itoa(slot) {
+	slot := h.slotOf(oldPass)
+	if want, given := c.o.values["key-slot"]; given && want != strconv.Itoa(slot) {
 		slot = -1
 	}
 	if slot < 0 {
 		return fail(cryptNoKey, "No key available with this passphrase.")
 	}
-	h.Slots[slot] = passDigest(fresh)
+	h.Slots[slot] = passDigest(newPass)
 	h.Epoch++
 	writeHeader(d, h)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("")
 }
 
@@ -378,7 +380,7 @@ func (l *LUKS) erase(c *cryptCall) hostio.Result {
 		clear(h.Slots)
 		h.Epoch++
 		writeHeader(d, h)
-		l.m.changed()
+		l.m.noteChange()
 	}
 	return ok("")
 }
@@ -386,13 +388,13 @@ func (l *LUKS) erase(c *cryptCall) hostio.Result {
 func (l *LUKS) isLuks(c *cryptCall) hostio.Result {
 	d, h, bad := l.luksDevice(c)
 	if d == nil && bad != nil {
-		if bad.ExitCode == cryptBad {
-			return hostio.Result{ExitCode: cryptBad} // no message, only the exit code
+		if bad.ExitCode == cryptError {
+			return hostio.Result{ExitCode: cryptError} // no message, only the exit code
 		}
 		return *bad
 	}
-	if t := c.o.set["type"]; t != "" && t != "luks" && !strings.EqualFold(t, h.Type) {
-		return hostio.Result{ExitCode: cryptBad}
+	if t := c.o.values["type"]; t != "" && t != "luks" && !strings.EqualFold(t, h.Type) {
+		return hostio.Result{ExitCode: cryptError}
 	}
 	return ok("")
 }
@@ -402,17 +404,17 @@ func (l *LUKS) luksUUID(c *cryptCall) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if uuid := c.o.set["uuid"]; uuid != "" {
+	if uuid := c.o.values["uuid"]; uuid != "" {
 		h.UUID = uuid
 		writeHeader(d, h)
-		l.m.changed()
+		l.m.noteChange()
 		return ok("")
 	}
 	return ok("%s\n", h.UUID)
 }
 
 func (l *LUKS) status(c *cryptCall) hostio.Result {
-	p := l.opened(c.args[0])
+	p := l.findMapping(c.args[0])
 	name := strings.TrimPrefix(c.args[0], "/dev/mapper/")
 	if p == nil {
 		return hostio.Result{ExitCode: cryptNoDevice, Stdout: fmt.Appendf(nil, "/dev/mapper/%s is inactive.\n", name)}
@@ -512,7 +514,7 @@ func (h luksHeader) dumpJSON() hostio.Result {
 		"config": object{"json_size": "12288", "keyslots_size": strconv.FormatInt(h.OffsetBytes-32<<10, 10)},
 	}, "", "  ")
 	if err != nil {
-		return fail(cryptBad, "%v", err)
+		return fail(cryptError, "%v", err)
 	}
 	return hostio.Result{Stdout: data}
 }

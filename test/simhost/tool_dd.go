@@ -25,14 +25,14 @@ func dd(m *Machine, c hostio.Cmd) hostio.Result {
 	case o["seek"] != "" && o["of"] == p:
 		return zeroRange(m, d, c, o)
 	case o["bs"] != "4096" || o["count"] != "1":
-		return usage(c, "the amount")
+		return notModeled(c, "anything but bs=4096 count=1")
 	case o["of"] == "":
-		return hostio.Result{Stdout: headOf(d)}
+		return hostio.Result{Stdout: firstBlock(d)}
 	}
-	for _, mark := range []string{markCacheSuper, MarkFS, MarkUUID} {
-		d.content().Set(mark, "")
+	for _, key := range []string{keyCacheSuper, KeyFSType, KeyFSUUID} {
+		d.content().Set(key, "")
 	}
-	m.changed()
+	m.noteChange()
 	return ok("")
 }
 
@@ -40,7 +40,7 @@ func dd(m *Machine, c hostio.Cmd) hostio.Result {
 // because commands on a simulated machine never overlap.
 func flock(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 3 || m.tools[c.Argv[2]] == nil {
-		return usage(c, "a lock without a command")
+		return notModeled(c, "a lock without a command")
 	}
 	if m.files.at(c.Argv[1]) == nil {
 		if err := m.writeFile(hostio.File{Path: c.Argv[1]}); err != nil {
@@ -57,17 +57,17 @@ func zeroRange(m *Machine, d *Device, c hostio.Cmd, o map[string]string) hostio.
 	inBytes := strings.Contains(o["oflag"], "seek_bytes") && strings.Contains(o["iflag"], "count_bytes")
 	flagsValid := inBytes && strings.Contains(o["conv"], "notrunc")
 	if err1 != nil || err2 != nil || !flagsValid {
-		return usage(c, "the range")
+		return notModeled(c, "the range")
 	}
 	if m.onZeroed != nil {
 		m.onZeroed(d, from>>10, (from+count)>>10)
 	}
-	m.changed()
+	m.noteChange()
 	return ok("")
 }
 
-// unwrittenKiB is the amount at the end of a volume that holds no data. While its metadata is moved, a volume
-// is temporarily larger by this amount without its users knowing.
+// unwrittenKiB is the size of the area at the end of a volume that holds no user data. While its metadata is
+// moved, a volume is temporarily larger by this size, but its users do not notice and do not write there.
 const unwrittenKiB = 4
 
 // onZeroed applies the zeroing of a range of a backing device to the DRBD volume on it. It clears the old
@@ -89,7 +89,7 @@ func (d *DRBD) onZeroed(dev *Device, fromKiB, toKiB int64) {
 		return
 	}
 	if end := md.DeviceBytes >> 10; toKiB > end-md.metaKiB(end) {
-		dev.content().Set(markDRBD, "")
+		dev.content().Set(keyDRBD, "")
 		return
 	}
 	if toKiB >= md.FormerEndKiB {

@@ -11,11 +11,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// markCacheSuper is the mark for a cache superblock. Marks with dirtyPrefix hold writes that have not reached
-// the origin device yet.
+// keyCacheSuper is the content key of a cache superblock. Entries whose key starts with dirtyPrefix hold
+// writes that have not reached the origin device yet.
 const (
-	markCacheSuper = "cache-super"
-	dirtyPrefix    = "dirty:"
+	keyCacheSuper = "cache-super"
+	dirtyPrefix   = "dirty:"
 )
 
 // Caches models the device-mapper targets writecache and cache.
@@ -27,11 +27,11 @@ type Caches struct {
 	m *Machine
 	// fallback is the previously registered dmsetup, which handles all other devices.
 	fallback Tool
-	devs     map[string]*cached
+	devs     map[string]*cacheDevice
 }
 
-// cached is an active cache device.
-type cached struct {
+// cacheDevice is an active cache device.
+type cacheDevice struct {
 	c         *Caches
 	name      string
 	uuid      string
@@ -49,7 +49,7 @@ type cacheTable struct {
 
 // NewCaches installs the cache targets on a machine, together with dd and modprobe.
 func NewCaches(m *Machine) *Caches {
-	c := &Caches{m: m, devs: map[string]*cached{}, fallback: m.tools["dmsetup"]}
+	c := &Caches{m: m, devs: map[string]*cacheDevice{}, fallback: m.tools["dmsetup"]}
 	m.Register("dmsetup", func(_ *Machine, cmd hostio.Cmd) hostio.Result { return c.dmsetup(cmd) })
 	m.Register("dd", dd)
 	m.Register("modprobe", func(*Machine, hostio.Cmd) hostio.Result { return ok("") })
@@ -80,8 +80,9 @@ func (t cacheTable) devices() (origin, fast string, all []string) {
 	return t.words[2], t.words[0], t.words[:3]
 }
 
-// policyAt returns the index of the policy name in the table of a cache target.
-func (t cacheTable) policyAt() int {
+// policyIndex returns the index of the policy name in the table of a cache target. The name follows the
+// feature arguments, whose number is words[4].
+func (t cacheTable) policyIndex() int {
 	n, _ := strconv.Atoi(t.words[4])
 	return 5 + n
 }
@@ -90,7 +91,8 @@ func (t cacheTable) writesThrough() bool {
 	return t.target == "cache" && !slices.Contains(t.words, "writeback")
 }
 
-func (c *cached) content(fast bool) *Content {
+// content returns the content of the fast device if fast is set, and of the origin device otherwise.
+func (c *cacheDevice) content(fast bool) *Content {
 	origin, cache, _ := c.table.devices()
 	if fast {
 		origin = cache
@@ -111,38 +113,38 @@ func (c *Caches) find(name string) *Device {
 	return c.m.findDevice(name)
 }
 
-func (c *cached) get(mark string) string {
-	if v := c.content(true).Get(dirtyPrefix + mark); v != "" {
+func (c *cacheDevice) get(key string) string {
+	if v := c.content(true).Get(dirtyPrefix + key); v != "" {
 		return v
 	}
-	return c.content(false).Get(mark)
+	return c.content(false).Get(key)
 }
 
-func (c *cached) set(mark, value string) {
+func (c *cacheDevice) set(key, value string) {
 	if c.table.writesThrough() || value == "" {
-		c.content(true).Set(dirtyPrefix+mark, "")
-		c.content(false).Set(mark, value)
+		c.content(true).Set(dirtyPrefix+key, "")
+		c.content(false).Set(key, value)
 		return
 	}
-	c.content(true).Set(dirtyPrefix+mark, value)
+	c.content(true).Set(dirtyPrefix+key, value)
 }
 
-func (c *cached) wipe() {
-	for _, m := range c.dirty() {
+func (c *cacheDevice) wipe() {
+	for _, m := range c.dirtyKeys() {
 		c.content(true).Set(m, "")
 	}
 	c.content(false).Wipe()
 }
 
-func (c *cached) all() map[string]string {
+func (c *cacheDevice) all() map[string]string {
 	out := c.content(false).all()
-	for _, m := range c.dirty() {
+	for _, m := range c.dirtyKeys() {
 		out[strings.TrimPrefix(m, dirtyPrefix)] = c.content(true).Get(m)
 	}
 	return out
 }
 
-func (c *cached) dirty() []string {
+func (c *cacheDevice) dirtyKeys() []string {
 	var out []string
 	for m := range c.content(true).all() {
 		if strings.HasPrefix(m, dirtyPrefix) {
@@ -153,9 +155,9 @@ func (c *cached) dirty() []string {
 	return out
 }
 
-// writeBack moves up to n marks to the origin device.
-func (c *cached) writeBack(n int) {
-	for _, m := range c.dirty()[:min(n, len(c.dirty()))] {
+// writeBack moves up to n dirty entries to the origin device.
+func (c *cacheDevice) writeBack(n int) {
+	for _, m := range c.dirtyKeys()[:min(n, len(c.dirtyKeys()))] {
 		c.content(false).Set(strings.TrimPrefix(m, dirtyPrefix), c.content(true).Get(m))
 		c.content(true).Set(m, "")
 	}
@@ -168,21 +170,21 @@ func (c *Caches) dmsetup(cmd hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) == 0 {
-		return usage(cmd, "no command")
+	if len(o.args) == 0 {
+		return notModeled(cmd, "no command")
 	}
-	switch verb := o.rest[0]; {
+	switch verb := o.args[0]; {
 	case verb == "version":
 		return ok("Library version:   1.02.185 (2022-05-18)\nDriver version:    4.47.0\n")
-	case verb == "create" && len(o.rest) == 2:
+	case verb == "create" && len(o.args) == 2:
 		return c.create(cmd, o)
-	case len(o.rest) > 1 && c.devs[o.rest[1]] != nil:
-		return c.change(cmd, o, c.devs[o.rest[1]])
-	case len(o.rest) > 1:
+	case len(o.args) > 1 && c.devs[o.args[1]] != nil:
+		return c.change(cmd, o, c.devs[o.args[1]])
+	case len(o.args) > 1:
 		if c.fallback != nil {
 			return c.fallback(c.m, cmd)
 		}
-		return fail(1, "Device %s not found\nCommand failed.", o.rest[1])
+		return fail(1, "Device %s not found\nCommand failed.", o.args[1])
 	case c.fallback != nil && c.isForFallback(o):
 		return c.fallback(c.m, cmd)
 	}
@@ -191,9 +193,9 @@ func (c *Caches) dmsetup(cmd hostio.Cmd) hostio.Result {
 
 // isForFallback reports whether a list command is about other targets, such as those of the LUKS layer.
 func (c *Caches) isForFallback(o options) bool {
-	target := o.set["target"]
+	target := o.values["target"]
 	otherTarget := target != "" && !isCacheTarget(target)
-	otherColumns := o.rest[0] == "info" && o.set["options"] != "name,uuid,open,suspended"
+	otherColumns := o.args[0] == "info" && o.values["options"] != "name,uuid,open,suspended"
 	return otherTarget || otherColumns
 }
 
@@ -202,23 +204,23 @@ func (c *Caches) list(cmd hostio.Cmd, o options) hostio.Result {
 	for _, name := range slices.Sorted(maps.Keys(c.devs)) {
 		d := c.devs[name]
 		switch {
-		case o.rest[0] == "info" && o.set["options"] == "name,uuid,open,suspended":
+		case o.args[0] == "info" && o.values["options"] == "name,uuid,open,suspended":
 			state := map[bool]string{true: "Suspended", false: "Active"}[d.suspended]
 			res.Stdout = fmt.Appendf(res.Stdout, "%s\n",
-				strings.Join([]string{name, d.uuid, strconv.Itoa(len(d.dev.holders)), state}, o.set["separator"]))
-		case o.rest[0] == "info":
-			return usage(cmd, "columns")
-		case o.set["target"] != d.table.target:
-		case o.rest[0] == "table":
+				strings.Join([]string{name, d.uuid, strconv.Itoa(len(d.dev.holders)), state}, o.values["separator"]))
+		case o.args[0] == "info":
+			return notModeled(cmd, "columns")
+		case o.values["target"] != d.table.target:
+		case o.args[0] == "table":
 			res.Stdout = fmt.Appendf(res.Stdout, "%s: 0 %d %s %s\n",
 				name, d.table.sectors, d.table.target, strings.Join(d.table.words, " "))
-		case o.rest[0] == "status":
+		case o.args[0] == "status":
 			res.Stdout = fmt.Appendf(res.Stdout, "%s: 0 %d %s %s\n", name, d.table.sectors, d.table.target, d.status())
 		default:
-			return usage(cmd, "the command")
+			return notModeled(cmd, "the command")
 		}
 	}
-	if c.fallback != nil && o.rest[0] == "info" {
+	if c.fallback != nil && o.args[0] == "info" {
 		others := c.listOthers(cmd)
 		if others.ExitCode != 0 {
 			return others
@@ -245,12 +247,12 @@ func (c *Caches) listOthers(cmd hostio.Cmd) hostio.Result {
 	return res
 }
 
-func (d *cached) status() string {
-	n := len(d.dirty())
+func (d *cacheDevice) status() string {
+	n := len(d.dirtyKeys())
 	if d.table.target == "writecache" {
 		return fmt.Sprintf("0 1000 %d 0", 1000-n)
 	}
-	at := d.table.policyAt()
+	at := d.table.policyIndex()
 	if d.table.words[at] == "cleaner" {
 		// Each poll writes back one block.
 		defer d.writeBack(1)
@@ -260,11 +262,11 @@ func (d *cached) status() string {
 }
 
 func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
-	t, valid := parseCacheTable(o.set["table"])
+	t, valid := parseCacheTable(o.values["table"])
 	if !valid {
-		return usage(cmd, "the table")
+		return notModeled(cmd, "the table")
 	}
-	name := o.rest[1]
+	name := o.args[1]
 	if c.devs[name] != nil {
 		return fail(1, "device-mapper: create ioctl on %s  failed: Device or resource busy\nCommand failed.", name)
 	}
@@ -279,37 +281,37 @@ func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: Device or resource busy\nCommand failed.", name)
 		}
 	}
-	switch super := c.find(fast).content(); super.Get(markCacheSuper) {
+	switch super := c.find(fast).content(); super.Get(keyCacheSuper) {
 	case t.target:
 	case "":
 		if fsType(c.find(fast)) != "" {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: Invalid argument\nCommand failed.", name)
 		}
 		super.Wipe()
-		super.Set(markCacheSuper, t.target)
+		super.Set(keyCacheSuper, t.target)
 	default:
 		return fail(1, "device-mapper: reload ioctl on %s  failed: Invalid argument\nCommand failed.", name)
 	}
-	d := &cached{c: c, name: name, uuid: o.set["uuid"], table: t}
+	d := &cacheDevice{c: c, name: name, uuid: o.values["uuid"], table: t}
 	d.dev = c.m.addDevice(&Device{
 		Path:      "/dev/mapper/" + name,
 		KName:     c.m.nextDM(),
 		SizeBytes: t.sectors * 512,
 		Type:      "dm",
 		Parents:   all,
-		Content:   &Content{via: d},
+		Content:   &Content{redirect: d},
 	})
 	c.devs[name] = d
-	c.m.changed()
+	c.m.noteChange()
 	return ok("")
 }
 
-func (c *Caches) change(cmd hostio.Cmd, o options, d *cached) hostio.Result {
-	switch verb := o.rest[0]; verb {
+func (c *Caches) change(cmd hostio.Cmd, o options, d *cacheDevice) hostio.Result {
+	switch verb := o.args[0]; verb {
 	case "load":
-		t, valid := parseCacheTable(o.set["table"])
+		t, valid := parseCacheTable(o.values["table"])
 		if !valid || t.target != d.table.target {
-			return usage(cmd, "the table")
+			return notModeled(cmd, "the table")
 		}
 		d.inactive = &t
 	case "resume":
@@ -319,7 +321,7 @@ func (c *Caches) change(cmd hostio.Cmd, o options, d *cached) hostio.Result {
 		}
 		d.suspended = false
 	case "message":
-		if !slices.Equal(o.rest[2:], []string{"0", "flush"}) || d.table.target != "writecache" {
+		if !slices.Equal(o.args[2:], []string{"0", "flush"}) || d.table.target != "writecache" {
 			return fail(1, "device-mapper: message ioctl on %s  failed: Invalid argument\nCommand failed.", d.name)
 		}
 		d.writeBack(1 << 20)
@@ -330,9 +332,9 @@ func (c *Caches) change(cmd hostio.Cmd, o options, d *cached) hostio.Result {
 		}
 		c.drop(d.name)
 	default:
-		return usage(cmd, "the command")
+		return notModeled(cmd, "the command")
 	}
-	c.m.changed()
+	c.m.noteChange()
 	return ok("")
 }
 
@@ -341,10 +343,11 @@ func (c *Caches) drop(name string) {
 	delete(c.devs, name)
 }
 
-// headOf returns the first 4 KiB of a device.
-func headOf(d *Device) []byte {
+// firstBlock returns the first 4 KiB of a device. For a cache superblock, it contains the magic number of the
+// target.
+func firstBlock(d *Device) []byte {
 	b := make([]byte, 4096)
-	switch d.content().Get(markCacheSuper) {
+	switch d.content().Get(keyCacheSuper) {
 	case "writecache":
 		binary.LittleEndian.PutUint32(b, 0x23489321)
 	case "cache":

@@ -18,27 +18,27 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) == 0 {
-		return usage(c, "no command")
+	if len(o.args) == 0 {
+		return notModeled(c, "no command")
 	}
-	if o.rest[0] == "version" {
+	if o.args[0] == "version" {
 		return ok("Library version:   1.02.185 (2022-05-18)\nDriver version:    4.47.0\n")
 	}
 	var found []*Device
 	hasDevices := false
 	for _, d := range l.m.deviceList() {
 		hasDevices = hasDevices || strings.HasPrefix(d.kname(), "dm-")
-		if strings.HasPrefix(d.kname(), "dm-") && (o.set["target"] == "" || o.set["target"] == dmTarget(d)) {
+		if strings.HasPrefix(d.kname(), "dm-") && (o.values["target"] == "" || o.values["target"] == dmTarget(d)) {
 			found = append(found, d)
 		}
 	}
-	named := len(o.rest) > 1
+	named := len(o.args) > 1
 	if named {
 		found = slices.DeleteFunc(found, func(d *Device) bool {
-			return dmNameOf(d) != strings.TrimPrefix(o.rest[1], "/dev/mapper/")
+			return dmNameOf(d) != strings.TrimPrefix(o.args[1], "/dev/mapper/")
 		})
 		if len(found) == 0 {
-			return fail(1, "Device %s not found\nCommand failed.", o.rest[1])
+			return fail(1, "Device %s not found\nCommand failed.", o.args[1])
 		}
 	}
 	var res hostio.Result
@@ -47,7 +47,7 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 	}
 	for _, d := range found {
 		var text string
-		switch o.rest[0] {
+		switch o.args[0] {
 		case "ls":
 			text = fmt.Sprintf("%s\t(%s)\n", dmNameOf(d), dmNumber(d))
 		case "table":
@@ -57,12 +57,12 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 		case "info":
 			var known bool
 			if text, known = l.dmInfo(d, o); !known {
-				return usage(c, "a column")
+				return notModeled(c, "an unknown column")
 			}
 		case "remove":
 			return l.dmRemove(c, d, named)
 		default:
-			return usage(c, "the command")
+			return notModeled(c, "the command")
 		}
 		res.Stdout = append(res.Stdout, text...)
 	}
@@ -72,7 +72,7 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 func (l *LUKS) dmRemove(c hostio.Cmd, d *Device, named bool) hostio.Result {
 	switch {
 	case !named || d.Type != "crypt":
-		return usage(c, "removal of this device")
+		return notModeled(c, "removal of this device")
 	case d.isOpen():
 		return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.",
 			dmNameOf(d))
@@ -133,11 +133,11 @@ func (l *LUKS) dmInfo(d *Device, o options) (string, bool) {
 			"Open count:        %d\nEvent number:      0\nMajor, minor:      %s\nNumber of targets: 1\nUUID: %s\n\n",
 			dmNameOf(d), len(d.holders), strings.Replace(dmNumber(d), ":", ", ", 1), l.dmUUID(d)), true
 	}
-	if !o.has("noheadings") || o.set["options"] == "" {
+	if !o.has("noheadings") || o.values["options"] == "" {
 		return "", false
 	}
 	sep := ":"
-	if s, given := o.set["separator"]; given {
+	if s, given := o.values["separator"]; given {
 		sep = s
 	}
 	cells := map[string]string{
@@ -150,7 +150,7 @@ func (l *LUKS) dmInfo(d *Device, o options) (string, bool) {
 		"suspended":  "Active",
 	}
 	var row []string
-	for col := range strings.SplitSeq(o.set["options"], ",") {
+	for col := range strings.SplitSeq(o.values["options"], ",") {
 		v, known := cells[col]
 		if !known {
 			return "", false

@@ -17,14 +17,14 @@ import (
 func TestDRBDInitialSync(t *testing.T) {
 	for _, skip := range []bool{true, false} {
 		lab := newDRBDLab(t, 2, 2)
-		if err := lab.m[0].SetMark(lowerDev, "old", "garbage"); err != nil {
+		if err := lab.m[0].WriteContent(lowerDev, "old", "garbage"); err != nil {
 			t.Fatal(err)
 		}
-		lab.setup(skip)
-		lab.adjust()
-		lab.wantStates(bothUp, bothUp)
+		lab.createMetadata(skip)
+		lab.adjustAll()
+		lab.wantStates(connectedUpToDate, connectedUpToDate)
 		want := map[bool]string{true: "", false: "garbage"}[skip]
-		if got := lab.m[1].Mark(lowerDev, "old"); got != want {
+		if got := lab.m[1].ReadContent(lowerDev, "old"); got != want {
 			t.Errorf("skip %v: n2 has %q, want %q", skip, got, want)
 		}
 		if got := lab.m[0].DeviceSize(drbdDev); got != 262052<<10 {
@@ -35,13 +35,13 @@ func TestDRBDInitialSync(t *testing.T) {
 
 func TestDRBDWritesReachPeers(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "one")
 	lab.wantOnDisk("one", "one")
 	lab.writeData(2, "two") // a diskless node
 	lab.wantOnDisk("two", "two")
-	if got := lab.m[2].Mark(drbdDev, MarkData); got != "two" {
+	if got := lab.m[2].ReadContent(drbdDev, KeyUserData); got != "two" {
 		t.Errorf("the diskless node reads %q", got)
 	}
 	mustRun(t, lab.m[0], "mkfs.ext4", drbdDev)
@@ -49,7 +49,7 @@ func TestDRBDWritesReachPeers(t *testing.T) {
 		t.Errorf("blkid of the backing device: %s", got)
 	}
 	mustRun(t, lab.m[0], "wipefs", "--all", drbdDev)
-	if lab.m[0].Mark(lowerDev, markDRBD) == "" {
+	if lab.m[0].ReadContent(lowerDev, keyDRBD) == "" {
 		t.Error("wipefs on the DRBD device wiped the metadata")
 	}
 }
@@ -57,30 +57,30 @@ func TestDRBDWritesReachPeers(t *testing.T) {
 // TestDRBDResync checks that a node receives the writes that it missed when it reconnects.
 func TestDRBDResync(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "one")
 	lab.net.Cut("n1", "n2")
-	lab.wantStates(disconnectedUp, disconnectedUp)
+	lab.wantStates(disconnectedUpToDate, disconnectedUpToDate)
 	lab.writeData(0, "two")
 	lab.wantOnDisk("two", "one")
 	lab.net.HoldResync(true)
 	lab.net.Heal("n1", "n2")
 	lab.wantStates("UpToDate Secondary Connected:SyncSource:Inconsistent",
 		"Inconsistent Secondary Connected:SyncTarget:UpToDate")
-	if got := lab.m[1].Mark(drbdDev, MarkData); got != "two" {
+	if got := lab.m[1].ReadContent(drbdDev, KeyUserData); got != "two" {
 		t.Errorf("a node in resync reads %q", got)
 	}
 	lab.wantOnDisk("two", "one")
 	lab.net.FinishResync()
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 	lab.wantOnDisk("two", "two")
 }
 
 func TestDRBDSplitBrain(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "one")
 	lab.net.Cut("n1", "n2")
 	lab.writeData(0, "mine")
@@ -90,23 +90,23 @@ func TestDRBDSplitBrain(t *testing.T) {
 	lab.wantOnDisk("mine", "yours")
 	mustRun(t, lab.m[1], "drbdsetup", "connect", "web", "0", "--discard-my-data")
 	mustRun(t, lab.m[0], "drbdadm", "adjust", "web")
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 	lab.wantOnDisk("mine", "mine")
 }
 
 func TestDRBDPowerLoss(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.writeData(0, "one")
 	lab.m[1].PowerLoss(0)
-	lab.wantStates(disconnectedUp, "down")
+	lab.wantStates(disconnectedUpToDate, "down")
 	lab.writeData(0, "two")
 	lab.m[1].Restart()
 	wantExit(t, 1, runCmd(t, lab.m[1], "drbdadm", "adjust", "web")) // the backing device is inactive
 	wantExit(t, 0, runLVM(t, lab.m[1], "lvchange", "--activate", "y", "vg/web_00000"))
 	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 	lab.wantOnDisk("two", "two")
 	// Only the metadata survives. Without peers, a node cannot know whether its data is current, but without
 	// fencing it assumes so.
@@ -125,9 +125,9 @@ func TestDRBDPowerLoss(t *testing.T) {
 func TestDRBDRoles(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	lab.options = "auto-promote no; quorum off;"
-	lab.setup(true)
-	lab.adjust()
-	if err := lab.m[0].SetMark(drbdDev, MarkData, "x"); err == nil {
+	lab.createMetadata(true)
+	lab.adjustAll()
+	if err := lab.m[0].WriteContent(drbdDev, KeyUserData, "x"); err == nil {
 		t.Error("a write on a secondary was accepted")
 	}
 	mustRun(t, lab.m[0], "drbdadm", "primary", "web")
@@ -142,7 +142,7 @@ func TestDRBDRoles(t *testing.T) {
 	}
 	mustRun(t, lab.m[0], "drbdadm", "secondary", "web")
 	mustRun(t, lab.m[0], "drbdsetup", "down", "web")
-	lab.wantStates("down", disconnectedUp)
+	lab.wantStates("down", disconnectedUpToDate)
 	wantExit(t, 0, runCmd(t, lab.m[0], "drbdsetup", "down", "web")) // nothing to do
 	wantExit(t, 0, runLVM(t, lab.m[0], "lvremove", "--yes", "vg/web_00000"))
 }
@@ -152,42 +152,42 @@ func TestDRBDForcedPrimary(t *testing.T) {
 	for i := range 2 {
 		mustRun(t, lab.m[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "create-md", "7")
 	}
-	lab.adjust()
+	lab.adjustAll()
 	lab.wantStates("Inconsistent Secondary Connected:Established:Inconsistent")
 	wantExit(t, 17, runCmd(t, lab.m[0], "drbdadm", "primary", "web"))
 	mustRun(t, lab.m[0], "drbdadm", "primary", "--force", "web")
-	lab.wantStates("UpToDate Primary Connected:Established:UpToDate", bothUp)
+	lab.wantStates("UpToDate Primary Connected:Established:UpToDate", connectedUpToDate)
 }
 
 // TestDRBDForcedPrimaryOfOutdated checks a forced promotion when all disks are Outdated. It starts a resync
 // of which connected peers are not notified, whereas a peer that connects afterwards receives the data.
 func TestDRBDForcedPrimaryOfOutdated(t *testing.T) {
-	outdated := func(t *testing.T) *drbdLab {
+	newOutdatedLab := func(t *testing.T) *drbdLab {
 		lab := newDRBDLab(t, 2, 2)
-		lab.setup(true)
-		lab.adjust()
+		lab.createMetadata(true)
+		lab.adjustAll()
 		lab.writeData(0, "late")
 		for i := range 2 {
 			mustRun(t, lab.m[i], "drbdsetup", "down", "web")
 			mustRun(t, lab.m[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "outdate")
 		}
-		lab.adjust()
+		lab.adjustAll()
 		lab.wantStates("Outdated Secondary Connected:Established:Outdated",
 			"Outdated Secondary Connected:Established:Outdated")
 		return lab
 	}
-	lab := outdated(t)
+	lab := newOutdatedLab(t)
 	mustRun(t, lab.m[0], "drbdsetup", "primary", "web", "--force")
 	mustRun(t, lab.m[0], "drbdsetup", "secondary", "web")
 	lab.wantStates("UpToDate Secondary Connected:WFBitMapS:Outdated",
 		"Outdated Secondary Connected:Established:UpToDate")
 
-	lab = outdated(t)
+	lab = newOutdatedLab(t)
 	mustRun(t, lab.m[0], "drbdsetup", "disconnect", "web", "1")
 	mustRun(t, lab.m[0], "drbdsetup", "primary", "web", "--force")
 	mustRun(t, lab.m[0], "drbdsetup", "secondary", "web")
 	mustRun(t, lab.m[0], "drbdsetup", "connect", "web", "1")
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 	lab.wantOnDisk("late", "late")
 }
 
@@ -196,15 +196,15 @@ func TestDRBDClearBitmap(t *testing.T) {
 	for i := range 2 {
 		mustRun(t, lab.m[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "create-md", "7")
 	}
-	lab.adjust()
+	lab.adjustAll()
 	mustRun(t, lab.m[1], "drbdsetup", "new-current-uuid", "1000", "--clear-bitmap")
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 }
 
 func TestDRBDResize(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	for i := range 2 {
 		wantExit(t, 0, runLVM(t, lab.m[i], "lvextend", "--size", "524288k", "vg/web_00000"))
 		if i == 0 {
@@ -231,7 +231,7 @@ func TestDRBDResize(t *testing.T) {
 	mustRun(t, lab.m[0], "drbdsetup", "down", "web")
 	mustRun(t, lab.m[0], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "check-resize")
 	mustRun(t, lab.m[0], "drbdadm", "adjust", "web")
-	if got := lab.state(0); !strings.HasPrefix(got, bothUp) {
+	if got := lab.state(0); !strings.HasPrefix(got, connectedUpToDate) {
 		t.Errorf("after check-resize: %s", got)
 	}
 }
@@ -239,15 +239,15 @@ func TestDRBDResize(t *testing.T) {
 func TestDRBDAdjust(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	wantExit(t, 1, runCmd(t, lab.m[0], "drbdadm", "adjust", "web"))
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	lab.m[0].ForgetCommands()
 	mustRun(t, lab.m[0], "drbdadm", "-c", drbdDir+"web.res", "adjust", "web")
 	if got := lab.m[0].Changes(); len(got) != 0 {
 		t.Errorf("a second adjust changed something: %v", got)
 	}
 	mustRun(t, lab.m[0], "drbdsetup", "disconnect", "web", "1")
-	lab.wantStates("UpToDate Secondary StandAlone:Off:DUnknown", disconnectedUp)
+	lab.wantStates("UpToDate Secondary StandAlone:Off:DUnknown", disconnectedUpToDate)
 	lab.writeConfig(0, "another")
 	mustRun(t, lab.m[0], "drbdadm", "adjust", "web")
 	lab.wantStates("UpToDate Secondary StandAlone:Off:DUnknown", "UpToDate Secondary StandAlone:Off:DUnknown")
@@ -264,7 +264,7 @@ func TestDRBDAdjust(t *testing.T) {
 	wantExit(t, 17, runCmd(t, lab.m[1], "drbdsetup", "detach", "1000", "--diskless=yes"))
 	mustRun(t, lab.m[0], "drbdsetup", "secondary", "web")
 	mustRun(t, lab.m[0], "drbdadm", "adjust", "web")
-	lab.wantStates(bothUp, bothUp)
+	lab.wantStates(connectedUpToDate, connectedUpToDate)
 	lab.wantOnDisk("far", "far")
 	broken := hostio.File{Path: drbdDir + "other.res", Data: []byte("resource x {")}
 	if err := lab.m[0].WriteFile(bg, broken); err != nil {
@@ -289,10 +289,10 @@ func TestDRBDMetaErrors(t *testing.T) {
 	mustRun(t, lab.m[0], "wipefs", "--all", lowerDev)
 	wantExit(t, 64, meta("create-md"))
 	wantExit(t, 10, meta("get-gi"))
-	lab.setup(true)
-	// would prompt for confirmation
+	lab.createMetadata(true)
+	// Without --force, create-md prompts for confirmation and is canceled.
 	wantExit(t, 1, runCmd(t, lab.m[0], "drbdmeta", "1000", "v09", lowerDev, "internal", "create-md", "7"))
-	lab.adjust()
+	lab.adjustAll()
 	wantExit(t, 20, meta("create-md", "7"))
 	wantExit(t, 20, meta("wipe-md"))
 	wantExit(t, 0, meta("dump-md"))
@@ -303,8 +303,8 @@ func TestDRBDMetaErrors(t *testing.T) {
 func TestDRBDIsDeterministic(t *testing.T) {
 	runScenario := func() string {
 		lab := newDRBDLab(t, 3, 2)
-		lab.setup(true)
-		lab.adjust()
+		lab.createMetadata(true)
+		lab.adjustAll()
 		lab.writeData(0, "one")
 		lab.net.Isolate("n2")
 		lab.writeData(0, "two")
@@ -323,10 +323,10 @@ func TestDRBDIsDeterministic(t *testing.T) {
 // TestDRBDFaults checks that a resource comes up after any injected fault if the same commands are repeated.
 func TestDRBDFaults(t *testing.T) {
 	for n := range 4 {
-		for _, kind := range []Kind{Crash, Power, UnknownOutcome} {
+		for _, kind := range []FaultKind{Crash, PowerLoss, UnknownOutcome} {
 			lab := newDRBDLab(t, 2, 2)
-			lab.setup(true)
-			lab.adjust()
+			lab.createMetadata(true)
+			lab.adjustAll()
 			lab.writeData(0, "one")
 			mustRun(t, lab.m[1], "drbdsetup", "down", "web")
 			lab.writeData(0, "two")
@@ -342,7 +342,7 @@ func TestDRBDFaults(t *testing.T) {
 					}
 				}
 			}
-			if got := lab.state(1); got != bothUp {
+			if got := lab.state(1); got != connectedUpToDate {
 				t.Errorf("kind %d after %d changes: %s", kind, n, got)
 			}
 			lab.wantOnDisk("two", "two")
@@ -352,8 +352,8 @@ func TestDRBDFaults(t *testing.T) {
 
 func TestDRBDConcurrentUse(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
-	lab.setup(true)
-	lab.adjust()
+	lab.createMetadata(true)
+	lab.adjustAll()
 	var wg sync.WaitGroup
 	for i, m := range lab.m {
 		wg.Go(func() {
@@ -363,7 +363,7 @@ func TestDRBDConcurrentUse(t *testing.T) {
 				if err := errors.Join(err1, err2); err != nil {
 					t.Error(err)
 				}
-				_ = m.SetMark(drbdDev, fmt.Sprintf("mark%d", i), "x") // may fail while another node is Primary
+				_ = m.WriteContent(drbdDev, fmt.Sprintf("entry%d", i), "x") // may fail while another node is Primary
 				lab.net.Isolate("n3")
 				lab.net.HealAll()
 			}
@@ -371,8 +371,9 @@ func TestDRBDConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 	for i := range 3 {
-		if lab.m[0].Mark(lowerDev, fmt.Sprintf("mark%d", i)) != lab.m[1].Mark(lowerDev, fmt.Sprintf("mark%d", i)) {
-			t.Errorf("mark%d differs", i)
+		key := fmt.Sprintf("entry%d", i)
+		if lab.m[0].ReadContent(lowerDev, key) != lab.m[1].ReadContent(lowerDev, key) {
+			t.Errorf("entry%d differs", i)
 		}
 	}
 }

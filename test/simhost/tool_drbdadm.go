@@ -35,11 +35,11 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 	}
 	m.Register("flock", flock)
 	m.Register("dmesg", func(*Machine, hostio.Cmd) hostio.Result { return ok("%s", d.log) })
-	m.do(func() {
+	m.withLock(func() {
 		m.onZeroed = d.onZeroed
 		m.files.mkdirAll("/etc/drbd.d")
 		net.nodes[m.name] = d
-		m.follows["drbdsetup"] = d.followEvents
+		m.streamTools["drbdsetup"] = d.streamEvents
 	})
 	return d
 }
@@ -48,6 +48,7 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 // afterwards.
 func isReadOnly(c hostio.Cmd) bool {
 	words := slices.DeleteFunc(slices.Clone(c.Argv[1:]), func(w string) bool { return strings.HasPrefix(w, "-") })
+	// The subcommand is the first word, except in "drbdmeta MINOR v09 DEVICE INDEX COMMAND".
 	if at := map[string]int{"drbdmeta": 4}[c.Argv[0]]; at < len(words) {
 		return slices.Contains([]string{"status", "show", "events2", "get-gi", "show-gi", "dump", "dump-md", "sh-nop"},
 			words[at])
@@ -55,9 +56,9 @@ func isReadOnly(c hostio.Cmd) bool {
 	return slices.Contains(c.Argv, "--version")
 }
 
-// powerLoss discards the kernel state. The metadata stays as it was last written.
+// powerLossHooks discards the kernel state. The metadata stays as it was last written.
 func (d *DRBD) powerLoss() {
-	for _, r := range d.sorted() {
+	for _, r := range d.sortedResources() {
 		for _, v := range r.sortedVols() {
 			d.m.removeDevice(v.dev.Path)
 		}
@@ -88,7 +89,8 @@ type admStep struct {
 }
 
 func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(hostio.Cmd{Argv: backendOptions(c.Argv)}, "c|config-file:", "d|dry-run", "v|verbose", "vvv",
+	o, bad := parseArgs(hostio.Cmd{Argv: stripBackendSeparator(c.Argv)}, "c|config-file:", "d|dry-run",
+		"v|verbose", "vvv",
 		"version", "skip-disk", "force", "max-peers:", "assume-clean", "size:", "discard-my-data")
 	switch {
 	case bad != nil:
@@ -97,48 +99,48 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=0x090212\n" +
 			"DRBD_KERNEL_VERSION=9.2.18\n" +
 			"DRBDADM_VERSION_CODE=0x091600\nDRBDADM_VERSION=9.22.0\n")
-	case len(o.rest) == 0:
-		return usage(c, "no command")
+	case len(o.args) == 0:
+		return notModeled(c, "no command")
 	}
-	confs, bad := d.config(o.set["config-file"], c.Stdin)
+	confs, bad := d.loadConfig(o.values["config-file"], c.Stdin)
 	if bad != nil {
 		return *bad
 	}
-	if o.rest[0] == "sh-nop" && len(o.rest) == 1 {
+	if o.args[0] == "sh-nop" && len(o.args) == 1 {
 		return ok("")
 	}
-	if len(o.rest) != 2 {
-		return usage(c, "anything but a command and a resource")
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but a command and a resource")
 	}
-	name, volume, singleVolume := strings.Cut(o.rest[1], "/")
+	name, volume, singleVolume := strings.Cut(o.args[1], "/")
 	conf := confs[name]
 	if conf == nil || conf.hosts[d.m.name] == nil {
 		return fail(1, "'%s' not defined in your config (for this host).", name)
 	}
 	steps, known := d.admSteps(o, conf, func(nr int) bool { return !singleVolume || volume == strconv.Itoa(nr) })
-	if o.rest[0] == "dump" {
+	if o.args[0] == "dump" {
 		var b strings.Builder
 		fmt.Fprintf(&b, "# resource %s on %s: not ignored, not stacked\n# defined at %s:1\n", name, d.m.name, conf.file)
 		dumpStmts(&b, conf.tree, "")
 		return ok("%s\n", b.String())
 	}
 	if !known {
-		return usage(c, "the command")
+		return notModeled(c, "the command")
 	}
 	return runSteps(steps, o.has("dry-run"))
 }
 
-// backendOptions removes the "--" that introduces options for the backend tool, so that they are parsed like
-// all other options.
-func backendOptions(argv []string) []string {
+// stripBackendSeparator removes the "--" that introduces options for the backend tool, so that they are
+// parsed like all other options.
+func stripBackendSeparator(argv []string) []string {
 	return slices.DeleteFunc(slices.Clone(argv), func(w string) bool { return w == "--" })
 }
 
 // runSteps runs the steps, or prints them in a dry run. A failed step does not stop the remaining steps.
-func runSteps(steps []admStep, dry bool) hostio.Result {
+func runSteps(steps []admStep, dryRun bool) hostio.Result {
 	var res hostio.Result
 	for _, s := range steps {
-		if dry {
+		if dryRun {
 			res.Stdout = append(res.Stdout, s.argv+"\n"...)
 			continue
 		}
@@ -172,17 +174,17 @@ func dumpStmts(b *strings.Builder, list []stmt, indent string) {
 }
 
 // admSteps returns the steps for a drbdadm command.
-func (d *DRBD) admSteps(o options, conf *drbdConf, chosen func(nr int) bool) (steps []admStep, known bool) {
+func (d *DRBD) admSteps(o options, conf *drbdConf, isSelected func(nr int) bool) (steps []admStep, known bool) {
 	name, host := conf.name, conf.hosts[d.m.name]
-	setup := func(words ...string) {
+	addDrbdsetup := func(words ...string) {
 		steps = append(steps, admStep{"drbdsetup " + strings.Join(words, " "), func() *hostio.Result {
 			r := d.drbdsetup(hostio.Command(append([]string{"drbdsetup"}, words...)...))
 			return &r
 		}})
 	}
-	flag := func(words []string, names ...string) []string {
+	withFlags := func(words []string, names ...string) []string {
 		for _, n := range names {
-			if v, given := o.set[n]; given && v != "" {
+			if v, given := o.values[n]; given && v != "" {
 				words = append(words, "--"+n+"="+v)
 			} else if given {
 				words = append(words, "--"+n)
@@ -190,31 +192,31 @@ func (d *DRBD) admSteps(o options, conf *drbdConf, chosen func(nr int) bool) (st
 		}
 		return words
 	}
-	switch o.rest[0] {
+	switch o.args[0] {
 	case "adjust", "up":
 		return d.adjustSteps(conf, o.has("skip-disk")), true
 	case "attach":
-		return d.attachSteps(conf, chosen), true
+		return d.attachSteps(conf, isSelected), true
 	case "down", "secondary":
-		setup(o.rest[0], name)
+		addDrbdsetup(o.args[0], name)
 	case "primary":
-		setup(flag([]string{"primary", name}, "force")...)
+		addDrbdsetup(withFlags([]string{"primary", name}, "force")...)
 	case "connect", "disconnect":
 		for _, id := range conf.peers(d.m.name) {
-			setup(flag([]string{o.rest[0], name, strconv.Itoa(id)}, "discard-my-data")...)
+			addDrbdsetup(withFlags([]string{o.args[0], name, strconv.Itoa(id)}, "discard-my-data")...)
 		}
 	case "detach", "resize", "create-md":
 		for _, nr := range slices.Sorted(maps.Keys(host.vols)) {
 			v := host.vols[nr]
 			minor := strconv.Itoa(v.minor)
 			switch {
-			case !chosen(nr) || (o.rest[0] == "create-md" && v.disk == ""):
-			case o.rest[0] == "detach":
-				setup(flag([]string{"detach", minor}, "force")...)
-			case o.rest[0] == "resize":
-				setup(flag([]string{"resize", minor}, "size", "assume-clean")...)
+			case !isSelected(nr) || (o.args[0] == "create-md" && v.disk == ""):
+			case o.args[0] == "detach":
+				addDrbdsetup(withFlags([]string{"detach", minor}, "force")...)
+			case o.args[0] == "resize":
+				addDrbdsetup(withFlags([]string{"resize", minor}, "size", "assume-clean")...)
 			default:
-				steps = append(steps, d.createStep(o, conf, v))
+				steps = append(steps, d.createMDStep(o, conf, v))
 			}
 		}
 	default:
@@ -223,9 +225,9 @@ func (d *DRBD) admSteps(o options, conf *drbdConf, chosen func(nr int) bool) (st
 	return steps, true
 }
 
-func (d *DRBD) createStep(o options, conf *drbdConf, v *drbdConfVol) admStep {
+func (d *DRBD) createMDStep(o options, conf *drbdConf, v *drbdConfVol) admStep {
 	peers := len(conf.hosts) - 1
-	if n, err := strconv.Atoi(o.set["max-peers"]); err == nil {
+	if n, err := strconv.Atoi(o.values["max-peers"]); err == nil {
 		peers = n
 	}
 	dev, index := v.disk, "internal"

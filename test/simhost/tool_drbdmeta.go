@@ -17,25 +17,25 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		bad.ExitCode = 20
 		return *bad
 	}
-	if len(o.rest) < 5 || o.rest[1] != "v09" || !slices.Contains([]string{"internal", "flex-external"}, o.rest[3]) {
-		return usage(c, "anything but MINOR v09 DEVICE internal|flex-external COMMAND")
+	if len(o.args) < 5 || o.args[1] != "v09" || !slices.Contains([]string{"internal", "flex-external"}, o.args[3]) {
+		return notModeled(c, "anything but MINOR v09 DEVICE internal|flex-external COMMAND")
 	}
-	dev := d.m.findDevice(o.rest[2])
+	dev := d.m.findDevice(o.args[2])
 	if dev == nil {
-		return fail(20, "open(%s) failed: No such file or directory", o.rest[2])
+		return fail(20, "open(%s) failed: No such file or directory", o.args[2])
 	}
-	md, internal, command := readMD(dev), o.rest[3] == "internal", o.rest[4]
-	id, err := strconv.Atoi(o.set["node-id"])
+	md, internal, command := readMD(dev), o.args[3] == "internal", o.args[4]
+	id, err := strconv.Atoi(o.values["node-id"])
 	validID := err == nil && id >= 0 && id <= 31
 	if byPeer := strings.HasSuffix(command, "-gi") || command == "forget-peer"; byPeer && !validID {
 		return fail(10, "The %s command requires the --node-id option", command)
 	}
 	readOnly := map[string]bool{"dump-md": true, "get-gi": true, "show-gi": true}[command]
-	switch v := d.minorOf(o.rest[0]); {
+	switch v := d.volumeByMinor(o.args[0]); {
 	case v != nil && v.md != nil && !readOnly:
-		return fail(20, "Device '%s' is configured!", o.rest[0])
+		return fail(20, "Device '%s' is configured!", o.args[0])
 	case dev.isOpen() && !readOnly:
-		return fail(20, "open(%s) failed: Device or resource busy", o.rest[2])
+		return fail(20, "open(%s) failed: Device or resource busy", o.args[2])
 	case command == "create-md":
 		return d.createMD(c, o, dev, md, internal)
 	case md == nil:
@@ -49,8 +49,8 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	case "set-gi":
 		return d.setGI(c, o, dev, md, id)
 	case "wipe-md":
-		dev.content().Set(markDRBD, "")
-		d.m.changed()
+		dev.content().Set(keyDRBD, "")
+		d.m.noteChange()
 		return ok("Wiping meta data...\nDRBD meta data block successfully wiped out.\n")
 	case "check-resize":
 		if !internal || md.DeviceBytes == dev.size() {
@@ -66,10 +66,10 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	case "forget-peer":
 		md.forget(id)
 	default:
-		return usage(c, "the command")
+		return notModeled(c, "the command")
 	}
 	if writeMD(dev, md) {
-		d.m.changed()
+		d.m.noteChange()
 	}
 	return ok("")
 }
@@ -87,28 +87,28 @@ func (d *DRBD) dumpMD(c hostio.Cmd, dev *Device, md *drbdMD, internal bool) host
 
 func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, internal bool) hostio.Result {
 	md := &drbdMD{
-		NodeID:      -1,
-		ALStripes:   1,
-		ALStripeKiB: 32,
-		BlockBytes:  4096,
-		Current:     drbdJustCreated,
-		DeviceBytes: dev.size(),
-		Bitmap:      map[int]uint64{},
-		Slots:       map[int]int{},
-		Dirty:       map[int]map[string]bool{},
-		Full:        map[int]bool{},
-		Seen:        map[int]bool{},
-		Exists:      map[int]bool{},
+		NodeID:        -1,
+		ALStripes:     1,
+		ALStripeKiB:   32,
+		BlockBytes:    4096,
+		Current:       drbdJustCreated,
+		DeviceBytes:   dev.size(),
+		Bitmap:        map[int]uint64{},
+		Slots:         map[int]int{},
+		Dirty:         map[int]map[string]bool{},
+		NeedsFullSync: map[int]bool{},
+		SeenDiskful:   map[int]bool{},
+		KnownNodes:    map[int]bool{},
 	}
 	for name, to := range map[string]*int{"al-stripes": &md.ALStripes, "al-stripe-size-kB": &md.ALStripeKiB} {
-		if v, given := o.set[name]; given {
+		if v, given := o.values[name]; given {
 			*to, _ = strconv.Atoi(v)
 		}
 	}
-	if len(o.rest) != 6 {
-		return usage(c, "create-md without the number of peers")
+	if len(o.args) != 6 {
+		return notModeled(c, "create-md without the number of peers")
 	}
-	md.MaxPeers, _ = strconv.Atoi(o.rest[5])
+	md.MaxPeers, _ = strconv.Atoi(o.args[5])
 	validPeers := md.MaxPeers >= 1 && md.MaxPeers <= 31
 	hasOtherSignature := old == nil && fsType(dev) != ""
 	switch {
@@ -124,17 +124,17 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 			"'access beyond end of device' errors.\nOperation refused.\n", fsType(dev))
 	}
 	writeMD(dev, md)
-	d.m.changed()
+	d.m.noteChange()
 	return ok("initializing activity log\nWriting meta data...\nNew drbd meta data block successfully created.\n")
 }
 
 // setGI applies colon-separated UUIDs and flags. Empty fields are left unchanged.
 func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) hostio.Result {
-	if len(o.rest) != 6 {
-		return usage(c, "set-gi without identifiers")
+	if len(o.args) != 6 {
+		return notModeled(c, "set-gi without identifiers")
 	}
 	before := md.giLine(id, false)
-	words := strings.Split(o.rest[5], ":")
+	words := strings.Split(o.args[5], ":")
 	for i, w := range words {
 		if w == "" {
 			continue
@@ -154,7 +154,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 		case i == 5:
 			md.UpToDate = u == 1
 		default:
-			return usage(c, "a flag beyond up-to-date")
+			return notModeled(c, "a flag beyond up-to-date")
 		}
 	}
 	if !o.has("force") {
@@ -163,7 +163,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 	md.Consistent = md.Consistent || md.UpToDate
 	md.Dirty = maps.Clone(md.Dirty)
 	if writeMD(dev, md) {
-		d.m.changed()
+		d.m.noteChange()
 	}
 	return ok("previously %s\nset GI to  %s\n", before, md.giLine(id, false))
 }

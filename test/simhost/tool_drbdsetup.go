@@ -9,19 +9,20 @@ import (
 )
 
 func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(hostio.Cmd{Argv: plainFlags(c.Argv)}, "json", "verbose", "statistics", "now", "timestamps",
+	o, bad := parseArgs(hostio.Cmd{Argv: normalizeBoolFlags(c.Argv)}, "json", "verbose", "statistics", "now",
+		"timestamps",
 		"full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
 		"on-no-data-accessible:", "on-no-quorum:", "start:", "reset-bitmap:", "sync-from-peer-node-id:")
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) == 0 {
-		return usage(c, "no command")
+	if len(o.args) == 0 {
+		return notModeled(c, "no command")
 	}
-	switch o.rest[0] {
+	switch o.args[0] {
 	case "status", "show", "events2":
-		return d.report(c, o)
+		return d.queryCommand(c, o)
 	case "primary", "secondary", "down":
 		return d.roleCommand(c, o)
 	case "resource-options":
@@ -31,11 +32,11 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote":
 		return d.peerCommand(c, o)
 	}
-	return usage(c, "the command")
+	return notModeled(c, "the command")
 }
 
-// plainFlags converts --flag=yes to --flag and drops --flag=no.
-func plainFlags(argv []string) (out []string) {
+// normalizeBoolFlags converts --flag=yes to --flag and drops --flag=no.
+func normalizeBoolFlags(argv []string) (out []string) {
 	for _, a := range argv {
 		name, value, _ := strings.Cut(a, "=")
 		if name == "--assume-clean" || name == "--diskless" {
@@ -52,17 +53,17 @@ func plainFlags(argv []string) (out []string) {
 func noResource(name string) hostio.Result { return fail(10, "%s: No such resource", name) }
 
 func (d *DRBD) roleCommand(c hostio.Cmd, o options) hostio.Result {
-	if len(o.rest) != 2 {
-		return usage(c, "anything but one resource")
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but one resource")
 	}
-	r := d.res[o.rest[1]]
-	if r == nil && o.rest[0] == "down" {
+	r := d.res[o.args[1]]
+	if r == nil && o.args[0] == "down" {
 		return ok("")
 	}
 	if r == nil {
-		return noResource(o.rest[1])
+		return noResource(o.args[1])
 	}
-	switch o.rest[0] {
+	switch o.args[0] {
 	case "down":
 		return d.down(r)
 	case "secondary":
@@ -71,15 +72,15 @@ func (d *DRBD) roleCommand(c hostio.Cmd, o options) hostio.Result {
 	if r.promoted {
 		return ok("")
 	}
-	if code, reason := r.mayPromote(o.has("force")); reason != "" {
+	if code, reason := r.checkPromotion(o.has("force")); reason != "" {
 		return r.stateError(code, reason)
 	}
-	outdated := r.disksIn(diskOutdated)
+	wasOutdated := r.hasDiskInState(diskOutdated)
 	r.promote(o.has("force"))
 	for _, l := range r.sortedLinks() {
-		if p := l.other(); l.state == linkConnected && p != nil && o.has("force") {
+		if p := l.peerEnd(); l.state == linkConnected && p != nil && o.has("force") {
 			for nr := range l.vols {
-				l.afterForcedPromotion(p, nr, outdated[nr])
+				l.afterForcedPromotion(p, nr, wasOutdated[nr])
 			}
 		}
 	}
@@ -88,24 +89,24 @@ func (d *DRBD) roleCommand(c hostio.Cmd, o options) hostio.Result {
 
 // resourceOptions overrides options of a resource until the next adjust.
 func (d *DRBD) resourceOptions(c hostio.Cmd, o options) hostio.Result {
-	if len(o.rest) != 2 {
-		return usage(c, "anything but one resource")
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but one resource")
 	}
-	r := d.res[o.rest[1]]
+	r := d.res[o.args[1]]
 	if r == nil {
-		return noResource(o.rest[1])
+		return noResource(o.args[1])
 	}
 	next := maps.Clone(r.options)
-	maps.Copy(next, o.set)
+	maps.Copy(next, o.values)
 	r.options = next
-	d.m.changed()
+	d.m.noteChange()
 	return ok("")
 }
 
-// minorOf returns the volume with the given minor number, or nil.
-func (d *DRBD) minorOf(word string) *drbdVol {
+// volumeByMinor returns the volume with the given minor number, or nil.
+func (d *DRBD) volumeByMinor(word string) *drbdVol {
 	n, err := strconv.Atoi(word)
-	for _, r := range d.sorted() {
+	for _, r := range d.sortedResources() {
 		for _, v := range r.sortedVols() {
 			if err == nil && v.minor == n {
 				return v
@@ -116,24 +117,24 @@ func (d *DRBD) minorOf(word string) *drbdVol {
 }
 
 func (d *DRBD) minorCommand(c hostio.Cmd, o options) hostio.Result {
-	if len(o.rest) != 2 {
-		return usage(c, "anything but one minor")
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but one minor")
 	}
-	v := d.minorOf(o.rest[1])
+	v := d.volumeByMinor(o.args[1])
 	if v == nil {
-		return fail(10, "%s: Failure: (127) Device minor not allocated", o.rest[1])
+		return fail(10, "%s: Failure: (127) Device minor not allocated", o.args[1])
 	}
-	switch o.rest[0] {
+	switch o.args[0] {
 	case "detach":
 		return d.detachCommand(v, o)
 	case "resize":
-		return v.resize(sizeOption(o.set), o.has("assume-clean"))
+		return v.resize(sizeOptionKiB(o.values), o.has("assume-clean"))
 	case "new-current-uuid":
-		return v.newCurrent(o.has("clear-bitmap"), o.has("force-resync"))
+		return v.newCurrentUUID(o.has("clear-bitmap"), o.has("force-resync"))
 	case "suspend-io", "resume-io":
-		if on := o.rest[0] == "suspend-io"; v.res.userSuspended != on {
+		if on := o.args[0] == "suspend-io"; v.res.userSuspended != on {
 			v.res.userSuspended = on
-			d.m.changed()
+			d.m.noteChange()
 		}
 	case "invalidate":
 		return v.invalidate(o)
@@ -152,7 +153,7 @@ func (d *DRBD) detachCommand(v *drbdVol, o options) hostio.Result {
 		v.client = v.client || o.has("diskless")
 		return ok("")
 	}
-	if v.res.role() == rolePrimary && v.peerUpToDate() == nil && !o.has("force") {
+	if v.res.role() == rolePrimary && v.upToDatePeer() == nil && !o.has("force") {
 		return v.res.stateError(-2, "Need access to UpToDate data")
 	}
 	if v.neededByPrimary() && !o.has("force") {
@@ -163,8 +164,8 @@ func (d *DRBD) detachCommand(v *drbdVol, o options) hostio.Result {
 	return ok("")
 }
 
-// neededByPrimary reports whether a connected Primary has no other UpToDate data. The kernel asks all nodes
-// before it detaches a disk.
+// neededByPrimary reports whether this disk is the only UpToDate data of a connected Primary. The kernel asks
+// all nodes before it detaches a disk.
 func (v *drbdVol) neededByPrimary() bool {
 	for _, l := range v.res.sortedLinks() {
 		p := l.peer()
@@ -185,90 +186,90 @@ func (v *drbdVol) neededByPrimary() bool {
 	return false
 }
 
-// newCurrent models new-current-uuid. With clear, new disks become UpToDate without a resync.
-func (v *drbdVol) newCurrent(clear, resync bool) hostio.Result {
+// newCurrentUUID models new-current-uuid. With clearBitmap, new disks become UpToDate without a resync.
+func (v *drbdVol) newCurrentUUID(clearBitmap, forceResync bool) hostio.Result {
 	if v.md == nil {
 		return fail(10, "%d: Failure: (138) Device does not have a disk-config", v.minor)
 	}
-	fresh := v.res.d.net.newUUID()
+	newUUID := v.res.d.net.newUUID()
 	all := v.writeTargets()
 	for _, w := range all {
 		switch {
-		case w != v && resync:
+		case w != v && forceResync:
 			continue
-		case clear && w.md.Current != drbdJustCreated && w.disk != diskUpToDate:
+		case clearBitmap && w.md.Current != drbdJustCreated && w.disk != diskUpToDate:
 			return fail(10, "%d: Failure: (151) Clearing the bitmap needs new or equal data on all nodes", v.minor)
 		}
 	}
 	for _, w := range all {
-		if w != v && resync {
+		if w != v && forceResync {
 			continue
 		}
 		w.md.pushHistory(w.md.Current)
 		for id := range w.md.Slots {
 			switch {
-			case clear && all[id] != nil:
-				w.md.clean(id)
+			case clearBitmap && all[id] != nil:
+				w.md.setInSync(id)
 			case w.md.Bitmap[id] == 0:
 				w.md.Bitmap[id] = w.md.Current
 			}
 		}
-		w.md.Current = fresh
-		if clear || resync {
+		w.md.Current = newUUID
+		if clearBitmap || forceResync {
 			w.setDisk(diskUpToDate)
 		}
 	}
-	v.res.d.m.changed()
+	v.res.d.m.noteChange()
 	return ok("")
 }
 
 // invalidate discards the local data and resyncs it from a peer.
 func (v *drbdVol) invalidate(o options) hostio.Result {
-	l := v.peerUpToDate()
-	if id, err := strconv.Atoi(o.set["sync-from-peer-node-id"]); err == nil {
+	l := v.upToDatePeer()
+	if id, err := strconv.Atoi(o.values["sync-from-peer-node-id"]); err == nil {
 		l = v.res.links[id]
 	}
 	if v.md == nil || l == nil || l.peer() == nil {
 		return v.res.stateError(-2, "Need access to UpToDate data")
 	}
-	l.other().startSync(l, v.nr, o.set["reset-bitmap"] != "no")
-	v.res.d.m.changed()
+	l.peerEnd().startSync(l, v.nr, o.values["reset-bitmap"] != "no")
+	v.res.d.m.noteChange()
 	return ok("")
 }
 
 func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
-	if len(o.rest) < 3 {
-		return usage(c, "a command without resource and peer")
+	if len(o.args) < 3 {
+		return notModeled(c, "a command without resource and peer")
 	}
-	r := d.res[o.rest[1]]
+	r := d.res[o.args[1]]
 	if r == nil {
-		return noResource(o.rest[1])
+		return noResource(o.args[1])
 	}
-	id, err := strconv.Atoi(o.rest[2])
+	id, err := strconv.Atoi(o.args[2])
 	if err != nil {
-		return usage(c, "a peer's node id")
+		return notModeled(c, "a peer's node id")
 	}
 	l := r.links[id]
-	if o.rest[0] == "forget-peer" {
+	if o.args[0] == "forget-peer" {
 		return r.forgetPeer(id)
 	}
 	if l == nil {
 		return fail(10, "%s: Failure: (158) Unknown connection", r.name)
 	}
-	switch o.rest[0] {
+	switch o.args[0] {
 	case "connect":
 		// The discard flag survives a dropped connection, and also a later connect command without the flag.
-		if l.discard = l.discard || o.has("discard-my-data"); l.state == linkStandAlone {
+		if l.discardMyData = l.discardMyData || o.has("discard-my-data"); l.state == linkStandAlone {
 			l.state = linkConnecting
-			d.m.changed()
+			d.m.noteChange()
 		}
 	case "disconnect", "del-peer":
 		if refused := l.disconnect(o.has("force")); refused != nil {
 			return *refused
 		}
-		if o.rest[0] == "del-peer" {
+		if o.args[0] == "del-peer" {
 			delete(r.links, id)
-			d.m.changed()
+			d.m.noteChange()
 		}
 	case "verify", "invalidate-remote":
 		return l.verifyCommand(c, o)
@@ -279,16 +280,16 @@ func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
 }
 
 func (r *drbdRes) giCommand(c hostio.Cmd, o options, l *drbdLink) hostio.Result {
-	if len(o.rest) != 4 {
-		return usage(c, "a command without a volume")
+	if len(o.args) != 4 {
+		return notModeled(c, "a command without a volume")
 	}
-	nr, err := strconv.Atoi(o.rest[3])
+	nr, err := strconv.Atoi(o.args[3])
 	v := r.vols[nr]
 	if err != nil || v == nil || v.md == nil {
 		return fail(10, "%s: Failure: (138) Device does not have a disk-config", r.name)
 	}
 	line := v.md.giLine(l.peerID, l.state == linkConnected)
-	if o.rest[0] == "show-gi" {
+	if o.args[0] == "show-gi" {
 		return ok("\n       +--<  Current data generation UUID  >-\n       V\n%s\n", line)
 	}
 	return ok("%s\n", line)
@@ -301,7 +302,7 @@ func (r *drbdRes) forgetPeer(id int) hostio.Result {
 	for _, v := range r.sortedVols() {
 		if v.md != nil {
 			v.md.forget(id)
-			r.d.m.changed()
+			r.d.m.noteChange()
 		}
 	}
 	return ok("")

@@ -41,11 +41,11 @@ func NewEBS(m *Machine) *EBS {
 	return e
 }
 
-// Plant creates a foreign volume, optionally with a UUID, and guards it.
-func (e *EBS) Plant(pool, name, uuid string, gib int64) {
-	e.m.do(func() {
+// AddForeignVolume creates a foreign volume, optionally with a UUID, and guards it.
+func (e *EBS) AddForeignVolume(pool, name, uuid string, gib int64) {
+	e.m.withLock(func() {
 		v := e.create(pool, name, uuid, gib)
-		e.m.guard("volume "+v.ID, func() string { return fmt.Sprint(v.Name, v.UUID, v.GiB, v.data.Get(MarkData)) })
+		e.m.guard("volume "+v.ID, func() string { return fmt.Sprint(v.Name, v.UUID, v.GiB, v.data.Get(KeyUserData)) })
 	})
 }
 
@@ -81,7 +81,7 @@ func (e *EBS) detach(v *ebsVolume) {
 func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 	flags := map[string]string{}
 	if len(c.Argv) < 3 || c.Argv[1] != "ebs" {
-		return usage(c, "anything but ebs")
+		return notModeled(c, "anything but ebs")
 	}
 	for i := 3; i+1 < len(c.Argv); i += 2 {
 		flags[c.Argv[i]] = c.Argv[i+1]
@@ -106,14 +106,14 @@ func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 	if index < 0 {
 		if c.Argv[2] == "create" {
 			e.create(pool, name, uuid, gib)
-			m.changed()
+			m.noteChange()
 		}
 		return ok("")
 	}
 	v := e.volumes[index]
 	if c.Argv[2] == "mark" && v.UUID == "" {
 		v.UUID = uuid
-		m.changed()
+		m.noteChange()
 		return ok("")
 	}
 	if v.UUID != uuid {
@@ -139,7 +139,7 @@ func (e *EBS) change(verb string, index int, gib int64) hostio.Result {
 		e.detach(v)
 		e.volumes = append(e.volumes[:index:index], e.volumes[index+1:]...)
 	}
-	e.m.changed()
+	e.m.noteChange()
 	return ok("")
 }
 

@@ -79,7 +79,7 @@ func matches(glob, name string) bool {
 func find(m *Machine, c hostio.Cmd) hostio.Result {
 	q, known := parseFind(c)
 	if !known {
-		return usage(c, "expression")
+		return notModeled(c, "expression")
 	}
 	var res hostio.Result
 	var out []byte

@@ -25,21 +25,21 @@ func losetup(m *Machine, c hostio.Cmd) hostio.Result {
 	case o.has("list"):
 		return m.losetupList(c, o)
 	case o.has("detach"):
-		return m.losetupDetach(o.set["detach"])
+		return m.losetupDetach(o.values["detach"])
 	case o.has("set-capacity"):
-		l := m.loopAt(o.set["set-capacity"])
+		l := m.loopAt(o.values["set-capacity"])
 		if l == nil {
-			return fail(1, "losetup: %s: set capacity failed: No such device or address", o.set["set-capacity"])
+			return fail(1, "losetup: %s: set capacity failed: No such device or address", o.values["set-capacity"])
 		}
 		if l.dev.SizeBytes != l.capacity() {
 			l.dev.SizeBytes = l.capacity()
-			m.changed()
+			m.noteChange()
 		}
 		return ok("")
-	case o.has("find") && o.has("show") && len(o.rest) == 1:
+	case o.has("find") && o.has("show") && len(o.args) == 1:
 		return m.losetupAttach(o)
 	}
-	return usage(c, "combination of options")
+	return notModeled(c, "combination of options")
 }
 
 func (m *Machine) loopAt(p string) *loop {
@@ -59,7 +59,7 @@ func (m *Machine) losetupDetach(p string) hostio.Result {
 	if l.dev.isOpen() {
 		if !l.autoclear {
 			l.autoclear = true
-			m.changed()
+			m.noteChange()
 		}
 		return ok("")
 	}
@@ -70,7 +70,7 @@ func (m *Machine) losetupDetach(p string) hostio.Result {
 // losetupAttach behaves like util-linux. With --nooverlap, it returns the existing device if the entire file
 // is already attached. If direct I/O is refused, it exits with code 1 but leaves the device attached.
 func (m *Machine) losetupAttach(o options) hostio.Result {
-	p := o.rest[0]
+	p := o.args[0]
 	node := m.files.at(p)
 	switch {
 	case node == nil:
@@ -88,7 +88,7 @@ func (m *Machine) losetupAttach(o options) hostio.Result {
 			}
 			if l.autoclear {
 				l.autoclear = false
-				m.changed()
+				m.noteChange()
 			}
 			return ok("%s\n", l.name())
 		}
@@ -96,9 +96,9 @@ func (m *Machine) losetupAttach(o options) hostio.Result {
 	l := m.attachLoop(p, node)
 	l.readOnly = o.has("read-only")
 	res := ok("%s\n", l.name())
-	if o.set["direct-io"] == "on" {
-		l.dio = !node.fs.NoDirectIO
-		if !l.dio {
+	if o.values["direct-io"] == "on" {
+		l.directIO = !node.fs.NoDirectIO
+		if !l.directIO {
 			res.ExitCode, res.Stderr = 1, fmt.Appendf(nil, "losetup: %s: set direct io failed: Invalid argument\n",
 				l.name())
 		}
@@ -107,11 +107,11 @@ func (m *Machine) losetupAttach(o options) hostio.Result {
 }
 
 func (m *Machine) losetupList(c hostio.Cmd, o options) hostio.Result {
-	if !o.has("json") || o.set["output"] == "" {
-		return usage(c, "--list without --json and --output")
+	if !o.has("json") || o.values["output"] == "" {
+		return notModeled(c, "--list without --json and --output")
 	}
 	loops := m.loopList()
-	cols := strings.Split(strings.ToLower(o.set["output"]), ",")
+	cols := strings.Split(strings.ToLower(o.values["output"]), ",")
 	b := make([]byte, 0, 64+384*len(loops))
 	b = append(b, "{\n   \"loopdevices\": ["...)
 	for i, l := range loops {
@@ -120,7 +120,7 @@ func (m *Machine) losetupList(c hostio.Cmd, o options) hostio.Result {
 		}
 		var known bool
 		if b, known = m.losetupRow(b, l, cols); !known {
-			return usage(c, "a column")
+			return notModeled(c, "an unknown column")
 		}
 	}
 	return hostio.Result{Stdout: append(b, "\n   ]\n}\n"...)}
@@ -147,7 +147,7 @@ func (m *Machine) losetupValue(b []byte, l *loop, col string) ([]byte, bool) {
 	case "name":
 		return strconv.AppendQuote(b, l.name()), true
 	case "back-file":
-		return appendJSON(b, m.backing(l)), true
+		return appendJSON(b, m.backingFileName(l)), true
 	case "back-ino":
 		return strconv.AppendUint(b, l.node.ino, 10), true
 	case "back-maj:min":
@@ -162,7 +162,7 @@ func (m *Machine) losetupValue(b []byte, l *loop, col string) ([]byte, bool) {
 	case "ro":
 		return strconv.AppendBool(b, l.readOnly), true
 	case "dio":
-		return strconv.AppendBool(b, l.dio), true
+		return strconv.AppendBool(b, l.directIO), true
 	case "log-sec":
 		return strconv.AppendInt(b, int64(l.dev.SectorBytes), 10), true
 	}
@@ -182,7 +182,7 @@ func appendJSON(b []byte, s string) []byte {
 
 // LoopsOf returns the loop devices that are attached to a path, even if the file has been deleted.
 func (m *Machine) LoopsOf(p string) (out []string) {
-	m.do(func() {
+	m.withLock(func() {
 		for _, l := range m.loopList() {
 			if l.path == p {
 				out = append(out, l.name())

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// markLUKS is the mark for a LUKS header. Its value is a JSON-encoded luksHeader.
-const markLUKS = "luks"
+// keyLUKS is the content key of a LUKS header. Its value is a JSON-encoded luksHeader.
+const keyLUKS = "luks"
 
 // LUKS models cryptsetup on a machine, and the output of dmsetup for device-mapper devices.
 //
@@ -23,8 +23,8 @@ const markLUKS = "luks"
 type LUKS struct {
 	m    *Machine
 	open map[string]*mapping
-	// formats counts the created containers, to give each a unique UUID.
-	formats int
+	// formatCount counts the created containers, to give each a unique UUID.
+	formatCount int
 }
 
 // mapping is an open container.
@@ -68,13 +68,13 @@ func NewLUKS(m *Machine) *LUKS {
 	return l
 }
 
-// PlantLUKS creates a foreign container on a device, and opens it if name is not empty. Both the header and
-// the mapping are guarded.
-func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
-	l.m.do(func() {
+// AddForeignContainer creates a foreign container on a device, and opens it if name is not empty. Both the
+// header and the mapping are guarded.
+func (l *LUKS) AddForeignContainer(device, name, passphrase string) (err error) {
+	l.m.withLock(func() {
 		d := l.m.findDevice(device)
 		if d == nil {
-			err = fmt.Errorf("plant LUKS on %s: no such device", device)
+			err = fmt.Errorf("cannot create a LUKS container on %s: no such device", device)
 			return
 		}
 		h := l.newHeader(d)
@@ -82,7 +82,7 @@ func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
 		writeHeader(d, h)
 		l.m.guard("LUKS header on "+device, func() string {
 			if d := l.m.findDevice(device); d != nil {
-				return d.content().Get(markLUKS)
+				return d.content().Get(keyLUKS)
 			}
 			return "no device"
 		})
@@ -97,7 +97,7 @@ func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
 
 // UnlockedBy reports whether a passphrase opens the container on a device.
 func (l *LUKS) UnlockedBy(device, passphrase string) (opens bool) {
-	l.m.do(func() {
+	l.m.withLock(func() {
 		if d := l.m.findDevice(device); d != nil {
 			h, found := readHeader(d)
 			opens = found && h.slotOf([]byte(passphrase)) >= 0
@@ -108,7 +108,7 @@ func (l *LUKS) UnlockedBy(device, passphrase string) (opens bool) {
 
 // AddKey adds a second passphrase to the container on a device, as an interrupted passphrase change would.
 func (l *LUKS) AddKey(device, passphrase string) {
-	l.m.do(func() {
+	l.m.withLock(func() {
 		if d := l.m.findDevice(device); d != nil {
 			if h, found := readHeader(d); found {
 				h.Slots[len(h.Slots)+1] = passDigest([]byte(passphrase))
@@ -119,8 +119,8 @@ func (l *LUKS) AddKey(device, passphrase string) {
 }
 
 func (l *LUKS) newHeader(d *Device) luksHeader {
-	l.formats++
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", l.m.name, d.Path, l.formats))
+	l.formatCount++
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", l.m.name, d.Path, l.formatCount))
 	x := hex.EncodeToString(sum[:16])
 	return luksHeader{
 		Type:        "luks2",
@@ -153,7 +153,7 @@ func (h luksHeader) slotOf(pass []byte) int {
 }
 
 func readHeader(d *Device) (h luksHeader, found bool) {
-	text := d.content().Get(markLUKS)
+	text := d.content().Get(keyLUKS)
 	return h, text != "" && json.Unmarshal([]byte(text), &h) == nil
 }
 
@@ -162,41 +162,41 @@ func readHeader(d *Device) (h luksHeader, found bool) {
 func writeHeader(d *Device, h luksHeader) {
 	old, found := readHeader(d)
 	if !found || old.Master != h.Master {
-		for _, mark := range []string{MarkFS, MarkPartitions, "lvm", "zfs", MarkData} {
-			if d.content().Get(mark) != "" {
-				d.content().Set(mark, "")
+		for _, key := range []string{KeyFSType, KeyPartitionTable, "lvm", "zfs", KeyUserData} {
+			if d.content().Get(key) != "" {
+				d.content().Set(key, "")
 			}
 		}
 	}
 	text, err := json.Marshal(h)
 	if err != nil {
-		panic(fmt.Sprintf("sim: LUKS header: %v", err))
+		panic(fmt.Sprintf("sim: cannot encode the LUKS header: %v", err))
 	}
-	d.content().Set(markLUKS, string(text))
-	d.content().Set(MarkUUID, h.UUID)
+	d.content().Set(keyLUKS, string(text))
+	d.content().Set(KeyFSUUID, h.UUID)
 }
 
-// sealed is the content of an open container. It is stored in the content of the backing device, under a
-// prefix that is specific to the container.
-type sealed struct {
+// encryptedContent is the content of an open container. It is stored in the content of the backing device,
+// under a key prefix that is specific to the container.
+type encryptedContent struct {
 	below  *Content
 	prefix string
 }
 
-func (s sealed) get(mark string) string { return s.below.Get(s.prefix + mark) }
+func (s encryptedContent) get(key string) string { return s.below.Get(s.prefix + key) }
 
-func (s sealed) set(mark, value string) { s.below.Set(s.prefix+mark, value) }
+func (s encryptedContent) set(key, value string) { s.below.Set(s.prefix+key, value) }
 
-func (s sealed) wipe() {
-	for mark := range s.all() {
-		s.below.Set(s.prefix+mark, "")
+func (s encryptedContent) wipe() {
+	for key := range s.all() {
+		s.below.Set(s.prefix+key, "")
 	}
 }
 
-func (s sealed) all() map[string]string {
+func (s encryptedContent) all() map[string]string {
 	out := map[string]string{}
-	for mark, value := range s.below.all() {
-		if inner, hasPrefix := strings.CutPrefix(mark, s.prefix); hasPrefix {
+	for key, value := range s.below.all() {
+		if inner, hasPrefix := strings.CutPrefix(key, s.prefix); hasPrefix {
 			out[inner] = value
 		}
 	}
@@ -209,9 +209,9 @@ func (l *LUKS) activate(p *mapping) {
 	p.dev = l.m.addDevice(&Device{Path: "/dev/mapper/" + p.name, KName: l.m.nextDM(), Type: "crypt",
 		SizeBytes: max(lower.size()-p.header.OffsetBytes, 0), SectorBytes: p.header.SectorBytes, ReadOnly: p.readOnly,
 		Parents: []string{lower.Path},
-		Content: &Content{via: sealed{lower.content(), "crypt:" + p.header.Master + ":"}}})
+		Content: &Content{redirect: encryptedContent{lower.content(), "crypt:" + p.header.Master + ":"}}})
 	l.open[p.name] = p
-	l.m.changed()
+	l.m.noteChange()
 }
 
 // drop removes the device of a container.
@@ -219,7 +219,7 @@ func (l *LUKS) drop(name string) {
 	if p := l.open[name]; p != nil {
 		l.m.removeDevice(p.dev.Path)
 		delete(l.open, name)
-		l.m.changed()
+		l.m.noteChange()
 	}
 }
 

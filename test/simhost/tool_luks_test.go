@@ -13,8 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// sample returns the recorded output of a real tool. The DRBD samples are stored with the DRBD layer.
-func sample(t *testing.T, name string) []byte {
+// recordedOutput returns the recorded output of a real tool. The recordings of DRBD are stored with the DRBD
+// layer.
+func recordedOutput(t *testing.T, name string) []byte {
 	t.Helper()
 	dir := "../../internal/satellite/layer/drbd/testdata/recorded"
 	if strings.HasPrefix(name, "cryptsetup") {
@@ -94,7 +95,7 @@ func TestLUKSLifecycle(t *testing.T) {
 		"device:  /dev/mapper/vg-web_00000\n") || !strings.Contains(got, "size:    229376 sectors") {
 		t.Errorf("status: %s", got)
 	}
-	if err := m.Hold(dev); err != nil {
+	if err := m.HoldOpen(dev); err != nil {
 		t.Fatal(err)
 	}
 	wantExit(t, 5, runCmd(t, m, "cryptsetup", "close", luksName))
@@ -112,11 +113,12 @@ func TestLUKSPreservesData(t *testing.T) {
 	m, _ := newFormattedLUKS(t)
 	dev := "/dev/mapper/" + luksName
 	wantExit(t, 0, openLUKS(t, m, "key one"))
-	if err := m.SetMark(dev, MarkData, "secret"); err != nil {
+	if err := m.WriteContent(dev, KeyUserData, "secret"); err != nil {
 		t.Fatal(err)
 	}
 	mustRun(t, m, "mkfs.ext4", dev)
-	if got := m.Mark("/dev/vg/web_00000", MarkData) + m.Mark("/dev/vg/web_00000", MarkFS); got != "" {
+	if got := m.ReadContent("/dev/vg/web_00000", KeyUserData) + m.ReadContent("/dev/vg/web_00000",
+		KeyFSType); got != "" {
 		t.Errorf("visible on the backing device: %q", got)
 	}
 	m.PowerLoss(0)
@@ -127,13 +129,13 @@ func TestLUKSPreservesData(t *testing.T) {
 	wantExit(t, 4, openLUKS(t, m, "key one")) // the volume is not active
 	wantExit(t, 0, runLVM(t, m, "lvchange", "--activate", "y", "vg/web_00000"))
 	wantExit(t, 0, openLUKS(t, m, "key one"))
-	if got := m.Mark(dev, MarkData) + m.Mark(dev, MarkFS); got != "secretext4" {
+	if got := m.ReadContent(dev, KeyUserData) + m.ReadContent(dev, KeyFSType); got != "secretext4" {
 		t.Errorf("after a power loss: %q", got)
 	}
 	mustRun(t, m, "cryptsetup", "close", luksName)
 	wantExit(t, 0, runWithStdin(t, m, "key one", "cryptsetup", "luksFormat", "--key-file=-", "/dev/vg/web_00000"))
 	wantExit(t, 0, openLUKS(t, m, "key one"))
-	if got := m.Mark(dev, MarkData); got != "" {
+	if got := m.ReadContent(dev, KeyUserData); got != "" {
 		t.Errorf("after a new format: %q", got)
 	}
 }
@@ -221,16 +223,16 @@ func TestDMSetup(t *testing.T) {
 func TestLUKSForeignContainerIsGuarded(t *testing.T) {
 	m := NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
-	if err := NewLUKS(m).PlantLUKS("/dev/vdb", "theirs", "k"); err != nil {
+	if err := NewLUKS(m).AddForeignContainer("/dev/vdb", "theirs", "k"); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Disturbed(); len(got) != 0 {
-		t.Fatalf("Disturbed() = %v before any change", got)
+	if got := m.ModifiedForeignObjects(); len(got) != 0 {
+		t.Fatalf("ModifiedForeignObjects() = %v before any change", got)
 	}
 	mustRun(t, m, "cryptsetup", "close", "theirs")
 	mustRun(t, m, "wipefs", "--all", "/dev/vdb")
-	if got := m.Disturbed(); len(got) != 2 {
-		t.Errorf("disturbed: %v", got)
+	if got := m.ModifiedForeignObjects(); len(got) != 2 {
+		t.Errorf("ModifiedForeignObjects() = %v, want the header and the mapping", got)
 	}
 }
 
@@ -239,7 +241,7 @@ func TestLUKSForeignContainerIsGuarded(t *testing.T) {
 func TestLUKSMatchesRealOutput(t *testing.T) {
 	m, _ := newFormattedLUKS(t)
 	var want, got any
-	for data, to := range map[string]*any{string(sample(t, "cryptsetup-luksDump.json")): &want,
+	for data, to := range map[string]*any{string(recordedOutput(t, "cryptsetup-luksDump.json")): &want,
 		mustRun(t, m, "cryptsetup", "luksDump", "--dump-json-metadata", "/dev/vg/web_00000"): &got} {
 		if err := json.Unmarshal([]byte(data), to); err != nil {
 			t.Fatal(err)
@@ -248,12 +250,12 @@ func TestLUKSMatchesRealOutput(t *testing.T) {
 	if diff := cmp.Diff(shape(want), shape(got)); diff != "" {
 		t.Errorf("JSON (-real +model):\n%s", diff)
 	}
-	var heads []string
-	for line := range strings.Lines(string(sample(t, "cryptsetup-luksDump.txt"))) {
-		heads = append(heads, strings.TrimSpace(strings.SplitN(line, ":", 2)[0]))
+	var labels []string
+	for line := range strings.Lines(string(recordedOutput(t, "cryptsetup-luksDump.txt"))) {
+		labels = append(labels, strings.TrimSpace(strings.SplitN(line, ":", 2)[0]))
 	}
 	for line := range strings.Lines(mustRun(t, m, "cryptsetup", "luksDump", "/dev/vg/web_00000")) {
-		if head := strings.TrimSpace(strings.SplitN(line, ":", 2)[0]); !slices.Contains(heads, head) {
+		if label := strings.TrimSpace(strings.SplitN(line, ":", 2)[0]); !slices.Contains(labels, label) {
 			t.Errorf("a line that the real tool does not print: %q", line)
 		}
 	}

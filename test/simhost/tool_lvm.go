@@ -29,18 +29,18 @@ type volGroup struct {
 	tags []string
 	pvs  []*physVol
 	lvs  map[string]*logVol
-	// stale is the old content of the freed extents.
-	stale *Content
+	// staleContent is the old content of the freed extents.
+	staleContent *Content
 	// shared makes the group appear as managed by lvmlockd.
 	shared bool
-	// missing marks the group as partial.
-	missing bool
+	// pvMissing marks the group as partial.
+	pvMissing bool
 }
 
 type physVol struct {
-	path   string
-	extent int64
-	used   int64
+	path         string
+	totalExtents int64
+	usedExtents  int64
 }
 
 type logVol struct {
@@ -55,10 +55,10 @@ type logVol struct {
 	kname   string
 	content *Content
 	alloc   map[*physVol]int64
-	// origin is the source volume of a thin snapshot. shared is the number of writes that it shares with its
-	// origin and that use no additional space.
-	origin string
-	shared int
+	// origin is the source volume of a thin snapshot. sharedWrites is the number of writes that it shares
+	// with its origin and that use no additional space.
+	origin       string
+	sharedWrites int
 	// autoActivate is set if the volume is activated at boot.
 	autoActivate bool
 	// health is the lv_health_status of a thin pool.
@@ -79,7 +79,7 @@ func NewLVM(m *Machine) *LVM {
 	return l
 }
 
-// powerLoss deactivates all volumes except thin pools and foreign volumes, which are activated at boot.
+// powerLossHooks deactivates all volumes except thin pools and foreign volumes, which are activated at boot.
 func (l *LVM) powerLoss() {
 	for _, g := range l.vgs {
 		for _, v := range g.lvs {
@@ -92,36 +92,36 @@ func (l *LVM) powerLoss() {
 
 // AddVG creates a volume group on disks of the machine.
 func (l *LVM) AddVG(name string, disks ...string) (err error) {
-	l.m.do(func() { err = l.addVG(name, nil, disks) })
+	l.m.withLock(func() { err = l.addVG(name, nil, disks) })
 	return err
 }
 
 func (l *LVM) addVG(name string, tags, disks []string) error {
-	g := &volGroup{name: name, tags: tags, lvs: map[string]*logVol{}, stale: newContent()}
+	g := &volGroup{name: name, tags: tags, lvs: map[string]*logVol{}, staleContent: newContent()}
 	for _, p := range disks {
 		d := l.m.findDevice(p)
 		if d == nil {
 			return fmt.Errorf("add volume group %s: no device %s", name, p)
 		}
 		d.Content.Set("lvm", name)
-		g.pvs = append(g.pvs, &physVol{path: d.Path, extent: (d.SizeBytes - 1<<20) / extentBytes})
+		g.pvs = append(g.pvs, &physVol{path: d.Path, totalExtents: (d.SizeBytes - 1<<20) / extentBytes})
 	}
 	l.vgs[name] = g
 	return nil
 }
 
-// AddThinPool creates a thin pool that uses all free space of a volume group, apart from the metadata and its
-// spare.
+// AddThinPool creates a thin pool that uses all free space of a volume group, apart from the pool's metadata
+// volume and LVM's spare metadata volume.
 func (l *LVM) AddThinPool(vg, name string) (err error) {
-	l.m.do(func() { err = l.addThinPool(l.vgs[vg], name, nil) })
+	l.m.withLock(func() { err = l.addThinPool(l.vgs[vg], name, nil) })
 	return err
 }
 
 func (l *LVM) addThinPool(g *volGroup, name string, tags []string) error {
-	const metadata = 4
+	const metadataExtents = 4
 	v := &logVol{vg: g, name: name, tags: tags, segType: "thin-pool", active: true, content: newContent()}
-	n := g.free() - 2*metadata
-	if n <= 0 || !v.allocate(g.pvs, n+2*metadata) {
+	n := g.freeExtents() - 2*metadataExtents
+	if n <= 0 || !v.allocate(g.pvs, n+2*metadataExtents) {
 		return fmt.Errorf("no space for thin pool %s", name)
 	}
 	v.size = n * extentBytes
@@ -129,10 +129,10 @@ func (l *LVM) addThinPool(g *volGroup, name string, tags []string) error {
 	return nil
 }
 
-// PlantLV creates an active foreign volume with the given tags and guards it. The volume is thin if pool is
-// not empty.
-func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (err error) {
-	l.m.do(func() {
+// AddForeignLV creates an active foreign volume with the given tags and guards it. The volume is thin if pool
+// is not empty.
+func (l *LVM) AddForeignLV(vg, pool, name string, sizeBytes int64, tags ...string) (err error) {
+	l.m.withLock(func() {
 		g := l.vgs[vg]
 		v := &logVol{
 			vg:           g,
@@ -143,7 +143,7 @@ func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (e
 			content:      newContent(),
 			autoActivate: true,
 		}
-		v.content.Set(MarkData, "foreign")
+		v.content.Set(KeyUserData, "foreign")
 		if pool != "" {
 			v.segType, v.pool = "thin", g.lvs[pool]
 		} else if !v.allocate(g.pvs, sizeBytes/extentBytes) {
@@ -159,7 +159,7 @@ func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (e
 
 // RenameVG renames a volume group without going through the code under test.
 func (l *LVM) RenameVG(from, to string) {
-	l.m.do(func() {
+	l.m.withLock(func() {
 		g := l.vgs[from]
 		delete(l.vgs, from)
 		g.name = to
@@ -169,20 +169,22 @@ func (l *LVM) RenameVG(from, to string) {
 
 // FillVG uses up all free extents of a volume group, as a foreign volume would.
 func (l *LVM) FillVG(vg string) {
-	l.m.do(func() {
+	l.m.withLock(func() {
 		for _, p := range l.vgs[vg].pvs {
-			p.used = p.extent
+			p.usedExtents = p.totalExtents
 		}
 	})
 }
 
 // SetHealth sets the lv_health_status of a thin pool.
 func (l *LVM) SetHealth(vg, pool, health string) {
-	l.m.do(func() { l.vgs[vg].lvs[pool].health = health })
+	l.m.withLock(func() { l.vgs[vg].lvs[pool].health = health })
 }
 
-// SetMissing sets whether a physical volume of the volume group is missing.
-func (l *LVM) SetMissing(vg string, missing bool) { l.m.do(func() { l.vgs[vg].missing = missing }) }
+// SetPVMissing sets whether a physical volume of the volume group is missing.
+func (l *LVM) SetPVMissing(vg string, missing bool) {
+	l.m.withLock(func() { l.vgs[vg].pvMissing = missing })
+}
 
 func (v *logVol) fingerprint() string {
 	if v == nil {
@@ -191,9 +193,9 @@ func (v *logVol) fingerprint() string {
 	return fmt.Sprintf("tags %v size %d active %v writes %d", v.tags, v.size, v.active, v.content.writes)
 }
 
-func (g *volGroup) free() (extents int64) {
+func (g *volGroup) freeExtents() (extents int64) {
 	for _, p := range g.pvs {
-		extents += p.extent - p.used
+		extents += p.totalExtents - p.usedExtents
 	}
 	return extents
 }
@@ -203,7 +205,7 @@ func (g *volGroup) free() (extents int64) {
 func (v *logVol) allocate(from []*physVol, extents int64) bool {
 	var free int64
 	for _, p := range from {
-		free += p.extent - p.used
+		free += p.totalExtents - p.usedExtents
 	}
 	if free < extents {
 		return false
@@ -212,8 +214,8 @@ func (v *logVol) allocate(from []*physVol, extents int64) bool {
 		v.alloc = map[*physVol]int64{}
 	}
 	for _, p := range from {
-		n := min(extents, p.extent-p.used)
-		p.used += n
+		n := min(extents, p.totalExtents-p.usedExtents)
+		p.usedExtents += n
 		v.alloc[p] += n
 		extents -= n
 	}
@@ -225,7 +227,7 @@ func (l *LVM) activate(v *logVol) {
 		return
 	}
 	v.active = true
-	l.m.changed()
+	l.m.noteChange()
 	if v.pool != nil {
 		v.pool.active = true
 	}
@@ -259,7 +261,7 @@ func (l *LVM) deactivate(v *logVol) {
 		return
 	}
 	v.active = false
-	l.m.changed()
+	l.m.noteChange()
 	if v.dev != nil {
 		l.m.removeDevice(v.dev.Path)
 		v.dev = nil
@@ -268,12 +270,13 @@ func (l *LVM) deactivate(v *logVol) {
 
 func (v *logVol) isOpen() bool { return v.dev != nil && v.dev.isOpen() }
 
-// mapped returns the number of bytes that are allocated to a thin volume.
-func (v *logVol) mapped() int64 {
+// mappedBytes returns the number of bytes that are allocated to a thin volume. Each write allocates one 64
+// KiB chunk.
+func (v *logVol) mappedBytes() int64 {
 	if v.pool == nil {
 		return 0
 	}
-	return min(v.size, int64(v.content.writes-v.shared)*(64<<10))
+	return min(v.size, int64(v.content.writes-v.sharedWrites)*(64<<10))
 }
 
 // dataPercent returns the data_percent field of a thin pool or thin volume.
@@ -284,18 +287,18 @@ func (v *logVol) dataPercent() string {
 	case v.segType == "linear" || (thin && !v.active):
 		return ""
 	case v.segType == "thin":
-		used = v.mapped()
+		used = v.mappedBytes()
 	default:
 		for _, o := range v.vg.lvs {
 			if o.pool == v {
-				used += o.mapped()
+				used += o.mappedBytes()
 			}
 		}
 	}
 	return strconv.FormatFloat(float64(used)*100/float64(max(v.size, 1)), 'f', 2, 64)
 }
 
-func (g *volGroup) sorted() []*logVol {
+func (g *volGroup) sortedLVs() []*logVol {
 	out := make([]*logVol, 0, len(g.lvs))
 	for _, n := range slices.Sorted(maps.Keys(g.lvs)) {
 		out = append(out, g.lvs[n])

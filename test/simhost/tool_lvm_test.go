@@ -20,7 +20,7 @@ func lvmRun(t *testing.T, m *simhost.Machine, tool string, args ...string) hosti
 	return r
 }
 
-func withVG(t *testing.T) *simhost.Machine {
+func newMachineWithVG(t *testing.T) *simhost.Machine {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
@@ -33,21 +33,21 @@ func withVG(t *testing.T) *simhost.Machine {
 // TestLVMStaleSignatures checks that old signatures reappear in a new volume unless lvcreate wipes them.
 func TestLVMStaleSignatures(t *testing.T) {
 	for wipe, want := range map[string]string{"y": "", "n": "ext4"} {
-		m := withVG(t)
+		m := newMachineWithVG(t)
 		lvmRun(t, m, "lvcreate", "--yes", "--name", "a", "--size", "4096k", "vg")
-		if err := m.SetMark("/dev/vg/a", simhost.MarkFS, "ext4"); err != nil {
+		if err := m.WriteContent("/dev/vg/a", simhost.KeyFSType, "ext4"); err != nil {
 			t.Fatal(err)
 		}
 		lvmRun(t, m, "lvremove", "--yes", "vg/a")
 		lvmRun(t, m, "lvcreate", "--yes", "--wipesignatures", wipe, "--name", "b", "--size", "4096k", "vg")
-		if got := m.Mark("/dev/vg/b", simhost.MarkFS); got != want {
+		if got := m.ReadContent("/dev/vg/b", simhost.KeyFSType); got != want {
 			t.Errorf("--wipesignatures %s: signature %q, want %q", wipe, got, want)
 		}
 	}
 }
 
 func TestLVMErrors(t *testing.T) {
-	m := withVG(t)
+	m := newMachineWithVG(t)
 	lvmRun(t, m, "lvcreate", "--yes", "--addtag", "t", "--name", "a", "--size", "1k", "vg")
 	if size := m.DeviceSize("/dev/vg/a"); size != 4<<20 {
 		t.Errorf("size %d is not rounded up to one extent", size)

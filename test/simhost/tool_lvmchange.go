@@ -25,25 +25,25 @@ func (l *LVM) lvcreate(c hostio.Cmd) hostio.Result {
 	if o.has("snapshot") {
 		return l.createSnapshot(c, o)
 	}
-	if len(o.rest) == 0 || o.set["name"] == "" {
-		return usage(c, "a volume without group or name")
+	if len(o.args) == 0 || o.values["name"] == "" {
+		return notModeled(c, "a volume without group or name")
 	}
-	g := l.vgs[o.rest[0]]
+	g := l.vgs[o.args[0]]
 	if g == nil {
-		return fail(5, "  Volume group %q not found\n  Cannot process volume group %s", o.rest[0], o.rest[0])
+		return fail(5, "  Volume group %q not found\n  Cannot process volume group %s", o.args[0], o.args[0])
 	}
-	if g.missing {
+	if g.pvMissing {
 		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s", g.name, g.name)
 	}
-	if g.lvs[o.set["name"]] != nil {
-		return fail(5, "  Logical Volume %q already exists in volume group %q", o.set["name"], g.name)
+	if g.lvs[o.values["name"]] != nil {
+		return fail(5, "  Logical Volume %q already exists in volume group %q", o.values["name"], g.name)
 	}
-	v := &logVol{vg: g, name: o.set["name"], tags: tagList(o), segType: "linear", content: newContent()}
+	v := &logVol{vg: g, name: o.values["name"], tags: tagList(o), segType: "linear", content: newContent()}
 	switch {
-	case o.set["type"] == "thin-pool":
+	case o.values["type"] == "thin-pool":
 		return l.createPool(c, g, o)
-	case o.set["type"] != "":
-		return usage(c, "volumes of type "+o.set["type"])
+	case o.values["type"] != "":
+		return notModeled(c, "volumes of type "+o.values["type"])
 	case o.has("thinpool"):
 		return l.createThin(c, v, o)
 	}
@@ -51,72 +51,72 @@ func (l *LVM) lvcreate(c hostio.Cmd) hostio.Result {
 }
 
 func tagList(o options) []string {
-	if t := o.set["addtag"]; t != "" {
+	if t := o.values["addtag"]; t != "" {
 		return []string{t}
 	}
 	return nil
 }
 
 func (l *LVM) createPool(c hostio.Cmd, g *volGroup, o options) hostio.Result {
-	if o.set["extents"] != "100%FREE" {
-		return usage(c, "a thin pool that does not use all free space")
+	if o.values["extents"] != "100%FREE" {
+		return notModeled(c, "a thin pool that does not use all free space")
 	}
-	if err := l.addThinPool(g, o.set["name"], tagList(o)); err != nil || l.m.full {
-		delete(g.lvs, o.set["name"])
+	if err := l.addThinPool(g, o.values["name"], tagList(o)); err != nil || l.m.diskFull {
+		delete(g.lvs, o.values["name"])
 		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
-			g.name, g.free(), g.free()+1)
+			g.name, g.freeExtents(), g.freeExtents()+1)
 	}
-	l.m.changed()
-	return ok("  Logical volume %q created.\n", o.set["name"])
+	l.m.noteChange()
+	return ok("  Logical volume %q created.\n", o.values["name"])
 }
 
 func (l *LVM) createThin(c hostio.Cmd, v *logVol, o options) hostio.Result {
-	n, valid := sizeExtents(o.set["virtualsize"])
-	pool := v.vg.lvs[o.set["thinpool"]]
+	n, valid := sizeExtents(o.values["virtualsize"])
+	pool := v.vg.lvs[o.values["thinpool"]]
 	switch {
 	case !valid || o.has("size"):
-		return usage(c, "this size of a thin volume")
+		return notModeled(c, "this size of a thin volume")
 	case pool == nil:
-		return fail(5, "  Pool %s not found in Volume group %s.", o.set["thinpool"], v.vg.name)
+		return fail(5, "  Pool %s not found in Volume group %s.", o.values["thinpool"], v.vg.name)
 	case pool.segType != "thin-pool":
 		return fail(5, "  Logical volume %s/%s is not a thin pool.", v.vg.name, pool.name)
-	case l.m.full:
+	case l.m.diskFull:
 		return fail(5, "  Free space in pool %s/%s reached threshold, new thin volume is not created.",
 			v.vg.name, pool.name)
 	}
 	v.segType, v.pool, v.size = "thin", pool, n*extentBytes
 	v.vg.lvs[v.name] = v
 	l.activate(v)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Logical volume %q created.\n", v.name)
 }
 
 // createSnapshot models a snapshot of a thin volume. It stays inactive unless --setactivationskip is n.
 func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	thinSnapshot := o.has("setactivationskip") && !o.has("size") && !o.has("extents")
-	if len(o.rest) != 1 || o.set["name"] == "" || !thinSnapshot {
-		return usage(c, "anything but a thin snapshot with --setactivationskip")
+	if len(o.args) != 1 || o.values["name"] == "" || !thinSnapshot {
+		return notModeled(c, "anything but a thin snapshot with --setactivationskip")
 	}
-	origin, missing := l.find(o.rest[0])
-	if missing != nil {
-		return *missing
+	origin, notFound := l.find(o.args[0])
+	if notFound != nil {
+		return *notFound
 	}
 	switch {
 	case origin.pool == nil:
-		return usage(c, "a snapshot of a thick volume")
-	case origin.vg.missing:
+		return notModeled(c, "a snapshot of a thick volume")
+	case origin.vg.pvMissing:
 		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s",
 			origin.vg.name, origin.vg.name)
-	case origin.vg.lvs[o.set["name"]] != nil:
-		return fail(5, "  Logical Volume %q already exists in volume group %q", o.set["name"], origin.vg.name)
-	case l.m.full || origin.pool.health != "":
+	case origin.vg.lvs[o.values["name"]] != nil:
+		return fail(5, "  Logical Volume %q already exists in volume group %q", o.values["name"], origin.vg.name)
+	case l.m.diskFull || origin.pool.health != "":
 		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.",
 			origin.vg.name, origin.pool.name)
 	}
 	// The snapshot shares all data that was written to its origin.
 	v := &logVol{
 		vg:      origin.vg,
-		name:    o.set["name"],
+		name:    o.values["name"],
 		tags:    tagList(o),
 		segType: "thin",
 		pool:    origin.pool,
@@ -124,24 +124,24 @@ func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 		origin:  origin.name,
 		content: origin.content.clone(),
 	}
-	v.shared = v.content.writes
+	v.sharedWrites = v.content.writes
 	v.vg.lvs[v.name] = v
-	if o.set["setactivationskip"] == "n" {
+	if o.values["setactivationskip"] == "n" {
 		l.activate(v)
 	}
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Logical volume %q created.\n", v.name)
 }
 
 func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
-	n, valid := sizeExtents(o.set["size"])
+	n, valid := sizeExtents(o.values["size"])
 	if !valid {
-		return usage(c, "this size of a volume")
+		return notModeled(c, "this size of a volume")
 	}
 	from := v.vg.pvs
-	if len(o.rest) > 1 {
+	if len(o.args) > 1 {
 		from = nil
-		for _, p := range o.rest[1:] {
+		for _, p := range o.args[1:] {
 			i := slices.IndexFunc(v.vg.pvs, func(pv *physVol) bool { return pv.path == p })
 			if i < 0 {
 				return fail(5, "  Physical Volume %q not found in Volume Group %q.", p, v.vg.name)
@@ -149,19 +149,19 @@ func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
 			from = append(from, v.vg.pvs[i])
 		}
 	}
-	if l.m.full || !v.allocate(from, n) {
+	if l.m.diskFull || !v.allocate(from, n) {
 		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
-			v.vg.name, v.vg.free(), n)
+			v.vg.name, v.vg.freeExtents(), n)
 	}
-	v.size, v.content = n*extentBytes, v.vg.stale.clone()
-	if o.set["wipesignatures"] == "y" {
-		for _, mark := range []string{"drbd-md", "luks", "lvm", "zfs", MarkFS, MarkUUID} {
-			v.content.Set(mark, "")
+	v.size, v.content = n*extentBytes, v.vg.staleContent.clone()
+	if o.values["wipesignatures"] == "y" {
+		for _, key := range []string{"drbd-md", "luks", "lvm", "zfs", KeyFSType, KeyFSUUID} {
+			v.content.Set(key, "")
 		}
 	}
 	v.vg.lvs[v.name] = v
 	l.activate(v)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Logical volume %q created.\n", v.name)
 }
 
@@ -170,13 +170,13 @@ var (
 	exactSelection = regexp.MustCompile(`^lv_tags=(""|\["[^]]+"\]) && pool_lv="([^"]*)"$`)
 )
 
-// selected evaluates --select. Two forms are modeled: a single tag, and the exact set of tags together with
-// the thin pool.
-func selected(o options, v *logVol) (hit, known bool) {
+// matchesSelect reports whether a volume matches the --select option. known is false unless the option has
+// one of the two modeled forms: a single tag, or the exact set of tags together with the thin pool.
+func matchesSelect(o options, v *logVol) (matched, known bool) {
 	if !o.has("select") {
 		return true, true
 	}
-	if m := exactSelection.FindStringSubmatch(o.set["select"]); m != nil {
+	if m := exactSelection.FindStringSubmatch(o.values["select"]); m != nil {
 		tags, pool := strings.Split(strings.Trim(m[1], `["]`), `" && "`), ""
 		if v.pool != nil {
 			pool = v.pool.name
@@ -186,7 +186,7 @@ func selected(o options, v *logVol) (hit, known bool) {
 		slices.Sort(actual)
 		return pool == m[2] && strings.Join(tags, " ") == strings.Join(actual, " "), true
 	}
-	m := tagSelection.FindStringSubmatch(o.set["select"])
+	m := tagSelection.FindStringSubmatch(o.values["select"])
 	if m == nil {
 		return false, false
 	}
@@ -198,18 +198,18 @@ func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 1 {
-		return usage(c, "anything but one volume")
+	if len(o.args) != 1 {
+		return notModeled(c, "anything but one volume")
 	}
-	v, missing := l.find(o.rest[0])
-	if missing != nil {
-		return *missing
+	v, notFound := l.find(o.args[0])
+	if notFound != nil {
+		return *notFound
 	}
-	hit, known := selected(o, v)
+	matched, known := matchesSelect(o, v)
 	switch {
 	case !known:
-		return usage(c, "the selection")
-	case !hit:
+		return notModeled(c, "this --select expression")
+	case !matched:
 		return ok("")
 	case v.isOpen():
 		return fail(5, "  Logical volume %s/%s is used by another device.", v.vg.name, v.name)
@@ -219,13 +219,13 @@ func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
 	}
 	l.deactivate(v)
 	for p, n := range v.alloc {
-		p.used -= n
+		p.usedExtents -= n
 	}
 	if v.segType == "linear" {
-		v.vg.stale = v.content.clone()
+		v.vg.staleContent = v.content.clone()
 	}
 	delete(v.vg.lvs, v.name)
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Logical volume %q successfully removed.\n", v.name)
 }
 
@@ -234,34 +234,34 @@ func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 1 {
-		return usage(c, "anything but one volume")
+	if len(o.args) != 1 {
+		return notModeled(c, "anything but one volume")
 	}
-	v, missing := l.find(o.rest[0])
-	if missing != nil {
-		return *missing
+	v, notFound := l.find(o.args[0])
+	if notFound != nil {
+		return *notFound
 	}
-	hit, known := selected(o, v)
+	matched, known := matchesSelect(o, v)
 	switch {
 	case !known:
-		return usage(c, "the selection")
-	case !hit:
+		return notModeled(c, "this --select expression")
+	case !matched:
 		return ok("")
-	case o.set["activate"] == "y":
+	case o.values["activate"] == "y":
 		l.activate(v)
-	case o.set["activate"] == "n":
+	case o.values["activate"] == "n":
 		if v.isOpen() {
 			return fail(5, "  Logical volume %s/%s in use.", v.vg.name, v.name)
 		}
 		l.deactivate(v)
-	case o.set["setactivationskip"] == "y":
+	case o.values["setactivationskip"] == "y":
 		v.autoActivate = false
-		l.m.changed()
+		l.m.noteChange()
 	case o.has("addtag"):
-		v.tags = append(slices.Clone(v.tags), o.set["addtag"])
-		l.m.changed()
+		v.tags = append(slices.Clone(v.tags), o.values["addtag"])
+		l.m.noteChange()
 	default:
-		return usage(c, "anything but --activate y or n, --setactivationskip y, or --addtag")
+		return notModeled(c, "anything but --activate y or n, --setactivationskip y, or --addtag")
 	}
 	return ok("")
 }
@@ -271,13 +271,13 @@ func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	n, valid := sizeExtents(o.set["size"])
-	if !valid || len(o.rest) != 1 {
-		return usage(c, "this size, or more than one volume")
+	n, valid := sizeExtents(o.values["size"])
+	if !valid || len(o.args) != 1 {
+		return notModeled(c, "this size, or more than one volume")
 	}
-	v, missing := l.find(o.rest[0])
-	if missing != nil {
-		return *missing
+	v, notFound := l.find(o.args[0])
+	if notFound != nil {
+		return *notFound
 	}
 	current := v.size / extentBytes
 	switch {
@@ -285,14 +285,15 @@ func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
 		return fail(5, "  New size (%d extents) matches existing size (%d extents).", n, current)
 	case n < current:
 		return fail(5, "  New size given (%d extents) not larger than existing size (%d extents)", n, current)
-	case v.pool == nil && (l.m.full || !v.allocate(v.vg.pvs, n-current)):
-		return fail(5, "  Insufficient free space: %d extents needed, but only %d available", n-current, v.vg.free())
+	case v.pool == nil && (l.m.diskFull || !v.allocate(v.vg.pvs, n-current)):
+		return fail(5, "  Insufficient free space: %d extents needed, but only %d available",
+			n-current, v.vg.freeExtents())
 	}
 	v.size = n * extentBytes
 	if v.dev != nil {
 		v.dev.SizeBytes = v.size
 	}
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Logical volume %s/%s successfully resized.\n", v.vg.name, v.name)
 }
 
@@ -303,14 +304,14 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) < 2 || o.has("yes") {
-		return usage(c, "a group without devices, or --yes")
+	if len(o.args) < 2 || o.has("yes") {
+		return notModeled(c, "a group without devices, or --yes")
 	}
-	name := o.rest[0]
+	name := o.args[0]
 	if l.vgs[name] != nil {
 		return fail(5, "  A volume group called %s already exists.", name)
 	}
-	for _, p := range o.rest[1:] {
+	for _, p := range o.args[1:] {
 		d := l.m.findDevice(p)
 		switch {
 		case d == nil:
@@ -320,17 +321,17 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 		case fsType(d) != "":
 			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n"+
 				"  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
-		case d.content().Get(MarkPartitions) != "":
+		case d.content().Get(KeyPartitionTable) != "":
 			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n"+
 				"  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
 		case d.isOpen():
 			return fail(5, "  Can't open %s exclusively.  Mounted filesystem?", p)
 		}
 	}
-	if err := l.addVG(name, tagList(o), o.rest[1:]); err != nil {
+	if err := l.addVG(name, tagList(o), o.args[1:]); err != nil {
 		return fail(5, "  %v", err)
 	}
 	l.vgs[name].shared = o.has("shared")
-	l.m.changed()
+	l.m.noteChange()
 	return ok("  Volume group %q successfully created\n", name)
 }

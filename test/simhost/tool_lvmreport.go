@@ -14,8 +14,8 @@ import (
 // command that would scan DRBD devices.
 func lvmArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 	o, bad := parseArgs(c, append(spec, "config:", "qq", "y|yes")...)
-	if bad == nil && !strings.Contains(o.set["config"], `r|^/dev/drbd.*|`) {
-		r := usage(c, "a command without a filter that rejects /dev/drbd*")
+	if bad == nil && !strings.Contains(o.values["config"], `r|^/dev/drbd.*|`) {
+		r := notModeled(c, "a command without a filter that rejects /dev/drbd*")
 		bad = &r
 	}
 	return o, bad
@@ -23,7 +23,7 @@ func lvmArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 
 func (l *LVM) version(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 2 || c.Argv[1] != "version" {
-		return usage(c, "anything but version")
+		return notModeled(c, "anything but version")
 	}
 	return ok("  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n" +
 		"  Driver version:  4.47.0\n")
@@ -36,11 +36,11 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 	if bad != nil {
 		return *bad
 	}
-	unitsValid := kind == "pv" || (o.set["units"] == "b" && o.has("nosuffix"))
-	if o.set["reportformat"] != "json" || o.set["options"] == "" || !unitsValid {
-		return usage(c, "anything but JSON with --units b --nosuffix")
+	unitsValid := kind == "pv" || (o.values["units"] == "b" && o.has("nosuffix"))
+	if o.values["reportformat"] != "json" || o.values["options"] == "" || !unitsValid {
+		return notModeled(c, "anything but JSON with --units b --nosuffix")
 	}
-	names := o.rest
+	names := o.args
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(l.vgs))
 	}
@@ -56,10 +56,10 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 		}
 		for _, row := range rows(g) {
 			var cols []string
-			for f := range strings.SplitSeq(o.set["options"], ",") {
+			for f := range strings.SplitSeq(o.values["options"], ",") {
 				value, known := row[f]
 				if !known {
-					return usage(c, "the field "+f)
+					return notModeled(c, "the field "+f)
 				}
 				data, _ := json.Marshal(value)
 				cols = append(cols, fmt.Sprintf("%q:%s", f, data))
@@ -75,7 +75,7 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 
 func (l *LVM) lvsTool(c hostio.Cmd) hostio.Result {
 	return l.report(c, "lv", func(g *volGroup) (rows []map[string]string) {
-		for _, v := range g.sorted() {
+		for _, v := range g.sortedLVs() {
 			rows = append(rows, v.row())
 		}
 		return rows
@@ -120,22 +120,22 @@ func (l *LVM) vgsTool(c hostio.Cmd) hostio.Result {
 	return l.report(c, "vg", func(g *volGroup) (rows []map[string]string) {
 		var total int64
 		for _, p := range g.pvs {
-			total += p.extent
+			total += p.totalExtents
 		}
 		attr, missing := "wz--n-", "0"
 		if g.shared {
 			attr = "wz--ns"
 		}
-		if g.missing {
+		if g.pvMissing {
 			attr, missing = "wz-pn-", "1"
 		}
 		for _, p := range g.pvs {
 			rows = append(rows, map[string]string{"vg_name": g.name, "vg_uuid": "", "vg_attr": attr,
 				"vg_size": fmt.Sprint(total * extentBytes),
-				"vg_free": fmt.Sprint(g.free() * extentBytes), "vg_extent_size": fmt.Sprint(extentBytes),
+				"vg_free": fmt.Sprint(g.freeExtents() * extentBytes), "vg_extent_size": fmt.Sprint(extentBytes),
 				"vg_missing_pv_count": missing,
 				"vg_tags":             strings.Join(g.tags, ","), "pv_name": p.path,
-				"pv_used":    fmt.Sprint(p.used * extentBytes),
+				"pv_used":    fmt.Sprint(p.usedExtents * extentBytes),
 				"pv_missing": ""})
 		}
 		return rows

@@ -14,13 +14,14 @@ func mkfsTools() map[string]Tool {
 	return map[string]Tool{"mkfs.ext4": mkfs("ext4"), "mkfs.xfs": mkfs("xfs")}
 }
 
-// markFSBytes holds the size that mkfs gave a file system.
-const markFSBytes = "fs-bytes"
+// keyFSBytes is the content key of the size that mkfs gave a file system.
+const keyFSBytes = "fs-bytes"
 
-// fileSystemFits reports whether a device's content is known to end within a number of bytes.
+// fileSystemFits reports whether a device holds a file system that is known to be no larger than the given
+// size.
 func fileSystemFits(d *Device, bytes int64) bool {
-	size, err := strconv.ParseInt(d.content().Get(markFSBytes), 10, 64)
-	return err == nil && fsType(d) == d.content().Get(MarkFS) && size <= bytes
+	size, err := strconv.ParseInt(d.content().Get(keyFSBytes), 10, 64)
+	return err == nil && fsType(d) == d.content().Get(KeyFSType) && size <= bytes
 }
 
 // mkfs accepts any option, because users pass their own. The device is the last argument.
@@ -38,15 +39,15 @@ func mkfs(kind string) Tool {
 		}):
 			return fail(1, "mkfs.xfs: %s appears to contain an existing filesystem (%s).", p, fsType(d))
 		}
-		err := d.use(func() {
-			d.content().Set(MarkFS, kind)
-			d.content().Set(markFSBytes, strconv.FormatInt(d.size(), 10))
-			d.content().Set(MarkUUID, fmt.Sprintf("%s-%s-%d", m.name, d.kname(), d.content().writes))
+		err := d.writeAsUser(func() {
+			d.content().Set(KeyFSType, kind)
+			d.content().Set(keyFSBytes, strconv.FormatInt(d.size(), 10))
+			d.content().Set(KeyFSUUID, fmt.Sprintf("%s-%s-%d", m.name, d.kname(), d.content().writes))
 		})
 		if err != nil {
 			return fail(1, "mkfs.%s: %v", kind, err)
 		}
-		m.changed()
+		m.noteChange()
 		return ok("")
 	}
 }

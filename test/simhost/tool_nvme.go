@@ -74,7 +74,7 @@ func NewNVMe(m *Machine, f *Fabric) *NVMe {
 		n.m.files.unlink(nvmeFabricsDev)
 		f.settle()
 	})
-	m.do(func() { f.nodes = append(f.nodes, n) })
+	m.withLock(func() { f.nodes = append(f.nodes, n) })
 	return n
 }
 
@@ -109,7 +109,7 @@ func (n *NVMe) modprobe(c hostio.Cmd) hostio.Result {
 			n.put(nvmeFabricsDev, "")
 		}
 	}
-	n.m.changed()
+	n.m.noteChange()
 	return ok("")
 }
 
@@ -142,7 +142,7 @@ func (n *NVMe) mkdir(p string) hostio.Result {
 	case "ports":
 		n.m.files.mkdirAll(path.Join(p, "subsystems"))
 	}
-	n.m.changed()
+	n.m.noteChange()
 	return ok("")
 }
 
@@ -164,7 +164,7 @@ func (n *NVMe) tee(c hostio.Cmd) hostio.Result {
 		return fail(1, "tee: %s: Device or resource busy", p)
 	}
 	n.put(p, value)
-	n.m.changed()
+	n.m.noteChange()
 	return ok("%s\n", value)
 }
 
@@ -176,7 +176,7 @@ func (n *NVMe) ln(c hostio.Cmd) hostio.Result {
 	if err := n.m.files.link(p, n.m.files.newNode(p, 'l')); err != nil {
 		return fail(1, "ln: failed to create symbolic link '%s': %v", p, err)
 	}
-	n.m.changed()
+	n.m.noteChange()
 	return ok("")
 }
 
@@ -185,7 +185,7 @@ func (n *NVMe) rm(c hostio.Cmd) hostio.Result {
 		return fail(1, "rm: cannot remove '%s': No such file or directory", c.Argv[1])
 	}
 	n.m.files.unlink(c.Argv[1])
-	n.m.changed()
+	n.m.noteChange()
 	return ok("")
 }
 
@@ -203,7 +203,7 @@ func (n *NVMe) rmdir(c hostio.Cmd) hostio.Result {
 		return fail(1, "rmdir: failed to remove '%s': Device or resource busy", p)
 	}
 	n.m.files.rmdir(p)
-	n.m.changed()
+	n.m.noteChange()
 	return ok("")
 }
 
@@ -266,7 +266,7 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 		for id, conn := range n.conns {
 			if conn.nqn == o["--nqn"] {
 				n.disconnect(id)
-				n.m.changed()
+				n.m.noteChange()
 			}
 		}
 		return ok("NQN:%s disconnected 1 controller(s)\n", o["--nqn"])
@@ -289,16 +289,16 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 			id++
 		}
 		n.conns[id] = conn
-		n.m.changed()
+		n.m.noteChange()
 		return ok("")
 	}
-	return usage(c, "the command")
+	return notModeled(c, "the command")
 }
 
 // target returns the reachable machine that exports the connection's subsystem, or nil.
 func (f *Fabric) target(from *NVMe, c *nvmeConn) *NVMe {
 	for _, n := range f.nodes {
-		if n.m.off || f.net.cut[pair(from.m.name, n.m.name)] {
+		if n.m.poweredOff || f.net.cut[pairKey(from.m.name, n.m.name)] {
 			continue
 		}
 		links, _ := n.m.glob(nvmetDir + "/ports/*/subsystems/" + c.nqn)

@@ -12,13 +12,13 @@ import (
 
 // ServiceTracker records on which machine each service runs. The machines must share a Network.
 type ServiceTracker struct {
-	on map[string]*Services
+	runningOn map[string]*Services
 	// duplicates lists the services that were started while they were still running on another machine.
 	duplicates []string
 }
 
 // NewServiceTracker returns a tracker for services that must run on only one machine at a time.
-func NewServiceTracker() *ServiceTracker { return &ServiceTracker{on: map[string]*Services{}} }
+func NewServiceTracker() *ServiceTracker { return &ServiceTracker{runningOn: map[string]*Services{}} }
 
 // Services models the systemd units and OCF resource agents of a machine. A service is either running or
 // stopped.
@@ -60,13 +60,13 @@ func NewServices(m *Machine, tracker *ServiceTracker) *Services {
 		"nfsserver", "exportfs",
 		"nvmet-subsystem", "nvmet-namespace", "nvmet-port", "ganesha-nfs"} {
 		m.Register(agentDir+a, s.agent)
-		m.do(func() {
+		m.withLock(func() {
 			m.files.mkdirAll(agentDir)
 			// This cannot fail: the directory exists and the name is unused.
 			_ = m.files.link(agentDir+a, m.files.newNode(agentDir+a, 'f'))
 		})
 	}
-	m.do(func() {
+	m.withLock(func() {
 		// The agents' binaries only have to exist; they are never run.
 		const dir = "/usr/local/sbin/"
 		m.files.mkdirAll(dir)
@@ -84,36 +84,39 @@ func NewServices(m *Machine, tracker *ServiceTracker) *Services {
 
 // Running returns the sorted names of the running services.
 func (s *Services) Running() (out []string) {
-	s.m.do(func() { out = slices.Sorted(maps.Keys(s.running)) })
+	s.m.withLock(func() { out = slices.Sorted(maps.Keys(s.running)) })
 	return out
 }
 
 // Params returns the parameters with which a running agent was started.
 func (s *Services) Params(name string) (out map[string]string) {
-	s.m.do(func() { out = maps.Clone(s.running[name]) })
+	s.m.withLock(func() { out = maps.Clone(s.running[name]) })
 	return out
 }
 
-// Grown returns the devices and mount points of the file systems that were resized since the last call.
-func (s *Services) Grown() (out []string) {
-	s.m.do(func() { out, s.grown = s.grown, nil })
+// ResizedFileSystems returns the devices and mount points of the file systems that were resized since the
+// last call.
+func (s *Services) ResizedFileSystems() (out []string) {
+	s.m.withLock(func() { out, s.grown = s.grown, nil })
 	return out
 }
 
 // Kill stops a service as if it had crashed.
-func (s *Services) Kill(name string) { s.m.do(func() { s.stop(name) }) }
+func (s *Services) Kill(name string) { s.m.withLock(func() { s.stop(name) }) }
 
 // FailStart sets whether a service fails to start from now on.
-func (s *Services) FailStart(name string, failing bool) { s.m.do(func() { s.failing[name] = failing }) }
+func (s *Services) FailStart(name string, failing bool) {
+	s.m.withLock(func() { s.failing[name] = failing })
+}
 
 // Enable marks a unit as enabled and running, as if systemd had started it itself.
 func (s *Services) Enable(unit string) {
-	s.m.do(func() { s.enabled[unit] = true; s.running[unit] = map[string]string{} })
+	s.m.withLock(func() { s.enabled[unit] = true; s.running[unit] = map[string]string{} })
 }
 
-// Duplicates returns the services that have run on two machines at the same time.
-func (s *Services) Duplicates() (out []string) {
-	s.m.do(func() { out = slices.Clone(s.tracker.duplicates) })
+// DuplicateStarts returns the services that have run on two machines at the same time.
+func (s *Services) DuplicateStarts() (out []string) {
+	s.m.withLock(func() { out = slices.Clone(s.tracker.duplicates) })
 	return out
 }
 
@@ -124,12 +127,12 @@ func (s *Services) start(name string, params map[string]string) hostio.Result {
 	if s.running[name] != nil {
 		return ok("")
 	}
-	if other := s.tracker.on[name]; other != nil && other != s {
+	if other := s.tracker.runningOn[name]; other != nil && other != s {
 		s.tracker.duplicates = append(s.tracker.duplicates, fmt.Sprintf("%s on %s and %s",
 			name, other.m.name, s.m.name))
 	}
-	s.running[name], s.tracker.on[name] = params, s
-	s.m.changed()
+	s.running[name], s.tracker.runningOn[name] = params, s
+	s.m.noteChange()
 	return ok("")
 }
 
@@ -138,10 +141,10 @@ func (s *Services) stop(name string) {
 		return
 	}
 	delete(s.running, name)
-	if s.tracker.on[name] == s {
-		delete(s.tracker.on, name)
+	if s.tracker.runningOn[name] == s {
+		delete(s.tracker.runningOn, name)
 	}
-	s.m.changed()
+	s.m.noteChange()
 }
 
 func (s *Services) systemctl(_ *Machine, c hostio.Cmd) hostio.Result {
@@ -149,28 +152,28 @@ func (s *Services) systemctl(_ *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) == 1 && o.rest[0] == "is-system-running" {
+	if len(o.args) == 1 && o.args[0] == "is-system-running" {
 		return ok("running\n")
 	}
-	if len(o.rest) != 2 {
-		return usage(c, "anything but one unit")
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but one unit")
 	}
-	name := o.rest[1]
-	on := s.running[name] != nil
-	switch o.rest[0] {
+	name := o.args[1]
+	running := s.running[name] != nil
+	switch o.args[0] {
 	case "start":
 		return s.start(name, map[string]string{})
 	case "stop":
 		s.stop(name)
 		return ok("")
 	case "is-active":
-		if !on {
+		if !running {
 			return hostio.Result{ExitCode: 3}
 		}
 		return ok("")
 	case "show":
 		active, file := "inactive", ""
-		if on {
+		if running {
 			active = "active"
 		}
 		if s.enabled[name] {
@@ -178,13 +181,13 @@ func (s *Services) systemctl(_ *Machine, c hostio.Cmd) hostio.Result {
 		}
 		return ok("ActiveState=%s\nUnitFileState=%s\n", active, file)
 	}
-	return usage(c, "the command")
+	return notModeled(c, "the command")
 }
 
 // agent models any resource agent. The Filesystem agent also opens its device, as a mount does.
 func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 2 {
-		return usage(c, "anything but one action")
+		return notModeled(c, "anything but one action")
 	}
 	name, params := "", map[string]string{}
 	for _, kv := range c.Env {
@@ -208,7 +211,7 @@ func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 		if dev == nil {
 			return fail(5, "ERROR: Couldn't find device [%s]. Expected /dev/??? to exist", params["device"])
 		}
-		if err := dev.hold(); err != nil {
+		if err := dev.holdOpen(); err != nil {
 			return fail(1, "ERROR: Couldn't mount device [%s]: %v", params["device"], err)
 		}
 		m.mounts[dev.Path] = params["directory"]
@@ -217,8 +220,8 @@ func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 		if dev != nil && s.running[name] != nil {
 			delete(dev.holders, userHolder)
 			delete(m.mounts, dev.Path)
-			if dev.gate != nil {
-				dev.gate.leave()
+			if dev.opener != nil {
+				dev.opener.onClose()
 			}
 		}
 		s.stop(name)
@@ -230,5 +233,5 @@ func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 		}
 		return ok("")
 	}
-	return usage(c, "the action")
+	return notModeled(c, "the action")
 }

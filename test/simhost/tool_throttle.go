@@ -14,19 +14,19 @@ const throttleDir = "/sys/fs/cgroup/blkio"
 
 // Throttles models cgroup v1 block I/O limits and device numbers.
 type Throttles struct {
-	m       *Machine
-	numbers []string
-	tee     Tool
-	stat    Tool
+	m              *Machine
+	devicesByMinor []string
+	fallbackTee    Tool
+	fallbackStat   Tool
 }
 
 // NewThrottles installs cgroups on a machine. Tool families that write to other kernel files must be
 // installed first.
 func NewThrottles(m *Machine) *Throttles {
 	t := &Throttles{m: m}
-	m.do(func() {
-		t.tee, t.stat = m.tools["tee"], m.tools["stat"]
-		m.tools["tee"], m.tools["stat"] = t.write, t.number
+	m.withLock(func() {
+		t.fallbackTee, t.fallbackStat = m.tools["tee"], m.tools["stat"]
+		m.tools["tee"], m.tools["stat"] = t.teeLimit, t.statDeviceNumber
 		m.files.mkdirAll(throttleDir)
 		for _, f := range []string{"read_bps", "write_bps", "read_iops", "write_iops"} {
 			p := throttleDir + "/blkio.throttle." + f + "_device"
@@ -38,22 +38,22 @@ func NewThrottles(m *Machine) *Throttles {
 
 // Limits returns the content of a limit file such as write_bps.
 func (t *Throttles) Limits(file string) (text string) {
-	t.m.do(func() { text = string(t.m.files.at(throttleDir + "/blkio.throttle." + file + "_device").data) })
+	t.m.withLock(func() { text = string(t.m.files.at(throttleDir + "/blkio.throttle." + file + "_device").data) })
 	return text
 }
 
-// write models tee on a limit file, which replaces the line for one device.
-func (t *Throttles) write(m *Machine, c hostio.Cmd) hostio.Result {
+// teeLimit models tee on a limit file, which replaces the line for one device.
+func (t *Throttles) teeLimit(m *Machine, c hostio.Cmd) hostio.Result {
 	p := c.Argv[1]
 	if path.Dir(p) != throttleDir {
-		if t.tee == nil {
+		if t.fallbackTee == nil {
 			return fail(1, "tee: %s: No such file or directory", p)
 		}
-		return t.tee(m, c)
+		return t.fallbackTee(m, c)
 	}
 	node := m.files.at(p)
-	device, value, both := strings.Cut(strings.TrimSpace(string(c.Stdin)), " ")
-	if node == nil || !both {
+	device, value, hasValue := strings.Cut(strings.TrimSpace(string(c.Stdin)), " ")
+	if node == nil || !hasValue {
 		return fail(1, "tee: %s: Invalid argument", p)
 	}
 	var keep []string
@@ -67,14 +67,15 @@ func (t *Throttles) write(m *Machine, c hostio.Cmd) hostio.Result {
 	}
 	node.data = []byte(strings.Join(keep, ""))
 	node.size = int64(len(node.data))
-	m.changed()
+	m.noteChange()
 	return hostio.Result{Stdout: c.Stdin}
 }
 
-// number models stat for device numbers, which are assigned in the order in which they are first requested.
-func (t *Throttles) number(m *Machine, c hostio.Cmd) hostio.Result {
+// statDeviceNumber models stat for device numbers, which are assigned in the order in which they are first
+// requested.
+func (t *Throttles) statDeviceNumber(m *Machine, c hostio.Cmd) hostio.Result {
 	if !slices.Contains(c.Argv, "--format=%t:%T") {
-		return t.stat(m, c)
+		return t.fallbackStat(m, c)
 	}
 	var out strings.Builder
 	for _, p := range c.Argv[3:] {
@@ -82,10 +83,10 @@ func (t *Throttles) number(m *Machine, c hostio.Cmd) hostio.Result {
 		if d == nil {
 			return fail(1, "stat: cannot statx '%s': No such file or directory", p)
 		}
-		i := slices.Index(t.numbers, d.Path)
+		i := slices.Index(t.devicesByMinor, d.Path)
 		if i < 0 {
-			i = len(t.numbers)
-			t.numbers = append(t.numbers, d.Path)
+			i = len(t.devicesByMinor)
+			t.devicesByMinor = append(t.devicesByMinor, d.Path)
 		}
 		fmt.Fprintf(&out, "fd:%x\n", i)
 	}

@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// account returns the ID of a standard system user, which is also the ID of its group.
-func account(name string) (number int, known bool) {
+// accountID returns the ID of a standard system user, which is also the ID of its group.
+func accountID(name string) (number int, known bool) {
 	switch name {
 	case "root":
 		return 0, true
@@ -26,12 +26,12 @@ func id(_ *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 1 {
-		return usage(c, "arguments")
+	if len(o.args) != 1 {
+		return notModeled(c, "arguments")
 	}
-	number, known := account(o.rest[0])
+	number, known := accountID(o.args[0])
 	if !known {
-		return fail(1, "id: '%s': no such user", o.rest[0])
+		return fail(1, "id: '%s': no such user", o.args[0])
 	}
 	return ok("%d\n", number)
 }
@@ -42,12 +42,12 @@ func getent(_ *Machine, c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 2 || o.rest[0] != "group" {
-		return usage(c, "arguments")
+	if len(o.args) != 2 || o.args[0] != "group" {
+		return notModeled(c, "arguments")
 	}
-	number, known := account(o.rest[1])
+	number, known := accountID(o.args[1])
 	if !known {
 		return hostio.Result{ExitCode: 2}
 	}
-	return ok("%s:x:%d:\n", o.rest[1], number)
+	return ok("%s:x:%d:\n", o.args[1], number)
 }

@@ -17,10 +17,10 @@ import (
 // while they are in use or until udev has settled, snapshots, clones that keep their origin alive, and pool
 // health. It does not cover RAID, quotas, compression or the space used by snapshots.
 type ZFS struct {
-	m     *Machine
-	pools map[string]*zpool
-	sets  map[string]*zset
-	next  int
+	m        *Machine
+	pools    map[string]*zpool
+	datasets map[string]*dataset
+	nextZvol int
 }
 
 type zpool struct {
@@ -30,29 +30,29 @@ type zpool struct {
 	disks  []string
 }
 
-type zset struct {
-	name   string
-	kind   string // filesystem, volume, snapshot
-	size   int64
-	block  int64
-	thin   bool
-	origin string
-	props  map[string]string
-	dev    *Device
+type dataset struct {
+	name       string
+	kind       string // filesystem, volume, snapshot
+	size       int64
+	blockBytes int64
+	thin       bool
+	origin     string
+	props      map[string]string
+	dev        *Device
 	// content is the data of a snapshot.
 	content *Content
-	// unsettled is set for a volume that udev has not probed yet.
-	unsettled bool
+	// udevPending is set for a volume that udev has not probed yet.
+	udevPending bool
 	// deferDestroy is set for a snapshot that is destroyed together with its last clone.
 	deferDestroy bool
 }
 
-// zvolBlock is the default block size of volumes in ZFS 2.1.
-const zvolBlock = 8 << 10
+// zvolBlockBytes is the default block size of volumes in ZFS 2.1.
+const zvolBlockBytes = 8 << 10
 
 // NewZFS installs the tools of ZFS on a machine.
 func NewZFS(m *Machine) *ZFS {
-	z := &ZFS{m: m, pools: map[string]*zpool{}, sets: map[string]*zset{}}
+	z := &ZFS{m: m, pools: map[string]*zpool{}, datasets: map[string]*dataset{}}
 	m.Register("zfs", func(_ *Machine, c hostio.Cmd) hostio.Result { return z.zfs(c) })
 	m.Register("zpool", func(_ *Machine, c hostio.Cmd) hostio.Result { return z.zpool(c) })
 	m.Register("udevadm", func(_ *Machine, c hostio.Cmd) hostio.Result { return z.udevadm(c) })
@@ -62,25 +62,25 @@ func NewZFS(m *Machine) *ZFS {
 // udevadm models udevadm settle. udev probes every new or changed device and keeps it open while it does so.
 func (z *ZFS) udevadm(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 2 || c.Argv[1] != "settle" {
-		return usage(c, "subcommand")
+		return notModeled(c, "subcommand")
 	}
 	o, bad := parseArgs(hostio.Command(c.Argv[1:]...), "timeout:", "exit-if-exists:")
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) > 0 {
-		return usage(c, "an argument")
+	if len(o.args) > 0 {
+		return notModeled(c, "an argument")
 	}
 	// The existence of a link does not mean that udev has finished with the device.
-	for _, s := range z.sets {
-		s.unsettled = s.unsettled && o.has("exit-if-exists")
+	for _, s := range z.datasets {
+		s.udevPending = s.udevPending && o.has("exit-if-exists")
 	}
 	return ok("")
 }
 
 // AddPool creates a pool on disks of the machine.
 func (z *ZFS) AddPool(name string, disks ...string) (err error) {
-	z.m.do(func() { err = z.addPool(name, nil, disks) })
+	z.m.withLock(func() { err = z.addPool(name, nil, disks) })
 	return err
 }
 
@@ -96,40 +96,40 @@ func (z *ZFS) addPool(name string, props map[string]string, disks []string) erro
 		p.disks = append(p.disks, d.Path)
 	}
 	z.pools[name] = p
-	z.sets[name] = &zset{name: name, kind: "filesystem", props: props}
+	z.datasets[name] = &dataset{name: name, kind: "filesystem", props: props}
 	return nil
 }
 
 // AddDataset creates a file system with user properties.
 func (z *ZFS) AddDataset(name string, props map[string]string) {
-	z.m.do(func() { z.sets[name] = &zset{name: name, kind: "filesystem", props: props} })
+	z.m.withLock(func() { z.datasets[name] = &dataset{name: name, kind: "filesystem", props: props} })
 }
 
-// PlantVolume creates a foreign volume and guards it.
-func (z *ZFS) PlantVolume(name string, sizeBytes int64, props map[string]string) {
-	z.m.do(func() {
-		v := &zset{name: name, kind: "volume", size: sizeBytes, block: zvolBlock, thin: true, props: props}
+// AddForeignVolume creates a foreign volume and guards it.
+func (z *ZFS) AddForeignVolume(name string, sizeBytes int64, props map[string]string) {
+	z.m.withLock(func() {
+		v := &dataset{name: name, kind: "volume", size: sizeBytes, blockBytes: zvolBlockBytes, thin: true, props: props}
 		z.addVolume(v)
-		v.dev.Content.Set(MarkData, "foreign")
-		z.m.guard("dataset "+name, func() string { return z.sets[name].fingerprint() })
+		v.dev.Content.Set(KeyUserData, "foreign")
+		z.m.guard("dataset "+name, func() string { return z.datasets[name].fingerprint() })
 	})
 }
 
-// PlantDataset creates a foreign file system and guards it.
-func (z *ZFS) PlantDataset(name string) {
+// AddForeignDataset creates a foreign file system and guards it.
+func (z *ZFS) AddForeignDataset(name string) {
 	z.AddDataset(name, nil)
-	z.m.Guard("dataset "+name, func() string { return z.sets[name].fingerprint() })
+	z.m.Guard("dataset "+name, func() string { return z.datasets[name].fingerprint() })
 }
 
 // Fill uses up all free space of a pool.
 func (z *ZFS) Fill(pool string) {
-	z.m.do(func() { z.pools[pool].size = z.used(pool) })
+	z.m.withLock(func() { z.pools[pool].size = z.used(pool) })
 }
 
 // SetHealth sets the health of a pool.
-func (z *ZFS) SetHealth(pool, health string) { z.m.do(func() { z.pools[pool].health = health }) }
+func (z *ZFS) SetHealth(pool, health string) { z.m.withLock(func() { z.pools[pool].health = health }) }
 
-func (s *zset) fingerprint() string {
+func (s *dataset) fingerprint() string {
 	if s == nil {
 		return "gone"
 	}
@@ -140,17 +140,22 @@ func (s *zset) fingerprint() string {
 	return fmt.Sprintf("%s size %d props %v writes %d", s.kind, s.size, s.props, writes)
 }
 
-func (z *ZFS) addVolume(v *zset) {
-	v.dev = z.m.addDevice(&Device{Path: "/dev/zvol/" + v.name, KName: fmt.Sprintf("zd%d", z.next*16), SizeBytes: v.size,
-		Type: "disk", SectorBytes: 512})
-	z.next++
-	z.sets[v.name] = v
+func (z *ZFS) addVolume(v *dataset) {
+	v.dev = z.m.addDevice(&Device{
+		Path:        "/dev/zvol/" + v.name,
+		KName:       fmt.Sprintf("zd%d", z.nextZvol*16),
+		SizeBytes:   v.size,
+		Type:        "disk",
+		SectorBytes: 512,
+	})
+	z.nextZvol++
+	z.datasets[v.name] = v
 }
 
 // setProperty models zfs set for a user property and for refreservation=none.
 func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 	key, value, _ := strings.Cut(c.Argv[1], "=")
-	s := z.sets[c.Argv[2]]
+	s := z.datasets[c.Argv[2]]
 	switch {
 	case s == nil:
 		return fail(1, "cannot open '%s': dataset does not exist", c.Argv[2])
@@ -163,35 +168,35 @@ func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 		}
 		s.props[key] = value
 	default:
-		return usage(c, "a property")
+		return notModeled(c, "a property")
 	}
-	z.m.changed()
+	z.m.noteChange()
 	return ok("")
 }
 
 // rename models zfs rename of a volume, which also renames its snapshots.
 func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 3 {
-		return usage(c, "anything but two names")
+		return notModeled(c, "anything but two names")
 	}
 	from, to := c.Argv[1], c.Argv[2]
-	v := z.sets[from]
+	v := z.datasets[from]
 	switch {
 	case v == nil:
 		return fail(1, "cannot open '%s': dataset does not exist", from)
 	case v.kind == "snapshot":
 		return z.renameSnapshot(v, to)
 	case v.kind != "volume":
-		return usage(c, "a rename of anything but a volume or snapshot")
-	case z.sets[to] != nil:
+		return notModeled(c, "a rename of anything but a volume or snapshot")
+	case z.datasets[to] != nil:
 		return fail(1, "cannot rename '%s': dataset already exists", from)
 	case path.Dir(from) != path.Dir(to):
-		return usage(c, "a rename into another dataset")
+		return notModeled(c, "a rename into another dataset")
 	}
-	moved := map[string]*zset{}
-	for name, s := range z.sets {
+	moved := map[string]*dataset{}
+	for name, s := range z.datasets {
 		if volume, snap, isSnapshot := strings.Cut(name, "@"); name == from || (isSnapshot && volume == from) {
-			delete(z.sets, name)
+			delete(z.datasets, name)
 			s.name = to
 			if isSnapshot {
 				s.name += "@" + snap
@@ -200,8 +205,8 @@ func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 		}
 	}
 	for oldName, s := range moved {
-		z.sets[s.name] = s
-		for _, clone := range z.sets {
+		z.datasets[s.name] = s
+		for _, clone := range z.datasets {
 			if clone.origin == oldName {
 				clone.origin = s.name
 			}
@@ -210,30 +215,31 @@ func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	delete(z.m.devices, v.dev.Path)
 	v.dev.Path = "/dev/zvol/" + to
 	z.m.devices[v.dev.Path] = v.dev
-	z.m.changed()
+	z.m.noteChange()
 	return ok("")
 }
 
-// charge returns the space that a dataset uses in its pool.
-func (s *zset) charge() int64 {
+// usedBytes returns the space that a dataset uses in its pool.
+func (s *dataset) usedBytes() int64 {
 	switch {
 	case s.kind != "volume":
 		return 0
 	case s.thin:
-		return min(s.size, int64(s.dev.Content.writes)*s.block)
+		return min(s.size, int64(s.dev.Content.writes)*s.blockBytes)
 	}
-	return reservation(s.size, s.block)
+	return reservation(s.size, s.blockBytes)
 }
 
-// reservation returns the refreservation of a thick volume: its size plus two copies of the indirect blocks
-// at every level, each with 1024 entries in 128 KiB.
+// reservation returns the refreservation of a thick volume, computed as ZFS does: its size plus two copies of
+// the indirect blocks at every level, each with 1024 entries in 128 KiB. ZFS counts seven additional blocks,
+// one per level.
 func reservation(size, block int64) int64 {
-	index := int64(7)
+	indirectBlocks := int64(7)
 	for n := (size + block - 1) / block; n > 1; {
 		n = (n + 1023) / 1024
-		index += n
+		indirectBlocks += n
 	}
-	return size + index*(256<<10)
+	return size + indirectBlocks*(256<<10)
 }
 
 func poolOf(name string) string {
@@ -243,9 +249,9 @@ func poolOf(name string) string {
 
 // used returns the space that a dataset and its descendants use.
 func (z *ZFS) used(name string) (n int64) {
-	for _, s := range z.sets {
+	for _, s := range z.datasets {
 		if s.name == name || strings.HasPrefix(s.name, name+"/") {
-			n += s.charge()
+			n += s.usedBytes()
 		}
 	}
 	return n
@@ -258,7 +264,7 @@ func (z *ZFS) available(name string) int64 {
 
 // prop returns the effective value of a user property, which may be inherited.
 func (z *ZFS) prop(name, key string) string {
-	for s := z.sets[name]; s != nil; s = z.sets[parent(s.name)] {
+	for s := z.datasets[name]; s != nil; s = z.datasets[parent(s.name)] {
 		if v, found := s.props[key]; found {
 			return v
 		}
@@ -276,7 +282,7 @@ func parent(name string) string {
 
 func (z *ZFS) zfs(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 2 {
-		return usage(c, "no subcommand")
+		return notModeled(c, "no subcommand")
 	}
 	sub := hostio.Command(c.Argv[1:]...)
 	switch c.Argv[1] {
@@ -288,9 +294,9 @@ func (z *ZFS) zfs(c hostio.Cmd) hostio.Result {
 		return z.set(sub)
 	case "inherit":
 		if len(c.Argv) != 4 || c.Argv[2] != "snapdev" {
-			return usage(c, "anything but snapdev of one volume")
+			return notModeled(c, "anything but snapdev of one volume")
 		}
-		return z.showSnapshots(c.Argv[3], false)
+		return z.setSnapdev(c.Argv[3], false)
 	case "destroy":
 		return z.destroy(sub)
 	case "snapshot":
@@ -304,7 +310,7 @@ func (z *ZFS) zfs(c hostio.Cmd) hostio.Result {
 	case "version":
 		return ok("zfs-2.1.11-1\nzfs-kmod-2.1.11-1\n")
 	}
-	return usage(c, "subcommand")
+	return notModeled(c, "subcommand")
 }
 
 func (z *ZFS) list(c hostio.Cmd) hostio.Result {
@@ -312,33 +318,33 @@ func (z *ZFS) list(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	depth, err := strconv.Atoi(o.set["d"])
-	scripted := o.has("H") && o.set["o"] != ""
-	if err != nil || !scripted || len(o.rest) == 0 {
-		return usage(c, "anything but -H -d N -o FIELDS NAME…")
+	depth, err := strconv.Atoi(o.values["d"])
+	parsable := o.has("H") && o.values["o"] != ""
+	if err != nil || !parsable || len(o.args) == 0 {
+		return notModeled(c, "anything but -H -d N -o FIELDS NAME…")
 	}
 	kinds := []string{"filesystem"}
-	if t := o.set["t"]; t != "" {
+	if t := o.values["t"]; t != "" {
 		kinds = strings.Split(t, ",")
 	}
 	var res hostio.Result
-	for _, root := range o.rest {
-		if z.sets[root] == nil {
+	for _, root := range o.args {
+		if z.datasets[root] == nil {
 			res.ExitCode = 1
 			res.Stderr = fmt.Appendf(res.Stderr, "cannot open '%s': dataset does not exist\n", root)
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(z.sets)) {
-			s := z.sets[name]
+		for _, name := range slices.Sorted(maps.Keys(z.datasets)) {
+			s := z.datasets[name]
 			below, under := strings.CutPrefix(name, root)
 			atBoundary := below == "" || below[0] == '/' || below[0] == '@'
 			inRange := under && atBoundary && strings.Count(below, "/")+strings.Count(below, "@") <= depth
 			if !inRange || !slices.Contains(kinds, s.kind) {
 				continue
 			}
-			line, known := z.row(s, strings.Split(o.set["o"], ","))
+			line, known := z.row(s, strings.Split(o.values["o"], ","))
 			if !known {
-				return usage(c, "a field")
+				return notModeled(c, "an unknown field")
 			}
 			res.Stdout = append(res.Stdout, line...)
 		}
@@ -346,7 +352,7 @@ func (z *ZFS) list(c hostio.Cmd) hostio.Result {
 	return res
 }
 
-func (z *ZFS) row(s *zset, fields []string) (string, bool) {
+func (z *ZFS) row(s *dataset, fields []string) (string, bool) {
 	v := map[string]string{
 		"name":         s.name,
 		"type":         s.kind,
@@ -360,11 +366,11 @@ func (z *ZFS) row(s *zset, fields []string) (string, bool) {
 	if s.kind != "snapshot" {
 		v["available"] = fmt.Sprint(z.available(s.name))
 	}
-	if volume, _, snap := strings.Cut(s.name, "@"); snap && z.sets[volume] != nil {
-		v["volsize"] = fmt.Sprint(z.sets[volume].size)
+	if volume, _, snap := strings.Cut(s.name, "@"); snap && z.datasets[volume] != nil {
+		v["volsize"] = fmt.Sprint(z.datasets[volume].size)
 	}
 	if s.kind == "volume" {
-		v["volsize"], v["volblocksize"] = fmt.Sprint(s.size), fmt.Sprint(s.block)
+		v["volsize"], v["volblocksize"] = fmt.Sprint(s.size), fmt.Sprint(s.blockBytes)
 	}
 	if s.origin != "" {
 		v["origin"] = s.origin
@@ -389,28 +395,35 @@ func (z *ZFS) create(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	size, err := strconv.ParseInt(o.set["V"], 10, 64)
-	if err != nil || len(o.rest) != 1 || !known {
-		return usage(c, "anything but a volume with user properties")
+	size, err := strconv.ParseInt(o.values["V"], 10, 64)
+	if err != nil || len(o.args) != 1 || !known {
+		return notModeled(c, "anything but a volume with user properties")
 	}
-	v := &zset{name: o.rest[0], kind: "volume", size: size, block: zvolBlock, thin: o.has("s"), props: props}
-	if b, valid := parseBytes(strings.ToUpper(o.set["b"])); valid && b > 0 {
-		v.block = b
+	v := &dataset{
+		name:       o.args[0],
+		kind:       "volume",
+		size:       size,
+		blockBytes: zvolBlockBytes,
+		thin:       o.has("s"),
+		props:      props,
 	}
-	if rest := size % v.block; rest != 0 {
-		v.size += v.block - rest
+	if b, valid := parseBytes(strings.ToUpper(o.values["b"])); valid && b > 0 {
+		v.blockBytes = b
 	}
-	v.unsettled = true
+	if rest := size % v.blockBytes; rest != 0 {
+		v.size += v.blockBytes - rest
+	}
+	v.udevPending = true
 	switch {
-	case z.sets[v.name] != nil:
+	case z.datasets[v.name] != nil:
 		return fail(1, "cannot create '%s': dataset already exists", v.name)
-	case z.sets[path.Dir(v.name)] == nil:
+	case z.datasets[path.Dir(v.name)] == nil:
 		return fail(1, "cannot create '%s': parent does not exist", v.name)
-	case z.m.full || (!v.thin && v.charge() > z.available(v.name)):
+	case z.m.diskFull || (!v.thin && v.usedBytes() > z.available(v.name)):
 		return fail(1, "cannot create '%s': out of space", v.name)
 	}
 	z.addVolume(v)
-	z.m.changed()
+	z.m.noteChange()
 	return ok("")
 }
 
@@ -435,30 +448,30 @@ func userProps(c hostio.Cmd) (rest hostio.Cmd, props map[string]string, known bo
 
 func (z *ZFS) set(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 3 {
-		return usage(c, "anything but one property of one dataset")
+		return notModeled(c, "anything but one property of one dataset")
 	}
 	if c.Argv[1] == "snapdev=visible" {
-		return z.showSnapshots(c.Argv[2], true)
+		return z.setSnapdev(c.Argv[2], true)
 	}
 	if !strings.HasPrefix(c.Argv[1], "volsize=") {
 		return z.setProperty(c)
 	}
 	size, err := strconv.ParseInt(strings.TrimPrefix(c.Argv[1], "volsize="), 10, 64)
-	v := z.sets[c.Argv[2]]
+	v := z.datasets[c.Argv[2]]
 	switch {
 	case err != nil:
-		return usage(c, "the size")
+		return notModeled(c, "the size")
 	case v == nil || v.kind != "volume":
 		return fail(1, "cannot open '%s': dataset does not exist", c.Argv[2])
-	case size%v.block != 0:
+	case size%v.blockBytes != 0:
 		return fail(1, "cannot set property for '%s': 'volsize' must be a multiple of volume block size (%dK)",
-			v.name, v.block>>10)
-	case !v.thin && (z.m.full || reservation(size, v.block)-v.charge() > z.available(v.name)):
+			v.name, v.blockBytes>>10)
+	case !v.thin && (z.m.diskFull || reservation(size, v.blockBytes)-v.usedBytes() > z.available(v.name)):
 		return fail(1, "cannot set property for '%s': size is greater than available space", v.name)
 	}
 	if size != v.size {
 		v.size, v.dev.SizeBytes = size, size
-		z.m.changed()
+		z.m.noteChange()
 	}
 	return ok("")
 }
@@ -468,22 +481,22 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if len(o.rest) != 1 {
-		return usage(c, "anything but one dataset")
+	if len(o.args) != 1 {
+		return notModeled(c, "anything but one dataset")
 	}
-	name := o.rest[0]
-	s := z.sets[name]
+	name := o.args[0]
+	s := z.datasets[name]
 	if s == nil {
 		return fail(1, "cannot open '%s': dataset does not exist", name)
 	}
-	for other, x := range z.sets {
+	for other, x := range z.datasets {
 		if strings.HasPrefix(other, name+"@") || strings.HasPrefix(other, name+"/") {
 			return fail(1, "cannot destroy '%s': %s has children\nuse '-r' to destroy the following datasets:\n%s",
 				name, s.kind, other)
 		}
 		if x.origin == name && o.has("d") {
 			s.deferDestroy = true
-			z.m.changed()
+			z.m.noteChange()
 			return ok("")
 		}
 		if x.origin == name {
@@ -492,22 +505,22 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 		}
 	}
 	if s.dev != nil {
-		if s.dev.isOpen() || s.unsettled {
+		if s.dev.isOpen() || s.udevPending {
 			return fail(1, "cannot destroy '%s': dataset is busy", name)
 		}
 		z.m.removeDevice(s.dev.Path)
 	}
-	delete(z.sets, name)
-	if origin := z.sets[s.origin]; origin != nil && origin.deferDestroy && !z.cloned(s.origin) {
-		delete(z.sets, s.origin)
+	delete(z.datasets, name)
+	if origin := z.datasets[s.origin]; origin != nil && origin.deferDestroy && !z.hasClone(s.origin) {
+		delete(z.datasets, s.origin)
 	}
-	z.m.changed()
+	z.m.noteChange()
 	return ok("")
 }
 
-// cloned reports whether a snapshot has a clone.
-func (z *ZFS) cloned(snapshot string) bool {
-	for _, s := range z.sets {
+// hasClone reports whether a snapshot has a clone.
+func (z *ZFS) hasClone(snapshot string) bool {
+	for _, s := range z.datasets {
 		if s.origin == snapshot {
 			return true
 		}

@@ -9,7 +9,7 @@ import (
 
 func (z *ZFS) zpool(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 2 {
-		return usage(c, "no subcommand")
+		return notModeled(c, "no subcommand")
 	}
 	sub := hostio.Command(c.Argv[1:]...)
 	switch c.Argv[1] {
@@ -18,7 +18,7 @@ func (z *ZFS) zpool(c hostio.Cmd) hostio.Result {
 	case "create":
 		return z.createPool(sub)
 	}
-	return usage(c, "subcommand")
+	return notModeled(c, "subcommand")
 }
 
 func (z *ZFS) listPools(c hostio.Cmd) hostio.Result {
@@ -26,11 +26,11 @@ func (z *ZFS) listPools(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	if !o.has("H") || o.has("v") == (o.set["o"] != "") || len(o.rest) == 0 {
-		return usage(c, "anything but -H with -v or -o FIELDS, and names")
+	if !o.has("H") || o.has("v") == (o.values["o"] != "") || len(o.args) == 0 {
+		return notModeled(c, "anything but -H with -v or -o FIELDS, and names")
 	}
 	var res hostio.Result
-	for _, name := range o.rest {
+	for _, name := range o.args {
 		p := z.pools[name]
 		if p == nil {
 			res.ExitCode = 1
@@ -48,10 +48,10 @@ func (z *ZFS) listPools(c hostio.Cmd) hostio.Result {
 		v := map[string]string{"name": name, "size": fmt.Sprint(p.size), "allocated": fmt.Sprint(used),
 			"free": fmt.Sprint(max(p.size-used, 0)), "health": p.health, "readonly": "off"}
 		var row []string
-		for f := range strings.SplitSeq(o.set["o"], ",") {
+		for f := range strings.SplitSeq(o.values["o"], ",") {
 			value, known := v[f]
 			if !known {
-				return usage(c, "the field "+f)
+				return notModeled(c, "the field "+f)
 			}
 			row = append(row, value)
 		}
@@ -67,11 +67,11 @@ func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	key, value, isProp := strings.Cut(o.set["O"], "=")
-	if len(o.rest) < 2 || !isProp {
-		return usage(c, "a pool without disks or user property")
+	key, value, isProp := strings.Cut(o.values["O"], "=")
+	if len(o.args) < 2 || !isProp {
+		return notModeled(c, "a pool without disks or user property")
 	}
-	name, disks := o.rest[0], o.rest[1:]
+	name, disks := o.args[0], o.args[1:]
 	if !strings.HasPrefix(disks[0], "/") {
 		disks = disks[1:]
 	}
@@ -94,6 +94,6 @@ func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 	if err := z.addPool(name, map[string]string{key: value}, disks); err != nil {
 		return fail(1, "cannot create '%s': %v", name, err)
 	}
-	z.m.changed()
+	z.m.noteChange()
 	return ok("")
 }

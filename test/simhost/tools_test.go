@@ -52,7 +52,7 @@ func TestLoopDeviceInUseIsDetachedOnLastClose(t *testing.T) {
 	m := NewMachine("n1")
 	mustRun(t, m, "truncate", "--size=1M", "/tmp/a.img")
 	mustRun(t, m, "losetup", "--find", "--show", "/tmp/a.img")
-	if err := m.Hold("/dev/loop0"); err != nil {
+	if err := m.HoldOpen("/dev/loop0"); err != nil {
 		t.Fatal(err)
 	}
 	mustRun(t, m, "losetup", "--detach", "/dev/loop0") // succeeds, as on Linux
@@ -81,7 +81,7 @@ func TestLoopDeviceInUseIsDetachedOnLastClose(t *testing.T) {
 func TestKernelFilesShowUsers(t *testing.T) {
 	m := NewMachine("n1")
 	m.AddDisk("/dev/sda", "S1", 1<<30)
-	if err := m.HoldAs("/dev/sda", "drbd1000"); err != nil {
+	if err := m.AddHolder("/dev/sda", "drbd1000"); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Mount("/dev/sda", "/data"); err != nil {
@@ -123,7 +123,7 @@ func TestBlockTools(t *testing.T) {
 	if !diskMatches || d["fstype"] != "ext4" {
 		t.Errorf("lsblk = %v", d)
 	}
-	if err := m.Hold("/dev/sda"); err != nil {
+	if err := m.HoldOpen("/dev/sda"); err != nil {
 		t.Fatal(err)
 	}
 	for _, argv := range [][]string{{"mkfs.ext4", "/dev/sda"}, {"wipefs", "--all", "/dev/sda"}} {
@@ -135,7 +135,7 @@ func TestBlockTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustRun(t, m, "wipefs", "--all", "/dev/sda")
-	if m.Mark("/dev/sda", MarkFS) != "" {
+	if m.ReadContent("/dev/sda", KeyFSType) != "" {
 		t.Error("wipefs did not remove the signature")
 	}
 }
@@ -191,16 +191,16 @@ func TestLoopDeviceWritesUseSpace(t *testing.T) {
 	m.MountFS("/srv", FileSystem{Type: "xfs", CapacityBytes: 1 << 20})
 	mustRun(t, m, "truncate", "--size=10M", "/srv/a")
 	mustRun(t, m, "losetup", "--find", "--show", "/srv/a")
-	if err := m.WriteThrough("/dev/loop0", 512<<10, "data"); err != nil {
+	if err := m.WriteAndAllocate("/dev/loop0", 512<<10, "data"); err != nil {
 		t.Fatal(err)
 	}
 	if free := m.FreeBytes("/srv"); free != 512<<10 {
 		t.Errorf("free = %d", free)
 	}
-	if err := m.WriteThrough("/dev/loop0", 2<<20, "more"); err == nil {
+	if err := m.WriteAndAllocate("/dev/loop0", 2<<20, "more"); err == nil {
 		t.Error("a write succeeded on a full file system")
 	}
-	if got := m.Mark("/dev/loop0", MarkData); got != "data" {
+	if got := m.ReadContent("/dev/loop0", KeyUserData); got != "data" {
 		t.Errorf("data = %q", got)
 	}
 }

@@ -52,30 +52,30 @@ type inode struct {
 // tree holds the files of a machine. Each directory is a map of its entries, so the cost of a lookup or a
 // listing does not depend on other directories.
 type tree struct {
-	dirs     map[string]map[string]*inode
-	self     map[string]*inode // the directories' own inodes
-	mounted  map[string]*fileSystem
-	nextIno  uint64
-	unsynced []unsynced
+	dirs      map[string]map[string]*inode
+	dirInodes map[string]*inode // the directories' own inodes
+	mounted   map[string]*fileSystem
+	nextIno   uint64
+	unsynced  []unsyncedChange
 	// full makes every file system appear full during the current operation.
 	full bool
 }
 
-// unsynced is a change that a power loss may undo.
-type unsynced struct {
+// unsyncedChange is a change that a power loss may undo.
+type unsyncedChange struct {
 	node *inode
 	undo func()
 }
 
 func newTree() *tree {
-	return &tree{dirs: map[string]map[string]*inode{}, self: map[string]*inode{},
+	return &tree{dirs: map[string]map[string]*inode{}, dirInodes: map[string]*inode{},
 		mounted: map[string]*fileSystem{}, nextIno: 1000}
 }
 
 func (t *tree) mount(dir string, f FileSystem) {
 	t.mounted[dir] = &fileSystem{FileSystem: f, dir: dir, dev: 64768 + uint64(len(t.mounted))}
 	t.mkdirAll(dir)
-	t.self[dir].fs = t.mounted[dir]
+	t.dirInodes[dir].fs = t.mounted[dir]
 }
 
 // fsOf returns the file system that contains a path.
@@ -107,7 +107,7 @@ func (t *tree) mkdirAll(p string) {
 		t.dirs[path.Dir(p)][path.Base(p)] = node
 	}
 	node.size, node.alloc = blockBytes, blockBytes
-	t.dirs[p], t.self[p] = map[string]*inode{}, node
+	t.dirs[p], t.dirInodes[p] = map[string]*inode{}, node
 }
 
 // rmdir removes a directory and its contents.
@@ -118,7 +118,7 @@ func (t *tree) rmdir(p string) {
 				t.unlink(path.Join(dir, name))
 			}
 			delete(t.dirs, dir)
-			delete(t.self, dir)
+			delete(t.dirInodes, dir)
 		}
 	}
 	delete(t.dirs[path.Dir(p)], path.Base(p))
@@ -127,7 +127,7 @@ func (t *tree) rmdir(p string) {
 // at returns the inode at a path, or nil. It does not follow links.
 func (t *tree) at(p string) *inode {
 	p = path.Clean(p)
-	if n := t.self[p]; n != nil {
+	if n := t.dirInodes[p]; n != nil {
 		return n
 	}
 	return t.dirs[path.Dir(p)][path.Base(p)]
@@ -182,15 +182,15 @@ func (t *tree) setAlloc(node *inode, bytes int64) error {
 	return nil
 }
 
-// notSynced records how to undo an unsynced change of a node.
-func (t *tree) notSynced(node *inode, undo func()) {
-	t.unsynced = append(t.unsynced, unsynced{node, undo})
+// addUnsynced records how to undo an unsynced change of a node.
+func (t *tree) addUnsynced(node *inode, undo func()) {
+	t.unsynced = append(t.unsynced, unsyncedChange{node, undo})
 }
 
 // sync makes all changes of a node durable and reports whether there were any.
 func (t *tree) sync(node *inode) (changed bool) {
 	n := len(t.unsynced)
-	t.unsynced = slices.DeleteFunc(t.unsynced, func(u unsynced) bool { return u.node == node })
+	t.unsynced = slices.DeleteFunc(t.unsynced, func(u unsyncedChange) bool { return u.node == node })
 	return len(t.unsynced) != n
 }
 

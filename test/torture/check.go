@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -24,7 +24,7 @@ func (r *run) allResources() []*resource {
 // modelled objects, and have the modelled bytes on every replica.
 func (r *run) checkpoint(ctx context.Context) error {
 	r.logf("CHECKPOINT")
-	if err := r.await(ctx, "a settled, healthy cluster", r.settled); err != nil {
+	if err := r.await(ctx, "a settled, healthy cluster", r.checkSettled); err != nil {
 		return err
 	}
 	r.count("check: healthy at a checkpoint", 1)
@@ -46,7 +46,7 @@ func (r *run) eachWorker(ctx context.Context, f func(context.Context, *worker) e
 	return all.Wait()
 }
 
-func (r *run) settled(ctx context.Context) error {
+func (r *run) checkSettled(ctx context.Context) error {
 	var want, got []string
 	resources := r.allResources()
 	for _, res := range resources {
@@ -108,10 +108,10 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 	return nil
 }
 
-func noSplitBrain(status v1.ClusterStatus) error {
+func checkNoSplitBrain(status v1.ClusterStatus) error {
 	for _, alert := range status.Alerts {
-		if alert.Kind == v1.AlertSplit {
-			return violated("a split brain is reported: %+v", alert)
+		if alert.Kind == v1.AlertStandAlone {
+			return newViolation("a split brain is reported: %+v", alert)
 		}
 	}
 	return nil
@@ -137,7 +137,7 @@ func (r *run) finish(ctx context.Context) error {
 		return err
 	}
 	if _, err := r.API.Backups.Delete(ctx, Remote, client.Query("all", "true")); err != nil {
-		return fmt.Errorf("delete all backups: %s", explained(err))
+		return fmt.Errorf("delete all backups: %s", detailedMessage(err))
 	}
 	return r.await(ctx, "an empty cluster", func(ctx context.Context) error {
 		left, err := r.Leftovers(ctx)
@@ -147,6 +147,6 @@ func (r *run) finish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return r.settled(ctx)
+		return r.checkSettled(ctx)
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -85,7 +85,7 @@ func (in *injector) interrupt(
 
 func (in *injector) inject(ctx context.Context, f Fault, node string, duration time.Duration) error {
 	if err := in.during(ctx, f, node, func() error { return in.hold(ctx, f, node, duration) }); err != nil {
-		return violated("fault %q on %q: %w", f.Name, node, err)
+		return newViolation("fault %q on %q: %w", f.Name, node, err)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (in *injector) during(ctx context.Context, f Fault, node string, body func(
 // hold keeps a fault active. A long one must show in the status.
 func (in *injector) hold(ctx context.Context, f Fault, node string, duration time.Duration) error {
 	end := time.Now().Add(duration)
-	if f.Effect != Unnoticed && duration == longFault {
+	if f.Effect != NoAlert && duration == longFault {
 		if err := in.awaitAlert(ctx, f.Effect, node); err != nil {
 			return err
 		}

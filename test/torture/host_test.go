@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 	"github.com/holdfast-storage/holdfast/test/s3"
@@ -92,7 +92,7 @@ func (h *host) must(script string, args ...string) {
 func (h *host) check(err error) {
 	h.t.Helper()
 	if err != nil {
-		h.t.Fatal(explained(err))
+		h.t.Fatal(detailedMessage(err))
 	}
 }
 

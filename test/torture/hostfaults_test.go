@@ -37,7 +37,7 @@ func (h *host) faults(nodes []string) []Fault {
 		onNode("full pool", PoolFull, func(ctx context.Context, n *hostNode) (heal, error) {
 			return withFile(ctx, n.dir+"/mnt/filler", fillFileSystem)
 		}),
-		onNode("slow disk", Unnoticed, func(ctx context.Context, n *hostNode) (heal, error) {
+		onNode("slow disk", NoAlert, func(ctx context.Context, n *hostNode) (heal, error) {
 			return withFile(ctx, n.dir+"/slow", "touch $1")
 		}),
 	}

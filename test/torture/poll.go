@@ -11,7 +11,7 @@ import (
 // violation is a broken guarantee of the cluster. Unlike other errors, it is never retried.
 type violation struct{ error }
 
-func violated(format string, args ...any) error { return violation{fmt.Errorf(format, args...)} }
+func newViolation(format string, args ...any) error { return violation{fmt.Errorf(format, args...)} }
 
 func isViolation(err error) bool { return errors.As(err, new(violation)) }
 
@@ -29,7 +29,7 @@ func (r *run) await(ctx context.Context, what string, check func(context.Context
 			last = err
 		}
 		if sleep(ctx, r.interval()) != nil {
-			return violated("%s: timed out after %s: %w", what, r.Timeout, last)
+			return newViolation("%s: timed out after %s: %w", what, r.Timeout, last)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 		}}
 		if _, err := r.API.Resources.Create(ctx, m.res.name, []v1.ResourceCreate{replica},
 			client.Wait(false)); err != nil {
-			return fmt.Errorf("create %s on %s: %s", m.res.name, m.to, explained(err))
+			return fmt.Errorf("create %s on %s: %s", m.res.name, m.to, detailedMessage(err))
 		}
 	}
 	for _, m := range moves {
@@ -96,7 +96,7 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 			if err != nil || len(replicas) != 1 {
 				return cmp.Or(err, fmt.Errorf("%d replicas are listed", len(replicas)))
 			}
-			return errorOf(r.usable(replicas[0], m.res))
+			return errorOf(r.usableDevice(replicas[0], m.res))
 		})
 		if err != nil {
 			return err
@@ -107,5 +107,5 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 	if err != nil {
 		return err
 	}
-	return noSplitBrain(status)
+	return checkNoSplitBrain(status)
 }

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -144,7 +144,7 @@ func (r *run) monitor(ctx context.Context) error {
 	for sleep(ctx, r.interval()*3) == nil {
 		// The API is unavailable during some faults.
 		if status, err := r.API.Status(ctx); err == nil {
-			if err := noSplitBrain(status); err != nil {
+			if err := checkNoSplitBrain(status); err != nil {
 				return err
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -49,7 +49,7 @@ func (w *worker) snapshot(ctx context.Context, res *resource) error {
 		case err != nil || exists:
 			return err
 		case refused == nil:
-			return violated("snapshot %s was reported as taken and does not exist", s.name)
+			return newViolation("snapshot %s was reported as taken and does not exist", s.name)
 		}
 		return refused
 	})
@@ -229,7 +229,7 @@ func (w *worker) rollBack(ctx context.Context, res *resource) error {
 		case shownAsFailed:
 			return errShownAsFailed
 		case mismatch != nil && refused == nil:
-			return violated("the rollback was accepted, is not shown as failed, and had no effect: %w", mismatch)
+			return newViolation("the rollback was accepted, is not shown as failed, and had no effect: %w", mismatch)
 		case mismatch != nil:
 			return refused
 		}

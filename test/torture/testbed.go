@@ -37,8 +37,8 @@ type Testbed struct {
 type Effect int
 
 const (
-	// Unnoticed faults need no alert: they slow the cluster down or interrupt the API.
-	Unnoticed Effect = iota
+	// NoAlert faults need no alert: they slow the cluster down or interrupt the API.
+	NoAlert Effect = iota
 	// SatelliteOffline faults make a satellite unreachable, which must raise an alert for the node.
 	SatelliteOffline
 	// NodeOffline faults also stop the node's replication.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -45,7 +45,7 @@ func (r *run) devices(ctx context.Context, res *resource, all bool) ([]device, e
 	if err != nil || len(definitions) != 1 {
 		return nil, errors.Join(err, fmt.Errorf("resource %s is not defined", res.name))
 	}
-	if err := idle(definitions[0]); err != nil {
+	if err := checkIdle(definitions[0]); err != nil {
 		return nil, err
 	}
 	replicas, err := r.API.Resources.View(ctx, client.Filter("resources", res.name))
@@ -58,7 +58,7 @@ func (r *run) devices(ctx context.Context, res *resource, all bool) ([]device, e
 		if slices.Contains(replica.Flags, "DISKLESS") {
 			continue
 		}
-		d, err := r.usable(replica, res)
+		d, err := r.usableDevice(replica, res)
 		switch {
 		case err != nil && all:
 			return nil, err
@@ -74,8 +74,8 @@ func (r *run) devices(ctx context.Context, res *resource, all bool) ([]device, e
 	return out, nil
 }
 
-// idle returns an error while a definition is being changed.
-func idle(d v1.ResourceDefinition) error {
+// checkIdle returns an error while a definition is being changed.
+func checkIdle(d v1.ResourceDefinition) error {
 	if slices.Contains(d.Flags, "FAILED") {
 		return errShownAsFailed
 	}
@@ -90,7 +90,7 @@ func idle(d v1.ResourceDefinition) error {
 	return nil
 }
 
-func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, error) {
+func (r *run) usableDevice(replica v1.ResourceWithVolumes, res *resource) (device, error) {
 	d := device{node: replica.NodeName}
 	if slices.Contains(replica.Flags, "DELETE") || len(replica.Volumes) != len(res.numbers) {
 		return d, fmt.Errorf("%s on %s has the flags %v and %d volumes",
@@ -102,11 +102,11 @@ func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, err
 			state = v.State.DiskState
 		}
 		if v.VolumeNumber != res.numbers[i] {
-			return d, violated("%s on %s has volume %d, want the numbers %v",
+			return d, newViolation("%s on %s has volume %d, want the numbers %v",
 				res.name, d.node, v.VolumeNumber, res.numbers)
 		}
 		if r.Replicated && v.DevicePath != "" && !strings.HasPrefix(v.DevicePath, "/dev/drbd") {
-			return d, violated("%s on %s has the device %s, which bypasses DRBD", res.name, d.node, v.DevicePath)
+			return d, newViolation("%s on %s has the device %s, which bypasses DRBD", res.name, d.node, v.DevicePath)
 		}
 		if v.DevicePath == "" || (state != "UpToDate" && state != "Created") {
 			return d, fmt.Errorf("%s on %s is %s: %+v", res.name, d.node, state, v.Reports)
@@ -121,10 +121,10 @@ func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, err
 
 func kib(blocks int) int64 { return int64(blocks) * blockBytes / 1024 }
 
-// open returns the start of a script that holds a volume open for writing, as an application does. DRBD then
+// openScript returns the start of a script that holds a volume open for writing, as an application does. DRBD then
 // promotes the node, so the script never reads an isolated replica's stale data. The script checks that a
 // loop device belongs to the volume, because another process could have reused it.
-func open(res *resource, d device, volume int) string {
+func openScript(res *resource, d device, volume int) string {
 	path := d.paths[volume]
 	script := "test -b " + path + "\n"
 	if loop, ok := strings.CutPrefix(path, "/dev/loop"); ok {
@@ -153,7 +153,7 @@ func (r *run) write(ctx context.Context, res *resource, w write, slow bool, choi
 				"sleep 0.02; done",
 				w.first*blockBytes, (w.first+w.blocks)*blockBytes, blockBytes, dd)
 		}
-		_, err = r.Shell(ctx, d.node, open(res, d, w.volume)+script, w.data())
+		_, err = r.Shell(ctx, d.node, openScript(res, d, w.volume)+script, w.data())
 		return err
 	})
 	if err == nil {
@@ -178,7 +178,7 @@ func (r *run) verify(ctx context.Context, res *resource, want *expectation) erro
 				return err
 			}
 			if err := want.match(got); err != nil {
-				return violated("resource %s on %s: %w", res.name, d.node, err)
+				return newViolation("resource %s on %s: %w", res.name, d.node, err)
 			}
 			res.data = got
 			r.count("data: replicas compared", 1)
@@ -196,12 +196,12 @@ func (r *run) read(ctx context.Context, res *resource, d device) (content, error
 	for volume, blocks := range res.data.sizes() {
 		dd := fmt.Sprintf("dd if=%s bs=1M count=%d iflag=direct,count_bytes status=none",
 			d.paths[volume], blocks*blockBytes)
-		data, err := r.Shell(ctx, d.node, open(res, d, volume)+dd, nil)
+		data, err := r.Shell(ctx, d.node, openScript(res, d, volume)+dd, nil)
 		if err != nil {
 			return nil, err
 		}
 		if len(data) != blocks*blockBytes {
-			return nil, violated("%s on %s has %d bytes, want %d",
+			return nil, newViolation("%s on %s has %d bytes, want %d",
 				d.paths[volume], d.node, len(data), blocks*blockBytes)
 		}
 		out = append(out, decode(data))

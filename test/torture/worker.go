@@ -100,7 +100,7 @@ func (w *worker) do(ctx context.Context, kind, subject string, try attempt) erro
 		if err == nil {
 			return nil
 		}
-		w.logf("worker %d: %s %s failed: %s", w.id, kind, subject, explained(err))
+		w.logf("worker %d: %s %s failed: %s", w.id, kind, subject, detailedMessage(err))
 		w.count("requests that failed", 1)
 		return errors.Join(err, w.faults.awaitHealed(ctx))
 	}
@@ -115,7 +115,7 @@ func (w *worker) do(ctx context.Context, kind, subject string, try attempt) erro
 		case isViolation(err) || ctx.Err() != nil:
 			return fmt.Errorf("%s %s: %w", kind, subject, err)
 		case time.Now().After(end):
-			return violated("%s %s never succeeds: %s", kind, subject, explained(err))
+			return newViolation("%s %s never succeeds: %s", kind, subject, detailedMessage(err))
 		case errors.Is(err, errShownAsFailed):
 			w.logf("worker %d: %s %s: %v", w.id, kind, subject, err)
 			w.count("operations shown as failed", 1)
@@ -126,8 +126,8 @@ func (w *worker) do(ctx context.Context, kind, subject string, try attempt) erro
 	}
 }
 
-// explained returns an error's text, with the cause and the correction if the API sent them.
-func explained(err error) string {
+// detailedMessage returns an error's text, with the cause and the correction if the API sent them.
+func detailedMessage(err error) string {
 	if api, ok := errors.AsType[*client.APIError](err); ok {
 		return api.Detailed()
 	}

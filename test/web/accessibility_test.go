@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/tools"
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
@@ -43,14 +43,14 @@ func axeScript(t *testing.T) string {
 			t.Fatalf("cannot download axe-core with npm: %v %s", err, out)
 		}
 	}
-	text, err := unpack(file, "package/axe.min.js")
+	text, err := readFromArchive(file, "package/axe.min.js")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return text
 }
 
-func unpack(archive, name string) (string, error) {
+func readFromArchive(archive, name string) (string, error) {
 	f, err := os.Open(archive)
 	if err != nil {
 		return "", err
@@ -82,7 +82,7 @@ func samplePages(s *fixture.Fixture) []string {
 		"/protection", "/protection/exports", "/activity", "/settings", "/search?q=n",
 		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair",
 		"/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web",
-		"/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch",
+		"/do/heal?volume=web&survivor=" + s.DiskfulNodes("web")[0], "/volumes/nosuch",
 		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login"}
 }
 
@@ -92,12 +92,12 @@ const longName = "customer_database_production_frankfurt_replica_1"
 func splitBrainCluster(t *testing.T) *fixture.Fixture {
 	t.Helper()
 	s := fixture.New(t, "n1", "n2")
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	s.Spawn("pair", 1<<20, "web", longName)
-	s.Remote()
+	s.CreateRemote()
 	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *"})
 	s.Must("POST", "/v1/remotes/offsite/backups", v1.BackupCreate{RscName: "web"})
-	s.SplitBrain("web", "n1", "n2")
+	s.CauseSplitBrain("web", "n1", "n2")
 	return s
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
@@ -28,7 +28,7 @@ func submitConfirmed(t *testing.T, s *fixture.Fixture, path string, form url.Val
 func TestBulkActions(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
-	s.Group("one", 1)
+	s.CreateGroup("one", 1)
 	s.Spawn("one", 1<<20, "web", "mail", "db")
 	s.Must("POST", "/v1/resource-definitions/db/snapshots", v1.Snapshot{Name: "kept"})
 	submitConfirmed(t, s, "/do/grow", url.Values{"volume": {"web", "mail"}, "size": {"2G"}})
@@ -37,12 +37,12 @@ func TestBulkActions(t *testing.T) {
 			t.Errorf("%s has %d KiB, want %d", name, d.Volumes[0].SizeKiB, want)
 		}
 	}
-	all := url.Values{"volume": {"web", "db"}, "confirm": {"delete"}}
-	if plan := visit(s, "POST", "/do/delete-volume", all).Body.String(); !strings.Contains(plan,
+	form := url.Values{"volume": {"web", "db"}, "confirm": {"delete"}}
+	if plan := visit(s, "POST", "/do/delete-volume", form).Body.String(); !strings.Contains(plan,
 		"These objects are skipped") || !strings.Contains(plan, "db&#39; has snapshots") {
 		t.Errorf("the plan does not list the skipped volume: %s", plan)
 	}
-	submitConfirmed(t, s, "/do/delete-volume", all)
+	submitConfirmed(t, s, "/do/delete-volume", form)
 	if d, ok := s.World().Definitions.Get("web"); ok && d.Deleting == nil {
 		t.Error("web was not deleted")
 	}
@@ -55,7 +55,7 @@ func TestBulkActions(t *testing.T) {
 func TestConcurrentChange(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
-	s.Group("one", 1)
+	s.CreateGroup("one", 1)
 	s.Spawn("one", 1<<20, "web")
 	form := url.Values{"on": {"volume"}, "volume": {"web"}, "key": {"Aux/team"}, "value": {"blue"}}
 	plan := visit(s, "POST", "/do/set-property", form).Body.String()
@@ -90,7 +90,7 @@ func TestPassphraseIsNeverShown(t *testing.T) {
 		"again": {"open sesamy"},
 		"step":  {"do"},
 	}).Body.String()
-	if s.World().Crypt() != nil || !strings.Contains(mistyped, "The passphrases do not match") ||
+	if s.World().WrappedKey() != nil || !strings.Contains(mistyped, "The passphrases do not match") ||
 		strings.Contains(mistyped, "sesam") {
 		t.Fatalf("a mistyped passphrase was accepted or shown: %s", mistyped)
 	}
@@ -99,7 +99,7 @@ func TestPassphraseIsNeverShown(t *testing.T) {
 		"again": {"open sesame"},
 		"step":  {"do"},
 	})
-	if created.Code != http.StatusOK || s.World().Crypt() == nil {
+	if created.Code != http.StatusOK || s.World().WrappedKey() == nil {
 		t.Fatalf("the passphrase was not set: status = %d: %s", created.Code, created.Body)
 	}
 	wrong := visit(s, "POST", "/do/change-passphrase", url.Values{
@@ -119,7 +119,7 @@ func TestPassphraseIsNeverShown(t *testing.T) {
 func TestGroupPlanWarnsOfMisplacedVolumes(t *testing.T) {
 	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	s.Spawn("pair", 1<<20, "web")
 	for _, n := range []string{"n1", "n2"} {
 		s.Must("PUT", "/v1/nodes/"+n, v1.NodeModify{OverrideProps: map[string]string{"Aux/rack": "a"}})

@@ -27,13 +27,13 @@ const (
 func startBrowser(t *testing.T) context.Context {
 	t.Helper()
 	tools.Need(t, "chromium")
-	// These tests run as root, for which the browser has no sandbox. The browser must outlive the test's
-	// context because cleanup functions still use it.
+	// These tests may run as root, and Chromium cannot use its sandbox as root. The browser must outlive the
+	// test's context because cleanup functions still use it.
 	ctx, stop := chromedp.NewContext(context.WithoutCancel(t.Context()),
 		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox))
 	t.Cleanup(stop)
 	if err := chromedp.Do(ctx, chromedp.Navigate("about:blank")); err != nil {
-		t.Fatalf("start the browser: %v", err)
+		t.Fatalf("cannot start the browser: %v", err)
 	}
 	return ctx
 }
@@ -148,8 +148,8 @@ func (p *tab) fill(name, value string) {
 		`f.focus(); f.select?.() }`, name)), chromedp.KeyEvent(value))
 }
 
-// choose sets the value of a field without keyboard input.
-func (p *tab) choose(name, value string) {
+// setValue sets the value of a field without keyboard input.
+func (p *tab) setValue(name, value string) {
 	p.t.Helper()
 	p.await("the field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
 	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector("main [name=%s]").value = %q`,

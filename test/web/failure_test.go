@@ -19,7 +19,7 @@ import (
 // clusterWithVolume returns a cluster with the volume "web".
 func clusterWithVolume(t *testing.T, replicas int, nodes ...string) *fixture.Fixture {
 	s := fixture.New(t, nodes...)
-	s.Group("some", replicas)
+	s.CreateGroup("some", replicas)
 	s.Spawn("some", 1<<20, "web")
 	return s
 }
@@ -30,7 +30,7 @@ func TestFailureWorkflows(t *testing.T) {
 	t.Run("move a replica on a phone", func(t *testing.T) {
 		s := clusterWithVolume(t, 2, "n1", "n2", "n3")
 		defer s.Close()
-		before := s.Nodes("web")
+		before := s.DiskfulNodes("web")
 		p := openTab(t, b, s, "/volumes/web")
 		p.do(chromedp.EmulateViewport(360, 800))
 		p.click("Move")
@@ -75,7 +75,7 @@ func TestFailureWorkflows(t *testing.T) {
 	t.Run("abort, retry and verify a backup", func(t *testing.T) {
 		s := clusterWithVolume(t, 1, "n1")
 		defer s.Close()
-		s.Remote()
+		s.CreateRemote()
 		p := openTab(t, b, s, "/protection")
 		backUp := func(button string, uploadErr error) {
 			s.Bucket.Fail(func(op, _ string) error { return map[string]error{"PutPart": uploadErr}[op] })
@@ -107,7 +107,7 @@ func TestFailureWorkflows(t *testing.T) {
 		defer s.Close()
 		p := openTab(t, b, s, "/settings")
 		const dark = `getComputedStyle(document.body).backgroundColor === "rgb(16, 22, 28)"`
-		p.choose("scheme", "dark")
+		p.setValue("scheme", "dark")
 		p.click("Apply")
 		p.await("a dark page", dark)
 		p.visit("/volumes")
@@ -120,7 +120,7 @@ func TestFailureWorkflows(t *testing.T) {
 func TestSchedulesAndRemotes(t *testing.T) {
 	s := clusterWithVolume(t, 1, "n1")
 	defer s.Close()
-	s.Remote()
+	s.CreateRemote()
 	submitConfirmed(t, s, "/do/add-schedule", url.Values{"name": {"nightly"}, "full": {"0 2 1 1 *"}, "keep": {"3"}})
 	if got, ok := s.World().Schedules.Get("nightly"); !ok || *got.KeepRemote != 3 {
 		t.Fatalf("schedule: %+v", got)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
@@ -40,10 +40,10 @@ var (
 func TestEveryLink(t *testing.T) {
 	s := fixture.New(t, "n1", "n2", "n3")
 	defer s.Close()
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	s.Spawn("pair", 1<<20, "web", "mail")
-	nodes := s.Nodes("web")
-	s.SplitBrain("web", nodes[0], nodes[1])
+	nodes := s.DiskfulNodes("web")
+	s.CauseSplitBrain("web", nodes[0], nodes[1])
 	seen, queue := map[string]bool{}, []string{"/", "/settings", "/search?q=n"}
 	for len(queue) > 0 {
 		path := queue[0]
@@ -85,7 +85,7 @@ func TestEveryLink(t *testing.T) {
 func TestChangeRequiresCurrentPlan(t *testing.T) {
 	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	s.Spawn("pair", 1<<20, "web")
 	size := func() int64 {
 		d, _ := s.World().Definitions.Get("web")
@@ -126,7 +126,7 @@ func TestChangeRequiresCurrentPlan(t *testing.T) {
 func TestDeletionRequiresConfirmation(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
-	s.Group("one", 1)
+	s.CreateGroup("one", 1)
 	s.Spawn("one", 1<<20, "web")
 	form := url.Values{"volume": {"web"}}
 	m := planHashPattern.FindStringSubmatch(visit(s, "GET", "/do/delete-volume?volume=web", nil).Body.String())
@@ -153,7 +153,7 @@ func TestDeletionRequiresConfirmation(t *testing.T) {
 func TestErrorKeepsInput(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	got := visit(s, "POST", "/do/spawn", url.Values{
 		"name":  {`a"><script>alert(1)</script>`},
 		"size":  {"1G"},
@@ -180,9 +180,9 @@ func TestErrorKeepsInput(t *testing.T) {
 func TestOverviewShowsAllAlerts(t *testing.T) {
 	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
-	s.Group("pair", 2)
+	s.CreateGroup("pair", 2)
 	s.Spawn("pair", 1<<20, "web")
-	s.SplitBrain("web", "n1", "n2")
+	s.CauseSplitBrain("web", "n1", "n2")
 	var st v1.ClusterStatus
 	if err := json.Unmarshal(visit(s, "GET", "/v1/status", nil).Body.Bytes(), &st); err != nil || len(st.Alerts) == 0 {
 		t.Fatalf("status %+v, %v", st, err)

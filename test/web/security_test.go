@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestCraftedLinks checks that a link cannot make a form plan a change other than the form's own action.
+// TestCraftedLinks checks that a crafted link cannot trick a form into planning a different change, for
+// example by putting slashes into a name.
 func TestCraftedLinks(t *testing.T) {
 	s := clusterWithVolume(t, 1, "n1")
 	defer s.Close()
@@ -65,12 +66,12 @@ func TestDataLossRequiresConfirmation(t *testing.T) {
 	}
 }
 
-// TestRoles checks that the web UI grants a token only its API permissions, even if the form has the plan
+// TestRoles checks that the web UI allows a token only what the API allows it, even if the form has the plan
 // hash from a more privileged user.
 func TestRoles(t *testing.T) {
 	s := clusterWithVolume(t, 1, "n1")
 	defer s.Close()
-	s.Group("shop", 1)
+	s.CreateGroup("shop", 1)
 	tokens := map[string]string{}
 	for user, body := range map[string]map[string]any{
 		"reader": {"role": "reader"},

@@ -41,7 +41,7 @@ func TestWorkflows(t *testing.T) {
 		p.visit("/groups")
 		p.click("New group")
 		p.fill("name", "one")
-		p.choose("replicas", "1")
+		p.setValue("replicas", "1")
 		p.click("Show plan")
 		p.click("Create group")
 		p.awaitText("'one' created")
@@ -57,7 +57,7 @@ func TestWorkflows(t *testing.T) {
 	t.Run("node goes offline and returns", func(t *testing.T) {
 		s := fixture.New(t, "n1", "n2")
 		defer s.Close()
-		s.Group("pair", 2)
+		s.CreateGroup("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
 		p := openTab(t, b, s, "/")
 		p.awaitText("The volume is healthy.")
@@ -74,13 +74,13 @@ func TestWorkflows(t *testing.T) {
 	t.Run("resolve a split brain", func(t *testing.T) {
 		s := fixture.New(t, "n1", "n2")
 		defer s.Close()
-		s.Group("pair", 2)
+		s.CreateGroup("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
-		s.SplitBrain("web", "n1", "n2")
+		s.CauseSplitBrain("web", "n1", "n2")
 		p := openTab(t, b, s, "/")
 		p.click("View diagnosis")
 		p.click("Keep the data of n2")
-		p.choose("keep", "no")
+		p.setValue("keep", "no") // do not keep a safety snapshot of the discarded data
 		p.click("Show plan")
 		p.fill("confirm", "web")
 		p.click("Reconnect replicas")
@@ -90,9 +90,9 @@ func TestWorkflows(t *testing.T) {
 	t.Run("evacuate a node with the keyboard", func(t *testing.T) {
 		s := fixture.New(t, "n1", "n2", "n3")
 		defer s.Close()
-		s.Group("pair", 2)
+		s.CreateGroup("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
-		from := s.Nodes("web")[0]
+		from := s.DiskfulNodes("web")[0]
 		p := openTab(t, b, s, "/")
 		p.do(chromedp.KeyEvent("k", chromedp.KeyModifiers(chromedp.ModifierCtrl)), chromedp.KeyEvent(from+kb.Enter),
 			chromedp.WaitVisible(chromedp.CSS(".hits a")))
@@ -111,7 +111,7 @@ func TestWorkflows(t *testing.T) {
 	t.Run("grow a volume without JavaScript", func(t *testing.T) {
 		s := fixture.New(t, "n1")
 		defer s.Close()
-		s.Group("one", 1)
+		s.CreateGroup("one", 1)
 		s.Spawn("one", 1<<20, "web")
 		p := openTab(t, b, s, "/volumes")
 		if _, err := chromedp.Call(p.ctx, emulation.SetScriptExecutionDisabled,
@@ -133,11 +133,11 @@ func TestWorkflows(t *testing.T) {
 	t.Run("select several volumes with the keyboard", func(t *testing.T) {
 		s := fixture.New(t, "n1")
 		defer s.Close()
-		s.Group("one", 1)
+		s.CreateGroup("one", 1)
 		s.Spawn("one", 1<<20, "mail", "web")
 		p := openTab(t, b, s, "/volumes")
 		p.await("the list", `document.querySelector(".pick")`)
-		p.do(chromedp.KeyEvent("jxjx"))
+		p.do(chromedp.KeyEvent("jxjx")) // j moves to the next row, and x selects it
 		p.await("two selected volumes", `document.querySelectorAll("tbody :checked").length === 2`)
 		p.click("Snapshot")
 		p.awaitText("Take a snapshot of 2 volumes")
@@ -154,7 +154,7 @@ func TestWorkflows(t *testing.T) {
 	t.Run("start an action from the search", func(t *testing.T) {
 		s := fixture.New(t, "n1")
 		defer s.Close()
-		s.Group("one", 1)
+		s.CreateGroup("one", 1)
 		s.Spawn("one", 1<<20, "web")
 		p := openTab(t, b, s, "/nodes")
 		p.await("the page", `document.querySelector(".search")`)
@@ -168,7 +168,7 @@ func TestWorkflows(t *testing.T) {
 	t.Run("form input survives a controller restart", func(t *testing.T) {
 		s := fixture.New(t, "n1")
 		defer s.Close()
-		s.Group("one", 1)
+		s.CreateGroup("one", 1)
 		s.Spawn("one", 1<<20, "web")
 		p := openTab(t, b, s, "/do/grow?volume=web")
 		p.fill("size", "3G")

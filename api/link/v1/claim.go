@@ -6,8 +6,9 @@ const (
 	PathLeave = "/link/leave"
 )
 
-// Claim makes a satellite a member of the cluster whose CA issued the caller's certificate, or renews the
-// certificate that the satellite already has from that cluster.
+// Claim is the request with which a controller claims a satellite. It makes the satellite a member of the
+// cluster whose CA issued the controller's certificate, or renews the certificate that the satellite already
+// has from that cluster.
 type Claim struct {
 	// Certificate is the satellite's new certificate (DER), issued for the key that the satellite presented.
 	Certificate []byte `json:"certificate"`

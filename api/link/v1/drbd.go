@@ -15,29 +15,30 @@ type DRBD struct {
 	Connections []DRBDConnection `json:"connections,omitempty"`
 	Proxy       *DRBDProxy       `json:"proxy,omitempty"`
 	Volumes     []DRBDVolume     `json:"volumes,omitempty"`
-	// Forget maps the node IDs of permanently removed peers to a request number. The node forgets a peer once
-	// per request number, and again whenever it finds the peer.
+	// Forget maps the node IDs of permanently removed peers to a request number. The node runs DRBD's
+	// forget-peer once per request number, and again whenever it finds the peer.
 	Forget map[int]int64 `json:"forget,omitempty"`
 	// SkipDisk tells the satellite not to touch the backing devices after they have failed.
 	SkipDisk bool `json:"skip_disk,omitempty"`
 	// Reconnect lists the node IDs of the peers whose StandAlone connection should be reestablished. Discard
-	// lists the peers in whose favor this node discards its own data when it reconnects after a split brain.
+	// lists the peers to which this node reconnects with discard-my-data after a split brain, so that their
+	// data replaces its own.
 	Reconnect []int `json:"reconnect,omitempty"`
 	Discard   []int `json:"discard,omitempty"`
-	// Retract lists the node IDs of the peers for which an earlier Discard is canceled. If the connection to
-	// such a peer is not established yet, it is removed from the kernel together with its discard-my-data
-	// flag, and created again once the instruction no longer lists the peer.
-	Retract []int `json:"retract,omitempty"`
+	// CancelDiscard lists the node IDs of the peers for which an earlier Discard is canceled. If the
+	// connection to such a peer is not established yet, it is removed from the kernel together with its
+	// discard-my-data flag, and created again once the instruction no longer lists the peer.
+	CancelDiscard []int `json:"retract,omitempty"`
 	// Restart asks a diskless node to take the resource down, if it is not in use, and to bring it up again.
-	// DRBD then forgets which data generation the node has exposed to applications. Each value triggers one
-	// restart; 0 requests none.
+	// DRBD then forgets which data generation the node has exposed to applications. Each new value triggers
+	// one restart; 0 requests none.
 	Restart int64 `json:"restart,omitempty"`
 	// MarkUpToDate asks the node to mark its disks UpToDate, provided that all diskful nodes are connected,
 	// all their disks are Outdated, and the resource is not in use.
 	MarkUpToDate bool `json:"trust,omitempty"`
-	// MayKeepDisk reports that the local node, although configured as diskless, may still have a disk that it
-	// must not release before a peer has the data. The disk and peer settings in this instruction are
-	// sufficient to keep using that disk.
+	// MayKeepDisk is set if the local node is configured as diskless but may still have its disk attached. It
+	// must not detach that disk before a peer has the data. The disk and peer settings in this instruction
+	// are sufficient to keep using the disk until then.
 	MayKeepDisk bool `json:"may_keep,omitempty"`
 	// RemainingPeers is set if the replica is to be deleted. It maps each volume number to the node IDs of
 	// the diskful replicas that remain. Data that none of these replicas has must not be deleted before they
@@ -56,8 +57,9 @@ type DRBDNode struct {
 	Client  bool   `json:"client,omitempty"`
 	Address string `json:"address"`
 	Port    int    `json:"port"`
-	// Outside is the address at which peers reach Address. It is empty if the two are the same.
-	Outside string `json:"outside,omitempty"`
+	// OutsideAddress is the address at which peers reach Address, for example through NAT. It is empty if it
+	// equals Address.
+	OutsideAddress string `json:"outside,omitempty"`
 	// VolumeOptions holds this node's disk options by volume number.
 	VolumeOptions map[int][]DRBDOption `json:"volume_options,omitempty"`
 }
@@ -115,19 +117,21 @@ type DRBDVolume struct {
 	ExternalMeta bool `json:"external_meta,omitempty"`
 	// ExactKiB sets the exact size of the DRBD device. 0 uses the entire backing device.
 	ExactKiB int64 `json:"exact_kib,omitempty"`
-	// Peers, ALStripes, ALStripeKiB and BitmapBlockKiB determine the metadata layout. 0 selects the layer's
+	// PeerSlots, ALStripes, ALStripeKiB and BitmapBlockKiB determine the metadata layout. 0 selects the layer's
 	// default.
-	Peers          int `json:"peers,omitempty"`
+	PeerSlots      int `json:"peers,omitempty"`
 	ALStripes      int `json:"al_stripes,omitempty"`
 	ALStripeKiB    int `json:"al_stripe_kib,omitempty"`
 	BitmapBlockKiB int `json:"bitmap_block_kib,omitempty"`
-	// Start selects how new metadata is initialized: "winner", "skip" or "full". It applies only together
-	// with the grant to create the volume.
+	// Start selects how new metadata is initialized: "winner" for the replica that provides the initial data,
+	// "skip" for a replica that skips the initial sync, or "full" for a replica that receives a full sync. It
+	// applies only together with the grant to create the volume.
 	Start string `json:"start,omitempty"`
 	// Reinitialize allows Start to be applied also to the existing metadata of a disk that was about to be
 	// removed.
 	Reinitialize bool `json:"anew,omitempty"`
-	// Day0 and Random are the initial generation identifiers, in hexadecimal.
+	// Day0 and Random are the initial generation identifiers (UUIDs), in hexadecimal. Day0 is shared by the
+	// replicas that skip the initial sync. Random is the current UUID of the winner.
 	Day0   string `json:"day0,omitempty"`
 	Random string `json:"random,omitempty"`
 	// KeepsData reports that the new device already contains data that must be preserved.
@@ -141,7 +145,8 @@ type DRBDVolume struct {
 type GrowStep string
 
 // The steps of growing a volume. The area that held the internal metadata differs from node to node, so it is
-// zeroed before it becomes part of the volume. The same applies to new storage with undefined content.
+// zeroed before it becomes part of the volume. New storage with undefined content is zeroed for the same
+// reason.
 const (
 	// GrowStorage is the step in which the backing devices grow. DRBD is not involved.
 	GrowStorage GrowStep = ""
@@ -167,7 +172,7 @@ type DRBDGrow struct {
 	// ZeroToKiB is the offset on this node's backing device beyond which all blocks already read as zeroes.
 	// It is 0 if the entire new area may contain data.
 	ZeroToKiB int64 `json:"zero_to_kib,omitempty"`
-	// IsLeader reports that this node performs the steps that one node performs for all.
+	// IsLeader is set on the node that performs GrowMetadata and GrowUse on behalf of all nodes.
 	IsLeader bool `json:"leads,omitempty"`
 }
 
@@ -183,8 +188,8 @@ type DRBDReport struct {
 	Links          []DRBDLink `json:"links,omitempty"`
 	// Warnings lists problems that the user should know about and that no step is allowed to fix.
 	Warnings []string `json:"warnings,omitempty"`
-	// DiskKept reports that the only remaining task is to release a disk, and that this waits until peers
-	// have the data.
+	// DiskKept reports that the only remaining task is to detach a disk, which has to wait until peers have
+	// its data.
 	DiskKept bool `json:"kept,omitempty"`
 	// ConfigApplied reports that DRBD has the peers and options of the instruction, even if other work is
 	// pending. False is inconclusive, because older satellites do not set the field.
@@ -217,22 +222,22 @@ type DRBDPeerVolume struct {
 	// DonePercent is the progress of a resync or an online verification. It is -1 if neither is running.
 	DonePercent  float64 `json:"done_percent"`
 	OutOfSyncKiB int64   `json:"out_of_sync_kib"`
-	// Marks is set if blocks are marked out of sync although both replicas are connected and UpToDate.
-	Marks Marks `json:"marks,omitempty"`
+	// MarkState is set if blocks are marked out of sync although both replicas are connected and UpToDate.
+	MarkState MarkState `json:"marks,omitempty"`
 }
 
-// Marks classifies the out-of-sync marks between two connected, UpToDate replicas.
-type Marks string
+// MarkState classifies the out-of-sync marks between two connected, UpToDate replicas.
+type MarkState string
 
 // The classes of out-of-sync marks.
 const (
 	// MarksVerifying means that the marks may be stale. The replicas are being compared, and the marks are
 	// cleared if the data is equal.
-	MarksVerifying Marks = "verifying"
+	MarksVerifying MarkState = "verifying"
 	// MarksUnresolved means that the marks could not be verified or cleared automatically.
-	MarksUnresolved Marks = "unresolved"
+	MarksUnresolved MarkState = "unresolved"
 	// MarksDiffer means that the marks are real: an online verification found different data.
-	MarksDiffer Marks = "differ"
+	MarksDiffer MarkState = "differ"
 )
 
 // DRBDVolumeReport is the observed state of a volume at the DRBD layer.
@@ -243,8 +248,8 @@ type DRBDVolumeReport struct {
 	Open   *bool `json:"open,omitempty"`
 	// MetaReady reports that the metadata is in use or complete, and does not have to be created.
 	MetaReady bool `json:"meta_ready,omitempty"`
-	// Current is the current generation identifier, if it was read.
-	Current string `json:"current,omitempty"`
-	// Grown is the requested grow step, once this node has completed its share of that step.
+	// CurrentUUID is the current generation identifier, if it was read.
+	CurrentUUID string `json:"current,omitempty"`
+	// Grown is the requested grow step, once this node has completed its part of that step.
 	Grown GrowStep `json:"grown,omitempty"`
 }

@@ -9,9 +9,9 @@ type FilesRequest struct {
 	// Files is the complete list. The satellite removes any file that it wrote earlier and that is not
 	// listed.
 	Files []ExternalFile `json:"files,omitempty"`
-	// Ceded lists the paths that now belong to gateway targets. The satellite keeps these files but stops
-	// tracking them.
-	Ceded []string `json:"ceded,omitempty"`
+	// TransferredPaths lists the paths that now belong to gateway targets. The satellite keeps these files
+	// but stops tracking them.
+	TransferredPaths []string `json:"ceded,omitempty"`
 	// CheckOnly asks only for the state of the files. Nothing is written or removed.
 	CheckOnly bool `json:"look,omitempty"`
 }
@@ -33,10 +33,10 @@ type FilesResponse struct {
 type FileState struct {
 	// Allowed reports whether the satellite's configuration allows writing to the file's directory.
 	Allowed bool `json:"allowed"`
-	// Actual is the path at which the file exists. It is empty if the file does not exist.
-	Actual string `json:"actual,omitempty"`
-	// Same reports whether the file has the requested content.
-	Same bool `json:"same"`
+	// ActualPath is the path at which the file exists. It is empty if the file does not exist.
+	ActualPath string `json:"actual,omitempty"`
+	// ContentMatches reports whether the file has the requested content.
+	ContentMatches bool `json:"same"`
 	// Problem describes why the file is not in its desired state. It is empty if there is no problem.
 	Problem string `json:"problem,omitempty"`
 }

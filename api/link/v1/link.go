@@ -1,6 +1,7 @@
 // Package link defines the messages between the controller and the satellites. The messages are JSON over
 // HTTP, and each side ignores unknown fields, so a satellite works with a controller that is one version
-// older or newer.
+// older or newer. For the same reason, a JSON key stays unchanged when its Go field is renamed, so some keys
+// differ from their field names.
 //
 // Invariant: messages are declarative. An instruction describes the desired state instead of an action
 // ("create this"), and a report describes the observed state. Lost and repeated messages are therefore
@@ -8,7 +9,7 @@
 package link
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Protocol versions. A change that an older peer cannot ignore increments Version. Each side supports
@@ -37,8 +38,8 @@ const (
 	PortTLS   = 3367
 )
 
-// Fence identifies the controller that sends a message. A satellite rejects a lower epoch from the same
-// cluster, so that a deposed controller cannot change anything.
+// Fence identifies the controller that sends a message. A satellite rejects an epoch that is lower than one
+// it has already seen from the same cluster, so that a former leader cannot change anything.
 type Fence struct {
 	Cluster string `json:"cluster"`
 	// Controller is the identity of the controller process.
@@ -74,8 +75,8 @@ type Welcome struct {
 	Warnings             []string            `json:"warnings,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.
 	Plain bool `json:"-"`
-	// Crypto lists the hash algorithms of the host's kernel that DRBD can use for online verification.
-	Crypto []string `json:"crypto,omitempty"`
+	// HashAlgorithms lists the hash algorithms of the host's kernel that DRBD can use for online verification.
+	HashAlgorithms []string `json:"crypto,omitempty"`
 	// Versions holds, by name, the versions of the kernel modules and tools that matter to the controller:
 	// "drbd" and "drbd-utils".
 	Versions map[string]string `json:"versions,omitempty"`
@@ -91,8 +92,8 @@ type DRBDRunning struct {
 	Ports  []int  `json:"ports,omitempty"`
 }
 
-// Set is the desired state of a node: either the complete state (Full) or the difference from the set with
-// the number Base.
+// Set is the desired state of a node: either the complete state (Full), or the difference from the earlier
+// Set whose Number is Base.
 type Set struct {
 	Fence Fence  `json:"fence"`
 	Full  bool   `json:"full,omitempty"`
@@ -107,8 +108,8 @@ type Set struct {
 	ForgetResources []string `json:"forget_resources,omitempty"`
 }
 
-// Applied is the response to a Set.
-type Applied struct {
+// SetResponse is the response to a Set.
+type SetResponse struct {
 	Number uint64 `json:"number"`
 }
 
@@ -149,8 +150,8 @@ type Resource struct {
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
 }
 
-// Initiator reports whether the replica uses the storage of another node, the NVMe target.
-func (r *Resource) Initiator() bool { return r.NVMe != nil && r.NVMe.Initiator }
+// IsInitiator reports whether the replica uses the storage of another node, the NVMe target.
+func (r *Resource) IsInitiator() bool { return r.NVMe != nil && r.NVMe.Initiator }
 
 // NVMe describes a replica's role in NVMe over Fabrics.
 type NVMe struct {
@@ -180,8 +181,8 @@ type Volume struct {
 	// disappears later is reported and never replaced with an empty volume. It is not part of the
 	// fingerprint.
 	Create bool `json:"create,omitempty"`
-	// TakeOver is the grant to adopt devices that LINSTOR created and that have no identity yet. The devices
-	// are given an identity and keep their data. The grant ends once the volume has been observed, and is not
+	// TakeOver is the grant to adopt devices that LINSTOR created and that have no ownership tag yet. The
+	// devices are tagged and keep their data. The grant ends once the volume has been observed, and is not
 	// part of the fingerprint.
 	TakeOver bool `json:"take_over,omitempty"`
 	// From is the snapshot from which the new volume is created, or nil for an empty volume. It applies only
@@ -276,9 +277,9 @@ type PoolReport struct {
 	FullCopyReason string `json:"copies_whole,omitempty"`
 	// Degraded is set if the pool works but has lost redundancy. It describes the correction.
 	Degraded string `json:"degraded,omitempty"`
-	// Leftovers lists the resources that have volumes in the pool but no instruction on this node.
-	Leftovers []string      `json:"leftovers,omitempty"`
-	Problem   *v1.ApiCallRc `json:"problem,omitempty"`
+	// LeftoverResources lists the resources that have volumes in the pool but no instruction on this node.
+	LeftoverResources []string      `json:"leftovers,omitempty"`
+	Problem           *v1.ApiCallRc `json:"problem,omitempty"`
 }
 
 // ResourceReport is the observed state of a replica.
@@ -367,8 +368,8 @@ type PhysicalDevice struct {
 type PhysicalRequest struct {
 	Fence  Fence                     `json:"fence"`
 	Create *v1.PhysicalStorageCreate `json:"create,omitempty"`
-	// Plan asks for the steps without running them.
-	Plan bool `json:"plan,omitempty"`
+	// DryRun asks for the steps without running them.
+	DryRun bool `json:"plan,omitempty"`
 }
 
 // PhysicalResponse is the response to a PhysicalRequest.

@@ -1,6 +1,6 @@
 package link
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // LogLevelRequest sets the log level of the running satellite. An empty level only queries the current level.
 type LogLevelRequest struct {

@@ -21,6 +21,6 @@ type ReactorResponse struct {
 	ExitCode int    `json:"exit_code"`
 	Stdout   string `json:"stdout,omitempty"`
 	Stderr   string `json:"stderr,omitempty"`
-	// Active is the node that runs the services after an eviction, if known.
-	Active string `json:"active,omitempty"`
+	// ActiveNode is the node that runs the services after an eviction, if known.
+	ActiveNode string `json:"active,omitempty"`
 }

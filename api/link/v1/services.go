@@ -9,17 +9,18 @@ type ServicesRequest struct {
 	Files []ServiceFile `json:"files,omitempty"`
 	// Remove lists the paths of the files to remove. Files that are in neither list are kept.
 	Remove []string `json:"gone,omitempty"`
-	// Replaces holds, by path, the checksum of a foreign file that may be overwritten or removed.
-	Replaces map[string]string `json:"replaces,omitempty"`
+	// ReplacedChecksums holds, by path, the checksum of a file that Holdfast did not write but may overwrite
+	// or remove.
+	ReplacedChecksums map[string]string `json:"replaces,omitempty"`
 	// Checks holds read-only checks, keyed by a name that the response echoes.
 	Checks map[string]ServiceCheck `json:"checks,omitempty"`
 }
 
-// ServiceCheck asks whether a node could run a start list.
+// ServiceCheck asks whether a node could run the entries of a promoter's start list.
 type ServiceCheck struct {
 	Entries []string `json:"entries"`
-	// Probe lists IP addresses that must not be in use by any host.
-	Probe []string `json:"probe,omitempty"`
+	// ProbeAddresses lists IP addresses that must not be in use by any host.
+	ProbeAddresses []string `json:"probe,omitempty"`
 }
 
 // ServiceFindings is the result of a ServiceCheck.
@@ -46,10 +47,10 @@ type ServiceFile struct {
 type ServicesResponse struct {
 	// Problems holds error descriptions by path.
 	Problems map[string]string `json:"problems,omitempty"`
-	// Local has an entry for each file whose resource is in use on the node. The key is the file's path. The
-	// value names a service that is not running, or is empty if all services are running.
-	Local    map[string]string          `json:"here,omitempty"`
-	Findings map[string]ServiceFindings `json:"findings,omitempty"`
+	// LocalServices has an entry for each file whose resource is in use on the node. The key is the file's
+	// path. The value names a service that is not running, or is empty if all services are running.
+	LocalServices map[string]string          `json:"here,omitempty"`
+	Findings      map[string]ServiceFindings `json:"findings,omitempty"`
 	// Services is the sorted list of the resources for which the node has a promoter configuration.
 	Services []string `json:"services,omitempty"`
 }

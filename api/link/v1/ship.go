@@ -1,6 +1,6 @@
 package link
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // PathShip is the endpoint at which a satellite receives its backup shipping jobs.
 const PathShip = "/link/ship"
@@ -19,8 +19,8 @@ type Remote struct {
 	CA string `json:"ca,omitempty"`
 	// Offer is set if the remote is another node that offers its volumes. The other fields are then empty.
 	Offer *Offer `json:"offer,omitempty"`
-	// Listen lists the objects that a node of a LINSTOR cluster sends. The satellite waits for one connection
-	// per object. The other fields are then empty.
+	// Listen lists the keys of the objects that a node of a LINSTOR cluster sends. The satellite waits for
+	// one connection per object. The other fields are then empty.
 	Listen []string `json:"listen,omitempty"`
 	// Ports lists the ports on which the satellite may listen, for Listen and for ShipOffer jobs.
 	Ports []PortRange `json:"ports,omitempty"`
@@ -81,8 +81,8 @@ type ShipJob struct {
 	Remote Remote   `json:"remote"`
 	// RateKiB limits this job, in KiB/s. 0 means unlimited. The limit may change while the job runs.
 	RateKiB int64 `json:"rate_kib,omitempty"`
-	// Check requests a file system check after a download.
-	Check bool `json:"check,omitempty"`
+	// CheckFileSystem requests a file system check after a download.
+	CheckFileSystem bool `json:"check,omitempty"`
 	// Resource and Snapshot name the snapshot that is read or created on the node.
 	Resource string       `json:"resource"`
 	Snapshot string       `json:"snapshot"`

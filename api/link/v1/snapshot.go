@@ -3,7 +3,7 @@ package link
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // snapshotsSuffix is the suffix of the name of a snapshot instruction. It cannot collide with a resource
@@ -94,14 +94,14 @@ type SnapshotRequest struct {
 type SnapshotResponse struct {
 	// WaitedUS is the time for which writes were suspended, in microseconds. The resume phase sets it.
 	WaitedUS int64 `json:"waited_us,omitempty"`
-	// TimedOut reports that the node resumed writes automatically before the resume phase, so the snapshots
-	// may differ.
+	// TimedOut reports that the node resumed writes automatically before the resume phase, so the nodes'
+	// snapshots may differ.
 	TimedOut bool `json:"late,omitempty"`
 	// InSync lists, by resource, the nodes whose disks hold the same data as this node's disk while writes
 	// are suspended, including this node. The suspend phase sets it.
 	InSync map[string][]string `json:"same,omitempty"`
-	// InUse lists the resources whose devices are open on this node. Unsuspendable lists the subset whose
-	// writes continue because they cannot be suspended. The prepare phase sets both.
+	// InUse lists the resources whose devices are open on this node. Unsuspendable lists those among them
+	// whose writes cannot be suspended and therefore continue. The prepare phase sets both fields.
 	InUse         []string `json:"in_use,omitempty"`
 	Unsuspendable []string `json:"loose,omitempty"`
 }

@@ -14,8 +14,8 @@ func Command() *cli.Command {
 		Name:  "adopt",
 		Short: "Migrates a running cluster from LINSTOR, or back to it: inspect, shadow, switch, revert, status.",
 		Local: true,
-		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
-			return env.Controller(ctx, append([]string{"adopt"}, words...))
+		RunVerbatim: func(ctx context.Context, env *cli.Env, words []string) error {
+			return env.RunController(ctx, append([]string{"adopt"}, words...))
 		},
 	}
 }

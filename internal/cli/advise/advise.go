@@ -6,7 +6,7 @@ package advise
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -34,7 +34,7 @@ func Command() *cli.Command {
 					s.Pos("node", "name of the node")
 				},
 				Run: func(ctx context.Context, c *cli.Call) error {
-					return run(ctx, c, func(prog string, s state) []issue {
+					return run(ctx, c, func(prog string, s clusterState) []issue {
 						return maintenanceIssues(prog, s, c.Args.Str("node"))
 					})
 				},
@@ -46,11 +46,11 @@ func adviseArgs(s *args.Spec) {
 	s.Opt("-f,--filter", "only these issues").OneOrMore().Choose(singleReplica, splitBrain, disklessInUse, tooFew,
 		tooMany, noTiebreaker)
 	s.Opt("-r,--resources", "only these resources").OneOrMore()
-	cli.Pastable(s)
+	cli.DeclarePastable(s)
 }
 
-func run(ctx context.Context, c *cli.Call, find func(prog string, s state) []issue) error {
-	s, err := read(ctx, c)
+func run(ctx context.Context, c *cli.Call, find func(prog string, s clusterState) []issue) error {
+	s, err := readState(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -61,18 +61,18 @@ func run(ctx context.Context, c *cli.Call, find func(prog string, s state) []iss
 			list = append(list, i)
 		}
 	}
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		return c.PrintJSON(list)
 	}
 	t := c.Table().Columns("Resource", "Issue", "Possible_fix")
 	for _, i := range list {
-		t.Strings(i.Resource, i.Message, i.Fix)
+		t.TextRow(i.Resource, i.Message, i.Fix)
 	}
 	return t.Render(c.Env.Out)
 }
 
-func read(ctx context.Context, c *cli.Call) (state, error) {
-	var s state
+func readState(ctx context.Context, c *cli.Call) (clusterState, error) {
+	var s clusterState
 	api, err := c.API()
 	if err != nil {
 		return s, err
@@ -92,8 +92,8 @@ func read(ctx context.Context, c *cli.Call) (state, error) {
 	return s, err
 }
 
-// state is the cluster state that the rules evaluate.
-type state struct {
+// clusterState is the state in which the commands look for issues.
+type clusterState struct {
 	definitions []v1.ResourceDefinition
 	groups      []v1.ResourceGroup
 	resources   []v1.ResourceWithVolumes

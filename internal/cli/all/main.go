@@ -24,7 +24,8 @@ import (
 
 // Main runs the client in the real environment and returns its exit code.
 func Main(version string) int {
-	// A closed pipe, as with "| head", must end the process quietly with exit code 1.
+	// If the output pipe is closed, as by "| head", the process must exit with code 1 instead of being killed
+	// by SIGPIPE.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -44,32 +45,32 @@ func environment() cli.Env {
 	tty := term.IsTerminal(int(os.Stdout.Fd()))
 	var out io.Writer = os.Stdout
 	if tty {
-		out = table.Clean(out)
+		out = table.NewSanitizer(out)
 	}
 	return cli.Env{
-		Out:          out,
-		Err:          table.Clean(os.Stderr),
-		In:           os.Stdin,
-		Getenv:       os.Getenv,
-		Environ:      os.Environ(),
-		OutTTY:       tty,
-		InTTY:        term.IsTerminal(int(os.Stdin.Fd())),
-		UTF8:         tty && cli.UTF8Locale(os.Getenv),
-		Width:        width(tty),
-		Now:          time.Now,
-		Sleep:        time.Sleep,
-		Files:        cli.Files{Root: "/"},
-		ReadPassword: readPassword,
-		Edit:         edit,
-		Satellite:    daemon("holdfast-satellite").run,
-		Controller:   daemon("holdfast-controller").run,
-		LookupHost:   net.LookupHost,
+		Out:           out,
+		Err:           table.NewSanitizer(os.Stderr),
+		In:            os.Stdin,
+		Getenv:        os.Getenv,
+		Environ:       os.Environ(),
+		OutTTY:        tty,
+		InTTY:         term.IsTerminal(int(os.Stdin.Fd())),
+		UTF8:          tty && cli.UTF8Locale(os.Getenv),
+		Width:         terminalWidth(tty),
+		Now:           time.Now,
+		Sleep:         time.Sleep,
+		Files:         cli.Files{Root: "/"},
+		ReadPassword:  readPassword,
+		Edit:          edit,
+		RunSatellite:  daemonBinary("holdfast-satellite").run,
+		RunController: daemonBinary("holdfast-controller").run,
+		LookupHost:    net.LookupHost,
 	}
 }
 
 const defaultWidth = 80
 
-func width(tty bool) int {
+func terminalWidth(tty bool) int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
 	}
@@ -118,12 +119,12 @@ func edit(content []byte) ([]byte, error) {
 	return os.ReadFile(name)
 }
 
-// daemon is the name of the satellite or controller binary.
-type daemon string
+// daemonBinary is the name of the satellite or controller binary.
+type daemonBinary string
 
 // path returns the path of the binary. It prefers the directory of the running binary, as in an unpacked
 // archive.
-func (d daemon) path() string {
+func (d daemonBinary) path() string {
 	self, _ := os.Executable() // on error, $PATH is searched
 	for _, name := range []string{filepath.Join(filepath.Dir(self), string(d)), string(d)} {
 		if found, err := exec.LookPath(name); err == nil {
@@ -133,9 +134,9 @@ func (d daemon) path() string {
 	return "/usr/sbin/" + string(d)
 }
 
-func (d daemon) run(ctx context.Context, words []string) error {
+func (d daemonBinary) run(ctx context.Context, words []string) error {
 	cmd := exec.CommandContext(ctx, d.path(), words...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // the daemon reports its own progress
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let the binary report how far it got
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {

@@ -23,10 +23,11 @@ import (
 )
 
 // TestMatchesLinstorClient runs the commands in testdata/recorded/commands.txtar against the responses in
-// answers.txtar. Both files were recorded from LINSTOR 1.33.3 and its client 1.27.0. Each section is named
-// after the exit code and the command. It holds the expected output, or "answer of REQUEST" if the output is
-// that response wrapped in an array. The test compares columns, cells, JSON and exit codes, but not widths,
-// colors or the text around tables. Cases in which that client is wrong were omitted.
+// answers.txtar. Both files were recorded from LINSTOR 1.33.3 and its client 1.27.0. Each section of
+// commands.txtar is named after the exit code and the command. It holds the expected output, or "answer of
+// REQUEST" if the output is the response to REQUEST wrapped in an array. The test compares columns, cells,
+// JSON and exit codes, but not widths, colors or the text around tables. Commands for which the linstor
+// client has a bug were left out.
 func TestMatchesLinstorClient(t *testing.T) {
 	responses := recordedResponses(t)
 	server := httptest.NewServer(responses.handler(t))
@@ -57,7 +58,7 @@ func TestMatchesLinstorClient(t *testing.T) {
 				compareJSON(t, want, out.Bytes())
 				return
 			}
-			if diff := cmp.Diff(cells(string(f.Data)), cells(out.String())); diff != "" {
+			if diff := cmp.Diff(tableRows(string(f.Data)), tableRows(out.String())); diff != "" {
 				t.Errorf("the output differs (-recorded +got):\n%s", diff)
 			}
 		})
@@ -78,16 +79,16 @@ func recordedEnv(t *testing.T, server *httptest.Server, out, stderr io.Writer) c
 	}
 }
 
-// recorded holds the responses from testdata/recorded/answers.txtar, keyed by method and request URI. The
+// responseMap holds the responses from testdata/recorded/answers.txtar, keyed by method and request URI. The
 // name of each section starts with the HTTP status.
-type recorded map[string]txtar.File
+type responseMap map[string]txtar.File
 
-func recordedResponses(t *testing.T) recorded {
+func recordedResponses(t *testing.T) responseMap {
 	responses, err := txtar.ParseFile("testdata/recorded/answers.txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := recorded{}
+	out := responseMap{}
 	for _, f := range responses.Files {
 		_, request, _ := strings.Cut(f.Name, " ")
 		out[request] = f
@@ -95,7 +96,7 @@ func recordedResponses(t *testing.T) recorded {
 	return out
 }
 
-func (a recorded) handler(t *testing.T) http.HandlerFunc {
+func (a responseMap) handler(t *testing.T) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		uri, err := url.PathUnescape(r.RequestURI)
 		f, ok := a[r.Method+" "+uri]
@@ -147,9 +148,9 @@ func propertyKey(v any) string {
 	return key
 }
 
-// cells returns the rows of all tables in out, with spaces and borders normalized. If there is no table, it
+// tableRows returns the rows of all tables in out, with spaces and borders normalized. If there is no table, it
 // returns all lines.
-func cells(out string) []string {
+func tableRows(out string) []string {
 	var rows, lines []string
 	for line := range strings.Lines(strings.TrimRight(out, "\n")) {
 		line = strings.TrimRight(line, " \n")

@@ -44,7 +44,7 @@ func run(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	have, err := read(ctx, api)
+	have, err := readCluster(ctx, api)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func run(ctx context.Context, c *cli.Call) error {
 	if d.err != nil {
 		return d.err
 	}
-	show(c, d)
+	showDifference(c, d)
 	if c.Globals.DryRun {
 		c.Printf("%s\n", c.Paint("DRY RUN: nothing was changed", table.Yellow))
 		return nil
@@ -61,19 +61,20 @@ func run(ctx context.Context, c *cli.Call) error {
 }
 
 func load(in io.Reader, name string) (Cluster, error) {
-	data, err := func() ([]byte, error) {
-		if name == "-" {
-			return io.ReadAll(in)
-		}
-		return os.ReadFile(name)
-	}()
+	var data []byte
+	var err error
+	if name == "-" {
+		data, err = io.ReadAll(in)
+	} else {
+		data, err = os.ReadFile(name)
+	}
 	if err != nil {
 		return Cluster{}, err
 	}
 	return parse(data)
 }
 
-func show(c *cli.Call, d difference) {
+func showDifference(c *cli.Call, d difference) {
 	if len(d.steps) == 0 {
 		c.Printf("The cluster already matches the file.\n")
 	}
@@ -92,7 +93,7 @@ func show(c *cli.Call, d difference) {
 // compares the cluster again.
 func (d *difference) execute(ctx context.Context, c *cli.Call, api *client.Client) error {
 	for i, s := range d.steps {
-		if err := c.Change(s.run(ctx, api)); err != nil {
+		if err := c.ShowChange(s.run(ctx, api)); err != nil {
 			fmt.Fprintf(c.Env.Err, "Failed to %s. %d of %d steps are done; run the same command again to continue.\n",
 				s.summary, i, len(d.steps))
 			return err
@@ -106,18 +107,18 @@ func export(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	current, err := read(ctx, api)
+	current, err := readCluster(ctx, api)
 	if err != nil {
 		return err
 	}
-	known, err := api.Controller.AllPropertiesInfo(ctx)
+	propsInfo, err := api.Controller.AllPropertiesInfo(ctx)
 	if err != nil {
 		return err
 	}
-	if lines := append(omitted(ctx, api, current), current.keepSettable(known)...); len(lines) > 0 {
+	if lines := append(listOmissions(ctx, api, current), current.removeUnsettableProps(propsInfo)...); len(lines) > 0 {
 		fmt.Fprintf(c.Env.Err, "Not exported:\n    %s\n", strings.Join(lines, "\n    "))
 	}
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		return c.PrintJSON(current)
 	}
 	data, err := yaml.Marshal(current)

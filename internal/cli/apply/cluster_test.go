@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/apply"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
@@ -26,7 +26,7 @@ import (
 // runApply runs 'apply' or 'export' against a cluster.
 func runApply(t *testing.T, c *clustertest.Cluster, input string, args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	c.Others = map[string]*cluster.Cluster{"localhost": c.Cluster}
+	c.OtherClusters = map[string]*cluster.Cluster{"localhost": c.Cluster}
 	app := &cli.App{Prog: "holdfast", Commands: []*cli.Command{apply.Command(), apply.ExportCommand()}, Env: cli.Env{
 		Out: &out, Err: &errs, In: strings.NewReader(input), Getenv: func(string) string { return "" },
 		Files: cli.Files{Root: t.TempDir()}, Transport: c}}
@@ -62,7 +62,7 @@ func (g generator) props(extra ...string) map[string]string {
 	return out
 }
 
-func (g generator) numbers(minCount int) (out []*int32) {
+func (g generator) volumeNumbers(minCount int) (out []*int32) {
 	for _, n := range g.Perm(4)[:minCount+g.IntN(3)] {
 		out = append(out, new(int32(n)))
 	}
@@ -71,7 +71,7 @@ func (g generator) numbers(minCount int) (out []*int32) {
 
 func (g generator) flags() []string { return oneOf(g, nil, nil, []string{"GROSS_SIZE"}) }
 
-func (g generator) cluster() {
+func (g generator) populateCluster() {
 	g.c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{
 		OverrideProps: g.props("Autoplacer/Weights/MaxFreeSpace=2", "DrbdOptions/Net/max-buffers=4000")})
 	for _, n := range []string{"n1", "n2", "n3"} {
@@ -84,7 +84,7 @@ func (g generator) cluster() {
 		g.c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: name, Description: oneOf(g, "", "no"),
 			Props: g.props(), PeerSlots: oneOf(g, nil, new(v1.FlexInt(5))),
 			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1 + g.IntN(3)))}})
-		for _, n := range g.numbers(0) {
+		for _, n := range g.volumeNumbers(0) {
 			g.c.Must("POST", "/v1/resource-groups/"+name+"/volume-groups",
 				v1.VolumeGroup{VolumeNumber: n, Flags: g.flags(), Props: g.props()})
 		}
@@ -92,11 +92,11 @@ func (g generator) cluster() {
 	g.c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "daily", FullCron: "0 2 * * *",
 		IncCron: oneOf(g, "", "0 * * * *")})
 	for i := range 4 {
-		g.resource(fmt.Sprintf("res%d", i))
+		g.createResource(fmt.Sprintf("res%d", i))
 	}
 }
 
-func (g generator) resource(name string) {
+func (g generator) createResource(name string) {
 	group := oneOf(g, "g1", "g2")
 	if g.IntN(3) == 0 {
 		g.c.Must("POST", "/v1/resource-groups/"+group+"/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name,
@@ -108,7 +108,7 @@ func (g generator) resource(name string) {
 		LayerData: oneOf(g, nil, []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}})}
 	path := "/v1/resource-definitions/" + name
 	g.c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &d})
-	for _, n := range g.numbers(1) {
+	for _, n := range g.volumeNumbers(1) {
 		g.c.Must("POST", path+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
 			VolumeNumber: n, SizeKiB: 8192 + 4*g.Int64N(4096), Flags: g.flags(), Props: g.props()}})
 	}
@@ -119,10 +119,10 @@ func (g generator) resource(name string) {
 
 // configuration reads the configuration directly from the controller's state, bypassing the code under test.
 func configuration(w *model.World) map[string]any {
-	disks := map[string]int{}
+	diskfulCounts := map[string]int{}
 	for r := range w.Resources.All {
 		if r.Diskless == model.Diskful {
-			disks[r.Definition]++
+			diskfulCounts[r.Definition]++
 		}
 	}
 	// An export contains the effective number of peer slots, which may be inherited.
@@ -135,7 +135,7 @@ func configuration(w *model.World) map[string]any {
 	delete(props, "Cluster/LocalID")
 	return map[string]any{"props": props, "nodes": slices.Collect(w.Nodes.All), "pools": slices.Collect(w.Pools.All),
 		"groups": slices.Collect(w.Groups.All), "schedules": slices.Collect(w.Schedules.All),
-		"definitions": definitions, "disks": disks}
+		"definitions": definitions, "disks": diskfulCounts}
 }
 
 // ignoreAllocatedFields returns options that ignore the fields that each cluster allocates for itself.
@@ -154,7 +154,7 @@ func TestExportThenApplyReproducesCluster(t *testing.T) {
 				from, to := unregisteredCluster(t), unregisteredCluster(t)
 				defer from.Close()
 				defer to.Close()
-				generator{rand.New(rand.NewPCG(seed, 0)), from}.cluster()
+				generator{rand.New(rand.NewPCG(seed, 0)), from}.populateCluster()
 				_, file, omitted := runApply(t, from, "", "export")
 				if strings.Contains(omitted, "property ") || strings.Contains(omitted, "unknown") {
 					t.Errorf("export output:\n%s", omitted)
@@ -179,7 +179,7 @@ func TestApplyResizesVolumeByNumber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := unregisteredCluster(t)
 		defer c.Close()
-		step := func(volumes string, wantOK bool, want map[int]int64) {
+		applyAndCheck := func(volumes string, wantOK bool, want map[int]int64) {
 			t.Helper()
 			file := "resources: [{name: db, definitions_only: true, volumes: [" + volumes + "]}]"
 			code, out, errs := runApply(t, c, file, "apply", "-f", "-")
@@ -193,9 +193,9 @@ func TestApplyResizesVolumeByNumber(t *testing.T) {
 				t.Fatalf("%s: exit code %d, sizes %v: %s%s", volumes, code, got, out, errs)
 			}
 		}
-		step("{volume_number: 1, size: 10M}, {volume_number: 2, size: 20M}", true, map[int]int64{1: 10, 2: 20})
-		step("{size: 10M}, {size: 900M}", false, map[int]int64{1: 10, 2: 20})
-		step("{volume_number: 2, size: 900M}", true, map[int]int64{1: 10, 2: 900})
+		applyAndCheck("{volume_number: 1, size: 10M}, {volume_number: 2, size: 20M}", true, map[int]int64{1: 10, 2: 20})
+		applyAndCheck("{size: 10M}, {size: 900M}", false, map[int]int64{1: 10, 2: 20})
+		applyAndCheck("{volume_number: 2, size: 900M}", true, map[int]int64{1: 10, 2: 900})
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
@@ -28,7 +28,7 @@ type difference struct {
 
 // groupPlan holds the settings of a resource group that affect its resources.
 type groupPlan struct {
-	volumes []Slot
+	volumes []VolumeSettings
 	// hasPlaceCount reports whether the group specifies a replica count.
 	hasPlaceCount bool
 }
@@ -38,29 +38,30 @@ type groupPlan struct {
 func compare(want, have Cluster) difference {
 	d := difference{groups: map[string]groupPlan{}}
 	for _, g := range have.ResourceGroups {
-		d.groups[strings.ToUpper(g.Name)] = groupPlan{slotsOf(g.VolumeGroups), filter(g).PlaceCount != nil}
+		d.groups[strings.ToUpper(g.Name)] = groupPlan{volumeSettingsOf(g.VolumeGroups),
+			selectFilterOf(g).PlaceCount != nil}
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "controller", "", propLines(changed, have.Props), setController(changed))
+		d.addStep("change", "controller", "", propChangeLines(changed, have.Props), setController(changed))
 	}
-	compareLists(&d, "node", want.Nodes, have.Nodes, func(n Node) string { return n.Name }, d.newNode, d.node)
+	compareLists(&d, "node", want.Nodes, have.Nodes, func(n Node) string { return n.Name }, d.addNode, d.compareNode)
 	compareLists(&d, "remote", want.S3Remotes, have.S3Remotes, func(r S3Remote) string {
 		return r.Name
-	}, d.newRemote, d.remote)
+	}, d.addRemote, d.compareRemote)
 	compareLists(&d, "schedule", want.Schedules, have.Schedules, func(s v1.Schedule) string {
 		return s.ScheduleName
-	}, d.newSchedule, d.schedule)
+	}, d.addSchedule, d.compareSchedule)
 	compareLists(&d, "resource group", want.ResourceGroups, have.ResourceGroups, func(g Group) string {
 		return g.Name
-	}, d.newGroup, d.group)
+	}, d.addGroup, d.compareGroup)
 	compareLists(&d, "resource", want.Resources, have.Resources, func(r Resource) string {
 		return r.Name
-	}, d.newResource, d.resource)
+	}, d.addResource, d.compareResource)
 	return d
 }
 
-// compareLists matches objects by name and calls create or change for each desired object. Surplus objects
-// are reported as drift, unless the document omits the list entirely.
+// compareLists matches objects by name and calls create or change for each desired object. Objects that exist
+// only in the cluster are reported as drift, unless the document omits the list entirely.
 func compareLists[T any](
 	d *difference, kind string, want, have []T, name func(T) string, create func(T), change func(want, have T),
 ) {
@@ -82,7 +83,7 @@ func compareLists[T any](
 	}
 }
 
-func (d *difference) add(verb, kind, name string, details []string, do action) {
+func (d *difference) addStep(verb, kind, name string, details []string, do action) {
 	if name != "" {
 		kind += " '" + name + "'"
 	}
@@ -93,80 +94,84 @@ func (d *difference) addDrift(format string, a ...any) {
 	d.drift = append(d.drift, fmt.Sprintf(format, a...))
 }
 
-func (d *difference) newNode(n Node) {
-	d.add("create", "node", n.Name, nil, createNode(n))
+func (d *difference) addNode(n Node) {
+	d.addStep("create", "node", n.Name, nil, createNode(n))
 	for _, p := range n.StoragePools {
-		d.add("create", "storage pool", p.Name+" on "+n.Name, nil, createPool(n.Name, p))
+		d.addStep("create", "storage pool", p.Name+" on "+n.Name, nil, createPool(n.Name, p))
 	}
 }
 
-func (d *difference) node(want, have Node) {
+func (d *difference) compareNode(want, have Node) {
 	if want.Type != "" && !strings.EqualFold(want.Type, have.Type) {
 		d.addDrift("node '%s' has type %s, not %s", have.Name, have.Type, want.Type)
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "node", have.Name, propLines(changed, have.Props), setNode(have.Name, changed))
+		d.addStep("change", "node", have.Name, propChangeLines(changed, have.Props), setNode(have.Name, changed))
 	}
 	for _, i := range want.NetInterfaces {
 		at := slices.IndexFunc(have.NetInterfaces, func(h v1.NetInterface) bool { return cli.SameName(h.Name, i.Name) })
 		switch {
 		case at < 0:
-			d.add("create", "interface", i.Name+" on "+have.Name, nil, createInterface(have.Name, i))
+			d.addStep("create", "interface", i.Name+" on "+have.Name, nil, createInterface(have.Name, i))
 		default:
 			i.UUID = ""
-			if lines := fieldLines(i, have.NetInterfaces[at], "name"); len(lines) > 0 {
-				d.add("change", "interface", i.Name+" on "+have.Name, lines, setInterface(have.Name, i))
+			if lines := fieldChangeLines(i, have.NetInterfaces[at], "name"); len(lines) > 0 {
+				d.addStep("change", "interface", i.Name+" on "+have.Name, lines, setInterface(have.Name, i))
 			}
 		}
 	}
 	compareLists(d, "storage pool of node '"+have.Name+"':", want.StoragePools, have.StoragePools, func(p Pool) string {
 		return p.Name
 	},
-		func(p Pool) { d.add("create", "storage pool", p.Name+" on "+have.Name, nil, createPool(have.Name, p)) },
-		func(w, h Pool) { d.pool(have.Name, w, h) })
+		func(p Pool) {
+			d.addStep("create", "storage pool", p.Name+" on "+have.Name, nil, createPool(have.Name, p))
+		},
+		func(w, h Pool) { d.comparePool(have.Name, w, h) })
 }
 
-func (d *difference) pool(node string, want, have Pool) {
+func (d *difference) comparePool(node string, want, have Pool) {
 	if want.ProviderKind != have.ProviderKind {
 		d.addDrift("storage pool '%s' on node '%s' is of kind %s, not %s",
 			have.Name, node, have.ProviderKind, want.ProviderKind)
 		return
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "storage pool", have.Name+" on "+node, propLines(changed, have.Props),
+		d.addStep("change", "storage pool", have.Name+" on "+node, propChangeLines(changed, have.Props),
 			setPool(node, have.Name, changed))
 	}
 }
 
-func (d *difference) newRemote(r S3Remote) { d.add("create", "remote", r.Name, nil, createRemote(r)) }
+func (d *difference) addRemote(r S3Remote) {
+	d.addStep("create", "remote", r.Name, nil, createRemote(r))
+}
 
-func (d *difference) remote(want, have S3Remote) {
+func (d *difference) compareRemote(want, have S3Remote) {
 	want.Name, want.AccessKeyEnv, want.SecretKeyEnv = have.Name, "", ""
 	if want != have {
-		d.add("change", "remote", have.Name,
+		d.addStep("change", "remote", have.Name,
 			[]string{"endpoint, bucket, region, path style, certificate authority or limits"}, setRemote(want))
 	}
 }
 
-func (d *difference) newSchedule(s v1.Schedule) {
-	d.add("create", "schedule", s.ScheduleName, nil, createSchedule(s))
+func (d *difference) addSchedule(s v1.Schedule) {
+	d.addStep("create", "schedule", s.ScheduleName, nil, createSchedule(s))
 }
 
-func (d *difference) schedule(want, have v1.Schedule) {
-	if lines := fieldLines(want, have, "schedule_name"); len(lines) > 0 {
-		d.add("change", "schedule", have.ScheduleName, lines, setSchedule(have.ScheduleName, want))
+func (d *difference) compareSchedule(want, have v1.Schedule) {
+	if lines := fieldChangeLines(want, have, "schedule_name"); len(lines) > 0 {
+		d.addStep("change", "schedule", have.ScheduleName, lines, setSchedule(have.ScheduleName, want))
 	}
 }
 
-func (d *difference) newGroup(g Group) {
-	d.add("create", "resource group", g.Name, nil, createGroup(g))
-	d.volumeGroups(g, Group{Name: g.Name})
+func (d *difference) addGroup(g Group) {
+	d.addStep("create", "resource group", g.Name, nil, createGroup(g))
+	d.compareVolumeGroups(g, Group{Name: g.Name})
 }
 
-func (d *difference) group(want, have Group) {
-	lines := propLines(changedProps(want.Props, have.Props), have.Props)
+func (d *difference) compareGroup(want, have Group) {
+	lines := propChangeLines(changedProps(want.Props, have.Props), have.Props)
 	if want.SelectFilter != nil {
-		lines = append(lines, fieldLines(*want.SelectFilter, filter(have), "")...)
+		lines = append(lines, fieldChangeLines(*want.SelectFilter, selectFilterOf(have), "")...)
 	}
 	if want.Description != "" && want.Description != have.Description {
 		lines = append(lines, "description: "+want.Description)
@@ -175,35 +180,35 @@ func (d *difference) group(want, have Group) {
 		lines = append(lines, fmt.Sprintf("peer_slots: %d", *want.PeerSlots))
 	}
 	if len(lines) > 0 {
-		d.add("change", "resource group", have.Name, lines, setGroup(have.Name, want))
+		d.addStep("change", "resource group", have.Name, lines, setGroup(have.Name, want))
 	}
-	d.volumeGroups(want, have)
+	d.compareVolumeGroups(want, have)
 }
 
-func (d *difference) volumeGroups(want, have Group) {
-	existing := slotsOf(have.VolumeGroups)
-	slots, err := assignNumbers("resource group '"+have.Name+"'", slotsOf(want.VolumeGroups), existing, nil)
+func (d *difference) compareVolumeGroups(want, have Group) {
+	existing := volumeSettingsOf(have.VolumeGroups)
+	wanted, err := assignNumbers("resource group '"+have.Name+"'", volumeSettingsOf(want.VolumeGroups), existing, nil)
 	d.err = cmp.Or(d.err, err)
-	for _, v := range slots {
-		at := indexOf(existing, *v.Number)
+	for _, v := range wanted {
+		at := indexOfVolume(existing, *v.Number)
 		if at < 0 {
-			d.add("create", "volume group of", have.Name, nil, createVolumeGroup(have.Name, v))
+			d.addStep("create", "volume group of", have.Name, nil, createVolumeGroup(have.Name, v))
 			existing = append(existing, v)
 			continue
 		}
 		subject := fmt.Sprintf("volume group %d of", *v.Number)
 		d.addFlagDrift(subject+" '"+have.Name+"'", v, existing[at])
 		if changed := changedProps(v.Props, existing[at].Props); len(changed) > 0 {
-			lines := propLines(changed, existing[at].Props)
-			d.add("change", subject, have.Name, lines, setVolumeGroup(have.Name, *v.Number, changed))
+			lines := propChangeLines(changed, existing[at].Props)
+			d.addStep("change", subject, have.Name, lines, setVolumeGroup(have.Name, *v.Number, changed))
 		}
 	}
-	slices.SortFunc(existing, func(a, b Slot) int { return cmp.Compare(*a.Number, *b.Number) })
-	places := filter(want).PlaceCount != nil || filter(have).PlaceCount != nil
-	d.groups[strings.ToUpper(have.Name)] = groupPlan{existing, places}
+	slices.SortFunc(existing, func(a, b VolumeSettings) int { return cmp.Compare(*a.Number, *b.Number) })
+	hasPlaceCount := selectFilterOf(want).PlaceCount != nil || selectFilterOf(have).PlaceCount != nil
+	d.groups[strings.ToUpper(have.Name)] = groupPlan{existing, hasPlaceCount}
 }
 
-func filter(g Group) v1.AutoSelectFilter {
+func selectFilterOf(g Group) v1.AutoSelectFilter {
 	if g.SelectFilter == nil {
 		return v1.AutoSelectFilter{}
 	}
@@ -221,7 +226,7 @@ func changedProps(want, have map[string]string) map[string]string {
 	return out
 }
 
-func propLines(changed, have map[string]string) []string {
+func propChangeLines(changed, have map[string]string) []string {
 	var out []string
 	for _, k := range slices.Sorted(maps.Keys(changed)) {
 		old := "unset"
@@ -233,9 +238,10 @@ func propLines(changed, have map[string]string) []string {
 	return out
 }
 
-// fieldLines describes the fields that are set in want and differ in have, except for the field named skip.
-func fieldLines(want, have any, skip string) []string {
-	w, h := fields(want), fields(have)
+// fieldChangeLines describes the fields that are set in want and differ in have, except for the field named
+// skip.
+func fieldChangeLines(want, have any, skip string) []string {
+	w, h := jsonFields(want), jsonFields(have)
 	var out []string
 	for _, k := range slices.Sorted(maps.Keys(w)) {
 		if k != skip && !reflect.DeepEqual(w[k], h[k]) {
@@ -245,7 +251,7 @@ func fieldLines(want, have any, skip string) []string {
 	return out
 }
 
-func fields(v any) map[string]any {
+func jsonFields(v any) map[string]any {
 	out := map[string]any{}
 	if data, err := json.Marshal(v); err == nil {
 		_ = json.Unmarshal(data, &out) // data was just marshaled from an object

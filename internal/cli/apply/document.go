@@ -15,7 +15,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
@@ -78,11 +78,11 @@ type Group struct {
 
 // VolumeGroup is the template for the volumes with one volume number.
 type VolumeGroup struct {
-	Slot
+	VolumeSettings
 }
 
-// Slot holds the fields that volumes and volume groups share.
-type Slot struct {
+// VolumeSettings holds the fields that volumes and volume groups share.
+type VolumeSettings struct {
 	// Number may be omitted from all entries of a list, which are then numbered in order.
 	Number *int32            `json:"volume_number,omitempty"`
 	Flags  []string          `json:"flags,omitempty"`
@@ -104,7 +104,7 @@ type Resource struct {
 
 // Volume is a volume definition.
 type Volume struct {
-	Slot
+	VolumeSettings
 	Size Size `json:"size"`
 }
 
@@ -134,8 +134,8 @@ func (s Size) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fmt.Sprintf("%d%s", n, []string{"KiB", "MiB", "GiB", "TiB"}[unit]))
 }
 
-// secondDocument matches content on both sides of a YAML document separator. The YAML parser would silently
-// ignore the second document.
+// secondDocument matches a file that has content both before and after a YAML document separator. The YAML
+// parser would silently ignore the second document.
 var secondDocument = regexp.MustCompile(`(?ms)^ *[\w{"'].*^(---|\.\.\.)( +|\s.*^ *|\s)[\w{"']`)
 
 // parse parses a document and rejects unknown fields.
@@ -179,11 +179,11 @@ func (c *Cluster) check() error {
 	}
 	for _, g := range c.ResourceGroups {
 		checkName("resource group", g.Name)
-		err = cmp.Or(err, checkSlots("resource group '"+g.Name+"'", slotsOf(g.VolumeGroups), flagGross))
+		err = cmp.Or(err, checkVolumes("resource group '"+g.Name+"'", volumeSettingsOf(g.VolumeGroups), flagGross))
 	}
 	for _, r := range c.Resources {
 		checkName("resource", r.Name)
-		err = cmp.Or(err, checkSlots("resource '"+r.Name+"'", slotsOf(r.Volumes), flagGross, flagEncrypted))
+		err = cmp.Or(err, checkVolumes("resource '"+r.Name+"'", volumeSettingsOf(r.Volumes), flagGross, flagEncrypted))
 	}
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
@@ -14,8 +14,8 @@ import (
 // defaultDisklessPool is created with every node.
 const defaultDisklessPool = "DfltDisklessStorPool"
 
-// read returns the current configuration of the cluster.
-func read(ctx context.Context, api *client.Client) (Cluster, error) {
+// readCluster returns the current configuration of the cluster.
+func readCluster(ctx context.Context, api *client.Client) (Cluster, error) {
 	var c Cluster
 	var err error
 	if c.Props, err = api.Controller.Properties(ctx); err != nil {
@@ -96,7 +96,8 @@ func readGroups(ctx context.Context, api *client.Client, c *Cluster) error {
 		out := Group{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter, Props: g.Props,
 			PeerSlots: g.PeerSlots}
 		for _, v := range volumes {
-			out.VolumeGroups = append(out.VolumeGroups, VolumeGroup{slotOf(v.VolumeNumber, v.Flags, v.Props)})
+			out.VolumeGroups = append(out.VolumeGroups,
+				VolumeGroup{newVolumeSettings(v.VolumeNumber, v.Flags, v.Props)})
 		}
 		c.ResourceGroups = append(c.ResourceGroups, out)
 	}
@@ -128,17 +129,17 @@ func resourceOf(d v1.ResourceDefinition) Resource {
 	out := Resource{Name: d.Name, ExternalName: d.ExternalName, ResourceGroup: d.ResourceGroupName, Props: d.Props}
 	for _, l := range d.LayerData {
 		out.LayerStack = append(out.LayerStack, string(l.Type))
-		if slots, ok := fields(l.Data)["peer_slots"].(float64); ok {
+		if slots, ok := jsonFields(l.Data)["peer_slots"].(float64); ok {
 			out.PeerSlots = new(v1.FlexInt(slots))
 		}
 	}
 	for _, v := range d.VolumeDefinitions {
-		out.Volumes = append(out.Volumes, Volume{slotOf(v.VolumeNumber, v.Flags, v.Props), Size(v.SizeKiB)})
+		out.Volumes = append(out.Volumes, Volume{newVolumeSettings(v.VolumeNumber, v.Flags, v.Props), Size(v.SizeKiB)})
 	}
 	slices.SortFunc(out.Volumes, func(a, b Volume) int { return cmp.Compare(*a.Number, *b.Number) })
 	return out
 }
 
-func slotOf(number *int32, flags []string, props map[string]string) Slot {
-	return Slot{Number: cmp.Or(number, new(int32)), Flags: settableFlags(flags), Props: props}
+func newVolumeSettings(number *int32, flags []string, props map[string]string) VolumeSettings {
+	return VolumeSettings{Number: cmp.Or(number, new(int32)), Flags: settableFlags(flags), Props: props}
 }

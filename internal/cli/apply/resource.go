@@ -14,28 +14,28 @@ func (d *difference) groupOf(r Resource) groupPlan {
 	return d.groups[strings.ToUpper(cmp.Or(r.ResourceGroup, defaultGroup))]
 }
 
-// newResource spawns a resource in one step if that produces exactly the desired volumes. Otherwise it
-// creates the definition first, so that volume numbers, flags and properties are set before the replicas are
-// placed.
-func (d *difference) newResource(r Resource) {
-	if !d.spawnable(r) {
-		d.add("create", "resource", r.Name, nil, createDefinition(r))
-		d.volumes(r, Resource{Name: r.Name, ResourceGroup: r.ResourceGroup, DefinitionsOnly: true})
+// addResource plans a new resource. It is spawned in one step if that produces exactly the desired volumes.
+// Otherwise its definition is created first, so that volume numbers, flags and properties are set before the
+// replicas are placed.
+func (d *difference) addResource(r Resource) {
+	if !d.canSpawn(r) {
+		d.addStep("create", "resource", r.Name, nil, createDefinition(r))
+		d.compareVolumes(r, Resource{Name: r.Name, ResourceGroup: r.ResourceGroup, DefinitionsOnly: true})
 		return
 	}
 	var sizes []string
 	for _, v := range r.Volumes {
 		sizes = append(sizes, cli.FormatSize(int64(v.Size)))
 	}
-	d.add("create", "resource", r.Name, []string{"volumes: " + strings.Join(sizes, ", ")}, createResource(r))
+	d.addStep("create", "resource", r.Name, []string{"volumes: " + strings.Join(sizes, ", ")}, createResource(r))
 }
 
-func (d *difference) spawnable(r Resource) bool {
+func (d *difference) canSpawn(r Resource) bool {
 	if r.DefinitionsOnly {
 		return false
 	}
-	spawned := defaultSlots(len(r.Volumes), d.groupOf(r).volumes)
-	return slices.EqualFunc(r.Volumes, spawned, func(v Volume, s Slot) bool {
+	spawned := defaultVolumes(len(r.Volumes), d.groupOf(r).volumes)
+	return slices.EqualFunc(r.Volumes, spawned, func(v Volume, s VolumeSettings) bool {
 		if v.Number == nil {
 			return len(v.Props)+len(v.Flags) == 0
 		}
@@ -43,7 +43,7 @@ func (d *difference) spawnable(r Resource) bool {
 	})
 }
 
-func (d *difference) resource(want, have Resource) {
+func (d *difference) compareResource(want, have Resource) {
 	if want.ResourceGroup != "" && !cli.SameName(want.ResourceGroup, have.ResourceGroup) {
 		d.addDrift("resource '%s' is in the resource group '%s', not in '%s'",
 			have.Name, have.ResourceGroup, want.ResourceGroup)
@@ -61,50 +61,55 @@ func (d *difference) resource(want, have Resource) {
 		d.addDrift("resource '%s' has replicas", have.Name)
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "resource", have.Name, propLines(changed, have.Props), setResource(have.Name, changed))
+		d.addStep("change", "resource", have.Name, propChangeLines(changed, have.Props),
+			setResource(have.Name, changed))
 	}
-	d.volumes(want, have)
+	d.compareVolumes(want, have)
 }
 
-// volumes matches volumes by number, and places a resource that has no replicas yet.
-func (d *difference) volumes(want, have Resource) {
-	existing, group := slotsOf(have.Volumes), d.groupOf(have)
-	slots, err := assignNumbers("resource '"+have.Name+"'", slotsOf(want.Volumes), existing, group.volumes)
+// compareVolumes matches volumes by number. It also adds a step that places the resource if it has no
+// replicas yet.
+func (d *difference) compareVolumes(want, have Resource) {
+	existing, group := volumeSettingsOf(have.Volumes), d.groupOf(have)
+	wanted, err := assignNumbers("resource '"+have.Name+"'", volumeSettingsOf(want.Volumes), existing, group.volumes)
 	d.err = cmp.Or(d.err, err)
-	for i, s := range slots {
+	for i, s := range wanted {
 		v := Volume{s, want.Volumes[i].Size}
-		if at := indexOf(existing, *s.Number); at >= 0 {
-			d.volume(have.Name, v, have.Volumes[at])
+		if at := indexOfVolume(existing, *s.Number); at >= 0 {
+			d.compareVolume(have.Name, v, have.Volumes[at])
 			continue
 		}
 		size := []string{"size: " + cli.FormatSize(int64(v.Size))}
-		d.add("create", "volume", volumeName(have.Name, s), size, createVolume(have.Name, v))
+		d.addStep("create", "volume", volumeName(have.Name, s), size, createVolume(have.Name, v))
 	}
 	for _, s := range existing {
-		if want.Volumes != nil && indexOf(slots, *s.Number) < 0 {
+		if want.Volumes != nil && indexOfVolume(wanted, *s.Number) < 0 {
 			d.addDrift("volume '%s' is not in the file", volumeName(have.Name, s))
 		}
 	}
 	unplaced := have.DefinitionsOnly && !want.DefinitionsOnly
-	if unplaced && group.hasPlaceCount && len(slots) > 0 {
-		d.add("place", "resource", have.Name, nil, placeResource(have.Name))
+	if unplaced && group.hasPlaceCount && len(wanted) > 0 {
+		d.addStep("place", "resource", have.Name, nil, placeResource(have.Name))
 	}
 }
 
-func (d *difference) volume(resource string, want, have Volume) {
-	name := volumeName(resource, have.Slot)
-	d.addFlagDrift("volume '"+name+"'", want.Slot, have.Slot)
+func (d *difference) compareVolume(resource string, want, have Volume) {
+	name := volumeName(resource, have.VolumeSettings)
+	d.addFlagDrift("volume '"+name+"'", want.VolumeSettings, have.VolumeSettings)
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "volume", name, propLines(changed, have.Props), setVolume(resource, *have.Number, changed))
+		d.addStep("change", "volume", name, propChangeLines(changed, have.Props),
+			setVolume(resource, *have.Number, changed))
 	}
 	from, to := cli.FormatSize(int64(have.Size)), cli.FormatSize(int64(want.Size))
 	switch {
 	case want.Size > have.Size:
-		d.add("grow", "volume", name, []string{"size: " + from + " -> " + to},
+		d.addStep("grow", "volume", name, []string{"size: " + from + " -> " + to},
 			growVolume(resource, *have.Number, want.Size))
 	case want.Size < have.Size:
 		d.addDrift("volume '%s' is %s, larger than the %s in the file; volumes are never shrunk", name, from, to)
 	}
 }
 
-func volumeName(resource string, s Slot) string { return fmt.Sprintf("%s/%d", resource, *s.Number) }
+func volumeName(resource string, s VolumeSettings) string {
+	return fmt.Sprintf("%s/%d", resource, *s.Number)
+}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // isDerived reports whether every cluster computes the property automatically, so that omitting it loses
@@ -25,11 +25,12 @@ func inNamespace(key string, namespaces ...string) bool {
 	return slices.ContainsFunc(namespaces, func(n string) bool { return strings.HasPrefix(key, n) })
 }
 
-// keepSettable removes the properties that users cannot set, because applying the file would fail on them. It
-// returns the removed properties that another cluster would not derive automatically.
-func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitted []string) {
+// removeUnsettableProps removes the properties that users cannot set, because applying the file would fail on
+// them. propsInfo lists the settable properties for each kind of object. The result describes the removed
+// properties, except for those that every cluster derives automatically.
+func (c *Cluster) removeUnsettableProps(propsInfo map[string]map[string]v1.PropsInfo) (omitted []string) {
 	settable := map[string]bool{}
-	for _, class := range known {
+	for _, class := range propsInfo {
 		for k := range class {
 			settable[k] = true
 		}
@@ -55,17 +56,18 @@ func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitte
 	for _, g := range c.ResourceGroups {
 		clean("resource group "+g.Name, g.Props)
 		for _, v := range g.VolumeGroups {
-			clean("volume group "+volumeName(g.Name, v.Slot), v.Props)
+			clean("volume group "+volumeName(g.Name, v.VolumeSettings), v.Props)
 		}
 	}
 	for _, r := range c.Resources {
-		// Exporting a quorum that the controller chose would turn it into a fixed user setting.
+		// The quorum property is exported only if a user set it. If the controller chose the value, applying
+		// the file would turn it into a user setting, which the controller no longer adjusts.
 		if !strings.EqualFold(r.Props["Internal/Drbd/QuorumSetBy"], "user") {
 			delete(r.Props, "DrbdOptions/Resource/quorum")
 		}
 		clean("resource "+r.Name, r.Props)
 		for _, v := range r.Volumes {
-			clean("volume "+volumeName(r.Name, v.Slot), v.Props)
+			clean("volume "+volumeName(r.Name, v.VolumeSettings), v.Props)
 		}
 	}
 	return omitted

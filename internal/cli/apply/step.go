@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -74,7 +74,7 @@ func setPool(node, name string, props map[string]string) action {
 	}
 }
 
-func (r S3Remote) api() v1.S3Remote {
+func (r S3Remote) toAPI() v1.S3Remote {
 	return v1.S3Remote{
 		RemoteName:    r.Name,
 		Endpoint:      r.Endpoint,
@@ -88,7 +88,7 @@ func (r S3Remote) api() v1.S3Remote {
 
 func createRemote(r S3Remote) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		out := r.api()
+		out := r.toAPI()
 		out.AccessKey, out.SecretKey = os.Getenv(r.AccessKeyEnv), os.Getenv(r.SecretKeyEnv)
 		if out.AccessKey == "" || out.SecretKey == "" {
 			return nil, fmt.Errorf("remote '%s' has no keys; name the environment variables that hold them in "+
@@ -100,7 +100,7 @@ func createRemote(r S3Remote) action {
 
 func setRemote(r S3Remote) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.Remotes.ModifyS3(ctx, r.Name, r.api())
+		return api.Remotes.ModifyS3(ctx, r.Name, r.toAPI())
 	}
 }
 
@@ -141,7 +141,7 @@ func setGroup(name string, g Group) action {
 	}
 }
 
-func createVolumeGroup(group string, v Slot) action {
+func createVolumeGroup(group string, v VolumeSettings) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
 		return api.ResourceGroups.CreateVolumeGroup(ctx, group,
 			v1.VolumeGroup{VolumeNumber: v.Number, Flags: v.Flags, Props: v.Props})

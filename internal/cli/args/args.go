@@ -1,10 +1,10 @@
 // Package args parses command lines like Python's argparse, which existing scripts rely on. It supports
-// options with several values (-n a b c), options with an optional value, positional lists before a final
-// positional (resource create n1 n2 RES), abbreviated long options, --opt=value, -pX and --. The package
-// exists because libraries such as cobra and pflag do not support options with several values.
+// options with several values ("-n a b c"), options with an optional value, a list of positionals before a
+// final positional ("resource create n1 n2 RES"), abbreviated long options, "--opt=value", "-pX" and "--".
+// The package exists because libraries such as cobra and pflag do not support options with several values.
 //
-// Unlike argparse, it allows positionals before, between and after options, and it looks up an option that
-// the command does not know among the global options.
+// Unlike argparse, it allows positionals before, between and after options. If a command does not know an
+// option, it is looked up among the global options.
 //
 // Invariant: parsing depends only on the declarations. The package performs no I/O.
 package args
@@ -113,7 +113,7 @@ func (a *Arg) check(v string) (string, error) {
 			}
 		}
 		if a.isInt && isInt(v) {
-			return v, a.inRange(v)
+			return v, a.checkRange(v)
 		}
 		return "", fmt.Errorf("argument %s: invalid choice: '%s' (choose from %s)", a.Label(), v, quoteAll(a.Choices))
 	}
@@ -121,7 +121,7 @@ func (a *Arg) check(v string) (string, error) {
 		if !isInt(v) {
 			return "", fmt.Errorf("argument %s: invalid int value: '%s'", a.Label(), v)
 		}
-		return v, a.inRange(v)
+		return v, a.checkRange(v)
 	}
 	return v, nil
 }
@@ -131,7 +131,7 @@ func isInt(v string) bool {
 	return err == nil
 }
 
-func (a *Arg) inRange(v string) error {
+func (a *Arg) checkRange(v string) error {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil {
 		return fmt.Errorf("argument %s: invalid int value: '%s'", a.Label(), v)

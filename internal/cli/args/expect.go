@@ -48,7 +48,7 @@ func (s *Spec) Expect(words []string) Expected {
 	return out
 }
 
-// positionalsAt returns the positionals to which the positional word at index can belong.
+// positionalsAt returns the declared positionals that could receive the positional word with this index.
 func (s *Spec) positionalsAt(index int) (out []*Arg) {
 	first, last := 0, 0
 	for _, a := range s.positionals() {

@@ -10,29 +10,29 @@ import (
 const HelpDest = "help"
 
 type parser struct {
-	spec      *Spec
-	values    *Values
-	globals   *Values
-	words     []string
-	positions []string
-	rest      []string
-	unknown   []string
-	seen      map[string]*Arg // the first option given of each exclusive group
-	tail      tail
+	spec            *Spec
+	values          *Values
+	globals         *Values
+	words           []string
+	positionalWords []string
+	rest            []string
+	unknown         []string
+	firstInGroup    map[string]*Arg // the first option given of each exclusive group
+	trailing        trailingOption
 }
 
-// tail is an option that consumed all words to the end of the line. If positionals are missing, its last
-// values were meant for them.
-type tail struct {
+// trailingOption is an option that consumed all words to the end of the line. If positionals are missing, the
+// option's last values were meant for them.
+type trailingOption struct {
 	arg    *Arg
 	into   *Values
 	values []string
 }
 
 // Parse parses a command line. It stores global options in globals, which may be nil if the spec has none.
-// With StopEarly, it also returns the words from the first positional onward.
+// With StopAtPositional, it also returns the words from the first positional onward.
 func (s *Spec) Parse(words []string, globals *Values) (*Values, []string, error) {
-	p := &parser{spec: s, values: NewValues(), globals: globals, words: words, seen: map[string]*Arg{}}
+	p := &parser{spec: s, values: NewValues(), globals: globals, words: words, firstInGroup: map[string]*Arg{}}
 	if err := p.run(); err != nil {
 		return nil, nil, &Error{Prog: s.Prog, Usage: s.Usage(0), Msg: err.Error()}
 	}
@@ -43,16 +43,16 @@ func (p *parser) run() error {
 	for len(p.words) > 0 {
 		w := p.words[0]
 		if w == "--" {
-			p.positions = append(p.positions, p.words[1:]...)
+			p.positionalWords = append(p.positionalWords, p.words[1:]...)
 			p.words = nil
 			break
 		}
 		if !p.isOption(w) {
-			if p.spec.StopEarly {
+			if p.spec.StopAtPositional {
 				p.rest = p.words
 				break
 			}
-			p.positions = append(p.positions, w)
+			p.positionalWords = append(p.positionalWords, w)
 			p.words = p.words[1:]
 			continue
 		}
@@ -61,11 +61,11 @@ func (p *parser) run() error {
 			p.values.Set(HelpDest)
 			return nil
 		}
-		if err := p.option(w); err != nil {
+		if err := p.parseOption(w); err != nil {
 			return err
 		}
 	}
-	if err := p.assign(); err != nil {
+	if err := p.assignPositionals(); err != nil {
 		return err
 	}
 	if len(p.unknown) > 0 {
@@ -95,27 +95,27 @@ func (p *parser) find(w string) (a *Arg, value *string, into *Values, err error)
 	if has {
 		value = &attached
 	}
-	if a := p.spec.exact(w); a != nil {
+	if a := p.spec.findExact(w); a != nil {
 		return a, nil, p.values, nil
 	}
-	if a := p.spec.exact(name); a != nil {
+	if a := p.spec.findExact(name); a != nil {
 		return a, value, p.values, nil
 	}
 	if g := p.spec.Global; g != nil {
-		if a := g.exact(name); a != nil {
+		if a := g.findExact(name); a != nil {
 			return a, value, p.globals, nil
 		}
 	}
 	if strings.HasPrefix(w, "--") {
-		return p.abbreviation(name, value)
+		return p.findAbbreviated(name, value)
 	}
 	// Handle -pX and -abc.
-	if a := p.spec.exact(w[:2]); a != nil {
+	if a := p.spec.findExact(w[:2]); a != nil {
 		v := w[2:]
 		return a, &v, p.values, nil
 	}
 	if g := p.spec.Global; g != nil {
-		if a := g.exact(w[:2]); a != nil {
+		if a := g.findExact(w[:2]); a != nil {
 			v := w[2:]
 			return a, &v, p.globals, nil
 		}
@@ -123,16 +123,16 @@ func (p *parser) find(w string) (a *Arg, value *string, into *Values, err error)
 	return nil, nil, nil, nil
 }
 
-func (p *parser) abbreviation(name string, value *string) (*Arg, *string, *Values, error) {
+func (p *parser) findAbbreviated(name string, value *string) (*Arg, *string, *Values, error) {
 	if len(name) > 2 && strings.HasPrefix("--help", name) {
-		if m, _ := p.spec.abbreviated(name); len(m) == 0 {
+		if m, _ := p.spec.matchAbbreviation(name); len(m) == 0 {
 			return &Arg{Names: []string{"--help"}, Dest: HelpDest, Arity: Flag}, nil, p.values, nil
 		}
 	}
-	found, spellings := p.spec.abbreviated(name)
+	found, spellings := p.spec.matchAbbreviation(name)
 	into := p.values
 	if len(found) == 0 && p.spec.Global != nil {
-		found, spellings = p.spec.Global.abbreviated(name)
+		found, spellings = p.spec.Global.matchAbbreviation(name)
 		into = p.globals
 	}
 	switch len(found) {
@@ -145,49 +145,49 @@ func (p *parser) abbreviation(name string, value *string) (*Arg, *string, *Value
 	}
 }
 
-// option consumes one option and its values.
-func (p *parser) option(w string) error {
+// parseOption consumes one option and its values.
+func (p *parser) parseOption(w string) error {
 	a, attached, into, err := p.find(w)
 	if err != nil {
 		return err
 	}
 	if a == nil {
 		p.unknown = append(p.unknown, w)
-		// As in argparse, the values of an unknown option are left to the positionals. Surplus words are
-		// reported together with the option, which makes the error more useful.
+		// As in argparse, the words after an unknown option are treated as positionals. Those that no
+		// positional takes are reported together with the option, which makes the error more useful.
 		return nil
 	}
 	if a.group != "" {
-		if first := p.seen[a.group]; first != nil && first != a {
+		if first := p.firstInGroup[a.group]; first != nil && first != a {
 			return fmt.Errorf("argument %s: not allowed with argument %s", a.Label(), first.Label())
 		}
-		p.seen[a.group] = a
+		p.firstInGroup[a.group] = a
 	}
 	if a.Arity == Flag {
-		return p.flag(a, w, attached, into)
+		return p.parseFlag(a, w, attached, into)
 	}
 	values, err := p.optionValues(a, attached)
 	if err != nil {
 		return err
 	}
 	if maxValues(a) > 1 && attached == nil && len(p.words) == 0 {
-		p.tail = tail{a, into, values}
+		p.trailing = trailingOption{a, into, values}
 	}
 	return store(a, values, into)
 }
 
-// reclaimTail moves the last values of the final option to the missing positionals, provided that the option
-// keeps at least one value.
-func (p *parser) reclaimTail(missing int) error {
-	keep := len(p.tail.values) - missing
+// reclaimTrailingValues moves the last values of the trailing option to the missing positionals, provided
+// that the option keeps at least one value.
+func (p *parser) reclaimTrailingValues(missing int) error {
+	keep := len(p.trailing.values) - missing
 	if missing <= 0 || keep < 1 {
 		return nil
 	}
-	p.positions = append(p.positions, p.tail.values[keep:]...)
-	return store(p.tail.arg, p.tail.values[:keep], p.tail.into)
+	p.positionalWords = append(p.positionalWords, p.trailing.values[keep:]...)
+	return store(p.trailing.arg, p.trailing.values[:keep], p.trailing.into)
 }
 
-func (p *parser) flag(a *Arg, w string, attached *string, into *Values) error {
+func (p *parser) parseFlag(a *Arg, w string, attached *string, into *Values) error {
 	into.Set(a.Dest)
 	if attached == nil {
 		return nil
@@ -196,7 +196,7 @@ func (p *parser) flag(a *Arg, w string, attached *string, into *Values) error {
 		return fmt.Errorf("argument %s: ignored explicit argument '%s'", a.Label(), *attached)
 	}
 	// In -ab, the remaining letters are more short options.
-	return p.option("-" + *attached)
+	return p.parseOption("-" + *attached)
 }
 
 func (p *parser) optionValues(a *Arg, attached *string) ([]string, error) {
@@ -244,19 +244,19 @@ func store(a *Arg, values []string, into *Values) error {
 	return nil
 }
 
-// assign distributes the positional words. Each positional takes as many words as it can while leaving enough
-// for the positionals after it.
-func (p *parser) assign() error {
+// assignPositionals distributes the positional words. Each positional takes as many words as it can while
+// leaving enough for the positionals after it.
+func (p *parser) assignPositionals() error {
 	declared := p.spec.positionals()
 	var missing []string
 	need := 0
 	for _, a := range declared {
 		need += minValues(a)
 	}
-	if err := p.reclaimTail(need - len(p.positions)); err != nil {
+	if err := p.reclaimTrailingValues(need - len(p.positionalWords)); err != nil {
 		return err
 	}
-	words := p.positions
+	words := p.positionalWords
 	for i, a := range declared {
 		need -= minValues(a)
 		n := min(maxValues(a), max(len(words)-need, 0))

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// sample returns a spec with one argument of each kind.
-func sample() *args.Spec {
+// sampleSpec returns a spec with one argument of each kind.
+func sampleSpec() *args.Spec {
 	g := &args.Spec{Prog: "prog"}
 	g.Flag("-m,--machine", "")
 	g.Opt("--controllers", "")
@@ -120,11 +120,11 @@ func TestParse(t *testing.T) {
 		{name: "exclusive", line: "res --a-one -b", err: "argument --b-two/-b: not allowed with argument --a-one"},
 		{name: "unknown", line: "res --what", err: "unrecognized arguments: --what"},
 		{name: "flag with value", line: "res --full=x", err: "argument --full/-f: ignored explicit argument 'x'"},
-		{name: "list swallows the object", line: "-s res", err: "too few arguments, missing: resource"},
+		{name: "list option consumes the only positional", line: "-s res", err: "too few arguments, missing: resource"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			v, _, err := sample().Parse(strings.Fields(tt.line), args.NewValues())
+			v, _, err := sampleSpec().Parse(strings.Fields(tt.line), args.NewValues())
 			if tt.err != "" {
 				if err == nil || !strings.HasSuffix(err.Error(), tt.err) {
 					t.Fatalf("error %v, want %q", err, tt.err)
@@ -135,7 +135,7 @@ func TestParse(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := map[string][]string{}
-			for _, a := range sample().Args() {
+			for _, a := range sampleSpec().Args() {
 				if v.Given(a.Dest) {
 					got[a.Dest] = v.List(a.Dest)
 				}
@@ -149,7 +149,7 @@ func TestParse(t *testing.T) {
 
 func TestGlobalOptionsAnywhere(t *testing.T) {
 	globals := args.NewValues()
-	if _, _, err := sample().Parse([]string{"res", "-m", "--controllers", "x"}, globals); err != nil {
+	if _, _, err := sampleSpec().Parse([]string{"res", "-m", "--controllers", "x"}, globals); err != nil {
 		t.Fatal(err)
 	}
 	if !globals.Bool("machine") || globals.Str("controllers") != "x" {
@@ -167,8 +167,8 @@ func TestAmbiguousAbbreviation(t *testing.T) {
 	}
 }
 
-func TestStopEarly(t *testing.T) {
-	s := &args.Spec{Prog: "p", StopEarly: true}
+func TestStopAtPositional(t *testing.T) {
+	s := &args.Spec{Prog: "p", StopAtPositional: true}
 	s.Opt("-t,--timeout", "")
 	v, rest, err := s.Parse([]string{"-t", "5", "node", "list", "-t"}, nil)
 	if err != nil {
@@ -210,11 +210,11 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		words := strings.Split(line, " ")
-		v, _, err := sample().Parse(words, args.NewValues())
+		v, _, err := sampleSpec().Parse(words, args.NewValues())
 		if err != nil {
 			return
 		}
-		for _, a := range sample().Args() {
+		for _, a := range sampleSpec().Args() {
 			for _, value := range v.List(a.Dest) {
 				if len(a.Choices) == 0 && !strings.Contains(line, value) {
 					t.Errorf("parsing %q set %s to %q", line, a.Dest, value)

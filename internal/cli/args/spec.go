@@ -15,8 +15,8 @@ type Spec struct {
 	// Global declares the options that every command accepts. Their values are stored in the globals argument
 	// of Parse.
 	Global *Spec
-	// StopEarly ends parsing at the first positional. Parse returns the remaining words.
-	StopEarly bool
+	// StopAtPositional ends parsing at the first positional. Parse returns the remaining words.
+	StopAtPositional bool
 
 	args []*Arg
 }
@@ -77,8 +77,8 @@ func (s *Spec) options() []*Arg {
 	return out
 }
 
-// exact returns the option with exactly this name, or nil.
-func (s *Spec) exact(name string) *Arg {
+// findExact returns the option with exactly this name, or nil.
+func (s *Spec) findExact(name string) *Arg {
 	for _, a := range s.args {
 		if slices.Contains(a.Names, name) {
 			return a
@@ -87,8 +87,8 @@ func (s *Spec) exact(name string) *Arg {
 	return nil
 }
 
-// abbreviated returns the options that an abbreviated long option matches.
-func (s *Spec) abbreviated(name string) (matches []*Arg, spellings []string) {
+// matchAbbreviation returns the options that an abbreviated long option matches.
+func (s *Spec) matchAbbreviation(name string) (matches []*Arg, spellings []string) {
 	for _, a := range s.args {
 		for _, n := range a.Names {
 			if strings.HasPrefix(n, "--") && strings.HasPrefix(n, name) {

@@ -4,7 +4,7 @@ package backup
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/snapshot"
@@ -28,7 +28,7 @@ func create() *cli.Command {
 			s.Flag("-f,--full", "create a full backup instead of an incremental backup")
 			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
 			s.Opt("-s,--snapshot,--source-snapshot",
-				"snapshot to send: an existing snapshot is used, otherwise it is created")
+				"snapshot to send; it is created if it does not exist")
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "resource to back up")
 		},
@@ -43,7 +43,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Create(ctx, c.Args.Str("remote"), b, c.Opts()...))
+			return c.ShowChange(api.Backups.Create(ctx, c.Args.Str("remote"), b, c.Opts()...))
 		},
 	}
 }
@@ -61,8 +61,8 @@ func targetArgs(s *args.Spec) {
 	s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 	s.Flag("--download-only", "download the data without creating a resource").Exclusive("mode")
 	s.Flag("--force-restore", "restore even if the resource exists").Exclusive("mode")
-	s.Opt("--target-resource-group", "resource group of the target")
-	s.Flag("--force-move-resource-group,--force-mv-rg", "has no effect; an existing target stays in its group")
+	s.Opt("--target-resource-group", "resource group of the target resource")
+	s.Flag("--force-move-resource-group,--force-mv-rg", "has no effect; an existing target resource stays in its group")
 }
 
 func restore() *cli.Command {
@@ -80,7 +80,7 @@ func restore() *cli.Command {
 			s.Pos("target_resource", "name of the new resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -95,7 +95,7 @@ func restore() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
+			return c.ShowChange(api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
 				SrcRscName:    c.Args.Str("resource"),
 				SrcSnapName:   c.Args.Str("snapshot"),
 				LastBackup:    c.Args.Str("id"),
@@ -122,13 +122,13 @@ func ship() *cli.Command {
 			s.Opt("--target-storage-pool", "storage pool to send to")
 			targetArgs(s)
 			s.Flag("--force-full,--full", "send all data, not only the changes")
-			s.Opt("--source-snapshot", "snapshot to send: an existing snapshot is used, otherwise it is created")
+			s.Opt("--source-snapshot", "snapshot to send; it is created if it does not exist")
 			s.Pos("remote", "name of the remote")
 			s.Pos("source_resource", "resource to send")
 			s.Pos("target_resource", "name of the resource in the target cluster")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -136,7 +136,7 @@ func ship() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
+			return c.ShowChange(api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
 				SrcNodeName:      c.Args.Str("source-node"),
 				SrcRscName:       c.Args.Str("source_resource"),
 				DstRscName:       c.Args.Str("target_resource"),
@@ -170,7 +170,7 @@ func abort() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Abort(ctx, c.Args.Str("remote"), v1.BackupAbort{
+			return c.ShowChange(api.Backups.Abort(ctx, c.Args.Str("remote"), v1.BackupAbort{
 				RscName:  c.Args.Str("resource"),
 				Restore:  c.Args.Bool("restore"),
 				Create:   c.Args.Bool("create"),
@@ -196,7 +196,7 @@ func verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{
+			return c.ShowChange(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{
 				RscName:    c.Args.Str("resource"),
 				LastBackup: c.Args.Str("id"),
 				NodeName:   c.Args.Str("node"),
@@ -223,8 +223,9 @@ func schedule() *cli.Command {
 			s.Opt("--target-resource-name", "name of the resource in the target cluster")
 			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 			s.Flag("--force-restore", "restore even if the resource exists")
-			s.Opt("--target-resource-group", "resource group of the target")
-			s.Flag("--force-move-resource-group,--force-mv-rg", "move an existing target to the resource group")
+			s.Opt("--target-resource-group", "resource group of the target resource")
+			s.Flag("--force-move-resource-group,--force-mv-rg",
+				"has no effect; an existing target resource stays in its group")
 			scopeArgs(s)
 		},
 		Run: enableSchedule,
@@ -239,22 +240,23 @@ func schedule() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.DisableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+			return c.ShowChange(api.Backups.DisableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
 				v1.BackupSchedule{RscName: c.Args.Str("rd"), GrpName: c.Args.Str("rg")}, c.Opts()...))
 		},
 	}
 	deleteCmd := &cli.Command{
 		Name:    "delete",
 		Aliases: []string{"d"},
-		Short:   "Removes the setting that enables or disables a schedule at this level.",
-		Args:    scopeArgs,
+		Short: "Removes the setting that enables or disables a schedule for a resource definition, " +
+			"a resource group or the controller.",
+		Args: scopeArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
-			opts := queries(c, map[string]string{"rd": "rsc_dfn_name", "rg": "rsc_grp_name"}, nil)
+			opts := queryParams(c, map[string]string{"rd": "rsc_dfn_name", "rg": "rsc_grp_name"}, nil)
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.DeleteSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+			return c.ShowChange(api.Backups.DeleteSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
 				c.Opts(opts...)...))
 		},
 	}
@@ -267,7 +269,7 @@ func schedule() *cli.Command {
 }
 
 func enableSchedule(ctx context.Context, c *cli.Call) error {
-	pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
+	pools, err := snapshot.ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")
 	if err != nil {
 		return err
 	}
@@ -275,7 +277,7 @@ func enableSchedule(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Backups.EnableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+	return c.ShowChange(api.Backups.EnableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
 		v1.BackupSchedule{
 			RscName:        c.Args.Str("rd"),
 			GrpName:        c.Args.Str("rg"),

@@ -10,16 +10,16 @@ import (
 )
 
 func remove() *cli.Command {
-	common := map[string]string{"cascade": "cascading", "dry-run": "dryrun", "keep-snaps": "keep_snaps"}
-	with := func(extra map[string]string) map[string]string {
-		all := maps.Clone(common)
+	commonFlags := map[string]string{"cascade": "cascading", "dry-run": "dryrun", "keep-snaps": "keep_snaps"}
+	commonFlagsWith := func(extra map[string]string) map[string]string {
+		all := maps.Clone(commonFlags)
 		maps.Copy(all, extra)
 		return all
 	}
 	return &cli.Command{Name: "delete", Aliases: []string{"d"}, Short: "Deletes backups.", Sub: []*cli.Command{
 		deleteCommand("id", "", "Deletes a backup by ID, or all backups with an ID prefix.", func(s *args.Spec) {
 			s.Flag("--prefix", "treat the ID as a prefix")
-			cascade(s)
+			declareCascadeOptions(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("id", "ID of the backup")
 		}, func(c *cli.Call) []client.Option {
@@ -27,48 +27,50 @@ func remove() *cli.Command {
 			if c.Args.Bool("prefix") {
 				key = "id_prefix"
 			}
-			return queries(c, map[string]string{"id": key}, common)
+			return queryParams(c, map[string]string{"id": key}, commonFlags)
 		}),
 		deleteCommand("filter", "f", "Deletes the backups that match a filter.", func(s *args.Spec) {
 			s.Opt("-t,--time", "only backups up to this time (yyyyMMdd_HHmmss)")
 			s.Opt("-r,--resource", "only backups of this resource")
 			s.Opt("-n,--node", "only backups from this node")
-			cascade(s)
+			declareCascadeOptions(s)
 			s.Pos("remote", "name of the remote")
 		}, func(c *cli.Call) []client.Option {
-			return queries(c, map[string]string{
+			return queryParams(c, map[string]string{
 				"time":     "timestamp",
 				"resource": "resource_name",
 				"node":     "node_name",
-			}, common)
+			}, commonFlags)
 		}),
 		deleteCommand("all", "a", "Deletes all backups on the remote, or all backups of this cluster.",
 			func(s *args.Spec) {
 				s.Flag("-c,--cluster", "only backups of this cluster")
-				dryRun(s)
+				declareDryRun(s)
 				s.Flag("--keep-snaps,--keep-snapshots", "keep the snapshots of the backups")
 				s.Pos("remote", "name of the remote")
 			}, func(c *cli.Call) []client.Option {
 				if c.Args.Bool("cluster") {
-					return queries(c, nil, with(map[string]string{"cluster": "all_local_cluster"}))
+					return queryParams(c, nil, commonFlagsWith(map[string]string{"cluster": "all_local_cluster"}))
 				}
-				return append(queries(c, nil, common), client.Query("all", "True"))
+				return append(queryParams(c, nil, commonFlags), client.Query("all", "True"))
 			}),
 		deleteCommand("s3key", "s3", "Deletes one object from the bucket.", func(s *args.Spec) {
-			dryRun(s)
+			declareDryRun(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("s3key", "key of the object")
-		}, func(c *cli.Call) []client.Option { return queries(c, map[string]string{"s3key": "s3key"}, common) }),
+		}, func(c *cli.Call) []client.Option {
+			return queryParams(c, map[string]string{"s3key": "s3key"}, commonFlags)
+		}),
 	}}
 }
 
-// dryRun declares the command's own --dry-run option, to which the controller responds with messages instead
-// of a plan.
-func dryRun(s *args.Spec) { s.Flag("--dry-run,--dryrun", "only show what would be deleted") }
+// declareDryRun declares the command's own --dry-run option. Unlike the global option, it makes the
+// controller respond with messages instead of a plan.
+func declareDryRun(s *args.Spec) { s.Flag("--dry-run,--dryrun", "only show what would be deleted") }
 
-func cascade(s *args.Spec) {
+func declareCascadeOptions(s *args.Spec) {
 	s.Flag("--cascade,--cascading", "also delete the incremental backups that depend on the selected backups")
-	dryRun(s)
+	declareDryRun(s)
 	s.Flag("--keep-snaps,--keep-snapshots", "keep the snapshots of the backups")
 }
 
@@ -80,7 +82,7 @@ func deleteCommand(
 		if err != nil {
 			return err
 		}
-		return c.Change(api.Backups.Delete(ctx, c.Args.Str("remote"), selection(c)...))
+		return c.ShowChange(api.Backups.Delete(ctx, c.Args.Str("remote"), c.Opts(selection(c)...)...))
 	}}
 	if alias != "" {
 		cmd.Aliases = []string{alias}

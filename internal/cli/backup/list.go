@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -24,13 +24,13 @@ func list() *cli.Command {
 			s.Opt("-s,--snapshot", "only backups of this snapshot")
 			s.Flag("-o,--others", "list the files on the remote that are not backups")
 			s.Flag("-i,--show-id", "add a column with the backup ID")
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("remote_name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupList, error) {
 				return api.Backups.List(ctx, c.Args.Str("remote_name"),
-					append(o, queries(c, map[string]string{
+					append(o, queryParams(c, map[string]string{
 						"resource": "rsc_name",
 						"snapshot": "snap_name",
 					}, nil)...)...)
@@ -44,14 +44,14 @@ func show(c *cli.Call, l v1.BackupList) error {
 		t := c.Table().Columns("S3_Key")
 		if l.Other != nil {
 			for _, f := range l.Other.Files {
-				t.Strings(f)
+				t.TextRow(f)
 			}
 		}
 		return t.Render(c.Env.Out)
 	}
-	ids := c.Args.Bool("show-id")
+	showIDs := c.Args.Bool("show-id")
 	t := c.Table().Columns("Resource", "Snapshot", "Finished_at", "Based_On", "Status")
-	if ids {
+	if showIDs {
 		t.Columns("Backup_Name(ID)")
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.Linstor)) {
@@ -59,7 +59,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 		st := table.Colored("Not restorable", table.Red)
 		switch {
 		case b.Shipping:
-			st = table.Colored("Shipping"+progress(b.Progress), table.Yellow)
+			st = table.Colored("Shipping"+formatProgress(b.Progress), table.Yellow)
 		case b.Restorable && b.FailMessages != "":
 			st = table.Colored("Damaged: "+b.FailMessages, table.Red)
 		case b.Restorable:
@@ -68,9 +68,9 @@ func show(c *cli.Call, l v1.BackupList) error {
 			st = table.Colored("Not restorable: "+b.FailMessages, table.Red)
 		}
 		cells := []table.Cell{table.Text(b.OriginRsc), table.Text(b.OriginSnap),
-			table.Text(cli.Date(b.FinishedTimestamp)),
+			table.Text(cli.FormatDate(b.FinishedTimestamp)),
 			table.Text(strings.TrimSuffix(b.BasedOnID, ".meta")), st}
-		if ids {
+		if showIDs {
 			cells = append(cells, table.Text(b.ID))
 		}
 		t.Row(cells...)
@@ -78,19 +78,19 @@ func show(c *cli.Call, l v1.BackupList) error {
 	return t.Render(c.Env.Out)
 }
 
-// progress formats the progress and the remaining time of a transfer.
-func progress(p *v1.BackupProgress) string {
+// formatProgress formats the progress and the remaining time of a transfer.
+func formatProgress(p *v1.BackupProgress) string {
 	if p == nil {
 		return ""
 	}
 	out := fmt.Sprintf(" %d %%, %s/s", p.Percent, cli.FormatSize(p.RateKiB))
 	if p.RemainingMS > 0 {
-		out += ", " + duration(p.RemainingMS) + " left"
+		out += ", " + formatDuration(p.RemainingMS) + " left"
 	}
 	return out
 }
 
-func duration(ms int64) string {
+func formatDuration(ms int64) string {
 	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
 }
 
@@ -104,10 +104,10 @@ func successCell(b v1.Backup) table.Cell {
 		text += ", " + verificationText(p)
 	}
 	if b.AgeMS > 0 {
-		text += ", newest, age " + duration(b.AgeMS)
+		text += ", newest, age " + formatDuration(b.AgeMS)
 	}
 	if b.Progress != nil {
-		text += ", " + b.Progress.Kind + progress(b.Progress)
+		text += ", " + b.Progress.Kind + formatProgress(b.Progress)
 	}
 	if b.Unreplicated {
 		text += ", disk of " + b.OriginNode
@@ -127,14 +127,14 @@ func verificationText(p *v1.BackupVerification) string {
 		checked = ", " + p.FileSystem + " checked"
 	}
 	return fmt.Sprintf("%s %s (%s in %s%s)",
-		method, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.DurationMS), checked)
+		method, cli.FormatDate(p.Timestamp), cli.FormatSize(p.SizeKiB), formatDuration(p.DurationMS), checked)
 }
 
-// queries converts options to query parameters. texts and flags map option keys to parameter names. A text
-// option is sent with its value, and a flag as "True".
-func queries(c *cli.Call, texts, flags map[string]string) []client.Option {
+// queryParams converts command-line options to query parameters. valueOptions and flags map option keys to
+// parameter names. An option is sent with its value, and a flag as "True".
+func queryParams(c *cli.Call, valueOptions, flags map[string]string) []client.Option {
 	var opts []client.Option
-	for dest, key := range texts {
+	for dest, key := range valueOptions {
 		if v := c.Args.Str(dest); v != "" {
 			opts = append(opts, client.Query(key, v))
 		}
@@ -157,7 +157,7 @@ func queue() *cli.Command {
 			s.Opt("--remotes", "only shipments to these remotes").ZeroOrMore()
 			s.Flag("--show-reason", "add a column with the reason why each shipment is waiting")
 			s.Flag("--snap-to-node,--stn,--s2n", "print the nodes per snapshot")
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupQueues, error) {
@@ -166,7 +166,7 @@ func queue() *cli.Command {
 					client.Filter("resources", c.Args.List("rscs")...),
 					client.Filter("remotes", c.Args.List("remotes")...))
 				return api.Backups.Queue(ctx,
-					append(o, queries(c, nil, map[string]string{"snap-to-node": "snap_to_node"})...)...)
+					append(o, queryParams(c, nil, map[string]string{"snap-to-node": "snap_to_node"})...)...)
 			}, nil, func(q v1.BackupQueues) error { return showQueue(c, q) })
 		},
 	}}}
@@ -177,15 +177,15 @@ func showQueue(c *cli.Call, q v1.BackupQueues) error {
 	if c.Args.Bool("show-reason") {
 		columns = append(columns, "Reason")
 	}
-	snap := func(s v1.SnapQueue) []string {
+	snapshotCells := func(s v1.SnapQueue) []string {
 		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"),
-			cli.Date(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
+			cli.FormatDate(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
 	}
 	if c.Args.Bool("snap-to-node") {
 		t := c.Table().Columns(append(columns, "Node")...)
 		for _, s := range q.SnapQueues {
 			for _, n := range s.Queue {
-				t.Strings(append(snap(s), n.NodeName)...)
+				t.TextRow(append(snapshotCells(s), n.NodeName)...)
 			}
 		}
 		return t.Render(c.Env.Out)
@@ -193,7 +193,7 @@ func showQueue(c *cli.Call, q v1.BackupQueues) error {
 	t := c.Table().Columns(append([]string{"Node"}, columns...)...)
 	for _, n := range q.NodeQueues {
 		for _, s := range n.Queue {
-			t.Strings(append([]string{n.NodeName}, snap(s)...)...)
+			t.TextRow(append([]string{n.NodeName}, snapshotCells(s)...)...)
 		}
 	}
 	return t.Render(c.Env.Out)
@@ -210,11 +210,11 @@ func info() *cli.Command {
 			s.Opt("--id", "ID of the backup")
 			s.Opt("-n,--target_node", "node to restore to")
 			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("remote", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -239,14 +239,14 @@ func info() *cli.Command {
 func showInfo(c *cli.Call, b v1.BackupInfo) error {
 	t := c.Table().Columns("Resource", "Snapshot", "Full_Backup", "Latest_Backup", "Backup_Count", "Download_Size",
 		"Allocated_Size")
-	t.Strings(b.Rsc, b.Snap, b.Full, b.Latest, fmt.Sprint(b.Count), cli.FormatSize(b.DlSizeKiB),
+	t.TextRow(b.Rsc, b.Snap, b.Full, b.Latest, fmt.Sprint(b.Count), cli.FormatSize(b.DlSizeKiB),
 		cli.FormatSize(b.AllocSizeKiB))
 	if err := t.Render(c.Env.Out); err != nil {
 		return err
 	}
-	target := c.Args.Str("target_node") != ""
+	hasTargetNode := c.Args.Str("target_node") != ""
 	t = c.Table().Columns("Origin_StorPool_(Type)")
-	if target {
+	if hasTargetNode {
 		t.Columns("Target_Pool", "Remaining_Free_Space")
 	}
 	t.Columns("Volume_to_Download", "Type", "Download_Size", "Allocated_Size", "Usable_Size")
@@ -256,8 +256,8 @@ func showInfo(c *cli.Call, b v1.BackupInfo) error {
 			if i == 0 {
 				cells[0] = table.Text(fmt.Sprintf("%s (%s)", p.Name, p.ProviderKind))
 			}
-			if target {
-				cells = append(cells, remaining(p, i)...)
+			if hasTargetNode {
+				cells = append(cells, targetPoolCells(p, i)...)
 			}
 			t.Row(append(cells, table.Text(v.Name), table.Text(string(v.LayerType)),
 				table.Text(cli.FormatSize(v.DlSizeKiB)),
@@ -267,7 +267,8 @@ func showInfo(c *cli.Call, b v1.BackupInfo) error {
 	return t.Render(c.Env.Out)
 }
 
-// optionalSize formats a size, or "-" if it is unknown, as it is for the older parts of a backup chain.
+// optionalSize formats a size, or returns "-" if the size is unknown, as it is for the older backups of a
+// chain.
 func optionalSize(sizeKiB int64) table.Cell {
 	if sizeKiB == 0 {
 		return table.Text("-")
@@ -275,7 +276,7 @@ func optionalSize(sizeKiB int64) table.Cell {
 	return table.Text(cli.FormatSize(sizeKiB))
 }
 
-func remaining(p v1.BackupInfoStorPool, row int) []table.Cell {
+func targetPoolCells(p v1.BackupInfoStorPool, row int) []table.Cell {
 	if row > 0 {
 		return make([]table.Cell, 2)
 	}

@@ -17,28 +17,28 @@ func Commands() []*cli.Command {
 			Run: func(ctx context.Context, c *cli.Call) error { return c.Interactive(ctx) },
 		},
 		{
-			Name: "help", Short: "Prints the help of a command.", Transaction: true,
+			Name: "help", Short: "Prints the help of a command.", AllowedInTransaction: true,
 			Args: func(s *args.Spec) { s.Pos("command", "the command").ZeroOrMore() },
 			Run:  func(_ context.Context, c *cli.Call) error { return c.Help(c.Args.List("command")) },
 		},
 		{
-			Name:        "list-commands",
-			Aliases:     []string{"commands", "list"},
-			Short:       "Prints all commands.",
-			Transaction: true,
-			Args:        func(s *args.Spec) { s.Flag("-t,--tree", "include subcommands") },
+			Name:                 "list-commands",
+			Aliases:              []string{"commands", "list"},
+			Short:                "Prints all commands.",
+			AllowedInTransaction: true,
+			Args:                 func(s *args.Spec) { s.Flag("-t,--tree", "include subcommands") },
 			Run: func(_ context.Context, c *cli.Call) error {
 				c.Printf("%s", c.App.CommandList(c.Args.Bool("tree")))
 				return nil
 			},
 		},
 		{
-			Name:        "exit",
-			Aliases:     []string{"quit"},
-			Short:       "Ends the interactive mode.",
-			Hidden:      true,
-			Transaction: true,
-			Run:         func(_ context.Context, c *cli.Call) error { c.Leave(); return nil },
+			Name:                 "exit",
+			Aliases:              []string{"quit"},
+			Short:                "Ends the interactive mode.",
+			Hidden:               true,
+			AllowedInTransaction: true,
+			Run:                  func(_ context.Context, c *cli.Call) error { c.Leave(); return nil },
 		},
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 //go:embed testdata
-var data embed.FS
+var responseFiles embed.FS
 
 // Server is a fake controller.
 type Server struct {
@@ -102,7 +102,7 @@ func defaultResponse(r *http.Request) response {
 }
 
 func fileResponse(name string) response {
-	text, err := data.ReadFile("testdata/" + name + ".json")
+	text, err := responseFiles.ReadFile("testdata/" + name + ".json")
 	if err != nil {
 		return response{
 			http.StatusNotFound, fmt.Appendf(nil, `[{"ret_code":-4611686018427387604,"message":"%s not found"}]`, name),

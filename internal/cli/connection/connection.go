@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -17,27 +17,28 @@ import (
 // patch is a change of connection properties.
 type patch struct {
 	cli.PropsPatch
-	namespaces []string
+	deleteNamespaces []string
 }
 
-// kind holds the parts that differ between node connections and resource connections.
-type kind struct {
-	// resource is the name of the positional argument for the resource. It is empty for node connections.
-	resource string
-	modify   func(ctx context.Context, c *cli.Call, api *client.Client, nodeA, nodeB string,
+// connectionKind holds the parts that differ between node connections and resource connections.
+type connectionKind struct {
+	// resourceArg is the name of the positional argument for the resource. It is empty for node connections.
+	resourceArg string
+	modify      func(ctx context.Context, c *cli.Call, api *client.Client, nodeA, nodeB string,
 		p patch) (*client.Reply, error)
 	props func(ctx context.Context, c *cli.Call, nodeA, nodeB string) (map[string]string, error)
 }
 
-func (k kind) object(nodeA, nodeB string) []cli.Positional {
+// positionals returns the arguments that identify a connection. nodeA and nodeB name the two node arguments.
+func (k connectionKind) positionals(nodeA, nodeB string) []cli.Positional {
 	list := []cli.Positional{cli.Pos(nodeA, "first node"), cli.Pos(nodeB, "second node")}
-	if k.resource != "" {
-		list = append(list, cli.Pos(k.resource, "name of the resource"))
+	if k.resourceArg != "" {
+		list = append(list, cli.Pos(k.resourceArg, "name of the resource"))
 	}
 	return list
 }
 
-func (k kind) commands() []*cli.Command {
+func (k connectionKind) commands() []*cli.Command {
 	change := func(a, b string) func(context.Context, *cli.Call, *client.Client,
 		cli.PropsPatch) (*client.Reply, error) {
 		return func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
@@ -45,51 +46,55 @@ func (k kind) commands() []*cli.Command {
 		}
 	}
 	options := func(name, alias string) *cli.Command {
-		return cli.DRBDOptions(name, alias, k.object("node_a", "node_b"),
+		return cli.DRBDOptions(name, alias, k.positionals("node_a", "node_b"),
 			[]cli.Section{cli.SectionPeer, cli.SectionNet}, change("node_a", "node_b"))
 	}
 	legacyOptions := options("drbd-options", "opt")
 	legacyOptions.Hidden = true // the name that the LINSTOR User's Guide uses
 	return []*cli.Command{
 		legacyOptions,
-		cli.ListProperties(k.object("node_name_a", "node_name_b"), false,
+		cli.ListProperties(k.positionals("node_name_a", "node_name_b"), false,
 			func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 				return k.props(ctx, c, c.Args.Str("node_name_a"), c.Args.Str("node_name_b"))
 			}),
-		cli.SetProperty(k.object("node_name_a", "node_name_b"), change("node_name_a", "node_name_b")),
+		cli.SetProperty(k.positionals("node_name_a", "node_name_b"), change("node_name_a", "node_name_b")),
 		options("drbd-peer-options", "popt"),
-		k.paths(),
+		k.pathCommand(),
 	}
 }
 
-func (k kind) paths() *cli.Command {
-	object := func(s *args.Spec) {
-		for _, p := range k.object("node_a", "node_b") {
+func (k connectionKind) pathCommand() *cli.Command {
+	declarePositionals := func(s *args.Spec) {
+		for _, p := range k.positionals("node_a", "node_b") {
 			s.Pos(p.Name, p.Help)
 		}
 	}
 	create := &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Adds a path over given network interfaces.",
+		Name:    "create",
+		Aliases: []string{"c"},
+		Short:   "Adds a path between two nodes that uses one network interface of each node.",
 		Args: func(s *args.Spec) {
-			object(s)
+			declarePositionals(s)
 			s.Pos("path_name", "name of the path")
 			s.Pos("netinterface_a", "interface of the first node")
 			s.Pos("netinterface_b", "interface of the second node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			a, b, ns := c.Args.Str("node_a"), c.Args.Str("node_b"), "Paths/"+c.Args.Str("path_name")+"/"
+			a, b := c.Args.Str("node_a"), c.Args.Str("node_b")
+			keyPrefix := "Paths/" + c.Args.Str("path_name") + "/"
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(k.modify(ctx, c, api, a, b, patch{PropsPatch: cli.PropsPatch{Override: map[string]string{
-				ns + a: c.Args.Str("netinterface_a"), ns + b: c.Args.Str("netinterface_b")}}}))
+			return c.ShowChange(k.modify(ctx, c, api, a, b,
+				patch{PropsPatch: cli.PropsPatch{Override: map[string]string{
+					keyPrefix + a: c.Args.Str("netinterface_a"), keyPrefix + b: c.Args.Str("netinterface_b")}}}))
 		},
 	}
 	remove := &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a path.",
 		Args: func(s *args.Spec) {
-			object(s)
+			declarePositionals(s)
 			s.Pos("path_name", "name of the path")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -97,15 +102,15 @@ func (k kind) paths() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(k.modify(ctx, c, api, c.Args.Str("node_a"), c.Args.Str("node_b"),
-				patch{namespaces: []string{"Paths/" + c.Args.Str("path_name")}}))
+			return c.ShowChange(k.modify(ctx, c, api, c.Args.Str("node_a"), c.Args.Str("node_b"),
+				patch{deleteNamespaces: []string{"Paths/" + c.Args.Str("path_name")}}))
 		},
 	}
 	list := &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the paths.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
-			object(s)
+			cli.DeclarePastable(s)
+			declarePositionals(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			props, err := k.props(ctx, c, c.Args.Str("node_a"), c.Args.Str("node_b"))
@@ -120,7 +125,8 @@ func (k kind) paths() *cli.Command {
 		Sub: []*cli.Command{create, remove, list}}
 }
 
-const maxProps = 30
+// maxPropsTextLength is the number of bytes after which propsText truncates its result.
+const maxPropsTextLength = 30
 
 // propsText returns an abbreviated form of props for a table cell.
 func propsText(props map[string]string) string {
@@ -129,21 +135,21 @@ func propsText(props map[string]string) string {
 		parts = append(parts, k[strings.LastIndexByte(k, '/')+1:]+"="+props[k])
 	}
 	text := strings.Join(parts, ",")
-	if len(text) > maxProps {
-		return text[:maxProps] + "..."
+	if len(text) > maxPropsTextLength {
+		return text[:maxPropsTextLength] + "..."
 	}
 	return text
 }
 
 // NodeCommand returns the node-connection command.
 func NodeCommand() *cli.Command {
-	k := kind{
+	k := connectionKind{
 		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string,
 			p patch) (*client.Reply, error) {
 			return api.Connections.ModifyNodes(ctx, a, b, v1.NodeConnectionModify{
 				OverrideProps:    p.Override,
 				DeleteProps:      p.Delete,
-				DeleteNamespaces: p.namespaces,
+				DeleteNamespaces: p.deleteNamespaces,
 			}, c.Opts()...)
 		},
 		props: nodeProps,

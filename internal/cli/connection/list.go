@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -15,9 +15,9 @@ func listNodes() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the node connections that have properties.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "node a", "node b", "properties")
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
+			cli.DeclareGroupBy(s, "node a", "node b", "properties")
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
 			s.Pos("node_name_a", "only connections of this node").Optional()
 			s.Pos("node_name_b", "only the connection to this second node").Optional()
 		},
@@ -31,7 +31,7 @@ func listNodes() *cli.Command {
 				return api.Connections.Nodes(ctx, o...)
 			}, nil, func(list []v1.NodeConnection) error {
 				t := c.Table().Columns("Node_A", "Node_B", "Properties")
-				c.PropColumns(t)
+				c.AddPropColumns(t)
 				for _, n := range list {
 					cells := []table.Cell{table.Text(n.NodeA), table.Text(n.NodeB), table.Text(propsText(n.Props))}
 					t.Row(append(cells, c.PropCells(n.Props)...)...)
@@ -44,12 +44,12 @@ func listNodes() *cli.Command {
 
 // ResourceCommand returns the resource-connection command.
 func ResourceCommand() *cli.Command {
-	k := kind{
-		resource: "resource_name",
+	k := connectionKind{
+		resourceArg: "resource_name",
 		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string,
 			p patch) (*client.Reply, error) {
 			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), a, b, v1.ResourceConnectionModify{
-				OverrideProps: p.Override, DeleteProps: p.Delete, DeleteNamespaces: p.namespaces}, c.Opts()...)
+				OverrideProps: p.Override, DeleteProps: p.Delete, DeleteNamespaces: p.deleteNamespaces}, c.Opts()...)
 		},
 		props: resourceProps,
 	}
@@ -82,9 +82,9 @@ func listResources() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the connections of a resource.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "source", "target", "properties", "port")
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
+			cli.DeclareGroupBy(s, "source", "target", "properties", "port")
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
 			s.Pos("resource_name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -93,7 +93,7 @@ func listResources() *cli.Command {
 					return api.Connections.Resources(ctx, c.Args.Str("resource_name"), o...)
 				}, legacyResources, func(list []v1.ResourceConnection) error {
 					t := c.Table().Columns("Source", "Target", "Properties", "Port")
-					c.PropColumns(t)
+					c.AddPropColumns(t)
 					for _, r := range list {
 						port := ""
 						if r.Port > 0 {

@@ -3,7 +3,7 @@ package controller
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -15,7 +15,7 @@ func compare() *cli.Command {
 		Name:  "compare",
 		Short: "Shows what the nodes would do to match the controller's database, and ends safe mode on request.",
 		Args: func(s *args.Spec) {
-			s.Flag("--confirm", "end safe mode and send instructions to the nodes again")
+			s.Flag("--confirm", "end safe mode, so that the controller changes the nodes again")
 			s.Flag("--ignore-unreachable", "with --confirm: proceed even if some nodes cannot be queried")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -30,7 +30,7 @@ func compare() *cli.Command {
 			if c.Args.Bool("ignore-unreachable") {
 				opts = append(opts, client.Query("ignore_unreachable", "true"))
 			}
-			return c.Change(api.Controller.Confirm(ctx, opts...))
+			return c.ShowChange(api.Controller.Confirm(ctx, opts...))
 		},
 	}
 }
@@ -44,7 +44,7 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 				c.Paint("WARNING:", table.Yellow), got.SafeMode)
 		}
 		for _, n := range got.Nodes {
-			c.PlanNode(n)
+			c.ShowNodePlan(n)
 		}
 		if got.SafeMode != "" {
 			c.Printf("\nIf these steps are correct, run '%s controller compare --confirm' to end safe mode.\n"+

@@ -4,7 +4,7 @@ package controller
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -17,7 +17,7 @@ func Command() *cli.Command {
 		Name:    "controller",
 		Aliases: []string{"c"},
 		Short:   "Manages the controller and the settings of the cluster.",
-		Sub: []*cli.Command{listProperties(), setProperty(), options(), setLogLevel(), version(),
+		Sub: []*cli.Command{listProperties(), setProperty(), drbdOptions(), setLogLevel(), version(),
 			queryMaxVolumeSize(), which(), backup(), compare()},
 	}
 }
@@ -32,17 +32,17 @@ func listProperties() *cli.Command {
 	})
 }
 
-func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+func modifyProps(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 	return api.Controller.Modify(ctx, v1.ControllerPropsModify{
 		OverrideProps: p.Override,
 		DeleteProps:   p.Delete,
 	}, c.Opts()...)
 }
 
-func setProperty() *cli.Command { return cli.SetProperty(nil, change) }
+func setProperty() *cli.Command { return cli.SetProperty(nil, modifyProps) }
 
-func options() *cli.Command {
-	return cli.DRBDOptions("drbd-options", "opt", nil, cli.AllSections, change)
+func drbdOptions() *cli.Command {
+	return cli.DRBDOptions("drbd-options", "opt", nil, cli.AllSections, modifyProps)
 }
 
 func setLogLevel() *cli.Command {
@@ -72,7 +72,7 @@ func setLogLevel() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Controller.SetConfig(ctx, v1.ControllerConfig{Log: log}, c.Opts()...))
+			return c.ShowChange(api.Controller.SetConfig(ctx, v1.ControllerConfig{Log: log}, c.Opts()...))
 		},
 	}
 }
@@ -89,7 +89,7 @@ func version() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSONLine(v)
 			}
 			c.Printf("linstor controller %s; GIT-hash: %s\n", v.Version, v.GitHash)
@@ -112,7 +112,7 @@ func which() *cli.Command {
 				}
 			}
 			uri := api.Endpoint().String()
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSONLine(map[string]string{"controller_uri": uri})
 			}
 			c.Printf("%s\n", uri)
@@ -130,7 +130,7 @@ func backup() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Controller.BackupDatabase(ctx, c.Args.Str("backup_name"), c.Opts()...))
+			return c.ShowChange(api.Controller.BackupDatabase(ctx, c.Args.Str("backup_name"), c.Opts()...))
 		},
 	}
 }
@@ -149,7 +149,7 @@ func queryMaxVolumeSize() *cli.Command {
 			s.Opt("--replicas-on-different", "nodes with different values of these Aux properties").OneOrMore()
 			s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").
 				ZeroOrMore()
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("replica_count", "number of replicas").Range(1, 1<<15)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {

@@ -13,8 +13,8 @@ func Command() *cli.Command {
 		Name:  "docker-volume",
 		Short: "Serves the cluster's volumes to Docker on this host.",
 		Local: true,
-		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
-			return env.Satellite(ctx, append([]string{"docker-volume"}, words...))
+		RunVerbatim: func(ctx context.Context, env *cli.Env, words []string) error {
+			return env.RunSatellite(ctx, append([]string{"docker-volume"}, words...))
 		},
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -47,7 +47,7 @@ func run(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Doctor.Repair(ctx, names[0], req, c.Opts()...))
+	return c.ShowChange(api.Doctor.Repair(ctx, names[0], req, c.Opts()...))
 }
 
 func diagnose(ctx context.Context, c *cli.Call, names []string) error {
@@ -99,7 +99,8 @@ func show(c *cli.Call, d v1.Diagnosis) {
 	for _, f := range d.Findings {
 		label := f.Kind
 		if label == v1.DoctorUnreachable {
-			// Only the satellite is known to be unreachable. The status command uses the same label.
+			// The satellite is unreachable, but DRBD on its node may still work, so the label is "unknown".
+			// The status command uses the same label.
 			label = v1.AlertUnknown
 		}
 		text := "[" + label + "] " + f.Message

@@ -5,7 +5,7 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -16,7 +16,7 @@ func Command() *cli.Command {
 		Sub: []*cli.Command{enable(), disable(), options(), compression()}}
 }
 
-func pairArgs(s *args.Spec) {
+func connectionArgs(s *args.Spec) {
 	s.Pos("node_name_a", "first node")
 	s.Pos("node_name_b", "second node")
 	s.Pos("resource_name", "name of the resource")
@@ -26,14 +26,14 @@ func enable() *cli.Command {
 	return &cli.Command{Name: "enable", Aliases: []string{"e"}, Short: "Enables DRBD Proxy between two nodes.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "port of the proxy").Range(1, 65535)
-			pairArgs(s)
+			connectionArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.EnableProxy(ctx, c.Args.Str("resource_name"),
+			return c.ShowChange(api.ResourceDefinitions.EnableProxy(ctx, c.Args.Str("resource_name"),
 				c.Args.Str("node_name_a"), c.Args.Str("node_name_b"),
 				v1.DrbdProxyEnable{Port: int32(c.Args.Int("port"))}, c.Opts()...))
 		}}
@@ -44,13 +44,13 @@ func disable() *cli.Command {
 		Name:    "disable",
 		Aliases: []string{"d"},
 		Short:   "Disables DRBD Proxy between two nodes.",
-		Args:    pairArgs,
+		Args:    connectionArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.DisableProxy(ctx, c.Args.Str("resource_name"),
+			return c.ShowChange(api.ResourceDefinitions.DisableProxy(ctx, c.Args.Str("resource_name"),
 				c.Args.Str("node_name_a"), c.Args.Str("node_name_b"), c.Opts()...))
 		},
 	}
@@ -97,7 +97,7 @@ func modify(ctx context.Context, c *cli.Call, m v1.DrbdProxyModify) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.ResourceDefinitions.ModifyProxy(ctx, c.Args.Str("resource_name"), m, c.Opts()...))
+	return c.ShowChange(api.ResourceDefinitions.ModifyProxy(ctx, c.Args.Str("resource_name"), m, c.Opts()...))
 }
 
 func compression() *cli.Command {

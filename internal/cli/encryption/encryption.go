@@ -4,7 +4,7 @@ package encryption
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -38,7 +38,7 @@ func enter() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Encryption.Enter(ctx, secret, c.Opts()...))
+			return c.ShowChange(api.Encryption.Enter(ctx, secret, c.Opts()...))
 		},
 	}
 }
@@ -55,7 +55,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Encryption.Create(ctx, secret, c.Opts()...))
+			return c.ShowChange(api.Encryption.Create(ctx, secret, c.Opts()...))
 		},
 	}
 }
@@ -80,7 +80,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Encryption.Modify(ctx, v1.PassPhraseCreate{
+			return c.ShowChange(api.Encryption.Modify(ctx, v1.PassPhraseCreate{
 				OldPassphrase: old,
 				NewPassphrase: secret,
 			}, c.Opts()...))
@@ -88,14 +88,14 @@ func modify() *cli.Command {
 	}
 }
 
-// readPassphrase returns the option's value or prompts for it. If twice is true, it prompts again for
-// confirmation.
-func readPassphrase(c *cli.Call, dest, prompt string, twice bool) (string, error) {
+// readPassphrase returns the option's value or prompts for it. If confirm is true, it prompts a second time
+// for confirmation.
+func readPassphrase(c *cli.Call, dest, prompt string, confirm bool) (string, error) {
 	if s := c.Args.Str(dest); s != "" {
 		return s, nil
 	}
 	first, err := c.PromptSecret("--"+dest, prompt)
-	if err != nil || !twice {
+	if err != nil || !confirm {
 		return first, err
 	}
 	second, err := c.PromptSecret("--"+dest, "Reenter passphrase: ")

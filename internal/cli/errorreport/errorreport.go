@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -33,17 +33,17 @@ func list() *cli.Command {
 			s.Opt("-n,--nodes", "only reports from these nodes").OneOrMore()
 			s.Opt("--report-id", "only these reports").OneOrMore()
 			s.Flag("-f,--full", "add columns with the source location and the version")
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			reports, raw, err := read(ctx, c)
+			reports, raw, err := readReports(ctx, c)
 			if err != nil {
 				return err
 			}
-			if c.Globals.Machine && c.Globals.V0 {
-				return c.PrintJSON(legacy(reports))
+			if c.Globals.MachineReadable && c.Globals.OutputV0 {
+				return c.PrintJSON(toLegacy(reports))
 			}
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSON(raw)
 			}
 			return showList(c, reports)
@@ -54,11 +54,12 @@ func list() *cli.Command {
 // legacyReport is a report in the v0 output format, which has the node under the key node_names.
 type legacyReport struct {
 	v1.ErrorReport
-	NoName   string `json:"node_name,omitempty"`
-	NodeName string `json:"node_names"`
+	// HiddenNodeName stays empty. It shadows the embedded report's node_name key, which the v0 format does not have.
+	HiddenNodeName string `json:"node_name,omitempty"`
+	NodeName       string `json:"node_names"`
 }
 
-func legacy(reports []v1.ErrorReport) []legacyReport {
+func toLegacy(reports []v1.ErrorReport) []legacyReport {
 	out := []legacyReport{}
 	for _, r := range reports {
 		out = append(out, legacyReport{ErrorReport: r, NodeName: r.NodeName})
@@ -66,18 +67,18 @@ func legacy(reports []v1.ErrorReport) []legacyReport {
 	return out
 }
 
-// read sends one request per node, because the endpoint accepts only one node.
-func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage, error) {
+// readReports lists the reports. It sends one request per node, because the endpoint accepts only one node.
+func readReports(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage, error) {
 	opts := []client.Option{client.Query("withContent", "False")}
 	if text := c.Args.Str("since"); text != "" {
-		since, err := cli.Since(text, c.Env.Now())
+		since, err := cli.ParseAge(text, c.Env.Now())
 		if err != nil {
 			return nil, nil, err
 		}
 		opts = append(opts, client.Query("since", strconv.FormatInt(since, 10)))
 	}
 	if text := c.Args.Str("to"); text != "" {
-		to, err := cli.EndOfDay(text)
+		to, err := cli.ParseEndOfDay(text)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -108,7 +109,7 @@ func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage
 			return nil, nil, fmt.Errorf("cannot decode the error reports: %w", err)
 		}
 		for i, r := range list {
-			if ids := c.Args.List("report-id"); len(ids) > 0 && !cli.HasFlag(ids, id(r)) {
+			if ids := c.Args.List("report-id"); len(ids) > 0 && !cli.HasFlag(ids, reportID(r)) {
 				continue
 			}
 			reports, raw = append(reports, r), append(raw, raws[i])
@@ -117,20 +118,20 @@ func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage
 	return reports, raw, nil
 }
 
-// id returns the report's ID, which is its file name without the prefix and the extension.
-func id(r v1.ErrorReport) string {
+// reportID returns the report's ID, which is its file name without the prefix and the extension.
+func reportID(r v1.ErrorReport) string {
 	return strings.TrimSuffix(strings.TrimPrefix(r.Filename, "ErrorReport-"), ".log")
 }
 
-const maxException = 60
+const maxExceptionRunes = 60
 
-func exception(r v1.ErrorReport) string {
+func exceptionText(r v1.ErrorReport) string {
 	if r.Exception == "" {
 		return r.ExceptionMessage
 	}
 	msg := r.ExceptionMessage
-	if runes := []rune(msg); len(runes) > maxException {
-		msg = string(runes[:maxException-3]) + "..."
+	if runes := []rune(msg); len(runes) > maxExceptionRunes {
+		msg = string(runes[:maxExceptionRunes-3]) + "..."
 	}
 	if msg == "" {
 		return r.Exception
@@ -149,7 +150,7 @@ func showList(c *cli.Call, reports []v1.ErrorReport) error {
 		if strings.EqualFold(r.Module, "CONTROLLER") {
 			module = "C|"
 		}
-		cells := []string{id(r), cli.Date(r.ErrorTime), module + r.NodeName, exception(r)}
+		cells := []string{reportID(r), cli.FormatDate(r.ErrorTime), module + r.NodeName, exceptionText(r)}
 		if full {
 			location := ""
 			if r.OriginFile != "" {
@@ -157,7 +158,7 @@ func showList(c *cli.Call, reports []v1.ErrorReport) error {
 			}
 			cells = append(cells, location, r.Version)
 		}
-		t.Strings(cells...)
+		t.TextRow(cells...)
 	}
 	return t.Render(c.Env.Out)
 }
@@ -186,11 +187,11 @@ func show() *cli.Command {
 					return err
 				}
 				all = append(all, r)
-				if !c.Globals.Machine {
+				if !c.Globals.MachineReadable {
 					c.Printf("%s\n", r.Text)
 				}
 			}
-			if c.Globals.Machine && !c.Globals.Curl {
+			if c.Globals.MachineReadable && !c.Globals.Curl {
 				return c.PrintJSON(all)
 			}
 			return nil
@@ -212,7 +213,7 @@ func remove() *cli.Command {
 			d := v1.ErrorReportDelete{Nodes: c.Args.List("nodes"), Exception: c.Args.Str("exception")}
 			for dest, dst := range map[string]*int64{"since": &d.Since, "to": &d.To} {
 				if text := c.Args.Str(dest); text != "" {
-					ms, err := cli.SinceOrDate(text, c.Env.Now())
+					ms, err := cli.ParseAgeOrDate(text, c.Env.Now())
 					if err != nil {
 						return err
 					}
@@ -226,7 +227,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ErrorReports.Delete(ctx, d, c.Opts()...))
+			return c.ShowChange(api.ErrorReports.Delete(ctx, d, c.Opts()...))
 		},
 	}
 }

@@ -41,7 +41,7 @@ func placement() *cli.Command {
 		Short: "Explains where a group's next resource would be placed, and why other pools were rejected.",
 		Args: func(s *args.Spec) {
 			s.Opt("-g,--resource-group", "resource group").WithDefault("DfltRscGrp")
-			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
+			cli.DeclareSelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -49,7 +49,7 @@ func placement() *cli.Command {
 			if err != nil {
 				return err
 			}
-			// This is a dry run, so the name is not reserved.
+			// This is a dry run, so the name is only a placeholder.
 			req.ResourceDefinitionName = "explain"
 			req.Partial = true
 			c.Globals.DryRun, c.PlacementFirst = true, true
@@ -57,7 +57,7 @@ func placement() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource-group"), req, c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource-group"), req, c.Opts()...))
 		},
 	}
 }
@@ -68,7 +68,7 @@ func objectCommand(
 	return &cli.Command{
 		Name: kind, Short: short,
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("name", "name of the "+kind)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -80,7 +80,7 @@ func objectCommand(
 			if err != nil {
 				return err
 			}
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSON(raw)
 			}
 			return printRows(c, raw)
@@ -117,7 +117,7 @@ func printRows(c *cli.Call, raw json.RawMessage) error {
 		for _, k := range columns {
 			cells = append(cells, cellText(row[k]))
 		}
-		t.Strings(cells...)
+		t.TextRow(cells...)
 	}
 	return t.Render(c.Env.Out)
 }

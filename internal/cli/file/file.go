@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -37,14 +37,14 @@ func Command() *cli.Command {
 
 func list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the files.", Args: cli.Pastable,
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the files.", Args: cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ExternalFile, error) {
 				return api.Files.List(ctx, o...)
 			}, nil, func(l []v1.ExternalFile) error {
 				t := c.Table().Columns("Path")
 				for _, f := range l {
-					t.Strings(f.Path)
+					t.TextRow(f.Path)
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -54,7 +54,7 @@ func list() *cli.Command {
 
 func fileNameArg(s *args.Spec) { s.Pos("file_name", "path of the file") }
 
-func content(ctx context.Context, c *cli.Call, api *client.Client) ([]byte, error) {
+func fetchContent(ctx context.Context, c *cli.Call, api *client.Client) ([]byte, error) {
 	f, err := api.Files.Get(ctx, c.Args.Str("file_name"))
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func show() *cli.Command {
 			if err != nil {
 				return err
 			}
-			text, err := content(ctx, c, api)
+			text, err := fetchContent(ctx, c, api)
 			if err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func modify() *cli.Command {
 				return err
 			}
 			f := v1.ExternalFile{Path: c.Args.Str("file_name"), Content: base64.StdEncoding.EncodeToString(text)}
-			return c.Change(api.Files.Modify(ctx, f.Path, f, c.Opts()...))
+			return c.ShowChange(api.Files.Modify(ctx, f.Path, f, c.Opts()...))
 		},
 	}
 }
@@ -109,7 +109,7 @@ func newContent(ctx context.Context, c *cli.Call, api *client.Client) ([]byte, e
 	if !c.Env.InTTY {
 		return io.ReadAll(c.Env.In)
 	}
-	old, err := content(ctx, c, api)
+	old, err := fetchContent(ctx, c, api)
 	if err != nil && !client.IsNotFound(err) {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Files.Delete(ctx, c.Args.Str("file_name"), c.Opts()...))
+			return c.ShowChange(api.Files.Delete(ctx, c.Args.Str("file_name"), c.Opts()...))
 		},
 	}
 }
@@ -148,7 +148,7 @@ func deploymentCommand(
 			if err != nil {
 				return err
 			}
-			return c.Change(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("file_name"), c.Opts()...))
+			return c.ShowChange(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("file_name"), c.Opts()...))
 		},
 	}
 }

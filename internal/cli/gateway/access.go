@@ -3,7 +3,7 @@ package gateway
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -39,7 +39,7 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 	if p.kind != client.GatewayISCSI && len(t.ServiceIPs) == 1 {
 		t.ServiceIP, t.ServiceIPs = t.ServiceIPs[0], nil
 	}
-	switch id := c.Args.Str(p.id); p.kind {
+	switch id := c.Args.Str(p.idArg); p.kind {
 	case client.GatewayISCSI:
 		t.IQN, t.AllowedInitiators, t.Username = id, list("allowed-initiators"), c.Args.Str("username")
 		t.Password, _, err = c.Secret("password", "Initiator password: ")
@@ -54,11 +54,11 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 func (p protocol) modify() *cli.Command {
 	return &cli.Command{
 		Name:  "modify",
-		Short: "Changes the addresses or access rules of a target. Clients pause briefly, as in a failover.",
+		Short: "Changes the addresses or access rules of a target. The clients' I/O pauses briefly, as in a failover.",
 		Args: func(s *args.Spec) {
 			s.Opt("--service-ips", addressHelp)
 			p.accessOptions(s)
-			s.Pos(p.id, "the target")
+			s.Pos(p.idArg, "the target")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			t, err := p.targetFromArgs(c, c.Args.Str("service-ips"))

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -23,7 +23,7 @@ func (p protocol) create() *cli.Command {
 				s.Opt("-p,--export-path", "comma-separated export paths, one for each volume").WithDefault("/")
 				s.Opt("-f,--filesystem", "file system of the volumes").Choose("ext4", "xfs")
 			}
-			s.Pos(p.id, "name of the new target")
+			s.Pos(p.idArg, "name of the new target")
 			s.Pos("service_ip", addressHelp)
 			s.Pos("size", "size of each volume, such as 10G").OneOrMore()
 		},
@@ -44,7 +44,7 @@ func (p protocol) runCreate(ctx context.Context, c *cli.Call) error {
 		}
 		t.ResourceTimeout = int64(wait)
 	}
-	id := c.Args.Str(p.id)
+	id := c.Args.Str(p.idArg)
 	if t.Volumes, err = p.volumes(c); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (p protocol) putVolume() *cli.Command {
 			if p.kind == client.GatewayNFS {
 				s.Opt("--export-path", "export path of the new volume, such as /images")
 			}
-			s.Pos(p.id, "the target")
+			s.Pos(p.idArg, "the target")
 			s.Pos("number", "volume number, starting at 1").Range(1, 65535)
 			s.Pos("size", "size of the volume, such as 10G")
 		},
@@ -103,7 +103,7 @@ func (p protocol) putVolume() *cli.Command {
 			if err != nil {
 				return err
 			}
-			id, v := c.Args.Str(p.id), v1.GatewayVolume{Number: int(c.Args.Int("number")), SizeKiB: size}
+			id, v := c.Args.Str(p.idArg), v1.GatewayVolume{Number: int(c.Args.Int("number")), SizeKiB: size}
 			if p.kind == client.GatewayNFS {
 				v.ExportPath = c.Args.Str("export-path")
 			}
@@ -117,7 +117,7 @@ func (p protocol) deleteVolume() *cli.Command {
 	return &cli.Command{
 		Name: "delete-volume", Short: "Deletes a volume of a target with all its data.",
 		Args: func(s *args.Spec) {
-			s.Pos(p.id, "the target")
+			s.Pos(p.idArg, "the target")
 			s.Pos("number", "volume number, starting at 1").Range(1, 65535)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -125,7 +125,7 @@ func (p protocol) deleteVolume() *cli.Command {
 			if err != nil {
 				return err
 			}
-			id := c.Args.Str(p.id)
+			id := c.Args.Str(p.idArg)
 			r, err := api.Gateway.DeleteVolume(ctx, p.kind, id, int(c.Args.Int("number")), c.Opts()...)
 			return p.showResult(c, r, err, id, "no longer has volume "+c.Args.Str("number"))
 		},

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -45,8 +45,9 @@ func Protocols() []*cli.Command {
 type protocol struct {
 	name, short string
 	kind        client.GatewayProtocol
-	// id is the argument that names a target. idHeading and volumeHeading are the protocol's column headings.
-	id, idHeading, volumeHeading string
+	// idArg is the argument that names a target. idHeading and volumeHeading are the protocol's column
+	// headings.
+	idArg, idHeading, volumeHeading string
 }
 
 var protocols = []protocol{
@@ -54,7 +55,7 @@ var protocols = []protocol{
 		name:          "iscsi",
 		short:         "Manages iSCSI targets.",
 		kind:          client.GatewayISCSI,
-		id:            "iqn",
+		idArg:         "iqn",
 		idHeading:     "IQN",
 		volumeHeading: "LUN",
 	},
@@ -62,7 +63,7 @@ var protocols = []protocol{
 		name:          "nfs",
 		short:         "Manages NFS exports.",
 		kind:          client.GatewayNFS,
-		id:            "name",
+		idArg:         "name",
 		idHeading:     "Resource",
 		volumeHeading: "NFS export",
 	},
@@ -70,7 +71,7 @@ var protocols = []protocol{
 		name:          "nvme",
 		short:         "Manages NVMe/TCP targets.",
 		kind:          client.GatewayNVMe,
-		id:            "nqn",
+		idArg:         "nqn",
 		idHeading:     "NQN",
 		volumeHeading: "Namespace",
 	},
@@ -94,7 +95,7 @@ func (p protocol) list() *cli.Command {
 		Name:    "list",
 		Aliases: []string{"l"},
 		Short:   "Prints the targets and the nodes that serve them.",
-		Args:    cli.Pastable,
+		Args:    cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) ([]v1.GatewayTarget, error) {
 				return api.Gateway.List(ctx, p.kind, o...)
@@ -117,8 +118,9 @@ func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 			if v.Number == 0 {
 				continue // volume 0 holds the services' private state
 			}
-			t.Row(table.Text(idOf(g)), table.Text(strings.Join(addresses, ", ")), colored(g.Status.Service, "Started"),
-				table.Text(p.volumeCell(g, v)), colored(stateOf(g.Status, v.Number), "OK"),
+			t.Row(table.Text(idOf(g)), table.Text(strings.Join(addresses, ", ")),
+				statusCell(g.Status.Service, "Started"),
+				table.Text(p.volumeCell(g, v)), statusCell(stateOf(g.Status, v.Number), "OK"),
 				table.Text(g.Status.Primary))
 		}
 	}
@@ -138,7 +140,7 @@ func stateOf(s *v1.GatewayStatus, volume int) string {
 	return s.State
 }
 
-func colored(text, okText string) table.Cell {
+func statusCell(text, okText string) table.Cell {
 	cell := table.Text(text)
 	if cell.Color = table.Red; text == okText {
 		cell.Color = table.Lime
@@ -170,7 +172,7 @@ func checkHealth() *cli.Command {
 	return &cli.Command{
 		Name: "check-health", Short: "Checks whether all targets can be served, and prints any problems.",
 		Args: func(s *args.Spec) {
-			s.Opt("-m,--mode", "the mode agent also checks the binaries and kernel modules of all nodes").
+			s.Opt("-m,--mode", "what to check; 'agent' also checks the binaries and kernel modules of all nodes").
 				Choose("agent", "server", "client").WithDefault("agent")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -222,28 +224,29 @@ func checkNodes(ctx context.Context, c *cli.Call, api *client.Client) (int, erro
 	return len(nodes) - len(capable), err
 }
 
-// each applies a change to each target named on the command line.
-func (p protocol) each(
-	ctx context.Context, c *cli.Call, done string,
+// changeEach applies a change to each target named on the command line. outcome describes the change in the
+// confirmation, such as "deleted".
+func (p protocol) changeEach(
+	ctx context.Context, c *cli.Call, outcome string,
 	change func(*client.GatewayService, string, ...client.Option) (*client.Reply, error),
 ) error {
 	api, err := c.API()
 	if err != nil {
 		return err
 	}
-	known, err := api.Gateway.List(ctx, p.kind)
+	existing, err := api.Gateway.List(ctx, p.kind)
 	if err != nil {
 		return err
 	}
-	for _, id := range c.Args.List(p.id) {
-		if !c.Globals.Curl && !slices.ContainsFunc(known, func(t v1.GatewayTarget) bool {
+	for _, id := range c.Args.List(p.idArg) {
+		if !c.Globals.Curl && !slices.ContainsFunc(existing, func(t v1.GatewayTarget) bool {
 			return strings.EqualFold(idOf(t), id)
 		}) {
 			return cli.Exitf(cli.ExitUnknown,
 				"Error: there is no %s target '%s'; run 'gateway %s list' to see the targets", p.name, id, p.name)
 		}
 		r, err := change(api.Gateway, id, append(c.Opts(), timeoutOptions(c)...)...)
-		if err := p.showResult(c, r, err, id, done); err != nil {
+		if err := p.showResult(c, r, err, id, outcome); err != nil {
 			return err
 		}
 	}
@@ -251,17 +254,17 @@ func (p protocol) each(
 }
 
 // showResult prints the plan, the target as JSON, or a one-line confirmation.
-func (p protocol) showResult(c *cli.Call, r *client.Reply, err error, id, done string) error {
+func (p protocol) showResult(c *cli.Call, r *client.Reply, err error, id, outcome string) error {
 	switch {
 	case err != nil:
 		return err
 	case r.Plan != nil:
-		return c.Change(r, nil)
+		return c.ShowChange(r, nil)
 	case c.Globals.Curl:
-	case c.Globals.Machine:
+	case c.Globals.MachineReadable:
 		return c.PrintJSON(r.Raw)
 	default:
-		c.Printf("%s target '%s' %s.\n", p.name, id, done)
+		c.Printf("%s target '%s' %s.\n", p.name, id, outcome)
 		var target v1.GatewayTarget
 		if json.Unmarshal(r.Raw, &target) == nil {
 			printProblems(c, []v1.GatewayTarget{target})
@@ -272,7 +275,7 @@ func (p protocol) showResult(c *cli.Call, r *client.Reply, err error, id, done s
 
 func (p protocol) targetArgs(s *args.Spec) {
 	s.Opt("--resource-timeout", "how long to wait for the target, such as 30s")
-	s.Pos(p.id, "the target").OneOrMore()
+	s.Pos(p.idArg, "the target").OneOrMore()
 }
 
 func timeoutOptions(c *cli.Call) []client.Option {
@@ -291,7 +294,7 @@ func (p protocol) remove() *cli.Command {
 			p.targetArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return p.each(ctx, c, "deleted",
+			return p.changeEach(ctx, c, "deleted",
 				func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
 					mustConfirm := !c.Args.Bool("force") && !c.Globals.Curl && !c.Globals.DryRun
 					if mustConfirm && !confirmDelete(c, id) {
@@ -324,7 +327,7 @@ func (p protocol) actionCommand(name, short string, f targetAction) *cli.Command
 		Short: short,
 		Args:  p.targetArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return p.each(ctx, c, map[string]string{
+			return p.changeEach(ctx, c, map[string]string{
 				"start":   "started",
 				"stop":    "stopped",
 				"upgrade": "adopted",
@@ -338,7 +341,7 @@ func (p protocol) actionCommand(name, short string, f targetAction) *cli.Command
 
 func (p protocol) upgrade() *cli.Command {
 	cmd := p.actionCommand("upgrade",
-		"Adopts targets from LINSTOR Gateway, and keeps the identities that their clients know.",
+		"Adopts targets from LINSTOR Gateway. The identifiers by which clients know them do not change.",
 		(*client.GatewayService).Upgrade)
 	cmd.Args = func(s *args.Spec) {
 		s.Flag("-y,--yes", "accepted for compatibility; the command never asks for confirmation")

@@ -4,7 +4,7 @@ package keyvalue
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -22,14 +22,14 @@ func Command() *cli.Command {
 
 func list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the instances.", Args: cli.Pastable,
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the key-value store instances.", Args: cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.KeyValueStore, error) {
 				return api.KeyValues.List(ctx, o...)
 			}, nil, func(list []v1.KeyValueStore) error {
 				t := c.Table().Columns("Name")
 				for _, kv := range list {
-					t.Strings(kv.Name)
+					t.TextRow(kv.Name)
 				}
 				return t.GroupBy().Render(c.Env.Out)
 			})
@@ -41,7 +41,7 @@ func show() *cli.Command {
 	return &cli.Command{
 		Name: "show", Aliases: []string{"s"}, Short: "Prints the keys of an instance.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("instance", "name of the instance")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -59,7 +59,7 @@ func show() *cli.Command {
 				}
 			}
 			// An instance exists only while it has keys, so an unknown instance is shown as empty.
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSON([]any{})
 			}
 			return c.ShowProps(nil)
@@ -84,7 +84,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.KeyValues.Modify(ctx, c.Args.Str("instance"), m, c.Opts()...))
+			return c.ShowChange(api.KeyValues.Modify(ctx, c.Args.Str("instance"), m, c.Opts()...))
 		},
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
@@ -52,14 +52,14 @@ func runDescribe(ctx context.Context, c *cli.Call) error {
 	for _, n := range nodes {
 		trees = append(trees, describeNode(n, pools, resources))
 	}
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		return c.PrintJSON(trees)
 	}
 	for i, t := range trees {
 		if i > 0 {
 			c.Printf("\n")
 		}
-		t.print(c, branches(!c.Globals.NoUTF8), "")
+		t.print(c, treeCharsFor(!c.Globals.NoUTF8), "")
 	}
 	return nil
 }
@@ -86,14 +86,14 @@ func describeNode(n v1.Node, pools []v1.StoragePool, resources []v1.ResourceWith
 	return root
 }
 
-// defaultDiskless is the pool that every node has for diskless replicas.
-const defaultDiskless = "DfltDisklessStorPool"
+// defaultDisklessPool is the pool that every node has for diskless replicas.
+const defaultDisklessPool = "DfltDisklessStorPool"
 
 func describeResource(r v1.ResourceWithVolumes, byPool map[string]*tree, diskless *tree) {
 	resourceTrees := map[*tree]*tree{}
 	for _, v := range r.Volumes {
 		pool := byPool[strings.ToLower(v.StoragePoolName)]
-		if pool == nil || cli.SameName(v.StoragePoolName, defaultDiskless) {
+		if pool == nil || cli.SameName(v.StoragePoolName, defaultDisklessPool) {
 			pool = diskless
 		}
 		if resourceTrees[pool] == nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -20,17 +20,17 @@ func info() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--full", "show why a provider or layer is not supported")
 			s.Opt("-n,--nodes", "only these nodes").OneOrMore()
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...))...)
-			}, legacy, func(nodes []v1.Node) error { return showInfo(c, nodes) })
+			}, toLegacy, func(nodes []v1.Node) error { return showInfo(c, nodes) })
 		},
 	}
 }
 
-// supportColumn is a column that shows a plus if the node supports any of its kinds.
+// supportColumn is a column that shows "+" if the node supports any of the column's provider or layer kinds.
 type supportColumn struct {
 	title string
 	kinds []string
@@ -72,12 +72,14 @@ func showInfo(c *cli.Call, nodes []v1.Node) error {
 			shown = append(shown, n)
 		}
 	}
-	err := infoTable(c, shown, providerColumns(), func(n v1.Node) []string { return toStrings(n.StorageProviders) })
+	err := showSupportTable(c, shown, providerColumns(), func(n v1.Node) []string {
+		return toStrings(n.StorageProviders)
+	})
 	if err != nil {
 		return err
 	}
 	c.Printf("\n")
-	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string {
+	if err := showSupportTable(c, shown, layerColumns(), func(n v1.Node) []string {
 		return toStrings(n.ResourceLayers)
 	}); err != nil {
 		return err
@@ -115,7 +117,7 @@ func toStrings[T ~string](list []T) []string {
 	return out
 }
 
-func infoTable(c *cli.Call, nodes []v1.Node, columns []supportColumn, supportedBy func(v1.Node) []string) error {
+func showSupportTable(c *cli.Call, nodes []v1.Node, columns []supportColumn, supportedBy func(v1.Node) []string) error {
 	t := c.Table().Columns("Node")
 	for _, col := range columns {
 		t.Columns(col.title)

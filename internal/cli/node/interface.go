@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -57,7 +57,7 @@ func createInterface() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.CreateInterface(ctx, c.Args.Str("node_name"),
+			return c.ShowChange(api.Nodes.CreateInterface(ctx, c.Args.Str("node_name"),
 				interfaceFromArgs(c, c.Args.Str("interface_name"), c.Args.Str("ip")), c.Opts()...))
 		},
 	}
@@ -77,7 +77,7 @@ func modifyInterface() *cli.Command {
 				return err
 			}
 			name := c.Args.Str("interface_name")
-			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name,
+			return c.ShowChange(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name,
 				interfaceFromArgs(c, name, c.Args.Str("ip")), c.Opts()...))
 		},
 	}
@@ -95,7 +95,7 @@ func deleteInterface() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List("interface_name"), func(name string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List("interface_name"), func(name string) (*client.Reply, error) {
 				return api.Nodes.DeleteInterface(ctx, c.Args.Str("node_name"), name, c.Opts()...)
 			})
 		},
@@ -106,13 +106,13 @@ func listInterfaces() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the network interfaces of a node.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.Str("node_name")))...)
-			}, legacy, func(nodes []v1.Node) error { return showInterfaces(c, nodes) })
+			}, toLegacy, func(nodes []v1.Node) error { return showInterfaces(c, nodes) })
 		},
 	}
 }
@@ -129,7 +129,7 @@ func showInterfaces(c *cli.Call, nodes []v1.Node) error {
 			marker = "+ StltCon"
 		}
 		if i.SatellitePort != nil {
-			port = cli.IntList([]v1.FlexInt{*i.SatellitePort}, "")
+			port = cli.JoinInts([]v1.FlexInt{*i.SatellitePort}, "")
 		}
 		t.Row(table.Colored(marker, table.Lime), table.Text(i.Name), table.Text(i.Address), table.Text(port),
 			table.Text(i.SatelliteEncryptionType))

@@ -3,24 +3,24 @@ package node
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
 // legacyNode is a node in the v0 output format.
 type legacyNode struct {
-	Name             string              `json:"name"`
-	Type             string              `json:"type"`
-	UUID             string              `json:"uuid"`
-	ConnectionStatus int                 `json:"connection_status"`
-	Props            []cli.LegacyProp    `json:"props,omitempty"`
-	NetInterfaces    []legacyInterface   `json:"net_interfaces,omitempty"`
-	Flags            []string            `json:"flags,omitempty"`
-	Providers        []v1.ProviderKind   `json:"storage_providers,omitempty"`
-	Layers           []v1.LayerType      `json:"resource_layers,omitempty"`
-	NoProviders      map[string][]string `json:"unsupported_providers,omitempty"`
-	NoLayers         map[string][]string `json:"unsupported_layers,omitempty"`
-	Eviction         int64               `json:"eviction_timestamp,omitempty"`
+	Name                 string              `json:"name"`
+	Type                 string              `json:"type"`
+	UUID                 string              `json:"uuid"`
+	ConnectionStatus     int                 `json:"connection_status"`
+	Props                []cli.LegacyProp    `json:"props,omitempty"`
+	NetInterfaces        []legacyInterface   `json:"net_interfaces,omitempty"`
+	Flags                []string            `json:"flags,omitempty"`
+	Providers            []v1.ProviderKind   `json:"storage_providers,omitempty"`
+	Layers               []v1.LayerType      `json:"resource_layers,omitempty"`
+	UnsupportedProviders map[string][]string `json:"unsupported_providers,omitempty"`
+	UnsupportedLayers    map[string][]string `json:"unsupported_layers,omitempty"`
+	Eviction             int64               `json:"eviction_timestamp,omitempty"`
 }
 
 type legacyInterface struct {
@@ -39,24 +39,24 @@ func legacyStatus(status string) int {
 			return i
 		}
 	}
-	return 6
+	return 6 // UNKNOWN
 }
 
-func legacy(nodes []v1.Node) any {
+func toLegacy(nodes []v1.Node) any {
 	out := []legacyNode{}
 	for _, n := range nodes {
 		l := legacyNode{
-			Name:             n.Name,
-			Type:             n.Type,
-			UUID:             n.UUID,
-			ConnectionStatus: legacyStatus(n.ConnectionStatus),
-			Props:            cli.LegacyProps(n.Props),
-			Flags:            n.Flags,
-			Providers:        n.StorageProviders,
-			Layers:           n.ResourceLayers,
-			NoProviders:      n.UnsupportedProviders,
-			NoLayers:         n.UnsupportedLayers,
-			Eviction:         n.EvictionTimestamp,
+			Name:                 n.Name,
+			Type:                 n.Type,
+			UUID:                 n.UUID,
+			ConnectionStatus:     legacyStatus(n.ConnectionStatus),
+			Props:                cli.LegacyProps(n.Props),
+			Flags:                n.Flags,
+			Providers:            n.StorageProviders,
+			Layers:               n.ResourceLayers,
+			UnsupportedProviders: n.UnsupportedProviders,
+			UnsupportedLayers:    n.UnsupportedLayers,
+			Eviction:             n.EvictionTimestamp,
 		}
 		for _, i := range n.NetInterfaces {
 			li := legacyInterface{Name: i.Name, Address: i.Address, StltPort: i.SatellitePort}

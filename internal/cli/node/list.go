@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -26,13 +26,13 @@ func list() *cli.Command {
 
 // ListArgs declares the options of List.
 func ListArgs(s *args.Spec) {
-	cli.GroupBy(s, "node", "nodetype", "addresses", "state")
+	cli.DeclareGroupBy(s, "node", "nodetype", "addresses", "state")
 	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 	s.Flag("--show-aux-props", "add a column with the Aux properties")
-	cli.Props(s)
-	cli.ShowProps(s, "-s,--show-props")
-	cli.Pastable(s)
-	cli.FromFile(s)
+	cli.DeclarePropsFilter(s)
+	cli.DeclareShowProps(s, "-s,--show-props")
+	cli.DeclarePastable(s)
+	cli.DeclareFromFile(s)
 }
 
 // List prints the nodes. The watch command also uses it.
@@ -40,7 +40,7 @@ func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
 			client.Filter("props", c.Args.List("props")...))...)
-	}, legacy, func(nodes []v1.Node) error { return show(c, nodes) })
+	}, toLegacy, func(nodes []v1.Node) error { return show(c, nodes) })
 }
 
 func show(c *cli.Call, nodes []v1.Node) error {
@@ -50,9 +50,9 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		t.Columns("AuxProps")
 	}
 	t.Columns("State")
-	c.PropColumns(t)
+	c.AddPropColumns(t)
 	var unauthenticated []string
-	evicting := slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.EvictionTimestamp > 0 })
+	anyEviction := slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.EvictionTimestamp > 0 })
 	for _, n := range nodes {
 		cells := []table.Cell{table.Text(n.Name), table.Text(strings.ToUpper(n.Type)), table.Text(address(n))}
 		if aux {
@@ -61,7 +61,7 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		if n.Unauthenticated {
 			unauthenticated = append(unauthenticated, n.Name)
 		}
-		t.Row(append(append(cells, state(n, evicting)), c.PropCells(n.Props)...)...)
+		t.Row(append(append(cells, stateCell(n, anyEviction)), c.PropCells(n.Props)...)...)
 	}
 	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
@@ -71,12 +71,12 @@ func show(c *cli.Call, nodes []v1.Node) error {
 			"node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.\n",
 			c.Paint("WARNING:", table.Yellow), strings.Join(unauthenticated, ", "))
 	}
-	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.OpenAPI }) {
+	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.APIUnauthenticated }) {
 		c.Printf("%s The controller does not require authentication: anyone who can reach its API can read, "+
 			"change and delete everything.\nRun '%s status' to see how to enable authentication.\n",
 			c.Paint("WARNING:", table.Yellow), c.Prog())
 	}
-	if evicting {
+	if anyEviction {
 		c.Printf("The DrbdOptions/AutoEvict* properties of the controller or of a node control whether and when an "+
 			"offline node is evicted\n('%[1]s controller set-property', '%[1]s node set-property').\n", c.Prog())
 	}
@@ -102,9 +102,9 @@ func auxProps(props map[string]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// state returns the State cell. If any node has an eviction time (evicting), every offline node shows its
-// own.
-func state(n v1.Node, evicting bool) table.Cell {
+// stateCell returns the State cell. anyEviction reports whether any node has an eviction time. In that case,
+// the cell of every offline node shows its eviction time, or "Disabled".
+func stateCell(n v1.Node, anyEviction bool) table.Cell {
 	text, color := connectionText(n.ConnectionStatus)
 	offline := strings.EqualFold(n.ConnectionStatus, "OFFLINE")
 	switch {
@@ -115,12 +115,12 @@ func state(n v1.Node, evicting bool) table.Cell {
 	case cli.HasFlag(n.Flags, "EVACUATE"):
 		text, color = "EVACUATE", table.Yellow
 	}
-	if !offline || !evicting {
+	if !offline || !anyEviction {
 		return table.Colored(text, color)
 	}
 	when := "Disabled"
 	if n.EvictionTimestamp > 0 {
-		when = cli.Date(n.EvictionTimestamp)
+		when = cli.FormatDate(n.EvictionTimestamp)
 	}
 	return table.Colored(text+" (Auto-eviction at "+when+")", color)
 }

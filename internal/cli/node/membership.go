@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -11,10 +11,10 @@ import (
 
 func adopt() *cli.Command {
 	return &cli.Command{
-		Name: "adopt", Short: "Accepts a new host as a node, after the original host was replaced or reinstalled.",
+		Name: "adopt", Short: "Accepts a replaced or reinstalled host as an existing node.",
 		Args: func(s *args.Spec) {
-			s.Flag("--force", "proceed even if the node has volumes; the host at its address receives their full "+
-				"configuration")
+			s.Flag("--force", "proceed even if the node has volumes; the host at the node's address then receives "+
+				"their full configuration")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -22,7 +22,7 @@ func adopt() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Adopt(ctx, c.Args.Str("node_name"), v1.NodeAdopt{Force: c.Args.Bool("force")},
+			return c.ShowChange(api.Nodes.Adopt(ctx, c.Args.Str("node_name"), v1.NodeAdopt{Force: c.Args.Bool("force")},
 				c.Opts()...))
 		},
 	}

@@ -7,7 +7,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -63,7 +63,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{
+			return c.ShowChange(api.Nodes.Create(ctx, v1.Node{
 				Name: c.Args.Str("name"),
 				Type: kind,
 				NetInterfaces: []v1.NetInterface{{
@@ -124,7 +124,7 @@ func createSpdk() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{
+			return c.ShowChange(api.Nodes.Create(ctx, v1.Node{
 				Name:  c.Args.Str("node_name"),
 				Type:  "Remote_Spdk",
 				Props: props,
@@ -151,7 +151,7 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{
+			return c.ShowChange(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{
 				Name:          c.Args.Str("node_name"),
 				EbsRemoteName: c.Args.Str("ebs_remote_name"),
 			}, c.Opts()...))
@@ -171,21 +171,22 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Modify(ctx, c.Args.Str("node_name"),
+			return c.ShowChange(api.Nodes.Modify(ctx, c.Args.Str("node_name"),
 				v1.NodeModify{NodeType: c.Args.Str("node-type")}, c.Opts()...))
 		},
 	}
 }
 
-// nodeCommand returns a command that sends one request for each node named in the argument pos.
-func nodeCommand(name string, aliases []string, short, pos string,
+// nodeCommand returns a command that sends one request for each node named in the positional argument
+// argName.
+func nodeCommand(name string, aliases []string, short, argName string,
 	send func(context.Context, *client.Client, string, ...client.Option) (*client.Reply, error)) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: aliases, Short: short,
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
-			p := s.Pos(pos, "name of the node")
-			if pos == "nodes" {
+			p := s.Pos(argName, "name of the node")
+			if argName == "nodes" {
 				p.OneOrMore()
 			}
 		},
@@ -194,7 +195,7 @@ func nodeCommand(name string, aliases []string, short, pos string,
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List(pos), func(name string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List(argName), func(name string) (*client.Reply, error) {
 				return send(ctx, api, name, c.Opts()...)
 			})
 		},
@@ -235,7 +236,7 @@ func restore() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Restore(ctx, c.Args.Str("node_name"), v1.NodeRestore{
+			return c.ShowChange(api.Nodes.Restore(ctx, c.Args.Str("node_name"), v1.NodeRestore{
 				DeleteResources: c.Args.Bool("delete-resources"), DeleteSnapshots: c.Args.Bool("delete-snapshots"),
 			}, c.Opts()...))
 		},
@@ -255,7 +256,7 @@ func evacuate() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Evacuate(ctx, c.Args.Str("node_name"), v1.NodeEvacuate{
+			return c.ShowChange(api.Nodes.Evacuate(ctx, c.Args.Str("node_name"), v1.NodeEvacuate{
 				Target: c.Args.List("target"), DoNotTarget: c.Args.List("do-not-target"),
 			}, c.Opts()...))
 		},
@@ -279,7 +280,7 @@ func setLogLevel() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.SetConfig(ctx, c.Args.Str("node_name"), v1.SatelliteConfig{Log: log},
+			return c.ShowChange(api.Nodes.SetConfig(ctx, c.Args.Str("node_name"), v1.SatelliteConfig{Log: log},
 				c.Opts()...))
 		},
 	}
@@ -298,13 +299,13 @@ func setProperty() *cli.Command {
 func listProperties() *cli.Command {
 	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node")}, true,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-			n, err := byName(ctx, c, c.Args.Str("node_name"))
+			n, err := readNode(ctx, c, c.Args.Str("node_name"))
 			return n.Props, err
 		})
 }
 
-// byName reads one node through the list endpoint, so that --from-file can replace the request.
-func byName(ctx context.Context, c *cli.Call, name string) (v1.Node, error) {
+// readNode reads one node through the list endpoint, so that --from-file can replace the request.
+func readNode(ctx context.Context, c *cli.Call, name string) (v1.Node, error) {
 	nodes, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 		return api.Nodes.List(ctx, append(o, client.Filter("nodes", name))...)
 	})

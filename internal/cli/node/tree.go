@@ -25,7 +25,7 @@ func (t *tree) add(child *tree) *tree {
 // treeChars holds the characters with which a tree is drawn.
 type treeChars struct{ trunk, branch, last string }
 
-func branches(utf8 bool) treeChars {
+func treeCharsFor(utf8 bool) treeChars {
 	if utf8 {
 		return treeChars{"│", "├───", "└───"}
 	}
@@ -34,14 +34,14 @@ func branches(utf8 bool) treeChars {
 
 // print draws the object and, below it, its children, each preceded by a spacer line. indent is the prefix of
 // all lines after the first.
-func (t *tree) print(c *cli.Call, l treeChars, indent string) {
+func (t *tree) print(c *cli.Call, chars treeChars, indent string) {
 	c.Printf("%s (%s)\n", c.Paint(t.Name, t.color), t.Description)
 	for i, child := range t.Children {
-		branch, next := l.branch, l.trunk
+		branch, next := chars.branch, chars.trunk
 		if i == len(t.Children)-1 {
-			branch, next = l.last, " "
+			branch, next = chars.last, " "
 		}
-		c.Printf("%[1]s   %[2]s\n%[1]s   %[3]s", indent, l.trunk, branch)
-		child.print(c, l, indent+"   "+next)
+		c.Printf("%[1]s   %[2]s\n%[1]s   %[3]s", indent, chars.trunk, branch)
+		child.print(c, chars, indent+"   "+next)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -29,7 +29,7 @@ func Command() *cli.Command {
 func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the unused devices of all nodes.",
-		Args: cli.Pastable,
+		Args: cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped,
 				func(api *client.Client, o ...client.Option) ([]v1.PhysicalStorage, error) {
@@ -41,7 +41,7 @@ func list() *cli.Command {
 						if p.Rotational {
 							rotational = "True"
 						}
-						t.Strings(fmt.Sprint(p.Size), rotational, nodesText(p.Nodes))
+						t.TextRow(fmt.Sprint(p.Size), rotational, nodesText(p.Nodes))
 					}
 					return t.Render(c.Env.Out)
 				})
@@ -51,7 +51,7 @@ func list() *cli.Command {
 
 func nodesText(nodes map[string][]v1.PhysicalStorageDevice) string {
 	var lines []string
-	for _, node := range slices.SortedFunc(maps.Keys(nodes), table.Natural) {
+	for _, node := range slices.SortedFunc(maps.Keys(nodes), table.CompareNatural) {
 		var devices []string
 		for _, d := range nodes[node] {
 			text := d.Device
@@ -92,7 +92,7 @@ func createPool() *cli.Command {
 			s.Pos("device_paths", "devices to use; their content is lost").OneOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			req, err := request(c)
+			req, err := requestFromArgs(c)
 			if err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func createPool() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.PhysicalStorage.Create(ctx, c.Args.Str("node_name"), req, c.Opts()...))
+			return c.ShowChange(api.PhysicalStorage.Create(ctx, c.Args.Str("node_name"), req, c.Opts()...))
 		},
 	}
 }
@@ -108,15 +108,15 @@ func createPool() *cli.Command {
 // providerNames returns the kinds of pools that can be created from devices.
 func providerNames() []string {
 	var out []string
-	for _, k := range capability.Pools(capability.OnDevices) {
+	for _, k := range capability.Pools(capability.CreatableOnDevices) {
 		out = append(out, k.CLIName)
 	}
 	return out
 }
 
-func request(c *cli.Call) (v1.PhysicalStorageCreate, error) {
+func requestFromArgs(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 	req := v1.PhysicalStorageCreate{
-		ProviderKind:         capability.Named(c.Args.Str("provider_kind")).Kind,
+		ProviderKind:         capability.ByCLIName(c.Args.Str("provider_kind")).Kind,
 		DevicePaths:          c.Args.List("device_paths"),
 		PoolName:             c.Args.Str("pool-name"),
 		VDOEnable:            c.Args.Bool("vdo-enable"),

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -18,10 +18,10 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "reactor",
 		Short: "Shows and moves highly available services, on this host or, with --nodes, through the controller.",
-		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
-			return env.Satellite(ctx, append([]string{"reactor"}, words...))
+		RunVerbatim: func(ctx context.Context, env *cli.Env, words []string) error {
+			return env.RunSatellite(ctx, append([]string{"reactor"}, words...))
 		},
-		Remote: func(words []string) bool {
+		UsesController: func(words []string) bool {
 			return slices.ContainsFunc(words, func(w string) bool {
 				return w == "--nodes" || strings.HasPrefix(w, "--nodes=")
 			})
@@ -30,7 +30,7 @@ func Command() *cli.Command {
 			s.Opt("--nodes", "nodes to run the command on, separated by commas")
 			s.Flag("--now", "with disable: stop the services too")
 			s.Flag("--json", "print the nodes' responses as JSON")
-			s.Pos("command", "command to run; 'reactor help' lists the additional commands for this host").
+			s.Pos("command", "command to run; without --nodes, 'reactor help' lists more commands").
 				Choose("status", "evict", "enable", "disable", "restart")
 			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Optional()
 		},
@@ -61,7 +61,7 @@ func runRemote(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if c.Globals.Machine || c.Args.Bool("json") {
+	if c.Globals.MachineReadable || c.Args.Bool("json") {
 		err = json.NewEncoder(c.Env.Out).Encode(responses)
 	} else {
 		printResponses(c, responses)

@@ -30,7 +30,7 @@ func Markdown(list []*cli.Command) string {
 			continue
 		}
 		fmt.Fprintf(&b, "\n    linstor %s%s\n", strings.Join(d.Path, " "), synopsis(d.Spec))
-		if isDRBD(d) {
+		if isDRBDOptionsCommand(d) {
 			b.WriteString("\nAccepts the DRBD options; `--help` lists them.\n")
 			continue
 		}
@@ -42,8 +42,8 @@ func Markdown(list []*cli.Command) string {
 	return b.String()
 }
 
-// isDRBD reports whether a command accepts the DRBD options, which are too numerous to list.
-func isDRBD(d cli.Described) bool {
+// isDRBDOptionsCommand reports whether a command accepts the DRBD options, which are too numerous to list.
+func isDRBDOptionsCommand(d cli.CommandDescription) bool {
 	return strings.HasPrefix(d.Name, "drbd-") && len(d.Spec.Args()) > 50
 }
 
@@ -60,7 +60,7 @@ func writeTable(b *strings.Builder, list []*args.Arg) {
 	b.WriteString("| argument | description |\n|-|-|\n")
 	for _, a := range list {
 		fmt.Fprintf(b, "| `%s` | %s |\n",
-			strings.ReplaceAll(name(a), "|", `\|`), escapeCell(a.Help+choicesAndDefault(a)))
+			strings.ReplaceAll(argSyntax(a), "|", `\|`), escapeCell(a.Help+choicesAndDefault(a)))
 	}
 }
 
@@ -68,8 +68,8 @@ func escapeCell(text string) string {
 	return strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ").Replace(text)
 }
 
-// name returns the syntax of an argument.
-func name(a *args.Arg) string {
+// argSyntax returns the syntax of an argument.
+func argSyntax(a *args.Arg) string {
 	if len(a.Names) == 0 {
 		return a.Meta
 	}
@@ -126,20 +126,20 @@ func Man(list []*cli.Command) string {
 		".TH HOLDFAST 1 \"\" \"Holdfast\" \"User Commands\"\n.SH NAME\nholdfast, " +
 		"linstor \\- manage a cluster's storage\n" +
 		".SH SYNOPSIS\n.B holdfast\n[global options] COMMAND ...\n.SH DESCRIPTION\n" +
-		roff(strings.ReplaceAll(intro, "`", "")) + "\n.SH OPTIONS\n")
+		escapeRoff(strings.ReplaceAll(intro, "`", "")) + "\n.SH OPTIONS\n")
 	writeItems(&b, cli.GlobalOptions())
 	b.WriteString(".SH COMMANDS\n")
 	for _, d := range cli.Describe(list) {
 		if d.Spec == nil && len(d.Sub) > 0 {
-			fmt.Fprintf(&b, ".SS %s\n%s\n", roff(strings.Join(d.Path, " ")), roff(d.Short))
+			fmt.Fprintf(&b, ".SS %s\n%s\n", escapeRoff(strings.Join(d.Path, " ")), escapeRoff(d.Short))
 			continue
 		}
 		line := strings.Join(d.Path, " ")
 		if d.Spec != nil {
 			line += synopsis(d.Spec)
 		}
-		fmt.Fprintf(&b, ".PP\n.B %s\n.br\n%s\n", roff(line), roff(d.Short))
-		if d.Spec != nil && !isDRBD(d) {
+		fmt.Fprintf(&b, ".PP\n.B %s\n.br\n%s\n", escapeRoff(line), escapeRoff(d.Short))
+		if d.Spec != nil && !isDRBDOptionsCommand(d) {
 			var options []*args.Arg
 			for _, a := range visibleArgs(d.Spec.Args()) {
 				if len(a.Names) > 0 {
@@ -158,12 +158,12 @@ func Man(list []*cli.Command) string {
 
 func writeItems(b *strings.Builder, list []*args.Arg) {
 	for _, a := range list {
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name(a)), roff(a.Help+choicesAndDefault(a)))
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", escapeRoff(argSyntax(a)), escapeRoff(a.Help+choicesAndDefault(a)))
 	}
 }
 
-// roff escapes text so that it is not interpreted as formatting.
-func roff(text string) string {
+// escapeRoff escapes text so that it is not interpreted as formatting.
+func escapeRoff(text string) string {
 	text = strings.NewReplacer(`\`, `\\`, "-", `\-`, "\n", " ").Replace(text)
 	if strings.HasPrefix(text, ".") || strings.HasPrefix(text, "'") {
 		text = `\&` + text

@@ -3,7 +3,7 @@ package remote
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -34,7 +34,7 @@ func modifyS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyS3(ctx, c.Args.Str("name"), v1.S3Remote{
+			return c.ShowChange(api.Remotes.ModifyS3(ctx, c.Args.Str("name"), v1.S3Remote{
 				RemoteName:    c.Args.Str("name"),
 				Endpoint:      c.Args.Str("endpoint"),
 				Bucket:        c.Args.Str("bucket"),
@@ -42,7 +42,7 @@ func modifyS3() *cli.Command {
 				AccessKey:     c.Args.Str("access_key"),
 				SecretKey:     secret,
 				CACertificate: ca,
-				RemoteLimits:  limits(c),
+				RemoteLimits:  limitsFromArgs(c),
 			}, c.Opts()...))
 		},
 	}
@@ -75,14 +75,14 @@ func modifyLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyLinstor(ctx, c.Args.Str("name"), v1.LinstorRemote{
+			return c.ShowChange(api.Remotes.ModifyLinstor(ctx, c.Args.Str("name"), v1.LinstorRemote{
 				RemoteName:   c.Args.Str("name"),
 				URL:          c.Args.Str("url"),
 				ClusterID:    c.Args.Str("cluster-id"),
 				Passphrase:   secret,
 				Token:        token,
 				Fingerprint:  c.Args.Str("fingerprint"),
-				RemoteLimits: limits(c),
+				RemoteLimits: limitsFromArgs(c),
 			}, c.Opts()...))
 		},
 	}
@@ -108,7 +108,7 @@ func modifyEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyEbs(ctx, c.Args.Str("name"), v1.EbsRemote{
+			return c.ShowChange(api.Remotes.ModifyEbs(ctx, c.Args.Str("name"), v1.EbsRemote{
 				RemoteName:       c.Args.Str("name"),
 				Endpoint:         c.Args.Str("endpoint"),
 				Region:           c.Args.Str("region"),

@@ -5,7 +5,7 @@ import (
 	"math"
 	"os"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -17,13 +17,13 @@ func limitOptions(s *args.Spec) {
 		Range(0, math.MaxInt32)
 }
 
-func limits(c *cli.Call) v1.RemoteLimits {
+func limitsFromArgs(c *cli.Call) v1.RemoteLimits {
 	return v1.RemoteLimits{MaxRateKiB: c.Args.Int32("max-rate"), MaxConcurrent: c.Args.Int32("max-concurrent")}
 }
 
 func caOption(s *args.Spec) {
 	s.Opt("--ca-file",
-		"PEM file with the CA certificate for the endpoint; an empty name selects the hosts' trusted CAs")
+		"PEM file with the CA certificate for the endpoint; an empty value selects the CAs that the hosts trust")
 }
 
 // caCertificate returns the content of --ca-file, or nil if the option was not given.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -34,20 +34,20 @@ func Command() *cli.Command {
 
 func list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the remotes.", Args: cli.Pastable,
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the remotes.", Args: cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.RemoteList, error) {
 				return api.Remotes.List(ctx, o...)
 			}, nil, func(l v1.RemoteList) error {
 				t := c.Table().Columns("Name", "Type", "Info")
 				for _, r := range l.S3Remotes {
-					t.Strings(r.RemoteName, "S3", fmt.Sprintf("%s.%s/%s", r.Region, r.Endpoint, r.Bucket))
+					t.TextRow(r.RemoteName, "S3", fmt.Sprintf("%s.%s/%s", r.Region, r.Endpoint, r.Bucket))
 				}
 				for _, r := range l.LinstorRemotes {
-					t.Strings(r.RemoteName, "Linstor", r.URL)
+					t.TextRow(r.RemoteName, "Linstor", r.URL)
 				}
 				for _, r := range l.EbsRemotes {
-					t.Strings(r.RemoteName, "EBS", fmt.Sprintf("%s, AZ: %s", r.Endpoint, r.AvailabilityZone))
+					t.TextRow(r.RemoteName, "EBS", fmt.Sprintf("%s, AZ: %s", r.Endpoint, r.AvailabilityZone))
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -64,7 +64,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.Delete(ctx, c.Args.Str("name"), c.Opts()...))
+			return c.ShowChange(api.Remotes.Delete(ctx, c.Args.Str("name"), c.Opts()...))
 		},
 	}
 }
@@ -104,7 +104,7 @@ func createS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{
+			return c.ShowChange(api.Remotes.CreateS3(ctx, v1.S3Remote{
 				RemoteName:    c.Args.Str("name"),
 				Endpoint:      c.Args.Str("endpoint"),
 				Bucket:        c.Args.Str("bucket"),
@@ -112,7 +112,7 @@ func createS3() *cli.Command {
 				AccessKey:     c.Args.Str("access_key"),
 				SecretKey:     secret,
 				CACertificate: ca,
-				RemoteLimits:  limits(c),
+				RemoteLimits:  limitsFromArgs(c),
 				UsePathStyle:  c.Args.Bool("use-path-style"),
 			}, c.Opts()...))
 		},
@@ -146,14 +146,14 @@ func createLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{
+			return c.ShowChange(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{
 				RemoteName:   c.Args.Str("name"),
 				URL:          c.Args.Str("url"),
 				ClusterID:    c.Args.Str("cluster-id"),
 				Passphrase:   secret,
 				Token:        token,
 				Fingerprint:  c.Args.Str("fingerprint"),
-				RemoteLimits: limits(c),
+				RemoteLimits: limitsFromArgs(c),
 			}, c.Opts()...))
 		},
 	}
@@ -179,7 +179,7 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateEbs(ctx, v1.EbsRemote{
+			return c.ShowChange(api.Remotes.CreateEbs(ctx, v1.EbsRemote{
 				RemoteName:       c.Args.Str("name"),
 				Endpoint:         c.Args.Str("endpoint"),
 				Region:           c.Args.Str("region"),

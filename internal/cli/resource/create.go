@@ -3,7 +3,7 @@ package resource
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -11,7 +11,10 @@ import (
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Deploys a resource definition on nodes.", Transaction: true,
+		Name:                 "create",
+		Aliases:              []string{"c"},
+		Short:                "Deploys a resource definition on nodes.",
+		AllowedInTransaction: true,
 		Args: func(s *args.Spec) {
 			s.Flag("--diskless,-d", "create a diskless replica; prefer --drbd-diskless or --nvme-initiator")
 			s.Opt("--node-id", "DRBD node ID to use").Range(0, 31)
@@ -21,7 +24,7 @@ func create() *cli.Command {
 			s.Flag("--ebs-initiator", "create an EBS initiator")
 			s.Flag("--inactive", "create the replica without activating it")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
-			cli.SelectOptions(s, "--auto-place", "-l,--layer-list", "--providers,-p")
+			cli.DeclareSelectOptions(s, "--auto-place", "-l,--layer-list", "--providers,-p")
 			s.Pos("node_name", "names of the nodes; omit them with --auto-place").ZeroOrMore()
 			s.Pos("resource_definition_name", "name of the resource definition")
 		},
@@ -39,7 +42,7 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; "+
 			"name the nodes or use --auto-place", c.Prog())
 	}
-	base, err := template(c)
+	base, err := requestTemplate(c)
 	if err != nil {
 		return err
 	}
@@ -53,7 +56,7 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	}
 	if c.InTransaction() {
 		for _, r := range list {
-			c.Enqueue(cli.Queued{Resource: name, Create: r})
+			c.Enqueue(cli.QueuedResource{Resource: name, Create: r})
 		}
 		return nil
 	}
@@ -61,11 +64,11 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Resources.Create(ctx, name, list, c.Opts()...))
+	return c.ShowChange(api.Resources.Create(ctx, name, list, c.Opts()...))
 }
 
-// template returns the part of the request that is the same for all nodes.
-func template(c *cli.Call) (v1.ResourceCreate, error) {
+// requestTemplate returns the part of the request that is the same for all nodes.
+func requestTemplate(c *cli.Call) (v1.ResourceCreate, error) {
 	var r v1.ResourceCreate
 	res := &v1.Resource{}
 	for _, f := range []struct{ dest, flag string }{{"diskless", "DISKLESS"}, {"drbd-diskless", "DRBD_DISKLESS"},
@@ -76,19 +79,22 @@ func template(c *cli.Call) (v1.ResourceCreate, error) {
 	}
 	if pools := c.Args.List("storage-pool"); len(pools) > 0 {
 		if len(pools) > 1 {
-			return r, cli.Usagef("Error: A resource on a named node accepts only one storage pool; " +
-				"put --storage-pool last or use --auto-place")
+			return r, cli.Usagef("Error: A resource on a named node accepts only one storage pool, " +
+				"but --storage-pool takes all words after it; put the option last, or use --auto-place")
 		}
 		res.Props = map[string]string{"StorPoolName": pools[0]}
 	}
-	layers, err := c.Layers("layer-list")
+	layers, err := c.ParseLayers("layer-list")
 	if err != nil {
 		return r, err
 	}
 	if c.Args.Bool("inactive") {
 		res.Flags = append(res.Flags, "INACTIVE")
 	}
-	r.Resource, r.LayerList, r.DRBDNodeID, r.DRBDTCPPorts = res, layers, c.Args.Int32("node-id"), ports(c)
+	r.Resource = res
+	r.LayerList = layers
+	r.DRBDNodeID = c.Args.Int32("node-id")
+	r.DRBDTCPPorts = portsFromArgs(c)
 	return r, nil
 }
 
@@ -116,7 +122,7 @@ func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSel
 	case c.Args.Bool("nvme-initiator"):
 		filter.DisklessType = "NVME_INITIATOR"
 	}
-	layers, err := c.Layers("layer-list")
+	layers, err := c.ParseLayers("layer-list")
 	if err != nil {
 		return err
 	}
@@ -125,7 +131,7 @@ func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSel
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Resources.Autoplace(ctx, name, req, c.Opts()...))
+	return c.ShowChange(api.Resources.Autoplace(ctx, name, req, c.Opts()...))
 }
 
 func transactional() *cli.Command {
@@ -136,19 +142,24 @@ func transactional() *cli.Command {
 		Sub: []*cli.Command{
 			{Name: "begin", Aliases: []string{"b"}, Short: "Starts a transaction.", Args: func(s *args.Spec) {
 				s.Flag("--terminate-on-error", "abort the transaction if a command fails")
-			}, Run: func(_ context.Context, c *cli.Call) error { return c.Begin(c.Args.Bool("terminate-on-error")) }},
+			}, Run: func(_ context.Context, c *cli.Call) error {
+				return c.BeginTransaction(c.Args.Bool("terminate-on-error"))
+			}},
 			{
-				Name:        "abort",
-				Aliases:     []string{"a"},
-				Short:       "Aborts the transaction and discards the queued resources.",
-				Transaction: true,
-				Run:         func(_ context.Context, c *cli.Call) error { _, err := c.End(); return err },
+				Name:                 "abort",
+				Aliases:              []string{"a"},
+				Short:                "Aborts the transaction and discards the queued resources.",
+				AllowedInTransaction: true,
+				Run: func(_ context.Context, c *cli.Call) error {
+					_, err := c.EndTransaction()
+					return err
+				},
 			},
 			{
-				Name:        "commit",
-				Aliases:     []string{"c"},
-				Short:       "Creates the queued resources.",
-				Transaction: true,
+				Name:                 "commit",
+				Aliases:              []string{"c"},
+				Short:                "Creates the queued resources.",
+				AllowedInTransaction: true,
 				Args: func(s *args.Spec) {
 					s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 				},
@@ -160,7 +171,7 @@ func transactional() *cli.Command {
 
 // commit sends one request per resource definition, in the order in which they were queued.
 func commit(ctx context.Context, c *cli.Call) error {
-	queue, err := c.End()
+	queue, err := c.EndTransaction()
 	if err != nil {
 		return err
 	}
@@ -176,7 +187,7 @@ func commit(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Each(names, func(name string) (*client.Reply, error) {
+	return c.ChangeEach(names, func(name string) (*client.Reply, error) {
 		return api.Resources.Create(ctx, name, byName[name], c.Opts()...)
 	})
 }

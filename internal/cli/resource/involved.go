@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/volume"
@@ -17,8 +17,8 @@ func involved() *cli.Command {
 			s.Flag("-i,--inuse", "only resources that are in use on any node")
 			s.Flag("-d,--diskless-inuse", "only resources that are in use on a diskless node")
 			s.Opt("-m,--min-diskful", "only resources with fewer diskful replicas than this").Range(0, 1<<15)
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
 			s.Pos("node", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -30,13 +30,13 @@ func involved() *cli.Command {
 			if err != nil {
 				return err
 			}
-			list := involvedWith(all, c.Args.Str("node"), func(replicas []v1.ResourceWithVolumes) bool {
+			list := replicasOfResourcesOn(all, c.Args.Str("node"), func(replicas []v1.ResourceWithVolumes) bool {
 				return matchesFilters(c, replicas)
 			})
-			if c.Globals.Machine && c.Globals.V0 {
-				return c.PrintJSON([]any{volume.Legacy(list)})
+			if c.Globals.MachineReadable && c.Globals.OutputV0 {
+				return c.PrintJSON([]any{volume.ToLegacy(list)})
 			}
-			if c.Globals.Machine {
+			if c.Globals.MachineReadable {
 				return c.PrintJSON([]any{list})
 			}
 			return show(c, list)
@@ -44,9 +44,9 @@ func involved() *cli.Command {
 	}
 }
 
-// involvedWith returns all replicas of the resources that have a replica on node and for which match returns
+// replicasOfResourcesOn returns all replicas of the resources that have a replica on node and for which match returns
 // true.
-func involvedWith(
+func replicasOfResourcesOn(
 	all []v1.ResourceWithVolumes, node string, match func([]v1.ResourceWithVolumes) bool,
 ) []v1.ResourceWithVolumes {
 	byName := map[string][]v1.ResourceWithVolumes{}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -23,16 +23,16 @@ func list() *cli.Command {
 
 // ListArgs declares the options of List.
 func ListArgs(s *args.Spec) {
-	cli.GroupBy(s, "resourcename", "node", "layers", "usage", "conns", "state", "createdon")
+	cli.DeclareGroupBy(s, "resourcename", "node", "layers", "usage", "conns", "state", "createdon")
 	s.Opt("-r,--resources", "only these resources").OneOrMore()
 	s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 	s.Flag("-a,--all", "has no effect; all resources are always shown")
 	s.Flag("--faulty", "only resources with problems")
-	cli.Props(s)
-	cli.ShowProps(s, "-s,--show-props")
+	cli.DeclarePropsFilter(s)
+	cli.DeclareShowProps(s, "-s,--show-props")
 	s.Flag("--show-drbd-ports", "add a column with the DRBD ports")
-	cli.Pastable(s)
-	cli.FromFile(s)
+	cli.DeclarePastable(s)
+	cli.DeclareFromFile(s)
 }
 
 // List prints the resources. The watch command also uses it.
@@ -41,58 +41,58 @@ func List(ctx context.Context, c *cli.Call) error {
 		return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
 			client.Filter("resources", c.Args.List("resources")...),
 			client.Filter("props", c.Args.List("props")...))...)
-	}, volume.Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
+	}, volume.ToLegacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
 }
 
 func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
-	ports := c.Args.Bool("show-drbd-ports")
+	showPorts := c.Args.Bool("show-drbd-ports")
 	t := c.Table().Columns("ResourceName", "Node")
-	if ports {
+	if showPorts {
 		t.Columns("DRBD_Ports")
 	}
-	t.Columns("Layers", "Usage", "Conns").Right("State").Columns("CreatedOn")
-	c.PropColumns(t)
-	hint, primaries := false, volume.Primaries(list)
+	t.Columns("Layers", "Usage", "Conns").RightColumns("State").Columns("CreatedOn")
+	c.AddPropColumns(t)
+	showSkipDiskHint, primaries := false, volume.CountPrimaries(list)
 	for _, r := range list {
 		state := stateCell(r)
-		conns := connections(r, state)
+		conns := connectionsCell(r, state)
 		if conns.Color == table.Red {
 			state.Color = table.Red
 		}
 		if c.Args.Bool("faulty") && state.Color == table.Green {
 			continue
 		}
-		hint = hint || volume.SkipDisk(r) != ""
+		showSkipDiskHint = showSkipDiskHint || volume.SkipDiskSuffix(r) != ""
 		cells := []table.Cell{table.Text(r.Name), table.Text(r.NodeName)}
-		if ports {
+		if showPorts {
 			cells = append(cells, table.Text(drbdPorts(r, state)))
 		}
-		cells = append(cells, table.Text(strings.Join(volume.Layers(r), ",")), usage(r, primaries),
-			conns, state, table.Text(cli.Date(r.CreateTimestamp)))
+		cells = append(cells, table.Text(strings.Join(volume.Layers(r), ",")), usageCell(r, primaries),
+			conns, state, table.Text(cli.FormatDate(r.CreateTimestamp)))
 		t.Row(append(cells, c.PropCells(r.Props)...)...)
 	}
 	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
 	}
-	if hint {
-		volume.SkipDiskHint(c)
+	if showSkipDiskHint {
+		volume.ShowSkipDiskHint(c)
 	}
 	return nil
 }
 
-// usage returns the Usage cell, which is empty for a replica that is inactive or being deleted.
-func usage(r v1.ResourceWithVolumes, primaries map[string]int) table.Cell {
+// usageCell returns the Usage cell, which is empty for a replica that is inactive or being deleted.
+func usageCell(r v1.ResourceWithVolumes, primaries map[string]int) table.Cell {
 	if cli.HasFlag(r.Flags, "INACTIVE") || isDeleting(r) {
 		return table.Cell{}
 	}
-	return volume.Usage(r, primaries)
+	return volume.UsageCell(r, primaries)
 }
 
 func isDeleting(r v1.ResourceWithVolumes) bool {
 	return cli.HasFlag(r.Flags, "DELETE") || cli.HasFlag(r.Flags, "DRBD_DELETE")
 }
 
-func connections(r v1.ResourceWithVolumes, state table.Cell) table.Cell {
+func connectionsCell(r v1.ResourceWithVolumes, state table.Cell) table.Cell {
 	failed := volume.FailedConnections(r)
 	if len(failed) == 0 {
 		if strings.HasPrefix(state.Text, "Unknown") {
@@ -101,7 +101,7 @@ func connections(r v1.ResourceWithVolumes, state table.Cell) table.Cell {
 		return table.Colored("Ok", table.Green)
 	}
 	// Sort the states by their first peer.
-	byFirstPeer := func(a, b string) int { return table.Natural(failed[a][0], failed[b][0]) }
+	byFirstPeer := func(a, b string) int { return table.CompareNatural(failed[a][0], failed[b][0]) }
 	var parts []string
 	for _, st := range slices.SortedFunc(maps.Keys(failed), byFirstPeer) {
 		parts = append(parts, st+"("+strings.Join(failed[st], ",")+")")
@@ -124,11 +124,11 @@ func stateCell(r v1.ResourceWithVolumes) table.Cell {
 		text, color = "Created", table.Green
 	}
 	for _, v := range r.Volumes {
-		if s, col := volume.State(r, v); rank(col) > rank(color) {
+		if s, col := volume.DiskStateText(r, v); colorSeverity(col) > colorSeverity(color) {
 			text, color = s, col
 		}
 	}
-	if rank(color) < rank(table.Red) && slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
+	if colorSeverity(color) < colorSeverity(table.Red) && slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
 		return v1.HasError(v.Reports)
 	}) {
 		text, color = "Error", table.Red
@@ -139,7 +139,7 @@ func stateCell(r v1.ResourceWithVolumes) table.Cell {
 	if cli.HasFlag(r.Flags, "EVACUATE") {
 		text += ", Evacuating"
 	}
-	if suffix := volume.SkipDisk(r); suffix != "" {
+	if suffix := volume.SkipDiskSuffix(r); suffix != "" {
 		text += suffix
 		if color != table.Red {
 			color = table.Yellow
@@ -148,7 +148,7 @@ func stateCell(r v1.ResourceWithVolumes) table.Cell {
 	return table.Colored(text, color)
 }
 
-func rank(c table.Color) int {
+func colorSeverity(c table.Color) int {
 	switch c {
 	case table.None:
 		return 0
@@ -165,5 +165,5 @@ func drbdPorts(r v1.ResourceWithVolumes, state table.Cell) string {
 	if r.LayerObject == nil || r.LayerObject.DRBD == nil || strings.HasPrefix(state.Text, "Unknown") {
 		return ""
 	}
-	return cli.IntList(r.LayerObject.DRBD.TCPPorts, ", ")
+	return cli.JoinInts(r.LayerObject.DRBD.TCPPorts, ", ")
 }

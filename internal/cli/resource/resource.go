@@ -4,7 +4,7 @@ package resource
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -16,7 +16,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "resource", Aliases: []string{"r"}, Short: "Manages the resources on the nodes.",
 		Sub: []*cli.Command{
-			create(), makeAvailable(), remove(), list(), involved(), volume.List("list-volumes", "lv", false),
+			create(), makeAvailable(), remove(), list(), involved(), volume.ListCommand("list-volumes", "lv", false),
 			listProperties(),
 			setProperty(), peerOptions(), toggleDisk(), activate(), deactivate(), transactional(),
 		},
@@ -36,22 +36,27 @@ func makeAvailable() *cli.Command {
 			s.Pos("resource_name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			layers, err := c.Layers("layer-list")
+			layers, err := c.ParseLayers("layer-list")
 			if err != nil {
 				return err
 			}
-			req := v1.ResourceMakeAvailable{Diskful: c.Args.Bool("diskful"), LayerList: layers, DRBDTCPPorts: ports(c)}
+			req := v1.ResourceMakeAvailable{
+				Diskful:      c.Args.Bool("diskful"),
+				LayerList:    layers,
+				DRBDTCPPorts: portsFromArgs(c),
+			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Resources.MakeAvailable(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), req,
+			return c.ShowChange(api.Resources.MakeAvailable(ctx, c.Args.Str("resource_name"),
+				c.Args.Str("node_name"), req,
 				c.Opts()...))
 		},
 	}
 }
 
-func ports(c *cli.Call) []int32 {
+func portsFromArgs(c *cli.Call) []int32 {
 	if p := c.Args.Int32("drbd-tcp-port"); p != nil {
 		return []int32{*p}
 	}
@@ -76,7 +81,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
 				return api.Resources.Delete(ctx, c.Args.Str("name"), node, opts...)
 			})
 		},
@@ -141,8 +146,8 @@ func toggleDisk() *cli.Command {
 			s.Pos("name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			from, node, name, pool := c.Args.Str("migrate-from"), c.Args.Str("node_name"), c.Args.Str("name"),
-				c.Args.Str("storage-pool")
+			node, name := c.Args.Str("node_name"), c.Args.Str("name")
+			from, pool := c.Args.Str("migrate-from"), c.Args.Str("storage-pool")
 			if from != "" && c.Args.Bool("diskless") {
 				return cli.Usagef("Error: --diskless and --migrate-from are mutually exclusive")
 			}
@@ -152,11 +157,11 @@ func toggleDisk() *cli.Command {
 			}
 			switch {
 			case from != "":
-				return c.Change(api.Resources.MigrateDisk(ctx, name, node, from, pool, c.Opts()...))
+				return c.ShowChange(api.Resources.MigrateDisk(ctx, name, node, from, pool, c.Opts()...))
 			case c.Args.Bool("diskless"):
-				return c.Change(api.Resources.ToggleDiskless(ctx, name, node, "", c.Opts()...))
+				return c.ShowChange(api.Resources.ToggleDiskless(ctx, name, node, "", c.Opts()...))
 			default:
-				return c.Change(api.Resources.ToggleDiskful(ctx, name, node, pool, c.Opts()...))
+				return c.ShowChange(api.Resources.ToggleDiskful(ctx, name, node, pool, c.Opts()...))
 			}
 		},
 	}
@@ -191,7 +196,7 @@ func activationCommand(
 			if err != nil {
 				return err
 			}
-			return c.Change(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("node_name"), c.Opts()...))
+			return c.ShowChange(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("node_name"), c.Opts()...))
 		},
 	}
 }

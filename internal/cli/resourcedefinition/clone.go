@@ -3,7 +3,7 @@ package resourcedefinition
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -32,7 +32,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		return cli.Usagef("%s resource-definition clone: error: the clone's name or --external-name is required",
 			c.Prog())
 	}
-	layers, err := c.Layers("layer-list")
+	layers, err := c.ParseLayers("layer-list")
 	if err != nil {
 		return err
 	}
@@ -51,13 +51,13 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	if c.Globals.DryRun {
-		return c.Change(api.ResourceDefinitions.PlanClone(ctx, source, req))
+		return c.ShowChange(api.ResourceDefinitions.PlanClone(ctx, source, req))
 	}
 	started, err := api.ResourceDefinitions.Clone(ctx, source, req)
 	if err != nil || c.Globals.Curl {
 		return err
 	}
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		if err := c.PrintJSON([]any{started}); err != nil || c.Args.Bool("no-wait") {
 			return err
 		}
@@ -77,7 +77,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 
 func awaitClone(c *cli.Call, getStatus func() (string, error)) error {
 	printStatus := func(text string) {
-		if !c.Globals.Machine {
+		if !c.Globals.MachineReadable {
 			c.Printf("%s\n", text)
 		}
 	}

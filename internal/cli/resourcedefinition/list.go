@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -16,14 +16,14 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the resource definitions.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "resourcename", "resourcegroup", "layers", "state")
+			cli.DeclareGroupBy(s, "resourcename", "resourcegroup", "layers", "state")
 			s.Opt("-r,--resource-definitions", "only these definitions").OneOrMore()
 			s.Flag("-e,--external-name", "add a column with the external name")
-			cli.Props(s)
-			cli.ShowProps(s, "-s,--show-props")
+			cli.DeclarePropsFilter(s)
+			cli.DeclareShowProps(s, "-s,--show-props")
 			s.Flag("--show-preferred-drbd-ports,--ports", "add a column with the preferred DRBD port")
-			cli.Pastable(s)
-			cli.FromFile(s)
+			cli.DeclarePastable(s)
+			cli.DeclareFromFile(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped,
@@ -31,7 +31,7 @@ func list() *cli.Command {
 					return api.ResourceDefinitions.List(ctx,
 						append(o, client.Filter("resource_definitions", c.Args.List("resource-definitions")...),
 							client.Filter("props", c.Args.List("props")...))...)
-				}, Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
+				}, ToLegacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
 		},
 	}
 }
@@ -46,26 +46,27 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 		t.Columns("Port")
 	}
 	t.Columns("ResourceGroup", "Layers", "State")
-	c.PropColumns(t)
+	c.AddPropColumns(t)
 	for _, d := range list {
 		cells := []table.Cell{table.Text(d.Name)}
 		if external {
 			cells = append(cells, table.Text(d.ExternalName))
 		}
 		if ports {
-			cells = append(cells, table.Text(port(d)))
+			cells = append(cells, table.Text(preferredPort(d)))
 		}
 		var layers []string
 		for _, l := range d.LayerData {
 			layers = append(layers, string(l.Type))
 		}
-		cells = append(cells, table.Text(d.ResourceGroupName), table.Text(strings.Join(layers, ",")), state(d.Flags))
+		cells = append(cells, table.Text(d.ResourceGroupName), table.Text(strings.Join(layers, ",")),
+			stateCell(d.Flags))
 		t.Row(append(cells, c.PropCells(d.Props)...)...)
 	}
 	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 }
 
-func state(flags []string) table.Cell {
+func stateCell(flags []string) table.Cell {
 	switch {
 	case cli.HasFlag(flags, "DELETE"), cli.HasFlag(flags, "FAILED"):
 		return table.Colored("DELETE", table.Red)
@@ -84,7 +85,7 @@ func drbdData(d v1.ResourceDefinition) map[string]any {
 	return nil
 }
 
-func port(d v1.ResourceDefinition) string {
+func preferredPort(d v1.ResourceDefinition) string {
 	data := drbdData(d)
 	if p, ok := data["port"].(float64); ok && p > 0 {
 		return fmt.Sprintf("%.0f", p)
@@ -114,8 +115,8 @@ type legacyVolume struct {
 	Minor  any              `json:"vlm_minor,omitempty"`
 }
 
-// Legacy converts resource definitions to the v0 output format.
-func Legacy(list []v1.ResourceDefinition) any {
+// ToLegacy converts resource definitions to the v0 output format.
+func ToLegacy(list []v1.ResourceDefinition) any {
 	out := []legacyDefinition{}
 	for _, d := range list {
 		data := drbdData(d)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -19,7 +19,7 @@ func Command() *cli.Command {
 		Aliases: []string{"rd"},
 		Short:   "Manages resource definitions.",
 		Sub: []*cli.Command{create(), autoPlace(), modify(), remove(), clone(), waitSync(), list(),
-			listProperties(), setProperty(), options()},
+			listProperties(), setProperty(), drbdOptions()},
 	}
 }
 
@@ -39,7 +39,7 @@ func create() *cli.Command {
 				return cli.Usagef("%s resource-definition create: error: the name or --external-name is required",
 					c.Prog())
 			}
-			layers, err := c.Layers("layer-list")
+			layers, err := c.ParseLayers("layer-list")
 			if err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{
+			return c.ShowChange(api.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{
 				ResourceDefinition: d, DRBDPort: c.Args.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
 			}, c.Opts()...))
 		},
@@ -66,7 +66,7 @@ func autoPlace() *cli.Command {
 	return &cli.Command{
 		Name: "auto-place", Aliases: []string{"ap"}, Short: "Places replicas on the most suitable nodes.",
 		Args: func(s *args.Spec) {
-			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
+			cli.DeclareSelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
 			s.Flag("--nvme-initiator", "place NVMe initiators")
 			s.Flag("--drbd-diskless", "place diskless DRBD replicas")
 			s.Pos("resource_definition_name", "name of the definition")
@@ -95,7 +95,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), v1.ResourceDefinitionModify{
+			return c.ShowChange(api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), v1.ResourceDefinitionModify{
 				DRBDPort:      c.Args.Int32("port"),
 				DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
 				ResourceGroup: c.Args.Str("resource-group"),
@@ -118,7 +118,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List("name"), func(name string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List("name"), func(name string) (*client.Reply, error) {
 				return api.ResourceDefinitions.Delete(ctx, name, c.Opts()...)
 			})
 		},
@@ -174,22 +174,22 @@ func poll(c *cli.Call, check func() (bool, error)) (bool, error) {
 func setProperty() *cli.Command {
 	return cli.SetProperty([]cli.Positional{cli.Pos("name", "name of the definition")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return change(ctx, c, api, p, "name")
+			return modifyProps(ctx, c, api, p, "name")
 		})
 }
 
-func options() *cli.Command {
+func drbdOptions() *cli.Command {
 	return cli.DRBDOptions("drbd-options", "opt", []cli.Positional{cli.Pos("resource_name", "name of the definition")},
 		cli.AllSections,
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return change(ctx, c, api, p, "resource_name")
+			return modifyProps(ctx, c, api, p, "resource_name")
 		})
 }
 
-func change(
-	ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch, name string,
+func modifyProps(
+	ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch, nameArg string,
 ) (*client.Reply, error) {
-	return api.ResourceDefinitions.Modify(ctx, c.Args.Str(name), v1.ResourceDefinitionModify{
+	return api.ResourceDefinitions.Modify(ctx, c.Args.Str(nameArg), v1.ResourceDefinitionModify{
 		OverrideProps: p.Override,
 		DeleteProps:   p.Delete,
 	}, c.Opts()...)

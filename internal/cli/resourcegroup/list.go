@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -18,12 +18,12 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the resource groups.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "resourcegroup", "selectfilter", "vlmnrs", "description")
+			cli.DeclareGroupBy(s, "resourcegroup", "selectfilter", "vlmnrs", "description")
 			s.Opt("-r,--resource-groups", "only these groups").OneOrMore()
-			cli.Props(s)
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
-			cli.FromFile(s)
+			cli.DeclarePropsFilter(s)
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
+			cli.DeclareFromFile(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
@@ -37,7 +37,7 @@ func list() *cli.Command {
 
 func show(ctx context.Context, c *cli.Call, list []v1.ResourceGroup) error {
 	t := c.Table().Columns("ResourceGroup", "SelectFilter", "VlmNrs", "Description")
-	c.PropColumns(t)
+	c.AddPropColumns(t)
 	for _, g := range list {
 		nrs, err := volumeNumbers(ctx, c, g.Name)
 		if err != nil {
@@ -72,7 +72,7 @@ func volumeNumbers(ctx context.Context, c *cli.Call, group string) (string, erro
 			nrs = append(nrs, *v.VolumeNumber)
 		}
 	}
-	return cli.IntList(nrs, ","), nil
+	return cli.JoinInts(nrs, ","), nil
 }
 
 // filterText formats a select filter with one line per condition.

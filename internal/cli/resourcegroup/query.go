@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -18,7 +18,7 @@ func queryMaxVolumeSize() *cli.Command {
 		Aliases: []string{"qmvs"},
 		Short:   "Prints the largest possible volume per storage pool.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("resource_group_name", "name of the group")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -29,21 +29,21 @@ func queryMaxVolumeSize() *cli.Command {
 	}
 }
 
-// ShowMaxSizes prints the candidates. The controller command also uses it.
+// ShowMaxSizes prints the largest possible volume for each storage pool. The controller command also uses it.
 func ShowMaxSizes(c *cli.Call, m v1.MaxVolumeSizes) error {
-	t := c.Table().Columns("StoragePool").Right("MaxVolumeSize").Columns("Provisioning", "Nodes")
+	t := c.Table().Columns("StoragePool").RightColumns("MaxVolumeSize").Columns("Provisioning", "Nodes")
 	for _, cand := range m.Candidates {
 		kind := "Thick"
 		if cand.AllThin {
-			kind = "Thin, oversubscription ratio " + ratio(m.DefaultMaxOversubscriptionRatio)
+			kind = "Thin, oversubscription ratio " + formatRatio(m.DefaultMaxOversubscriptionRatio)
 		}
-		t.Strings(cand.StoragePool, cli.FormatSize(cand.MaxVolumeSizeKiB), kind, strings.Join(cand.NodeNames, ", "))
+		t.TextRow(cand.StoragePool, cli.FormatSize(cand.MaxVolumeSizeKiB), kind, strings.Join(cand.NodeNames, ", "))
 	}
 	return t.Render(c.Env.Out)
 }
 
-// ratio formats f with at least one decimal place, as in 20.0.
-func ratio(f float64) string {
+// formatRatio formats f with at least one decimal place, as in 20.0.
+func formatRatio(f float64) string {
 	s := strconv.FormatFloat(f, 'f', -1, 64)
 	if !strings.Contains(s, ".") {
 		s += ".0"
@@ -57,8 +57,8 @@ func querySizeInfo() *cli.Command {
 		Aliases: []string{"qsi"},
 		Short:   "Prints the maximum size and the placement of the group's next resource.",
 		Args: func(s *args.Spec) {
-			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
-			cli.Pastable(s)
+			cli.DeclareSelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
+			cli.DeclarePastable(s)
 			s.Pos("resource_group_name", "name of the group")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -80,7 +80,7 @@ func showSizeInfo(c *cli.Call, r v1.QuerySizeInfoResponse) error {
 		return nil
 	}
 	if info := r.SpaceInfo; info != nil {
-		t := c.Table().Right("MaxVolumeSize", "AvailableSize", "Capacity").Columns("Next_Spawn_Result")
+		t := c.Table().RightColumns("MaxVolumeSize", "AvailableSize", "Capacity").Columns("Next_Spawn_Result")
 		var placement []string
 		for _, s := range info.NextSpawnResult {
 			placement = append(placement, s.StorPoolName+" on "+s.NodeName)

@@ -4,7 +4,7 @@ package resourcegroup
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -13,8 +13,11 @@ import (
 // Command returns the resource-group command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "resource-group", Aliases: []string{"rg"}, Short: "Manages resource groups, the templates of resources.",
-		Sub: []*cli.Command{create(), modify(), remove(), list(), listProperties(), setProperty(), options(), spawn(),
+		Name:    "resource-group",
+		Aliases: []string{"rg"},
+		Short:   "Manages resource groups, the templates of resources.",
+		Sub: []*cli.Command{create(), modify(), remove(), list(), listProperties(), setProperty(),
+			drbdOptions(), spawn(),
 			queryMaxVolumeSize(), querySizeInfo(), adjust()},
 	}
 }
@@ -22,7 +25,7 @@ func Command() *cli.Command {
 func groupArgs(s *args.Spec) {
 	s.Opt("-d,--description", "description of the group")
 	s.Opt("--peer-slots", "number of peer slots in the DRBD metadata").Range(1, 31)
-	cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
+	cli.DeclareSelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
 	s.Pos("name", "name of the group")
 }
 
@@ -42,7 +45,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Create(ctx, v1.ResourceGroup{
+			return c.ShowChange(api.ResourceGroups.Create(ctx, v1.ResourceGroup{
 				Name:         c.Args.Str("name"),
 				Description:  c.Args.Str("description"),
 				SelectFilter: filter,
@@ -69,7 +72,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Modify(ctx, c.Args.Str("name"), m, c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.Modify(ctx, c.Args.Str("name"), m, c.Opts()...))
 		},
 	}
 }
@@ -83,7 +86,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Delete(ctx, c.Args.Str("name"), c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.Delete(ctx, c.Args.Str("name"), c.Opts()...))
 		},
 	}
 }
@@ -94,7 +97,7 @@ func adjust() *cli.Command {
 		Aliases: []string{"adj"},
 		Short:   "Places the missing replicas of the resources in a group, or in all groups.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("resource_group_name", "name of the group (default: all groups)").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -103,38 +106,41 @@ func adjust() *cli.Command {
 				return err
 			}
 			if name := c.Args.Str("resource_group_name"); name != "" {
-				return c.Change(api.ResourceGroups.Adjust(ctx, name, v1.ResourceGroupAdjust{}, c.Opts()...))
+				return c.ShowChange(api.ResourceGroups.Adjust(ctx, name, v1.ResourceGroupAdjust{}, c.Opts()...))
 			}
-			return c.Change(api.ResourceGroups.AdjustAll(ctx, v1.ResourceGroupAdjust{}, c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.AdjustAll(ctx, v1.ResourceGroupAdjust{}, c.Opts()...))
 		},
 	}
 }
 
-func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+func modifyProps(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 	return api.ResourceGroups.Modify(ctx, c.Args.Str("name"), v1.ResourceGroupModify{
 		OverrideProps: p.Override,
 		DeleteProps:   p.Delete,
 	}, c.Opts()...)
 }
 
-func object() []cli.Positional { return []cli.Positional{cli.Pos("name", "name of the group")} }
+func groupPositionals() []cli.Positional {
+	return []cli.Positional{cli.Pos("name", "name of the group")}
+}
 
-func setProperty() *cli.Command { return cli.SetProperty(object(), change) }
+func setProperty() *cli.Command { return cli.SetProperty(groupPositionals(), modifyProps) }
 
-func options() *cli.Command {
-	return cli.DRBDOptions("drbd-options", "opt", object(), cli.AllSections, change)
+func drbdOptions() *cli.Command {
+	return cli.DRBDOptions("drbd-options", "opt", groupPositionals(), cli.AllSections, modifyProps)
 }
 
 func listProperties() *cli.Command {
-	return cli.ListProperties(object(), true, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		name := c.Args.Str("name")
-		list, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
-			return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", name))...)
+	return cli.ListProperties(groupPositionals(), true,
+		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+			name := c.Args.Str("name")
+			list, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
+				return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", name))...)
+			})
+			if err != nil {
+				return nil, err
+			}
+			g, err := cli.FindByName(list, "Resource group", name, func(g v1.ResourceGroup) string { return g.Name })
+			return g.Props, err
 		})
-		if err != nil {
-			return nil, err
-		}
-		g, err := cli.FindByName(list, "Resource group", name, func(g v1.ResourceGroup) string { return g.Name })
-		return g.Props, err
-	})
 }

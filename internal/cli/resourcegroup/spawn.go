@@ -3,7 +3,7 @@ package resourcegroup
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -19,7 +19,7 @@ func spawn() *cli.Command {
 			s.Opt("--volume-passphrase", "passphrases of the volumes").ZeroOrMore().Secret()
 			s.Opt("--external-name", "external name of the resource")
 			s.Opt("--peer-slots", "number of peer slots in the DRBD metadata").Range(1, 31)
-			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
+			cli.DeclareSelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			s.Pos("resource_group_name", "name of the group")
 			s.Pos("resource_definition_name", "name of the new resource")
 			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").ZeroOrMore()
@@ -33,7 +33,7 @@ func spawn() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource_group_name"), req, c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource_group_name"), req, c.Opts()...))
 		},
 	}
 }
@@ -49,7 +49,7 @@ func SpawnRequest(c *cli.Call) (v1.ResourceGroupSpawn, error) {
 		VolumePassphrases:              c.Args.List("volume-passphrase"),
 	}
 	for _, text := range c.Args.List("volume_sizes") {
-		size, err := cli.SizeArg(text)
+		size, err := cli.ParseSizeArg(text)
 		if err != nil {
 			return req, err
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -40,7 +40,7 @@ func createVolume() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.CreateVolumeGroup(ctx, c.Args.Str("name"), v, c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.CreateVolumeGroup(ctx, c.Args.Str("name"), v, c.Opts()...))
 		},
 	}
 }
@@ -50,14 +50,14 @@ func removeVolume() *cli.Command {
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a volume from a group.",
 		Args: func(s *args.Spec) {
 			s.Pos("name", "name of the group")
-			cli.InsertNumber(s, 1, "volume_nr")
+			cli.InsertVolumeNumber(s, 1, "volume_nr")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.DeleteVolumeGroup(ctx, c.Args.Str("name"), volumeNr(c), c.Opts()...))
+			return c.ShowChange(api.ResourceGroups.DeleteVolumeGroup(ctx, c.Args.Str("name"), volumeNr(c), c.Opts()...))
 		},
 	}
 }
@@ -68,9 +68,9 @@ func listVolumes() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the volumes of a group.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "volumenr", "flags")
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
+			cli.DeclareGroupBy(s, "volumenr", "flags")
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
 			s.Pos("name", "name of the group")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -78,7 +78,7 @@ func listVolumes() *cli.Command {
 				return api.ResourceGroups.VolumeGroups(ctx, c.Args.Str("name"), o...)
 			}, nil, func(list []v1.VolumeGroup) error {
 				t := c.Table().Columns("VolumeNr", "Flags")
-				c.PropColumns(t)
+				c.AddPropColumns(t)
 				for _, v := range list {
 					nr := ""
 					if v.VolumeNumber != nil {
@@ -93,17 +93,17 @@ func listVolumes() *cli.Command {
 	}
 }
 
-func withNumber(cmd *cli.Command) *cli.Command {
+func withVolumeNumberArg(cmd *cli.Command) *cli.Command {
 	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
 		declareArgs(s)
-		cli.InsertNumber(s, 1, "volume_nr")
+		cli.InsertVolumeNumber(s, 1, "volume_nr")
 	}
 	return cmd
 }
 
 func volumeProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object(), false,
+	return withVolumeNumberArg(cli.ListProperties(groupPositionals(), false,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 			api, err := c.API()
 			if err != nil {
@@ -123,13 +123,16 @@ func volumeProperties() *cli.Command {
 		}))
 }
 
-func changeVolume(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+func modifyVolumeProps(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 	return api.ResourceGroups.ModifyVolumeGroup(ctx, c.Args.Str("name"), volumeNr(c),
 		v1.VolumeGroupModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 
-func setVolumeProperty() *cli.Command { return withNumber(cli.SetProperty(object(), changeVolume)) }
+func setVolumeProperty() *cli.Command {
+	return withVolumeNumberArg(cli.SetProperty(groupPositionals(), modifyVolumeProps))
+}
 
 func volumeOptions() *cli.Command {
-	return withNumber(cli.DRBDOptions("drbd-options", "opt", object(), []cli.Section{cli.SectionDisk}, changeVolume))
+	return withVolumeNumberArg(cli.DRBDOptions("drbd-options", "opt", groupPositionals(),
+		[]cli.Section{cli.SectionDisk}, modifyVolumeProps))
 }

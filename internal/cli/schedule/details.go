@@ -8,8 +8,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// level is like v1.ScheduleDetails, with pointers that distinguish an unset level from a disabled level.
-type level struct {
+// scheduleLevels is like v1.ScheduleDetails. A schedule can be enabled or disabled at three levels: the
+// controller, the resource group and the resource definition. The pointers distinguish "not set" from
+// "disabled".
+type scheduleLevels struct {
 	RemoteName   string `json:"remote_name"`
 	ScheduleName string `json:"schedule_name"`
 	Ctrl         *bool  `json:"ctrl"`
@@ -18,11 +20,11 @@ type level struct {
 }
 
 func showDetails(c *cli.Call, raw []byte) error {
-	if c.Globals.Machine {
+	if c.Globals.MachineReadable {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
 	var l struct {
-		Data []level `json:"data"`
+		Data []scheduleLevels `json:"data"`
 	}
 	if err := json.Unmarshal(raw, &l); err != nil {
 		return fmt.Errorf("cannot decode the schedules of the resource: %w", err)
@@ -30,9 +32,9 @@ func showDetails(c *cli.Call, raw []byte) error {
 	t := c.Table().Columns("Remote", "Schedule", "Resource-Definition", "Resource-Group", "Controller")
 	for _, d := range l.Data {
 		decided := false
-		rd := state(d.RscDfn, &decided)
-		rg := state(d.RscGrp, &decided)
-		t.Row(table.Text(d.RemoteName), table.Text(d.ScheduleName), rd, rg, state(d.Ctrl, &decided))
+		rd := levelCell(d.RscDfn, &decided)
+		rg := levelCell(d.RscGrp, &decided)
+		t.Row(table.Text(d.RemoteName), table.Text(d.ScheduleName), rd, rg, levelCell(d.Ctrl, &decided))
 	}
 	return t.Render(c.Env.Out)
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -28,7 +28,7 @@ func formatLimit(n *int32, unlimited string) string {
 
 func list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the schedules.", Args: cli.Pastable,
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the schedules.", Args: cli.DeclarePastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ScheduleList, error) {
 				return api.Schedules.List(ctx, o...)
@@ -39,7 +39,7 @@ func list() *cli.Command {
 					if failure == "RETRY" {
 						failure += "(" + formatLimit(s.MaxRetries, "forever") + ")"
 					}
-					t.Strings(s.ScheduleName, s.FullCron, s.IncCron, formatLimit(s.KeepLocal, "all"),
+					t.TextRow(s.ScheduleName, s.FullCron, s.IncCron, formatLimit(s.KeepLocal, "all"),
 						formatLimit(s.KeepRemote, "all"), failure)
 				}
 				return t.Render(c.Env.Out)
@@ -56,7 +56,7 @@ func byResource() *cli.Command {
 			s.Opt("-o,--remote", "only backups to this remote")
 			s.Opt("-s,--schedule", "only backups of this schedule")
 			s.Flag("-a,--active-only", "only active schedules")
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ScheduledRscsList, error) {
@@ -77,9 +77,9 @@ func byResource() *cli.Command {
 				t := c.Table().Columns("Resource", "Remote", "Schedule", "Last", "Next", "Planned_Inc",
 					"Planned_Full", "Reason")
 				for _, s := range l.Data {
-					t.Strings(s.RscName, s.RemoteName, s.ScheduleName, formatBackupTime(s.LastSnapTime, s.LastSnapInc),
+					t.TextRow(s.RscName, s.RemoteName, s.ScheduleName, formatBackupTime(s.LastSnapTime, s.LastSnapInc),
 						formatBackupTime(s.NextExecTime, s.NextExecInc),
-						cli.Date(s.NextPlannedInc), cli.Date(s.NextPlannedFull), s.Reason)
+						cli.FormatDate(s.NextPlannedInc), cli.FormatDate(s.NextPlannedFull), s.Reason)
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -92,18 +92,18 @@ func formatBackupTime(ms int64, incremental bool) string {
 		return ""
 	}
 	if incremental {
-		return cli.Date(ms) + " (Inc)"
+		return cli.FormatDate(ms) + " (Inc)"
 	}
-	return cli.Date(ms) + " (Full)"
+	return cli.FormatDate(ms) + " (Full)"
 }
 
 func details() *cli.Command {
 	return &cli.Command{
 		Name:    "list-by-resource-details",
 		Aliases: []string{"lbd"},
-		Short:   "Prints the levels at which the schedules of a resource are set.",
+		Short:   "Prints whether each schedule is enabled for a resource's definition, its group and the controller.",
 		Args: func(s *args.Spec) {
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 			s.Pos("resource_name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -121,9 +121,9 @@ func details() *cli.Command {
 	}
 }
 
-// state returns the cell for one level. The first level that is set takes effect, and only that level is
-// colored.
-func state(v *bool, decided *bool) table.Cell {
+// levelCell returns the cell for one level. The first level that is set takes effect, and only that level is
+// colored. decided records whether an earlier level was set.
+func levelCell(v *bool, decided *bool) table.Cell {
 	if v == nil {
 		return table.Cell{}
 	}
@@ -166,7 +166,7 @@ func scheduleArgs(s *args.Spec) {
 	s.Pos("schedule_name", "name of the schedule")
 }
 
-func modifyFromArgs(c *cli.Call) (v1.ScheduleModify, error) {
+func settingsFromArgs(c *cli.Call) (v1.ScheduleModify, error) {
 	m := v1.ScheduleModify{
 		IncCron:         c.Args.Str("incremental-cron"),
 		OnFailure:       c.Args.Str("on-failure"),
@@ -191,7 +191,7 @@ func create() *cli.Command {
 			s.Pos("full_cron", "cron expression for full backups")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			m, err := modifyFromArgs(c)
+			m, err := settingsFromArgs(c)
 			if err != nil {
 				return err
 			}
@@ -199,7 +199,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Create(ctx, v1.Schedule{
+			return c.ShowChange(api.Schedules.Create(ctx, v1.Schedule{
 				ScheduleName:    c.Args.Str("schedule_name"),
 				FullCron:        c.Args.Str("full_cron"),
 				IncCron:         m.IncCron,
@@ -221,7 +221,7 @@ func modify() *cli.Command {
 			scheduleArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			m, err := modifyFromArgs(c)
+			m, err := settingsFromArgs(c)
 			if err != nil {
 				return err
 			}
@@ -230,7 +230,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Modify(ctx, c.Args.Str("schedule_name"), m, c.Opts()...))
+			return c.ShowChange(api.Schedules.Modify(ctx, c.Args.Str("schedule_name"), m, c.Opts()...))
 		},
 	}
 }
@@ -244,7 +244,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Delete(ctx, c.Args.Str("schedule_name"), c.Opts()...))
+			return c.ShowChange(api.Schedules.Delete(ctx, c.Args.Str("schedule_name"), c.Opts()...))
 		},
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -18,17 +18,17 @@ func list() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("-r,--resources", "only snapshots of these resources").OneOrMore()
 			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Snapshot, error) {
 				return api.Snapshots.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
 					client.Filter("resources", c.Args.List("resources")...))...)
-			}, legacy, func(list []v1.Snapshot) error {
+			}, toLegacy, func(list []v1.Snapshot) error {
 				t := c.Table().Columns("ResourceName", "SnapshotName", "NodeNames", "Volumes", "CreatedOn", "State")
 				for _, s := range list {
 					t.Row(table.Text(s.ResourceName), table.Text(s.Name), table.Text(strings.Join(s.Nodes, ", ")),
-						table.Text(volumes(s)), table.Text(created(s)), state(s))
+						table.Text(volumesText(s)), table.Text(creationDate(s)), stateCell(s))
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -36,7 +36,7 @@ func list() *cli.Command {
 	}
 }
 
-func volumes(s v1.Snapshot) string {
+func volumesText(s v1.Snapshot) string {
 	var parts []string
 	for _, v := range s.VolumeDefinitions {
 		parts = append(parts, fmt.Sprintf("%d: %s", v.VolumeNumber, cli.FormatSize(v.SizeKiB)))
@@ -44,21 +44,21 @@ func volumes(s v1.Snapshot) string {
 	return strings.Join(parts, ", ")
 }
 
-func created(s v1.Snapshot) string {
+func creationDate(s v1.Snapshot) string {
 	for _, n := range s.Snapshots {
 		if n.CreateTimestamp > 0 {
-			return cli.Date(n.CreateTimestamp)
+			return cli.FormatDate(n.CreateTimestamp)
 		}
 	}
 	return ""
 }
 
-func state(s v1.Snapshot) table.Cell {
+func stateCell(s v1.Snapshot) table.Cell {
 	has := func(f string) bool { return cli.HasFlag(s.Flags, f) }
-	var lost []string
+	var failedNodes []string
 	for _, n := range s.Snapshots {
 		if cli.HasFlag(n.Flags, "FAILED_DEPLOYMENT") {
-			lost = append(lost, n.NodeName)
+			failedNodes = append(failedNodes, n.NodeName)
 		}
 	}
 	switch {
@@ -72,8 +72,8 @@ func state(s v1.Snapshot) table.Cell {
 		return table.Colored("Shipping", table.Yellow)
 	case has("SUCCESSFUL") && has("BACKUP_TARGET") && !has("SHIPPED"):
 		return table.Colored("Restoring", table.Yellow)
-	case has("SUCCESSFUL") && len(lost) > 0:
-		return table.Colored("Lost on "+strings.Join(lost, ", "), table.Yellow)
+	case has("SUCCESSFUL") && len(failedNodes) > 0:
+		return table.Colored("Lost on "+strings.Join(failedNodes, ", "), table.Yellow)
 	case has("SUCCESSFUL"):
 		return table.Colored("Successful", table.Green)
 	}
@@ -99,7 +99,7 @@ type legacyVolume struct {
 	Size   int64 `json:"vlm_size"`
 }
 
-func legacy(list []v1.Snapshot) any {
+func toLegacy(list []v1.Snapshot) any {
 	out := []legacySnapshot{}
 	for _, s := range list {
 		l := legacySnapshot{Resource: s.ResourceName, Name: s.Name, UUID: s.UUID, Flags: s.Flags}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -50,7 +50,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Create(ctx, c.Args.Str("resource_definition_name"),
+			return c.ShowChange(api.Snapshots.Create(ctx, c.Args.Str("resource_definition_name"),
 				v1.Snapshot{Name: c.Args.Str("snapshot_name"), Nodes: c.Args.List("node_name")}, c.Opts()...))
 		},
 	}
@@ -79,12 +79,12 @@ func createMultiple() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.CreateMulti(ctx, req, c.Opts()...))
+			return c.ShowChange(api.Snapshots.CreateMulti(ctx, req, c.Opts()...))
 		},
 	}
 }
 
-func object() []cli.Positional {
+func snapshotPositionals() []cli.Positional {
 	return []cli.Positional{cli.Pos("resource_name", "name of the resource"),
 		cli.Pos("snapshot_name", "name of the snapshot")}
 }
@@ -102,7 +102,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"),
+			return c.ShowChange(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"),
 				c.Args.Str("snapshot_name"),
 				c.Opts(client.Filter("nodes", c.Args.List("nodes")...))...))
 		},
@@ -124,7 +124,7 @@ func rollback() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Rollback(ctx, c.Args.Str("resource_definition_name"),
+			return c.ShowChange(api.Snapshots.Rollback(ctx, c.Args.Str("resource_definition_name"),
 				c.Args.Str("snapshot_name"),
 				v1.SnapshotRollback{ZfsRollbackStrategy: c.Args.Str("zfs-rollback-strategy")}, c.Opts()...))
 		},
@@ -148,7 +148,7 @@ func restoreVolumes() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.RestoreVolumeDefinition(ctx, c.Args.Str("from-resource"),
+			return c.ShowChange(api.Snapshots.RestoreVolumeDefinition(ctx, c.Args.Str("from-resource"),
 				c.Args.Str("from-snapshot"),
 				v1.SnapshotRestore{ToResource: c.Args.Str("to-resource")}, c.Opts()...))
 		},
@@ -164,7 +164,7 @@ func restoreResource() *cli.Command {
 			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
+			pools, err := ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -172,7 +172,8 @@ func restoreResource() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"), c.Args.Str("from-snapshot"),
+			return c.ShowChange(api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"),
+				c.Args.Str("from-snapshot"),
 				v1.SnapshotRestore{
 					ToResource:     c.Args.Str("to-resource"),
 					Nodes:          c.Args.List("node_name"),
@@ -182,8 +183,8 @@ func restoreResource() *cli.Command {
 	}
 }
 
-// Pairs parses old=new arguments. The backup commands also use it.
-func Pairs(list []string, option string) (map[string]string, error) {
+// ParseRenames parses old=new arguments. The backup commands also use it.
+func ParseRenames(list []string, option string) (map[string]string, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
@@ -199,7 +200,7 @@ func Pairs(list []string, option string) (map[string]string, error) {
 }
 
 func setProperty() *cli.Command {
-	return cli.SetProperty(object(),
+	return cli.SetProperty(snapshotPositionals(),
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return api.Snapshots.Modify(ctx, c.Args.Str("resource_name"), c.Args.Str("snapshot_name"),
 				v1.SnapshotModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
@@ -207,27 +208,29 @@ func setProperty() *cli.Command {
 }
 
 func listProperties() *cli.Command {
-	return cli.ListProperties(object(), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		api, err := c.API()
-		if err != nil {
-			return nil, err
-		}
-		res, name := c.Args.Str("resource_name"), c.Args.Str("snapshot_name")
-		list, err := api.Snapshots.View(ctx, client.Filter("resources", res))
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range list {
-			if cli.SameName(s.ResourceName, res) && cli.SameName(s.Name, name) {
-				props := maps.Clone(s.ResourceDefinitionProps)
-				if props == nil {
-					props = map[string]string{}
-				}
-				maps.Copy(props, s.Props)
-				maps.Copy(props, s.SnapshotDefinitionProps)
-				return props, nil
+	return cli.ListProperties(snapshotPositionals(), false,
+		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+			api, err := c.API()
+			if err != nil {
+				return nil, err
 			}
-		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Snapshot '%s' of resource '%s' not found on controller.", name, res)
-	})
+			res, name := c.Args.Str("resource_name"), c.Args.Str("snapshot_name")
+			list, err := api.Snapshots.View(ctx, client.Filter("resources", res))
+			if err != nil {
+				return nil, err
+			}
+			for _, s := range list {
+				if cli.SameName(s.ResourceName, res) && cli.SameName(s.Name, name) {
+					props := maps.Clone(s.ResourceDefinitionProps)
+					if props == nil {
+						props = map[string]string{}
+					}
+					maps.Copy(props, s.Props)
+					maps.Copy(props, s.SnapshotDefinitionProps)
+					return props, nil
+				}
+			}
+			return nil, cli.Exitf(cli.ExitNotFound, "Snapshot '%s' of resource '%s' not found on controller.",
+				name, res)
+		})
 }

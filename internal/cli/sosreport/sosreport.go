@@ -36,7 +36,7 @@ func Command() *cli.Command {
 func SpaceCommand() *cli.Command {
 	return &cli.Command{Name: "space-reporting", Aliases: []string{"spr"}, Short: "Reports used space.",
 		Sub: []*cli.Command{{
-			Name: "query", Aliases: []string{"qry"}, Short: "Prints the space report.", Args: cli.FromFile,
+			Name: "query", Aliases: []string{"qry"}, Short: "Prints the space report.", Args: cli.DeclareFromFile,
 			Run: func(ctx context.Context, c *cli.Call) error {
 				return cli.Fetch(c, cli.Wrapped,
 					func(api *client.Client, o ...client.Option) (client.SpaceReport, error) {
@@ -57,12 +57,12 @@ func reportArgs(s *args.Spec) {
 	s.Flag("--no-controller", "exclude the controller")
 }
 
-func options(c *cli.Call) ([]client.Option, error) {
+func requestOptions(c *cli.Call) ([]client.Option, error) {
 	opts := []client.Option{client.Filter("nodes", c.Args.List("nodes")...),
 		client.Filter("rscs", c.Args.List("resources")...),
 		client.Filter("exclude", c.Args.List("exclude-nodes")...)}
 	if text := c.Args.Str("since"); text != "" {
-		since, err := cli.Since(text, c.Env.Now())
+		since, err := cli.ParseAge(text, c.Env.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +75,7 @@ func options(c *cli.Call) ([]client.Option, error) {
 }
 
 func create(ctx context.Context, c *cli.Call) error {
-	opts, err := options(c)
+	opts, err := requestOptions(c)
 	if err != nil {
 		return err
 	}
@@ -83,13 +83,13 @@ func create(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Controller.SosReport(ctx, opts...))
+	return c.ShowChange(api.Controller.SosReport(ctx, opts...))
 }
 
-const defaultName = "sos-report.tar.gz"
+const defaultFileName = "sos-report.tar.gz"
 
 func download(ctx context.Context, c *cli.Call) error {
-	opts, err := options(c)
+	opts, err := requestOptions(c)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func download(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	if name = filepath.Base(name); name == "." || name == "/" {
-		name = defaultName
+		name = defaultFileName
 	}
 	if path := c.Args.Str("path"); path != "" {
 		if st, err := os.Stat(path); err == nil && st.IsDir() {
@@ -111,7 +111,7 @@ func download(ctx context.Context, c *cli.Call) error {
 			name = path
 		}
 	}
-	// The report may contain sensitive data.
+	// The report may contain sensitive data, so only the owner may read the file.
 	if err := os.WriteFile(name, content, 0o600); err != nil {
 		return fmt.Errorf("cannot write the report: %w", err)
 	}

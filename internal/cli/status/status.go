@@ -40,7 +40,7 @@ func summary(s v1.ClusterStatus) string {
 		count int
 		state string
 	}{
-		{r.Unreachable, "unreachable"}, {r.Unknown, "unknown"}, {r.Degraded, "degraded"},
+		{r.Unavailable, "unreachable"}, {r.Unknown, "unknown"}, {r.Degraded, "degraded"},
 		{r.Unreplicated, "unreplicated"}, {r.Syncing, "syncing"}, {r.Pending, "pending"},
 	} {
 		if part.count > 0 {
@@ -61,7 +61,7 @@ func health(s v1.ClusterStatus) string {
 	r := s.Resources
 	isCritical := func(a v1.Alert) bool { return a.Severity == v1.AlertCritical }
 	switch {
-	case slices.ContainsFunc(s.Alerts, isCritical), r.Unreachable > 0:
+	case slices.ContainsFunc(s.Alerts, isCritical), r.Unavailable > 0:
 		return "CRITICAL"
 	case len(s.Alerts) > 0, r.Degraded+r.Unreplicated > 0:
 		return "WARNING"
@@ -71,28 +71,29 @@ func health(s v1.ClusterStatus) string {
 	return "OK"
 }
 
-func showAlert(c *cli.Call, n v1.Alert) {
-	text := "[" + n.Severity + "] "
+func showAlert(c *cli.Call, alert v1.Alert) {
+	text := "[" + alert.Severity + "] "
 	switch {
-	case n.Resource != "":
-		text += n.Resource + ": "
-	case n.Count > 1:
+	case alert.Resource != "":
+		text += alert.Resource + ": "
+	case alert.Count > 1:
 		text += fmt.Sprintf("%d resources (%s): ",
-			n.Count, strings.Join(n.Resources[:min(3, len(n.Resources))], ", ")+ellipsis(len(n.Resources)))
+			alert.Count, strings.Join(alert.Resources[:min(3, len(alert.Resources))], ", ")+
+				ellipsis(len(alert.Resources)))
 	}
-	text += n.Message
-	if n.Since > 0 {
-		text += " Since " + time.UnixMilli(n.Since).Local().Format(time.DateTime) + "."
+	text += alert.Message
+	if alert.Since > 0 {
+		text += " Since " + time.UnixMilli(alert.Since).Local().Format(time.DateTime) + "."
 	}
 	width := max(40, c.Env.Width)
 	c.Printf("\n%s\n", args.Wrap(text, width, ""))
-	if n.Cause != "" {
-		c.Printf("%s\n", args.Wrap("Cause: "+strings.TrimSuffix(n.Cause, ".")+".", width, "  "))
+	if alert.Cause != "" {
+		c.Printf("%s\n", args.Wrap("Cause: "+strings.TrimSuffix(alert.Cause, ".")+".", width, "  "))
 	}
-	c.Printf("%s\n", args.Wrap(n.Correction, width, "  "))
-	if n.Command != "" {
+	c.Printf("%s\n", args.Wrap(alert.Correction, width, "  "))
+	if alert.Command != "" {
 		// Commands are not wrapped, so that they can be copied.
-		c.Printf("    %s\n", n.Command)
+		c.Printf("    %s\n", alert.Command)
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -18,25 +18,25 @@ func list() *cli.Command {
 			s.Opt("-g,--groupby", "columns to sort by").OneOrMore()
 			s.Opt("-s,--storage-pools", "only these pools").OneOrMore()
 			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
-			cli.Props(s)
-			cli.ShowProps(s, "--show-props")
-			cli.Pastable(s)
-			cli.FromFile(s)
+			cli.DeclarePropsFilter(s)
+			cli.DeclareShowProps(s, "--show-props")
+			cli.DeclarePastable(s)
+			cli.DeclareFromFile(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.StoragePool, error) {
 				return api.StoragePools.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
 					client.Filter("storage_pools", c.Args.List("storage-pools")...),
 					client.Filter("props", c.Args.List("props")...))...)
-			}, legacy, func(list []v1.StoragePool) error { return show(c, list) })
+			}, toLegacy, func(list []v1.StoragePool) error { return show(c, list) })
 		},
 	}
 }
 
 func show(c *cli.Call, list []v1.StoragePool) error {
-	t := c.Table().Columns("StoragePool", "Node", "Driver", "PoolName").Right("FreeCapacity", "TotalCapacity").
+	t := c.Table().Columns("StoragePool", "Node", "Driver", "PoolName").RightColumns("FreeCapacity", "TotalCapacity").
 		Columns("CanSnapshots", "State", "SharedName")
-	c.PropColumns(t)
+	c.AddPropColumns(t)
 	var reports []v1.ApiCallRc
 	for _, p := range list {
 		snaps := "False"
@@ -44,13 +44,13 @@ func show(c *cli.Call, list []v1.StoragePool) error {
 			snaps = "True"
 		}
 		shared := p.FreeSpaceMgrName
-		if strings.Contains(shared, ":") {
+		if strings.Contains(shared, ":") { // "node:pool" is the name of an unshared pool's free space manager
 			shared = ""
 		}
 		cells := []table.Cell{table.Text(p.StoragePoolName), table.Text(p.NodeName), table.Text(string(p.ProviderKind)),
-			table.Text(p.Props[poolKey]), table.Text(capacity(p, p.FreeCapacity)),
-			table.Text(capacity(p, p.TotalCapacity)),
-			table.Text(snaps), state(p.Reports), table.Text(shared)}
+			table.Text(p.Props[backingPoolProp]), table.Text(formatCapacity(p, p.FreeCapacity)),
+			table.Text(formatCapacity(p, p.TotalCapacity)),
+			table.Text(snaps), stateCell(p.Reports), table.Text(shared)}
 		t.Row(append(cells, c.PropCells(p.Props)...)...)
 		reports = append(reports, p.Reports...)
 	}
@@ -63,14 +63,14 @@ func show(c *cli.Call, list []v1.StoragePool) error {
 	return nil
 }
 
-func capacity(p v1.StoragePool, sizeKiB *int64) string {
+func formatCapacity(p v1.StoragePool, sizeKiB *int64) string {
 	if p.ProviderKind == v1.ProviderKindDiskless || sizeKiB == nil {
 		return ""
 	}
 	return cli.FormatSize(*sizeKiB)
 }
 
-func state(reports []v1.ApiCallRc) table.Cell {
+func stateCell(reports []v1.ApiCallRc) table.Cell {
 	cell := table.Colored("Ok", table.Lime)
 	for _, rc := range reports {
 		switch {
@@ -111,7 +111,7 @@ func legacyDriver(kind v1.ProviderKind) string {
 	}[kind]
 }
 
-func legacy(list []v1.StoragePool) any {
+func toLegacy(list []v1.StoragePool) any {
 	out := []legacyPool{}
 	for _, p := range list {
 		l := legacyPool{

@@ -4,14 +4,14 @@ package storagepool
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-const poolKey = "StorDriver/StorPoolName"
+const backingPoolProp = "StorDriver/StorPoolName"
 
 // Command returns the storage-pool command.
 func Command() *cli.Command {
@@ -38,7 +38,7 @@ func create() *cli.Command {
 
 func createKind(k capability.Pool) *cli.Command {
 	return &cli.Command{
-		Name: k.CLIName, Short: "Creates a pool of this kind, which requires " + k.Backing.Help + ".",
+		Name: k.CLIName, Short: "Creates a pool of this kind. The last argument is " + k.Backing.Help + ".",
 		Args: func(s *args.Spec) {
 			s.Opt("--shared-space", "name of the shared space, if other nodes access the same devices")
 			s.Flag("--external-locking", "the shared space is locked by an external lock manager")
@@ -47,10 +47,10 @@ func createKind(k capability.Pool) *cli.Command {
 			s.Pos("driver_pool_name", k.Backing.Help)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{
+			return sendCreateRequest(ctx, c, v1.StoragePool{
 				StoragePoolName:  c.Args.Str("name"),
 				ProviderKind:     k.Kind,
-				Props:            map[string]string{poolKey: c.Args.Str("driver_pool_name")},
+				Props:            map[string]string{backingPoolProp: c.Args.Str("driver_pool_name")},
 				FreeSpaceMgrName: c.Args.Str("shared-space"),
 				ExternalLocking:  c.Args.Bool("external-locking"),
 			})
@@ -66,7 +66,7 @@ func createDiskless() *cli.Command {
 			s.Pos("name", "name of the new pool")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{
+			return sendCreateRequest(ctx, c, v1.StoragePool{
 				StoragePoolName: c.Args.Str("name"),
 				ProviderKind:    v1.ProviderKindDiskless,
 			})
@@ -83,7 +83,7 @@ func createEbs() *cli.Command {
 			s.Pos("ebs_remote_name", "the EBS remote to use")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{
+			return sendCreateRequest(ctx, c, v1.StoragePool{
 				StoragePoolName: c.Args.Str("name"),
 				ProviderKind:    v1.ProviderKindEbsInit,
 				Props:           map[string]string{"StorDriver/EBS/Remote": c.Args.Str("ebs_remote_name")},
@@ -92,12 +92,12 @@ func createEbs() *cli.Command {
 	}
 }
 
-func send(ctx context.Context, c *cli.Call, p v1.StoragePool) error {
+func sendCreateRequest(ctx context.Context, c *cli.Call, p v1.StoragePool) error {
 	api, err := c.API()
 	if err != nil {
 		return err
 	}
-	return c.Change(api.StoragePools.Create(ctx, c.Args.Str("node_name"), p, c.Opts()...))
+	return c.ShowChange(api.StoragePools.Create(ctx, c.Args.Str("node_name"), p, c.Opts()...))
 }
 
 func remove() *cli.Command {
@@ -115,7 +115,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
 				return api.StoragePools.Delete(ctx, node, c.Args.Str("name"), c.Opts()...)
 			})
 		},

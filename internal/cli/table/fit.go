@@ -12,10 +12,10 @@ const fallbackWidth = 24
 // wrapRows wraps the cells of the widest columns until the table fits the requested width.
 func (t *Table) wrapRows(rows [][]Cell) [][]Cell {
 	widths, _ := t.measure(rows)
-	words := t.longestWords(rows)
-	available := t.fit - 3*len(widths) - 1
+	minWidths := t.minColumnWidths(rows)
+	available := t.maxWidth - 3*len(widths) - 1
 	limit := slices.Max(append([]int{0}, widths...))
-	for limit > 0 && totalWidth(widths, words, limit) > available {
+	for limit > 0 && totalWidth(widths, minWidths, limit) > available {
 		limit--
 	}
 	if limit == 0 {
@@ -25,14 +25,14 @@ func (t *Table) wrapRows(rows [][]Cell) [][]Cell {
 	for i, r := range rows {
 		out[i] = slices.Clone(r)
 		for n := range t.headings {
-			out[i][n].Text = wrap(r[n].Text, max(limit, words[n]))
+			out[i][n].Text = wrap(r[n].Text, max(limit, minWidths[n]))
 		}
 	}
 	return out
 }
 
-// longestWords returns the minimum width of each column, which is that of its heading or its longest word.
-func (t *Table) longestWords(rows [][]Cell) []int {
+// minColumnWidths returns the minimum width of each column, which is that of its heading or its longest word.
+func (t *Table) minColumnWidths(rows [][]Cell) []int {
 	out := make([]int, len(t.headings))
 	for n, h := range t.headings {
 		out[n] = utf8.RuneCountInString(h)
@@ -47,10 +47,10 @@ func (t *Table) longestWords(rows [][]Cell) []int {
 
 // totalWidth returns the sum of the column widths, with each width capped at limit or at the column's longest
 // word, whichever is larger.
-func totalWidth(widths, words []int, limit int) int {
+func totalWidth(widths, minWidths []int, limit int) int {
 	sum := 0
 	for i, w := range widths {
-		sum += min(w, max(limit, words[i]))
+		sum += min(w, max(limit, minWidths[i]))
 	}
 	return sum
 }

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// Natural compares strings in natural order, in which embedded numbers compare by value: node2 sorts before
+// CompareNatural compares strings in natural order, in which embedded numbers compare by value: node2 sorts before
 // node10.
-func Natural(a, b string) int {
+func CompareNatural(a, b string) int {
 	for a != "" && b != "" {
-		x, restA := chunk(a)
-		y, restB := chunk(b)
+		x, restA := cutLeadingRun(a)
+		y, restB := cutLeadingRun(b)
 		var d int
 		switch dx, dy := isDigit(x[0]), isDigit(y[0]); {
 		case dx && dy:
@@ -34,8 +34,8 @@ func Natural(a, b string) int {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// chunk splits off the leading run of digits or of other bytes.
-func chunk(s string) (head, rest string) {
+// cutLeadingRun splits off the leading run of digits or of other bytes.
+func cutLeadingRun(s string) (head, rest string) {
 	n := 1
 	for n < len(s) && isDigit(s[n]) == isDigit(s[0]) {
 		n++

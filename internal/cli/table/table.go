@@ -57,13 +57,13 @@ type Options struct {
 
 // Table collects rows.
 type Table struct {
-	opts     Options
-	headings []string
-	right    []bool
-	rows     [][]Cell
-	groups   []int
-	sorted   bool
-	fit      int
+	opts         Options
+	headings     []string
+	rightAligned []bool
+	rows         [][]Cell
+	sortColumns  []int
+	sorted       bool
+	maxWidth     int
 }
 
 // New returns an empty table.
@@ -73,16 +73,16 @@ func New(opts Options) *Table { return &Table{opts: opts} }
 func (t *Table) Columns(names ...string) *Table {
 	for _, n := range names {
 		t.headings = append(t.headings, strings.ReplaceAll(n, "_", " "))
-		t.right = append(t.right, false)
+		t.rightAligned = append(t.rightAligned, false)
 	}
 	return t
 }
 
-// Right adds right-aligned columns.
-func (t *Table) Right(names ...string) *Table {
+// RightColumns adds right-aligned columns.
+func (t *Table) RightColumns(names ...string) *Table {
 	t.Columns(names...)
 	for i := range names {
-		t.right[len(t.right)-1-i] = true
+		t.rightAligned[len(t.rightAligned)-1-i] = true
 	}
 	return t
 }
@@ -90,18 +90,18 @@ func (t *Table) Right(names ...string) *Table {
 // GroupBy sorts the rows by the named columns, in natural order. Names are case-insensitive, and unknown
 // names are ignored. The default is the first column.
 func (t *Table) GroupBy(names ...string) *Table {
-	t.sorted, t.groups = true, nil
+	t.sorted, t.sortColumns = true, nil
 	for _, n := range names {
 		n = strings.ReplaceAll(n, "_", " ")
 		for i, h := range t.headings {
 			if strings.EqualFold(h, n) || strings.EqualFold(strings.ReplaceAll(h, " ", ""), n) {
-				t.groups = append(t.groups, i)
+				t.sortColumns = append(t.sortColumns, i)
 				break
 			}
 		}
 	}
-	if len(t.groups) == 0 {
-		t.groups = []int{0}
+	if len(t.sortColumns) == 0 {
+		t.sortColumns = []int{0}
 	}
 	return t
 }
@@ -109,7 +109,7 @@ func (t *Table) GroupBy(names ...string) *Table {
 // Fit wraps long cells at spaces so that the table is at most width characters wide. If words are too long
 // for that, the table is as narrow as they allow.
 func (t *Table) Fit(width int) *Table {
-	t.fit = width
+	t.maxWidth = width
 	return t
 }
 
@@ -121,8 +121,8 @@ func (t *Table) Row(cells ...Cell) {
 	t.rows = append(t.rows, cells)
 }
 
-// Strings adds a row without colors.
-func (t *Table) Strings(texts ...string) {
+// TextRow adds a row without colors.
+func (t *Table) TextRow(texts ...string) {
 	cells := make([]Cell, len(texts))
 	for i, s := range texts {
 		cells[i].Text = s
@@ -151,7 +151,7 @@ func (t *Table) Render(w io.Writer) error {
 	if t.sorted {
 		rows = t.sortedRows()
 	}
-	if t.fit > 0 {
+	if t.maxWidth > 0 {
 		rows = t.wrapRows(rows)
 	}
 	f := ascii
@@ -164,23 +164,23 @@ func (t *Table) Render(w io.Writer) error {
 		inner += n
 	}
 	var b strings.Builder
-	rule := func(left, line, right string) {
+	drawLine := func(left, line, right string) {
 		b.WriteString(left + strings.Repeat(line, inner) + right + "\n")
 	}
-	rule(f.topLeft, f.line, f.topRight)
+	drawLine(f.topLeft, f.line, f.topRight)
 	heads := make([]Cell, len(t.headings))
 	for i, h := range t.headings {
 		heads[i].Text = h
 	}
 	t.writeRow(&b, f, heads, widths)
-	rule(f.headLeft, f.headLine, f.headRight)
+	drawLine(f.headLeft, f.headLine, f.headRight)
 	for i, r := range rows {
 		if multiline && i > 0 {
-			rule(f.rowLeft, f.rowLine, f.rowRight)
+			drawLine(f.rowLeft, f.rowLine, f.rowRight)
 		}
 		t.writeRow(&b, f, r, widths)
 	}
-	rule(f.bottomLeft, f.bottomRow, f.bottomRight)
+	drawLine(f.bottomLeft, f.bottomRow, f.bottomRight)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -216,7 +216,7 @@ func (t *Table) writeRow(b *strings.Builder, f frame, cells []Cell, widths []int
 				text = lines[i][n]
 			}
 			pad := strings.Repeat(" ", width-utf8.RuneCountInString(text))
-			if t.right[i] {
+			if t.rightAligned[i] {
 				text = pad + text
 			} else {
 				text += pad
@@ -230,8 +230,8 @@ func (t *Table) writeRow(b *strings.Builder, f frame, cells []Cell, widths []int
 func (t *Table) sortedRows() [][]Cell {
 	rows := slices.Clone(t.rows)
 	slices.SortStableFunc(rows, func(a, b []Cell) int {
-		for _, i := range t.groups {
-			if d := Natural(a[i].Text, b[i].Text); d != 0 {
+		for _, i := range t.sortColumns {
+			if d := CompareNatural(a[i].Text, b[i].Text); d != 0 {
 				return d
 			}
 		}

@@ -22,7 +22,7 @@ func draw(t *testing.T, tab *table.Table) string {
 
 func TestRender(t *testing.T) {
 	fill := func(o table.Options, last string) *table.Table {
-		tab := table.New(o).Columns("Node", "Two_Words").Right("Size").GroupBy()
+		tab := table.New(o).Columns("Node", "Two_Words").RightColumns("Size").GroupBy()
 		tab.Row(table.Text("node10"), table.Colored("ok", table.Green), table.Text("1"))
 		tab.Row(table.Text("node2"), table.Colored(last, table.Red), table.Text("100"))
 		return tab
@@ -67,7 +67,7 @@ func TestRender(t *testing.T) {
 
 func TestNatural(t *testing.T) {
 	list := []string{"node10", "a1b2", "node2", "", "10", "9", "a1b10", "node02x", "node"}
-	slices.SortFunc(list, table.Natural)
+	slices.SortFunc(list, table.CompareNatural)
 	want := []string{"", "9", "10", "a1b2", "a1b10", "node", "node2", "node02x", "node10"}
 	if d := cmp.Diff(want, list); d != "" {
 		t.Errorf("-want +got\n%s", d)
@@ -79,10 +79,10 @@ func TestNaturalIsAnOrder(t *testing.T) {
 	gen := rapid.StringMatching(`[a-c0-2]{0,6}`)
 	rapid.Check(t, func(t *rapid.T) {
 		a, b, c := gen.Draw(t, "a"), gen.Draw(t, "b"), gen.Draw(t, "c")
-		if table.Natural(a, b) > 0 && table.Natural(b, a) > 0 {
+		if table.CompareNatural(a, b) > 0 && table.CompareNatural(b, a) > 0 {
 			t.Fatalf("%q and %q each compare greater than the other", a, b)
 		}
-		if table.Natural(a, b) <= 0 && table.Natural(b, c) <= 0 && table.Natural(a, c) > 0 {
+		if table.CompareNatural(a, b) <= 0 && table.CompareNatural(b, c) <= 0 && table.CompareNatural(a, c) > 0 {
 			t.Fatalf("%q ≤ %q ≤ %q, but not %q ≤ %q", a, b, c, a, c)
 		}
 	})
@@ -91,8 +91,8 @@ func TestNaturalIsAnOrder(t *testing.T) {
 // Long cells are wrapped at spaces, and words are never split.
 func TestFit(t *testing.T) {
 	tab := table.New(table.Options{}).Fit(40).Columns("Node", "Reason")
-	tab.Strings("alpha", "the pool has 10 GiB left, and 20 GiB are needed for the second volume")
-	tab.Strings("bravo", "chosen")
+	tab.TextRow("alpha", "the pool has 10 GiB left, and 20 GiB are needed for the second volume")
+	tab.TextRow("bravo", "chosen")
 	want := `+-----------------------------------+
 | Node  | Reason                    |
 |===================================|
@@ -111,7 +111,7 @@ func TestFit(t *testing.T) {
 // A word that cannot be wrapped does not take space from the other columns.
 func TestFitWithLongWords(t *testing.T) {
 	tab := table.New(table.Options{}).Fit(50).Columns("Why", "Correction")
-	tab.Strings("the quorum needs its vote", "unset DrbdOptions/auto-add-quorum-tiebreaker-for-all-of-them")
+	tab.TextRow("the quorum needs its vote", "unset DrbdOptions/auto-add-quorum-tiebreaker-for-all-of-them")
 	if got := draw(t, tab); !strings.Contains(got, "the quorum needs its") {
 		t.Errorf("got\n%s", got)
 	}

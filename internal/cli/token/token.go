@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -43,10 +43,10 @@ func create() *cli.Command {
 				ExpiresAt:      c.Args.Str("expires"),
 				IpFilter:       c.Args.Str("address"),
 			}, c.Opts()...)
-			if err := c.Change(reply, err); err != nil {
+			if err := c.ShowChange(reply, err); err != nil {
 				return err
 			}
-			if c.Globals.Machine || c.Globals.Curl || c.Globals.DryRun {
+			if c.Globals.MachineReadable || c.Globals.Curl || c.Globals.DryRun {
 				return nil
 			}
 			c.Printf("%s\n", reply.Ref("token"))
@@ -60,7 +60,7 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the tokens, without their secrets.",
 		Args: func(s *args.Spec) {
 			s.Flag("-a,--all", "include revoked tokens")
-			cli.Pastable(s)
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped,
@@ -87,14 +87,14 @@ func show(c *cli.Call, tokens []v1.AuthToken) error {
 		if len(a.ResourceGroups) > 0 {
 			role += " of " + strings.Join(a.ResourceGroups, ", ")
 		}
-		t.Strings(strconv.FormatInt(a.ID, 10), a.Description, role, a.IpFilter, day(a.CreatedAt),
-			day(a.ExpiresAt), state)
+		t.TextRow(strconv.FormatInt(a.ID, 10), a.Description, role, a.IpFilter, datePart(a.CreatedAt),
+			datePart(a.ExpiresAt), state)
 	}
 	return t.Render(c.Env.Out)
 }
 
-// day returns the date part of an RFC 3339 timestamp.
-func day(stamp string) string {
+// datePart returns the date part of an RFC 3339 timestamp.
+func datePart(stamp string) string {
 	date, _, _ := strings.Cut(stamp, "T")
 	return date
 }
@@ -108,7 +108,7 @@ func revoke() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.Args.List("id"), func(id string) (*client.Reply, error) {
+			return c.ChangeEach(c.Args.List("id"), func(id string) (*client.Reply, error) {
 				n, err := strconv.ParseInt(id, 10, 64)
 				if err != nil {
 					return nil, cli.Usagef("Error: '%s' is not a token ID", id)

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// prerequisites returns what should be done before an upgrade. A restarted satellite depends on its peers,
-// and an offline node does not receive the new version.
+// prerequisites returns what should be done before an upgrade. Resources should be healthy, because they
+// depend on their other replicas while a node restarts. Nodes should be online, because an offline node would
+// miss the upgrade.
 func prerequisites(s v1.ClusterStatus, nodes []v1.Node) []string {
 	var out []string
-	if n := s.Resources.Unreachable + s.Resources.Degraded + s.Resources.Syncing; n > 0 {
+	if n := s.Resources.Unavailable + s.Resources.Degraded + s.Resources.Syncing; n > 0 {
 		out = append(out, fmt.Sprintf("%d resources are unreachable, degraded or syncing; see 'holdfast status', "+
 			"and wait until all are healthy.", n))
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func node(name, version, state string) v1.Node {
@@ -16,23 +16,27 @@ func node(name, version, state string) v1.Node {
 	}
 }
 
-// The plan lists obstacles first, and puts satellites with an old version before the other satellites.
+// The plan lists the prerequisites first, and puts satellites with an old version before the other
+// satellites.
 func TestPlan(t *testing.T) {
 	nodes := []v1.Node{node("n1", "2.0", "ONLINE"), node("n2", "1.9", "ONLINE"), node("n3", "2.0", "OFFLINE"), {
 		Name: "ctl",
 		Type: "CONTROLLER",
 	}}
-	first := strings.Join(prerequisites(v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 3, Syncing: 1}}, nodes),
+	prerequisiteText := strings.Join(prerequisites(v1.ClusterStatus{Resources: v1.ResourceCounts{
+		Total:   3,
+		Syncing: 1,
+	}}, nodes),
 		"\n")
 	for _, want := range []string{"1 resources", ": n3.", "db export"} {
-		if !strings.Contains(first, want) {
-			t.Errorf("%q is missing from\n%s", want, first)
+		if !strings.Contains(prerequisiteText, want) {
+			t.Errorf("%q is missing from\n%s", want, prerequisiteText)
 		}
 	}
-	then := upgradeOrder("2.0", nodes)
-	if len(then) != 4 || !strings.Contains(then[0], "controllers") ||
-		!strings.Contains(then[1], "still run version 1.9, one at a time: n2.") {
-		t.Errorf("the order is %q", then)
+	order := upgradeOrder("2.0", nodes)
+	if len(order) != 4 || !strings.Contains(order[0], "controllers") ||
+		!strings.Contains(order[1], "still run version 1.9, one at a time: n2.") {
+		t.Errorf("the order is %q", order)
 	}
 	if got := prerequisites(v1.ClusterStatus{}, nodes[:1]); len(got) != 1 {
 		t.Errorf("prerequisites of a healthy cluster: got %q, want only the database backup", got)

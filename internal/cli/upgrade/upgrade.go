@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
@@ -39,7 +39,7 @@ func check() *cli.Command {
 			}
 			t := c.Table().Columns("Node", "Satellite", "DRBD", "drbd-utils", "State")
 			for _, n := range satellites(nodes) {
-				t.Strings(n.Name, n.Versions["satellite"], n.Versions["drbd"], n.Versions["drbd-utils"],
+				t.TextRow(n.Name, n.Versions["satellite"], n.Versions["drbd"], n.Versions["drbd-utils"],
 					n.ConnectionStatus)
 			}
 			c.Printf("The controller runs version %s.\n", version.Version)

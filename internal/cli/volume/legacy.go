@@ -3,7 +3,7 @@ package volume
 import (
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
@@ -45,8 +45,8 @@ type legacyVolumeState struct {
 	DiskState *string `json:"disk_state"`
 }
 
-// Legacy converts resources to the v0 output format.
-func Legacy(list []v1.ResourceWithVolumes) any {
+// ToLegacy converts resources to the v0 output format.
+func ToLegacy(list []v1.ResourceWithVolumes) any {
 	resources, states := []legacyResource{}, []legacyState{}
 	for _, r := range list {
 		lr := legacyResource{
@@ -63,7 +63,7 @@ func Legacy(list []v1.ResourceWithVolumes) any {
 			ls.InUse = r.State.InUse
 		}
 		for _, v := range r.Volumes {
-			lr.Volumes = append(lr.Volumes, legacyOf(v))
+			lr.Volumes = append(lr.Volumes, toLegacyVolume(v))
 			state := legacyVolumeState{Number: v.VolumeNumber}
 			if v.State != nil && v.State.DiskState != "" {
 				state.DiskState = &v.State.DiskState
@@ -79,7 +79,7 @@ func Legacy(list []v1.ResourceWithVolumes) any {
 	}{states, resources}
 }
 
-func legacyOf(v v1.Volume) legacyVolume {
+func toLegacyVolume(v v1.Volume) legacyVolume {
 	l := legacyVolume{StorPoolName: v.StoragePoolName, Number: v.VolumeNumber, UUID: v.UUID}
 	if v.DevicePath != "" {
 		l.DevicePath = &v.DevicePath

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// State returns the text and color for a volume's disk state, ignoring connections and errors.
-func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
+// DiskStateText returns the text and color for a volume's disk state, ignoring connections and errors.
+func DiskStateText(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 	prefix := ""
 	if cli.HasFlag(v.Flags, "RESIZE") {
 		prefix = "Resizing, "
@@ -60,7 +60,8 @@ func BlockedReason(r v1.ResourceWithVolumes) string {
 		"quorum":  "no quorum",
 		"no-data": "no UpToDate replica reachable",
 		"fencing": "a peer is being fenced",
-		// DRBD reports the same reason for Holdfast's own pauses and for an administrator's command.
+		// DRBD reports "user" both when Holdfast suspends I/O and when an administrator runs "drbdadm
+		// suspend-io".
 		"user": "resize, snapshot or suspend-io",
 	}
 	var reasons []string
@@ -87,7 +88,7 @@ func isDiskless(flags []string) bool {
 // FailedConnections groups the peers of a replica's broken DRBD connections by connection state.
 func FailedConnections(r v1.ResourceWithVolumes) map[string][]string {
 	failed := map[string][]string{}
-	walk(r.LayerObject, func(l *v1.ResourceLayer) {
+	walkLayers(r.LayerObject, func(l *v1.ResourceLayer) {
 		if l.DRBD == nil {
 			return
 		}
@@ -98,25 +99,25 @@ func FailedConnections(r v1.ResourceWithVolumes) map[string][]string {
 		}
 	})
 	for _, peers := range failed {
-		slices.SortFunc(peers, table.Natural)
+		slices.SortFunc(peers, table.CompareNatural)
 	}
 	return failed
 }
 
-func walk(l *v1.ResourceLayer, visit func(*v1.ResourceLayer)) {
+func walkLayers(l *v1.ResourceLayer, visit func(*v1.ResourceLayer)) {
 	if l == nil {
 		return
 	}
 	visit(l)
 	for i := range l.Children {
-		walk(&l.Children[i], visit)
+		walkLayers(&l.Children[i], visit)
 	}
 }
 
 // Layers returns the layer stack of a resource without duplicates.
 func Layers(r v1.ResourceWithVolumes) []string {
 	var out []string
-	walk(r.LayerObject, func(l *v1.ResourceLayer) {
+	walkLayers(r.LayerObject, func(l *v1.ResourceLayer) {
 		if l.Type != "" && !cli.HasFlag(out, string(l.Type)) {
 			out = append(out, string(l.Type))
 		}
@@ -145,14 +146,14 @@ func Minor(v v1.Volume) string {
 	return ""
 }
 
-// replication returns the Repl cell.
-func replication(v v1.Volume) table.Cell {
+// replicationCell returns the Repl cell.
+func replicationCell(v v1.Volume) table.Cell {
 	if v.State == nil || len(v.State.ReplicationStates) == 0 {
 		return table.Cell{}
 	}
 	established := true
 	var lines []string
-	for _, peer := range slices.SortedFunc(maps.Keys(v.State.ReplicationStates), table.Natural) {
+	for _, peer := range slices.SortedFunc(maps.Keys(v.State.ReplicationStates), table.CompareNatural) {
 		st := v.State.ReplicationStates[peer]
 		if st == nil {
 			continue
@@ -171,9 +172,9 @@ func replication(v v1.Volume) table.Cell {
 	return table.Colored(strings.Join(lines, "\n"), table.Yellow)
 }
 
-// SkipDisk returns the state suffix for a replica that runs without its disk after an I/O error, or "". The
-// suffix names the objects on which the property is set.
-func SkipDisk(r v1.ResourceWithVolumes) string {
+// SkipDiskSuffix returns the state suffix for a replica that runs without its disk after an I/O error, or "".
+// The suffix abbreviates the kinds of objects on which DrbdOptions/SkipDiskSuffix is set.
+func SkipDiskSuffix(r v1.ResourceWithVolumes) string {
 	p := r.EffectiveProps["DrbdOptions/SkipDisk"]
 	if p == nil || p.Value != "True" {
 		return ""
@@ -198,8 +199,8 @@ func SkipDisk(r v1.ResourceWithVolumes) string {
 	return ", SkipDisk (" + strings.Join(sources, ", ") + ")"
 }
 
-// SkipDiskHint prints an explanation of the SkipDisk suffix.
-func SkipDiskHint(c *cli.Call) {
+// ShowSkipDiskHint prints an explanation of the suffix that SkipDiskSuffix returns.
+func ShowSkipDiskHint(c *cli.Call) {
 	c.Printf("%s:\n", c.Paint("SkipDisk", table.Yellow))
 	c.Printf("  At least one resource runs without its disk after an I/O error ('DrbdOptions/SkipDisk' is set).\n"+
 		"  After repairing the device, remove the property with\n"+

@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestBlockedReason(t *testing.T) {

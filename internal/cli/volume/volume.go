@@ -4,7 +4,7 @@ package volume
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -14,36 +14,36 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "volume", Aliases: []string{"v"}, Short: "Shows volumes and sets their properties.",
-		Sub: []*cli.Command{List("list", "l", true), listProperties(), setProperty()},
+		Sub: []*cli.Command{ListCommand("list", "l", true), listProperties(), setProperty()},
 	}
 }
 
-func object() []cli.Positional {
+func replicaPositionals() []cli.Positional {
 	return []cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("resource_name", "name of the resource")}
 }
 
 func setProperty() *cli.Command {
-	cmd := cli.SetProperty(object(),
+	cmd := cli.SetProperty(replicaPositionals(),
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return api.Resources.ModifyVolume(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"),
 				int32(c.Args.Int("volume_number")),
 				v1.VolumeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
-	return withNumber(cmd)
+	return withVolumeNumberArg(cmd)
 }
 
-// withNumber adds the volume number argument after the node and resource names.
-func withNumber(cmd *cli.Command) *cli.Command {
+// withVolumeNumberArg adds the volume number argument after the node and resource names.
+func withVolumeNumberArg(cmd *cli.Command) *cli.Command {
 	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
 		declareArgs(s)
-		cli.InsertNumber(s, 2, "volume_number")
+		cli.InsertVolumeNumber(s, 2, "volume_number")
 	}
 	return cmd
 }
 
 func listProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object(), false,
+	return withVolumeNumberArg(cli.ListProperties(replicaPositionals(), false,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 			api, err := c.API()
 			if err != nil {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -19,8 +19,8 @@ func Command() *cli.Command {
 		Name:    "volume-definition",
 		Aliases: []string{"vd"},
 		Short:   "Manages the volumes of resource definitions.",
-		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty(), options(), setSize(),
-			passphrase()},
+		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty(), drbdOptions(), setSize(),
+			modifyPassphrase()},
 	}
 }
 
@@ -39,7 +39,7 @@ func create() *cli.Command {
 			s.Pos("size", "size of the volume, in GiB unless a unit is given")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			size, err := cli.SizeArg(c.Args.Str("size"))
+			size, err := cli.ParseSizeArg(c.Args.Str("size"))
 			if err != nil {
 				return err
 			}
@@ -61,7 +61,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Create(ctx, c.Args.Str("resource_name"),
+			return c.ShowChange(api.VolumeDefinitions.Create(ctx, c.Args.Str("resource_name"),
 				v1.VolumeDefinitionCreate{
 					VolumeDefinition: d,
 					DRBDMinorNumber:  c.Args.Int32("minor"),
@@ -71,17 +71,17 @@ func create() *cli.Command {
 	}
 }
 
-func object(name string) []cli.Positional {
+func definitionPositionals(name string) []cli.Positional {
 	return []cli.Positional{cli.Pos(name, "name of the resource definition")}
 }
 
-func number(c *cli.Call) int32 { return int32(c.Args.Int("volume_nr")) }
+func volumeNumber(c *cli.Call) int32 { return int32(c.Args.Int("volume_nr")) }
 
-func withNumber(cmd *cli.Command) *cli.Command {
+func withVolumeNumberArg(cmd *cli.Command) *cli.Command {
 	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
 		declareArgs(s)
-		cli.InsertNumber(s, 1, "volume_nr")
+		cli.InsertVolumeNumber(s, 1, "volume_nr")
 	}
 	return cmd
 }
@@ -92,14 +92,15 @@ func remove() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("resource_name", "name of the resource definition")
-			cli.InsertNumber(s, 1, "volume_nr")
+			cli.InsertVolumeNumber(s, 1, "volume_nr")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Delete(ctx, c.Args.Str("resource_name"), number(c), c.Opts()...))
+			return c.ShowChange(api.VolumeDefinitions.Delete(ctx, c.Args.Str("resource_name"), volumeNumber(c),
+				c.Opts()...))
 		},
 	}
 }
@@ -110,11 +111,11 @@ func setSize() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("--gross", "the size refers to the backing storage, including metadata")
 			s.Pos("resource_name", "name of the resource definition")
-			cli.InsertNumber(s, 1, "volume_nr")
+			cli.InsertVolumeNumber(s, 1, "volume_nr")
 			s.Pos("size", "new size, in GiB unless a unit is given")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			size, err := cli.SizeArg(c.Args.Str("size"))
+			size, err := cli.ParseSizeArg(c.Args.Str("size"))
 			if err != nil {
 				return err
 			}
@@ -126,17 +127,18 @@ func setSize() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), number(c), m, c.Opts()...))
+			return c.ShowChange(api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), volumeNumber(c), m,
+				c.Opts()...))
 		},
 	}
 }
 
-func passphrase() *cli.Command {
+func modifyPassphrase() *cli.Command {
 	return &cli.Command{
 		Name: "modify-passphrase", Aliases: []string{"mp"}, Short: "Changes the passphrase of an encrypted volume.",
 		Args: func(s *args.Spec) {
 			s.Pos("resource_name", "name of the resource definition")
-			cli.InsertNumber(s, 1, "volume_nr")
+			cli.InsertVolumeNumber(s, 1, "volume_nr")
 			s.Pos("new_passphrase", "new passphrase; prompted for if omitted").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -151,25 +153,27 @@ func passphrase() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.SetPassphrase(ctx, c.Args.Str("resource_name"), number(c),
+			return c.ShowChange(api.VolumeDefinitions.SetPassphrase(ctx, c.Args.Str("resource_name"), volumeNumber(c),
 				v1.VolumeDefinitionModifyPassphrase{NewPassphrase: secret}, c.Opts()...))
 		},
 	}
 }
 
-func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), number(c),
+func modifyProps(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+	return api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), volumeNumber(c),
 		v1.VolumeDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 
-func setProperty() *cli.Command { return withNumber(cli.SetProperty(object("resource_name"), change)) }
-
-func options() *cli.Command {
-	return withNumber(cli.DRBDOptions("drbd-options", "opt", object("resource_name"),
-		[]cli.Section{cli.SectionDisk}, change))
+func setProperty() *cli.Command {
+	return withVolumeNumberArg(cli.SetProperty(definitionPositionals("resource_name"), modifyProps))
 }
 
-func definitions(
+func drbdOptions() *cli.Command {
+	return withVolumeNumberArg(cli.DRBDOptions("drbd-options", "opt", definitionPositionals("resource_name"),
+		[]cli.Section{cli.SectionDisk}, modifyProps))
+}
+
+func definitionLister(
 	ctx context.Context, names []string,
 ) func(*client.Client, ...client.Option) ([]v1.ResourceDefinition, error) {
 	return func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
@@ -179,10 +183,10 @@ func definitions(
 }
 
 func listProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object("resource_definition"), false,
+	return withVolumeNumberArg(cli.ListProperties(definitionPositionals("resource_definition"), false,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 			name := c.Args.Str("resource_definition")
-			list, _, err := cli.Read(c, definitions(ctx, []string{name}))
+			list, _, err := cli.Read(c, definitionLister(ctx, []string{name}))
 			if err != nil {
 				return nil, err
 			}
@@ -193,12 +197,12 @@ func listProperties() *cli.Command {
 				return nil, err
 			}
 			for _, v := range d.VolumeDefinitions {
-				if v.VolumeNumber != nil && *v.VolumeNumber == number(c) {
+				if v.VolumeNumber != nil && *v.VolumeNumber == volumeNumber(c) {
 					return v.Props, nil
 				}
 			}
 			return nil, cli.Exitf(cli.ExitNotFound, "Volume definition %d of resource '%s' not found on controller.",
-				number(c), name)
+				volumeNumber(c), name)
 		}))
 }
 
@@ -206,15 +210,15 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the volume definitions.",
 		Args: func(s *args.Spec) {
-			cli.GroupBy(s, "resourcename", "volumenr", "volumeminor", "size", "gross", "state")
+			cli.DeclareGroupBy(s, "resourcename", "volumenr", "volumeminor", "size", "gross", "state")
 			s.Opt("-r,--resource-definitions", "only volumes of these resource definitions").OneOrMore()
 			s.Flag("-e,--external-name", "add a column with the external name")
-			cli.ShowProps(s, "-s,--show-props")
-			cli.Pastable(s)
+			cli.DeclareShowProps(s, "-s,--show-props")
+			cli.DeclarePastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, definitions(ctx, c.Args.List("resource-definitions")),
-				resourcedefinition.Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
+			return cli.Fetch(c, cli.Wrapped, definitionLister(ctx, c.Args.List("resource-definitions")),
+				resourcedefinition.ToLegacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
 		},
 	}
 }
@@ -226,7 +230,7 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 		t.Columns("External")
 	}
 	t.Columns("VolumeNr", "VolumeMinor", "Size", "Gross", "State")
-	c.PropColumns(t)
+	c.AddPropColumns(t)
 	for _, d := range list {
 		for _, v := range d.VolumeDefinitions {
 			cells := []table.Cell{table.Text(d.Name)}
@@ -241,7 +245,7 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 				gross = "+"
 			}
 			cells = append(cells, table.Text(nr), table.Text(minor(v)), table.Text(cli.FormatSize(v.SizeKiB)),
-				table.Text(gross), state(v.Flags))
+				table.Text(gross), stateCell(v.Flags))
 			t.Row(append(cells, c.PropCells(v.Props)...)...)
 		}
 	}
@@ -259,7 +263,7 @@ func minor(v v1.VolumeDefinition) string {
 	return ""
 }
 
-func state(flags []string) table.Cell {
+func stateCell(flags []string) table.Cell {
 	switch {
 	case cli.HasFlag(flags, "DELETE"):
 		return table.Colored("DELETING", table.Red)

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/watch"
 )
 
-// runWatch runs a watch command. It calls between after each poll, with the number of that poll.
+// runWatch runs a watch command. It calls afterPoll after each poll, with the number of that poll.
 func runWatch(
-	t *testing.T, ctx context.Context, srv *clitest.Server, between func(n int), args ...string,
+	t *testing.T, ctx context.Context, srv *clitest.Server, afterPoll func(n int), args ...string,
 ) (code int, out, errOut string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -28,7 +28,7 @@ func runWatch(
 		Getenv:     func(string) string { return "" },
 		Width:      80,
 		Now:        time.Now,
-		Sleep:      func(time.Duration) { polls++; between(polls) },
+		Sleep:      func(time.Duration) { polls++; afterPoll(polls) },
 		Files:      cli.Files{Root: t.TempDir()},
 		LookupHost: func(string) ([]string, error) { return nil, errors.New("no DNS in this test") },
 	}}

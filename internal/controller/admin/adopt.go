@@ -90,13 +90,9 @@ func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file s
 		return "", "", errors.New("missing subcommand")
 	}
 	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
-	if maxArgs := map[string]int{
-		"inspect": 2,
-		"shadow":  2,
-		"switch":  1,
-		"revert":  1,
-		"status":  1,
-	}[positional[0]]; len(positional) > maxArgs {
+	// The limit includes the subcommand itself, so an unknown subcommand is rejected as well.
+	maxArgs := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[positional[0]]
+	if len(positional) > maxArgs {
 		return "", "", fmt.Errorf("unexpected argument %q", positional[maxArgs])
 	}
 	return positional[0], strings.Join(positional[1:], ""), nil

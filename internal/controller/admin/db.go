@@ -30,8 +30,8 @@ const dbUsage = `expected one of these commands:
   db restore-to-time [--force] TIME
                                 restore the state at a point in time, such as "2026-12-24 18:00", from
                                 the automatic database backups and the change log
-  db move [--force]             move the running controller to the database now configured in
-                                linstor.toml; API requests wait during the move
+  db move [--force]             copy all records to the database now configured in linstor.toml, and
+                                switch the running controller to it; API requests wait during the move
   db export-linstor EXPORT FILE
                                 write the records in the format of LINSTOR's 'linstor-database import-db';
                                 EXPORT is the LINSTOR export from which the cluster was adopted
@@ -57,11 +57,12 @@ func DB(st daemon.Streams, args []string) int {
 	}
 	defer closeDB()
 	if server, ok := db.(dbadmin.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
-		// The command runs in the controller's pod, so the controller cannot be stopped first.
-		server.Displace = true
+		// On Kubernetes, the command runs in the controller's pod, so the controller cannot be stopped first.
+		// Let the import take the lease from the running controller instead.
+		server.PreemptLeader = true
 		db = server
 	}
-	d := dbCommand{Streams: st, db: db, asJSON: asJSON, force: force, files: c.Args}
+	d := dbCommand{Streams: st, db: db, asJSON: asJSON, force: force, args: c.Args}
 	switch verb {
 	case "check":
 		err = d.check(ctx)
@@ -99,7 +100,7 @@ type dbCommand struct {
 	db     dbadmin.Database
 	asJSON bool
 	force  bool
-	files  []string
+	args   []string
 }
 
 // printResult prints a result as text or JSON.
@@ -113,7 +114,7 @@ func (d dbCommand) printResult(result interface{ WriteText(io.Writer) error }) e
 }
 
 func (d dbCommand) check(ctx context.Context) error {
-	if len(d.files) > 0 {
+	if len(d.args) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
 	r, err := d.db.Check(ctx)
@@ -130,7 +131,7 @@ func (d dbCommand) check(ctx context.Context) error {
 }
 
 func (d dbCommand) repair(ctx context.Context) error {
-	if len(d.files) > 0 {
+	if len(d.args) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
 	r, err := d.db.Repair(ctx)
@@ -142,15 +143,15 @@ func (d dbCommand) repair(ctx context.Context) error {
 
 // export writes all readable records, even if the database is damaged.
 func (d dbCommand) export(ctx context.Context) error {
-	if len(d.files) > 1 {
+	if len(d.args) > 1 {
 		return &config.UsageError{Message: dbUsage}
 	}
 	var r dbadmin.Report
 	var err error
-	if len(d.files) == 0 || d.files[0] == "-" {
+	if len(d.args) == 0 || d.args[0] == "-" {
 		r, err = d.db.Export(ctx, d.Out)
 	} else {
-		r, err = exportFile(ctx, d.db, d.files[0])
+		r, err = exportFile(ctx, d.db, d.args[0])
 	}
 	if err != nil {
 		return err
@@ -189,13 +190,13 @@ func writeSecretFile(path string, write func(io.Writer) error) error {
 
 // readInput reads the command's single file argument. "-" means standard input.
 func (d dbCommand) readInput() ([]byte, error) {
-	if len(d.files) != 1 {
+	if len(d.args) != 1 {
 		return nil, &config.UsageError{Message: dbUsage}
 	}
-	if d.files[0] == "-" {
+	if d.args[0] == "-" {
 		return io.ReadAll(d.In)
 	}
-	content, err := os.ReadFile(d.files[0])
+	content, err := os.ReadFile(d.args[0])
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the export file: %w", err)
 	}
@@ -231,7 +232,7 @@ func (d dbCommand) importDocument(ctx context.Context, in io.Reader) error {
 	if r.SafeModeReason != "" {
 		fmt.Fprintf(d.Out,
 			"The controller will start in safe mode: %s.\nStart it, "+
-				"review the pending changes with 'linstor controller compare', and confirm them there.\n",
+				"review the pending changes with 'linstor controller compare', then run that command with --confirm.\n",
 			r.SafeModeReason)
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 
 // move asks the running controller to move to the database that is now configured.
 func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
-	if len(d.files) > 0 {
+	if len(d.args) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
 	if dbconfig.MemberDir(c).IsMember() {
@@ -35,7 +35,7 @@ func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 
 // exportLinstor writes the database in LINSTOR's export format.
 func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
-	if len(d.files) != 2 {
+	if len(d.args) != 2 {
 		return &config.UsageError{Message: dbUsage}
 	}
 	w, err := linstordb.LoadWorld(ctx, d.db, d.Out)
@@ -43,8 +43,8 @@ func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
 		return err
 	}
 	var findings []adopt.Finding
-	err = writeSecretFile(d.files[1], func(out io.Writer) (err error) {
-		findings, err = linstordb.Write(w, d.files[0], passphrase, out)
+	err = writeSecretFile(d.args[1], func(out io.Writer) (err error) {
+		findings, err = linstordb.Write(w, d.args[0], passphrase, out)
 		return errors.Join(err, adopt.CheckBlocking(findings))
 	})
 	if err != nil {

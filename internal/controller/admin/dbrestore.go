@@ -15,10 +15,10 @@ import (
 
 // restoreToTime restores the database to its state at a point in time.
 func (d dbCommand) restoreToTime(ctx context.Context, backupDir string) error {
-	if len(d.files) != 1 {
+	if len(d.args) != 1 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	at, err := parseTime(d.files[0])
+	at, err := parseTime(d.args[0])
 	if err != nil {
 		return err
 	}

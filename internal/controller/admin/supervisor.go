@@ -60,9 +60,8 @@ type supervisor struct {
 // Configure builds the server's configuration from the settings.
 type Configure func(*config.Controller, *slog.Logger, *slog.LevelVar) (server.Config, error)
 
-// Supervise runs the controller until ctx is canceled, and restarts it on another database when
-// 'db move' or a 'member' command asks for that. args are the daemon's arguments, which are read again
-// before a move.
+// Supervise runs the controller until ctx is canceled, and restarts it on another database when 'db move' or
+// a 'member' command asks for that. The daemon's arguments, args, are parsed again before a move.
 func Supervise(
 	ctx context.Context, args []string, settings *config.Controller, cfg server.Config, configure Configure,
 ) error {
@@ -81,10 +80,12 @@ func (s *supervisor) run(ctx context.Context) error {
 	defer ports.Close()
 	// Only a controller that has acquired the database may take over the socket.
 	listen, ready := sync.OnceFunc(func() { s.listen(ctx) }), s.cfg.Ready
-	s.cfg.Ports, s.cfg.Ready, s.requests = &ports, func(addr string) {
+	s.requests = make(chan controlRequest)
+	s.cfg.Ports = &ports
+	s.cfg.Ready = func(addr string) {
 		listen()
 		ready(addr)
-	}, make(chan controlRequest)
+	}
 	for {
 		req, err := s.runUntilRequest(ctx)
 		if req == nil || err != nil {
@@ -169,7 +170,7 @@ func (s *supervisor) handle(ctx context.Context, req controlRequest) error {
 	}
 	_ = json.NewEncoder(req.conn).Encode(resp) // the client may have exited
 	cfg, err := s.configure(s.settings, s.cfg.Log, s.cfg.Level)
-	cfg.Recent, cfg.Ready, cfg.Ports, cfg.Resumed = s.cfg.Recent, s.cfg.Ready, s.cfg.Ports, true
+	cfg.RecentLog, cfg.Ready, cfg.Ports, cfg.Resumed = s.cfg.RecentLog, s.cfg.Ready, s.cfg.Ports, true
 	s.cfg = cfg
 	return errors.Join(ctx.Err(), err)
 }

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -61,11 +61,11 @@ func (f Finding) String() string {
 	if f.Remedy != "" {
 		text += " " + f.Remedy
 	}
-	return printable(text)
+	return stripControlChars(text)
 }
 
-// printable strips control characters, so that text from a database is safe to print on a terminal.
-func printable(text string) string {
+// stripControlChars strips control characters, so that text from a database is safe to print on a terminal.
+func stripControlChars(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
@@ -87,20 +87,20 @@ func Read(r io.Reader) (*Dump, error) {
 	d := &Dump{}
 	dec := json.NewDecoder(r)
 	if err := dec.Decode(d); err != nil {
-		return nil, invalidDump("it is not a complete JSON document: %v", err)
+		return nil, invalidDumpError("it is not a complete JSON document: %v", err)
 	}
 	if dec.More() {
-		return nil, invalidDump("unexpected data follows the document")
+		return nil, invalidDumpError("unexpected data follows the document")
 	}
-	if d.Version = printable(d.Version); d.Version == "" {
-		return nil, invalidDump("field 'linstor_version' is missing")
+	if d.Version = stripControlChars(d.Version); d.Version == "" {
+		return nil, invalidDumpError("field 'linstor_version' is missing")
 	}
 	return d, nil
 }
 
-func invalidDump(reason string, args ...any) error {
+func invalidDumpError(reason string, args ...any) error {
 	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be imported; nothing was changed.").
-		Because("%s", printable(fmt.Sprintf(reason, args...))).
+		Because("%s", stripControlChars(fmt.Sprintf(reason, args...))).
 		Fix("Use a complete, unmodified file written by LINSTOR's 'linstor-database export-db FILE'.")
 }
 
@@ -123,8 +123,9 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 			"Review the output of 'linstor controller compare' carefully before you confirm. "+
 				"It is safer to upgrade LINSTOR to "+testedVersion+" first.")
 	}
-	for _, step := range []func() error{c.controller, c.nodes, c.pools, c.groups, c.definitions, c.resources,
-		c.connections, c.miscObjects} {
+	for _, step := range []func() error{c.convertController, c.convertNodes, c.convertPools, c.convertGroups,
+		c.convertDefinitions, c.convertResources,
+		c.convertConnections, c.convertMiscObjects} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -147,9 +148,9 @@ func (c *conversion) addFinding(object, reason, remedy string) {
 	c.findings = append(c.findings, Finding{Object: object, Reason: reason, Remedy: remedy})
 }
 
-// danglingReference returns the error for a row that refers to a missing row.
-func danglingReference(kind, name string) error {
-	return invalidDump("it refers to %s '%s', which does not exist", kind, name)
+// danglingReferenceError returns the error for a row that refers to a missing row.
+func danglingReferenceError(kind, name string) error {
+	return invalidDumpError("it refers to %s '%s', which does not exist", kind, name)
 }
 
 // displayNames maps LINSTOR's upper-case keys to the names as users spelled them.

@@ -177,7 +177,7 @@ func duplicateNumber(t *testing.T, text, field string) string {
 
 func TestSecretsAreConverted(t *testing.T) {
 	w, _ := adoptFixture(t)
-	key, err := masterkey.Unlock(*w.Crypt(), "test-master-passphrase")
+	key, err := masterkey.Unlock(*w.WrappedKey(), "test-master-passphrase")
 	if err != nil {
 		t.Fatal(err)
 	}

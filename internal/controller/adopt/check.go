@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
@@ -20,15 +20,15 @@ func (t *tables) check() error {
 	}
 	for _, r := range t.Resources {
 		if !nodes[r.Node] {
-			return danglingReference("node", r.Node)
+			return danglingReferenceError("node", r.Node)
 		}
 	}
 	for _, r := range t.VolumeDefinitions {
 		if r.SizeKiB <= 0 {
-			return invalidDump("volume %d of resource '%s' has a size of %d KiB", r.Number, r.Resource, r.SizeKiB)
+			return invalidDumpError("volume %d of resource '%s' has a size of %d KiB", r.Number, r.Resource, r.SizeKiB)
 		}
 	}
-	return cmp.Or(t.checkVolumes(), t.checkKeys(), t.checkMinors(), t.checkNodeIDs(), t.checkPorts())
+	return cmp.Or(t.checkVolumes(), t.checkLUKSKeys(), t.checkMinors(), t.checkNodeIDs(), t.checkPorts())
 }
 
 func (t *tables) checkMinors() error {
@@ -38,7 +38,8 @@ func (t *tables) checkMinors() error {
 			continue
 		}
 		if other, ok := taken[*r.Minor]; ok {
-			return invalidDump("resources '%s' and '%s' both have DRBD minor number %d", other, r.Resource, *r.Minor)
+			return invalidDumpError("resources '%s' and '%s' both have DRBD minor number %d",
+				other, r.Resource, *r.Minor)
 		}
 		taken[*r.Minor] = r.Resource
 	}
@@ -59,7 +60,7 @@ func (t *tables) checkNodeIDs() error {
 		}
 		nodeID := id{layer.Resource, r.NodeID}
 		if other, ok := taken[nodeID]; ok {
-			return invalidDump("resource '%s' has DRBD node ID %d on both '%s' and '%s'",
+			return invalidDumpError("resource '%s' has DRBD node ID %d on both '%s' and '%s'",
 				layer.Resource, r.NodeID, other, layer.Node)
 		}
 		taken[nodeID] = layer.Node
@@ -95,7 +96,7 @@ func (t *tables) checkFields() error {
 func checkRows[T any](table string, rows []T, check func(T) *apierror.Error) error {
 	for i, r := range rows {
 		if f := check(r); f != nil {
-			return invalidDump("row %d of table %s: %s", i, table, strings.TrimSpace(f.Message+" "+f.Cause))
+			return invalidDumpError("row %d of table %s: %s", i, table, strings.TrimSpace(f.Message+" "+f.Cause))
 		}
 	}
 	return nil
@@ -112,17 +113,17 @@ func (t *tables) checkVolumes() error {
 	}
 	for _, r := range t.Volumes {
 		if !replicas[location{r.Node, r.Resource, r.Snapshot}] {
-			return invalidDump("node '%s' has a volume of resource '%s', but not the resource", r.Node, r.Resource)
+			return invalidDumpError("node '%s' has a volume of resource '%s', but not the resource", r.Node, r.Resource)
 		}
 		if n := definitions[volumeKey{r.Resource + "/" + r.Snapshot, r.Number}]; n != 1 {
-			return invalidDump("volume %d of resource '%s' has %d definitions", r.Number, r.Resource, n)
+			return invalidDumpError("volume %d of resource '%s' has %d definitions", r.Number, r.Resource, n)
 		}
 	}
 	return nil
 }
 
-// checkKeys verifies that each encrypted diskful volume has a key.
-func (t *tables) checkKeys() error {
+// checkLUKSKeys verifies that each encrypted diskful volume has a key.
+func (t *tables) checkLUKSKeys() error {
 	needed, keys := map[location]int{}, map[int64]int{}
 	for _, r := range t.Volumes {
 		needed[location{r.Node, r.Resource, r.Snapshot}]++
@@ -140,7 +141,7 @@ func (t *tables) checkKeys() error {
 	for _, r := range t.Layers {
 		if r.Kind == string(v1.LayerTypeLuks) && r.Suffix == "" &&
 			keys[r.ID] < needed[location{r.Node, r.Resource, r.Snapshot}] {
-			return invalidDump("resource '%s' on node '%s' is encrypted, but a key is missing", r.Resource, r.Node)
+			return invalidDumpError("resource '%s' on node '%s' is encrypted, but a key is missing", r.Resource, r.Node)
 		}
 	}
 	return nil
@@ -159,7 +160,7 @@ func (t *tables) checkPorts() error {
 				continue
 			}
 			if other, ok := taken[volumeKey{layer.Node, port}]; ok && other != layer.Resource {
-				return invalidDump("resources '%s' and '%s' both have port %d on node '%s'",
+				return invalidDumpError("resources '%s' and '%s' both have port %d on node '%s'",
 					other, layer.Resource, port, layer.Node)
 			}
 			taken[volumeKey{layer.Node, port}] = layer.Resource

@@ -30,9 +30,9 @@ const (
 	cryptSalt   = cryptPrefix + "passphrasesalt"
 )
 
-// controller converts the cluster-wide properties. LINSTOR stores them in two containers: /STLT for
+// convertController converts the cluster-wide properties. LINSTOR stores them in two containers: /STLT for
 // properties that are sent to satellites, and /CTRL for the rest.
-func (c *conversion) controller() error {
+func (c *conversion) convertController() error {
 	all := maps.Clone(c.props["/CTRL"])
 	if all == nil {
 		all = map[string]string{}
@@ -40,7 +40,7 @@ func (c *conversion) controller() error {
 	maps.Copy(all, c.props["/STLT"])
 	next := &model.Controller{}
 	if all[cryptKey] != "" {
-		next.Crypt = &masterkey.Record{Hash: all[cryptHash], Key: all[cryptKey], Salt: all[cryptSalt]}
+		next.WrappedKey = &masterkey.Record{Hash: all[cryptHash], Key: all[cryptKey], Salt: all[cryptSalt]}
 	}
 	maps.DeleteFunc(all, func(key, _ string) bool {
 		// The settings for connections between LINSTOR's daemons have no meaning in Holdfast.
@@ -75,7 +75,7 @@ func (c *conversion) validProps(class prop.Class, object string, props map[strin
 	return out
 }
 
-func (c *conversion) nodes() error {
+func (c *conversion) convertNodes() error {
 	types := map[int]model.NodeType{
 		1: model.NodeController,
 		2: model.NodeSatellite,
@@ -101,17 +101,17 @@ func (c *conversion) nodes() error {
 		}
 		props := maps.Clone(c.props["/NODES/"+r.Key])
 		n := &model.Node{
-			Name:       r.Name,
-			UUID:       r.UUID,
-			Type:       kind,
-			Interfaces: interfaces[r.Key],
-			Active:     props["CurStltConnName"],
-			Evacuating: r.Flags&nodeEvacuate != 0,
-			Evicted:    r.Flags&nodeEvicted != 0,
+			Name:            r.Name,
+			UUID:            r.UUID,
+			Type:            kind,
+			Interfaces:      interfaces[r.Key],
+			ActiveInterface: props["CurStltConnName"],
+			Evacuating:      r.Flags&nodeEvacuate != 0,
+			Evicted:         r.Flags&nodeEvicted != 0,
 		}
 		delete(props, "CurStltConnName")
-		if _, ok := n.Interface(n.Active); !ok {
-			n.Active = ""
+		if _, ok := n.Interface(n.ActiveInterface); !ok {
+			n.ActiveInterface = ""
 		}
 		n.Props = c.validProps(prop.Node, object, props)
 		if r.Flags&nodeDelete != 0 && !n.Evicted {
@@ -123,7 +123,7 @@ func (c *conversion) nodes() error {
 	return nil
 }
 
-func (c *conversion) pools() error {
+func (c *conversion) convertPools() error {
 	for _, r := range c.PoolDefinitions {
 		c.tx.PutPoolDefinition(&model.PoolDefinition{
 			Name: r.Name,
@@ -139,7 +139,7 @@ func (c *conversion) pools() error {
 		}
 		name, ok := c.names.pools[r.Pool]
 		if !ok {
-			return danglingReference("storage pool definition", r.Pool)
+			return danglingReferenceError("storage pool definition", r.Pool)
 		}
 		object := describe("storage pool", name) + " on " + describe("node", node)
 		props := maps.Clone(c.props["/STOR_POOLS/"+r.Node+"/"+r.Pool])
@@ -165,7 +165,7 @@ func (c *conversion) pools() error {
 	return nil
 }
 
-func (c *conversion) groups() error {
+func (c *conversion) convertGroups() error {
 	volumes := map[string][]model.VolumeGroup{}
 	for _, r := range c.VolumeGroups {
 		object := describe("resource group", c.names.groups[r.Group])

@@ -61,10 +61,11 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 		index:    map[string]map[string]row{},
 	}
 	for _, name := range slices.Concat(rewrittenTables(), dependentTables()) {
-		e.rows[name] = []row{} // otherwise deleting the last object of a kind would be undone
+		e.rows[name] = []row{} // empty the table, or the original rows would remain when no object of its kind is left
 	}
-	for _, step := range []func(){e.controller, e.nodes, e.pools, e.groups, e.definitions, e.replicas, e.snapshots,
-		e.connections, e.miscObjects, e.tokens, e.properties, e.permissions} {
+	for _, step := range []func(){e.exportController, e.exportNodes, e.exportPools, e.exportGroups, e.exportDefinitions,
+		e.exportReplicas, e.exportSnapshots,
+		e.exportConnections, e.exportMiscObjects, e.exportTokens, e.exportProperties, e.exportPermissions} {
 		step()
 	}
 	slices.SortStableFunc(e.findings, func(a, b Finding) int { return strings.Compare(a.Object, b.Object) })
@@ -87,16 +88,16 @@ func parseDocument(r io.Reader) (*document, error) {
 	}
 	d := &document{}
 	if err := json.Unmarshal(text, &d.fields); err != nil {
-		return nil, invalidDump("%v", err)
+		return nil, invalidDumpError("%v", err)
 	}
 	dec := json.NewDecoder(bytes.NewReader(d.fields["tables"]))
 	dec.UseNumber()
 	if err := dec.Decode(&d.tables); err != nil {
-		return nil, invalidDump("%v", err)
+		return nil, invalidDumpError("%v", err)
 	}
 	for _, name := range rewrittenTables() {
 		if _, ok := d.table(name); !ok {
-			return nil, invalidDump("it has no table %s", name)
+			return nil, invalidDumpError("it has no table %s", name)
 		}
 	}
 	return d, nil
@@ -199,8 +200,8 @@ func (r row) key(columns []string) string {
 	return b.String()
 }
 
-// uuid returns the UUID that the object had in the original export, or a new UUID.
-func (e *exporter) uuid(name string, keys []string, r row) string {
+// uuidFor returns the UUID that the object had in the original export, or a new UUID.
+func (e *exporter) uuidFor(name string, keys []string, r row) string {
 	if old := e.originalRow(name, keys, r); old != nil {
 		return fmt.Sprint(old["uuid"])
 	}

@@ -4,13 +4,13 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// controller exports the cluster-wide properties. LINSTOR stores the properties that it sends to satellites
+// exportController exports the cluster-wide properties. LINSTOR stores the properties that it sends to satellites
 // in a separate container.
-func (e *exporter) controller() {
+func (e *exporter) exportController() {
 	containerOf := map[string]string{}
 	for _, t := range e.original.tables {
 		if t.Name != "PROPS_CONTAINERS" {
@@ -46,18 +46,18 @@ func (e *exporter) controller() {
 	}
 	if c := e.env.Crypt; c != nil {
 		e.setProps("/CTRL", "", map[string]string{cryptHash: c.Hash, cryptKey: c.Key, cryptSalt: c.Salt})
-	} else if e.w.Crypt() != nil {
+	} else if e.w.WrappedKey() != nil {
 		e.findings = append(e.findings, Finding{
 			Object:   "the controller",
 			Blocking: true,
-			Reason: "the master key must be rewrapped for LINSTOR, " +
-				"otherwise LINSTOR cannot use encrypted volumes and remotes",
+			Reason: "LINSTOR can use encrypted volumes and remotes only if the master key is re-encrypted " +
+				"in its format",
 			Remedy: "Run the command again with the master passphrase in the environment variable MASTER_PASSPHRASE.",
 		})
 	}
 }
 
-func (e *exporter) nodes() {
+func (e *exporter) exportNodes() {
 	types := map[model.NodeType]int{
 		model.NodeController: 1,
 		model.NodeSatellite:  2,
@@ -67,7 +67,7 @@ func (e *exporter) nodes() {
 		model.NodeEBSTarget:  4,
 	}
 	for n := range e.w.Nodes.All {
-		if n.Type.Special() {
+		if n.Type.IsSpecial() {
 			e.addFinding(describe("node", n.Name),
 				"LINSTOR cannot use the volumes that Holdfast created on this storage service",
 				"Copy their data elsewhere and delete the node first.")
@@ -98,19 +98,19 @@ func (e *exporter) nodes() {
 			})
 		}
 		e.setProps("/NODES/"+key(n.Name), describe("node", n.Name), n.Props)
-		if n.Active != "" {
-			e.setProps("/NODES/"+key(n.Name), "", map[string]string{"CurStltConnName": n.Active})
+		if n.ActiveInterface != "" {
+			e.setProps("/NODES/"+key(n.Name), "", map[string]string{"CurStltConnName": n.ActiveInterface})
 		}
 		e.paths = append(e.paths, "/nodes/"+key(n.Name))
 	}
 }
 
-func (e *exporter) pools() {
+func (e *exporter) exportPools() {
 	defined := map[string]bool{}
 	putDefinition := func(name, uuid string) {
 		r := row{"pool_name": key(name), "pool_dsp_name": name}
 		if r["uuid"] = uuid; uuid == "" {
-			r["uuid"] = e.uuid("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
+			r["uuid"] = e.uuidFor("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
 		}
 		e.put("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
 		e.paths = append(e.paths, "/storpooldefinitions/"+key(name))
@@ -122,7 +122,7 @@ func (e *exporter) pools() {
 	}
 	exported := map[string]bool{}
 	for p := range e.w.Pools.All {
-		e.pool(p)
+		e.exportPool(p)
 		exported[key(p.Node)+";"+key(p.Name)] = true
 		if !defined[key(p.Name)] {
 			putDefinition(p.Name, "")
@@ -135,7 +135,7 @@ func (e *exporter) pools() {
 		// LINSTOR requires the default diskless pool on every node that can host replicas.
 		if !exported[key(n.Name)+";"+key(model.DefaultDisklessPool)] &&
 			(n.Type == model.NodeSatellite || n.Type == model.NodeCombined) {
-			e.pool(&model.Pool{
+			e.exportPool(&model.Pool{
 				Node: n.Name,
 				Name: model.DefaultDisklessPool,
 				UUID: e.env.NewUUID(),
@@ -145,7 +145,7 @@ func (e *exporter) pools() {
 	}
 }
 
-func (e *exporter) pool(p *model.Pool) {
+func (e *exporter) exportPool(p *model.Pool) {
 	space := p.SharedSpace
 	if space == "" {
 		space = p.Node + ";" + p.Name
@@ -163,7 +163,7 @@ func (e *exporter) pool(p *model.Pool) {
 		describe("storage pool", p.Name)+" on "+describe("node", p.Node), p.Props)
 }
 
-func (e *exporter) groups() {
+func (e *exporter) exportGroups() {
 	for gr := range e.w.Groups.All {
 		f := gr.Filter
 		r := row{

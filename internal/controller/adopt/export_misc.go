@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func (e *exporter) snapshots() {
+func (e *exporter) exportSnapshots() {
 	for s := range e.w.Snapshots.All {
 		d, ok := e.w.Definitions.Get(s.Definition)
 		object := describe("snapshot", s.Name) + " of " + describe("resource", s.Definition)
@@ -20,7 +20,7 @@ func (e *exporter) snapshots() {
 			continue
 		}
 		flags := snapshotSuccessful
-		if s.Automatic != nil {
+		if s.ScheduledAt != nil {
 			flags |= snapshotAutomatic
 		}
 		name := key(s.Name)
@@ -54,10 +54,10 @@ func (e *exporter) snapshots() {
 			if model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
 				ids = append(ids, decimal(e.nodeID(s.Definition, n.Node)))
 			}
-			e.snapshotNode(s, n, object)
+			e.exportSnapshotNode(s, n, object)
 		}
 		if len(ids) > 0 {
-			e.drbdDefinition(d, name, "")
+			e.exportDRBDDefinition(d, name, "")
 			e.setRawProp("/SNAP_DFNS/"+key(d.Name)+"/"+name, keyNodeIDs, strings.Join(ids, ","))
 		}
 	}
@@ -75,10 +75,10 @@ func (e *exporter) nodeID(definition, node string) int {
 	return 0
 }
 
-// snapshotNode exports the part of a snapshot that is on one node. LINSTOR stores it like a replica.
-func (e *exporter) snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode, object string) {
+// exportSnapshotNode exports the part of a snapshot that is on one node. LINSTOR stores it like a replica.
+func (e *exporter) exportSnapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode, object string) {
 	loc := location{node: key(n.Node), resource: key(s.Definition), snapshot: key(s.Name)}
-	e.resource(loc, n.UUID, 0, n.Created)
+	e.putResourceRow(loc, n.UUID, 0, n.Created)
 	var volumes []model.Volume
 	for _, d := range n.Devices {
 		e.put("VOLUMES", []string{"node_name", "resource_name", "snapshot_name", "vlm_nr"},
@@ -94,16 +94,16 @@ func (e *exporter) snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNod
 	}
 	// A snapshot has no port.
 	drbd := &model.ReplicaDRBD{NodeID: e.nodeID(s.Definition, n.Node), PeerSlots: n.PeerSlots, Ports: []int{-1}}
-	e.layers(loc, object, n.Stack, false, drbd, volumes)
+	e.exportLayers(loc, object, n.Stack, false, drbd, volumes)
 }
 
-func (e *exporter) connections() {
+func (e *exporter) exportConnections() {
 	pair := func(a, b string) row {
 		return row{"node_name_src": key(a), "node_name_dst": key(b)}
 	}
 	for c := range e.w.NodeConns.All {
 		r, keys := pair(c.A, c.B), []string{"node_name_src", "node_name_dst"}
-		r["uuid"] = e.uuid("NODE_CONNECTIONS", keys, r)
+		r["uuid"] = e.uuidFor("NODE_CONNECTIONS", keys, r)
 		e.put("NODE_CONNECTIONS", keys, r)
 		e.setProps("/NODE_CONNS/"+key(c.A)+"/"+key(c.B),
 			"the connection between "+describe("node", c.A)+" and "+describe("node", c.B), c.Props)
@@ -111,17 +111,17 @@ func (e *exporter) connections() {
 	for c := range e.w.ResourceConns.All {
 		r, keys := pair(c.A, c.B), []string{"node_name_src", "node_name_dst", "resource_name"}
 		r["resource_name"], r["snapshot_name"], r["flags"] = key(c.Definition), "", 0
-		r["uuid"] = e.uuid("RESOURCE_CONNECTIONS", keys, r)
+		r["uuid"] = e.uuidFor("RESOURCE_CONNECTIONS", keys, r)
 		e.put("RESOURCE_CONNECTIONS", keys, r)
 		e.setProps("/RSC_CONNS/"+key(c.A)+"/"+key(c.B)+"/"+key(c.Definition),
 			describe("resource", c.Definition), c.Props)
 	}
 }
 
-func (e *exporter) miscObjects() {
+func (e *exporter) exportMiscObjects() {
 	for s := range e.w.KeyValueStores.All {
 		r := row{"kvs_name": key(s.Name), "kvs_dsp_name": s.Name}
-		r["uuid"] = e.uuid("KEY_VALUE_STORE", []string{"kvs_name"}, r)
+		r["uuid"] = e.uuidFor("KEY_VALUE_STORE", []string{"kvs_name"}, r)
 		e.put("KEY_VALUE_STORE", []string{"kvs_name"}, r)
 		for k, v := range s.Props {
 			e.setRawProp("/KVS/"+key(s.Name), k, v)
@@ -168,13 +168,13 @@ func (e *exporter) miscObjects() {
 		e.paths = append(e.paths, "/schedule/"+key(s.Name))
 	}
 	for t := range e.w.Targets.All {
-		e.addFinding(describe("target", t.ID), "LINSTOR does not fail targets over to another node",
+		e.addFinding(describe("target", t.ID), "LINSTOR does not fail gateway targets over to another node",
 			"Install drbd-reactor and LINSTOR Gateway on the nodes.")
 	}
-	e.remotes()
+	e.exportRemotes()
 }
 
-func (e *exporter) remotes() {
+func (e *exporter) exportRemotes() {
 	for _, t := range e.original.tables {
 		for _, r := range t.Data {
 			if t.Name == "LINSTOR_REMOTES" && strings.HasPrefix(fmt.Sprint(r["dsp_name"]), "local-remote-generated") {
@@ -184,7 +184,8 @@ func (e *exporter) remotes() {
 		}
 	}
 	for r := range e.w.Remotes.All {
-		keyColumns, columns := []string{"name"}, row{
+		keyColumns := []string{"name"}
+		columns := row{
 			"uuid":     r.UUID,
 			"name":     key(r.Name),
 			"dsp_name": r.Name,
@@ -233,8 +234,8 @@ func isPreservedProp(path, name string) bool {
 	})
 }
 
-// properties writes all collected properties to the PROPS_CONTAINERS table.
-func (e *exporter) properties() {
+// exportProperties writes all collected properties to the PROPS_CONTAINERS table.
+func (e *exporter) exportProperties() {
 	for _, t := range e.original.tables {
 		for _, r := range t.Data {
 			if t.Name != "PROPS_CONTAINERS" {
@@ -276,8 +277,8 @@ func (e *exporter) objectExists(path string) bool {
 	return ok
 }
 
-// permissions grants public access to new objects, as LINSTOR does, and drops the entries of deleted objects.
-func (e *exporter) permissions() {
+// exportPermissions grants public access to new objects, as LINSTOR does, and drops the entries of deleted objects.
+func (e *exporter) exportPermissions() {
 	present := make(map[string]bool, len(e.paths))
 	for _, path := range e.paths {
 		present[path] = true

@@ -96,7 +96,7 @@ func TestExportRoundTrip(t *testing.T) {
 	uuidCount := 0
 	env := adopt.Env{
 		Now:     time.Unix(1800000000, 0),
-		Crypt:   w.Crypt(),
+		Crypt:   w.WrappedKey(),
 		NewUUID: func() string { uuidCount++; return fmt.Sprint("new-", uuidCount) },
 	}
 	findings, err := adopt.Export(w, bytes.NewReader(original), env, &out)
@@ -129,7 +129,7 @@ func TestExportIncludesChanges(t *testing.T) {
 		{"id":7,"token_hash":"ab12","description":"csi","is_active":true,"created_at":1000,"expires_at":9000,"ip_filter":"10.0.0.1","is_user_token":false}]},`))
 	d, err := adopt.Read(bytes.NewReader(original))
 	tx := mustConvert(t, d, err)
-	token, ok := tx.TokenOf("ab12")
+	token, ok := tx.TokenByHash("ab12")
 	expiresOnTime := ok && token.Valid(time.Unix(8, 0)) && !token.Valid(time.Unix(9, 0))
 	if !expiresOnTime || token.Address != "10.0.0.1" {
 		t.Errorf("imported token = %+v", token)
@@ -137,7 +137,7 @@ func TestExportIncludesChanges(t *testing.T) {
 	tx.AddToken(&model.Token{Hash: "cd34", Description: "dashboard", Role: "reader"})
 	tx.DeleteRemote("offsite")
 	var out bytes.Buffer
-	findings, err := adopt.Export(tx.World, bytes.NewReader(original), adopt.Env{Crypt: tx.Crypt()}, &out)
+	findings, err := adopt.Export(tx.World, bytes.NewReader(original), adopt.Env{Crypt: tx.WrappedKey()}, &out)
 	if err != nil || len(findings) != 1 || !strings.Contains(findings[0].Object, "dashboard") {
 		t.Errorf("findings: %v, %v", findings, err)
 	}

@@ -24,7 +24,7 @@ const (
 	alStripeSize = 32
 )
 
-func (e *exporter) definitions() {
+func (e *exporter) exportDefinitions() {
 	for d := range e.w.Definitions.All {
 		object := describe("resource definition", d.Name)
 		if d.Deleting != nil {
@@ -70,12 +70,12 @@ func (e *exporter) definitions() {
 				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
 			e.setProps(path, object, trimGeneration(v.Props))
-			if sealed := e.passphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
+			if sealed := e.encryptedPassphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
 				e.setRawProp(path, keyPassphrase, sealed)
 			}
 		}
 		if d.DRBD.Secret != "" || d.DRBD.Port > 0 {
-			e.drbdDefinition(d, "", d.DRBD.Secret)
+			e.exportDRBDDefinition(d, "", d.DRBD.Secret)
 		}
 	}
 }
@@ -84,8 +84,8 @@ func (e *exporter) definitions() {
 // definition, in addition to storing it with each volume. LINSTOR needs it to restore snapshots.
 const keyPassphrase = "CryptPasswd"
 
-// passphrase returns the passphrase of a volume as stored with its replicas, encrypted with the master key.
-func (e *exporter) passphrase(definition string, number int) string {
+// encryptedPassphrase returns the passphrase of a volume as stored with its replicas, encrypted with the master key.
+func (e *exporter) encryptedPassphrase(definition string, number int) string {
 	for r := range e.w.Resources.Under(definition) {
 		for _, v := range r.Volumes {
 			if v.Number == number && v.Key != "" {
@@ -108,9 +108,9 @@ func trimGeneration(props map[string]string) map[string]string {
 	return out
 }
 
-// drbdDefinition exports the DRBD settings of a resource definition or of one of its snapshots. A snapshot
+// exportDRBDDefinition exports the DRBD settings of a resource definition or of one of its snapshots. A snapshot
 // has no secret.
-func (e *exporter) drbdDefinition(d *model.Definition, snapshot, secret string) {
+func (e *exporter) exportDRBDDefinition(d *model.Definition, snapshot, secret string) {
 	slots, transport := d.DRBD.PeerSlots, d.DRBD.Transport
 	if slots == 0 {
 		slots = defaultPeerSlots
@@ -148,7 +148,7 @@ func (e *exporter) drbdDefinition(d *model.Definition, snapshot, secret string) 
 	}
 }
 
-func (e *exporter) replicas() {
+func (e *exporter) exportReplicas() {
 	for r := range e.w.Resources.All {
 		object := describe("resource", r.Definition) + " on " + describe("node", r.Node)
 		if r.Deleting != nil {
@@ -164,7 +164,7 @@ func (e *exporter) replicas() {
 			flags |= resourceInactive
 		}
 		loc := location{node: key(r.Node), resource: key(r.Definition)}
-		e.resource(loc, r.UUID, flags, r.Created)
+		e.putResourceRow(loc, r.UUID, flags, r.Created)
 		e.setProps("/RSCS/"+loc.node+"/"+loc.resource, object, r.Props)
 		e.paths = append(e.paths, "/resources/"+loc.node+"/"+loc.resource)
 		for _, v := range r.Volumes {
@@ -179,11 +179,11 @@ func (e *exporter) replicas() {
 				})
 			e.setProps("/VLMS/"+loc.node+"/"+loc.resource+"/"+decimal(v.Number), object, v.Props)
 		}
-		e.layers(loc, object, r.Stack, r.Diskless != model.Diskful, r.DRBD, r.Volumes)
+		e.exportLayers(loc, object, r.Stack, r.Diskless != model.Diskful, r.DRBD, r.Volumes)
 	}
 }
 
-func (e *exporter) resource(loc location, uuid string, flags int, created *time.Time) {
+func (e *exporter) putResourceRow(loc location, uuid string, flags int, created *time.Time) {
 	r := row{
 		"uuid":           uuid,
 		"node_name":      loc.node,
@@ -197,8 +197,8 @@ func (e *exporter) resource(loc location, uuid string, flags int, created *time.
 	e.put("RESOURCES", []string{"node_name", "resource_name", "snapshot_name"}, r)
 }
 
-// layers exports the layers of a replica, or of a snapshot on one node, from top to bottom.
-func (e *exporter) layers(
+// exportLayers exports the layers of a replica, or of a snapshot on one node, from top to bottom.
+func (e *exporter) exportLayers(
 	loc location, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume,
 ) {
 	e.findings = append(e.findings, layerFindings(object, stack)...)
@@ -207,7 +207,7 @@ func (e *exporter) layers(
 		id := e.addLayer(loc, kind, parent, "")
 		switch kind {
 		case v1.LayerTypeDrbd:
-			e.drbdLayer(id, loc, diskless, drbd, volumes)
+			e.exportDRBDLayer(id, loc, diskless, drbd, volumes)
 		case v1.LayerTypeLuks:
 			for _, v := range volumes {
 				e.rows["LAYER_LUKS_VOLUMES"] = append(e.rows["LAYER_LUKS_VOLUMES"], row{
@@ -218,7 +218,7 @@ func (e *exporter) layers(
 			}
 		case v1.LayerTypeStorage:
 			for _, v := range volumes {
-				e.storage(id, loc, v.Number, v.Pool)
+				e.putStorageRow(id, loc, v.Number, v.Pool)
 			}
 		}
 		parent = id
@@ -243,9 +243,12 @@ func (e *exporter) addLayer(loc location, kind v1.LayerType, parent int, suffix 
 	return e.lastLayerID
 }
 
-// drbdLayer exports the DRBD layer and, for external metadata, the metadata devices.
-func (e *exporter) drbdLayer(id int, loc location, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
-	flags, r := layerInitialized, row{
+// exportDRBDLayer exports the DRBD layer and, for external metadata, the metadata devices.
+func (e *exporter) exportDRBDLayer(
+	id int, loc location, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume,
+) {
+	flags := layerInitialized
+	r := row{
 		"layer_resource_id": id,
 		"peer_slots":        defaultPeerSlots,
 		"al_stripes":        alStripes,
@@ -256,7 +259,8 @@ func (e *exporter) drbdLayer(id int, loc location, diskless bool, drbd *model.Re
 	if diskless {
 		flags |= layerDiskless
 	}
-	if r["flags"] = flags; drbd != nil {
+	r["flags"] = flags
+	if drbd != nil {
 		r["node_id"], r["tcp_port_list"] = drbd.NodeID, jsonText(drbd.Ports)
 		if drbd.PeerSlots > 0 {
 			r["peer_slots"] = drbd.PeerSlots
@@ -270,14 +274,14 @@ func (e *exporter) drbdLayer(id int, loc location, diskless bool, drbd *model.Re
 			if metaLayerID == 0 {
 				metaLayerID = e.addLayer(loc, v1.LayerTypeStorage, id, ".meta")
 			}
-			e.storage(metaLayerID, loc, v.Number, v.Parts[i].Pool)
+			e.putStorageRow(metaLayerID, loc, v.Number, v.Parts[i].Pool)
 			vr["node_name"], vr["pool_name"] = loc.node, key(v.Parts[i].Pool)
 		}
 		e.rows["LAYER_DRBD_VOLUMES"] = append(e.rows["LAYER_DRBD_VOLUMES"], vr)
 	}
 }
 
-func (e *exporter) storage(id int, loc location, number int, pool string) {
+func (e *exporter) putStorageRow(id int, loc location, number int, pool string) {
 	kind := v1.ProviderKindDiskless
 	if pool == "" {
 		pool = model.DefaultDisklessPool

@@ -17,8 +17,8 @@ const onFailureRetry = 2
 // unlimited means "keep all backups" or "retry until the backup succeeds".
 const unlimited = -1
 
-// connections converts the settings of node connections and resource connections.
-func (c *conversion) connections() error {
+// convertConnections converts the settings of node connections and resource connections.
+func (c *conversion) convertConnections() error {
 	for _, r := range append(append([]connectionRow(nil), c.NodeConns...), c.ResourceConns...) {
 		a, b := c.names.nodes[r.A], c.names.nodes[r.B]
 		if r.Snapshot != "" || a == "" || b == "" {
@@ -38,7 +38,7 @@ func (c *conversion) connections() error {
 		}
 		name := c.names.definitions[r.Resource]
 		if name == "" {
-			return danglingReference("resource definition", r.Resource)
+			return danglingReferenceError("resource definition", r.Resource)
 		}
 		c.tx.PutResourceConn(&model.ResourceConnection{
 			Definition: name,
@@ -51,8 +51,8 @@ func (c *conversion) connections() error {
 	return nil
 }
 
-// miscObjects converts the objects that are unrelated to volumes.
-func (c *conversion) miscObjects() error {
+// convertMiscObjects converts the objects that are unrelated to volumes.
+func (c *conversion) convertMiscObjects() error {
 	for _, r := range c.KeyValueStores {
 		c.tx.PutKeyValueStore(&model.KeyValueStore{Name: r.Name, Props: c.props["/KVS/"+r.Key]})
 	}
@@ -71,8 +71,8 @@ func (c *conversion) miscObjects() error {
 			MaxRetries:  optionalLimit(r.MaxRetries),
 		})
 	}
-	c.remotes()
-	c.tokens()
+	c.convertRemotes()
+	c.convertTokens()
 	return nil
 }
 
@@ -83,8 +83,8 @@ func optionalLimit(n *int) *int {
 	return n
 }
 
-// remotes converts the remotes. Their secrets stay encrypted, because the master key is converted too.
-func (c *conversion) remotes() {
+// convertRemotes converts the remotes. Their secrets stay encrypted, because the master key is converted too.
+func (c *conversion) convertRemotes() {
 	now := c.tx.Now.UTC().Truncate(time.Second)
 	for _, r := range c.S3 {
 		c.tx.PutRemote(&model.Remote{

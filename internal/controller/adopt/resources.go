@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -43,8 +43,8 @@ type volumeKey struct {
 	number int
 }
 
-func (c *conversion) definitions() error {
-	volumes, err := c.volumeDefinitions()
+func (c *conversion) convertDefinitions() error {
+	volumes, err := c.convertVolumeDefinitions()
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (c *conversion) definitions() error {
 		}
 		group, ok := c.names.groups[r.Group]
 		if !ok {
-			return danglingReference("resource group", r.Group)
+			return danglingReferenceError("resource group", r.Group)
 		}
 		stack, err := parseList[[]v1.LayerType](r.Layers)
 		if err != nil {
@@ -95,7 +95,7 @@ func (c *conversion) definitions() error {
 	return nil
 }
 
-func (c *conversion) volumeDefinitions() (map[string][]model.VolumeDefinition, error) {
+func (c *conversion) convertVolumeDefinitions() (map[string][]model.VolumeDefinition, error) {
 	minors := map[volumeKey]int{}
 	for _, r := range c.DRBDVolumeDefs {
 		if r.Snapshot == "" && r.Minor != nil {
@@ -106,7 +106,7 @@ func (c *conversion) volumeDefinitions() (map[string][]model.VolumeDefinition, e
 	for _, r := range c.VolumeDefinitions {
 		name, ok := c.names.definitions[r.Resource]
 		if !ok {
-			return nil, danglingReference("resource definition", r.Resource)
+			return nil, danglingReferenceError("resource definition", r.Resource)
 		}
 		if r.Snapshot != "" {
 			continue
@@ -186,11 +186,11 @@ func (c *conversion) layersByLocation() (map[location]*layers, error) {
 	for _, r := range c.StorageVolumes {
 		l, row := lookup(r.ID)
 		if l == nil {
-			return nil, danglingReference("layer", decimal(int(r.ID)))
+			return nil, danglingReferenceError("layer", decimal(int(r.ID)))
 		}
 		pool, ok := c.names.pools[r.Pool]
 		if !ok {
-			return nil, danglingReference("storage pool definition", r.Pool)
+			return nil, danglingReferenceError("storage pool definition", r.Pool)
 		}
 		v := l.volume(r.Number)
 		if row.Suffix == "" {
@@ -214,7 +214,7 @@ func (l *layers) volume(number int) *model.Volume {
 	return l.volumes[number]
 }
 
-func (c *conversion) resources() error {
+func (c *conversion) convertResources() error {
 	layersAt, err := c.layersByLocation()
 	if err != nil {
 		return err
@@ -230,29 +230,29 @@ func (c *conversion) resources() error {
 			continue
 		}
 		if c.names.definitions[r.Resource] == "" {
-			return danglingReference("resource definition", r.Resource)
+			return danglingReferenceError("resource definition", r.Resource)
 		}
 		loc := location{r.Node, r.Resource, r.Snapshot}
 		l := layersAt[loc]
 		if l == nil {
-			return invalidDump("resource '%s' on node '%s' has no layers", r.Resource, r.Node)
+			return invalidDumpError("resource '%s' on node '%s' has no layers", r.Resource, r.Node)
 		}
 		if r.Snapshot == "" {
-			err = c.resource(r, l, volumes[loc])
+			err = c.convertReplica(r, l, volumes[loc])
 		} else {
 			snapshotKey := [2]string{r.Resource, r.Snapshot}
-			parts[snapshotKey], err = append(parts[snapshotKey],
-				c.snapshotNode(r, l, volumes[loc], volumes[location{node: r.Node, resource: r.Resource}])), nil
+			sources := volumes[location{node: r.Node, resource: r.Resource}]
+			parts[snapshotKey] = append(parts[snapshotKey], c.convertSnapshotNode(r, l, volumes[loc], sources))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	c.snapshots(parts)
+	c.convertSnapshots(parts)
 	return nil
 }
 
-func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) error {
+func (c *conversion) convertReplica(r resourceRow, l *layers, volumes []volumeRow) error {
 	name, node := c.names.definitions[r.Resource], c.names.nodes[r.Node]
 	object := describe("resource", name) + " on " + describe("node", node)
 	created := time.UnixMilli(r.Created).UTC()
@@ -269,7 +269,8 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 	for _, row := range volumes {
 		v, ok := l.volumes[row.Number]
 		if !ok {
-			return invalidDump("volume %d of resource '%s' on node '%s' has no storage", row.Number, r.Resource, r.Node)
+			return invalidDumpError("volume %d of resource '%s' on node '%s' has no storage",
+				row.Number, r.Resource, r.Node)
 		}
 		v.UUID, v.Created, v.TakeOver = row.UUID, true, res.Diskless == model.Diskful
 		v.Props = c.validProps(prop.Volume, "volume "+decimal(row.Number)+" of "+object,

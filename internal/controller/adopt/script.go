@@ -46,7 +46,7 @@ func ReadScript(text string) (*Dump, error) {
 		}
 	}
 	if !complete || len(s.rest) > 0 {
-		return nil, invalidDump("it is neither JSON nor a complete H2 SQL script")
+		return nil, invalidDumpError("it is neither JSON nor a complete H2 SQL script")
 	}
 	return s.dump()
 }
@@ -57,7 +57,7 @@ func (s *scriptParser) dump() (*Dump, error) {
 		version, _ := r["version"].(string)
 		schema = max(schema, version)
 	}
-	d := &Dump{Version: "with schema " + printable(schema)}
+	d := &Dump{Version: "with schema " + stripControlChars(schema)}
 	if schema == testedSchema {
 		d.Version = testedVersion + ".x"
 	}
@@ -66,7 +66,7 @@ func (s *scriptParser) dump() (*Dump, error) {
 		for _, r := range s.rows[name] {
 			raw, err := json.Marshal(r)
 			if err != nil {
-				return nil, invalidDump("a row of table %s cannot be read: %v", name, err)
+				return nil, invalidDumpError("a row of table %s cannot be read: %v", name, err)
 			}
 			t.Data = append(t.Data, raw)
 		}
@@ -84,7 +84,7 @@ func (s *scriptParser) statement() error {
 	}
 	table := s.name()
 	if err := s.insert(table); err != nil {
-		return invalidDump("row %d of table %s cannot be read: %v", len(s.rows[table]), table, err)
+		return invalidDumpError("row %d of table %s cannot be read: %v", len(s.rows[table]), table, err)
 	}
 	return nil
 }

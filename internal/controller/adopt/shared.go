@@ -7,7 +7,7 @@ import (
 
 // storageFindings reports a replica on shared storage that Holdfast cannot manage safely.
 func storageFindings(w *model.World, object string, r *model.Resource) []Finding {
-	if other := sharedpool.Sibling(w, r); other != nil {
+	if other := sharedpool.AnySibling(w, r); other != nil {
 		// Both replicas would claim the volumes, and deleting either would destroy them.
 		return []Finding{{Object: object, Reason: "it shares its volumes with node '" + other.Node + "'",
 			Remedy: "Delete the inactive replica first, and add it again afterwards.", Blocking: true}}

@@ -16,9 +16,9 @@ const (
 	snapshotAutomatic  = 1 << 8
 )
 
-// snapshotNode converts the part of a snapshot that is on one node. The sources are the volumes of the
+// convertSnapshotNode converts the part of a snapshot that is on one node. The sources are the volumes of the
 // replica on that node, which may no longer exist.
-func (c *conversion) snapshotNode(r resourceRow, l *layers, volumes, sources []volumeRow) model.SnapshotNode {
+func (c *conversion) convertSnapshotNode(r resourceRow, l *layers, volumes, sources []volumeRow) model.SnapshotNode {
 	created := time.UnixMilli(r.Created).UTC()
 	out := model.SnapshotNode{
 		Node:     c.names.nodes[r.Node],
@@ -42,9 +42,9 @@ func (c *conversion) snapshotNode(r resourceRow, l *layers, volumes, sources []v
 	return out
 }
 
-// snapshots converts the complete snapshots. The map parts holds the per-node parts of each snapshot, by
+// convertSnapshots converts the complete snapshots. The map parts holds the per-node parts of each snapshot, by
 // resource key and snapshot key.
-func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
+func (c *conversion) convertSnapshots(parts map[[2]string][]model.SnapshotNode) {
 	volumes := map[[2]string][]model.SnapshotVolume{}
 	for _, r := range c.VolumeDefinitions {
 		if r.Snapshot == "" {
@@ -84,7 +84,7 @@ func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
 			Props:      c.validProps(prop.Snapshot, object, props),
 		}
 		if r.Flags&snapshotAutomatic != 0 && len(s.Nodes) > 0 {
-			s.Automatic = s.Nodes[0].Created
+			s.ScheduledAt = s.Nodes[0].Created
 		}
 		c.tx.PutSnapshot(s)
 	}

@@ -261,12 +261,12 @@ func parseTables(d *Dump) (*tables, error) {
 		tag := v.Type().Field(i).Tag
 		name := tag.Get("table")
 		if _, ok := rows[name]; !ok && tag.Get("since") == "" {
-			return nil, invalidDump("it has no table %s", name)
+			return nil, invalidDumpError("it has no table %s", name)
 		}
 		list := reflect.MakeSlice(v.Field(i).Type(), len(rows[name]), len(rows[name]))
 		for j, raw := range rows[name] {
 			if err := json.Unmarshal(raw, list.Index(j).Addr().Interface()); err != nil {
-				return nil, invalidDump("row %d of table %s cannot be read: %v", j, name, err)
+				return nil, invalidDumpError("row %d of table %s cannot be read: %v", j, name, err)
 			}
 		}
 		v.Field(i).Set(list)
@@ -281,7 +281,7 @@ func parseList[T any](text string) (T, error) {
 		return out, nil
 	}
 	if err := json.Unmarshal([]byte(text), &out); err != nil {
-		return out, invalidDump("'%s' is not a list: %v", text, fmt.Errorf("%w", err))
+		return out, invalidDumpError("'%s' is not a list: %v", text, fmt.Errorf("%w", err))
 	}
 	return out, nil
 }

@@ -21,8 +21,8 @@ type tokenRow struct {
 	Address     string `json:"ip_filter"`
 }
 
-// tokens converts all tokens to administrator tokens, because LINSTOR tokens are unrestricted.
-func (c *conversion) tokens() {
+// convertTokens converts all tokens to administrator tokens, because LINSTOR tokens are unrestricted.
+func (c *conversion) convertTokens() {
 	for _, r := range c.Tokens {
 		c.tx.PutToken(&model.Token{
 			ID:          r.ID,
@@ -52,8 +52,8 @@ func millisFromTime(t *time.Time) any {
 	return t.UnixMilli()
 }
 
-// tokens exports only administrator tokens. LINSTOR has no roles, so a reader token would gain full access.
-func (e *exporter) tokens() {
+// exportTokens exports only administrator tokens. LINSTOR has no roles, so a reader token would gain full access.
+func (e *exporter) exportTokens() {
 	if _, ok := e.original.table(tokenTable); !ok {
 		if e.w.Tokens.Len() > 0 {
 			e.addFinding("the API",

@@ -7,20 +7,20 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// maxBatch limits how many requests share one durable commit.
-const maxBatch = 64
+// maxBatchRequests limits how many requests share one durable commit.
+const maxBatchRequests = 64
 
 // collectBatch returns first and the requests that are already waiting, so that they share one commit. Each
 // request is evaluated on the result of the previous one.
 func (e *Engine) collectBatch(first *request) []*request {
 	batch := []*request{first}
-	for len(batch) < maxBatch {
+	for len(batch) < maxBatchRequests {
 		select {
 		case r := <-e.requests:
 			batch = append(batch, r)
@@ -31,7 +31,7 @@ func (e *Engine) collectBatch(first *request) []*request {
 	return batch
 }
 
-type evaluated struct {
+type evaluatedRequest struct {
 	req *request
 	tx  *model.Tx
 	out Outcome
@@ -59,7 +59,7 @@ func (e *Engine) commitBatch(batch []*request) {
 	case isUnknownOutcome(err):
 		// A change that may have been stored must not be applied a second time.
 		for _, d := range done {
-			if d.tx.Durable() {
+			if d.tx.HasDurableChanges() {
 				d.req.done <- result{err: err}
 			} else {
 				e.commitBatch([]*request{d.req})
@@ -73,10 +73,10 @@ func (e *Engine) commitBatch(batch []*request) {
 	}
 }
 
-func (e *Engine) evaluate(batch []*request) ([]evaluated, []store.Change) {
+func (e *Engine) evaluate(batch []*request) ([]evaluatedRequest, []store.Change) {
 	base := e.World()
 	w := base
-	var done []evaluated
+	var done []evaluatedRequest
 	var all changeSet
 	for _, r := range batch {
 		if r.ctx.Err() != nil {
@@ -101,7 +101,7 @@ func (e *Engine) evaluate(batch []*request) ([]evaluated, []store.Change) {
 		out := Outcome{Base: tx.Base(), Touched: tx.Touched(), Notes: tx.Notes()}
 		w = tx.Commit(rev)
 		out.World = w
-		done = append(done, evaluated{req: r, tx: tx, out: out})
+		done = append(done, evaluatedRequest{req: r, tx: tx, out: out})
 	}
 	return done, all.list
 }
@@ -142,7 +142,7 @@ func (m *changeSet) add(changes []model.Change) {
 func (e *Engine) runRequest(tx *model.Tx, r *request) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = newPanicError(p)
+			err = NewPanicError(p)
 		}
 	}()
 	if err := r.fn(tx); err != nil {
@@ -151,7 +151,7 @@ func (e *Engine) runRequest(tx *model.Tx, r *request) (err error) {
 	return Settle(tx, e.cfg.Rules)
 }
 
-func (e *Engine) persist(done []evaluated, changes []store.Change) error {
+func (e *Engine) persist(done []evaluatedRequest, changes []store.Change) error {
 	ctx := context.Background()
 	base := e.World().Rev
 	entry := e.journalEntry(base+1, done, changes)
@@ -167,8 +167,8 @@ func (e *Engine) persist(done []evaluated, changes []store.Change) error {
 		if len(entry.Actors) > 0 {
 			e.journal.put(journalKey(base+1), entry)
 		}
-		if e.cfg.Stored != nil {
-			e.cfg.Stored(base+1, changes)
+		if e.cfg.OnStored != nil {
+			e.cfg.OnStored(base+1, changes)
 		}
 		return nil
 	}

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -35,8 +35,8 @@ type Config struct {
 	Random func(n int) []byte
 	// LeaseTTL is how long the lease on the database is valid without a renewal.
 	LeaseTTL time.Duration
-	// Stored, if not nil, is called for every change after it was stored, in order. It must not block.
-	Stored func(rev uint64, changes []store.Change)
+	// OnStored, if not nil, is called for every change after it was stored, in order. It must not block.
+	OnStored func(rev uint64, changes []store.Change)
 }
 
 // Outcome is the result of a committed change.
@@ -61,7 +61,7 @@ type Engine struct {
 	changed   atomic.Pointer[chan struct{}]
 	lease     atomic.Pointer[store.Lease]
 	journal   journal
-	bad       atomic.Pointer[[]store.Bad]
+	bad       atomic.Pointer[[]store.BadRecord]
 	deposed   atomic.Bool
 	// stopped is closed when Run returns.
 	stopped chan struct{}
@@ -126,7 +126,7 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 				e.journal.load(r.Key, r.Data)
 				continue
 			case store.KindSafeMode:
-				snap.Bad = append(snap.Bad, store.Bad{Reason: decodeSafeModeReason(r.Data), Lost: true})
+				snap.Bad = append(snap.Bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), Lost: true})
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {
@@ -135,8 +135,8 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 		}
 	})
 	bad := snap.Bad
-	for _, b := range loaded.Bad {
-		bad = append(bad, store.Bad{Kind: b.Kind, Key: b.Key, Reason: b.Reason})
+	for _, b := range loaded.BadRecords {
+		bad = append(bad, store.BadRecord{Kind: b.Kind, Key: b.Key, Reason: b.Reason})
 	}
 	e.bad.Store(&bad)
 	for _, b := range bad {
@@ -148,11 +148,11 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 		e.cfg.Log.Error("cannot read a stored record; it is quarantined and all other records are served",
 			"kind", b.Kind, "key", b.Key, "reason", b.Reason)
 	}
-	if i := slices.IndexFunc(snap.Bad, func(b store.Bad) bool { return b.Lost }); i >= 0 {
+	if i := slices.IndexFunc(snap.Bad, func(b store.BadRecord) bool { return b.Lost }); i >= 0 {
 		loaded.World.LoadSafeMode(snap.Bad[i].Reason)
 	}
 	if old := e.world.Load(); old != nil {
-		loaded.World.AdoptStatus(old)
+		loaded.World.CopyStatusFrom(old)
 	}
 	return loaded.World, nil
 }
@@ -168,7 +168,7 @@ func decodeSafeModeReason(data []byte) string {
 
 // reload replaces the state in memory by the stored state when the two may differ, and notifies the listeners
 // that anything may have changed. If it fails, the engine stays outdated and renewLease triggers another
-// attempt. notStored reports that the unresolved write was not applied and never will be.
+// attempt. notStored reports that the write with an unknown outcome was not applied and never will be.
 func (e *Engine) reload(ctx context.Context) (notStored bool) {
 	lease := e.Lease()
 	notStored, err := e.fenceUnresolved(ctx, lease)
@@ -188,8 +188,9 @@ func (e *Engine) reload(ctx context.Context) (notStored bool) {
 	return notStored
 }
 
-// fenceUnresolved ensures that a write with an unknown outcome cannot be applied after it was read
-// back: an empty batch takes its revision, unless the write has taken it already.
+// fenceUnresolved ensures that a write with an unknown outcome cannot be applied after the state has been
+// reloaded. It stores an empty batch at the revision that the write would use. If that succeeds, the write
+// can no longer be applied. If the revision is taken, the write has already been applied.
 func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notStored bool, err error) {
 	if !e.unresolved.Load() || e.loadedEpoch.Load() != lease.Epoch {
 		return false, nil // a new epoch fences older writes
@@ -198,32 +199,31 @@ func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notSto
 	if errors.Is(err, store.ErrStale) {
 		return false, nil
 	}
-	if err == nil && e.cfg.Stored != nil {
-		e.cfg.Stored(rev, nil)
+	if err == nil && e.cfg.OnStored != nil {
+		e.cfg.OnStored(rev, nil)
 	}
 	return err == nil, err
 }
 
-// outdated reports whether the database may differ from the state in memory.
-func (e *Engine) outdated() bool { return e.unresolved.Load() || e.loadedEpoch.Load() != e.Epoch() }
+// isOutdated reports whether the database may differ from the state in memory.
+func (e *Engine) isOutdated() bool { return e.unresolved.Load() || e.loadedEpoch.Load() != e.Epoch() }
 
-// Resolved returns an error while the outcome of a write has not been read back, so that the state in
+// CheckResolved returns an error while the outcome of a write has not been read back, so that the state in
 // memory may be missing a stored change.
-func (e *Engine) Resolved() error {
-	if e.outdated() {
+func (e *Engine) CheckResolved() error {
+	if e.isOutdated() {
 		return store.ErrUnknownOutcome
 	}
 	return nil
 }
 
 // BadRecords returns the records that could not be read when the state was loaded.
-func (e *Engine) BadRecords() []store.Bad { return *e.bad.Load() }
+func (e *Engine) BadRecords() []store.BadRecord { return *e.bad.Load() }
 
 // World returns the current state.
 func (e *Engine) World() *model.World { return e.world.Load() }
 
-// Epoch returns the number of this controller's leadership term. Satellites reject controllers with an older
-// epoch.
+// Epoch returns this controller's leadership epoch. Satellites reject controllers with an older epoch.
 func (e *Engine) Epoch() uint64 { return e.lease.Load().Epoch }
 
 // Lease returns the lease as of its last renewal.
@@ -235,8 +235,8 @@ func (e *Engine) Holder() string { return e.cfg.Holder }
 // Deposed reports whether another controller has taken over.
 func (e *Engine) Deposed() bool { return e.deposed.Load() }
 
-// Lost returns a channel that is closed when another controller has taken over.
-func (e *Engine) Lost() <-chan struct{} { return e.lostLease }
+// LeaseLost returns a channel that is closed when another controller has taken over.
+func (e *Engine) LeaseLost() <-chan struct{} { return e.lostLease }
 
 // CanInstruct returns nil if the controller may send instructions to satellites: it holds a valid lease and
 // is not in safe mode. An expired lease may already belong to another controller.
@@ -244,12 +244,12 @@ func (e *Engine) CanInstruct() error {
 	if !e.deposed.Load() && e.World().ControllerStatus().SafeModeReason != "" {
 		return errSafeMode
 	}
-	return e.Current()
+	return e.CheckCurrent()
 }
 
-// Current returns nil while no other controller can have changed the database: the lease is valid, and
-// the state was loaded under it. Otherwise the state must not be served.
-func (e *Engine) Current() error {
+// CheckCurrent returns nil while no other controller can have changed the database: the lease is valid, and
+// the state was loaded under it. If it returns an error, the state must not be served.
+func (e *Engine) CheckCurrent() error {
 	lease := e.lease.Load()
 	switch {
 	case e.deposed.Load():
@@ -261,16 +261,16 @@ func (e *Engine) Current() error {
 }
 
 var (
-	// ErrLeaseExpired is returned by Current and CanInstruct until the lease is acquired again.
+	// ErrLeaseExpired is returned by CheckCurrent and CanInstruct until the lease is acquired again.
 	ErrLeaseExpired = errors.New("the database lease has expired and could not be renewed")
 	errSafeMode     = errors.New("the controller is in safe mode because its database may be incomplete, " +
-		"so it changes nothing on the nodes: review the pending changes with 'linstor controller compare' and " +
-		"confirm them there, or restore a newer database backup")
+		"so it changes nothing on the nodes: review and confirm the pending changes with 'linstor controller " +
+		"compare', or restore a newer database backup")
 )
 
-// Writable returns nil if changes can be stored, and otherwise the reason why they cannot.
-func (e *Engine) Writable() error {
-	if err := e.Current(); err != nil {
+// CheckWritable returns nil if changes can be stored, and otherwise the reason why they cannot.
+func (e *Engine) CheckWritable() error {
+	if err := e.CheckCurrent(); err != nil {
 		return err
 	}
 	if err := e.renewErr.Load(); err != nil {
@@ -333,7 +333,7 @@ func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error)
 		}
 	case <-ctx.Done():
 		// The caller has stopped waiting, but the change may still be stored.
-		return Outcome{}, store.Outcome(ctx.Err(), true)
+		return Outcome{}, store.FinalError(ctx.Err(), true)
 	}
 }
 

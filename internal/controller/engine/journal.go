@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -50,7 +50,7 @@ func (j *journal) put(key string, e v1.JournalEntry) {
 }
 
 // journalEntry builds the journal entry for a batch.
-func (e *Engine) journalEntry(rev uint64, done []evaluated, changes []store.Change) v1.JournalEntry {
+func (e *Engine) journalEntry(rev uint64, done []evaluatedRequest, changes []store.Change) v1.JournalEntry {
 	out := v1.JournalEntry{Revision: int64(rev), Time: e.cfg.Now().UTC()}
 	for _, d := range done {
 		if d.tx.Actor != "" && !slices.Contains(out.Actors, d.tx.Actor) {

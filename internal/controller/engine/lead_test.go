@@ -154,9 +154,9 @@ func TestLostRecordsEnterSafeMode(t *testing.T) {
 		disk.Corrupt("node", "ALPHA", "bit rot")
 		e, stop := startLeader(t, disk.Open(), "a")
 		defer stop()
-		if e.CanInstruct() == nil || e.World().ControllerStatus().SafeModeReason == "" || e.Writable() != nil {
-			t.Errorf("CanInstruct() = %v, safe mode reason: %q, Writable() = %v",
-				e.CanInstruct(), e.World().ControllerStatus().SafeModeReason, e.Writable())
+		if e.CanInstruct() == nil || e.World().ControllerStatus().SafeModeReason == "" || e.CheckWritable() != nil {
+			t.Errorf("CanInstruct() = %v, safe mode reason: %q, CheckWritable() = %v",
+				e.CanInstruct(), e.World().ControllerStatus().SafeModeReason, e.CheckWritable())
 		}
 		if err := e.LeaveSafeMode(t.Context(), "an operator"); err != nil || e.CanInstruct() != nil {
 			t.Errorf("LeaveSafeMode() = %v, CanInstruct() = %v", err, e.CanInstruct())
@@ -170,17 +170,17 @@ func TestFailedRenewalIsReported(t *testing.T) {
 		s := &partitionedStore{Store: mem.NewDisk().Open()}
 		e, stop := startLeader(t, s, "a")
 		defer stop()
-		if err := e.Writable(); err != nil {
+		if err := e.CheckWritable(); err != nil {
 			t.Error(err)
 		}
 		s.unreachable.Store(true)
 		time.Sleep(30 * time.Second)
-		if e.CanInstruct() != nil || e.Writable() == nil {
-			t.Errorf("CanInstruct() = %v, Writable() = %v", e.CanInstruct(), e.Writable())
+		if e.CanInstruct() != nil || e.CheckWritable() == nil {
+			t.Errorf("CanInstruct() = %v, CheckWritable() = %v", e.CanInstruct(), e.CheckWritable())
 		}
 		s.unreachable.Store(false)
 		time.Sleep(30 * time.Second)
-		if err := e.Writable(); err != nil {
+		if err := e.CheckWritable(); err != nil {
 			t.Error(err)
 		}
 	})

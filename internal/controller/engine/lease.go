@@ -24,7 +24,7 @@ func (e *Engine) renewLease(ctx context.Context, expired chan<- struct{}) {
 		if now.Before(e.lease.Load().Until) {
 			e.requestLease(ctx, now)
 		}
-		if now.Before(e.lease.Load().Until) && !e.outdated() {
+		if now.Before(e.lease.Load().Until) && !e.isOutdated() {
 			continue
 		}
 		select {
@@ -42,7 +42,7 @@ func (e *Engine) reacquire(ctx context.Context) {
 	if e.loadedEpoch.Load() != e.Epoch() {
 		e.cfg.Log.Warn("reacquired the database lease after it had expired", "epoch", e.Epoch())
 	}
-	if e.outdated() && !e.deposed.Load() {
+	if e.isOutdated() && !e.deposed.Load() {
 		e.reload(ctx)
 	}
 }
@@ -60,7 +60,7 @@ func (e *Engine) requestLease(ctx context.Context, now time.Time) {
 	switch {
 	case err == nil:
 		e.lease.Store(&lease)
-	case errors.Is(err, store.ErrHeld), errors.Is(err, store.ErrDeposed):
+	case errors.Is(err, store.ErrLeaseHeld), errors.Is(err, store.ErrDeposed):
 		e.depose()
 		e.cfg.Log.Error("another controller has taken over the database; this controller no longer makes changes")
 	case ctx.Err() == nil || !errors.Is(ctx.Err(), context.Canceled):

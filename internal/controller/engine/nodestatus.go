@@ -10,7 +10,7 @@ import (
 // UpdateNodeStatus changes fields of a node's status. It starts no transaction if they stay the same,
 // so that it can be called with every response of a satellite.
 func (e *Engine) UpdateNodeStatus(ctx context.Context, node string, update func(*model.NodeStatus)) error {
-	changed := func(w *model.World) *model.NodeStatus {
+	updatedStatus := func(w *model.World) *model.NodeStatus {
 		old, ok := w.NodeStatus.Get(node)
 		if !ok {
 			return nil
@@ -21,11 +21,11 @@ func (e *Engine) UpdateNodeStatus(ctx context.Context, node string, update func(
 		}
 		return &next
 	}
-	if changed(e.World()) == nil {
+	if updatedStatus(e.World()) == nil {
 		return nil
 	}
 	_, err := e.Do(ctx, "satellite "+node, func(tx *model.Tx) error {
-		if next := changed(tx.World); next != nil {
+		if next := updatedStatus(tx.World); next != nil {
 			tx.SetNodeStatus(next)
 		}
 		return nil

@@ -80,7 +80,7 @@ func TestFailedReloadIsRetried(t *testing.T) {
 func TestUnknownOutcomeOutranksLostLease(t *testing.T) {
 	disk := mem.NewDisk()
 	e := start(t, disk, "a", time.Now)
-	disk.Inject(mem.Fault{Err: store.Outcome(store.ErrDeposed, true), Written: true})
+	disk.Inject(mem.Fault{Err: store.FinalError(store.ErrDeposed, true), Written: true})
 	_, err := e.Do(t.Context(), "test", put("stored"))
 	if !MayBeStored(err) || !strings.Contains(err.Error(), "whether the change was stored") || !e.Deposed() {
 		t.Errorf("got %v, deposed: %v", err, e.Deposed())

@@ -14,7 +14,5 @@ type PanicError struct {
 // Error returns the value of the panic as text.
 func (p *PanicError) Error() string { return fmt.Sprintf("internal error: %v", p.Value) }
 
-func newPanicError(p any) error { return &PanicError{Value: p, Stack: string(debug.Stack())} }
-
-// Panicked wraps the value of a recovered panic in a PanicError.
-func Panicked(p any) error { return newPanicError(p) }
+// NewPanicError wraps the value of a recovered panic in a PanicError.
+func NewPanicError(p any) error { return &PanicError{Value: p, Stack: string(debug.Stack())} }

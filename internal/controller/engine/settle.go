@@ -32,10 +32,10 @@ func Settle(tx *model.Tx, rules []Rule) error {
 			}
 			writers = writers[:0]
 		}
-		rule, before := rules[i%len(rules)], tx.Writes()
+		rule, before := rules[i%len(rules)], tx.WriteCount()
 		rule.Apply(tx)
 		quiet++
-		if tx.Writes() != before {
+		if tx.WriteCount() != before {
 			quiet = 0
 			writers = append(writers, rule.Name)
 		}

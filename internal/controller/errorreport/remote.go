@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // moduleSatellite is the module name in the reports of satellites.
@@ -17,15 +17,15 @@ const moduleSatellite = "Satellite"
 
 // Limits for one satellite: the number of reports that are kept, and the bytes per text field.
 const (
-	maxPerNode = 100
-	maxText    = 16 << 10
+	maxReportsPerNode = 100
+	maxFieldBytes     = 16 << 10
 )
 
 // remoteID matches valid report IDs. It is strict because the ID becomes part of a file name.
 var remoteID = regexp.MustCompile(`^[0-9A-F]{8}-[0-9A-F]{5}-[0-9]{6,9}$`)
 
 // AddRemote stores a satellite's report, unless it is a duplicate or its ID is invalid. If the node has too
-// many reports, its oldest one is deleted, so that it cannot displace the reports of other nodes.
+// many reports, its oldest one is deleted, so that it cannot push out the reports of other nodes.
 func (b *Store) AddRemote(node string, e link.ErrorReport) {
 	if !remoteID.MatchString(e.ID) {
 		return
@@ -47,8 +47,8 @@ func (b *Store) AddRemote(node string, e link.ErrorReport) {
 			oldest = i
 		}
 	}
-	if count >= maxPerNode {
-		b.drop(b.reports[oldest])
+	if count >= maxReportsPerNode {
+		b.removeFile(b.reports[oldest])
 		b.reports = append(b.reports[:oldest:oldest], b.reports[oldest+1:]...)
 	}
 	b.insert(v1.ErrorReport{
@@ -68,7 +68,7 @@ func (b *Store) AddRemote(node string, e link.ErrorReport) {
 func (b *Store) insert(r v1.ErrorReport) {
 	b.reports = append(b.reports, r)
 	if len(b.reports) > maxReports {
-		b.drop(b.reports[0])
+		b.removeFile(b.reports[0])
 		b.reports = b.reports[1:]
 	}
 	if b.dir != "" {
@@ -105,8 +105,8 @@ func renderRemote(node string, e link.ErrorReport, at time.Time) string {
 func oneLine(text string) string { return strings.Join(strings.Fields(truncate(text)), " ") }
 
 func truncate(text string) string {
-	if len(text) <= maxText {
+	if len(text) <= maxFieldBytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxText], "") + " …"
+	return strings.ToValidUTF8(text[:maxFieldBytes], "") + " …"
 }

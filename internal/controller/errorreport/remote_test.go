@@ -65,22 +65,22 @@ func TestAddRemoteIsBounded(t *testing.T) {
 	if n := len(b.List()); n != 1 {
 		t.Errorf("%d reports with invalid IDs were stored", n-1)
 	}
-	b.AddRemote("n2", link.ErrorReport{ID: "6ABCDEF0-22222-000000", Message: strings.Repeat("é", maxText)})
+	b.AddRemote("n2", link.ErrorReport{ID: "6ABCDEF0-22222-000000", Message: strings.Repeat("é", maxFieldBytes)})
 	for i := range maxReports + 10 {
 		b.AddRemote("n1", link.ErrorReport{ID: fmt.Sprintf("6ABCDEF0-11111-%06d", i), Message: "x"})
 	}
 	count := map[string]int{}
 	for _, r := range b.List() {
 		count[r.NodeName]++
-		if len(r.Text) > 2*maxText {
+		if len(r.Text) > 2*maxFieldBytes {
 			t.Errorf("%s has %d bytes", r.Filename, len(r.Text))
 		}
 	}
-	if count["n1"] != maxPerNode || count["n2"] != 1 || count["ctrl"] != 1 {
+	if count["n1"] != maxReportsPerNode || count["n2"] != 1 || count["ctrl"] != 1 {
 		t.Errorf("reports by node: %v", count)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(files) != maxPerNode+2 {
+	if err != nil || len(files) != maxReportsPerNode+2 {
 		t.Errorf("%d files: %v", len(files), err)
 	}
 }

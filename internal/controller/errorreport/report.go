@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // maxReports limits how many reports are kept.
@@ -23,7 +23,7 @@ const maxReports = 1000
 type Store struct {
 	dir, node, module, version string
 	now                        func() time.Time
-	epoch                      int64
+	startUnix                  int64
 	mu                         sync.Mutex
 	next                       int
 	reports                    []v1.ErrorReport
@@ -32,7 +32,7 @@ type Store struct {
 // Open reads the reports of earlier runs from dir, which it creates if necessary. If dir is empty, reports
 // are kept in memory only.
 func Open(dir, node, module, version string, now func() time.Time) (*Store, error) {
-	b := &Store{dir: dir, node: node, module: module, version: version, now: now, epoch: now().Unix()}
+	b := &Store{dir: dir, node: node, module: module, version: version, now: now, startUnix: now().Unix()}
 	if dir == "" {
 		return b, nil
 	}
@@ -57,7 +57,8 @@ func (b *Store) load() error {
 		b.reports = append(b.reports, parse(filepath.Base(n), string(data), info.ModTime()))
 		// Do not overwrite the reports of an earlier run that started in the same second.
 		var nr int
-		if _, err := fmt.Sscanf(filepath.Base(n), fmt.Sprintf("ErrorReport-%08X-%05X-%%06d.log", b.epoch, b.nodePart()),
+		if _, err := fmt.Sscanf(filepath.Base(n), fmt.Sprintf("ErrorReport-%08X-%05X-%%06d.log",
+			b.startUnix, b.nodeHash()),
 			&nr); err == nil {
 			b.next = max(b.next, nr+1)
 		}
@@ -104,7 +105,7 @@ func parse(name, text string, at time.Time) v1.ErrorReport {
 func (b *Store) Add(op, peer string, err error, stack string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	id := fmt.Sprintf("%08X-%05X-%06d", b.epoch, b.nodePart(), b.next)
+	id := fmt.Sprintf("%08X-%05X-%06d", b.startUnix, b.nodeHash(), b.next)
 	b.next++
 	at := b.now().UTC()
 	text := render(b, id, op, peer, err, stack, at)
@@ -124,7 +125,7 @@ func (b *Store) Add(op, peer string, err error, stack string) string {
 	return id
 }
 
-func (b *Store) nodePart() uint32 {
+func (b *Store) nodeHash() uint32 {
 	if b.module == "Controller" {
 		return 0
 	}
@@ -150,7 +151,7 @@ func render(b *Store, id, op, peer string, err error, stack string, at time.Time
 	return s.String()
 }
 
-func (b *Store) drop(r v1.ErrorReport) {
+func (b *Store) removeFile(r v1.ErrorReport) {
 	if b.dir != "" {
 		_ = os.Remove(filepath.Join(b.dir, r.Filename))
 	}
@@ -175,7 +176,7 @@ func (b *Store) Delete(match func(v1.ErrorReport) bool) int {
 	n := 0
 	for _, r := range b.reports {
 		if match(r) {
-			b.drop(r)
+			b.removeFile(r)
 			n++
 			continue
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// backups exports, per resource and remote, the age of the newest intact backup (the potential data loss) and
-// the time since the last successful verification.
-func (s *snapshot) backups(out chan<- prometheus.Metric) {
+// collectBackups exports, per resource and remote, the age of the newest intact backup (the potential data
+// loss) and the time since the last successful verification.
+func (s *scrape) collectBackups(out chan<- prometheus.Metric) {
 	labels := []string{"resource", "remote"}
 	age := prometheus.NewDesc("holdfast_backup_age_seconds",
 		"Age of the newest intact backup that this cluster has created.", labels, nil)

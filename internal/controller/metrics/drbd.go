@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// replication exports the state of DRBD's connections. It skips offline nodes, whose last report may be
-// stale.
-func (s *snapshot) replication(out chan<- prometheus.Metric) {
+// collectReplication exports the state of DRBD's connections. It skips offline nodes, whose last report may
+// be stale.
+func (s *scrape) collectReplication(out chan<- prometheus.Metric) {
 	pair := []string{"resource", "node", "peer"}
 	perVolume := []string{"resource", "node", "peer", "volume"}
 	connection := prometheus.NewDesc("holdfast_drbd_connection_state",
@@ -28,7 +28,7 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 		}
 		definition := displayName(s.world, st.Definition)
 		r, exists := s.world.Resources.Get(st.Definition, st.Node)
-		replicaState(out, definition, st, exists && r.Diskless == model.Diskful)
+		collectReplicaState(out, definition, st, exists && r.Diskless == model.Diskful)
 		for _, l := range st.DRBD.Links {
 			gauge(out, connection, float64(slices.Index(states, l.State)), definition, st.Node, l.Peer)
 			for _, v := range l.Volumes {
@@ -42,8 +42,8 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 	}
 }
 
-// replicaState exports the conditions that prevent a replica from serving I/O.
-func replicaState(out chan<- prometheus.Metric, definition string, st *model.ResourceStatus, diskful bool) {
+// collectReplicaState exports the conditions that prevent a replica from serving I/O.
+func collectReplicaState(out chan<- prometheus.Metric, definition string, st *model.ResourceStatus, diskful bool) {
 	for _, reason := range st.DRBD.Suspended {
 		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD has suspended I/O.",
 			[]string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)

@@ -3,13 +3,13 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 )
 
-// health exports the number of alerts and of resources by health. The numbers are the same as in 'holdfast
-// status' and the web UI.
-func (s *snapshot) health(out chan<- prometheus.Metric) {
+// collectHealth exports the number of alerts and of resources by health. The numbers are the same as in
+// 'holdfast status' and the web UI.
+func (s *scrape) collectHealth(out chan<- prometheus.Metric) {
 	st := alerts.Status(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by health.", []string{"state"}, nil)
 	for state, n := range map[string]int{
@@ -18,7 +18,7 @@ func (s *snapshot) health(out chan<- prometheus.Metric) {
 		"syncing":      st.Resources.Syncing,
 		"unreplicated": st.Resources.Unreplicated,
 		"degraded":     st.Resources.Degraded,
-		"unreachable":  st.Resources.Unreachable,
+		"unreachable":  st.Resources.Unavailable,
 		"unknown":      st.Resources.Unknown,
 	} {
 		gauge(out, data, float64(n), state)

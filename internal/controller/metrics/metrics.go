@@ -22,7 +22,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-var buckets = []float64{.001, .0025, .005, .0075, .01, .025, .05, .075, .1, .25, .5, .75, 1, 2.5, 5, 7.5, 10, 25, 50}
+var durationBuckets = []float64{.001, .0025, .005, .0075, .01, .025, .05, .075, .1, .25, .5, .75, 1, 2.5, 5,
+	7.5, 10, 25, 50}
 
 // Collector gathers the metrics of one controller.
 type Collector struct {
@@ -38,9 +39,9 @@ type Collector struct {
 func New(eng *engine.Engine, reports *errorreport.Store, version v1.ControllerVersion) *Collector {
 	return &Collector{eng: eng, reports: reports, version: version,
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "linstor_restapi_request_duration_seconds",
-			Help: "Duration of REST API requests.", Buckets: buckets}, []string{"apicall"}),
+			Help: "Duration of REST API requests.", Buckets: durationBuckets}, []string{"apicall"}),
 		links: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "linstor_apicall_duration_seconds",
-			Help: "Duration of requests to satellites.", Buckets: buckets}, []string{"apicall", "peer"})}
+			Help: "Duration of requests to satellites.", Buckets: durationBuckets}, []string{"apicall", "peer"})}
 }
 
 // ObserveLink records the duration of a request to a satellite.
@@ -65,7 +66,7 @@ func (c *Collector) Handler() http.Handler {
 		c.scrapes.Add(1)
 		began := time.Now()
 		reg := prometheus.NewRegistry()
-		reg.MustRegister(&snapshot{c: c, world: c.eng.World(), began: began, want: parseSelection(r)})
+		reg.MustRegister(&scrape{c: c, world: c.eng.World(), began: began, want: parseSelection(r)})
 		promhttp.HandlerFor(prometheus.Gatherers{reg, fixed}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	})
 }
@@ -77,8 +78,8 @@ func parseSelection(r *http.Request) selection {
 	return selection{resources: on("resource"), pools: on("storage_pools"), reports: on("error_reports")}
 }
 
-// snapshot is a prometheus.Collector for one World.
-type snapshot struct {
+// scrape is a prometheus.Collector for one request, which reads one World.
+type scrape struct {
 	c     *Collector
 	world *model.World
 	began time.Time
@@ -86,9 +87,9 @@ type snapshot struct {
 }
 
 // Describe sends nothing: the set of metrics depends on the state.
-func (s *snapshot) Describe(chan<- *prometheus.Desc) {}
+func (s *scrape) Describe(chan<- *prometheus.Desc) {}
 
-func desc(name, help string, labels ...string) *prometheus.Desc {
+func linstorDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("linstor_"+name, help, labels, nil)
 }
 
@@ -97,39 +98,43 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels .
 }
 
 // Collect implements prometheus.Collector.
-func (s *snapshot) Collect(out chan<- prometheus.Metric) {
+func (s *scrape) Collect(out chan<- prometheus.Metric) {
 	v := s.c.version
-	gauge(out, desc("info", "Version of the controller.", "version", "buildtime", "gitid"), 1, v.Version,
+	gauge(out, linstorDesc("info", "Version of the controller.", "version", "buildtime", "gitid"), 1, v.Version,
 		v.BuildTime, v.GitHash)
-	s.nodes(out)
-	s.health(out)
-	s.backups(out)
-	gauge(out, desc("resource_definition_count", "Number of resource definitions."), float64(s.world.Definitions.Len()))
+	s.collectNodes(out)
+	s.collectHealth(out)
+	s.collectBackups(out)
+	gauge(out, linstorDesc("resource_definition_count", "Number of resource definitions."),
+		float64(s.world.Definitions.Len()))
 	if s.want.resources {
-		s.definitions(out)
-		s.resources(out)
-		s.replication(out)
+		s.collectDefinitions(out)
+		s.collectResources(out)
+		s.collectReplication(out)
 	}
 	if s.want.pools {
-		s.pools(out)
+		s.collectPools(out)
 	}
 	if s.want.reports {
-		gauge(out, desc("error_reports_count", "Number of error reports."), float64(len(s.c.reports.List())))
+		gauge(out, linstorDesc("error_reports_count", "Number of error reports."), float64(len(s.c.reports.List())))
 	}
-	out <- prometheus.MustNewConstMetric(desc("scrape_requests_count", "Number of scrapes."), prometheus.CounterValue,
+	out <- prometheus.MustNewConstMetric(linstorDesc("scrape_requests_count", "Number of scrapes."),
+		prometheus.CounterValue,
 		float64(s.c.scrapes.Load()))
-	gauge(out, desc("scrape_duration_seconds", "Duration of this scrape."), time.Since(s.began).Seconds())
+	gauge(out, linstorDesc("scrape_duration_seconds", "Duration of this scrape."), time.Since(s.began).Seconds())
 }
 
+// nodeStates holds the numbers that LINSTOR's metrics use for connection states.
 var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "VERSION_MISMATCH": 3,
 	"FULL_SYNC_FAILED":     4,
 	"AUTHENTICATION_ERROR": 5, "UNKNOWN": 6, "HOSTNAME_MISMATCH": 7, "OTHER_CONTROLLER": 8, "AUTHENTICATED": 9,
 	"NO_STLT_CONN": 10}
 
-func (s *snapshot) nodes(out chan<- prometheus.Metric) {
+func (s *scrape) collectNodes(out chan<- prometheus.Metric) {
 	labels := []string{"address", "encryption", "port", "node", "nodetype"}
-	state := desc("node_state", "State of the connection to the satellite.", labels...)
-	attempts := desc("node_reconnect_attempt_count", "Failed connection attempts since the last success.", labels...)
+	state := linstorDesc("node_state", "State of the connection to the satellite.", labels...)
+	attempts := linstorDesc("node_reconnect_attempt_count", "Failed connection attempts since the last success.",
+		labels...)
 	for n := range s.world.Nodes.All {
 		r := render.Node(s.world, n)
 		i, _ := n.SatelliteAddress()
@@ -147,10 +152,10 @@ func (s *snapshot) nodes(out chan<- prometheus.Metric) {
 	}
 }
 
-func (s *snapshot) definitions(out chan<- prometheus.Metric) {
-	count := desc("resource_definition_resource_count", "Number of resources of a definition.", "name",
+func (s *scrape) collectDefinitions(out chan<- prometheus.Metric) {
+	count := linstorDesc("resource_definition_resource_count", "Number of resources of a definition.", "name",
 		"resource_group")
-	size := desc("volume_definition_size_bytes", "Size of a volume.", "name", "volume_number", "resource_group")
+	size := linstorDesc("volume_definition_size_bytes", "Size of a volume.", "name", "volume_number", "resource_group")
 	for d := range s.world.Definitions.All {
 		n := 0
 		for range s.world.Resources.Under(d.Name) {
@@ -163,15 +168,16 @@ func (s *snapshot) definitions(out chan<- prometheus.Metric) {
 	}
 }
 
+// diskStates holds the numbers that LINSTOR's metrics use for disk states.
 var diskStates = map[string]float64{"UpToDate": 1, "Created": 2, "Attached": 3, "Diskless": 4, "Inconsistent": 5,
 	"Failed":       6,
 	"To: Creating": 7, "To: Attachable": 8, "To: Attaching": 9, "Diskless(Detached)": 90}
 
-func (s *snapshot) resources(out chan<- prometheus.Metric) {
+func (s *scrape) collectResources(out chan<- prometheus.Metric) {
 	labels := []string{"resource", "node", "volume", "device_path", "storage_pool"}
-	state := desc("resource_state", "Usage of a resource: -1 unknown, 0 Secondary, 1 in use.", "name", "node")
-	volume := desc("volume_state", "State of a volume's disk.", labels...)
-	allocated := desc("volume_allocated_size_bytes", "Space allocated to a volume.", labels...)
+	state := linstorDesc("resource_state", "Usage of a resource: -1 unknown, 0 Secondary, 1 in use.", "name", "node")
+	volume := linstorDesc("volume_state", "State of a volume's disk.", labels...)
+	allocated := linstorDesc("volume_allocated_size_bytes", "Space allocated to a volume.", labels...)
 	for r := range s.world.Resources.All {
 		st, _ := s.world.ResourceStatus.Get(r.Definition, r.Node)
 		use := -1.0
@@ -199,11 +205,11 @@ func (s *snapshot) resources(out chan<- prometheus.Metric) {
 	}
 }
 
-func (s *snapshot) pools(out chan<- prometheus.Metric) {
+func (s *scrape) collectPools(out chan<- prometheus.Metric) {
 	labels := []string{"storage_pool", "node", "driver", "backing_pool"}
-	free := desc("storage_pool_capacity_free_bytes", "Free space of a storage pool.", labels...)
-	total := desc("storage_pool_capacity_total_bytes", "Size of a storage pool.", labels...)
-	errs := desc("storage_pool_error_count", "Number of problems of a storage pool.", labels...)
+	free := linstorDesc("storage_pool_capacity_free_bytes", "Free space of a storage pool.", labels...)
+	total := linstorDesc("storage_pool_capacity_total_bytes", "Size of a storage pool.", labels...)
+	errs := linstorDesc("storage_pool_error_count", "Number of problems of a storage pool.", labels...)
 	data := prometheus.NewDesc("holdfast_storage_pool_data_percent", "Data usage of a thin pool.", labels, nil)
 	meta := prometheus.NewDesc("holdfast_storage_pool_metadata_percent", "Metadata usage of a thin pool.", labels, nil)
 	for p := range s.world.Pools.All {

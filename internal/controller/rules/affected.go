@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// touched returns the definitions that the transaction has touched.
-func touched(tx *model.Tx) []*model.Definition {
+// touchedDefinitions returns the definitions that the transaction has touched.
+func touchedDefinitions(tx *model.Tx) []*model.Definition {
 	var out []*model.Definition
 	for key := range tx.AffectedDefinitions() {
 		if d, ok := tx.Definitions.Get(key); ok {
@@ -21,26 +21,28 @@ func touched(tx *model.Tx) []*model.Definition {
 	return out
 }
 
-// touchedLive returns the touched definitions that are not being deleted.
-func touchedLive(tx *model.Tx) []*model.Definition {
-	return slices.DeleteFunc(touched(tx), func(d *model.Definition) bool { return d.Deleting != nil })
+// touchedLiveDefinitions returns the touched definitions that are live, that is, not being deleted.
+func touchedLiveDefinitions(tx *model.Tx) []*model.Definition {
+	return slices.DeleteFunc(touchedDefinitions(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
 // touchedOrOnChangedNode returns the touched definitions, plus the replicated or shared-pool definitions on
 // any node that was added, removed or changed.
 func touchedOrOnChangedNode(tx *model.Tx) []*model.Definition {
 	if change := tx.Touched(); !change.All && len(change.DirectNodes) == 0 {
-		return touched(tx)
+		return touchedDefinitions(tx)
 	}
-	out := slices.Concat(touched(tx), affectedReplicated(tx), inSharedPools(tx))
+	out := slices.Concat(touchedDefinitions(tx), affectedDRBDDefinitions(tx), sharedPoolDefinitions(tx))
 	slices.SortFunc(out, byName)
 	return slices.Compact(out)
 }
 
-// inSharedPools returns the definitions in the shared pools of nodes that were added, removed or changed.
-func inSharedPools(tx *model.Tx) (out []*model.Definition) {
+// sharedPoolDefinitions returns the definitions in the shared pools of nodes that were added, removed or
+// changed.
+func sharedPoolDefinitions(tx *model.Tx) (out []*model.Definition) {
 	for _, node := range tx.Touched().DirectNodes {
-		if !nodeChanged(tx, node) || !slices.ContainsFunc(slices.Collect(tx.Pools.Under(node)), (*model.Pool).Locked) {
+		if !hasNodeChanged(tx, node) || !slices.ContainsFunc(slices.Collect(tx.Pools.Under(node)),
+			(*model.Pool).UsesLvmlockd) {
 			continue
 		}
 		for r := range tx.ResourcesOn(node) {
@@ -54,14 +56,15 @@ func inSharedPools(tx *model.Tx) (out []*model.Definition) {
 
 func byName(a, b *model.Definition) int { return strings.Compare(model.Key(a.Name), model.Key(b.Name)) }
 
-// replicatedLive returns the definitions from affectedReplicated that are not being deleted.
-func replicatedLive(tx *model.Tx) []*model.Definition {
-	return slices.DeleteFunc(affectedReplicated(tx), func(d *model.Definition) bool { return d.Deleting != nil })
+// affectedLiveDRBDDefinitions returns the definitions from affectedDRBDDefinitions that are not being
+// deleted.
+func affectedLiveDRBDDefinitions(tx *model.Tx) []*model.Definition {
+	return slices.DeleteFunc(affectedDRBDDefinitions(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// affectedReplicated returns the replicated definitions that the transaction may affect: those that it has
-// touched, and those with a replica on a node that was added, removed or changed.
-func affectedReplicated(tx *model.Tx) []*model.Definition {
+// affectedDRBDDefinitions returns the replicated definitions that the transaction may affect: those that it
+// has touched, and those with a replica on a node that was added, removed or changed.
+func affectedDRBDDefinitions(tx *model.Tx) []*model.Definition {
 	change := tx.Touched()
 	var out []*model.Definition
 	add := func(name string) {
@@ -73,7 +76,7 @@ func affectedReplicated(tx *model.Tx) []*model.Definition {
 		add(key)
 	}
 	for _, key := range change.DirectNodes {
-		if !nodeChanged(tx, key) {
+		if !hasNodeChanged(tx, key) {
 			continue
 		}
 		for r := range tx.ResourcesOn(key) {
@@ -89,9 +92,9 @@ func affectedReplicated(tx *model.Tx) []*model.Definition {
 	return slices.Compact(out)
 }
 
-// nodeChanged reports whether a node has changed in a way that matters to its replicas. Visiting all of them
-// for every report from the node would be too slow.
-func nodeChanged(tx *model.Tx, node string) bool {
+// hasNodeChanged reports whether a node has changed in a way that matters to its replicas. Visiting all of
+// them for every report from the node would be too slow.
+func hasNodeChanged(tx *model.Tx, node string) bool {
 	oldNode, existed := tx.Base().Nodes.Get(node)
 	newNode, exists := tx.Nodes.Get(node)
 	if existed != exists || oldNode != newNode {

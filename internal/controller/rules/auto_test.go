@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -15,7 +15,7 @@ import (
 
 func (c *cluster) runMaintenance() {
 	c.t.Helper()
-	c.do(func(tx *model.Tx) error { maintenance.RunDue(tx); Retry(tx); return nil })
+	c.do(func(tx *model.Tx) error { maintenance.RunDue(tx); RevisitAll(tx); return nil })
 }
 
 func (c *cluster) evacuate(node string, targets, excluded []string) []v1.ApiCallRc {

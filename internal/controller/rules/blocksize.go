@@ -18,8 +18,8 @@ const (
 	keyBlockSize             = mixing.KeyBlockSize
 	keyAutoBlock             = "Linstor/Drbd/auto-block-size"
 	keyFreezeBlock           = mixing.KeyFreezeBlock
-	keyResync                = "DrbdOptions/Disk/rs-discard-granularity"
-	keyAutoResync            = "DrbdOptions/auto-rs-discard-granularity"
+	keyResyncDiscard         = "DrbdOptions/Disk/rs-discard-granularity"
+	keyAutoResyncDiscard     = "DrbdOptions/auto-rs-discard-granularity"
 	keyDiscard               = "DrbdOptions/Disk/discard-granularity"
 	keyAutoDiscard           = "Linstor/Drbd/auto-discard-granularity"
 	optionDiscardGranularity = "discard-granularity"
@@ -27,10 +27,10 @@ const (
 
 // Limits of the values, in bytes. The lower limit is DRBD's default block size.
 const (
-	blockMin   = 512
-	blockMax   = 4096
-	resyncMax  = 1 << 20
-	discardMax = 128 << 20
+	minBlockBytes         = 512
+	maxBlockBytes         = 4096
+	maxResyncDiscardBytes = 1 << 20
+	maxDiscardBytes       = 128 << 20
 )
 
 // adjustStorageOptions maintains the volume options that depend on the backing storage:
@@ -68,18 +68,18 @@ func adjustedVolumeProps(w *model.World, d *model.Definition, vd *model.VolumeDe
 		case facts.disks == 0 && vd.Props[keyFreezeBlock] != "":
 			set(keyFreezeBlock, "")
 			set(keyBlockSize, "")
-		case vd.Props[keyFreezeBlock] == "" && !facts.adopted && facts.block > mixing.BlockSize(w, d, vd):
-			set(keyBlockSize, strconv.FormatInt(facts.block, 10))
+		case vd.Props[keyFreezeBlock] == "" && !facts.adopted && facts.blockBytes > mixing.BlockSize(w, d, vd):
+			set(keyBlockSize, strconv.FormatInt(facts.blockBytes, 10))
 		}
 		if (facts.inUse || facts.adopted) && facts.disks > 0 {
 			set(keyFreezeBlock, "True")
 		}
 	}
-	if isEnabled(keyAutoResync, levels) {
-		props = adjustDiscardOption(props, levels[1:], keyResync, min(facts.discard, resyncMax))
+	if isEnabled(keyAutoResyncDiscard, levels) {
+		props = adjustDiscardOption(props, levels[1:], keyResyncDiscard, min(facts.discardBytes, maxResyncDiscardBytes))
 	}
 	if isEnabled(keyAutoDiscard, levels) && facts.discardSupported {
-		props = adjustDiscardOption(props, levels[1:], keyDiscard, min(facts.discard, discardMax))
+		props = adjustDiscardOption(props, levels[1:], keyDiscard, min(facts.discardBytes, maxDiscardBytes))
 	}
 	if sameMap(props, vd.Props) {
 		return nil
@@ -131,11 +131,11 @@ func isEnabled(key string, levels []prop.Level) bool {
 
 // storageFacts summarizes the backing storage of one volume.
 type storageFacts struct {
-	// block is the largest block size of the volume's pools in bytes, or 0 if no pool has reported it.
-	block int64
-	// discard is the largest allocation unit of the thin storage in bytes. It is 0 if any storage is thick,
-	// and -1 if some pools have not reported yet.
-	discard int64
+	// blockBytes is the largest block size of the volume's pools, or 0 if no pool has reported it.
+	blockBytes int64
+	// discardBytes is the largest allocation unit of the thin storage. It is 0 if any storage is thick, and
+	// -1 if some pools have not reported yet.
+	discardBytes int64
 	// discardSupported reports whether the DRBD tools on all nodes support the discard-granularity option.
 	discardSupported bool
 	disks            int
@@ -159,20 +159,20 @@ func collectStorageFacts(w *model.World, d *model.Definition, number int) storag
 		p, _ := w.Pools.Get(r.Node, v.Pool)
 		st, known := w.PoolStatus.Get(r.Node, v.Pool)
 		if p == nil || !known {
-			out.discard = -1
+			out.discardBytes = -1
 			continue
 		}
-		out.block = max(out.block, min(blockMax, max(blockMin, st.MinIOSizeBytes)))
+		out.blockBytes = max(out.blockBytes, min(maxBlockBytes, max(minBlockBytes, st.MinIOSizeBytes)))
 		if hasLargeBlocks(r.Stack) {
-			out.block = blockMax
+			out.blockBytes = maxBlockBytes
 		}
 		thin = thin && capability.Of(p.Kind).Has(capability.Discards) && len(r.Stack) == 2
-		if out.discard >= 0 {
-			out.discard = max(out.discard, st.GranularityKiB<<10)
+		if out.discardBytes >= 0 {
+			out.discardBytes = max(out.discardBytes, st.GranularityKiB<<10)
 		}
 	}
-	if !thin && out.discard >= 0 {
-		out.discard = 0
+	if !thin && out.discardBytes >= 0 {
+		out.discardBytes = 0
 	}
 	return out
 }

@@ -62,7 +62,7 @@ func TestBlockSize(t *testing.T) {
 		t.Helper()
 		f, ok := apierror.As(c.try(change))
 		explained := ok && f.Cause != "" && f.Correction != ""
-		if !explained || f.Code != v1.FailInvalidBlkSize {
+		if !explained || f.Code != v1.FailInvalidBlockSize {
 			t.Errorf("%s on a pool with larger blocks: %v", action, f)
 		}
 	}
@@ -136,20 +136,20 @@ func TestDiscardGranularity(t *testing.T) {
 	c.setPool("n0", 512, 64, "9.34.0")
 	c.setPool("n1", 512, 2048, "9.22.0")
 	c.add("n0", model.Diskful)
-	c.wantProps(map[string]string{keyResync: "65536", keyDiscard: "65536"})
+	c.wantProps(map[string]string{keyResyncDiscard: "65536", keyDiscard: "65536"})
 
 	old := newCluster(t, 2, 2)
 	old.setPool("n1", 512, 2048, "9.22.0")
 	old.add("n1", model.Diskful)
 	// DRBD accepts at most 1 MiB, and drbd-utils 9.22 does not support discard-granularity.
-	old.wantProps(map[string]string{keyResync: "1048576", keyDiscard: ""})
+	old.wantProps(map[string]string{keyResyncDiscard: "1048576", keyDiscard: ""})
 
-	c.setProps(map[string]string{keyResync: "4096", keyDiscard: "8192"})
-	c.wantProps(map[string]string{keyResync: "", keyDiscard: ""})
+	c.setProps(map[string]string{keyResyncDiscard: "4096", keyDiscard: "8192"})
+	c.wantProps(map[string]string{keyResyncDiscard: "", keyDiscard: ""})
 
 	off := newCluster(t, 1, 1)
 	off.setPool("n0", 512, 64, "9.34.0")
-	off.setProps(map[string]string{keyAutoDiscard: "no", keyAutoResync: "False"})
+	off.setProps(map[string]string{keyAutoDiscard: "no", keyAutoResyncDiscard: "False"})
 	off.add("n0", model.Diskful)
-	off.wantProps(map[string]string{keyResync: "", keyDiscard: ""})
+	off.wantProps(map[string]string{keyResyncDiscard: "", keyDiscard: ""})
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -92,7 +92,7 @@ func TestDeletionCanceled(t *testing.T) {
 }
 
 // A report about an earlier replica with the same name does not mark this replica's volumes as created.
-func TestOldReportCreatesNothing(t *testing.T) {
+func TestReportForEarlierReplicaIsIgnored(t *testing.T) {
 	w := withReport(t, oneReplica(t), "another instruction", model.ProgressReady)
 	if r := replicaOf(t, w); r.Created != nil || r.Volumes[0].Created {
 		t.Errorf("an old report was treated as current: %+v", r)

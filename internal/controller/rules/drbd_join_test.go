@@ -12,15 +12,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// expectJoined checks whether a replica is instructed to participate in replication.
+// expectJoined checks whether a replica is instructed to replicate with its peers.
 func (c *cluster) expectJoined(node string, want bool) {
 	c.t.Helper()
 	r := c.replica(node)
 	instruction := desired.Resource(c.w, r)
-	if participates := !instruction.Inactive && len(instruction.DRBD.Nodes) > 1; participates != want ||
+	replicating := !instruction.Inactive && len(instruction.DRBD.Nodes) > 1
+	if replicating != want ||
 		membership.IsJoining(r) == want {
-		c.t.Errorf("replica on %s participates: %v, want %v (joining: %v)",
-			node, participates, want, membership.IsJoining(r))
+		c.t.Errorf("replica on %s replicates: %v, want %v (joining: %v)",
+			node, replicating, want, membership.IsJoining(r))
 	}
 }
 
@@ -95,8 +96,9 @@ func (c *cluster) reportDiskRetained(node string) {
 	})
 }
 
-// A node that comes back and should release its disk waits for a peer to have the data. The peers that are
-// waiting for that node to apply its instruction must not also wait for the disk to be released.
+// A node that comes back and should release its disk waits for a peer to have the data. Its peers are
+// isolated from it until it has applied its instruction. They must reconnect before the disk is released, or
+// both sides would wait forever.
 func TestPeersConnectToRetainedDisk(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
@@ -120,7 +122,7 @@ func TestPeersConnectToRetainedDisk(t *testing.T) {
 }
 
 // If all other nodes are offline, a reactivated replica comes up alone. It connects to its peers only once
-// all interconnected peers know about it.
+// all peers that are connected to each other know about it.
 func TestActivatedAlone(t *testing.T) {
 	c := threeDisks(t)
 	c.setInactive("n2", true)
@@ -208,14 +210,14 @@ func TestActivatedWaitsForAll(t *testing.T) {
 // A new replica waits for replicas that are being deleted or deactivated. They may be in use until they are
 // down, and their instructions include no new peers.
 func TestNewReplicaWaitsForLeavingReplicas(t *testing.T) {
-	for name, down := range map[string]func(c *cluster){
+	for name, takeDown := range map[string]func(c *cluster){
 		"deleted":     func(c *cluster) { c.delete("n2") },
 		"deactivated": func(c *cluster) { c.setInactive("n2", true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := threeDisks(t)
 			c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
-			down(c)
+			takeDown(c)
 			c.amendReport("n2", func(st *model.ResourceStatus) {
 				st.Progress = model.ProgressFailed
 				st.DRBD = &link.DRBDReport{Role: "Primary"}
@@ -279,7 +281,7 @@ func TestNewReplicaIgnoresReplicaThatIsDown(t *testing.T) {
 	c.expectJoined("n2", true)
 }
 
-// The third disk does not vote until it participates, so the tiebreaker remains until then.
+// The third disk does not vote until it has joined, so the tiebreaker remains until then.
 func TestTiebreakerStaysUntilJoined(t *testing.T) {
 	c := newCluster(t, 4, 2)
 	c.add("n0", model.Diskful)
@@ -325,12 +327,12 @@ func TestEmptyDiskWaitsForQuorum(t *testing.T) {
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	quorum := c.reportQuorum
-	quorum("n0", false)
-	quorum("n1", true)
+	reportQuorum := c.reportQuorum
+	reportQuorum("n0", false)
+	reportQuorum("n1", true)
 	c.must(c.addDisk("n2", ""))
-	quorum("n0", false)
-	quorum("n1", true)
+	reportQuorum("n0", false)
+	reportQuorum("n1", true)
 	c.report("n2", "")
 	if got := c.summary(); !strings.Contains(got, "DISK_ADD_REQUESTED") {
 		t.Errorf("the empty disk's vote gives quorum to stale data: %s", got)
@@ -338,12 +340,12 @@ func TestEmptyDiskWaitsForQuorum(t *testing.T) {
 	if c.countsDiskVote("n0", "n2") {
 		t.Error("the peers are instructed to count the empty disk's vote")
 	}
-	quorum("n0", true)
+	reportQuorum("n0", true)
 	if !c.countsDiskVote("n0", "n2") {
-		t.Error("the disk is not announced to the peers")
+		t.Error("the disk is hidden from the peers")
 	}
-	quorum("n0", true)
-	quorum("n1", true)
+	reportQuorum("n0", true)
+	reportQuorum("n1", true)
 	if got := c.summary(); !strings.Contains(got, "DISK_ADDING") {
 		t.Errorf("the disk is not being created: %s", got)
 	}
@@ -354,8 +356,8 @@ func TestEmptyDiskWaitsForQuorum(t *testing.T) {
 func TestQuorumLostWhileJoining(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	votes := func() bool { return c.countsDiskVote("n0", "n2") }
-	quorum := func(has bool) {
+	n0CountsNewDisk := func() bool { return c.countsDiskVote("n0", "n2") }
+	reportQuorumOnPeers := func(has bool) {
 		for _, node := range []string{"n0", "n1"} {
 			c.reportLink(node, "n2", "Connected")
 			c.reportQuorum(node, has)
@@ -363,25 +365,25 @@ func TestQuorumLostWhileJoining(t *testing.T) {
 	}
 	c.add("n2", model.Diskful)
 	c.expectJoined("n2", false)
-	if !votes() {
-		t.Error("the disk is not announced to the peers")
+	if !n0CountsNewDisk() {
+		t.Error("the disk is hidden from the peers")
 	}
-	quorum(false)
+	reportQuorumOnPeers(false)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADD_REQUESTED")
 	c.expectJoined("n2", true)
-	if votes() {
+	if n0CountsNewDisk() {
 		t.Error("the disk's vote counts before the disk is present")
 	}
 	c.report("n2", "Diskless")
-	quorum(false)
-	if votes() {
+	reportQuorumOnPeers(false)
+	if n0CountsNewDisk() {
 		t.Error("the empty disk's vote gives quorum to stale data")
 	}
-	quorum(true)
-	if !votes() {
-		t.Error("the disk is not announced to the peers")
+	reportQuorumOnPeers(true)
+	if !n0CountsNewDisk() {
+		t.Error("the disk is hidden from the peers")
 	}
-	quorum(true)
+	reportQuorumOnPeers(true)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
 }
 
@@ -397,7 +399,7 @@ func TestNewReplicaDoesNotBridgePartitions(t *testing.T) {
 		t.Error("the peers count the vote of a disk that is not present")
 	}
 	c.reportQuorum("n0", false)
-	if r := c.replica("n2"); r.Toggle != model.ToggleAddRequested || membership.IsDiskAnnounced(r) {
+	if r := c.replica("n2"); r.Toggle != model.ToggleAddRequested || membership.IsDiskVisible(r) {
 		t.Errorf("the replica does not join as diskless to give its vote to the nodes without quorum: %v", c.summary())
 	}
 	c.reportQuorum("n0", true)
@@ -423,7 +425,7 @@ func addDiskWhileOffline(t *testing.T) *cluster {
 func TestEmptyDiskIsHiddenFromOfflineNodes(t *testing.T) {
 	c := addDiskWhileOffline(t)
 	if !c.countsDiskVote("n0", "n2") {
-		t.Error("the disk is not announced to an online node")
+		t.Error("the disk is hidden from an online node")
 	}
 	c.reportQuorum("n1", false)
 	c.setOnline("n1", true)
@@ -437,14 +439,14 @@ func TestEmptyDiskIsHiddenFromOfflineNodes(t *testing.T) {
 	}
 	c.reportQuorum("n1", true)
 	if !c.countsDiskVote("n1", "n2") {
-		t.Error("the disk is not announced to a node that has quorum")
+		t.Error("the disk is hidden from a node that has quorum")
 	}
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=disk")
 }
 
-// Nodes that remain offline do not block a new disk. When they return, they connect to its node only after
-// that node knows about its disk.
+// Nodes that remain offline do not block a new disk. When they return, they connect to the node with the new
+// disk only after that node has received the instruction to add it.
 func TestEmptyDiskIsNotBlockedByOfflineNodes(t *testing.T) {
 	c := addDiskWhileOffline(t)
 	c.setOnline("n2", false)

@@ -39,7 +39,7 @@ func (c *cluster) reportDroppedDisk(node, peer string) {
 	c.amendReport(node, func(st *model.ResourceStatus) {
 		st.DRBD = &link.DRBDReport{Links: []link.DRBDLink{{Peer: peer, State: "Connecting"}}}
 		for i := range st.Volumes {
-			st.Volumes[i].DiskState, st.Volumes[i].Dropped = "Diskless", true
+			st.Volumes[i].DiskState, st.Volumes[i].StorageDestroyed = "Diskless", true
 		}
 	})
 }
@@ -106,8 +106,8 @@ func TestInactiveIsPeerUntilDown(t *testing.T) {
 	}
 }
 
-// A replica that a node does not even have in its configuration is missing the writes that the node made
-// while it was disconnected, regardless of that replica's own disk state.
+// The deleted replica on n0 is disconnected from n1 and does not even have n2 in its configuration. Both
+// peers may have missed its writes, although they report UpToDate.
 func TestDeletionWaitsForConnectedPeer(t *testing.T) {
 	c := threeDisks(t)
 	c.delete("n0")

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -99,7 +99,7 @@ func stepOn(w *model.World, node string) string {
 // A resize step starts only after every node has reported the previous step, regardless of the order of the
 // reports. Steps that one node performs for all run on the node where the volume is in use.
 func TestResizeSteps(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+	grownBackingKiB := desired.BackingKiB(model.VolumeDefinition{Number: 0},
 		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
 		for _, primary := range []string{"", "a", "b"} {
@@ -121,24 +121,24 @@ func TestResizeSteps(t *testing.T) {
 						}
 					}
 				}
-				report("a", large, oldKiB, false)
-				report("b", large, oldKiB, false)
-				report(order[0], large, oldKiB, true)
-				report(order[1], large-4, oldKiB, true)
+				report("a", grownBackingKiB, oldKiB, false)
+				report("b", grownBackingKiB, oldKiB, false)
+				report(order[0], grownBackingKiB, oldKiB, true)
+				report(order[1], grownBackingKiB-4, oldKiB, true)
 				expect(link.GrowStorage, false)
-				report(order[1], large, oldKiB, true)
+				report(order[1], grownBackingKiB, oldKiB, true)
 				for _, s := range []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed} {
 					expect(s, s == link.GrowMetadata)
-					report(order[0], large, oldKiB, true)
+					report(order[0], grownBackingKiB, oldKiB, true)
 					expect(s, s == link.GrowMetadata)
-					report(order[1], large, oldKiB, true)
+					report(order[1], grownBackingKiB, oldKiB, true)
 				}
 				expect(link.GrowUse, true)
-				report(order[0], large, newKiB, true)
+				report(order[0], grownBackingKiB, newKiB, true)
 				if resizeOf(t, w) == nil {
 					t.Fatal("done before both nodes have the new size")
 				}
-				report(order[1], large, newKiB, true)
+				report(order[1], grownBackingKiB, newKiB, true)
 				if got := resizeOf(t, w); got != nil || stepOn(w, "a")+stepOn(w, "b") != "" {
 					t.Errorf("resize is %+v after both nodes have the new size", got)
 				}
@@ -147,21 +147,21 @@ func TestResizeSteps(t *testing.T) {
 	}
 }
 
-// DRBD is not instructed to grow while a disk is announced, and a pending step is withdrawn, because the new
-// disk waits until its peers have no pending work.
-func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+// DRBD is not instructed to grow while a replica has requested a disk, and a pending step is withdrawn,
+// because the new disk waits until its peers have no pending work.
+func TestResizeWaitsForRequestedDisk(t *testing.T) {
+	grownBackingKiB := desired.BackingKiB(model.VolumeDefinition{Number: 0},
 		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	for range 2 {
 		for _, n := range []string{"a", "b"} {
-			w = reportSizes(t, w, n, large, oldKiB, false, true)
+			w = reportSizes(t, w, n, grownBackingKiB, oldKiB, false, true)
 		}
 	}
 	if stepOn(w, "a") == "" {
 		t.Fatal("no node is instructed to grow")
 	}
-	announce := func(toggle model.Toggle) {
+	putThirdReplica := func(toggle model.Toggle) {
 		w = applyChange(t, w, func(tx *model.Tx) {
 			tx.PutNode(&model.Node{Name: "c", UUID: "c", Type: model.NodeSatellite})
 			tx.SetNodeStatus(&model.NodeStatus{Node: "c", State: model.ConnOnline})
@@ -178,15 +178,15 @@ func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
 			})
 		})
 	}
-	announce(model.ToggleAddRequested)
-	if got := resizeOf(t, w); got == nil || got.Node != "" || stepOn(w, "a") != "" {
-		t.Errorf("while a disk is announced the resize is %+v", got)
+	putThirdReplica(model.ToggleAddRequested)
+	if got := resizeOf(t, w); got == nil || got.Coordinator != "" || stepOn(w, "a") != "" {
+		t.Errorf("while a disk is requested the resize is %+v", got)
 	}
-	announce(model.ToggleNone)
+	putThirdReplica(model.ToggleNone)
 	for _, n := range []string{"a", "b"} {
-		w = reportSizes(t, w, n, large, oldKiB, false, true)
+		w = reportSizes(t, w, n, grownBackingKiB, oldKiB, false, true)
 	}
-	if got := resizeOf(t, w); got == nil || got.Node != "a" {
+	if got := resizeOf(t, w); got == nil || got.Coordinator != "a" {
 		t.Errorf("afterwards the resize is %+v", got)
 	}
 }
@@ -194,7 +194,7 @@ func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
 // A node that was offline is not instructed to grow until its peers have reconnected to it, which they do
 // once it has no pending work.
 func TestResizeWaitsForIsolationToEnd(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+	grownBackingKiB := desired.BackingKiB(model.VolumeDefinition{Number: 0},
 		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	w = applyChange(t, w, func(tx *model.Tx) {
@@ -202,24 +202,24 @@ func TestResizeWaitsForIsolationToEnd(t *testing.T) {
 		next, drbdState := *r, *r.DRBD
 		drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{
 			Node:   "a",
-			Reason: model.IsolationNewReplica,
+			Reason: model.IsolationUnawareOfNewReplica,
 		}}, &drbdState
 		tx.PutResource(&next)
 		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOffline})
 	})
-	w = reportSizes(t, w, "b", large, oldKiB, false, true)
+	w = reportSizes(t, w, "b", grownBackingKiB, oldKiB, false, true)
 	w = applyChange(t, w, func(tx *model.Tx) {
 		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline})
 	})
-	w = reportSizes(t, w, "a", large, oldKiB, true, true)
-	if got := resizeOf(t, w); got == nil || got.Node != "" {
+	w = reportSizes(t, w, "a", grownBackingKiB, oldKiB, true, true)
+	if got := resizeOf(t, w); got == nil || got.Coordinator != "" {
 		t.Fatalf("resize is %+v before all nodes are connected", got)
 	}
-	if r, _ := w.Resources.Get("d", "b"); len(isolatedForNewReplica(r)) > 0 {
-		t.Fatalf("b is still isolated from %v", isolatedForNewReplica(r))
+	if r, _ := w.Resources.Get("d", "b"); len(peersUnawareOfNewReplica(r)) > 0 {
+		t.Fatalf("b is still isolated from %v", peersUnawareOfNewReplica(r))
 	}
-	w = reportSizes(t, w, "b", large, oldKiB, false, true)
-	if got := resizeOf(t, w); got == nil || got.Node != "a" {
+	w = reportSizes(t, w, "b", grownBackingKiB, oldKiB, false, true)
+	if got := resizeOf(t, w); got == nil || got.Coordinator != "a" {
 		t.Errorf("resize is %+v, want node a", got)
 	}
 }

@@ -50,7 +50,7 @@ func TestFailedDiskIsolatesStalePeer(t *testing.T) {
 	}
 	c.reportState("n2", "Inconsistent", connected("n0"), disconnected("n1"))
 	c.reportState("n2", "UpToDate", connected("n0"), disconnected("n1"))
-	if !c.mayConnect("n1", "n2") || len(isolatedForVotes(c.replica("n1"))) != 0 {
+	if !c.mayConnect("n1", "n2") || len(peersIsolatedToProtectQuorum(c.replica("n1"))) != 0 {
 		t.Error("a node that has resynced is still isolated")
 	}
 	c.reportState("n2", "UpToDate", connected("n0"), connected("n1"))
@@ -69,16 +69,17 @@ func TestStalePeersDoNotConfirmEachOther(t *testing.T) {
 	c.reportState("n0", "UpToDate", connected("n1"), disconnected("n2"), disconnected("n3"))
 	c.reportState("n1", "Failed", connected("n0"), disconnected("n2"), disconnected("n3"))
 	if c.mayConnect("n1", "n2") || c.mayConnect("n1", "n3") || !c.mayConnect("n1", "n0") {
-		t.Errorf("isolated from %v", isolatedForVotes(c.replica("n1")))
+		t.Errorf("isolated from %v", peersIsolatedToProtectQuorum(c.replica("n1")))
 	}
 	c.reportState("n2", "UpToDate", connected("n0"), connected("n3"), disconnected("n1"))
 	if !c.mayConnect("n1", "n2") || c.mayConnect("n1", "n3") {
-		t.Errorf("after n2 has reconnected to n0, n1 is isolated from %v", isolatedForVotes(c.replica("n1")))
+		t.Errorf("after n2 has reconnected to n0, n1 is isolated from %v",
+			peersIsolatedToProtectQuorum(c.replica("n1")))
 	}
 }
 
-// A node that restarted without its disk accesses the data over the network, and no longer knows which data
-// it has seen.
+// A node that restarted with SkipDisk set accesses the data over the network. DRBD on that node no longer
+// remembers which generation of the data is the latest.
 func TestSkippedDiskAfterRestartIsolatesStalePeer(t *testing.T) {
 	c := threeDisks(t)
 	c.setOnline("n2", false)
@@ -108,7 +109,7 @@ func TestIsolationLastsUntilDiskRepaired(t *testing.T) {
 		return nil
 	})
 	if !c.mayConnect("n1", "n2") {
-		t.Errorf("the disk is repaired, but n1 is isolated from %v", isolatedForVotes(c.replica("n1")))
+		t.Errorf("the disk is repaired, but n1 is isolated from %v", peersIsolatedToProtectQuorum(c.replica("n1")))
 	}
 }
 
@@ -127,7 +128,8 @@ func TestFailedDiskWithSinglePeer(t *testing.T) {
 		c.reportState("n0", "UpToDate", disconnected("n1"))
 		c.reportState("n1", "Diskless", disconnected("n0"))
 		if c.mayConnect("n1", "n0") != wasConnected {
-			t.Errorf("peer was connected: %v, isolated from %v", wasConnected, isolatedForVotes(c.replica("n1")))
+			t.Errorf("peer was connected: %v, isolated from %v",
+				wasConnected, peersIsolatedToProtectQuorum(c.replica("n1")))
 		}
 	}
 }
@@ -143,14 +145,15 @@ func TestClientIsIsolatedFromStalePeer(t *testing.T) {
 	c.reportState("n0", "UpToDate", connected("n1"), disconnected("n2"))
 	c.reportState("n1", "Failed", connected("n0"), disconnected("n2"))
 	if c.mayConnect("m", "n2") || !c.mayConnect("m", "n0") {
-		t.Errorf("isolated from %v", isolatedForVotes(c.replica("m")))
+		t.Errorf("isolated from %v", peersIsolatedToProtectQuorum(c.replica("m")))
 	}
 	c.setOnline("n2", true)
 	c.reportState("n2", "UpToDate", connected("n0"), disconnected("n1"))
 	c.report("n2", "UpToDate")
 	c.reportState("n2", "UpToDate", connected("n0"), disconnected("n1"))
 	if !c.mayConnect("n1", "n2") || !c.mayConnect("m", "n2") {
-		t.Errorf("isolated from %v and %v", isolatedForVotes(c.replica("n1")), isolatedForVotes(c.replica("m")))
+		t.Errorf("isolated from %v and %v",
+			peersIsolatedToProtectQuorum(c.replica("n1")), peersIsolatedToProtectQuorum(c.replica("m")))
 	}
 }
 
@@ -162,7 +165,7 @@ func TestOneVolumeFails(t *testing.T) {
 		st.Volumes = []model.VolumeStatus{{Number: 0, DiskState: "Failed"}, {Number: 1, DiskState: "UpToDate"}}
 	})
 	if c.mayConnect("n1", "n2") || !c.mayConnect("n1", "n0") {
-		t.Errorf("isolated from %v", isolatedForVotes(c.replica("n1")))
+		t.Errorf("isolated from %v", peersIsolatedToProtectQuorum(c.replica("n1")))
 	}
 }
 

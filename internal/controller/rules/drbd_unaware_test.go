@@ -30,7 +30,7 @@ func TestDisklessIsIsolatedFromUnawareNode(t *testing.T) {
 		t.Error("the isolation ended before the node applied its instruction")
 	}
 	c.report("n2", "UpToDate")
-	if !c.mayConnect("n1", "n2") || len(isolatedForVotes(c.replica("n1"))) != 0 {
+	if !c.mayConnect("n1", "n2") || len(peersIsolatedToProtectQuorum(c.replica("n1"))) != 0 {
 		t.Error("a node that has applied its instruction is still isolated")
 	}
 }
@@ -51,18 +51,18 @@ func TestIsolationFromUnawareNodeEnds(t *testing.T) {
 		c.setOnline("n2", false)
 		c.must(c.removeDisk("n1"))
 		c.reportDroppedDisk("n1", "n2")
-		if got := isolatedForVotes(c.replica("n1")); !slices.Equal(got, []string{"n2"}) {
+		if got := peersIsolatedToProtectQuorum(c.replica("n1")); !slices.Equal(got, []string{"n2"}) {
 			t.Fatalf("%s: isolated from %v, replicas %s", name, got, c.summary())
 		}
-		if end(c); len(isolatedForVotes(c.replica("n1"))) != 0 {
-			t.Errorf("%s: still isolated from %v", name, isolatedForVotes(c.replica("n1")))
+		if end(c); len(peersIsolatedToProtectQuorum(c.replica("n1"))) != 0 {
+			t.Errorf("%s: still isolated from %v", name, peersIsolatedToProtectQuorum(c.replica("n1")))
 		}
 	}
 }
 
-// Two nodes are isolated from each other. When the isolation ends for one of them, its instruction reverts to
-// one that it has already reported on, so no new report follows. The isolation of the other node must end
-// anyway.
+// Two nodes are isolated from each other. When the isolation ends on the first node, its instruction reverts
+// to one that it has already reported on, so the node sends no new report. The isolation on the second node
+// must end even without that report.
 func TestMutualIsolationEnds(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error {
@@ -71,18 +71,18 @@ func TestMutualIsolationEnds(t *testing.T) {
 			drbdState := *next.DRBD
 			drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{
 				Node:   from,
-				Reason: model.IsolationNewReplica,
+				Reason: model.IsolationUnawareOfNewReplica,
 			}}, &drbdState
 			tx.PutResource(&next)
 		}
 		return nil
 	})
-	if len(isolatedForNewReplica(c.replica("n0")))+len(isolatedForNewReplica(c.replica("n2"))) != 2 {
+	if len(peersUnawareOfNewReplica(c.replica("n0")))+len(peersUnawareOfNewReplica(c.replica("n2"))) != 2 {
 		t.Fatal("the isolation ended before either node applied its instruction")
 	}
 	c.report("n0", "UpToDate")
 	for _, node := range []string{"n0", "n2"} {
-		if from := isolatedForNewReplica(c.replica(node)); len(from) > 0 {
+		if from := peersUnawareOfNewReplica(c.replica(node)); len(from) > 0 {
 			t.Errorf("%s is still isolated from %v", node, from)
 		}
 	}

@@ -23,7 +23,7 @@ func adoptIdentities(tx *model.Tx, d *model.Definition) {
 		for i, v := range r.Volumes {
 			if vs, ok := st.Volume(v.Number); ok && v.TakeOver && vs.Identity != "" {
 				next.Volumes[i].UUID = vs.Identity
-				renameSource(tx, d.Name, v.UUID, vs.Identity)
+				updateSnapshotSources(tx, d.Name, v.UUID, vs.Identity)
 			}
 		}
 		if !slices.EqualFunc(next.Volumes, r.Volumes, func(a, b model.Volume) bool { return a.UUID == b.UUID }) {
@@ -32,8 +32,8 @@ func adoptIdentities(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// renameSource updates the snapshots of a volume to refer to its new UUID.
-func renameSource(tx *model.Tx, definition, from, to string) {
+// updateSnapshotSources updates the snapshots of a volume to refer to its new UUID.
+func updateSnapshotSources(tx *model.Tx, definition, from, to string) {
 	for _, s := range slices.Collect(tx.Snapshots.Under(definition)) {
 		next, changed := *s, false
 		next.Nodes = slices.Clone(s.Nodes)

@@ -21,13 +21,13 @@ func decideMembership(tx *model.Tx, d *model.Definition) {
 	if d.Deleting != nil {
 		return // neither the data nor the votes are needed anymore
 	}
-	if slices.ContainsFunc(replicas(tx, d.Name), isIntroducingDisk) {
-		withholdDisks(tx, d)
-		isolateUnreachable(tx, d)
+	if slices.ContainsFunc(replicas(tx, d.Name), isNewDiskInProgress) {
+		hideDisksFromAllNodes(tx, d)
+		isolateUnreachableNodes(tx, d)
 	}
-	hideDisks(tx, d)
+	hideDisksFromUnreachableNodes(tx, d)
 	advanceStages(tx, d)
-	reviewIsolation(tx, d)
+	updateIsolation(tx, d)
 }
 
 // storeMembership stores the membership state of a replica if it has changed.
@@ -36,23 +36,24 @@ func storeMembership(tx *model.Tx, r *model.Resource, m model.Membership) {
 		return
 	}
 	next, drbdState := *r, *r.DRBD
-	drbdState.Membership, next.DRBD = m, &drbdState
+	drbdState.Membership = m
+	next.DRBD = &drbdState
 	tx.PutResource(&next)
 }
 
-// isPendingDiskful reports whether a replica is waiting to participate as a diskful replica, because it is
-// joining or has requested a disk.
+// isPendingDiskful reports whether a replica is waiting to start replicating as a diskful replica, because it
+// is joining or has requested a disk.
 func isPendingDiskful(r *model.Resource) bool {
 	return membership.IsJoining(r) || (r.Toggle == model.ToggleAddRequested && r.Deleting == nil)
 }
 
-// isIntroducingDisk reports whether r is a diskful replica that is about to participate, or already
-// participates but is still isolated from some peers because of a new replica.
-func isIntroducingDisk(r *model.Resource) bool {
+// isNewDiskInProgress reports whether the addition of r's disk is not complete yet: r is joining, is getting
+// a disk, or is still isolated from peers that are unaware of a new replica.
+func isNewDiskInProgress(r *model.Resource) bool {
 	if r.DRBD == nil || r.Deleting != nil || r.Inactive {
 		return false
 	}
-	return isPendingDiskful(r) || replica.IsAddingDisk(r) || len(isolatedForNewReplica(r)) > 0
+	return isPendingDiskful(r) || replica.IsAddingDisk(r) || len(peersUnawareOfNewReplica(r)) > 0
 }
 
 func sameNode(a, b *model.Resource) bool { return model.Key(a.Node) == model.Key(b.Node) }

@@ -12,8 +12,8 @@ import (
 )
 
 // setDeletionDeferred defers the deletion of a replica, so that it keeps running as before, or ends the
-// deferral. The satellite also checks with DRBD before it releases a disk, but after a reboot DRBD knows
-// nothing about a replica that is supposed to be down.
+// deferral. The satellite also asks DRBD whether a peer has the data before it releases a disk. That check
+// alone is not enough: after a reboot, a deleted replica is not brought up again, so DRBD cannot answer.
 func setDeletionDeferred(tx *model.Tx, r *model.Resource, deferred bool) {
 	m := r.DRBD.Membership
 	switch wasDeferred := m.Stage == model.StageDeletionDeferred; {
@@ -92,7 +92,8 @@ func volumesWithData(d *model.Definition, r *model.Resource) []int {
 }
 
 // hasAllData reports whether o is known to have all the data of r, which is being deleted. o must be
-// UpToDate, and must be connected to r if r is up, or must have been connected when r last reported.
+// UpToDate. If r is up, it must be connected to o. If r is offline, it must have been connected to o when it
+// last reported.
 func hasAllData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
 	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !replica.IsUpWithoutPeer(tx.World, r.Definition,
 		r.Node, o.Node) &&

@@ -7,9 +7,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// advanceStages excludes a deleted or deactivated replica from its peers, but only after it is down. For an
-// online node, a deleted replica is removed altogether at that point. For an offline node, DRBD on the peers
-// reports whether it is still connected. A joining replica becomes a member once all peers know about it.
+// advanceStages moves replicas between the stages "member" and "excluded". A joining replica becomes a member
+// once all peers know about it. A deleted or deactivated replica is excluded once it is down: an online node
+// reports that itself, and for an offline node the peers must report that DRBD is disconnected. A deleted
+// replica on an online node is never excluded, because it is removed as soon as it is down.
 func advanceStages(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.DRBD == nil {

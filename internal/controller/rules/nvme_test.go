@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// overNVMe returns a World with a target on node n and an initiator on node i.
-func overNVMe(t *testing.T) *model.World {
+// nvmeTargetAndInitiator returns a World with a target on node n and an initiator on node i.
+func nvmeTargetAndInitiator(t *testing.T) *model.World {
 	t.Helper()
 	return applyChange(t, oneReplica(t), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "i", UUID: "i", Type: model.NodeSatellite})
@@ -34,7 +34,7 @@ func overNVMe(t *testing.T) *model.World {
 // its own deletion.
 func TestTargetIsDeletedLast(t *testing.T) {
 	now := time.Unix(1000, 0)
-	w := applyChange(t, overNVMe(t), func(tx *model.Tx) {
+	w := applyChange(t, nvmeTargetAndInitiator(t), func(tx *model.Tx) {
 		for r := range tx.Resources.Under("d") {
 			next := *r
 			next.Deleting = &now
@@ -74,25 +74,25 @@ func TestTargetIsDeletedLast(t *testing.T) {
 func TestDataStaysOnTheTarget(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for name, c := range map[string]struct {
-		parts, initiator, target, volume, want bool
+		hasCache, deleteInitiator, target, deleteVolume, want bool
 	}{
-		"the initiator is deleted":                 {parts: true, initiator: true, want: true},
-		"no cache":                                 {initiator: true},
-		"nothing is deleted":                       {parts: true},
-		"the target is deleted too":                {parts: true, initiator: true, target: true},
-		"the volume is deleted":                    {parts: true, volume: true},
-		"the volume and the initiator are deleted": {parts: true, initiator: true, volume: true},
+		"the initiator is deleted":                 {hasCache: true, deleteInitiator: true, want: true},
+		"no cache":                                 {deleteInitiator: true},
+		"nothing is deleted":                       {hasCache: true},
+		"the target is deleted too":                {hasCache: true, deleteInitiator: true, target: true},
+		"the volume is deleted":                    {hasCache: true, deleteVolume: true},
+		"the volume and the initiator are deleted": {hasCache: true, deleteInitiator: true, deleteVolume: true},
 	} {
-		w := applyChange(t, overNVMe(t), func(tx *model.Tx) {
+		w := applyChange(t, nvmeTargetAndInitiator(t), func(tx *model.Tx) {
 			next := *mustReplica(t, tx.World, "i")
-			if c.parts {
+			if c.hasCache {
 				next.Volumes = []model.Volume{{
 					Number: 0,
 					UUID:   "vi",
 					Parts:  []model.VolumePart{{Suffix: ".cache", Pool: "fast"}},
 				}}
 			}
-			if c.initiator {
+			if c.deleteInitiator {
 				next.Deleting = &now
 			}
 			tx.PutResource(&next)
@@ -101,7 +101,7 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 				target.Deleting = &now
 				tx.PutResource(&target)
 			}
-			if c.volume {
+			if c.deleteVolume {
 				d, _ := tx.Definitions.Get("d")
 				def := *d
 				def.Volumes = slices.Clone(d.Volumes)
@@ -110,7 +110,7 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 			}
 		})
 		instruction := desired.Resource(w, mustReplica(t, w, "i")).Volumes[0]
-		if instruction.DataElsewhere != c.want || instruction.Delete != (c.initiator || c.volume) {
+		if instruction.DataElsewhere != c.want || instruction.Delete != (c.deleteInitiator || c.deleteVolume) {
 			t.Errorf("%s: instruction is %+v", name, instruction)
 		}
 		if desired.Resource(w, replicaOf(t, w)).Volumes[0].DataElsewhere {

@@ -3,7 +3,7 @@ package rules
 import (
 	"cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -15,15 +15,15 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	if len(in.Members) == 0 {
 		return
 	}
-	decision := drbd.Quorum(in)
+	decision := drbd.DecideQuorum(in)
 	turnsOff := decision.Value == drbd.QuorumOff && in.Current == drbd.QuorumMajority
 	if decision.Changed && (!turnsOff || !isAddingThirdDisk(tx, d)) {
 		setQuorum(tx, d, decision)
 	}
 }
 
-// isAddingThirdDisk reports whether two or more diskful replicas are getting an additional diskful replica.
-// Quorum must not be turned off until that replica is in place, because a disconnected node could then
+// isAddingThirdDisk reports whether a resource with at least two diskful replicas is getting another one.
+// Quorum must not be turned off while that replica is being added, because a disconnected node could then
 // continue on its own.
 func isAddingThirdDisk(tx *model.Tx, d *model.Definition) bool {
 	disks, adding := 0, false

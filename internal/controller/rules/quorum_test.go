@@ -3,7 +3,7 @@ package rules
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -28,7 +28,7 @@ func TestQuorumFollowsReplicas(t *testing.T) {
 	}
 	c.settle()
 	c.add("n3", model.Diskful)
-	// The tiebreaker remains until the third disk participates.
+	// The tiebreaker remains until the third disk has joined.
 	c.expect("n0=disk, n1=disk, n2=tiebreaker, n3=disk")
 	c.settle()
 	c.expect("n0=disk, n1=disk, n3=disk")
@@ -47,7 +47,7 @@ func TestTwoNodes(t *testing.T) {
 		t.Errorf("a report caused a warning: %v", c.notes)
 	}
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	c.do(func(tx *model.Tx) error { Retry(tx); return nil })
+	c.do(func(tx *model.Tx) error { RevisitAll(tx); return nil })
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }
 

@@ -21,21 +21,21 @@ import (
 // rounds and affects the notes for the user, but not the resulting state.
 func All() []engine.Rule {
 	return slices.Concat([]engine.Rule{
-		forEach("skip failed disks", replicatedLive, skipFailedDisks),
-		forEach("decide membership", affectedReplicated, decideMembership),
+		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
+		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{
-		forEach("reconcile the tiebreaker", replicatedLive, reconcileTiebreaker),
-		forEach("reconcile the quorum option", replicatedLive, reconcileQuorum),
-		forEach("choose the verify algorithm", replicatedLive, chooseVerifyAlg),
-		forEach("adjust options to the storage", replicatedLive, adjustStorageOptions),
-		forEach("adopt volume identities", touched, adoptIdentities),
-		forEach("record creation", touched, recordCreation),
-		forEach("remove deleted replicas", touched, reapResources),
-		forEach("forget former peers", touched, forgetPeers),
-		forEach("reset volumes without data", touchedLive, initialsync.ResetLostVolumes),
-		forEach("record the loss of the last disk", touchedLive, recordDataLoss),
-		forEach("remove deleted volumes", touched, reapVolumes),
-		forEach("remove deleted definitions", touched, reapDefinition),
+		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
+		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
+		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
+		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),
+		forEach("adopt volume identities", touchedDefinitions, adoptIdentities),
+		forEach("record creation", touchedDefinitions, recordCreation),
+		forEach("remove deleted replicas", touchedDefinitions, reapResources),
+		forEach("forget former peers", touchedDefinitions, forgetPeers),
+		forEach("reset volumes without data", touchedLiveDefinitions, initialsync.ResetLostVolumes),
+		forEach("record the loss of the last disk", touchedLiveDefinitions, recordDataLoss),
+		forEach("remove deleted volumes", touchedDefinitions, reapVolumes),
+		forEach("remove deleted definitions", touchedDefinitions, reapDefinition),
 		{Name: "remove deleted nodes", Apply: reapNodes},
 		{Name: "reconcile encryption keys", Apply: reconcileKeys},
 	})
@@ -50,7 +50,7 @@ func workflowRules() []engine.Rule {
 		case f.DependsOnOnline:
 			out = append(out, forEach(f.Name, touchedOrOnChangedNode, f.Advance))
 		default:
-			out = append(out, forEach(f.Name, touched, f.Advance))
+			out = append(out, forEach(f.Name, touchedDefinitions, f.Advance))
 		}
 	}
 	return out
@@ -125,8 +125,9 @@ func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 	}
 }
 
-// isMetadataReady reports whether a replica's DRBD metadata is on its disk, if it needs any. Without
-// metadata, for example while its disk is skipped, the replica reports the DRBD device that its peers serve.
+// isMetadataReady reports whether a replica's DRBD metadata is on its disk, if it needs any. A reported size
+// does not prove that: without metadata, for example while SkipDisk is set, the replica reports the DRBD
+// device that its peers serve.
 func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
 	if r.DRBD == nil || membership.IsDiskless(r) {
 		return true
@@ -134,21 +135,21 @@ func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
 	return vs.DRBD != nil && vs.DRBD.MetaReady
 }
 
-// recordDeletion counts a newly requested deletion and renews the grant to create the replica's volumes,
-// because it is unknown how much has been destroyed if the deletion is canceled.
+// recordDeletion counts a newly requested deletion and renews the grant to create the replica's volumes. If
+// the deletion is canceled, the satellite may have to recreate volumes that it has already destroyed.
 func recordDeletion(tx *model.Tx, r *model.Resource) {
 	deletions := 1
 	if old, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && old.UUID == r.UUID {
 		if old.Deleting != nil {
 			return
 		}
-		deletions = old.Deletions + 1
+		deletions = old.DeletionCount + 1
 	}
-	if r.Deletions == deletions && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Created }) {
+	if r.DeletionCount == deletions && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Created }) {
 		return
 	}
 	next := *r
-	next.Deletions = deletions
+	next.DeletionCount = deletions
 	next.Volumes = slices.Clone(r.Volumes)
 	for i := range next.Volumes {
 		next.Volumes[i].Created = false

@@ -57,17 +57,17 @@ func replicaAddedWhileOffline(t *testing.T) {
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
 	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	c.expectIsolation("n0", "n1", membership.NewReplica)
-	c.expectIsolation("n2", "n1", membership.NewReplica)
+	c.expectIsolation("n0", "n1", membership.PeerUnawareOfNewReplica)
+	c.expectIsolation("n2", "n1", membership.PeerUnawareOfNewReplica)
 	c.expectIsolation("n0", "n2", membership.Connected)
 	c.expectIsolation("n0", "n3", membership.UnknownToPeers)
 	c.reportLink("n0", "n2", "Connected")
 	c.reportLink("n2", "n0", "Connected")
 	c.expectIsolation("n0", "n3", membership.Connected)
-	c.expectIsolation("n3", "n1", membership.NewReplica)
+	c.expectIsolation("n3", "n1", membership.PeerUnawareOfNewReplica)
 	c.settle()
 	c.setOnline("n1", true)
-	c.expectIsolation("n0", "n1", membership.NewReplica)
+	c.expectIsolation("n0", "n1", membership.PeerUnawareOfNewReplica)
 	c.settle()
 	for _, n := range []string{"n0", "n2", "n3"} {
 		c.expectIsolation(n, "n1", membership.Connected)
@@ -80,23 +80,23 @@ func diskRemovedWhileOffline(t *testing.T) {
 	c.must(c.removeDisk("n1"))
 	c.expectIsolation("n1", "n2", membership.Connected)
 	c.reportDroppedDisk("n1", "n2")
-	c.expectIsolation("n1", "n2", membership.LostDisk)
+	c.expectIsolation("n1", "n2", membership.PeerUnawareOfRemovedDisk)
 	c.expectIsolation("n0", "n1", membership.Connected)
 	c.expectIsolation("n0", "n2", membership.Connected)
 	c.setOnline("n2", true)
-	c.expectIsolation("n1", "n2", membership.LostDisk)
+	c.expectIsolation("n1", "n2", membership.PeerUnawareOfRemovedDisk)
 	c.report("n2", "UpToDate")
 	c.expectIsolation("n1", "n2", membership.Connected)
 }
 
 func diskFailsWhileOffline(t *testing.T) {
 	c := failedDiskWithOfflinePeer(t)
-	c.expectIsolation("n1", "n2", membership.OldData)
+	c.expectIsolation("n1", "n2", membership.PeerMayBeStale)
 	c.expectIsolation("n0", "n1", membership.Connected)
 	c.expectIsolation("n0", "n2", membership.Connected)
 	c.setOnline("n2", true)
 	c.reportState("n2", "UpToDate", disconnected("n0"), disconnected("n1"))
-	c.expectIsolation("n1", "n2", membership.OldData)
+	c.expectIsolation("n1", "n2", membership.PeerMayBeStale)
 	c.reportState("n2", "UpToDate", connected("n0"), disconnected("n1"))
 	c.expectIsolation("n1", "n2", membership.Connected)
 }
@@ -123,19 +123,19 @@ func emptyDiskWithoutQuorum(t *testing.T) {
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	quorum := func(n0, n1 bool) { c.reportQuorum("n0", n0); c.reportQuorum("n1", n1) }
-	quorum(false, true)
+	reportQuorum := func(n0, n1 bool) { c.reportQuorum("n0", n0); c.reportQuorum("n1", n1) }
+	reportQuorum(false, true)
 	c.must(c.addDisk("n2", ""))
-	quorum(false, true)
+	reportQuorum(false, true)
 	c.report("n2", "")
 	c.expectIsolation("n0", "n2", membership.Connected)
 	if c.countsDiskVote("n0", "n2") || c.countsDiskVote("n1", "n2") {
-		t.Error("the vote of an empty disk is announced to a node without quorum")
+		t.Error("the peers count the vote of an empty disk although a node has no quorum")
 	}
-	quorum(true, true)
+	reportQuorum(true, true)
 	if !c.countsDiskVote("n0", "n2") {
-		t.Error("the disk is not announced")
+		t.Error("the disk is hidden from the peers")
 	}
-	quorum(true, true)
+	reportQuorum(true, true)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
 }

@@ -8,23 +8,23 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// splitCluster is a cluster of three replicas in which n1 has diverged from n0 and n2.
-type splitCluster struct{ *cluster }
+// splitBrainCluster is a cluster of three replicas in which n1 has diverged from n0 and n2.
+type splitBrainCluster struct{ *cluster }
 
-func newSplitCluster(t testing.TB) splitCluster {
+func newSplitBrainCluster(t testing.TB) splitBrainCluster {
 	c := threeDisks(t)
-	return splitCluster{c}
+	return splitBrainCluster{c}
 }
 
 // chooseSurvivor resolves the split brain in favor of n0, which has the same data as n2.
-func (w splitCluster) chooseSurvivor(withoutSnapshot bool) error {
+func (w splitBrainCluster) chooseSurvivor(withoutSnapshot bool) error {
 	w.now = w.now.Add(time.Minute)
 	return w.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
@@ -39,13 +39,13 @@ func (w splitCluster) chooseSurvivor(withoutSnapshot bool) error {
 }
 
 // snapshotInstructions returns the snapshots in the instruction for n1.
-func (w splitCluster) snapshotInstructions() []link.Snapshot {
+func (w splitBrainCluster) snapshotInstructions() []link.Snapshot {
 	in, _ := desired.Snapshots(w.w, "d", "n1")
 	return in.Snapshots
 }
 
 // reportVictim makes n1 report on its instructions, with either all or none of its snapshots done.
-func (w splitCluster) reportVictim(created, inUse bool) {
+func (w splitBrainCluster) reportVictim(created, inUse bool) {
 	instruction := desired.Resource(w.w, w.replica("n1"))
 	st := &model.ResourceStatus{
 		Definition:  "d",
@@ -85,14 +85,14 @@ func (w splitCluster) reportVictim(created, inUse bool) {
 	w.do(func(tx *model.Tx) error { tx.SetResourceStatus(st); tx.SetSnapshotStatus(snaps); return nil })
 }
 
-func (w splitCluster) snapshots() []*model.SnapshotDefinition {
+func (w splitBrainCluster) snapshots() []*model.SnapshotDefinition {
 	return slices.Collect(w.w.Snapshots.Under("d"))
 }
 
-// The victim is first instructed to take a snapshot. Only after it has reported the snapshot may it discard
-// its data, toward all nodes that have the survivor's data.
+// The split-brain victim is first instructed to take a snapshot. Only after it has reported the snapshot may
+// it discard its data and resync from the nodes that have the survivor's data.
 func TestSnapshotBeforeDiscard(t *testing.T) {
-	w := newSplitCluster(t)
+	w := newSplitBrainCluster(t)
 	if err := w.chooseSurvivor(false); err != nil {
 		t.Fatal(err)
 	}
@@ -128,17 +128,17 @@ func TestSnapshotBeforeDiscard(t *testing.T) {
 
 // Any event that invalidates a discard request cancels it.
 func TestInvalidatedDiscardIsCanceled(t *testing.T) {
-	for name, invalidate := range map[string]func(splitCluster){
-		"in use since the snapshot": func(w splitCluster) { w.reportVictim(true, true) },
-		"the snapshot is deleted": func(w splitCluster) {
+	for name, invalidate := range map[string]func(splitBrainCluster){
+		"in use since the snapshot": func(w splitBrainCluster) { w.reportVictim(true, true) },
+		"the snapshot is deleted": func(w splitBrainCluster) {
 			w.do(func(tx *model.Tx) error { snapshotting.Delete(tx, w.snapshots()[0], "n1"); return nil })
 		},
-		"the victim is deleted": func(w splitCluster) { w.delete("n1") },
-		"the survivors are deleted": func(w splitCluster) {
+		"the victim is deleted": func(w splitBrainCluster) { w.delete("n1") },
+		"the survivors are deleted": func(w splitBrainCluster) {
 			w.delete("n0")
 			w.delete("n2")
 		},
-		"the nodes have reconnected": func(w splitCluster) {
+		"the nodes have reconnected": func(w splitBrainCluster) {
 			w.do(func(tx *model.Tx) error {
 				st, _ := tx.ResourceStatus.Get("d", "n1")
 				next := *st
@@ -150,7 +150,7 @@ func TestInvalidatedDiscardIsCanceled(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newSplitCluster(t)
+			w := newSplitBrainCluster(t)
 			if err := w.chooseSurvivor(false); err != nil {
 				t.Fatal(err)
 			}
@@ -167,7 +167,7 @@ func TestInvalidatedDiscardIsCanceled(t *testing.T) {
 
 // A report that does not mention the requested snapshot does not prove that it exists.
 func TestOldReportDoesNotConfirmSnapshot(t *testing.T) {
-	w := newSplitCluster(t)
+	w := newSplitBrainCluster(t)
 	if err := w.chooseSurvivor(false); err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestOldReportDoesNotConfirmSnapshot(t *testing.T) {
 // A snapshot outlives its replica. Once deleted, it remains as a tombstone until every node has reported its
 // part as deleted.
 func TestSnapshotRemovedAfterDeletionReport(t *testing.T) {
-	w := newSplitCluster(t)
+	w := newSplitBrainCluster(t)
 	if err := w.chooseSurvivor(false); err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +233,7 @@ func TestSnapshotRemovedAfterDeletionReport(t *testing.T) {
 // choice preserves, unless the user opted out of the snapshot.
 func TestDiscardAlwaysHasSnapshot(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := newSplitCluster(t)
+		w := newSplitBrainCluster(t)
 		withoutSnapshot := false
 		for range rapid.IntRange(1, 14).Draw(rt, "events") {
 			if _, alive := w.w.Resources.Get("d", "n1"); !alive {
@@ -266,7 +266,7 @@ func TestDiscardAlwaysHasSnapshot(t *testing.T) {
 			}
 			list := w.snapshots()
 			preserved := slices.ContainsFunc(list, func(s *model.SnapshotDefinition) bool {
-				n, _ := s.On("n1")
+				n, _ := s.OnNode("n1")
 				return n.Created != nil && n.Created.Equal(w.now) && n.Deleting == nil
 			})
 			if !preserved || !created || inUse {

@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -22,12 +22,12 @@ func wasMissingTiebreaker(w *model.World, d *model.Definition) bool {
 		in.Members[i].Inactive = in.Members[i].Inactive || in.Members[i].Deleting
 	}
 	countJoiningAsActive(w, previous, in.Members)
-	return drbd.Tiebreaker(in).Action == drbd.TiebreakerCreate
+	return drbd.DecideTiebreaker(in).Action == drbd.TiebreakerCreate
 }
 
-// Retry makes the rules revisit all replicated definitions, to place tiebreakers for which no node was found
-// earlier and to catch anything that no report has triggered. A periodic task calls it.
-func Retry(tx *model.Tx) {
+// RevisitAll makes the rules revisit all replicated definitions, to place tiebreakers for which no node was
+// found earlier and to catch anything that no report has triggered. A periodic task calls it.
+func RevisitAll(tx *model.Tx) {
 	for d := range tx.Definitions.All {
 		if d.Deleting == nil && replica.IsReplicated(d) {
 			tx.Revisit(d.Name)
@@ -35,30 +35,32 @@ func Retry(tx *model.Tx) {
 	}
 }
 
-// maxDecisions limits the number of consecutive decisions for one definition. The longest sequence promotes
-// one tiebreaker, removes a second and keeps a third.
+// maxDecisions limits the number of consecutive tiebreaker decisions for one definition. The longest real
+// sequence has three: one tiebreaker becomes an ordinary diskless replica, a second is removed and a third is
+// kept.
 const maxDecisions = 8
 
 // reconcileTiebreaker creates, moves and removes tiebreakers as quorum requires. It applies all decisions at
 // once, so that the quorum rule never sees an intermediate state.
 func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
-	// If no node was found earlier, do not search again on every report. Retry searches periodically.
-	search := tx.ChangedByRequest(d.Name) || tx.Touched().All
+	// If no node was found earlier, do not search again on every report. RevisitAll triggers a periodic
+	// searchAgain.
+	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
 	for range maxDecisions {
 		in := replica.QuorumInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)
 		hasJoining := countJoiningAsActive(tx.World, d, in.Members)
-		decision := drbd.Tiebreaker(in)
+		decision := drbd.DecideTiebreaker(in)
 		if hasJoining && decision.Action != drbd.TiebreakerCreate {
-			return // needed until the new disk participates
+			return // keep the tiebreaker until the new disk has joined
 		}
-		if decision.Action == drbd.TiebreakerDelete && isExchangingDisks(tx, d) {
-			return // needed until the new disk exists, and again once the replaced disk is gone
+		if decision.Action == drbd.TiebreakerDelete && isAddingOrMigratingDisk(tx, d) {
+			return // keep the tiebreaker: it is needed again once the replaced disk is gone
 		}
 		if decision.Action == drbd.TiebreakerKeep {
 			return
 		}
-		if decision.Action == drbd.TiebreakerCreate && !search && wasMissingTiebreaker(tx.Base(), d) {
+		if decision.Action == drbd.TiebreakerCreate && !searchAgain && wasMissingTiebreaker(tx.Base(), d) {
 			return
 		}
 		if !applyDecision(tx, d, decision) {
@@ -79,8 +81,8 @@ func countJoiningAsActive(w *model.World, d *model.Definition, members []drbd.Me
 	return found
 }
 
-// isExchangingDisks reports whether a replica is getting a disk or is the target of a migration.
-func isExchangingDisks(tx *model.Tx, d *model.Definition) bool {
+// isAddingOrMigratingDisk reports whether a replica is getting a disk or is the target of a migration.
+func isAddingOrMigratingDisk(tx *model.Tx, d *model.Definition) bool {
 	return slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
 		return r.Deleting == nil && (replica.IsAddingDisk(r) || r.Props[replica.KeyMigrateFrom] != "")
 	})
@@ -112,7 +114,7 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 	}
 	next := *r
 	switch decision.Action {
-	case drbd.TiebreakerPromote:
+	case drbd.TiebreakerToDiskless:
 		next.Diskless = model.DRBDDiskless
 		tx.PutResource(&next)
 		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason,
@@ -124,7 +126,7 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 		}
 		addNote(tx, v1.InfoTieBreakerDeleting, d.Name, decision.Node, decision.Reason,
 			"The tiebreaker of resource '"+d.Name+"' on node '"+decision.Node+"' is being deleted.")
-	case drbd.TiebreakerTakeOver:
+	case drbd.TiebreakerReuseReplica:
 		return convertToTiebreaker(tx, d, r, decision)
 	default:
 		return false
@@ -137,7 +139,7 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 func convertToTiebreaker(tx *model.Tx, d *model.Definition, r *model.Resource, decision drbd.TiebreakerDecision) bool {
 	next := *r
 	next.Deleting = nil
-	if !decision.ToDiskless && r.Toggle == model.ToggleNone {
+	if !decision.RemoveDisk && r.Toggle == model.ToggleNone {
 		next.Diskless = model.Tiebreaker
 		tx.PutResource(&next)
 	} else if _, err := replica.StartRemoveDisk(tx, &next, model.Tiebreaker); err != nil {
@@ -162,12 +164,12 @@ func needsTiebreakerAfterMigration(tx *model.Tx, d *model.Definition) bool {
 		return leaving[model.Key(m.Node)]
 	})
 	countJoiningAsActive(tx.World, d, in.Members)
-	return drbd.Tiebreaker(in).Action == drbd.TiebreakerCreate
+	return drbd.DecideTiebreaker(in).Action == drbd.TiebreakerCreate
 }
 
 func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	stack := replica.Stack(tx.World, d, nil)
-	c, ok := placement.Tiebreaker(tx.World, d, stack)
+	c, ok := placement.PlaceTiebreaker(tx.World, d, stack)
 	if !ok {
 		if !needsTiebreakerAfterMigration(tx, d) {
 			return false
@@ -175,7 +177,7 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 		tx.Note(v1.ApiCallRc{
 			RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
 			Message: "No tiebreaker was created for resource '" + d.Name + "'.",
-			Cause:   "there is no other node that is online, supports DRBD and is an autoplace target",
+			Cause:   "no other node is online, supports DRBD and allows automatic placement (property AutoplaceTarget)",
 			Details: reason,
 			Correction: "Add a node with a satellite and DRBD; it is then used automatically. Without a third vote, " +
 				"the loss of one node costs quorum or risks a split brain.",

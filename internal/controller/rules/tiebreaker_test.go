@@ -34,7 +34,7 @@ func TestTiebreakerForRemainingReplicas(t *testing.T) {
 		}
 	}
 	expectTiebreaker("when the deletion is requested")
-	kept := func(kept bool) {
+	reportDiskKept := func(kept bool) {
 		instruction := desired.Resource(c.w, c.replica("n2"))
 		c.do(func(tx *model.Tx) error {
 			tx.SetResourceStatus(&model.ResourceStatus{
@@ -47,9 +47,9 @@ func TestTiebreakerForRemainingReplicas(t *testing.T) {
 			return nil
 		})
 	}
-	kept(true)
+	reportDiskKept(true)
 	expectTiebreaker("while the disk is retained")
-	kept(false)
+	reportDiskKept(false)
 	c.report("n2", "")
 	expectTiebreaker("afterwards")
 }
@@ -58,7 +58,7 @@ func TestTiebreakerForRemainingReplicas(t *testing.T) {
 // upgrade to a DRBD version with usable quorum.
 func TestTiebreakerCreatedOnReport(t *testing.T) {
 	c := newCluster(t, 3, 2)
-	version := func(drbd string) {
+	reportDRBDVersion := func(drbd string) {
 		c.do(func(tx *model.Tx) error {
 			st, _ := tx.NodeStatus.Get("n1")
 			next, host := *st, *st.Host
@@ -68,10 +68,10 @@ func TestTiebreakerCreatedOnReport(t *testing.T) {
 			return nil
 		})
 	}
-	version("9.0.10")
+	reportDRBDVersion("9.0.10")
 	c.addDisks("n0", "n1")
 	c.settle()
 	c.expect("n0=disk, n1=disk")
-	version("9.2.19")
+	reportDRBDVersion("9.2.19")
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -135,7 +135,7 @@ func TestCanceledToggleIgnoresOldReports(t *testing.T) {
 // Another node can lose its disk in the meantime, and without quorum the stale data could then be used.
 func TestFormerDiskKeepsQuorum(t *testing.T) {
 	c := threeDisks(t)
-	majority := func() {
+	expectMajorityQuorum := func() {
 		t.Helper()
 		if got := c.prop(replica.KeyQuorum); got != "majority" {
 			t.Errorf("quorum is %q", got)
@@ -148,17 +148,17 @@ func TestFormerDiskKeepsQuorum(t *testing.T) {
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=diskless DISK_REMOVING")
 	c.report("n2", "Dropped")
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=diskless")
-	majority()
+	expectMajorityQuorum()
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=diskless")
-	majority()
-	if c.replica("n1").FormerDisk {
-		t.Error("n1 has its disk, but FormerDisk is still set")
+	expectMajorityQuorum()
+	if c.replica("n1").MayHaveFormerDisk {
+		t.Error("n1 has its disk, but MayHaveFormerDisk is still set")
 	}
 }
 
-// The peers wait for the first disk, and its removal waits for one of the peers, so the disk must be created
-// before it is removed.
+// The peers wait to sync from the first disk, and the removal of that disk waits until a peer is UpToDate.
+// The disk must therefore be created before it is removed.
 func TestToggleOfUncreatedDisk(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.add("n0", model.Diskful)
@@ -202,7 +202,7 @@ func TestToggleStaysInItsPool(t *testing.T) {
 }
 
 // A new replica that first joins as diskless may already have its storage, so it cannot move to another pool.
-func TestWithheldDiskStaysInItsPool(t *testing.T) {
+func TestHiddenDiskStaysInItsPool(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error {
 		c.addNode(tx, "n2")
@@ -327,9 +327,9 @@ func TestMigrateWithoutVolumes(t *testing.T) {
 	c.expect("n1=disk, n2=disk")
 }
 
-// A failed disk is skipped until the user deletes the property, and an earlier report does not set it again.
-// If the user deletes the property before the node has detached the disk, it is set again, because the node
-// is waiting for it.
+// A failed disk keeps the SkipDisk property until the user deletes it, and an earlier report does not set it
+// again. If the user deletes the property before the node has detached the disk, it is set again, because the
+// node detaches the disk only when the property is set.
 func TestSkipDisk(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
@@ -337,7 +337,7 @@ func TestSkipDisk(t *testing.T) {
 	c.settle()
 	c.report("n1", "Failed")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
-		t.Fatal("a failed disk is not skipped")
+		t.Fatal("SkipDisk is not set for a failed disk")
 	}
 	markRepaired := func() {
 		c.do(func(tx *model.Tx) error {
@@ -377,8 +377,8 @@ func TestSkipDiskDeletedWhileOffline(t *testing.T) {
 	}
 }
 
-// A disk that fails while its removal is pending is also skipped until the user has repaired it, because its
-// data may not exist anywhere else.
+// SkipDisk is also set for a disk that fails while its removal is pending, because its data may not exist
+// anywhere else.
 func TestSkipDiskPendingRemoval(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
@@ -391,14 +391,14 @@ func TestSkipDiskPendingRemoval(t *testing.T) {
 	}
 	c.report("n1", "Failed")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
-		t.Error("a failed disk is not skipped")
+		t.Error("SkipDisk is not set for a failed disk")
 	}
 }
 
 // The storage that an inactive replica reports is not a disk that DRBD has attached.
 func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
 	c := newCluster(t, 3, 2)
-	inactive := func(node string, value bool) {
+	setInactive := func(node string, value bool) {
 		c.do(func(tx *model.Tx) error {
 			next := *c.replica(node)
 			next.Inactive = value
@@ -412,12 +412,12 @@ func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
 	c.must(c.addDisk("n1", ""))
 	c.report("n0", "UpToDate")
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
-	inactive("n1", true)
+	setInactive("n1", true)
 	c.report("n1", "Created")
 	if got := c.replica("n1").Toggle; got != model.ToggleAdding {
 		t.Errorf("the disk counts as added although DRBD does not use it: %q", got)
 	}
-	inactive("n1", false)
+	setInactive("n1", false)
 	c.report("n1", "Inconsistent")
 	if got := c.replica("n1"); got.Toggle != model.ToggleNone || got.Diskless != model.Diskful {
 		t.Errorf("after reactivation, the replica is %q %q", got.Toggle, got.Diskless)
@@ -436,7 +436,7 @@ func TestRetainedDiskDoesNotBlockNewDisk(t *testing.T) {
 	c.must(c.removeDisk("n0"))
 	c.setOnline("n1", false)
 	c.must(c.addDisk("n2", ""))
-	waiting := func(kept bool) {
+	reportDiskKept := func(kept bool) {
 		c.do(func(tx *model.Tx) error {
 			tx.SetResourceStatus(&model.ResourceStatus{
 				Definition:  "d",
@@ -448,13 +448,14 @@ func TestRetainedDiskDoesNotBlockNewDisk(t *testing.T) {
 			return nil
 		})
 	}
-	waiting(false)
+	reportDiskKept(false)
 	if got := c.replica("n2").Toggle; c.replica("n0").Toggle != model.ToggleRemoving ||
 		got != model.ToggleAddRequested {
 		t.Fatalf("n0 is %q, n2 is %q", c.replica("n0").Toggle, got)
 	}
-	if waiting(true); c.replica("n2").Toggle != model.ToggleAdding {
-		t.Errorf("the new disk waits for the disk that is waiting for it: %q", c.replica("n2").Toggle)
+	if reportDiskKept(true); c.replica("n2").Toggle != model.ToggleAdding {
+		t.Errorf("deadlock: the new disk on n2 waits for n0, which retains its disk until n2 has the data; n2 is %q",
+			c.replica("n2").Toggle)
 	}
 }
 
@@ -477,7 +478,7 @@ func TestRemovalWaitsForDisconnectedPeer(t *testing.T) {
 	}
 }
 
-// A disk that fails before it counts as added is also skipped until the user has repaired it.
+// SkipDisk is also set for a disk that fails before it counts as added.
 func TestSkipDiskThatIsBeingAdded(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
@@ -488,7 +489,7 @@ func TestSkipDiskThatIsBeingAdded(t *testing.T) {
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
 	c.report("n1", "Failed")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
-		t.Error("a failed disk is not skipped")
+		t.Error("SkipDisk is not set for a failed disk")
 	}
 }
 

@@ -41,20 +41,20 @@ func verifyAlg(w *model.World, d *model.Definition) (string, bool) {
 			continue
 		}
 		st, ok := w.NodeStatus.Get(r.Node)
-		if !ok || st.Host == nil || st.Host.Crypto == nil {
+		if !ok || st.Host == nil || st.Host.HashAlgorithms == nil {
 			return "", false
 		}
-		kernels = append(kernels, st.Host.Crypto)
+		kernels = append(kernels, st.Host.HashAlgorithms)
 	}
 	if len(kernels) == 0 {
 		return "", false
 	}
 	for alg := range strings.SplitSeq(w.Props()[keyVerifyAllowed]+";"+w.Props()[keyVerifyUser], ";") {
 		alg = strings.TrimSpace(alg)
-		everywhere := alg != "" && !slices.ContainsFunc(kernels, func(k []string) bool {
+		supportedByAll := alg != "" && !slices.ContainsFunc(kernels, func(k []string) bool {
 			return !slices.Contains(k, alg)
 		})
-		if everywhere {
+		if supportedByAll {
 			return alg, true
 		}
 	}

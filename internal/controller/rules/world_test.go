@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
@@ -19,21 +19,21 @@ import (
 // cluster is a World with DRBD nodes and one replicated definition. Tests apply changes to it and simulate
 // the satellites' reports.
 type cluster struct {
-	t     testing.TB
-	w     *model.World
-	n     int
-	now   time.Time
-	notes []v1.ApiCallRc
+	t         testing.TB
+	w         *model.World
+	uuidCount int
+	now       time.Time
+	notes     []v1.ApiCallRc
 }
 
 func stack() []v1.LayerType { return []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage} }
 
-func newCluster(t testing.TB, nodes, want int) *cluster {
+func newCluster(t testing.TB, nodes, placeCount int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, w: model.NewWorld(), now: time.Unix(1_000_000, 0)}
 	c.do(func(tx *model.Tx) error {
 		tx.SetController(&model.Controller{Props: map[string]string{"DrbdOptions/AutoEvictAllowEviction": "True"}})
-		count := v1.FlexInt(want)
+		count := v1.FlexInt(placeCount)
 		tx.PutGroup(&model.Group{Name: "g", Filter: v1.AutoSelectFilter{PlaceCount: &count}})
 		tx.PutDefinition(&model.Definition{
 			Name:    "d",
@@ -51,7 +51,7 @@ func newCluster(t testing.TB, nodes, want int) *cluster {
 }
 
 func (c *cluster) addNode(tx *model.Tx, name string) {
-	tx.PutNode(&model.Node{Name: name, UUID: name, Type: model.NodeSatellite, Active: "default",
+	tx.PutNode(&model.Node{Name: name, UUID: name, Type: model.NodeSatellite, ActiveInterface: "default",
 		Interfaces: []model.NetInterface{{Name: "default", Address: "10.0.0.1"}}})
 	tx.PutPool(&model.Pool{Node: name, Name: "pool", Kind: v1.ProviderKindLvmThin})
 	tx.PutPool(&model.Pool{Node: name, Name: model.DefaultDisklessPool, Kind: v1.ProviderKindDiskless})
@@ -112,8 +112,11 @@ func (c *cluster) checkIdempotent() {
 }
 
 func (c *cluster) begin() *model.Tx {
-	return c.w.Begin(model.Env{Now: c.now, NewUUID: func() string { c.n++; return fmt.Sprintf("uuid-%d", c.n) },
-		Secret: func() string { return "secret" }})
+	return c.w.Begin(model.Env{
+		Now:     c.now,
+		NewUUID: func() string { c.uuidCount++; return fmt.Sprintf("uuid-%d", c.uuidCount) },
+		Secret:  func() string { return "secret" },
+	})
 }
 
 func (c *cluster) add(node string, kind model.DisklessKind) {
@@ -223,7 +226,7 @@ func (c *cluster) report(node, disk string) {
 		}
 		if instruction.Diskless {
 			vs.DiskState = "Diskless"
-			vs.Dropped = v.Drop
+			vs.StorageDestroyed = v.Drop
 		}
 		st.Volumes = append(st.Volumes, vs)
 	}

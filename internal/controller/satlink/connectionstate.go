@@ -38,8 +38,8 @@ func standAloneSince(old *model.ResourceStatus, now *wire.DRBDReport, at time.Ti
 	return out
 }
 
-// linkDown returns the fields LinkDownSince and LinkDownOverdue of a new status.
-func linkDown(old *model.ResourceStatus, now *wire.DRBDReport, at time.Time) (since time.Time, overdue bool) {
+// linkDownState returns the fields LinkDownSince and LinkDownOverdue of a new status.
+func linkDownState(old *model.ResourceStatus, now *wire.DRBDReport, at time.Time) (since time.Time, overdue bool) {
 	if now == nil || !slices.ContainsFunc(now.Links, func(l wire.DRBDLink) bool { return l.State != drbd.Connected }) {
 		return time.Time{}, false
 	}

@@ -25,7 +25,8 @@ const plaintextWarning = "The connection to the satellite is not encrypted: anyo
 	"the node's disks. Upgrade the satellite, or remove netcom.plain from its configuration."
 
 // Dialer connects to satellites over the network. It verifies that each satellite has the key that is pinned
-// for its node, and claims satellites that do not belong to a cluster yet.
+// for its node. It claims satellites that do not belong to a cluster yet, by issuing them a certificate of
+// this cluster.
 type Dialer struct {
 	Engine *engine.Engine
 	// UserTLS is an outer TLS layer with the user's certificates, for interfaces of type SSL.
@@ -38,8 +39,8 @@ type Dialer struct {
 	Log       *slog.Logger
 
 	mu sync.Mutex
-	// cert is this controller's client certificate. It was issued at issuedAt for epoch by authority, which
-	// was decoded from stored.
+	// cert is this controller's client certificate, issued at issuedAt for epoch. authority is the CA that
+	// issued it, and stored is the database record from which authority was decoded.
 	cert      *tls.Certificate
 	issuedAt  time.Time
 	epoch     uint64
@@ -49,7 +50,7 @@ type Dialer struct {
 
 // Dial returns a peer for a node. The connection is established with the first request.
 func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
-	if n.Type.Special() && d.Special != nil {
+	if n.Type.IsSpecial() && d.Special != nil {
 		return d.Special(n.Name)
 	}
 	i, ok := n.SatelliteAddress()
@@ -67,7 +68,7 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 		defer cancel()
 		return d.connect(ctx, n, i, address, p)
 	})
-	p.outer = i.Encryption == "SSL"
+	p.hasUserTLS = i.Encryption == "SSL"
 	return p, nil
 }
 
@@ -141,21 +142,21 @@ func (d *Dialer) dialTLS(ctx context.Context, i model.NetInterface, address stri
 func (d *Dialer) dialPlain(
 	ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer,
 ) (net.Conn, error) {
-	now, err := d.currentNode(n)
+	current, err := d.currentNode(n)
 	if err != nil {
 		return nil, err
 	}
 	switch {
-	case now.Identity != "":
-		return nil, refuse(model.ConnAuthError,
-			wrongSatellite("the satellite at %s offers no TLS, but node %s has used TLS before", address, n.Name).
+	case current.Identity != "":
+		return nil, rejectionError(model.ConnAuthError,
+			wrongSatelliteError("the satellite at %s offers no TLS, but node %s has used TLS before", address, n.Name).
 				Fix("If TLS was disabled on purpose (netcom.plain), run 'node adopt --force %s'.", n.Name))
 	case d.JoinToken:
-		return nil, refuse(model.ConnAuthError,
-			wrongSatellite("the satellite at %s offers no TLS, but this cluster requires join tokens", address).
+		return nil, rejectionError(model.ConnAuthError,
+			wrongSatelliteError("the satellite at %s offers no TLS, but this cluster requires join tokens", address).
 				Fix("Upgrade the satellite, or remove netcom.plain from its configuration."))
 	}
-	if !p.plain.Swap(true) && !p.outer {
+	if !p.plain.Swap(true) && !p.hasUserTLS {
 		d.Log.Warn("satellite does not use TLS; anyone who can reach its port controls its disks", "node", n.Name,
 			"op", address)
 	}

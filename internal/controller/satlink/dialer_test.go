@@ -62,7 +62,7 @@ func (m *fakeSatellite) start(t *testing.T, plain bool) *fakeSatellite {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, handler = tls.NewListener(l, own.TLS()), ctrllink.AuthenticatedHandler(own, m)
+		l, handler = tls.NewListener(l, own.TLSConfig()), ctrllink.AuthenticatedHandler(own, m)
 	}
 	srv := &http.Server{Handler: handler, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 	done := make(chan struct{})
@@ -117,7 +117,7 @@ func (b fixture) do(f func(tx *model.Tx)) {
 func (b fixture) setAddress(name string, m *fakeSatellite) {
 	b.t.Helper()
 	b.do(func(tx *model.Tx) {
-		next := model.Node{Name: name, UUID: name, Type: model.NodeSatellite, Active: "default"}
+		next := model.Node{Name: name, UUID: name, Type: model.NodeSatellite, ActiveInterface: "default"}
 		if old, ok := tx.Nodes.Get(name); ok {
 			next = *old
 		}
@@ -146,7 +146,7 @@ func (b fixture) hello(name string) (wire.Welcome, error) {
 }
 
 func isRejection(err error, state model.ConnState, want string) bool {
-	var r *link.Refused
+	var r *link.RefusedError
 	return errors.As(err, &r) && r.State == string(state) && strings.Contains(r.Error(), want)
 }
 
@@ -172,12 +172,12 @@ func TestImpostorReceivesNothing(t *testing.T) {
 	if _, err := other.hello("x"); err != nil {
 		t.Fatal(err)
 	}
-	heard := impostor.hellos.Load()
+	hellosBefore := impostor.hellos.Load()
 	b.setAddress("fresh", impostor)
 	if _, err := b.hello("fresh"); !isRejection(err, model.ConnOtherController, "another cluster") {
 		t.Errorf("with a satellite of another cluster, got %v", err)
 	}
-	if impostor.hellos.Load() != heard {
+	if impostor.hellos.Load() != hellosBefore {
 		t.Error("the impostor received a request")
 	}
 	b.setAddress("bravo", bravo.start(t, false))

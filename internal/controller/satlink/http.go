@@ -12,7 +12,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
@@ -23,10 +23,10 @@ const requestTimeout = 20 * time.Second
 type httpPeer struct {
 	base   string
 	client *http.Client
-	// plain is set once the satellite has turned out not to use the cluster's TLS. outer reports whether the
-	// user's TLS layer is in use.
-	plain atomic.Bool
-	outer bool
+	// plain is set once the satellite has turned out not to use the cluster's TLS. hasUserTLS reports whether
+	// the user's TLS layer is in use.
+	plain      atomic.Bool
+	hasUserTLS bool
 }
 
 func newPeer(address string, connect func(context.Context) (net.Conn, error)) *httpPeer {
@@ -70,7 +70,7 @@ func (p *httpPeer) send(ctx context.Context, path string, in any) (*http.Respons
 
 // decodeError returns the error for a response whose status is not 200.
 func decodeError(resp *http.Response, from string) error {
-	r := &link.Refused{}
+	r := &link.RefusedError{}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	if err != nil || json.Unmarshal(data, &r.ErrorResponse) != nil || r.Problem.Message == "" {
 		return fmt.Errorf("%s does not respond like a satellite: HTTP status %d", from, resp.StatusCode)
@@ -78,11 +78,11 @@ func decodeError(resp *http.Response, from string) error {
 	return r
 }
 
-func roundTrip[Out any](ctx context.Context, p *httpPeer, path string, in any, limit time.Duration) (Out, error) {
+func roundTrip[Out any](ctx context.Context, p *httpPeer, path string, in any, timeout time.Duration) (Out, error) {
 	var out Out
-	if limit > 0 {
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	resp, err := p.send(ctx, path, in)
@@ -98,7 +98,7 @@ func roundTrip[Out any](ctx context.Context, p *httpPeer, path string, in any, l
 
 func (p *httpPeer) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
 	w, err := roundTrip[wire.Welcome](ctx, p, wire.PathHello, h, requestTimeout)
-	if err == nil && p.plain.Load() && !p.outer {
+	if err == nil && p.plain.Load() && !p.hasUserTLS {
 		w.Plain, w.Warnings = true, append(w.Warnings, plaintextWarning)
 	}
 	return w, err
@@ -110,8 +110,8 @@ func (p *httpPeer) Leave(ctx context.Context, req wire.LeaveRequest) error {
 	return err
 }
 
-func (p *httpPeer) Apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
-	return roundTrip[wire.Applied](ctx, p, wire.PathApply, set, requestTimeout)
+func (p *httpPeer) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
+	return roundTrip[wire.SetResponse](ctx, p, wire.PathApply, set, requestTimeout)
 }
 
 func (p *httpPeer) Ping(ctx context.Context, f wire.Fence) error {
@@ -132,11 +132,11 @@ func (p *httpPeer) Inspect(ctx context.Context, req wire.InspectRequest) (wire.I
 }
 
 func (p *httpPeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
-	limit := requestTimeout
+	timeout := requestTimeout
 	if c.Phase == wire.SnapshotPrepare {
-		limit = 0 // preparing may copy data, so the caller sets the deadline
+		timeout = 0 // preparing may copy data, so the caller sets the deadline
 	}
-	return roundTrip[wire.SnapshotResponse](ctx, p, wire.PathSnapshot, c, limit)
+	return roundTrip[wire.SnapshotResponse](ctx, p, wire.PathSnapshot, c, timeout)
 }
 
 func (p *httpPeer) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesResponse, error) {

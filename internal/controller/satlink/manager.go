@@ -33,8 +33,8 @@ type Config struct {
 	Now    func() time.Time
 	// Observe, if not nil, receives the duration of each request to a satellite.
 	Observe func(call, node string, took time.Duration)
-	// Failed, if not nil, receives the error reports of the satellites.
-	Failed func(node string, e wire.ErrorReport)
+	// OnErrorReport, if not nil, receives the error reports of the satellites.
+	OnErrorReport func(node string, e wire.ErrorReport)
 	// Cluster and Controller identify the sender. Program is its version, for the satellite's log.
 	Cluster    string
 	Controller string
@@ -204,7 +204,7 @@ func (m *Manager) Peer(node string) (link.Peer, bool) {
 	if !ok {
 		return nil, false
 	}
-	return s.online()
+	return s.onlinePeer()
 }
 
 // Fence returns the fencing token that requests on a Peer must carry.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -30,7 +30,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		UnsupportedProviders: w.UnsupportedProviders,
 		UnsupportedLayers:    w.UnsupportedLayers,
 		Warnings:             w.Warnings,
-		Crypto:               w.Crypto,
+		HashAlgorithms:       w.HashAlgorithms,
 		Versions:             w.Versions,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
@@ -102,7 +102,7 @@ func filterLeftovers(tx *model.Tx, node string, host *model.HostInfo) *model.Hos
 	next.Leftovers = slices.DeleteFunc(slices.Clone(host.Leftovers), func(r wire.DRBDRunning) bool {
 		return own[model.Key(r.Name)]
 	})
-	if text := render.Leftovers(next.Leftovers); text != "" {
+	if text := render.LeftoversWarning(next.Leftovers); text != "" {
 		next.Warnings = append(slices.Clone(host.Warnings), text)
 	}
 	return &next
@@ -127,8 +127,8 @@ func invalidateReports(tx *model.Tx, node string) {
 				next.Volumes[i].DiskState = "" // the disk may have been repaired
 			}
 		}
-		next.Progress, next.Activity, next.Problem, next.Since = model.ProgressWorking,
-			"the satellite has restarted and is scanning its devices", nil, tx.Now
+		next.Progress, next.Since = model.ProgressWorking, tx.Now
+		next.Activity, next.Problem = "the satellite has restarted and is scanning its devices", nil
 		tx.SetResourceStatus(&next)
 	}
 }
@@ -147,8 +147,8 @@ func setUname(tx *model.Tx, n *model.Node, uname string) {
 // applyReport stores a satellite's report as status.
 func (s *session) applyReport(ctx context.Context, rep wire.Report) {
 	for _, e := range rep.Errors {
-		if s.m.cfg.Failed != nil {
-			s.m.cfg.Failed(s.node.Name, e)
+		if s.m.cfg.OnErrorReport != nil {
+			s.m.cfg.OnErrorReport(s.node.Name, e)
 		}
 	}
 	if len(rep.Pools)+len(rep.Resources) == 0 {
@@ -214,9 +214,9 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		GranularityKiB: p.GranularityKiB,
 		MinIOSizeBytes: p.MinIOSizeBytes,
 		FullCopyReason: p.FullCopyReason,
-		Leftovers:      p.Leftovers,
+		Leftovers:      p.LeftoverResources,
 		Problem:        p.Problem,
-		Degraded:       p.Degraded,
+		DegradedReason: p.Degraded,
 	}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
@@ -248,16 +248,16 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 	}
 	for _, v := range r.Volumes {
 		vs := model.VolumeStatus{
-			Number:       v.Number,
-			DevicePath:   v.DevicePath,
-			AllocatedKiB: v.AllocatedKiB,
-			UsableKiB:    v.UsableKiB,
-			DiskState:    v.DiskState,
-			Deleted:      v.Deleted,
-			Dropped:      v.Dropped,
-			FileSystem:   v.FileSystem,
-			Identity:     v.Identity,
-			DRBD:         v.DRBD,
+			Number:           v.Number,
+			DevicePath:       v.DevicePath,
+			AllocatedKiB:     v.AllocatedKiB,
+			UsableKiB:        v.UsableKiB,
+			DiskState:        v.DiskState,
+			Deleted:          v.Deleted,
+			StorageDestroyed: v.Dropped,
+			FileSystem:       v.FileSystem,
+			Identity:         v.Identity,
+			DRBD:             v.DRBD,
 		}
 		for _, l := range v.Layers {
 			vs.Layers = append(vs.Layers, model.LayerStatus(l))
@@ -269,7 +269,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 	}
 	old, known := tx.ResourceStatus.Get(r.Name, node)
 	next.StandAloneSince = standAloneSince(old, r.DRBD, tx.Now)
-	next.LinkDownSince, next.LinkDownOverdue = linkDown(old, r.DRBD, tx.Now)
+	next.LinkDownSince, next.LinkDownOverdue = linkDownState(old, r.DRBD, tx.Now)
 	if known {
 		if old.Progress == next.Progress {
 			next.Since = old.Since

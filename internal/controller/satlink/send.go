@@ -19,7 +19,7 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	w := s.m.cfg.Engine.World()
 	s.sent, s.sentPools = map[string]sentInstruction{}, map[string]wire.Pool{}
 	set := desired.Node(w, s.node.Name, fence)
-	set.Base, set.Number = s.number, s.number+1
+	set.Base, set.Number = s.setNumber, s.setNumber+1
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d
 	}
@@ -32,7 +32,7 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	if err != nil {
 		return err
 	}
-	s.number = done.Number
+	s.setNumber = done.Number
 	return nil
 }
 
@@ -40,8 +40,8 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 func (s *session) takeDirty() (resources map[string]bool, pools, all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	resources, pools, all = s.resources, s.pools, s.all
-	s.resources, s.pools, s.all = map[string]bool{}, false, false
+	resources, pools, all = s.dirtyResources, s.poolsDirty, s.allDirty
+	s.dirtyResources, s.poolsDirty, s.allDirty = map[string]bool{}, false, false
 	return resources, pools, all
 }
 
@@ -54,34 +54,35 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	w := s.m.cfg.Engine.World()
 	if all {
 		for key := range s.sent {
-			mark(marked, key)
+			markDirty(marked, key)
 		}
 		for r := range w.ResourcesOn(s.node.Name) {
-			mark(marked, model.Key(r.Definition))
+			markDirty(marked, model.Key(r.Definition))
 		}
 		for _, d := range desired.SnapshotsOn(w, s.node.Name) {
-			mark(marked, model.Key(d.Name))
+			markDirty(marked, model.Key(d.Name))
 		}
 	}
-	set := wire.Set{Fence: fence, Base: s.number, Number: s.number + 1}
+	set := wire.Set{Fence: fence, Base: s.setNumber, Number: s.setNumber + 1}
 	if pools {
-		s.poolChanges(w, &set)
+		s.addPoolChanges(w, &set)
 	}
 	sent := map[string]sentInstruction{}
 	for key, resend := range marked {
-		s.resourceChange(w, key, resend, &set, sent)
+		s.addResourceChange(w, key, resend, &set, sent)
 	}
 	if len(set.Pools)+len(set.Resources)+len(set.ForgetPools)+len(set.ForgetResources) == 0 {
 		return nil
 	}
-	// If the satellite has a different set by now, Apply fails and the session restarts with a full set.
+	// If the satellite's instructions are not those numbered set.Base, Apply fails and the session restarts
+	// with a full set.
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
 	s.m.recordDuration("Apply", s.node.Name, began)
 	if err != nil {
 		return err
 	}
-	s.number = done.Number
+	s.setNumber = done.Number
 	for k, t := range sent {
 		if t.fingerprint == "" {
 			delete(s.sent, k)
@@ -92,7 +93,7 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	return nil
 }
 
-func (s *session) resourceChange(
+func (s *session) addResourceChange(
 	w *model.World, key string, resend bool, set *wire.Set, sent map[string]sentInstruction,
 ) {
 	d, ok := desired.Instruction(w, key, s.node.Name)
@@ -115,7 +116,7 @@ func (s *session) resourceChange(
 	sent[key] = sentInstruction{d.Name, d.Fingerprint}
 }
 
-func (s *session) poolChanges(w *model.World, set *wire.Set) {
+func (s *session) addPoolChanges(w *model.World, set *wire.Set) {
 	now := map[string]wire.Pool{}
 	for p := range w.Pools.Under(s.node.Name) {
 		d := desired.Pool(w, p)

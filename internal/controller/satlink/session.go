@@ -24,32 +24,32 @@ type session struct {
 
 	mu   sync.Mutex
 	peer link.Peer
-	// resources holds the resources that may have changed. True forces a resend even without a change.
-	resources map[string]bool
-	pools     bool
-	all       bool
-	dirty     chan struct{}
+	// dirtyResources holds the resources that may have changed. True forces a resend even without a change.
+	dirtyResources map[string]bool
+	poolsDirty     bool
+	allDirty       bool
+	dirty          chan struct{}
 
 	// The remaining fields are used only by the session's goroutine.
 	sent      map[string]sentInstruction
 	sentPools map[string]wire.Pool
-	number    uint64
+	setNumber uint64
 	attempts  int
 }
 
 func newSession(m *Manager, n *model.Node) *session {
-	return &session{m: m, node: n, resources: map[string]bool{}, dirty: make(chan struct{}, 1), stop: func() {}}
+	return &session{m: m, node: n, dirtyResources: map[string]bool{}, dirty: make(chan struct{}, 1), stop: func() {}}
 }
 
 func (s *session) markResource(name string) {
 	s.mu.Lock()
-	mark(s.resources, model.Key(name))
+	markDirty(s.dirtyResources, model.Key(name))
 	s.mu.Unlock()
 	s.wake()
 }
 
-// mark adds a resource to the set without clearing a pending resend.
-func mark(resources map[string]bool, key string) {
+// markDirty adds a resource to the set without clearing a pending resend.
+func markDirty(resources map[string]bool, key string) {
 	if _, marked := resources[key]; !marked {
 		resources[key] = false
 	}
@@ -58,21 +58,21 @@ func mark(resources map[string]bool, key string) {
 // resendResource sends a resource's instruction again, even if it has not changed.
 func (s *session) resendResource(name string) {
 	s.mu.Lock()
-	s.resources[model.Key(name)] = true
+	s.dirtyResources[model.Key(name)] = true
 	s.mu.Unlock()
 	s.wake()
 }
 
 func (s *session) markPools() {
 	s.mu.Lock()
-	s.pools = true
+	s.poolsDirty = true
 	s.mu.Unlock()
 	s.wake()
 }
 
 func (s *session) markAll() {
 	s.mu.Lock()
-	s.pools, s.all = true, true
+	s.poolsDirty, s.allDirty = true, true
 	s.mu.Unlock()
 	s.wake()
 }
@@ -86,7 +86,8 @@ func (s *session) wake() {
 
 // needsReconnect reports whether the node was recreated or readopted, or its address has changed.
 func (s *session) needsReconnect(n *model.Node) bool {
-	readopted := n.Adopted != nil && (s.node.Adopted == nil || !n.Adopted.Equal(*s.node.Adopted))
+	readopted := n.HostReplacedAt != nil &&
+		(s.node.HostReplacedAt == nil || !n.HostReplacedAt.Equal(*s.node.HostReplacedAt))
 	if n.UUID != s.node.UUID || readopted {
 		return true
 	}
@@ -95,7 +96,7 @@ func (s *session) needsReconnect(n *model.Node) bool {
 	return a != b
 }
 
-func (s *session) online() (link.Peer, bool) {
+func (s *session) onlinePeer() (link.Peer, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.peer, s.peer != nil
@@ -129,7 +130,7 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 		s.setState(ctx, stateOf(s.addLeaseError(err)), nil)
-		if r, ok := errors.AsType[*link.Refused](err); ok && r.Superseded {
+		if r, ok := errors.AsType[*link.RefusedError](err); ok && r.Superseded {
 			s.m.enterSafeMode(ctx, s.node.Name)
 		}
 		s.attempts++
@@ -140,8 +141,8 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-// addLeaseError adds an expired lease to the causes of err: to a controller that was stalled, every satellite
-// appears unresponsive.
+// addLeaseError adds an expired lease to the causes of err. If this controller was stalled for long enough to
+// lose its lease, every satellite appears unresponsive although none of them is at fault.
 func (s *session) addLeaseError(err error) error {
 	if lease := s.m.cfg.Engine.CanInstruct(); errors.Is(lease, engine.ErrLeaseExpired) && !errors.Is(err, lease) {
 		return fmt.Errorf("%w, and %w", err, lease)
@@ -156,7 +157,7 @@ type connStatus struct {
 }
 
 func stateOf(err error) connStatus {
-	var r *link.Refused
+	var r *link.RefusedError
 	if errors.As(err, &r) && r.State != "" {
 		return connStatus{model.ConnState(r.State), r.Error(), r.Problem.Correction}
 	}
@@ -187,7 +188,7 @@ func (s *session) runOnce(ctx context.Context) error {
 		state:  model.ConnConnected,
 		reason: "the satellite is receiving its desired state",
 	}, host)
-	s.number = welcome.SetNumber
+	s.setNumber = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)
 	}

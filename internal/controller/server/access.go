@@ -70,15 +70,15 @@ func (c *Controller) recordAccessMode(ctx context.Context) {
 // prepareToken writes the root token file if it does not exist, and returns a function that removes it again.
 // It ignores errors, because ensureRootToken retries and logs them.
 func prepareToken(path string) (drop func()) {
-	if path == "" || writeToken(path, authz.Token(entropy.Bytes(authz.TokenBytes))) != nil {
+	if path == "" || writeToken(path, authz.EncodeToken(entropy.Bytes(authz.TokenBytes))) != nil {
 		return func() {}
 	}
 	return func() { _ = os.Remove(path) }
 }
 
-// ensureRootToken gives root on this host access to the API, through a token in a file that only root can
-// read and that clients look for. The controller keeps serving if this fails, because other users may have
-// tokens.
+// ensureRootToken gives the user root on this host access to the API. It does so through the root token, an
+// administrator token in a file that only root can read and that clients look for. The controller keeps
+// serving if this fails, because other users may have tokens.
 func (c *Controller) ensureRootToken(ctx context.Context) {
 	path := c.cfg.TokenFile
 	if path == "" {
@@ -86,11 +86,11 @@ func (c *Controller) ensureRootToken(ctx context.Context) {
 	}
 	text, err := readToken(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		text = authz.Token(entropy.Bytes(authz.TokenBytes))
+		text = authz.EncodeToken(entropy.Bytes(authz.TokenBytes))
 		err = writeToken(path, text)
 	}
 	if err == nil {
-		err = c.register(ctx, path, text)
+		err = c.registerTokenFile(ctx, path, text)
 	}
 	if err != nil {
 		c.cfg.Log.Error("cannot set up the API token for root on this host", "file", path, "err", err)
@@ -106,7 +106,7 @@ func readToken(path string) (string, error) {
 	}
 	forbidden := os.FileMode(0o077)
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && os.Geteuid() != 0 {
-		forbidden = 0o037 // root passes a secret to an unprivileged container through the group
+		forbidden = 0o037 // Kubernetes makes a secret readable to an unprivileged container through its group
 	}
 	if info.Mode().Perm()&forbidden != 0 {
 		return "", fmt.Errorf("%s is accessible to other users; run 'chmod 600' on it and restart the controller", path)
@@ -147,21 +147,22 @@ func writeToken(path, text string) error {
 	return nil
 }
 
-// register adds the token to the database if it is unknown, which happens if the file or the database is new.
-func (c *Controller) register(ctx context.Context, path, text string) error {
+// registerTokenFile adds the token from the file to the database if it is unknown, which happens if the file
+// or the database is new.
+func (c *Controller) registerTokenFile(ctx context.Context, path, text string) error {
 	host, err := os.Hostname()
 	if err != nil {
 		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
-	if err := c.registerRoot(ctx, host, authz.HashToken(text)); err != nil {
+	if err := c.registerRootToken(ctx, host, authz.HashToken(text)); err != nil {
 		return fmt.Errorf("%w; remove %s and restart the controller to get a new token", err, path)
 	}
 	return nil
 }
 
-// registerRoot adds the root token of a controller's host to the database.
-func (c *Controller) registerRoot(ctx context.Context, host, hash string) error {
-	if t, ok := c.eng.World().TokenOf(hash); ok {
+// registerRootToken adds the root token of a controller's host to the database.
+func (c *Controller) registerRootToken(ctx context.Context, host, hash string) error {
+	if t, ok := c.eng.World().TokenByHash(hash); ok {
 		if !t.Valid(time.Now()) {
 			return errors.New("the token was revoked or disabled")
 		}

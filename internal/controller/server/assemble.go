@@ -48,35 +48,35 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 	if err != nil {
 		return nil, err
 	}
-	reportBad(reports, eng.BadRecords())
-	network := &satlink.Dialer{
+	reportUnreadableRecords(reports, eng.BadRecords())
+	dialer := &satlink.Dialer{
 		Engine:    eng,
-		Special:   cfg.Special,
+		Special:   cfg.StartSpecialNode,
 		UserTLS:   cfg.SatelliteTLS,
-		JoinToken: cfg.JoinToken,
+		JoinToken: cfg.RequireJoinToken,
 		Now:       time.Now,
 		Log:       cfg.Log,
 	}
 	dial := cfg.Dial
 	if dial == nil {
-		dial = network.Dial
+		dial = dialer.Dial
 	}
 	id := clusterID(eng)
 	collector := metrics.New(eng, reports, cfg.Version)
 	links := satlink.New(satlink.Config{
-		Engine:     eng,
-		Dial:       dial,
-		Log:        cfg.Log,
-		Now:        time.Now,
-		Cluster:    id,
-		Controller: holder,
-		Program:    cfg.Version.Version,
-		Observe:    collector.ObserveLink,
-		Failed:     reports.AddRemote,
+		Engine:        eng,
+		Dial:          dial,
+		Log:           cfg.Log,
+		Now:           time.Now,
+		Cluster:       id,
+		Controller:    holder,
+		Program:       cfg.Version.Version,
+		Observe:       collector.ObserveLink,
+		OnErrorReport: reports.AddRemote,
 	})
 	c := &Controller{cfg: cfg, db: db, eng: eng, links: links, changeLog: changeLog, cluster: id}
 	c.addRunners()
-	if err := c.addAPI(reports, collector, network); err != nil {
+	if err := c.addAPI(reports, collector, dialer); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -84,26 +84,26 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 
 // addRunners creates the background workers that drive operations on the satellites.
 func (c *Controller) addRunners() {
-	if c.cfg.Remote == nil {
-		c.cfg.Remote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
+	if c.cfg.OpenRemote == nil {
+		c.cfg.OpenRemote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
 	}
 	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
 	c.targets = gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.files = filerunner.New(filerunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.snapshots = snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.backups = backuprunner.New(backuprunner.Config{
-		Engine:    eng,
-		Peer:      peer,
-		Fence:     fence,
-		Snapshots: c.snapshots,
-		Open:      c.cfg.Remote,
-		Cluster:   clusters{c.cfg.Clusters}.open,
-		Log:       log,
+		Engine:           eng,
+		Peer:             peer,
+		Fence:            fence,
+		Snapshots:        c.snapshots,
+		OpenStore:        c.cfg.OpenRemote,
+		NewClusterClient: clusterDialer{c.cfg.ClusterTransport}.open,
+		Log:              log,
 	})
 }
 
 // addAPI creates the REST API and the web UI, which serves as the handler for both.
-func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Collector, network *satlink.Dialer) error {
+func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Collector, dialer *satlink.Dialer) error {
 	cfg := c.cfg
 	auth, err := authn.New(cfg.Access, c.eng.World, time.Now)
 	if err != nil {
@@ -125,35 +125,35 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		Version:          cfg.Version,
 		Settings:         cfg.Settings,
 		SetLogLevel:      func(l v1.LogLevel) { setLevel(cfg.Level, l) },
-		LogLevel:         levelOf(cfg.Level),
-		CreateJoinToken:  network.NewJoinToken,
+		LogLevel:         logLevelReader(cfg.Level),
+		CreateJoinToken:  dialer.NewJoinToken,
 		Compare:          c.links.Compare,
-		RequireJoinToken: cfg.JoinToken,
-		Wait:             cfg.Wait,
+		RequireJoinToken: cfg.RequireJoinToken,
+		DefaultWait:      cfg.DefaultWait,
 		Snapshots:        c.snapshots,
-		ProbeRemote:      remoteCheck(cfg.Remote),
-		ProbeCluster:     clusters{cfg.Clusters}.discover,
+		ProbeRemote:      remoteCheck(cfg.OpenRemote),
+		ProbeCluster:     clusterDialer{cfg.ClusterTransport}.discover,
 		LoadCatalog:      c.backups.Catalog,
 		Files:            c.files,
-		Export:           exporter(cfg, c.db, c.eng),
+		Export:           newExporter(cfg, c.db, c.eng),
 		BackupDir:        cfg.BackupDir,
 		LogDir:           cfg.LogDir,
-		RecentLog:        recent(cfg.Recent),
+		RecentLog:        recentLogReader(cfg.RecentLog),
 		Targets:          c.targets,
 		TargetRoutes:     gateway.Routes(),
 		Metrics:          collector.Handler(),
 		Observe:          collector.Observe,
 	})
 	site, err := webui.New(webui.Config{
-		GUI:        guiFS(cfg.GUI),
-		State:      c.eng,
-		API:        api,
-		Progress:   c.backups.Progress,
-		Passwords:  cfg.Access.Directory != nil,
-		IsReadOnly: readOnlyCheck(auth),
-		Version:    cfg.Version,
-		Log:        cfg.Log,
-		Now:        time.Now,
+		GUI:           guiFS(cfg.GUIDir),
+		State:         c.eng,
+		API:           api,
+		Progress:      c.backups.Progress,
+		PasswordLogin: cfg.Access.Directory != nil,
+		IsReadOnly:    readOnlyCheck(auth),
+		Version:       cfg.Version,
+		Log:           cfg.Log,
+		Now:           time.Now,
 	})
 	if err != nil {
 		return err
@@ -163,8 +163,8 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 	return nil
 }
 
-// exporter returns the function that exports the database, or nil if exports are disabled.
-func exporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
+// newExporter returns the function that exports the database, or nil if exports are disabled.
+func newExporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
 	if cfg.Export == nil {
 		return nil
 	}
@@ -179,8 +179,8 @@ func guiFS(dir string) fs.FS {
 	return os.DirFS(dir)
 }
 
-// reportBad creates an error report for the records that could not be read from the database.
-func reportBad(reports *errorreport.Store, bad []store.Bad) {
+// reportUnreadableRecords creates an error report for the records that could not be read from the database.
+func reportUnreadableRecords(reports *errorreport.Store, bad []store.BadRecord) {
 	if len(bad) == 0 {
 		return
 	}
@@ -208,14 +208,14 @@ func openEngine(
 	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
 		NewUUID: uuid.NewString, Secret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if changeLog != nil {
-		ecfg.Stored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
+		ecfg.OnStored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
 	}
 	for {
 		eng, err := engine.Open(ctx, ecfg)
-		if !errors.Is(err, store.ErrHeld) {
+		if !errors.Is(err, store.ErrLeaseHeld) {
 			return eng, err
 		}
-		if released, ferr := resignDead(ctx, db); released || ferr != nil {
+		if released, ferr := releaseDeadLease(ctx, db); released || ferr != nil {
 			if ferr != nil {
 				return nil, ferr
 			}
@@ -231,12 +231,12 @@ func openEngine(
 	}
 }
 
-// resignDead releases the lease of a controller that was killed on this host, if the store can detect that.
-func resignDead(ctx context.Context, db store.Store) (bool, error) {
+// releaseDeadLease releases the lease of a controller that was killed on this host, if the store can detect that.
+func releaseDeadLease(ctx context.Context, db store.Store) (bool, error) {
 	if s, ok := db.(interface {
-		ResignDead(context.Context) (bool, error)
+		ReleaseDeadLease(context.Context) (bool, error)
 	}); ok {
-		return s.ResignDead(ctx)
+		return s.ReleaseDeadLease(ctx)
 	}
 	return false, nil
 }

@@ -28,17 +28,17 @@ type autoHTTPS struct {
 // listenAutoHTTPS opens the listener. It returns nil if that is disabled or fails, since the API remains
 // available over HTTP.
 func listenAutoHTTPS(cfg Config) *autoHTTPS {
-	if cfg.OfferHTTPS == "" || cfg.TokenFile == "" {
+	if cfg.SelfSignedHTTPS == "" || cfg.TokenFile == "" {
 		return nil
 	}
 	file := filepath.Join(filepath.Dir(cfg.TokenFile), "https.pem")
 	err := ensureCertificate(file)
 	var o autoHTTPS
 	if err == nil {
-		o.tls, err = certs.Server(certs.Files{Certificate: file, Key: file}, tls.VersionTLS12, cfg.Log)
+		o.tls, err = certs.ServerConfig(certs.Files{Certificate: file, Key: file}, tls.VersionTLS12, cfg.Log)
 	}
 	if err == nil {
-		o.listener, err = cfg.Ports.listen(cfg.OfferHTTPS)
+		o.listener, err = cfg.Ports.listen(cfg.SelfSignedHTTPS)
 	}
 	if err != nil {
 		cfg.Log.Warn("cannot listen for HTTPS; the Python client sends its token only over HTTPS", "err", err)
@@ -63,8 +63,8 @@ func ensureCertificate(file string) error {
 	return atomicfile.Write(file, text)
 }
 
-// serve serves the listener, if there is one.
-func (o *autoHTTPS) serve(ctx context.Context, g *errgroup.Group, cfg Config, h http.Handler, endStreams func()) {
+// serveIfOpen serves the listener, if there is one.
+func (o *autoHTTPS) serveIfOpen(ctx context.Context, g *errgroup.Group, cfg Config, h http.Handler, endStreams func()) {
 	if o != nil {
 		cfg.Ready = nil
 		serve(ctx, g, cfg, o.listener, o.tls, h, endStreams)

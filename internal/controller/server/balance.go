@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// balance periodically adjusts the number of replicas to the place count of their resource group.
-func (c *Controller) balance(ctx context.Context) {
-	for c.pause(ctx, placement.BalanceInterval) {
+// runBalancer periodically adjusts the number of replicas to the place count of their resource group.
+func (c *Controller) runBalancer(ctx context.Context) {
+	for c.sleepInterval(ctx, placement.BalanceInterval) {
 		var done []placement.BalanceAction
 		_, err := c.eng.Do(ctx, "balance", func(tx *model.Tx) error {
 			done = placement.Balance(tx)
@@ -25,9 +25,9 @@ func (c *Controller) balance(ctx context.Context) {
 	}
 }
 
-// pause sleeps for an interval that a property defines. A change of the property takes effect immediately. It
+// sleepInterval sleeps for an interval that a property defines. A change of the property takes effect immediately. It
 // returns false if ctx is canceled.
-func (c *Controller) pause(ctx context.Context, interval func(*model.World) time.Duration) bool {
+func (c *Controller) sleepInterval(ctx context.Context, interval func(*model.World) time.Duration) bool {
 	began := time.Now()
 	for {
 		current := interval(c.eng.World())

@@ -10,29 +10,29 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 )
 
-// clusters connects to the controllers of other clusters. Tests set transport to replace the network.
-type clusters struct{ transport http.RoundTripper }
+// clusterDialer connects to the controllers of other clusters. Tests set transport to replace the network.
+type clusterDialer struct{ transport http.RoundTripper }
 
 // otherCluster is the controller of another cluster.
 type otherCluster struct{ api *client.Client }
 
 var _ backuprunner.Linstor = otherCluster{}
 
-func (c clusters) open(to *routes.OtherCluster) (backuprunner.Cluster, error) {
+func (c clusterDialer) open(to *routes.OtherCluster) (backuprunner.Cluster, error) {
 	api, err := c.client(to)
 	return otherCluster{api}, err
 }
 
 // client returns an API client for another cluster. It accepts only the certificate with the configured
 // fingerprint or, without a fingerprint, a certificate that the system's CAs have signed.
-func (c clusters) client(to *routes.OtherCluster) (*client.Client, error) {
+func (c clusterDialer) client(to *routes.OtherCluster) (*client.Client, error) {
 	cfg := client.Config{
 		Controllers: []string{to.URL},
 		Token:       to.Token,
@@ -64,7 +64,7 @@ func pinCertificate(fingerprint string) func(tls.ConnectionState) error {
 
 // discover asks another cluster for its ID. A certificate that no CA has signed is trusted on first use and
 // pinned. A token is never sent to such a certificate unless the user has given its fingerprint.
-func (c clusters) discover(ctx context.Context, other *routes.OtherCluster) error {
+func (c clusterDialer) discover(ctx context.Context, other *routes.OtherCluster) error {
 	err := c.identify(ctx, other)
 	var unknown *tls.CertificateVerificationError
 	if !errors.As(err, &unknown) || len(unknown.UnverifiedCertificates) == 0 {
@@ -79,7 +79,7 @@ func (c clusters) discover(ctx context.Context, other *routes.OtherCluster) erro
 	return c.identify(ctx, other)
 }
 
-func (c clusters) identify(ctx context.Context, other *routes.OtherCluster) error {
+func (c clusterDialer) identify(ctx context.Context, other *routes.OtherCluster) error {
 	api, err := c.client(other)
 	if err != nil {
 		return err
@@ -92,9 +92,9 @@ func (c clusters) identify(ctx context.Context, other *routes.OtherCluster) erro
 	if other.ID = props["Cluster/LocalID"]; other.ID == "" {
 		return errors.New("it has no property Cluster/LocalID")
 	}
-	// LINSTOR does not have this endpoint.
-	_, err = api.Backups.Received(ctx, "none")
-	other.Holdfast = client.HasCode(err, v1.FailNotFoundBackup) || client.HasCode(err, v1.FailAccessDeniedCommand)
+	// Detect Holdfast by asking for a transfer that does not exist. LINSTOR does not have this endpoint.
+	_, err = api.Backups.ReceiveStatus(ctx, "none")
+	other.IsHoldfast = client.HasCode(err, v1.FailNotFoundBackup) || client.HasCode(err, v1.FailAccessDeniedCommand)
 	return nil
 }
 
@@ -102,12 +102,12 @@ func (c clusters) identify(ctx context.Context, other *routes.OtherCluster) erro
 func (o otherCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
 	_, err := o.api.Backups.Receive(ctx, r)
 	if client.HasCode(err, v1.FailNotFoundSnapshot) {
-		return fmt.Errorf("%w: %w", backuprunner.ErrNoBase, classifyRefusal(err))
+		return fmt.Errorf("%w: %w", backuprunner.ErrNoBase, classifyRejection(err))
 	}
 	if isUnknownEndpoint(err, "/internal/backups/receive") {
 		return backuprunner.ErrLinstor
 	}
-	return classifyRefusal(err)
+	return classifyRejection(err)
 }
 
 // isUnknownEndpoint reports whether err means that a controller has no endpoint at path. LINSTOR names the
@@ -120,11 +120,11 @@ func isUnknownEndpoint(err error, path string) bool {
 	return len(apiErr.RCs) == 0 || strings.Contains(apiErr.RCs[0].Message, path)
 }
 
-// ToLinstor implements backuprunner.Linstor. LINSTOR accepts only clusters of exactly its own version.
-func (o otherCluster) ToLinstor(ctx context.Context, r v1.LinstorShipRequest) error {
+// RequestReceiver implements backuprunner.Linstor. LINSTOR accepts only clusters of exactly its own version.
+func (o otherCluster) RequestReceiver(ctx context.Context, r v1.LinstorShipRequest) error {
 	version, err := o.api.Controller.Version(ctx)
 	if err != nil {
-		return classifyRefusal(err)
+		return classifyRejection(err)
 	}
 	for part := range strings.SplitSeq(version.Version, ".") {
 		number, _ := strconv.Atoi(part) // LINSTOR also compares a non-numeric part as 0
@@ -138,25 +138,25 @@ func (o otherCluster) ToLinstor(ctx context.Context, r v1.LinstorShipRequest) er
 		DstNodeName:     r.DstNodeName,
 	})
 	if err != nil {
-		return classifyRefusal(err)
+		return classifyRejection(err)
 	}
 	if !base.CanReceive {
-		return linstorRefusal(base.Responses)
+		return linstorRejection(base.Responses)
 	}
 	r.ResetData = base.ResetData
 	response, err := o.api.Backups.LinstorShip(ctx, r)
 	if err == nil && !response.CanReceive {
-		return linstorRefusal(response.Responses)
+		return linstorRejection(response.Responses)
 	}
 	if apiErr, ok := errors.AsType[*client.APIError](err); ok && json.Unmarshal(apiErr.Raw, &response) == nil &&
 		len(response.Responses) > 0 {
-		return linstorRefusal(response.Responses)
+		return linstorRejection(response.Responses)
 	}
-	return classifyRefusal(err)
+	return classifyRejection(err)
 }
 
-// linstorRefusal returns the error for a LINSTOR controller that does not accept a snapshot.
-func linstorRefusal(messages []v1.LinstorMessage) error {
+// linstorRejection returns the error for a LINSTOR controller that does not accept a snapshot.
+func linstorRejection(messages []v1.LinstorMessage) error {
 	var out []string
 	for _, w := range messages {
 		out = append(out, strings.TrimSpace(w.Message+" "+w.Cause+" "+w.Correction))
@@ -164,33 +164,33 @@ func linstorRefusal(messages []v1.LinstorMessage) error {
 	return fmt.Errorf("%w: %s", backuprunner.ErrRejected, strings.Join(out, "; "))
 }
 
-// FromLinstor implements backuprunner.Linstor.
-func (o otherCluster) FromLinstor(ctx context.Context, r v1.LinstorReceiveRequest) error {
+// SendListenAddress implements backuprunner.Linstor.
+func (o otherCluster) SendListenAddress(ctx context.Context, r v1.LinstorReceiveRequest) error {
 	_, err := o.api.Backups.LinstorReceive(ctx, r)
-	return classifyRefusal(err)
+	return classifyRejection(err)
 }
 
-// LinstorDone implements backuprunner.Linstor.
-func (o otherCluster) LinstorDone(ctx context.Context, r v1.LinstorDone) error {
+// NotifyReceived implements backuprunner.Linstor.
+func (o otherCluster) NotifyReceived(ctx context.Context, r v1.LinstorDone) error {
 	_, err := o.api.Backups.LinstorDone(ctx, r)
-	return classifyRefusal(err)
+	return classifyRejection(err)
 }
 
-// Received implements backuprunner.Cluster.
-func (o otherCluster) Received(ctx context.Context, id string) (v1.BackupReceived, error) {
-	got, err := o.api.Backups.Received(ctx, id)
-	return got, classifyRefusal(err)
+// ReceiveStatus implements backuprunner.Cluster.
+func (o otherCluster) ReceiveStatus(ctx context.Context, id string) (v1.BackupReceived, error) {
+	got, err := o.api.Backups.ReceiveStatus(ctx, id)
+	return got, classifyRejection(err)
 }
 
-// EndReceive implements backuprunner.Cluster.
-func (o otherCluster) EndReceive(ctx context.Context, id string) error {
-	_, err := o.api.Backups.EndReceive(ctx, id)
-	return classifyRefusal(err)
+// AbortReceive implements backuprunner.Cluster.
+func (o otherCluster) AbortReceive(ctx context.Context, id string) error {
+	_, err := o.api.Backups.AbortReceive(ctx, id)
+	return classifyRejection(err)
 }
 
-// classifyRefusal wraps err in ErrRejected if the other cluster has rejected the request. Errors that may be
+// classifyRejection wraps err in ErrRejected if the other cluster has rejected the request. Errors that may be
 // temporary are returned unchanged, so that the request is retried.
-func classifyRefusal(err error) error {
+func classifyRejection(err error) error {
 	var apiErr *client.APIError
 	if !errors.As(err, &apiErr) || (apiErr.Status >= http.StatusInternalServerError && len(apiErr.RCs) == 0) {
 		return err

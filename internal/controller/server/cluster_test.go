@@ -23,11 +23,11 @@ func TestDiscoverOtherCluster(t *testing.T) {
 	defer remote.Close()
 	actual, another := certs.Fingerprint(remote.Certificate()), strings.Repeat("ab", 32)
 	for _, c := range []struct {
-		name   string
-		to     routes.OtherCluster
-		want   routes.OtherCluster
-		sent   []string
-		refuse string
+		name       string
+		to         routes.OtherCluster
+		want       routes.OtherCluster
+		wantTokens []string
+		wantErr    string
 	}{
 		{"without a token", routes.OtherCluster{}, routes.OtherCluster{
 			ID:          "far",
@@ -47,11 +47,11 @@ func TestDiscoverOtherCluster(t *testing.T) {
 		}, routes.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
 	} {
 		tokens, c.to.URL, c.want.URL = nil, remote.URL, remote.URL
-		err := clusters{}.discover(t.Context(), &c.to)
-		if c.to != c.want || !slices.Equal(tokens, c.sent) {
+		err := clusterDialer{}.discover(t.Context(), &c.to)
+		if c.to != c.want || !slices.Equal(tokens, c.wantTokens) {
 			t.Errorf("%s: %+v, with tokens %q", c.name, c.to, tokens)
 		}
-		if (err == nil) != (c.refuse == "") || (err != nil && !strings.Contains(err.Error(), c.refuse)) {
+		if (err == nil) != (c.wantErr == "") || (err != nil && !strings.Contains(err.Error(), c.wantErr)) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

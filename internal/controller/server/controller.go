@@ -41,8 +41,8 @@ import (
 const (
 	leaseTTL   = 15 * time.Second
 	leaseTTLHA = 3 * time.Second
-	// A Kubernetes API server may pause for seconds, and each renewal is a write to its etcd. This is still
-	// less than DRBD needs to detect a dead node.
+	// A Kubernetes API server may pause for seconds, and each renewal is a write to its etcd. This TTL is
+	// still shorter than the time that DRBD needs to detect a dead node.
 	leaseTTLKubernetes = 9 * time.Second
 )
 
@@ -65,23 +65,23 @@ type Config struct {
 	HTTP  string
 	HTTPS string
 	TLS   *tls.Config
-	// Gateway is a second HTTP address, for clients of LINSTOR Gateway. Empty disables it.
-	Gateway string
-	// OfferHTTPS is the address for HTTPS with a self-signed certificate. Empty disables it. A failure to
+	// GatewayHTTP is a second HTTP address, for clients of LINSTOR Gateway. Empty disables it.
+	GatewayHTTP string
+	// SelfSignedHTTPS is the address for HTTPS with a self-signed certificate. Empty disables it. A failure to
 	// listen there is not fatal.
-	OfferHTTPS string
+	SelfSignedHTTPS string
 	// Ports, if not nil, keeps the listening sockets open after Run returns.
 	Ports *Ports
-	// Resumed reports that requests have been queuing on the sockets during a restart. The controller
-	// contacts the satellites before it serves them.
+	// Resumed means that requests have been queuing on the sockets during a restart. The controller contacts
+	// the satellites before it serves those requests.
 	Resumed bool
-	// Open opens the store. It is called after the listen addresses were bound.
-	Open func(context.Context) (store.Store, error)
+	// OpenStore opens the store. It is called after the listen addresses were bound.
+	OpenStore func(context.Context) (store.Store, error)
 	// HA allows other controllers to use the same store, if the store supports that.
 	HA bool
-	// InKubernetes reports that the store is the Kubernetes API server.
+	// InKubernetes means that the store is the Kubernetes API server.
 	InKubernetes bool
-	// InPod reports that Kubernetes supervises this controller and replaces it under another name.
+	// InPod means that Kubernetes supervises this controller and replaces it under another name.
 	InPod bool
 	// LogDir is the directory for error reports and the audit log. If empty, reports are kept in memory.
 	LogDir string
@@ -95,12 +95,12 @@ type Config struct {
 	BackupKeep     int
 	// Export writes the entire content of an open store, including secrets. Nil disables exports.
 	Export func(ctx context.Context, db store.Store, epoch uint64, w io.Writer) error
-	// Wait is how long a request waits for the satellites.
-	Wait time.Duration
-	Log  *slog.Logger
-	// Recent, if not nil, holds the most recent lines of Log.
-	Recent *logging.Recent
-	Level  *slog.LevelVar
+	// DefaultWait is how long a request waits for the satellites.
+	DefaultWait time.Duration
+	Log         *slog.Logger
+	// RecentLog, if not nil, holds the most recent lines of Log.
+	RecentLog *logging.RecentLines
+	Level     *slog.LevelVar
 	// MasterPassphrase is entered at startup, or set if the cluster has none. If it is empty, encrypted
 	// volumes stay locked until a user enters the passphrase.
 	MasterPassphrase string
@@ -110,22 +110,22 @@ type Config struct {
 	TokenFile string
 	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
-	// GUI is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.
-	GUI string
-	// JoinToken requires new satellites to present a join token.
-	JoinToken bool
-	Settings  v1.ControllerConfig
-	Version   v1.ControllerVersion
+	// GUIDir is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.
+	GUIDir string
+	// RequireJoinToken requires new satellites to present a join token.
+	RequireJoinToken bool
+	Settings         v1.ControllerConfig
+	Version          v1.ControllerVersion
 	// Ready is called with the HTTP address when the API starts serving.
 	Ready func(addr string)
-	// Special starts the satellite of a special node; see satlink.Dialer.
-	Special func(node string) (link.Peer, error)
+	// StartSpecialNode starts the satellite of a special node; see satlink.Dialer.
+	StartSpecialNode func(node string) (link.Peer, error)
 	// Dial replaces the network, for tests.
 	Dial func(*model.Node) (link.Peer, error)
-	// Remote opens a backup store. Nil means S3.
-	Remote func(wire.Remote) (shipping.Store, error)
-	// Clusters replaces the network transport to other clusters, for tests.
-	Clusters http.RoundTripper
+	// OpenRemote opens a backup store. Nil means S3.
+	OpenRemote func(wire.Remote) (shipping.Store, error)
+	// ClusterTransport replaces the network transport to other clusters, for tests.
+	ClusterTransport http.RoundTripper
 }
 
 // Controller is an assembled controller. Run starts it.
@@ -144,33 +144,33 @@ type Controller struct {
 	endpoints []string
 	cluster   string
 	// listeners are served by Run. There are none if a test uses API directly.
-	listeners map[net.Listener]*tls.Config
-	offer     *autoHTTPS
+	listeners  map[net.Listener]*tls.Config
+	selfSigned *autoHTTPS
 }
 
 // Run runs a controller until ctx is canceled.
 func Run(ctx context.Context, cfg Config) error {
 	// Clients look for the token as soon as the port is open, so it is written first.
-	dropToken := prepareToken(cfg.TokenFile)
+	removeToken := prepareToken(cfg.TokenFile)
 	// Listen first, so that a port conflict is detected before the database is touched.
 	listeners, err := listen(cfg)
 	if err != nil {
-		dropToken()
+		removeToken()
 		return err
 	}
-	offer := listenAutoHTTPS(cfg)
-	db, err := cfg.Open(ctx)
+	selfSigned := listenAutoHTTPS(cfg)
+	db, err := cfg.OpenStore(ctx)
 	if err != nil {
-		return errors.Join(err, closeAll(listeners), offer.close())
+		return errors.Join(err, closeAll(listeners), selfSigned.close())
 	}
 	if shared, ok := db.(store.Shared); ok && cfg.HA {
-		return errors.Join(runMember(ctx, cfg, shared, listeners, offer), db.Close())
+		return errors.Join(runMember(ctx, cfg, shared, listeners, selfSigned), db.Close())
 	}
 	c, err := assemble(ctx, cfg, db, uuid.NewString())
 	if err != nil {
-		return errors.Join(err, db.Close(), closeAll(listeners), offer.close())
+		return errors.Join(err, db.Close(), closeAll(listeners), selfSigned.close())
 	}
-	c.listeners, c.offer = listeners, offer
+	c.listeners, c.selfSigned = listeners, selfSigned
 	go debug.FreeOSMemory() // the raw records are no longer needed
 	return c.Run(ctx)
 }
@@ -184,7 +184,7 @@ func closeAll(listeners map[net.Listener]*tls.Config) (err error) {
 
 // New opens the store and assembles a controller without listeners.
 func New(ctx context.Context, cfg Config) (*Controller, error) {
-	db, err := cfg.Open(ctx)
+	db, err := cfg.OpenStore(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +217,7 @@ func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 		out[l] = t
 		return nil
 	}
-	for _, addr := range []string{cfg.HTTP, cfg.Gateway} {
+	for _, addr := range []string{cfg.HTTP, cfg.GatewayHTTP} {
 		if err := open(addr, nil); err != nil {
 			return nil, err
 		}
@@ -238,9 +238,9 @@ func (c *Controller) Run(ctx context.Context) error {
 			awaitSatellites(ctx, c.eng)
 		}
 		for l, t := range c.listeners {
-			serve(ctx, g, c.cfg, l, t, c.offer.redirectPythonClient(c.handler(t != nil)), c.endStreams)
+			serve(ctx, g, c.cfg, l, t, c.selfSigned.redirectPythonClient(c.handler(t != nil)), c.closeStreams)
 		}
-		c.offer.serve(ctx, g, c.cfg, c.api, c.endStreams)
+		c.selfSigned.serveIfOpen(ctx, g, c.cfg, c.api, c.closeStreams)
 	})
 }
 
@@ -268,8 +268,9 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	if c.changeLog != nil {
 		g.Go(func() error { c.changeLog.Run(gctx); return nil })
 	}
-	for _, work := range []func(context.Context){c.balance, c.targets.Run, c.files.Run, c.snapshots.Run, c.backups.Run,
-		c.doctor, c.housekeeping} {
+	for _, work := range []func(context.Context){c.runBalancer, c.targets.Run, c.files.Run, c.snapshots.Run,
+		c.backups.Run,
+		c.runDoctor, c.housekeeping} {
 		g.Go(func() error {
 			// Background workers do not start while the database may be stale (safe mode).
 			if c.eng.Await(gctx, func(w *model.World) bool {
@@ -301,19 +302,19 @@ func (c *Controller) handler(secure bool) http.Handler {
 	return c.api
 }
 
-// endStreams closes the event streams, which would otherwise block a server's shutdown.
-func (c *Controller) endStreams() {
-	if e, ok := c.api.(interface{ EndStreams() }); ok {
-		e.EndStreams()
+// closeStreams closes the event streams, which would otherwise block a server's shutdown.
+func (c *Controller) closeStreams() {
+	if e, ok := c.api.(interface{ CloseEventStreams() }); ok {
+		e.CloseEventStreams()
 	}
 }
 
 // serve serves one listener until ctx is canceled.
 func serve(
 	ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t *tls.Config, handler http.Handler,
-	endStreams func(),
+	closeStreams func(),
 ) {
-	srv := httplimit.Server(handler, idleTimeout, cfg.Log)
+	srv := httplimit.NewServer(handler, idleTimeout, cfg.Log)
 	srv.TLSConfig = t
 	limited := httplimit.Limit(l, cfg.Log)
 	g.Go(func() error {
@@ -328,7 +329,7 @@ func serve(
 		}
 		return fmt.Errorf("cannot serve the API: %w", err)
 	})
-	srv.RegisterOnShutdown(endStreams)
+	srv.RegisterOnShutdown(closeStreams)
 	g.Go(func() error {
 		<-ctx.Done()
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
@@ -344,19 +345,19 @@ func serve(
 }
 
 func setLevel(v *slog.LevelVar, name v1.LogLevel) {
-	if l, err := logging.Level(string(name)); v != nil && err == nil {
+	if l, err := logging.ParseLevel(string(name)); v != nil && err == nil {
 		v.Set(l)
 	}
 }
 
-func levelOf(v *slog.LevelVar) func() v1.LogLevel {
+func logLevelReader(v *slog.LevelVar) func() v1.LogLevel {
 	if v == nil {
 		return nil
 	}
 	return func() v1.LogLevel { return v1.LogLevel(logging.LevelName(v.Level())) }
 }
 
-func recent(r *logging.Recent) func() []byte {
+func recentLogReader(r *logging.RecentLines) func() []byte {
 	if r == nil {
 		return nil
 	}

@@ -23,9 +23,9 @@ type repairBackoff struct {
 	wait time.Duration
 }
 
-// doctor periodically reconnects replicas that DRBD has disconnected, if that cannot lose data, and cancels
+// runDoctor periodically reconnects replicas that DRBD has disconnected, if that cannot lose data, and cancels
 // reconnect requests that have expired.
-func (c *Controller) doctor(ctx context.Context) {
+func (c *Controller) runDoctor(ctx context.Context) {
 	backoffs := map[string]repairBackoff{}
 	tick := time.NewTicker(doctorInterval)
 	defer tick.Stop()
@@ -34,13 +34,13 @@ func (c *Controller) doctor(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			c.expireRejoins(ctx, now)
+			c.expireReconnectRequests(ctx, now)
 			c.repairAll(ctx, now, backoffs)
 		}
 	}
 }
 
-func (c *Controller) expireRejoins(ctx context.Context, now time.Time) {
+func (c *Controller) expireReconnectRequests(ctx context.Context, now time.Time) {
 	expired := repair.ExpiredRequests(c.eng.World(), now)
 	if len(expired) == 0 {
 		return
@@ -61,24 +61,24 @@ func (c *Controller) repairAll(ctx context.Context, now time.Time, backoffs map[
 	unhealthy := map[string]bool{}
 	for _, d := range repair.AutoHealCandidates(w) {
 		unhealthy[d.Name] = true
-		t, retried := backoffs[d.Name]
-		if retried && now.Before(t.next) {
+		backoff, retried := backoffs[d.Name]
+		if retried && now.Before(backoff.next) {
 			continue
 		}
-		found := repair.WithoutIneffective(rest.Diagnose(ctx, c.links, w, d))
+		diagnosis := repair.WithoutIneffective(rest.Diagnose(ctx, c.links, w, d))
 		if ctx.Err() != nil {
 			return
 		}
-		t.next = now.Add(max(t.wait, minRepairDelay))
-		if len(found.SafeActions) == 0 {
-			backoffs[d.Name] = t
+		backoff.next = now.Add(max(backoff.wait, minRepairDelay))
+		if len(diagnosis.SafeActions) == 0 {
+			backoffs[d.Name] = backoff
 			continue
 		}
-		t.wait = min(max(2*t.wait, minRepairDelay), maxRepairDelay)
-		t.next = now.Add(t.wait)
-		backoffs[d.Name] = t
+		backoff.wait = min(max(2*backoff.wait, minRepairDelay), maxRepairDelay)
+		backoff.next = now.Add(backoff.wait)
+		backoffs[d.Name] = backoff
 		if _, err := c.eng.Do(ctx, "doctor", func(tx *model.Tx) error {
-			repair.Heal(tx, d, found)
+			repair.Heal(tx, d, diagnosis)
 			return nil
 		}); err != nil {
 			if ctx.Err() == nil {
@@ -86,14 +86,14 @@ func (c *Controller) repairAll(ctx context.Context, now time.Time, backoffs map[
 			}
 			continue
 		}
-		for _, a := range found.SafeActions {
+		for _, a := range diagnosis.SafeActions {
 			c.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer",
 				a.Peer, "reason", a.Reason)
 		}
 	}
-	for name, t := range backoffs {
+	for name, backoff := range backoffs {
 		// Reset the backoff of a resource that has been healthy for the length of its delay.
-		if !unhealthy[name] && now.After(t.next.Add(t.wait)) {
+		if !unhealthy[name] && now.After(backoff.next.Add(backoff.wait)) {
 			delete(backoffs, name)
 		}
 	}

@@ -18,14 +18,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // leaderRoute is a verified route to a leader.
 type leaderRoute struct {
-	leader    *announcement
+	leader    *leaderInfo
 	base      *url.URL
 	transport *http.Transport
 }
@@ -33,33 +33,34 @@ type leaderRoute struct {
 // probeTimeout is how long one address of the leader may take to respond.
 const probeTimeout = 2 * time.Second
 
-// findLeader returns an address at which this host reaches the leader. An announced address, such as that of
-// a bridge, may lead to a different host, so nothing is sent until the leader has proved its identity.
-func (m *member) findLeader(ctx context.Context, n *announcement) (*url.URL, http.RoundTripper, error) {
+// findLeader returns an address at which this host reaches the leader. A published address, such as that of a
+// network bridge, may lead to a different host, so nothing is sent until the leader has proved its identity.
+func (m *member) findLeader(ctx context.Context, n *leaderInfo) (*url.URL, http.RoundTripper, error) {
 	if f := m.route.Load(); f != nil && f.leader == n {
 		return f.base, f.transport, nil
 	}
-	way := &http.Transport{
+	transport := &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: probeTimeout, KeepAlive: 5 * time.Second}).DialContext,
 		TLSHandshakeTimeout: probeTimeout,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     30 * time.Second,
 		ForceAttemptHTTP2:   true,
-		// The host name in the certificate is irrelevant: it must be the announced certificate.
+		// The host name in the certificate is irrelevant: it must be the certificate whose hash the leader
+		// has published.
 		TLSClientConfig: &tls.Config{
 			MinVersion:         tls.VersionTLS12,
 			InsecureSkipVerify: true,
-			VerifyConnection:   n.verify,
+			VerifyConnection:   n.verifyCertificate,
 		},
 	}
 	var errs []error
 	for _, scheme := range []string{"https:", "http:"} {
-		base, err := n.firstReachable(ctx, way, scheme)
+		base, err := n.firstReachable(ctx, transport, scheme)
 		if err == nil {
-			if old := m.route.Swap(&leaderRoute{leader: n, base: base, transport: way}); old != nil {
+			if old := m.route.Swap(&leaderRoute{leader: n, base: base, transport: transport}); old != nil {
 				old.transport.CloseIdleConnections()
 			}
-			return base, way, nil
+			return base, transport, nil
 		}
 		errs = append(errs, err)
 	}
@@ -67,7 +68,7 @@ func (m *member) findLeader(ctx context.Context, n *announcement) (*url.URL, htt
 }
 
 // firstReachable returns the first URL with the given scheme at which the leader responds.
-func (n *announcement) firstReachable(ctx context.Context, way http.RoundTripper, scheme string) (*url.URL, error) {
+func (n *leaderInfo) firstReachable(ctx context.Context, transport http.RoundTripper, scheme string) (*url.URL, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	type probeResult struct {
@@ -84,7 +85,7 @@ func (n *announcement) firstReachable(ctx context.Context, way http.RoundTripper
 		go func() {
 			base, err := url.Parse(text)
 			if err == nil {
-				err = n.probe(ctx, way, text)
+				err = n.probe(ctx, transport, text)
 			}
 			results <- probeResult{base, err}
 		}()
@@ -100,19 +101,19 @@ func (n *announcement) firstReachable(ctx context.Context, way http.RoundTripper
 	return nil, errors.Join(errs...)
 }
 
-// verify checks that a server presents the certificate that the leader has announced.
-func (n *announcement) verify(s tls.ConnectionState) error {
+// verifyCertificate checks that a server presents the certificate whose hash the leader has published.
+func (n *leaderInfo) verifyCertificate(s tls.ConnectionState) error {
 	sum := sha256.Sum256(s.PeerCertificates[0].Raw)
-	if subtle.ConstantTimeCompare(sum[:], n.Pin) != 1 {
-		return errors.New("the certificate differs from the one that the leader has announced")
+	if subtle.ConstantTimeCompare(sum[:], n.CertificateHash) != 1 {
+		return errors.New("the certificate differs from the one that the leader has published")
 	}
 	return nil
 }
 
 // probe checks that the leader responds at a URL.
-func (n *announcement) probe(ctx context.Context, way http.RoundTripper, base string) error {
+func (n *leaderInfo) probe(ctx context.Context, transport http.RoundTripper, base string) error {
 	nonce := rand.Text()
-	text, err := n.call(ctx, way, http.MethodGet, base+pathLeader+"?"+nonce, nil)
+	text, err := n.call(ctx, transport, http.MethodGet, base+pathLeader+"?"+nonce, nil)
 	if err == nil && !n.isValidSignature(string(text), nonce) {
 		err = fmt.Errorf("%s is not the leader", base)
 	}
@@ -120,15 +121,15 @@ func (n *announcement) probe(ctx context.Context, way http.RoundTripper, base st
 }
 
 // call sends a request to the leader in this controller's own name.
-func (n *announcement) call(
-	ctx context.Context, way http.RoundTripper, method, to string, body []byte,
+func (n *leaderInfo) call(
+	ctx context.Context, transport http.RoundTripper, method, to string, body []byte,
 ) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, to, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("request to the leader failed: %w", err)
 	}
 	n.signRequest(r, &http.Request{RemoteAddr: controllerAddr})
-	resp, err := way.RoundTrip(r)
+	resp, err := transport.RoundTrip(r)
 	if err != nil {
 		return nil, fmt.Errorf("request to the leader failed: %w", err)
 	}
@@ -140,14 +141,14 @@ func (n *announcement) call(
 	return text, err
 }
 
-// ensureRootToken identifies the token of root on a standby's host.
+// rootToken identifies the API token of the user root on a standby's host.
 type rootToken struct {
 	Host string `json:"host"`
 	Hash string `json:"hash"`
 }
 
 // sendRootToken registers the token of root on this standby's host with the leader.
-func (m *member) sendRootToken(ctx context.Context, n *announcement) error {
+func (m *member) sendRootToken(ctx context.Context, n *leaderInfo) error {
 	if m.cfg.TokenFile == "" {
 		return nil
 	}
@@ -159,7 +160,7 @@ func (m *member) sendRootToken(ctx context.Context, n *announcement) error {
 	if err != nil {
 		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
-	base, way, err := m.findLeader(ctx, n)
+	base, transport, err := m.findLeader(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,8 @@ func (m *member) sendRootToken(ctx context.Context, n *announcement) error {
 		return err
 	}
 	// The signature covers only the method and the URL, so the token's hash must be part of the URL.
-	_, err = n.call(ctx, way, http.MethodPost, base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode(),
+	_, err = n.call(ctx, transport, http.MethodPost,
+		base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode(),
 		nil)
 	return err
 }
@@ -177,10 +179,11 @@ func (m *member) acceptRootToken(c *Controller, w http.ResponseWriter, r *http.R
 	var t rootToken
 	err := json.Unmarshal([]byte(r.URL.Query().Get("root")), &t)
 	if err == nil {
-		err = c.registerRoot(r.Context(), t.Host, t.Hash)
+		err = c.registerRootToken(r.Context(), t.Host, t.Hash)
 	}
 	if err != nil {
-		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "Cannot register the root token of host %s.", t.Host).
+		writeError(w, apierror.New(v1.FailAccessDeniedCommand,
+			"Cannot register the API token for the user root on host %s.", t.Host).
 			Because("%v", err))
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -25,12 +25,12 @@ func (m *member) handler(secure bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, from := m.activeLeader(), r.Header.Get(headerFrom)
 		if c != nil && isStream(r) {
-			ctx, cancel := whileCurrent(r.Context(), c.eng)
+			ctx, cancel := cancelOnLeaseLoss(r.Context(), c.eng)
 			defer cancel()
 			r = r.WithContext(ctx)
 		}
 		switch {
-		case from != "" && (c == nil || m.announced.Load() == nil):
+		case from != "" && (c == nil || m.published.Load() == nil):
 			// The controller that forwarded the request will look for the leader again.
 			w.Header().Set(v1.HeaderStandby, "true")
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -39,8 +39,9 @@ func (m *member) handler(secure bool) http.Handler {
 		case c != nil:
 			c.handler(secure).ServeHTTP(w, r)
 		case m.serveLocal(w, r):
+			// serveLocal has written the response.
 		case m.leaseExpired():
-			unavailable(w, engine.ErrLeaseExpired)
+			writeUnavailable(w, engine.ErrLeaseExpired)
 		case m.secure && !secure:
 			redirect(w, r, securePort(m.listeners))
 		default:
@@ -52,7 +53,7 @@ func (m *member) handler(secure bool) http.Handler {
 // activeLeader returns this process's controller if it holds a valid lease, and nil otherwise. Without a
 // valid lease its state may be stale, including which tokens are revoked.
 func (m *member) activeLeader() *Controller {
-	if c := m.leading.Load(); c != nil && c.eng.Current() == nil {
+	if c := m.leading.Load(); c != nil && c.eng.CheckCurrent() == nil {
 		return c
 	}
 	return nil
@@ -61,27 +62,27 @@ func (m *member) activeLeader() *Controller {
 // leaseExpired reports whether this controller was the leader and does not know yet who leads now.
 func (m *member) leaseExpired() bool {
 	c := m.leading.Load()
-	return c != nil && errors.Is(c.eng.Current(), engine.ErrLeaseExpired)
+	return c != nil && errors.Is(c.eng.CheckCurrent(), engine.ErrLeaseExpired)
 }
 
 func isStream(r *http.Request) bool {
 	return strings.Contains(r.Header.Get("Accept"), "text/event-stream") || strings.Contains(r.URL.Path, "/events/")
 }
 
-// whileCurrent returns a context that is canceled when the lease is lost, so that an open stream does not
+// cancelOnLeaseLoss returns a context that is canceled when the lease is lost, so that an open stream does not
 // appear to be live.
-func whileCurrent(ctx context.Context, eng *engine.Engine) (context.Context, context.CancelFunc) {
+func cancelOnLeaseLoss(ctx context.Context, eng *engine.Engine) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		for eng.Current() == nil && pause(ctx, leaderPollInterval, nil) {
+		for eng.CheckCurrent() == nil && pause(ctx, leaderPollInterval, nil) {
 		}
 	}()
 	return ctx, cancel
 }
 
-// unavailable refuses a request that was not executed because no leader is known.
-func unavailable(w http.ResponseWriter, cause error) {
+// writeUnavailable rejects a request that was not executed because no leader is known.
+func writeUnavailable(w http.ResponseWriter, cause error) {
 	w.Header().Set(v1.HeaderStandby, "true")
 	writeError(w, apierror.New(v1.FailUnknownError, "This controller cannot reach a leader. Nothing was changed.").
 		Because("%v", cause).WithStatus(http.StatusServiceUnavailable).
@@ -90,8 +91,8 @@ func unavailable(w http.ResponseWriter, cause error) {
 
 // serveForwarded serves a request from another controller.
 func (m *member) serveForwarded(c *Controller, w http.ResponseWriter, r *http.Request) {
-	announced := m.announced.Load()
-	original, err := announced.verifyRequest(r)
+	published := m.published.Load()
+	original, err := published.verifyRequest(r)
 	if err != nil {
 		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "The forwarded request was rejected.").
 			Because("%v", err).
@@ -107,7 +108,7 @@ func (m *member) serveForwarded(c *Controller, w http.ResponseWriter, r *http.Re
 	case pathLeader:
 		m.heartbeats.record(r.URL.Query().Get(queryStandby), time.Now())
 		// The standby verifies this signature before it sends any secret.
-		_, _ = io.WriteString(w, announced.sign(r.URL.RawQuery))
+		_, _ = io.WriteString(w, published.sign(r.URL.RawQuery))
 	case pathToken:
 		m.acceptRootToken(c, w, r)
 	default:
@@ -117,7 +118,7 @@ func (m *member) serveForwarded(c *Controller, w http.ResponseWriter, r *http.Re
 
 // forward sends a request to the leader. If there is no leader, it waits for one.
 func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
-	body, free, err := m.intake.Read(w, r)
+	body, free, err := m.bodies.Read(w, r)
 	if err != nil {
 		writeError(w, err)
 		return
@@ -126,7 +127,7 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 	limit := time.NewTimer(leaderWaitTimeout)
 	defer limit.Stop()
 	for {
-		leaderChanged := m.changed()
+		leaderChanged := m.leaderChangedChan()
 		in := r.Clone(r.Context())
 		in.Body, in.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		if len(body) == 0 {
@@ -158,7 +159,7 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 		case <-leaderChanged:
 		case <-time.After(leaderPollInterval):
 		case <-limit.C:
-			unavailable(w, err)
+			writeUnavailable(w, err)
 			return
 		}
 	}
@@ -180,7 +181,7 @@ func canRetry(r *http.Request, err error) bool {
 }
 
 // proxy forwards a request once. If it returns an error, nothing has been written to the client.
-func (m *member) proxy(w http.ResponseWriter, r *http.Request, n *announcement, leaderChanged <-chan struct{}) error {
+func (m *member) proxy(w http.ResponseWriter, r *http.Request, n *leaderInfo, leaderChanged <-chan struct{}) error {
 	base, transport, err := m.findLeader(r.Context(), n)
 	if err != nil {
 		return errors.Join(errNoLeader, err)
@@ -195,7 +196,7 @@ func (m *member) proxy(w http.ResponseWriter, r *http.Request, n *announcement, 
 			case <-ctx.Done():
 				return
 			}
-			leaderChanged = m.changed()
+			leaderChanged = m.leaderChangedChan()
 			if now := m.leader.Load(); now == nil || !bytes.Equal(now.Key, n.Key) {
 				cancel(errReplaced) // the change may have been made
 				return

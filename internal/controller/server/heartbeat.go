@@ -26,7 +26,8 @@ const (
 	queryStandby = "standby"
 )
 
-// memberStore is the embedded database, which knows all controllers because they are its members.
+// memberStore is implemented by the embedded database, which knows all controllers because they are its
+// members.
 type memberStore interface {
 	Members() (self string, all []string)
 }
@@ -58,9 +59,9 @@ func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 // sendHeartbeats lets the leader know that this standby could take over.
 func (m *member) sendHeartbeats(ctx context.Context) {
 	for {
-		leaderChanged, now := m.changed(), time.Now()
+		leaderChanged, now := m.leaderChangedChan(), time.Now()
 		n := m.leader.Load()
-		if n != nil && within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()) && m.heartbeat(ctx, n) == nil {
+		if n != nil && isRecent(m.leaseSeen.Load(), now, m.cfg.leaseTTL()) && m.heartbeat(ctx, n) == nil {
 			m.leaderSeen.Store(&now)
 		}
 		if !pause(ctx, heartbeatInterval, leaderChanged) {
@@ -69,7 +70,7 @@ func (m *member) sendHeartbeats(ctx context.Context) {
 	}
 }
 
-func (m *member) heartbeat(ctx context.Context, n *announcement) error {
+func (m *member) heartbeat(ctx context.Context, n *leaderInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*probeTimeout)
 	defer cancel()
 	base, way, err := m.findLeader(ctx, n)
@@ -81,18 +82,20 @@ func (m *member) heartbeat(ctx context.Context, n *announcement) error {
 	return err
 }
 
-func within(at *time.Time, now time.Time, d time.Duration) bool { return at != nil && now.Sub(*at) < d }
+func isRecent(at *time.Time, now time.Time, d time.Duration) bool {
+	return at != nil && now.Sub(*at) < d
+}
 
 // standbyHealth returns nil while this standby can forward requests to a leader.
 func (m *member) standbyHealth(now time.Time) error {
 	switch {
 	case m.leaseExpired():
 		return engine.ErrLeaseExpired
-	case !within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()):
+	case !isRecent(m.leaseSeen.Load(), now, m.cfg.leaseTTL()):
 		return errors.New("there is no leader, or this controller cannot reach its database")
 	case m.leader.Load() == nil:
-		return errors.New("the leader has not announced its address")
-	case !within(m.leaderSeen.Load(), now, m.cfg.leaseTTL()):
+		return errors.New("the leader has not published its address")
+	case !isRecent(m.leaderSeen.Load(), now, m.cfg.leaseTTL()):
 		return errors.New("this controller cannot reach the leader")
 	}
 	return nil
@@ -126,30 +129,31 @@ func (h *heartbeats) alive(now time.Time) []string {
 
 // watchControllers updates the alerts about controllers while this controller leads.
 func (m *member) watchControllers(ctx context.Context, eng *engine.Engine) {
-	// A controller gets one timeout to report to a new leader, after joining, or after the lease has expired.
-	expected := map[string]time.Time{}
+	// A controller has heartbeatTimeout to send its first heartbeat. That time starts when this controller
+	// becomes the leader or regains its lease, or when the other controller joins.
+	expectedSince := map[string]time.Time{}
 	for pause(ctx, heartbeatInterval, nil) {
-		if eng.Current() != nil {
-			clear(expected)
+		if eng.CheckCurrent() != nil {
+			clear(expectedSince)
 			continue
 		}
 		now := time.Now()
 		alive := append(m.heartbeats.alive(now), m.name())
-		var seen model.HAStatus
-		if err := m.announceErr.Load(); err != nil {
-			seen.AnnounceError = (*err).Error()
+		var status model.HAStatus
+		if err := m.publishErr.Load(); err != nil {
+			status.PublishAddressError = (*err).Error()
 		}
-		_, seen.EmbeddedDB = m.db.(memberStore)
+		_, status.EmbeddedDB = m.db.(memberStore)
 		for _, name := range m.knownControllers(ctx, eng, alive) {
-			if _, ok := expected[name]; !ok {
-				expected[name] = now
+			if _, ok := expectedSince[name]; !ok {
+				expectedSince[name] = now
 			}
-			if !slices.Contains(alive, name) && now.Sub(expected[name]) >= heartbeatTimeout {
-				seen.Unreachable = append(seen.Unreachable, name)
+			if !slices.Contains(alive, name) && now.Sub(expectedSince[name]) >= heartbeatTimeout {
+				status.Unreachable = append(status.Unreachable, name)
 			}
 		}
-		if !seen.Equal(eng.World().ControllerStatus().HA) {
-			m.record(ctx, eng, func(tx *model.Tx) { tx.SetHAStatus(seen) })
+		if !status.Equal(eng.World().ControllerStatus().HA) {
+			m.commit(ctx, eng, func(tx *model.Tx) { tx.SetHAStatus(status) })
 		}
 	}
 }
@@ -164,12 +168,12 @@ func (m *member) knownControllers(ctx context.Context, eng *engine.Engine, alive
 	if m.cfg.InPod {
 		return nil
 	}
-	known := registered(eng.World())
+	known := registeredControllers(eng.World())
 	missing := slices.ContainsFunc(alive, func(name string) bool { return known[name] == "" })
 	// A single controller needs no registry.
 	if missing && len(alive) > 1 {
-		m.record(ctx, eng, func(tx *model.Tx) {
-			next := registered(tx.World)
+		m.commit(ctx, eng, func(tx *model.Tx) {
+			next := registeredControllers(tx.World)
 			for _, name := range alive {
 				next[name] = "expected"
 			}
@@ -179,8 +183,8 @@ func (m *member) knownControllers(ctx context.Context, eng *engine.Engine, alive
 	return slices.Sorted(maps.Keys(known))
 }
 
-// registered returns a copy of the registry.
-func registered(w *model.World) map[string]string {
+// registeredControllers returns a copy of the key-value store that lists the expected controllers.
+func registeredControllers(w *model.World) map[string]string {
 	out := map[string]string{}
 	if kv, ok := w.KeyValueStores.Get(model.ControllerRegistry); ok {
 		maps.Copy(out, kv.Props)
@@ -188,7 +192,7 @@ func registered(w *model.World) map[string]string {
 	return out
 }
 
-func (m *member) record(ctx context.Context, eng *engine.Engine, change func(*model.Tx)) {
+func (m *member) commit(ctx context.Context, eng *engine.Engine, change func(*model.Tx)) {
 	_, err := eng.Do(ctx, "", func(tx *model.Tx) error { change(tx); return nil })
 	if err != nil && ctx.Err() == nil {
 		m.cfg.Log.Error("cannot record the state of the controllers", "err", err)

@@ -72,12 +72,12 @@ func (c *Controller) runMaintenance(ctx context.Context, retry bool) {
 	due := func(tx *model.Tx) error {
 		done = maintenance.RunDue(tx)
 		if retry {
-			rules.Retry(tx)
+			rules.RevisitAll(tx)
 		}
 		return nil
 	}
 	tx, err := c.eng.Preview("housekeeping", due)
-	if err == nil && !tx.Durable() {
+	if err == nil && !tx.HasDurableChanges() {
 		return
 	}
 	if err == nil {
@@ -100,7 +100,7 @@ func (c *Controller) continueRollbacks(ctx context.Context) {
 			continue
 		}
 		next := func(tx *model.Tx) error { _, err := rollback.Continue(tx, d.Name); return err }
-		if tx, err := c.eng.Preview("housekeeping", next); err == nil && !tx.Durable() {
+		if tx, err := c.eng.Preview("housekeeping", next); err == nil && !tx.HasDurableChanges() {
 			continue
 		}
 		if _, err := c.eng.Do(ctx, "housekeeping", next); err != nil && ctx.Err() == nil {
@@ -111,16 +111,16 @@ func (c *Controller) continueRollbacks(ctx context.Context) {
 
 // backUpDatabase writes the database backups that are due.
 func (c *Controller) backUpDatabase(ctx context.Context) {
-	export := exporter(c.cfg, c.db, c.eng)
+	export := newExporter(c.cfg, c.db, c.eng)
 	if export == nil {
 		return
 	}
 	for _, archive := range c.cfg.Archives {
 		name, err := pitr.Scheduler{
-			Archive: archive,
-			Every:   c.cfg.BackupInterval,
-			Keep:    c.cfg.BackupKeep,
-			Export:  export,
+			Archive:  archive,
+			Interval: c.cfg.BackupInterval,
+			Keep:     c.cfg.BackupKeep,
+			Export:   export,
 		}.BackupIfDue(ctx, time.Now())
 		if err != nil && ctx.Err() == nil {
 			c.cfg.Log.Error("database backup failed", "err", err)

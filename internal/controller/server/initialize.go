@@ -83,7 +83,7 @@ func newAuthority() (*model.Authority, error) {
 		return nil, err
 	}
 	certificate, key, err := a.Encode()
-	return &model.Authority{Cluster: a.Cluster(), Certificate: certificate, Key: key}, err
+	return &model.Authority{Cluster: a.ClusterFingerprint(), Certificate: certificate, Key: key}, err
 }
 
 // clusterID returns the ID by which satellites know the cluster: the stored ID, or a new one that initialize

@@ -33,44 +33,45 @@ var errReplaced = errors.New("another controller has taken over")
 type member struct {
 	cfg Config
 	db  store.Shared
-	// listeners are the API's listeners. secure reports that one of them uses TLS; the others redirect to it.
-	listeners map[net.Listener]*tls.Config
-	secure    bool
-	offer     *autoHTTPS
+	// listeners are the API's listeners. If secure is true, one of them uses TLS and the others redirect to
+	// it.
+	listeners  map[net.Listener]*tls.Config
+	secure     bool
+	selfSigned *autoHTTPS
 	// leading is this process's controller while it leads.
 	leading atomic.Pointer[Controller]
-	// leader is the current leader's announcement, or nil if it is unknown.
-	leader atomic.Pointer[announcement]
+	// leader describes the current leader. It is nil if the leader is unknown.
+	leader atomic.Pointer[leaderInfo]
 	route  atomic.Pointer[leaderRoute]
-	// announced is this controller's announcement while it leads.
-	announced atomic.Pointer[announcement]
+	// published is the leaderInfo that this controller has published while it leads.
+	published atomic.Pointer[leaderInfo]
 
-	// announceErr is the error of this leader's last announcement, or nil if it succeeded.
-	announceErr atomic.Pointer[error]
+	// publishErr is the error of the last attempt to publish it, or nil if that succeeded.
+	publishErr atomic.Pointer[error]
 	// leaseSeen is when this standby last read a valid lease, and leaderSeen when the leader last responded.
 	leaseSeen, leaderSeen atomic.Pointer[time.Time]
 	heartbeats            heartbeats
 
-	intake rest.BodyBuffer
-	// served is closed when all listeners have stopped.
-	served chan struct{}
+	bodies rest.BodyBuffer
+	// listenersStopped is closed when all listeners have stopped.
+	listenersStopped chan struct{}
 
 	mu sync.Mutex
-	// leaderChanged is closed and replaced when leading or leader changes.
+	// leaderChanged is closed and replaced when the field leading or leader changes.
 	leaderChanged chan struct{}
 }
 
 func runMember(
-	ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *autoHTTPS,
+	ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, selfSigned *autoHTTPS,
 ) error {
 	m := &member{
-		cfg:           cfg,
-		db:            db,
-		listeners:     listeners,
-		offer:         offer,
-		leaderChanged: make(chan struct{}),
-		served:        make(chan struct{}),
-		intake:        rest.NewBodyBuffer(),
+		cfg:              cfg,
+		db:               db,
+		listeners:        listeners,
+		selfSigned:       selfSigned,
+		leaderChanged:    make(chan struct{}),
+		listenersStopped: make(chan struct{}),
+		bodies:           rest.NewBodyBuffer(),
 	}
 	for _, t := range listeners {
 		m.secure = m.secure || t != nil
@@ -79,19 +80,19 @@ func runMember(
 	defer stop()
 	g, gctx := errgroup.WithContext(ctx)
 	for l, t := range listeners {
-		serve(gctx, g, cfg, l, t, offer.redirectPythonClient(m.handler(t != nil)), m.endStreams)
+		serve(gctx, g, cfg, l, t, selfSigned.redirectPythonClient(m.handler(t != nil)), m.closeStreams)
 	}
-	offer.serve(gctx, g, cfg, m.handler(true), m.endStreams)
+	selfSigned.serveIfOpen(gctx, g, cfg, m.handler(true), m.closeStreams)
 	var failed error
 	go func() {
 		failed = g.Wait()
-		close(m.served)
+		close(m.listenersStopped)
 	}()
 	go m.registerWithLeader(gctx)
 	go m.sendHeartbeats(gctx)
 	err := m.run(gctx)
 	stop()
-	<-m.served
+	<-m.listenersStopped
 	return errors.Join(err, failed)
 }
 
@@ -104,7 +105,7 @@ func (m *member) run(ctx context.Context) error {
 			return nil // ctx was canceled
 		}
 		c, err := assemble(ctx, m.cfg, m.db, holder)
-		if errors.Is(err, store.ErrHeld) {
+		if errors.Is(err, store.ErrLeaseHeld) {
 			continue
 		}
 		if err != nil {
@@ -113,14 +114,14 @@ func (m *member) run(ctx context.Context) error {
 		c.listeners = m.listeners
 		err = c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
 			g.Go(func() error { return awaitReplacement(ctx, c.eng) })
-			g.Go(func() error { m.untilServed(ctx, process); return nil })
-			g.Go(func() error { m.announce(ctx, c.eng); return nil })
+			g.Go(func() error { m.awaitRequestsOnShutdown(ctx, process); return nil })
+			g.Go(func() error { m.publishLeaderInfo(ctx, c.eng); return nil })
 			g.Go(func() error { m.watchControllers(ctx, c.eng); return nil })
 			awaitSatellites(ctx, c.eng)
 			m.setLeader(c, nil)
 		})
 		m.setLeader(nil, nil)
-		c.endStreams()
+		c.closeStreams()
 		if ctx.Err() != nil {
 			return err
 		}
@@ -150,11 +151,13 @@ func awaitSatellites(ctx context.Context, eng *engine.Engine) {
 	})
 }
 
-// untilServed keeps the engine running during shutdown until the requests in flight have finished.
-func (m *member) untilServed(term, process context.Context) {
-	<-term.Done()
+// awaitRequestsOnShutdown keeps the engine running during shutdown until the requests in flight have
+// finished. The context leadership ends when this controller stops leading, and process ends when it shuts
+// down.
+func (m *member) awaitRequestsOnShutdown(leadership, process context.Context) {
+	<-leadership.Done()
 	if process.Err() != nil {
-		<-m.served
+		<-m.listenersStopped
 	}
 }
 
@@ -163,14 +166,14 @@ func awaitReplacement(ctx context.Context, eng *engine.Engine) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-eng.Lost():
+	case <-eng.LeaseLost():
 		return errReplaced
 	}
 }
 
 // standBy watches the leader until this controller has acquired the lease.
 func (m *member) standBy(ctx context.Context, holder string) error {
-	var watch store.Watch
+	var watch store.LeaseWatcher
 	ttl := m.cfg.leaseTTL()
 	failing := false
 	for first := true; ; first = false {
@@ -189,7 +192,7 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 				m.cfg.Log.Info("this controller is now the leader")
 				return nil
 			}
-			if !errors.Is(err, store.ErrHeld) {
+			if !errors.Is(err, store.ErrLeaseHeld) {
 				m.cfg.Log.Error("failed to acquire the database lease", "err", err)
 			}
 		default:
@@ -209,11 +212,11 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 	}
 }
 
-// learnLeader stores the leader's announcement.
+// learnLeader stores the leaderInfo that the leader has published.
 func (m *member) learnLeader(lease store.Lease, text []byte) {
-	n, err := parseAnnouncement(text)
+	n, err := parseLeaderInfo(text)
 	if err != nil {
-		m.cfg.Log.Error("cannot parse the leader's announcement", "leader", lease.Holder, "err", err)
+		m.cfg.Log.Error("cannot parse the leader's connection information", "leader", lease.Holder, "err", err)
 		return
 	}
 	if old := m.leader.Load(); !n.equal(old) {
@@ -224,7 +227,7 @@ func (m *member) learnLeader(lease store.Lease, text []byte) {
 // registerWithLeader registers this host's root token as soon as a leader is reachable.
 func (m *member) registerWithLeader(ctx context.Context) {
 	for {
-		leaderChanged := m.changed()
+		leaderChanged := m.leaderChangedChan()
 		if m.leading.Load() != nil {
 			return // a leader registers its own token
 		}
@@ -241,13 +244,13 @@ func (m *member) registerWithLeader(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-leaderChanged:
-		case <-time.After(announceInterval):
+		case <-time.After(publishInterval):
 		}
 	}
 }
 
 // setLeader records who leads and wakes up the requests that wait for a leader.
-func (m *member) setLeader(c *Controller, leader *announcement) {
+func (m *member) setLeader(c *Controller, leader *leaderInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.leading.Store(c)
@@ -256,52 +259,52 @@ func (m *member) setLeader(c *Controller, leader *announcement) {
 	m.leaderChanged = make(chan struct{})
 }
 
-func (m *member) changed() <-chan struct{} {
+func (m *member) leaderChangedChan() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.leaderChanged
 }
 
-func (m *member) endStreams() {
+func (m *member) closeStreams() {
 	if c := m.leading.Load(); c != nil {
-		c.endStreams()
+		c.closeStreams()
 	}
 }
 
-// announce publishes how to reach this controller, and does so again whenever its addresses or its
+// publishLeaderInfo publishes how to reach this controller, and does so again whenever its addresses or its
 // certificate change.
-func (m *member) announce(ctx context.Context, eng *engine.Engine) {
+func (m *member) publishLeaderInfo(ctx context.Context, eng *engine.Engine) {
 	key := entropy.Bytes(32)
-	var announcedEpoch uint64 // epoch of the last announcement
+	var publishedEpoch uint64 // epoch in which the information was last published
 	for {
 		lease := eng.Lease()
-		own, err := m.ownAnnouncement()
+		own, err := m.ownLeaderInfo()
 		if err == nil {
 			own.Key = key
 		}
-		if err == nil && (lease.Epoch != announcedEpoch || !own.equal(m.announced.Load())) {
-			m.announced.Store(own) // before any standby can use it
-			if err = m.db.Announce(ctx, lease, own.encode()); err == nil {
-				announcedEpoch = lease.Epoch
+		if err == nil && (lease.Epoch != publishedEpoch || !own.equal(m.published.Load())) {
+			m.published.Store(own) // before any standby can use it
+			if err = m.db.PublishNotice(ctx, lease, own.encode()); err == nil {
+				publishedEpoch = lease.Epoch
 			}
 		}
 		if err == nil {
-			m.announceErr.Store(nil)
+			m.publishErr.Store(nil)
 		} else if ctx.Err() == nil {
-			announcedEpoch = 0
-			m.announceErr.Store(&err)
-			m.cfg.Log.Error("failed to announce this controller's address to the standbys", "err", err)
+			publishedEpoch = 0
+			m.publishErr.Store(&err)
+			m.cfg.Log.Error("failed to publish this controller's address for the standbys", "err", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(announceInterval):
+		case <-time.After(publishInterval):
 		}
 	}
 }
 
-// announceInterval is how often the leader checks whether its announcement is still current.
-const announceInterval = 2 * time.Second
+// publishInterval is how often the leader checks whether its published leaderInfo is still current.
+const publishInterval = 2 * time.Second
 
 // serveLocal serves the endpoints that describe this standby rather than the cluster, and reports whether it
 // has handled the request.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
@@ -24,30 +24,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// flakyStore is a shared database that can be made unreachable (cut) or reject announcements (mute).
+// flakyStore is a shared database that can be made unreachable, or made to reject the leader's connection
+// information.
 type flakyStore struct {
 	store.Store
-	cut, mute atomic.Bool
+	unreachable, rejectPublish atomic.Bool
 }
 
-var errCut = errors.New("no route to the database")
+var errUnreachable = errors.New("no route to the database")
 
 func (s *flakyStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	if s.cut.Load() {
-		return store.Lease{}, errCut
+	if s.unreachable.Load() {
+		return store.Lease{}, errUnreachable
 	}
 	return s.Store.Lead(ctx, holder, now, ttl)
 }
 
 func (s *flakyStore) Leader(context.Context) (store.Lease, []byte, error) {
-	if s.cut.Load() {
-		return store.Lease{}, nil, errCut
+	if s.unreachable.Load() {
+		return store.Lease{}, nil, errUnreachable
 	}
 	return store.Lease{}, nil, nil
 }
 
-func (s *flakyStore) Announce(context.Context, store.Lease, []byte) error {
-	if s.mute.Load() {
+func (s *flakyStore) PublishNotice(context.Context, store.Lease, []byte) error {
+	if s.rejectPublish.Load() {
 		return errors.New("address family not supported by protocol")
 	}
 	return nil
@@ -61,13 +62,13 @@ func (s *flakyStore) Advance(context.Context, store.Lease, uint64, uint64) (stor
 func runTestMember(t *testing.T, db store.Shared) *member {
 	cfg := Config{HA: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
 	m := &member{
-		cfg:           cfg,
-		db:            db,
-		leaderChanged: make(chan struct{}),
-		served:        make(chan struct{}),
-		intake:        rest.NewBodyBuffer(),
+		cfg:              cfg,
+		db:               db,
+		leaderChanged:    make(chan struct{}),
+		listenersStopped: make(chan struct{}),
+		bodies:           rest.NewBodyBuffer(),
 	}
-	close(m.served)
+	close(m.listenersStopped)
 	var g errgroup.Group
 	g.Go(func() error { return m.run(t.Context()) })
 	t.Cleanup(func() { _ = g.Wait() })
@@ -95,7 +96,7 @@ func TestLeaderWithoutLeaseServesNothing(t *testing.T) {
 		db := &flakyStore{Store: mem.New()}
 		m := runTestMember(t, db)
 		for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable, http.StatusOK} {
-			db.cut.Store(want != http.StatusOK)
+			db.unreachable.Store(want != http.StatusOK)
 			time.Sleep(leaseTTLHA)
 			began := time.Now()
 			for _, path := range []string{"/v1/nodes", "/health"} {
@@ -117,7 +118,7 @@ func TestStreamEndsWithTheLease(t *testing.T) {
 		if status.Load() != 0 {
 			t.Fatalf("the stream ended early with status %d", status.Load())
 		}
-		db.cut.Store(true)
+		db.unreachable.Store(true)
 		time.Sleep(2 * leaseTTLHA)
 		if status.Load() == 0 {
 			t.Error("the stream is still open")
@@ -128,25 +129,25 @@ func TestStreamEndsWithTheLease(t *testing.T) {
 func TestStandbyWithoutLeaderIsUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &flakyStore{Store: mem.New()}
-		db.cut.Store(true)
+		db.unreachable.Store(true)
 		if got := statusOf(runTestMember(t, db), "/health"); got != http.StatusServiceUnavailable {
 			t.Errorf("/health: %d", got)
 		}
 	})
 }
 
-func TestFailedAnnouncementIsAnAlert(t *testing.T) {
+func TestFailureToPublishAddressIsAnAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &flakyStore{Store: mem.New()}
-		db.mute.Store(true)
+		db.rejectPublish.Store(true)
 		m := runTestMember(t, db)
 		if text := controllerAlerts(m); !strings.Contains(text, "address family") {
 			t.Errorf("alerts: %q", text)
 		}
-		db.mute.Store(false)
-		time.Sleep(2 * announceInterval)
+		db.rejectPublish.Store(false)
+		time.Sleep(2 * publishInterval)
 		if text := controllerAlerts(m); text != "" {
-			t.Errorf("alerts after the announcement: %q", text)
+			t.Errorf("alerts after the address was published: %q", text)
 		}
 	})
 }

@@ -14,7 +14,7 @@ func (c *Controller) unlock(ctx context.Context) {
 		return
 	}
 	_, err := c.eng.Do(ctx, "configured passphrase", func(tx *model.Tx) error {
-		return encryption.Start(tx, c.cfg.MasterPassphrase)
+		return encryption.ApplyConfiguredPassphrase(tx, c.cfg.MasterPassphrase)
 	})
 	if err != nil {
 		c.cfg.Log.Error("the configured master passphrase was not accepted; "+

@@ -29,14 +29,14 @@ type Change struct {
 	Data []byte
 }
 
-// Bad describes a record that could not be read. The record is quarantined unchanged and reported, and all
-// other records are served.
-type Bad struct {
+// BadRecord describes a record that could not be read. The record is quarantined unchanged and reported, and
+// all other records are served.
+type BadRecord struct {
 	Kind   string
 	Key    string
 	Reason string
-	// Lost means that definitions are missing as a result. Instructions derived from the remaining records
-	// may be wrong, so an operator must confirm the database first.
+	// Lost means that part of the desired state is missing as a result. Instructions derived from the
+	// remaining records may be wrong, so an operator must confirm the database first.
 	Lost bool
 }
 
@@ -44,7 +44,7 @@ type Bad struct {
 type Snapshot struct {
 	Rev     uint64
 	Records []Record
-	Bad     []Bad
+	Bad     []BadRecord
 }
 
 // Lease gives its holder the exclusive right to write, until it expires or is lost.
@@ -62,8 +62,8 @@ var (
 	ErrStale = errors.New("the database was modified concurrently")
 	// ErrDeposed means that the caller no longer holds the lease.
 	ErrDeposed = errors.New("another controller has taken over this database")
-	// ErrHeld means that another controller holds a lease that has not expired.
-	ErrHeld = errors.New("the database is in use by another controller")
+	// ErrLeaseHeld means that another controller holds a lease that has not expired.
+	ErrLeaseHeld = errors.New("the database is in use by another controller")
 	// ErrFull means that there is no space left for the database.
 	ErrFull = errors.New("no space left for the database")
 	// ErrUnknownOutcome means that a write may or may not have been applied.
@@ -77,7 +77,7 @@ type Store interface {
 	// Apply writes a batch as revision base+1 and returns the new revision. The write is fenced by base and
 	// by the lease's epoch.
 	Apply(ctx context.Context, lease Lease, base uint64, changes []Change) (uint64, error)
-	// Lead acquires or renews the lease for holder at the time now. It returns ErrHeld if another holder's
+	// Lead acquires or renews the lease for holder at the time now. It returns ErrLeaseHeld if another holder's
 	// lease has not expired.
 	Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (Lease, error)
 	// Resign releases the lease, so that the next controller does not have to wait for it to expire.

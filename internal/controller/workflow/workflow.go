@@ -41,9 +41,9 @@ type Wait struct {
 	// Missing describes what has not happened yet, and Reason why. Correction says what a user can do; it is
 	// empty if the workflow continues automatically.
 	Missing, Reason, Correction string
-	// Soon is set if the online nodes can complete the workflow without copying data. API requests wait for
-	// such a workflow.
-	Soon bool
+	// EndsSoon is set if the online nodes can complete the workflow without copying data. API requests wait
+	// for such a workflow.
+	EndsSoon bool
 }
 
 // Concerns reports whether the change involves the replica on a node.

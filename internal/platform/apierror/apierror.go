@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Error is an error with the information that the user needs to fix it.

@@ -26,16 +26,16 @@ type Files struct {
 
 // Source supplies the certificates of a TLS endpoint. It is implemented by Files and Keystores.
 type Source interface {
-	load() (loaded, error)
+	load() (certificates, error)
 	// paths returns the files to check for changes.
 	paths() [3]string
 }
 
 func (f Files) paths() [3]string { return [3]string{f.Certificate, f.Key, f.CA} }
 
-// Server returns the TLS configuration for a listener. If the source has a CA, clients must present a
+// ServerConfig returns the TLS configuration for a listener. If the source has a CA, clients must present a
 // certificate signed by it.
-func Server(f Source, minVersion uint16, log *slog.Logger) (*tls.Config, error) {
+func ServerConfig(f Source, minVersion uint16, log *slog.Logger) (*tls.Config, error) {
 	w, err := newWatcher(f, log)
 	if err != nil {
 		return nil, err
@@ -58,10 +58,10 @@ func Server(f Source, minVersion uint16, log *slog.Logger) (*tls.Config, error) 
 	return base, nil
 }
 
-// Client returns the TLS configuration for a client that presents a certificate. The server's certificate
+// ClientConfig returns the TLS configuration for a client that presents a certificate. The server's certificate
 // must be signed by a trusted CA. As with Java keystores, its host name is not verified, because hosts are
 // identified by their keys.
-func Client(f Source, log *slog.Logger) (*tls.Config, error) {
+func ClientConfig(f Source, log *slog.Logger) (*tls.Config, error) {
 	w, err := newWatcher(f, log)
 	if err != nil {
 		return nil, err
@@ -91,8 +91,8 @@ func (w *watcher) verify(s tls.ConnectionState) error {
 	return nil
 }
 
-// loaded is the parsed content of a Source.
-type loaded struct {
+// certificates is the parsed content of a Source.
+type certificates struct {
 	pair *tls.Certificate
 	pool *x509.CertPool
 }
@@ -108,7 +108,7 @@ type watcher struct {
 	log   *slog.Logger
 
 	mu        sync.Mutex
-	lastValid loaded
+	lastValid certificates
 	stamps    [3]stamp
 }
 
@@ -121,7 +121,7 @@ func newWatcher(f Source, log *slog.Logger) (*watcher, error) {
 
 // current returns the most recent valid certificates. It is called for every handshake and reloads the files
 // if they have changed.
-func (w *watcher) current() loaded {
+func (w *watcher) current() certificates {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := stampsOf(w.files)
@@ -150,22 +150,22 @@ func stampsOf(f Source) (s [3]stamp) {
 	return s
 }
 
-func (f Files) load() (loaded, error) {
+func (f Files) load() (certificates, error) {
 	pair, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
 	if err != nil {
-		return loaded{}, fmt.Errorf("read certificate %s and key %s: %w", f.Certificate, f.Key, err)
+		return certificates{}, fmt.Errorf("read certificate %s and key %s: %w", f.Certificate, f.Key, err)
 	}
-	l := loaded{pair: &pair}
+	l := certificates{pair: &pair}
 	if f.CA == "" {
 		return l, nil
 	}
 	pem, err := os.ReadFile(f.CA)
 	if err != nil {
-		return loaded{}, fmt.Errorf("read certificate authorities: %w", err)
+		return certificates{}, fmt.Errorf("read certificate authorities: %w", err)
 	}
 	l.pool = x509.NewCertPool()
 	if !l.pool.AppendCertsFromPEM(pem) {
-		return loaded{}, fmt.Errorf("%s contains no PEM certificate", f.CA)
+		return certificates{}, fmt.Errorf("%s contains no PEM certificate", f.CA)
 	}
 	return l, nil
 }

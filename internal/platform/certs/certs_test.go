@@ -140,7 +140,7 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	dir, ca := t.TempDir(), newTestCA(t, "ca")
 	files := ca.issue(t, dir, "server", 10)
 	var log bytes.Buffer
-	server, err := Server(Files{
+	server, err := ServerConfig(Files{
 		Certificate: files.Certificate,
 		Key:         files.Key,
 	}, 0, slog.New(slog.NewTextHandler(&log, nil)))
@@ -173,12 +173,12 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 
 func TestMutualCertificates(t *testing.T) {
 	dir, ca, other := t.TempDir(), newTestCA(t, "ca"), newTestCA(t, "other")
-	server, err := Server(ca.issue(t, dir, "server", 1), tls.VersionTLS12, discardLogger())
+	server, err := ServerConfig(ca.issue(t, dir, "server", 1), tls.VersionTLS12, discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
 	addr := serve(t, server)
-	good, err := Client(ca.issue(t, dir, "client", 2), discardLogger())
+	good, err := ClientConfig(ca.issue(t, dir, "client", 2), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,7 +187,7 @@ func TestMutualCertificates(t *testing.T) {
 	}
 	untrusted := other.issue(t, dir, "stranger", 3)
 	writeFile(t, untrusted.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw}), 4)
-	bad, err := Client(untrusted, discardLogger())
+	bad, err := ClientConfig(untrusted, discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func TestInvalidFilesAreRejected(t *testing.T) {
 		"missing": {Certificate: filepath.Join(dir, "x"), Key: f.Key}, "mismatched key": wrongKey,
 		"empty CA": {f.Certificate, f.Key, noPEM}, "missing CA": {f.Certificate, f.Key, filepath.Join(dir, "x")},
 	} {
-		if _, err := Server(files, 0, discardLogger()); err == nil || !strings.Contains(err.Error(), dir) {
+		if _, err := ServerConfig(files, 0, discardLogger()); err == nil || !strings.Contains(err.Error(), dir) {
 			t.Errorf("%s: %v, want an error that names the file", name, err)
 		}
 	}
@@ -288,7 +288,7 @@ func TestKeystores(t *testing.T) {
 					TruststorePassword: string(password),
 				}
 			}
-			server, err := Server(newKeystores(satellite, controller.cert), 0, discardLogger())
+			server, err := ServerConfig(newKeystores(satellite, controller.cert), 0, discardLogger())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -297,7 +297,7 @@ func TestKeystores(t *testing.T) {
 				"the controller":      controller,
 				"an untrusted client": untrusted,
 			} {
-				client, err := Client(newKeystores(self, satellite.cert), discardLogger())
+				client, err := ClientConfig(newKeystores(self, satellite.cert), discardLogger())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -307,7 +307,7 @@ func TestKeystores(t *testing.T) {
 			}
 			wrong := newKeystores(satellite, controller.cert)
 			wrong.KeystorePassword = "no"
-			if _, err := Server(wrong, 0, discardLogger()); err == nil ||
+			if _, err := ServerConfig(wrong, 0, discardLogger()); err == nil ||
 				!strings.Contains(err.Error(), wrong.Keystore) {
 				t.Errorf("with a wrong password: %v, want an error that names the file", err)
 			}

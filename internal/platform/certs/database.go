@@ -11,11 +11,11 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// Database returns the TLS configuration for connections to a database server, whose certificate must match
+// DatabaseConfig returns the TLS configuration for connections to a database server, whose certificate must match
 // its host name. All files are optional: without CA the system roots are used, and without Certificate no
 // client certificate is presented. The key may be an encrypted PKCS #8 key. The client certificate is read
 // for every connection, so that renewing it does not require a restart.
-func Database(f Files, keyPassword string) (*tls.Config, error) {
+func DatabaseConfig(f Files, keyPassword string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {
 		text, err := os.ReadFile(f.CA)

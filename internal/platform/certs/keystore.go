@@ -25,10 +25,10 @@ type Keystores struct {
 
 func (k Keystores) paths() [3]string { return [3]string{k.Keystore, k.Truststore} }
 
-func (k Keystores) load() (loaded, error) {
+func (k Keystores) load() (certificates, error) {
 	pair, err := readFile(k.Keystore, func(data []byte) (*tls.Certificate, error) { return k.parseKeyPair(data) })
 	if err != nil || k.Truststore == "" {
-		return loaded{pair: pair}, err
+		return certificates{pair: pair}, err
 	}
 	trusted, err := readFile(k.Truststore, func(data []byte) ([]*x509.Certificate, error) {
 		return parseTruststore(data, k.TruststorePassword)
@@ -37,13 +37,13 @@ func (k Keystores) load() (loaded, error) {
 		err = fmt.Errorf("%s contains no trusted certificate", k.Truststore)
 	}
 	if err != nil {
-		return loaded{}, err
+		return certificates{}, err
 	}
 	pool := x509.NewCertPool()
 	for _, c := range trusted {
 		pool.AddCert(c)
 	}
-	return loaded{pair: pair, pool: pool}, nil
+	return certificates{pair: pair, pool: pool}, nil
 }
 
 func readFile[T any](path string, parse func([]byte) (T, error)) (T, error) {

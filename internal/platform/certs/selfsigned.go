@@ -60,8 +60,7 @@ func SelfSigned(host string, now time.Time) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the key: %w", err)
 	}
-	return append(pem.EncodeToMemory(&pem.Block{
-		Type:  "CERTIFICATE",
-		Bytes: der,
-	}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...), nil
+	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
+	return append(certPEM, keyPEM...), nil
 }

@@ -66,8 +66,8 @@ func (c *Controller) AccessMode() string {
 }
 
 // DefaultHTTPSAddr returns the address on which HTTPS is served in addition to HTTP if HTTPS is not
-// configured. By default it has the same IP address as HTTP. The result is empty if https.enabled is set or
-// HTTP is disabled.
+// configured. By default it has the same IP address as HTTP. The result is empty if https.enabled is set
+// explicitly, to either value, or if HTTP is disabled.
 func (c *Controller) DefaultHTTPSAddr() string {
 	if c.HTTPS.Enabled || c.isSet("https.enabled") || !c.HTTP.Enabled {
 		return ""
@@ -80,11 +80,12 @@ func (c *Controller) DefaultHTTPSAddr() string {
 	return https.Addr()
 }
 
-// isLinstorConfig reports whether the configuration was written for LINSTOR. LINSTOR's packages and images
-// always configure the database connection, which is unusual for Holdfast, and they have no [access] section.
+// isLinstorConfig reports whether the configuration was written for LINSTOR. It assumes so if there is no
+// [access] section and the database connection is configured. LINSTOR's packages and images always configure
+// that connection, whereas Holdfast installations rarely do.
 func (c *Controller) isLinstorConfig() bool {
 	if slices.ContainsFunc(c.fields, func(f *field) bool {
-		return strings.HasPrefix(f.key, "access.") && f.source != fromDefault
+		return strings.HasPrefix(f.key, "access.") && f.source != sourceDefault
 	}) {
 		return false
 	}

@@ -127,8 +127,8 @@ func TestLinstorControllerFileIsAccepted(t *testing.T) {
 		!c.DB.InMemory {
 		t.Errorf("logging %+v, in memory %v", c.Logging, c.DB.InMemory)
 	}
-	if c.GUI != "/ui" {
-		t.Errorf("GUI directory = %q", c.GUI)
+	if c.GUIDir != "/ui" {
+		t.Errorf("GUI directory = %q", c.GUIDir)
 	}
 	var warned []string
 	for _, w := range c.Warnings() {
@@ -378,9 +378,9 @@ func TestSettingsInAPIFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := c.Settings()
-	fileApplied := s.HTTP.Port == 1234 && c.Wait == 5*time.Second
+	fileApplied := s.HTTP.Port == 1234 && c.SatelliteTimeout == 5*time.Second
 	if !fileApplied || s.Log.LevelLinstor != "WARN" || s.Config.Dir != DefaultDir {
-		t.Errorf("settings %+v %+v, wait %s", s.HTTP, s.Log, c.Wait)
+		t.Errorf("settings %+v %+v, wait %s", s.HTTP, s.Log, c.SatelliteTimeout)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // controllerFile is the name of the controller's configuration file.
@@ -36,22 +36,22 @@ type Controller struct {
 	HTTPSPEM Certificates
 	// Gateway is an additional HTTP address for clients of LINSTOR Gateway.
 	Gateway Listen
-	// GUI is the directory of LINBIT's GUI. If it exists, it is served under /ui/.
-	GUI string
-	// Satellites holds the certificates for satellite connections of type SSL.
-	Satellites Certificates
-	// SatelliteKeystores is used for those connections if no PEM files are configured.
+	// GUIDir is the directory of LINBIT's GUI. If it exists, it is served under /ui/.
+	GUIDir string
+	// SatellitePEM holds the certificates for satellite connections of type SSL.
+	SatellitePEM Certificates
+	// SatelliteKeystores is used for satellite connections of type SSL if no PEM files are configured.
 	SatelliteKeystores Keystores
-	// JoinToken requires new satellites to present the token that 'node create' prints.
-	JoinToken bool
-	DB        Database
-	Logging   Logging
-	Access    Access
-	LDAP      LDAP
+	// RequireJoinToken requires new satellites to present the token that 'node create' prints.
+	RequireJoinToken bool
+	DB               Database
+	Logging          Logging
+	Access           Access
+	LDAP             LDAP
 	// MasterPassphrase unlocks the cluster's secrets at startup.
 	MasterPassphrase string
-	// Wait is how long an API request waits for satellites.
-	Wait time.Duration
+	// SatelliteTimeout is how long an API request waits for satellites.
+	SatelliteTimeout time.Duration
 	// Args holds the command-line arguments that are not options.
 	Args []string
 
@@ -71,21 +71,21 @@ type LDAP struct {
 // DefaultController returns the controller's default settings.
 func DefaultController() *Controller {
 	c := &Controller{
-		HTTP:          Listen{Enabled: true, Address: "::", Port: 3370},
-		HTTPS:         Listen{Address: "::", Port: 3371},
-		Gateway:       Listen{Address: "::", Port: 8337},
-		DB:            Database{Path: holdfastDir + databaseFile, BackupInterval: 24 * time.Hour, BackupKeep: 7},
-		Logging:       Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-controller"},
-		GUI:           "/usr/share/linstor-server/ui",
-		Wait:          30 * time.Second,
-		Access:        Access{TokenFile: "/var/lib/linstor.d/auth.json"},
-		accessLogPath: "rest-access.log",
-		accessLogMode: "NO_LOG",
+		HTTP:             Listen{Enabled: true, Address: "::", Port: 3370},
+		HTTPS:            Listen{Address: "::", Port: 3371},
+		Gateway:          Listen{Address: "::", Port: 8337},
+		DB:               Database{Path: holdfastDir + databaseFile, BackupInterval: 24 * time.Hour, BackupKeep: 7},
+		Logging:          Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-controller"},
+		GUIDir:           "/usr/share/linstor-server/ui",
+		SatelliteTimeout: 30 * time.Second,
+		Access:           Access{TokenFile: "/var/lib/linstor.d/auth.json"},
+		accessLogPath:    "rest-access.log",
+		accessLogMode:    "NO_LOG",
 	}
 	c.fields = c.buildFields()
 	c.options = c.buildOptions()
 	for _, f := range c.fields {
-		f.source = fromDefault
+		f.source = sourceDefault
 	}
 	return c
 }
@@ -117,16 +117,16 @@ func (c *Controller) validateDependencies() (problems Problems) {
 			c.problem("http.enabled", "neither HTTP nor HTTPS is enabled", "enable one of them"))
 	}
 	if c.HTTPS.Enabled {
-		if key := c.HTTPSPEM.missingKey("https", c.isSet("https.truststore")); key != "" {
-			problems = append(problems, c.problem("https.enabled", "HTTPS requires "+key, pemFix))
+		if key := c.HTTPSPEM.firstMissingSetting("https", c.isSet("https.truststore")); key != "" {
+			problems = append(problems, c.problem("https.enabled", "HTTPS requires "+key, fixUsePEMFiles))
 		}
 	}
 	problems = append(problems, c.validateAccess()...)
 	problems = append(problems, c.validateDatabase()...)
-	if key := c.Satellites.missingKey("satellites", true); c.Satellites != (Certificates{}) && key != "" {
+	if key := c.SatellitePEM.firstMissingSetting("satellites", true); c.SatellitePEM != (Certificates{}) && key != "" {
 		problems = append(problems,
 			c.problem(key, "is also required, because SSL satellite connections use certificates on both sides",
-				pemFix))
+				fixUsePEMFiles))
 	}
 	return problems
 }

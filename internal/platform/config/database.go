@@ -23,7 +23,8 @@ type Database struct {
 	// disables them. BackupKeep is the number of backups to retain.
 	BackupInterval time.Duration
 	BackupKeep     int
-	// BackupToKubernetes also stores the automatic backups in objects in the controller's namespace.
+	// BackupToKubernetes also stores the automatic backups as Kubernetes objects in the controller's
+	// namespace.
 	BackupToKubernetes bool
 }
 
@@ -62,16 +63,16 @@ func (d *Database) fields() []*field {
 // checkURL rejects an unknown URL, which would otherwise silently result in an empty SQLite database.
 func (d *Database) checkURL() (problem, fix string) {
 	unused := d.URL == "" || d.InMemory
-	if unused || d.IsRemote() || d.ignoredKind() != "" {
+	if unused || d.IsRemote() || d.linstorEmbeddedKind() != "" {
 		return "", ""
 	}
 	return "unsupported database type", "use jdbc:postgresql://HOST/DATABASE, jdbc:mariadb://HOST/DATABASE, " +
 		"etcd://HOST:2379 or k8s, or remove the setting to use the file in db.path"
 }
 
-// ignoredKind returns "h2" or "derby" if the URL names one of LINSTOR's embedded databases, which Holdfast
+// linstorEmbeddedKind returns "h2" or "derby" if the URL names one of LINSTOR's embedded databases, which Holdfast
 // does not read. Otherwise it returns "".
-func (d *Database) ignoredKind() string {
+func (d *Database) linstorEmbeddedKind() string {
 	switch kind, _, _ := strings.Cut(strings.TrimPrefix(d.URL, "jdbc:"), ":"); kind {
 	case "h2", "derby":
 		return kind
@@ -80,7 +81,7 @@ func (d *Database) ignoredKind() string {
 }
 
 func (c *Controller) databaseWarnings() (ws []Warning) {
-	if kind := c.DB.ignoredKind(); kind != "" {
+	if kind := c.DB.linstorEmbeddedKind(); kind != "" {
 		ws = append(ws, Warning{Source: c.find("db.connection_url").source, Key: "db.connection_url",
 			Reason: fmt.Sprintf("the %s database is ignored; the state is stored in %s", kind, c.DB.Path)})
 	}

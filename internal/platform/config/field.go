@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// fromDefault is the source of a value that was not set.
-const fromDefault = "default"
+// sourceDefault is the source of a value that was not set.
+const sourceDefault = "default"
 
 // field describes one setting: its key in the file, the variable that holds its value, and the source of the
 // value.

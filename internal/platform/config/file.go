@@ -38,7 +38,7 @@ func (s *settings) readFile(path string) error {
 	}
 	w := walker{settings: s, path: path}
 	w.parser.Reset(data)
-	w.document()
+	w.walkDocument()
 	return w.problems.orNil()
 }
 
@@ -51,7 +51,7 @@ type walker struct {
 	problems Problems
 }
 
-func (w *walker) document() {
+func (w *walker) walkDocument() {
 	prefix, skip := "", false
 	for w.parser.NextExpression() {
 		e := w.parser.Expression()
@@ -64,13 +64,13 @@ func (w *walker) document() {
 			w.problems = append(w.problems, Problem{
 				Source:  source,
 				Key:     key,
-				Message: "no setting is an array of tables",
+				Message: "is written as an array of tables ([[...]]), which no setting accepts",
 				Fix:     "use [" + key + "]",
 			})
 			skip = true
 		case unstable.KeyValue:
 			if !skip {
-				w.keyValue(prefix, e)
+				w.walkKeyValue(prefix, e)
 			}
 		}
 	}
@@ -93,11 +93,11 @@ func (w *walker) key(prefix string, n *unstable.Node) (key, source string) {
 	return strings.Join(parts, "."), source
 }
 
-func (w *walker) keyValue(prefix string, n *unstable.Node) {
+func (w *walker) walkKeyValue(prefix string, n *unstable.Node) {
 	key, source := w.key(prefix, n)
 	if n.Value().Kind == unstable.InlineTable {
 		for it := n.Value().Children(); it.Next(); {
-			w.keyValue(key, it.Node())
+			w.walkKeyValue(key, it.Node())
 		}
 		return
 	}
@@ -106,7 +106,7 @@ func (w *walker) keyValue(prefix string, n *unstable.Node) {
 		w.problems = append(w.problems, w.settings.unknownKey(key, source))
 		return
 	}
-	text, ok := literal(f, n.Value())
+	text, ok := literalText(f, n.Value())
 	if !ok {
 		w.problems = append(w.problems, Problem{
 			Source:  source,
@@ -121,8 +121,8 @@ func (w *walker) keyValue(prefix string, n *unstable.Node) {
 	}
 }
 
-// literal returns a TOML value as text and reports whether it has the field's type.
-func literal(f *field, v *unstable.Node) (string, bool) {
+// literalText returns a TOML value as text and reports whether it has the field's type.
+func literalText(f *field, v *unstable.Node) (string, bool) {
 	switch f.ptr.(type) {
 	case *bool:
 		return string(v.Data), v.Kind == unstable.Bool

@@ -57,8 +57,8 @@ type UsageError struct{ Message string }
 // Error implements the error interface.
 func (e *UsageError) Error() string { return e.Message }
 
-// nearest returns the candidate that most resembles a misspelled key, or "" if none is similar.
-func nearest(key string, candidates []string) string {
+// nearestKey returns the candidate that most resembles a misspelled key, or "" if none is similar.
+func nearestKey(key string, candidates []string) string {
 	w := strings.ToLower(key)
 	best, found := max(2, len(w)/3)+1, ""
 	for _, c := range candidates {

@@ -27,15 +27,16 @@ type Satellite struct {
 	PEM     Certificates
 	// Keystores is used if no PEM files are configured.
 	Keystores Keystores
-	// Plain disables the cluster's built-in TLS on the controller link.
-	Plain bool
-	// ClaimTime is how long after startup a controller may claim a satellite that is not in a cluster.
-	ClaimTime time.Duration
+	// DisableTLS disables the cluster's built-in TLS on the controller link.
+	DisableTLS bool
+	// ClaimWindow is how long after startup a satellite that belongs to no cluster accepts a controller that
+	// wants to add it to a cluster. This is called claiming the satellite.
+	ClaimWindow time.Duration
 	// Cluster is the fingerprint of the only cluster that may claim the satellite. If it is empty, any
 	// cluster may.
 	Cluster string
-	// Protocol is the minimum TLS version.
-	Protocol string
+	// MinTLSVersion is the minimum TLS version.
+	MinTLSVersion string
 	// Node overrides the node name. If it is empty, the name sent by the controller is used.
 	Node string
 	// StateDir stores the node's desired state across restarts.
@@ -54,19 +55,19 @@ type Satellite struct {
 // DefaultSatellite returns the satellite's default settings.
 func DefaultSatellite() *Satellite {
 	s := &Satellite{
-		Type:      "plain",
-		Address:   "::",
-		Port:      plainPort,
-		Protocol:  "TLSv1.2",
-		StateDir:  "/var/lib/holdfast-satellite",
-		ClaimTime: 10 * time.Minute,
-		Workers:   4,
-		Logging:   Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-satellite"},
+		Type:          "plain",
+		Address:       "::",
+		Port:          plainPort,
+		MinTLSVersion: "TLSv1.2",
+		StateDir:      "/var/lib/holdfast-satellite",
+		ClaimWindow:   10 * time.Minute,
+		Workers:       4,
+		Logging:       Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-satellite"},
 	}
 	s.fields = s.buildFields()
 	s.options = s.buildOptions()
 	for _, f := range s.fields {
-		f.source = fromDefault
+		f.source = sourceDefault
 	}
 	return s
 }
@@ -85,31 +86,31 @@ func LoadSatellite(in Input) (*Satellite, error) {
 		return s, err
 	}
 	// LS_PLAIN_PORT_OVERRIDE applies only to plain connections.
-	if port := s.find("netcom.port"); s.SSL() &&
-		(port.source == fromDefault || port.source == "environment LS_PLAIN_PORT_OVERRIDE") {
-		s.Port, port.source = sslPort, fromDefault
+	if port := s.find("netcom.port"); s.IsSSL() &&
+		(port.source == sourceDefault || port.source == "environment LS_PLAIN_PORT_OVERRIDE") {
+		s.Port, port.source = sslPort, sourceDefault
 	}
 	problems := append(Problems(nil).add(err), s.check()...)
-	if key := s.missingKey(); s.SSL() && key != "" {
+	if key := s.firstMissingSSLSetting(); s.IsSSL() && key != "" {
 		problems = append(problems,
 			s.problem("netcom.type", "type ssl requires "+key, "specify the paths of PEM files or Java keystores"))
 	}
 	return s, problems.orNil()
 }
 
-// missingKey returns the first setting that type ssl requires and that is not set, or "".
-func (s *Satellite) missingKey() string {
+// firstMissingSSLSetting returns the first setting that type ssl requires and that is not set, or "".
+func (s *Satellite) firstMissingSSLSetting() string {
 	switch {
 	case s.PEM != (Certificates{}) || s.Keystores.Keystore == "":
-		return s.PEM.missingKey("netcom", true)
+		return s.PEM.firstMissingSetting("netcom", true)
 	case s.Keystores.Truststore == "":
 		return "netcom.trusted_certificates"
 	}
 	return ""
 }
 
-// SSL reports whether the connection type is ssl, which requires the controller to present a certificate.
-func (s *Satellite) SSL() bool { return strings.EqualFold(s.Type, "ssl") }
+// IsSSL reports whether the connection type is ssl, which requires the controller to present a certificate.
+func (s *Satellite) IsSSL() bool { return strings.EqualFold(s.Type, "ssl") }
 
 // Addr returns the address to listen on.
 func (s *Satellite) Addr() string { return joinHostPort(s.Address, s.Port) }
@@ -117,9 +118,9 @@ func (s *Satellite) Addr() string { return joinHostPort(s.Address, s.Port) }
 // Warnings returns the settings that are valid but may not have the intended effect.
 func (s *Satellite) Warnings() []Warning {
 	ws := s.ignoredWarnings()
-	if !s.SSL() && s.PEM != (Certificates{}) {
+	if !s.IsSSL() && s.PEM != (Certificates{}) {
 		i := slices.IndexFunc(s.fields, func(f *field) bool {
-			return strings.HasPrefix(f.key, "netcom.") && f.source != fromDefault
+			return strings.HasPrefix(f.key, "netcom.") && f.source != sourceDefault
 		})
 		ws = append(ws, Warning{
 			Source: s.fields[i].source,
@@ -127,7 +128,7 @@ func (s *Satellite) Warnings() []Warning {
 			Reason: "certificates are configured, but the type is plain; set it to ssl to use them",
 		})
 	}
-	if s.Plain {
+	if s.DisableTLS {
 		ws = append(ws, Warning{
 			Source: s.find("netcom.plain").source,
 			Key:    "netcom.plain",
@@ -154,12 +155,12 @@ func (s *Satellite) buildFields() []*field {
 		{key: "netcom.type", ptr: &s.Type, check: oneOf(&s.Type, "plain", "ssl")},
 		{key: "netcom.bind_address", ptr: &s.Address, check: checkAddress(&s.Address)},
 		{key: "netcom.port", ptr: &s.Port, check: inRange(&s.Port, 0, 65535)},
-		{key: "netcom.ssl_protocol", ptr: &s.Protocol, check: oneOf(&s.Protocol, "TLSv1.2", "TLSv1.3")},
+		{key: "netcom.ssl_protocol", ptr: &s.MinTLSVersion, check: oneOf(&s.MinTLSVersion, "TLSv1.2", "TLSv1.3")},
 	}
 	fields = append(fields, s.PEM.fields("netcom")...)
 	fields = append(fields,
-		&field{key: "netcom.plain", ptr: &s.Plain},
-		&field{key: "netcom.claim_time", ptr: &s.ClaimTime},
+		&field{key: "netcom.plain", ptr: &s.DisableTLS},
+		&field{key: "netcom.claim_time", ptr: &s.ClaimWindow},
 		&field{key: "netcom.cluster", ptr: &s.Cluster, check: checkFingerprint(&s.Cluster)},
 	)
 	fields = append(fields,
@@ -176,11 +177,11 @@ func (s *Satellite) buildFields() []*field {
 		&field{key: "netcom.keystore_password", ptr: &s.Keystores.KeystorePassword, secret: true},
 		&field{key: "netcom.trusted_certificates", ptr: &s.Keystores.Truststore},
 		&field{key: "netcom.truststore_password", ptr: &s.Keystores.TruststorePassword, secret: true},
-		&field{key: "logging.print_stack_trace", ptr: new(bool), ignoreReason: noTrace},
-		&field{key: "debug.console", ptr: new(bool), ignoreReason: noConsole},
-		&field{key: "satellite.keep_res", ptr: new(string), ignoreReason: noKeep},
-		&field{key: "satellite.skip_checks", ptr: new(bool), ignoreReason: noSkip},
-		&field{key: "satellite.special", ptr: new(bool), ignoreReason: noSpecial},
+		&field{key: "logging.print_stack_trace", ptr: new(bool), ignoreReason: reasonNoStackTrace},
+		&field{key: "debug.console", ptr: new(bool), ignoreReason: reasonNoConsole},
+		&field{key: "satellite.keep_res", ptr: new(string), ignoreReason: reasonFilesAlwaysKept},
+		&field{key: "satellite.skip_checks", ptr: new(bool), ignoreReason: reasonIgnoredByLinstor},
+		&field{key: "satellite.special", ptr: new(bool), ignoreReason: reasonNoSpecialSatellite},
 	)
 }
 

@@ -105,7 +105,7 @@ func (s *settings) unknownKey(key, source string) Problem {
 	for i, f := range s.fields {
 		keys[i] = f.key
 	}
-	if n := nearest(key, keys); n != "" {
+	if n := nearestKey(key, keys); n != "" {
 		p.Fix = "did you mean " + n + "?"
 	}
 	return p
@@ -213,12 +213,12 @@ func (s *settings) problem(key, message, fix string) Problem {
 }
 
 // isSet reports whether the key was set explicitly.
-func (s *settings) isSet(key string) bool { return s.find(key).source != fromDefault }
+func (s *settings) isSet(key string) bool { return s.find(key).source != sourceDefault }
 
 // ignoredWarnings returns a warning for each setting that was set but has no effect.
 func (s *settings) ignoredWarnings() (ws []Warning) {
 	for _, f := range s.fields {
-		if f.ignoreReason != "" && f.source != fromDefault {
+		if f.ignoreReason != "" && f.source != sourceDefault {
 			ws = append(ws, Warning{
 				Source: f.source,
 				Key:    f.key,

@@ -35,23 +35,23 @@ const (
 // listen address once it can serve requests.
 type Work func(ctx context.Context, ready func(addr string)) error
 
-// Manager abstracts the service manager, so that tests can fake it.
-type Manager struct {
+// ServiceManager abstracts the service manager, so that tests can fake it.
+type ServiceManager struct {
 	// Notify sends a state such as READY=1.
 	Notify func(state string) error
-	// Watchdog is the maximum time between two watchdog notifications. Zero disables them.
-	Watchdog time.Duration
-	// Alive checks that the daemon still responds at addr.
-	Alive func(ctx context.Context, addr string) error
+	// WatchdogTimeout is the maximum time between two watchdog notifications. Zero disables them.
+	WatchdogTimeout time.Duration
+	// CheckAlive checks that the daemon still responds at addr.
+	CheckAlive func(ctx context.Context, addr string) error
 }
 
 // Systemd returns a Manager for the systemd instance that started this process, if any.
-func Systemd(log *slog.Logger, alive func(context.Context, string) error) Manager {
+func Systemd(log *slog.Logger, alive func(context.Context, string) error) ServiceManager {
 	interval, err := sd.SdWatchdogEnabled(false)
 	if err != nil {
 		log.Warn("cannot use the service manager's watchdog", "err", err)
 	}
-	return Manager{Watchdog: interval, Alive: alive, Notify: func(state string) error {
+	return ServiceManager{WatchdogTimeout: interval, CheckAlive: alive, Notify: func(state string) error {
 		_, err := sd.SdNotify(false, state)
 		return err
 	}}
@@ -59,7 +59,7 @@ func Systemd(log *slog.Logger, alive func(context.Context, string) error) Manage
 
 // Run runs work until it returns or the process receives SIGTERM or SIGINT, and returns the exit code. A
 // second signal terminates the process immediately.
-func Run(log *slog.Logger, m Manager, work Work) int {
+func Run(log *slog.Logger, m ServiceManager, work Work) int {
 	SetMemoryLimit()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -68,7 +68,7 @@ func Run(log *slog.Logger, m Manager, work Work) int {
 }
 
 // Supervise runs work until it returns or the context is canceled, and returns the exit code.
-func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int {
+func Supervise(ctx context.Context, log *slog.Logger, m ServiceManager, work Work) int {
 	notify := func(state string) {
 		if err := m.Notify(state); err != nil {
 			log.Warn("cannot notify the service manager", "op", state, "err", err)
@@ -104,11 +104,11 @@ func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int 
 }
 
 // runWatchdog sends watchdog notifications as long as the liveness probe succeeds.
-func (m Manager) runWatchdog(ctx context.Context, log *slog.Logger, addr string, notify func(string)) {
-	if m.Watchdog <= 0 {
+func (m ServiceManager) runWatchdog(ctx context.Context, log *slog.Logger, addr string, notify func(string)) {
+	if m.WatchdogTimeout <= 0 {
 		return
 	}
-	interval := m.Watchdog / 3
+	interval := m.WatchdogTimeout / 3
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
@@ -118,7 +118,7 @@ func (m Manager) runWatchdog(ctx context.Context, log *slog.Logger, addr string,
 		case <-tick.C:
 		}
 		probe, cancel := context.WithTimeout(ctx, interval)
-		err := m.Alive(probe, addr)
+		err := m.CheckAlive(probe, addr)
 		cancel()
 		switch {
 		case err == nil:

@@ -47,12 +47,16 @@ func TestReadyWatchdogStopping(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var r recorder
 		var hung atomic.Bool
-		m := Manager{Notify: r.notify, Watchdog: 30 * time.Second, Alive: func(context.Context, string) error {
-			if hung.Load() {
-				return errors.New("hung")
-			}
-			return nil
-		}}
+		m := ServiceManager{
+			Notify:          r.notify,
+			WatchdogTimeout: 30 * time.Second,
+			CheckAlive: func(context.Context, string) error {
+				if hung.Load() {
+					return errors.New("hung")
+				}
+				return nil
+			},
+		}
 		code := make(chan int, 1)
 		proceed := make(chan struct{})
 		go func() {
@@ -120,7 +124,7 @@ func TestExitCodes(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer
-			m := Manager{Notify: func(string) error { return nil }}
+			m := ServiceManager{Notify: func(string) error { return nil }}
 			got := Supervise(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), m,
 				func(context.Context, func(string)) error { return tt.err })
 			if got != tt.want {
@@ -155,11 +159,11 @@ func TestPortOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := proc{os.DirFS(dir)}
-	if process, ok := p.owner(3370); !ok || process != "java (process 7)" {
+	p := procFS{os.DirFS(dir)}
+	if process, ok := p.portOwner(3370); !ok || process != "java (process 7)" {
 		t.Errorf("owner of 3370: %q, %v", process, ok)
 	}
-	if process, ok := p.owner(3366); ok {
+	if process, ok := p.portOwner(3366); ok {
 		t.Errorf("owner of a free port: %q", process)
 	}
 }
@@ -178,8 +182,8 @@ func TestWildcard(t *testing.T) {
 		{"", no, ""},
 	}
 	for _, tt := range tests {
-		if got := wildcard(tt.addr, tt.ipv6); got != tt.want {
-			t.Errorf("wildcard(%q) = %q, want %q", tt.addr, got, tt.want)
+		if got := adaptWildcard(tt.addr, tt.ipv6); got != tt.want {
+			t.Errorf("adaptWildcard(%q) = %q, want %q", tt.addr, got, tt.want)
 		}
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"syscall"
 )
 
-// Wildcard replaces the wildcard address "::" with 0.0.0.0 if the kernel does not support IPv6. Other
+// AdaptWildcard replaces the wildcard address "::" with 0.0.0.0 if the kernel does not support IPv6. Other
 // addresses are returned unchanged.
-func Wildcard(addr string) string { return wildcard(addr, hasIPv6) }
+func AdaptWildcard(addr string) string { return adaptWildcard(addr, hasIPv6) }
 
-func wildcard(addr string, hasIPv6 func() bool) string {
+func adaptWildcard(addr string, hasIPv6 func() bool) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || host != "::" || hasIPv6() {
 		return addr
@@ -46,7 +46,7 @@ func explainListen(err error) string {
 	case errors.Is(err, syscall.EADDRINUSE):
 		process := "another process"
 		if port, perr := netip.ParseAddrPort(op.Addr.String()); perr == nil {
-			if o, ok := (proc{os.DirFS("/proc")}).owner(port.Port()); ok {
+			if o, ok := (procFS{os.DirFS("/proc")}).portOwner(port.Port()); ok {
 				process = o
 			}
 		}

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// proc looks up the process that owns a port in /proc; see proc(5).
-type proc struct{ fs fs.FS }
+// procFS reads /proc to find the process that owns a port; see proc(5).
+type procFS struct{ fs fs.FS }
 
-// owner describes the process that listens on a TCP port, if that process is visible to the caller.
-func (p proc) owner(port uint16) (string, bool) {
+// portOwner describes the process that listens on a TCP port, if that process is visible to the caller.
+func (p procFS) portOwner(port uint16) (string, bool) {
 	inodes := map[string]bool{}
 	for _, table := range []string{"net/tcp", "net/tcp6"} {
 		data, err := fs.ReadFile(p.fs, table)

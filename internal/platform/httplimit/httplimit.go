@@ -18,13 +18,14 @@ const (
 	headerTimeout = 20 * time.Second
 )
 
-// Server returns an HTTP server with header limits. It closes connections that are idle for longer than idle.
-func Server(h http.Handler, idle time.Duration, log *slog.Logger) *http.Server {
+// NewServer returns an HTTP server with header limits. It closes connections that are idle for longer than
+// idleTimeout.
+func NewServer(h http.Handler, idleTimeout time.Duration, log *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler:           h,
 		ReadHeaderTimeout: headerTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		IdleTimeout:       idle,
-		ErrorLog:          logging.HTTPErrors(log),
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          logging.NewHTTPErrorLogger(log),
 	}
 }

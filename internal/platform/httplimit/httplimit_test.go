@@ -66,7 +66,7 @@ func TestLongHeadersAreRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := Server(http.NotFoundHandler(), time.Minute, slog.New(slog.DiscardHandler))
+	srv := NewServer(http.NotFoundHandler(), time.Minute, slog.New(slog.DiscardHandler))
 	defer srv.Close()
 	go func() { _ = srv.Serve(l) }()
 	for length, want := range map[int]int{

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// HTTPErrors returns a logger for http.Server.ErrorLog. Most messages concern a single client and are logged
+// NewHTTPErrorLogger returns a logger for http.Server.ErrorLog. Most messages concern a single client and are logged
 // at debug level. Accept errors, which occur for example when the process runs out of file descriptors,
 // affect all clients and are logged as errors.
-func HTTPErrors(to *slog.Logger) *log.Logger { return log.New(httpErrors{to}, "", 0) }
+func NewHTTPErrorLogger(to *slog.Logger) *log.Logger { return log.New(httpErrorWriter{to}, "", 0) }
 
-type httpErrors struct{ log *slog.Logger }
+type httpErrorWriter struct{ log *slog.Logger }
 
-func (h httpErrors) Write(line []byte) (int, error) {
+func (h httpErrorWriter) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	if strings.Contains(text, "Accept error") {
 		h.log.Error("cannot accept connections; if there are too many open files, "+

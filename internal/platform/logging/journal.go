@@ -8,9 +8,9 @@ import (
 	"sync"
 )
 
-// journal is a handler that prefixes text lines with their sd-daemon(3) priority. It omits the time and
+// journalHandler is a handler that prefixes text lines with their sd-daemon(3) priority. It omits the time and
 // level, because the journal records both.
-type journal struct {
+type journalHandler struct {
 	out  *journalOut
 	text slog.Handler
 }
@@ -22,7 +22,7 @@ type journalOut struct {
 	buf bytes.Buffer
 }
 
-func newJournal(w io.Writer, opts *slog.HandlerOptions) *journal {
+func newJournalHandler(w io.Writer, opts *slog.HandlerOptions) *journalHandler {
 	out := &journalOut{w: w}
 	o := *opts
 	o.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
@@ -31,24 +31,26 @@ func newJournal(w io.Writer, opts *slog.HandlerOptions) *journal {
 		}
 		return a
 	}
-	return &journal{out: out, text: slog.NewTextHandler(&out.buf, &o)}
+	return &journalHandler{out: out, text: slog.NewTextHandler(&out.buf, &o)}
 }
 
 // Enabled implements slog.Handler.
-func (j *journal) Enabled(ctx context.Context, l slog.Level) bool { return j.text.Enabled(ctx, l) }
+func (j *journalHandler) Enabled(ctx context.Context, l slog.Level) bool {
+	return j.text.Enabled(ctx, l)
+}
 
 // WithAttrs implements slog.Handler.
-func (j *journal) WithAttrs(as []slog.Attr) slog.Handler {
-	return &journal{out: j.out, text: j.text.WithAttrs(as)}
+func (j *journalHandler) WithAttrs(as []slog.Attr) slog.Handler {
+	return &journalHandler{out: j.out, text: j.text.WithAttrs(as)}
 }
 
 // WithGroup implements slog.Handler.
-func (j *journal) WithGroup(name string) slog.Handler {
-	return &journal{out: j.out, text: j.text.WithGroup(name)}
+func (j *journalHandler) WithGroup(name string) slog.Handler {
+	return &journalHandler{out: j.out, text: j.text.WithGroup(name)}
 }
 
 // Handle implements slog.Handler. Each record is a single write, so lines never interleave.
-func (j *journal) Handle(ctx context.Context, r slog.Record) error {
+func (j *journalHandler) Handle(ctx context.Context, r slog.Record) error {
 	j.out.mu.Lock()
 	defer j.out.mu.Unlock()
 	j.out.buf.Reset()

@@ -37,7 +37,7 @@ func New(w io.Writer, f Format, level slog.Leveler) *slog.Logger {
 	case JSON:
 		return slog.New(slog.NewJSONHandler(w, opts))
 	case Journal:
-		return slog.New(newJournal(w, opts))
+		return slog.New(newJournalHandler(w, opts))
 	default:
 		return slog.New(slog.NewTextHandler(w, opts))
 	}
@@ -60,9 +60,9 @@ func Resolve(f Format, stream string, stderr interface{ Stat() (fs.FileInfo, err
 	return Text
 }
 
-// Level parses ERROR, WARN, INFO, DEBUG or TRACE. There is no level below debug, so TRACE is the same as
+// ParseLevel parses ERROR, WARN, INFO, DEBUG or TRACE. There is no level below debug, so TRACE is the same as
 // DEBUG.
-func Level(name string) (slog.Level, error) {
+func ParseLevel(name string) (slog.Level, error) {
 	switch strings.ToUpper(name) {
 	case "ERROR":
 		return slog.LevelError, nil

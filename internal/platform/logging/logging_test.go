@@ -96,14 +96,14 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-func TestLevel(t *testing.T) {
+func TestParseLevel(t *testing.T) {
 	for name, want := range map[string]slog.Level{"ERROR": slog.LevelError, "warn": slog.LevelWarn,
 		"Info": slog.LevelInfo, "DEBUG": slog.LevelDebug, "TRACE": slog.LevelDebug} {
-		if got, err := Level(name); err != nil || got != want {
-			t.Errorf("Level(%q) = %v, %v; want %v", name, got, err, want)
+		if got, err := ParseLevel(name); err != nil || got != want {
+			t.Errorf("ParseLevel(%q) = %v, %v; want %v", name, got, err, want)
 		}
 	}
-	if _, err := Level("LOUD"); err == nil || !strings.Contains(err.Error(), "TRACE") {
-		t.Errorf("Level(LOUD) = %v, want an error that lists the levels", err)
+	if _, err := ParseLevel("LOUD"); err == nil || !strings.Contains(err.Error(), "TRACE") {
+		t.Errorf("ParseLevel(LOUD) = %v, want an error that lists the levels", err)
 	}
 }

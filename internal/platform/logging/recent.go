@@ -7,38 +7,38 @@ import (
 	"sync"
 )
 
-// Recent keeps the most recent log lines in memory for support reports, because a controller may run in an
-// environment that does not store its log.
-type Recent struct {
-	mu    sync.Mutex
-	limit int
-	text  []byte
+// RecentLines keeps the most recent log lines in memory for support reports, because a controller may run in
+// an environment that does not store its log.
+type RecentLines struct {
+	mu         sync.Mutex
+	limitBytes int
+	text       []byte
 }
 
-// WithRecent returns a logger that also keeps the last limit bytes of its output in memory.
-func WithRecent(l *slog.Logger, limit int) (*slog.Logger, *Recent) {
-	r := &Recent{limit: limit}
-	return slog.New(teeHandler{
-		l.Handler(), slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4}),
-	}), r
+// WithRecentLines returns a logger that also keeps the last limitBytes bytes of its output in memory.
+func WithRecentLines(l *slog.Logger, limitBytes int) (*slog.Logger, *RecentLines) {
+	r := &RecentLines{limitBytes: limitBytes}
+	// The in-memory handler accepts every level; l decides which records are logged.
+	inMemory := slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4})
+	return slog.New(teeHandler{l.Handler(), inMemory}), r
 }
 
 // Write implements io.Writer. Each call must contain complete lines.
-func (r *Recent) Write(line []byte) (int, error) {
+func (r *RecentLines) Write(line []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.text = append(r.text, line...)
-	if len(r.text) > 2*r.limit {
-		r.text = slices.Clone(r.text[len(r.text)-r.limit:])
+	if len(r.text) > 2*r.limitBytes {
+		r.text = slices.Clone(r.text[len(r.text)-r.limitBytes:])
 	}
 	return len(line), nil
 }
 
 // Text returns the lines, oldest first. The first line may be truncated.
-func (r *Recent) Text() []byte {
+func (r *RecentLines) Text() []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.text[max(0, len(r.text)-r.limit):])
+	return slices.Clone(r.text[max(0, len(r.text)-r.limitBytes):])
 }
 
 // teeHandler sends records to two handlers. The first handler determines which levels are enabled.

@@ -40,7 +40,7 @@ func Text(text []byte) []byte {
 }
 
 // isSecretField reports whether a JSON field or property name denotes a secret. This includes the fields of
-// Holdfast's own records, such as the former master key. It mostly avoids regular expressions, which would be
+// Holdfast's own records, such as FormerKey and Crypt. It mostly avoids regular expressions, which would be
 // the slowest part of auditing a change.
 func isSecretField(name string) bool {
 	name = strings.ToLower(strings.ToUpper(name)) // fold case as encoding/json does
@@ -68,21 +68,21 @@ func JSON(v any) ([]byte, error) {
 	return json.MarshalIndent(Value(plain, false), "", "  ")
 }
 
-// Value masks strings in a decoded JSON value: those below a secret name, or every string if all is set. It
-// modifies v in place.
-func Value(v any, all bool) any {
+// Value masks strings in a decoded JSON value: the strings inside a field with a secret name, or every string
+// if maskAll is set. It modifies v in place.
+func Value(v any, maskAll bool) any {
 	switch v := v.(type) {
 	case []any:
 		for i := range v {
-			v[i] = Value(v[i], all)
+			v[i] = Value(v[i], maskAll)
 		}
 	case map[string]any:
 		for k := range v {
-			v[k] = Value(v[k], all || isSecretField(k))
+			v[k] = Value(v[k], maskAll || isSecretField(k))
 		}
 	case string:
 		isBool := strings.EqualFold(v, "true") || strings.EqualFold(v, "false")
-		if all && v != "" && !isBool {
+		if maskAll && v != "" && !isBool {
 			return Masked
 		}
 	}

@@ -2,6 +2,10 @@
 // compares it with the observed state of the node, and runs the steps that remove the differences. It keeps
 // no state that could contradict the node: after a crash at any step, it scans and plans again.
 //
+// The desired state arrives as a set (link.Set) of pools and instructions. A pass reconciles one resource,
+// and consists of rounds in which the agent scans, plans and runs steps. A part is an additional pool device
+// of a volume, such as its external DRBD metadata or its cache.
+//
 // Invariants: nothing is destroyed without a grant in the instruction and a scan that started after the
 // instruction arrived. Anything that the controller does not mention is left untouched.
 package agent
@@ -14,7 +18,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -26,27 +30,27 @@ type Config struct {
 	Host      hostio.Host
 	Providers []provider.Provider
 	Layers    []layer.Layer
-	// Finishers run on volumes whose layer stack is up.
+	// Finishers prepare a volume for use once its layer stack is up, for example by creating a file system.
 	Finishers []layer.Finisher
 	Log       *slog.Logger
 	// Workers is the number of resources that are reconciled concurrently.
 	Workers int
-	// Rescan is the interval between periodic scans of the node.
-	Rescan time.Duration
+	// RescanInterval is the interval between periodic scans of the node.
+	RescanInterval time.Duration
 	// AttachOnly restricts the agent to bringing up existing devices until the first set arrives from a
 	// controller.
 	AttachOnly bool
-	// Guard arranges for commands to run after a timeout even if the satellite is killed. Calling stop
-	// cancels that. If Guard is nil, only the satellite's own timers apply.
-	Guard func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
+	// StartWatchdog arranges for commands to run after a timeout even if the satellite is killed. Calling
+	// stop cancels that. If StartWatchdog is nil, only the satellite's own timers apply.
+	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
 	// Freezer freezes mounted file systems for snapshots. If it is nil, file systems are not frozen.
 	Freezer Freezer
 	// Disks provides access to volume contents. If it is nil, backups are not supported.
-	Disks hostio.Disks
-	// Remote opens a backup store. If it is nil, remotes are not supported.
-	Remote func(link.Remote) (shipping.Store, error)
-	// Offer serves streams to a node of another cluster until stop is called. If it is nil, offers are not
-	// supported.
+	Disks hostio.DiskOpener
+	// OpenRemote opens a backup store. If it is nil, remotes are not supported.
+	OpenRemote func(link.Remote) (shipping.Store, error)
+	// Offer serves backup streams for a node of another cluster to fetch, until stop is called. If it is nil,
+	// this node cannot ship to other clusters.
 	Offer func(streams map[string]*shipping.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error)
 	// Deliver sends a stream to a waiting node of a LINSTOR cluster.
 	Deliver func(ctx context.Context, host string, port int, s *shipping.Stream) error
@@ -58,19 +62,19 @@ type Config struct {
 
 // Agent reconciles the resources of one node.
 type Agent struct {
-	cfg      Config
-	scanners []*scanner
-	byKind   map[v1.ProviderKind]*scanner
-	layers   map[v1.LayerType]scannedLayer
+	cfg           Config
+	scanners      []*scanner
+	scannerByKind map[v1.ProviderKind]*scanner
+	layers        map[v1.LayerType]scannedLayer
 
 	mu            sync.Mutex
-	number        uint64
+	setNumber     uint64
 	attachOnly    bool
 	pools         map[string]link.Pool
 	items         map[string]*workItem
 	queue         []string
 	wake          chan struct{}
-	out           *outbox
+	outbox        *outbox
 	errorReporter errorReporter
 	// poolFailures holds the ongoing unexpected failures, by pool name.
 	poolFailures map[string]poolFailure
@@ -91,7 +95,8 @@ type workItem struct {
 	queued     bool
 	running    bool
 	dirty      bool
-	// forgotten marks an item that is deleted as soon as its running pass ends.
+	// forgotten is true if the controller has withdrawn the instruction while a pass was running. The item is
+	// deleted as soon as that pass ends.
 	forgotten bool
 	retries   int
 	timer     *time.Timer
@@ -118,13 +123,13 @@ func New(cfg Config) *Agent {
 	a := &Agent{
 		cfg:           cfg,
 		attachOnly:    cfg.AttachOnly,
-		byKind:        map[v1.ProviderKind]*scanner{},
+		scannerByKind: map[v1.ProviderKind]*scanner{},
 		layers:        map[v1.LayerType]scannedLayer{},
 		pools:         map[string]link.Pool{},
 		poolFailures:  map[string]poolFailure{},
 		items:         map[string]*workItem{},
 		wake:          make(chan struct{}, 1),
-		out:           newOutbox(),
+		outbox:        newOutbox(),
 		errorReporter: errorReporter{node: cfg.Node, version: cfg.Version},
 		lifecycle:     newLifecycle(),
 		groups:        map[string]*snapshotGroup{},
@@ -137,7 +142,7 @@ func New(cfg Config) *Agent {
 		s.sweep = func(sc *scan, pools []provider.Pool) { a.sweep(s, sc, pools) }
 		a.scanners = append(a.scanners, s)
 		for _, k := range p.Kinds() {
-			a.byKind[k.Kind] = s
+			a.scannerByKind[k.Kind] = s
 		}
 	}
 	for _, l := range cfg.Layers {
@@ -154,7 +159,7 @@ func (a *Agent) Run(ctx context.Context) {
 	for range max(1, a.cfg.Workers) {
 		wg.Go(func() { a.runWorker(ctx) })
 	}
-	if a.cfg.Rescan > 0 {
+	if a.cfg.RescanInterval > 0 {
 		wg.Go(func() { a.rescanLoop(ctx) })
 		wg.Go(func() { a.pollHealth(ctx) })
 	}
@@ -173,7 +178,7 @@ func (a *Agent) Run(ctx context.Context) {
 }
 
 func (a *Agent) rescanLoop(ctx context.Context) {
-	t := time.NewTicker(a.cfg.Rescan)
+	t := time.NewTicker(a.cfg.RescanInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -205,26 +210,26 @@ func (a *Agent) refresh(s *scanner) {
 
 // enqueueAll queues every item and requires a fresh scan for it. The caller must hold mu.
 func (a *Agent) enqueueAll() {
-	n := a.bumpAll()
+	required := a.requireAllFreshScans()
 	for name, it := range a.items {
 		if it.forgotten {
 			continue
 		}
-		it.freshness = n
+		it.freshness = required
 		a.enqueue(name, it)
 	}
 }
 
-// bumpAll returns a requirement for scans that start after this call, for every scanner.
-func (a *Agent) bumpAll() freshness {
-	n := freshness{}
+// requireAllFreshScans returns a requirement for scans that start after this call, for every scanner.
+func (a *Agent) requireAllFreshScans() freshness {
+	required := freshness{}
 	for _, s := range a.scanners {
-		n[s] = s.bump()
+		required[s] = s.invalidate()
 	}
 	for _, l := range a.layers {
-		n[l.scanner] = l.bump()
+		required[l.scanner] = l.invalidate()
 	}
-	return n
+	return required
 }
 
 // enqueue queues an item unless it is already queued. The caller must hold mu.
@@ -249,7 +254,7 @@ func (a *Agent) signal() {
 }
 
 // dequeue returns the next item and marks it as running. It returns a nil item if the queue is empty.
-func (a *Agent) dequeue() (name string, it *workItem, spec link.Resource, seen uint64) {
+func (a *Agent) dequeue() (name string, it *workItem, spec link.Resource, generation uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.queue) > 0 {
@@ -271,7 +276,7 @@ func (a *Agent) dequeue() (name string, it *workItem, spec link.Resource, seen u
 
 func (a *Agent) runWorker(ctx context.Context) {
 	for {
-		name, it, spec, seen := a.dequeue()
+		name, it, spec, generation := a.dequeue()
 		if it == nil {
 			select {
 			case <-ctx.Done():
@@ -283,53 +288,53 @@ func (a *Agent) runWorker(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		rep := a.reconcile(ctx, it, spec, seen)
+		rep := a.reconcile(ctx, it, spec, generation)
 		if ctx.Err() != nil {
 			return // an interrupted step is not a failure
 		}
-		a.finish(name, it, seen, rep)
+		a.finish(name, it, generation, rep)
 	}
 }
 
 // finish reports the result of a pass and queues the item again if necessary.
-func (a *Agent) finish(name string, it *workItem, seen uint64, rep link.ResourceReport) {
+func (a *Agent) finish(name string, it *workItem, generation uint64, rep link.ResourceReport) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	it.running = false
 	if it.forgotten {
 		it.dirty = false
-		a.out.forgetResource(name)
+		a.outbox.forgetResource(name)
 		delete(a.items, name)
 		return
 	}
-	again := it.dirty
+	changedMeanwhile := it.dirty
 	it.dirty = false
-	if it.generation != seen {
+	if it.generation != generation {
 		a.enqueue(name, it)
 		return
 	}
 	failed := rep.Progress == progressFailed
-	if again && !failed {
+	if changedMeanwhile && !failed {
 		a.enqueue(name, it)
 	}
 	it.applyGracePeriod(&rep, time.Now())
 	a.recordError(it, &rep)
-	a.out.putResource(rep)
+	a.outbox.putResource(rep)
 	switch rep.Progress {
 	case progressFailed:
 		it.retries++
 	case progressWorking:
 		// An event usually ends the wait. Polling covers the remaining cases.
-		it.retries = waitRetries
+		it.retries = retriesWhileWaiting
 	default:
 		it.retries = 0
 		return
 	}
-	it.freshness = a.bumpAll()
+	it.freshness = a.requireAllFreshScans()
 	pause := retryAfter(it.retries)
 	if failed {
 		it.cooldownUntil = time.Now().Add(failureCooldown)
-		if again {
+		if changedMeanwhile {
 			pause = failureCooldown
 		}
 	}
@@ -353,8 +358,9 @@ func (a *Agent) requeue(name string, it *workItem) {
 	}
 }
 
-// waitRetries selects the retryAfter pause for polling a resource that waits for other nodes.
-const waitRetries = 2
+// retriesWhileWaiting is the retry count that is assumed for a resource that waits for other nodes. It
+// determines, through retryAfter, how often the resource is polled.
+const retriesWhileWaiting = 2
 
 // retryAfter returns the backoff, which grows from one second to ten minutes.
 func retryAfter(retries int) time.Duration {
@@ -363,7 +369,7 @@ func retryAfter(retries int) time.Duration {
 }
 
 // ReadyCount returns the number of resources whose latest report is ready.
-func (a *Agent) ReadyCount() int { return a.out.count(progressReady) }
+func (a *Agent) ReadyCount() int { return a.outbox.count(progressReady) }
 
 // IsIdle reports whether no resource is queued or being reconciled.
 func (a *Agent) IsIdle() bool {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/file"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -50,7 +50,7 @@ func startAgent(t *testing.T) (*Agent, *simhost.Machine) {
 
 func apply(t *testing.T, a *Agent, set link.Set) {
 	t.Helper()
-	set.Base, set.Number = a.Number(), a.Number()+1
+	set.Base, set.Number = a.SetNumber(), a.SetNumber()+1
 	if _, err := a.Apply(set); err != nil {
 		t.Fatal(err)
 	}
@@ -73,19 +73,19 @@ func testPools() []link.Pool {
 
 // lastReport returns the latest report for the resource.
 func lastReport(a *Agent) link.ResourceReport {
-	a.out.mu.Lock()
-	defer a.out.mu.Unlock()
-	return a.out.resources["r"]
+	a.outbox.mu.Lock()
+	defer a.outbox.mu.Unlock()
+	return a.outbox.resources["r"]
 }
 
-func progress(a *Agent) string { return lastReport(a).Progress }
+func lastProgress(a *Agent) string { return lastReport(a).Progress }
 
 // TestLateFullSet checks that a delayed full set is rejected, because it is older than the changes sent
 // since.
 func TestLateFullSet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := startAgent(t)
-		late := link.Set{Full: true, Base: a.Number(), Number: a.Number() + 1}
+		late := link.Set{Full: true, Base: a.SetNumber(), Number: a.SetNumber() + 1}
 		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f", false)}})
 		if _, err := a.Apply(late); !errors.Is(err, ErrNeedFull) {
 			t.Errorf("applying a late full set returned %v", err)
@@ -100,18 +100,19 @@ func TestDeletionCanceledInTime(t *testing.T) {
 		a, m := startAgent(t)
 		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f1", false)}})
 		time.Sleep(time.Minute)
-		if progress(a) != progressReady {
-			t.Fatalf("progress %q", progress(a))
+		if lastProgress(a) != progressReady {
+			t.Fatalf("progress %q", lastProgress(a))
 		}
-		if err := m.SetMark("/dev/loop0", simhost.MarkData, "precious"); err != nil {
+		if err := m.WriteContent("/dev/loop0", simhost.KeyUserData, "precious"); err != nil {
 			t.Fatal(err)
 		}
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f2", true)}})
 		time.Sleep(2500 * time.Millisecond) // the agent is still rescanning
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f3", false)}})
 		time.Sleep(time.Minute)
-		if got := m.Mark("/dev/loop0", simhost.MarkData); progress(a) != progressReady || got != "precious" {
-			t.Errorf("progress %q, data %q", progress(a), got)
+		if got := m.ReadContent("/dev/loop0", simhost.KeyUserData); lastProgress(a) != progressReady ||
+			got != "precious" {
+			t.Errorf("progress %q, data %q", lastProgress(a), got)
 		}
 	})
 }
@@ -157,13 +158,13 @@ func TestUnreadableSidecarIsNotDeleted(t *testing.T) {
 		a.rescanAll()
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f2", true)}})
 		time.Sleep(30 * time.Second)
-		if progress(a) != progressFailed {
-			t.Errorf("progress %q", progress(a))
+		if lastProgress(a) != progressFailed {
+			t.Errorf("progress %q", lastProgress(a))
 		}
 		m.SetFaults(nil)
 		time.Sleep(10 * time.Minute)
-		if _, exists := m.File("/pool/r_00000.img"); exists || progress(a) != progressDeleted {
-			t.Errorf("progress %q, image exists: %v", progress(a), exists)
+		if _, exists := m.File("/pool/r_00000.img"); exists || lastProgress(a) != progressDeleted {
+			t.Errorf("progress %q, image exists: %v", lastProgress(a), exists)
 		}
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -14,30 +14,30 @@ import (
 // ErrNeedFull is returned for a set whose base is not the agent's current set.
 var ErrNeedFull = errors.New("the change is not based on the satellite's current set")
 
-// Number returns the sequence number of the agent's current set.
-func (a *Agent) Number() uint64 {
+// SetNumber returns the sequence number of the agent's current set.
+func (a *Agent) SetNumber() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.number
+	return a.setNumber
 }
 
 // Reports returns a new Reader for the agent's reports.
-func (a *Agent) Reports() *Reader { return a.out.open() }
+func (a *Agent) Reports() *Reader { return a.outbox.open() }
 
 // Apply updates the desired state of the node.
-func (a *Agent) Apply(set link.Set) (link.Applied, error) {
+func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// The base is checked for a full set too. A full set that was delayed in transit is older than the
-	// changes that the controller has sent since.
-	if set.Base != a.number {
-		return link.Applied{}, ErrNeedFull
+	// The base is checked even for a full set, because a full set that was delayed in transit must not
+	// overwrite the changes that the controller has sent since.
+	if set.Base != a.setNumber {
+		return link.SetResponse{}, ErrNeedFull
 	}
-	first := a.attachOnly
-	if first {
+	isFirstSet := a.attachOnly
+	if isFirstSet {
 		// Reports from attach-only mode are incomplete, so discard them.
 		a.attachOnly = false
-		a.out.forgetResources()
+		a.outbox.forgetResources()
 	}
 	poolsChanged := a.applyPools(set)
 	if set.Full {
@@ -48,17 +48,17 @@ func (a *Agent) Apply(set link.Set) (link.Applied, error) {
 	}
 	for _, r := range set.Resources {
 		resent := !set.Full && a.hasInstruction(r)
-		a.setDesired(r, set.Full && !first)
+		a.setDesired(r, set.Full && !isFirstSet)
 		if resent {
 			// Resending an unchanged instruction is how the controller requests a new scan.
-			a.items[r.Name].freshness = a.bumpAll()
+			a.items[r.Name].freshness = a.requireAllFreshScans()
 		}
 	}
-	a.number = set.Number
+	a.setNumber = set.Number
 	if poolsChanged {
-		a.poolsChanged()
+		a.assignPools()
 	}
-	return link.Applied{Number: a.number}, nil
+	return link.SetResponse{Number: a.setNumber}, nil
 }
 
 // Preload loads the set that a previous run saved, so that existing devices are brought up.
@@ -69,14 +69,14 @@ func (a *Agent) Preload(set link.Set) {
 	for _, r := range set.Resources {
 		a.setDesired(r, false)
 	}
-	a.poolsChanged()
+	a.assignPools()
 }
 
 // CurrentSet returns the agent's desired state, so that it can be saved for the next start.
 func (a *Agent) CurrentSet() link.Set {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	set := link.Set{Full: true, Number: a.number}
+	set := link.Set{Full: true, Number: a.setNumber}
 	for _, p := range a.pools {
 		set.Pools = append(set.Pools, p)
 	}
@@ -106,7 +106,7 @@ func (a *Agent) applyPools(set link.Set) bool {
 		if _, ok := a.pools[n]; ok {
 			delete(a.pools, n)
 			delete(a.poolFailures, n)
-			a.out.forgetPool(n)
+			a.outbox.forgetPool(n)
 			changed = true
 		}
 	}
@@ -119,14 +119,14 @@ func (a *Agent) applyPools(set link.Set) bool {
 	return changed
 }
 
-// poolsChanged assigns the pools to their scanners and scans them.
-func (a *Agent) poolsChanged() {
+// assignPools assigns the pools to their scanners and scans them.
+func (a *Agent) assignPools() {
 	byScanner := map[*scanner][]provider.Pool{}
 	for _, p := range a.poolList() {
-		s, ok := a.byKind[p.Kind]
+		s, ok := a.scannerByKind[p.Kind]
 		if !ok {
-			rc := unsupportedKind(p.Kind).RC()
-			a.out.putPool(link.PoolReport{Name: p.Name, DataPercent: -1, MetaPercent: -1, Problem: &rc})
+			rc := unsupportedKindError(p.Kind).RC()
+			a.outbox.putPool(link.PoolReport{Name: p.Name, DataPercent: -1, MetaPercent: -1, Problem: &rc})
 			continue
 		}
 		byScanner[s] = append(byScanner[s], p)
@@ -142,7 +142,7 @@ func (a *Agent) poolsChanged() {
 	}
 }
 
-func unsupportedKind(kind v1.ProviderKind) *apierror.Error {
+func unsupportedKindError(kind v1.ProviderKind) *apierror.Error {
 	return apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This satellite does not support %s storage pools.",
 		kind).
 		Fix("Use a kind that 'node info' shows as supported.")
@@ -166,7 +166,7 @@ func (a *Agent) forget(name string) {
 		return
 	}
 	it.stopTimer()
-	a.out.forgetResource(name)
+	a.outbox.forgetResource(name)
 	if it.running {
 		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same
 		// name.
@@ -184,10 +184,11 @@ func (a *Agent) hasInstruction(spec link.Resource) bool {
 
 // setDesired stores an instruction and queues its resource. An unchanged instruction in a full set is not
 // reconciled again, because its report is still valid.
-func (a *Agent) setDesired(spec link.Resource, full bool) {
+func (a *Agent) setDesired(spec link.Resource, skipIfUnchanged bool) {
 	it, ok := a.items[spec.Name]
-	if full && a.hasInstruction(spec) && it.generation > 0 {
-		// Grants that are not part of the fingerprint may have expired.
+	if skipIfUnchanged && a.hasInstruction(spec) && it.generation > 0 {
+		// Store the instruction anyway: some grants are not part of the fingerprint, and they may have
+		// expired.
 		it.spec = spec
 		return
 	}
@@ -203,7 +204,7 @@ func (a *Agent) setDesired(spec link.Resource, full bool) {
 	it.stopTimer()
 	if slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool { return v.From != nil }) {
 		// The source snapshot may be newer than the last scan.
-		it.freshness = a.bumpAll()
+		it.freshness = a.requireAllFreshScans()
 	}
 	a.enqueue(spec.Name, it)
 }

@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Limits for error reports: the number that are queued for a controller, the number created per time window,
-// and the size of each text. Repeated failures add no information.
+// Limits for error reports. At most maxQueuedErrors reports wait for a controller, and at most errorBurst are
+// created per errorWindow, since repeated failures add no information. Each text is truncated to
+// maxTextBytes.
 const (
-	maxErrors   = 32
-	errorWindow = 10 * time.Minute
-	errorBurst  = 10
-	maxText     = 8 << 10
+	maxQueuedErrors = 32
+	errorWindow     = 10 * time.Minute
+	errorBurst      = 10
+	maxTextBytes    = 8 << 10
 )
 
 // errorReporter creates error reports for unexpected failures. A report contains only the problem that the
@@ -24,7 +25,7 @@ const (
 type errorReporter struct {
 	node, version string
 	startTime     int64
-	next          int
+	nextNumber    int
 	// recent holds the times of the latest reports, oldest first.
 	recent []time.Time
 }
@@ -33,7 +34,7 @@ type errorReporter struct {
 // caused.
 func isUnexpected(p *v1.ApiCallRc) bool {
 	switch p.RetCode.Number() {
-	case v1.FailUnknownError.Number(), v1.FailImplError.Number():
+	case v1.FailUnknownError.Number(), v1.FailImplementationError.Number():
 		return true
 	}
 	return false
@@ -55,7 +56,7 @@ func (r *errorReporter) report(name, operation string, p *v1.ApiCallRc, now time
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(r.node))
 	rep = link.ErrorReport{
-		ID:         fmt.Sprintf("%08X-%05X-%06d", r.startTime, h.Sum32()&0xFFFFF, r.next),
+		ID:         fmt.Sprintf("%08X-%05X-%06d", r.startTime, h.Sum32()&0xFFFFF, r.nextNumber),
 		TimeMS:     now.UnixMilli(),
 		Version:    r.version,
 		Operation:  operation,
@@ -65,15 +66,15 @@ func (r *errorReporter) report(name, operation string, p *v1.ApiCallRc, now time
 		Correction: truncate(p.Correction),
 		Details:    truncate(p.Details),
 	}
-	r.next++
+	r.nextNumber++
 	return rep, true
 }
 
 func truncate(text string) string {
-	if len(text) <= maxText {
+	if len(text) <= maxTextBytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxText], "") + " …"
+	return strings.ToValidUTF8(text[:maxTextBytes], "") + " …"
 }
 
 // recordError creates an error report if a resource fails in a new way. It attaches the report's ID to the
@@ -89,7 +90,7 @@ func (a *Agent) recordError(it *workItem, rep *link.ResourceReport) {
 		it.failure, it.errorID = failure, ""
 		if e, ok := a.errorReporter.report(rep.Name, "reconcile the resource", rep.Problem, time.Now()); ok {
 			it.errorID = e.ID
-			a.out.addError(e)
+			a.outbox.addError(e)
 		}
 	}
 	if it.errorID != "" {

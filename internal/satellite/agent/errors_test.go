@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func failedReport(message string, code v1.Code) *link.ResourceReport {
@@ -21,7 +21,7 @@ func failedReport(message string, code v1.Code) *link.ResourceReport {
 // that the user can fix create no report.
 func TestErrorReports(t *testing.T) {
 	a := New(Config{Node: "n1", Version: "1"})
-	r := a.out.open()
+	r := a.outbox.open()
 	it := &workItem{}
 	record := func(rep *link.ResourceReport) (id string, created int) {
 		t.Helper()
@@ -38,7 +38,8 @@ func TestErrorReports(t *testing.T) {
 	if again, created := record(failedReport("a", v1.FailUnknownError)); again != first || created != 0 {
 		t.Errorf("the same failure: id %q, %d reports", again, created)
 	}
-	if other, created := record(failedReport("b", v1.FailImplError)); other == "" || other == first || created != 1 {
+	if other, created := record(failedReport("b", v1.FailImplementationError)); other == "" || other == first ||
+		created != 1 {
 		t.Errorf("another failure: id %q, %d reports", other, created)
 	}
 	if id, created := record(failedReport("c", v1.FailInUse)); id != "" || created != 0 {
@@ -57,7 +58,7 @@ func TestErrorReportsAreBounded(t *testing.T) {
 	for i := range 100 {
 		rep, ok := b.report("web", "work", &v1.ApiCallRc{Message: strings.Repeat("x", 1<<20)},
 			now.Add(time.Duration(i)*time.Second))
-		invalid := ok && (len(rep.Message) > maxText+10 || seen[rep.ID])
+		invalid := ok && (len(rep.Message) > maxTextBytes+10 || seen[rep.ID])
 		if ok != (i < errorBurst) || invalid {
 			t.Fatalf("report %d: created %v, %d bytes, id %s", i, ok, len(rep.Message), rep.ID)
 		}
@@ -67,11 +68,11 @@ func TestErrorReportsAreBounded(t *testing.T) {
 		t.Error("no report was created after the window had passed")
 	}
 	o := newOutbox()
-	for i := range 10 * maxErrors {
+	for i := range 10 * maxQueuedErrors {
 		o.addError(link.ErrorReport{TimeMS: int64(i)})
 	}
 	got := o.open().Take().Errors
-	if len(got) != maxErrors || got[maxErrors-1].TimeMS != 10*maxErrors-1 {
+	if len(got) != maxQueuedErrors || got[maxQueuedErrors-1].TimeMS != 10*maxQueuedErrors-1 {
 		t.Errorf("%d reports are queued", len(got))
 	}
 }

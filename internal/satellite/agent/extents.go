@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -13,7 +13,8 @@ import (
 const maxExtents = 1 << 16
 
 // Extents returns the ranges of a snapshot device that a backup would read. It fails while a backup of the
-// resource is running on this node, because it would deactivate the backup's devices.
+// resource is running on this node, because Extents deactivates the snapshot devices afterwards and the
+// backup may be reading them.
 func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error) {
 	if a.isTransferring(req.Resource) {
 		return v1.SnapshotExtents{}, apierror.New(v1.FailInUse, "The snapshots of resource '%s' are being read.",

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/file"
@@ -29,7 +29,7 @@ func (c recordingFinisher) Finish(_ context.Context, _ hostio.Host, f layer.Fini
 }
 
 // TestFinishedOncePerInstruction checks that a finisher runs once per instruction. It runs again if an
-// instruction returns after a different one, because the changes in between must be undone.
+// earlier instruction is sent again after a different one, because the changes in between must be undone.
 func TestFinishedOncePerInstruction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
@@ -100,7 +100,7 @@ func TestNonConvergingStepsBackOff(t *testing.T) {
 		if limit := maxRounds * 12; top.steps < 2*maxRounds || top.steps > limit {
 			t.Errorf("%d steps in ten seconds, want %d to %d", top.steps, 2*maxRounds, limit)
 		}
-		rep := a.out.resources["r"]
+		rep := a.outbox.resources["r"]
 		if rep.Progress != progressFailed || len(rep.Volumes) != 1 || rep.Volumes[0].UsableKiB == 0 {
 			t.Errorf("reported as %+v", rep)
 		}

@@ -22,8 +22,9 @@ type Freezer interface {
 // thawTimeout limits the wait for a thaw, which requires the device to accept writes.
 const thawTimeout = 20 * time.Second
 
-// freezeGroup freezes the mounted file systems of the resources. It may use half of the time for which writes
-// may be blocked. After an error, the file systems that were frozen stay frozen until the resume phase.
+// freezeGroup freezes the mounted file systems of the resources. Freezing may take up to half of the
+// request's limit on blocked writes. After an error, the file systems that were frozen stay frozen until the
+// resume phase.
 func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 	a.mu.Lock()
 	g, ok := a.groups[c.Group]
@@ -31,7 +32,8 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 	if !ok {
 		return unknownGroupError()
 	}
-	// A freeze writes to the device, which would invalidate the full copies that were made ahead.
+	// A freeze writes to the device, which would invalidate the full copies that the prepare phase has
+	// already made.
 	if a.cfg.Freezer == nil || len(g.copySources) > 0 {
 		return nil
 	}
@@ -47,7 +49,8 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 		}
 		for _, device := range g.openDevices[resource] {
 			wg.Go(func() {
-				// The group's timer ends the freeze. The helper's limit is only a fallback.
+				// The group's timer ends the freeze. The limit that is passed to the Freezer's helper process
+				// is only a fallback.
 				thaw, err := a.cfg.Freezer.Freeze(ctx, device, limit+time.Second)
 				a.mu.Lock()
 				defer a.mu.Unlock()
@@ -73,7 +76,7 @@ func (a *Agent) freezesOnSuspend(ctx context.Context, resource string) bool {
 		targets = a.suspendTargets(it.spec)
 	}
 	a.mu.Unlock()
-	return slices.ContainsFunc(targets, func(h suspendTarget) bool { return h.layer.Freezes(ctx, a.cfg.Host) })
+	return slices.ContainsFunc(targets, func(h suspendTarget) bool { return h.layer.FreezesOnSuspend(ctx, a.cfg.Host) })
 }
 
 // thaw thaws the file systems of a group. Their devices must have been resumed.
@@ -90,7 +93,7 @@ func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
-		// A helper that was killed has left its file system frozen.
+		// If a freeze helper process was killed, its file system is still frozen.
 		go a.thawAbandoned()
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -17,25 +17,25 @@ type copySource struct {
 	device, writes string
 }
 
-// splitFullCopies separates the steps of full-copy snapshots from the other steps. A full copy takes too long
-// to suspend I/O for, so it runs ahead of the other steps.
-func splitFullCopies(steps []plannedStep) (ahead, rest []plannedStep) {
+// splitFullCopies separates the steps of full-copy snapshots from the other steps. I/O cannot stay suspended
+// for as long as a full copy takes, so full copies run in the prepare phase, before I/O is suspended.
+func splitFullCopies(steps []plannedStep) (fullCopies, rest []plannedStep) {
 	isFullCopy := map[string]bool{}
 	for _, st := range steps {
 		isFullCopy[st.snapshot] = isFullCopy[st.snapshot] || st.CopySource != ""
 	}
 	for _, st := range steps {
 		if isFullCopy[st.snapshot] {
-			ahead = append(ahead, st)
+			fullCopies = append(fullCopies, st)
 		} else {
 			rest = append(rest, st)
 		}
 	}
-	return ahead, rest
+	return fullCopies, rest
 }
 
-// copyAhead runs the full copies and records the write counters that their sources had beforehand.
-func (a *Agent) copyAhead(ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep) error {
+// runFullCopies runs the full copies and records the write counters that their sources had beforehand.
+func (a *Agent) runFullCopies(ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep) error {
 	for _, st := range steps {
 		if st.CopySource != "" {
 			n, err := a.writeCounters(ctx, st.CopySource)

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -22,17 +22,17 @@ import (
 type snapshotGroup struct {
 	// steps holds the steps that take the snapshots, by resource. They are planned before I/O is suspended.
 	steps map[string][]plannedStep
-	// copySources lists the devices that were copied ahead.
+	// copySources lists the devices of which the prepare phase has made full copies.
 	copySources []copySource
 	// openDevices holds the device paths of the resources that are in use, by resource.
 	openDevices map[string][]string
 	// thaws release the frozen file systems.
 	thaws []func(context.Context) error
-	// resume holds the commands that resume I/O. stopGuard stops the watchdog that runs them if the satellite
-	// is killed.
-	resume    []hostio.Cmd
-	stopGuard func()
-	blockedAt time.Time
+	// resume holds the commands that resume I/O. stopWatchdog stops the watchdog that runs them if the
+	// satellite is killed.
+	resume       []hostio.Cmd
+	stopWatchdog func()
+	blockedAt    time.Time
 	// limitTimer and heartbeatTimer resume I/O automatically. Both are nil if writes are not blocked.
 	limitTimer, heartbeatTimer *time.Timer
 	heartbeatTimeout           time.Duration
@@ -79,7 +79,7 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 		canSuspend := ok && len(a.suspendTargets(it.spec)) > 0
 		pools := maps.Clone(a.pools)
 		a.mu.Unlock()
-		inUse, devices := a.inUse(ctx, resource, pools)
+		inUse, devices := a.usage(ctx, resource, pools)
 		if !inUse {
 			continue
 		}
@@ -104,7 +104,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		pools := maps.Clone(a.pools)
 		a.mu.Unlock()
 		if !ok {
-			continue // this node only suspends I/O
+			continue // this node only suspends I/O and takes no snapshot
 		}
 		// Problems with other snapshots must not prevent this snapshot.
 		spec.Snapshots = slices.DeleteFunc(slices.Clone(spec.Snapshots), func(s link.Snapshot) bool {
@@ -112,16 +112,18 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		})
 		v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
 		w := &planner{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
-		if p := w.snapshots(resource); p.err != nil {
+		if p := w.planSnapshots(resource); p.err != nil {
 			return link.SnapshotResponse{}, p.err
 		}
-		ahead, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
+		fullCopies, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
-		if len(ahead) == 0 {
+		if len(fullCopies) == 0 {
 			continue
 		}
-		err := a.runAsOwner(c.Group, resource, ahead, func() error { return a.copyAhead(ctx, g, resource, ahead) })
-		a.snapshotsChanged(resource)
+		err := a.runAsOwner(c.Group, resource, fullCopies, func() error {
+			return a.runFullCopies(ctx, g, resource, fullCopies)
+		})
+		a.rescanSnapshots(resource)
 		if err != nil {
 			return link.SnapshotResponse{}, err
 		}
@@ -166,19 +168,19 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 			targets = append(targets, a.suspendTargets(it.spec)...)
 		}
 	}
-	for _, h := range targets {
-		g.resume = append(g.resume, h.resume)
+	for _, target := range targets {
+		g.resume = append(g.resume, target.resume)
 	}
 	a.mu.Unlock()
-	if len(targets) > 0 && a.cfg.Guard != nil {
-		stop, err := a.cfg.Guard(limit, g.resume)
+	if len(targets) > 0 && a.cfg.StartWatchdog != nil {
+		stop, err := a.cfg.StartWatchdog(limit, g.resume)
 		if err != nil {
 			return empty, apierror.New(v1.FailUnknownError, "Cannot suspend I/O for the snapshot.").
 				Because("cannot start the watchdog that resumes I/O if the satellite dies: %v", err).
 				Fix("Fix the cause on the node and run the command again.")
 		}
 		a.mu.Lock()
-		g.stopGuard = sync.OnceFunc(stop)
+		g.stopWatchdog = sync.OnceFunc(stop)
 		a.mu.Unlock()
 	}
 	if len(targets) > 0 {
@@ -187,12 +189,12 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 	eg, ctx := errgroup.WithContext(ctx)
 	var mu sync.Mutex
 	out := link.SnapshotResponse{InSync: map[string][]string{}}
-	for _, h := range targets {
+	for _, target := range targets {
 		eg.Go(func() error {
-			inSync, err := a.suspendIO(ctx, h)
+			inSync, err := a.suspendIO(ctx, target)
 			mu.Lock()
 			defer mu.Unlock()
-			out.InSync[h.spec.Name] = inSync
+			out.InSync[target.spec.Name] = inSync
 			return err
 		})
 	}
@@ -275,12 +277,12 @@ func (a *Agent) suspendTargets(spec link.Resource) []suspendTarget {
 
 // suspendIO suspends I/O on a resource, waits for in-flight writes, and returns the nodes that then have the
 // same data.
-func (a *Agent) suspendIO(ctx context.Context, h suspendTarget) ([]string, error) {
-	if _, err := hostio.RunChecked(ctx, a.cfg.Host, h.suspend); err != nil {
+func (a *Agent) suspendIO(ctx context.Context, target suspendTarget) ([]string, error) {
+	if _, err := hostio.RunChecked(ctx, a.cfg.Host, target.suspend); err != nil {
 		return nil, err
 	}
 	for {
-		quiesced, inSync, err := h.layer.Quiesced(ctx, a.cfg.Host, &h.spec)
+		quiesced, inSync, err := target.layer.CheckQuiesced(ctx, a.cfg.Host, &target.spec)
 		if err != nil || quiesced {
 			return inSync, err
 		}
@@ -322,14 +324,15 @@ func (a *Agent) takeGroup(ctx context.Context, group string) error {
 	}
 	err := eg.Wait()
 	if a.isExpired(g) {
-		a.groupChanged(g)
+		a.rescanGroup(g)
 	}
 	return err
 }
 
 // runAsOwner runs execute as the only owner of the snapshots that the steps create. Meanwhile, the reconciler
-// does not remove them or report them as deleted, because a running tool may still create them. It fails if
-// the controller has aborted the group, since nothing would remove the snapshots afterwards.
+// does not remove these snapshots or report them as deleted, because a running tool may still create them.
+// runAsOwner fails if the controller has aborted the group, since nothing would remove the snapshots
+// afterwards.
 func (a *Agent) runAsOwner(group, resource string, steps []plannedStep, execute func() error) error {
 	if len(steps) == 0 {
 		return nil
@@ -352,7 +355,7 @@ func (a *Agent) runAsOwner(group, resource string, steps []plannedStep, execute 
 	// A pass that started earlier has an outdated scan. No new pass is queued here, because I/O may still be
 	// suspended.
 	it.generation++
-	it.freshness = a.bumpAll()
+	it.freshness = a.requireAllFreshScans()
 	return err
 }
 
@@ -372,11 +375,11 @@ func (a *Agent) isBeingTaken(uuid string) bool {
 	return a.snapshotSteps[uuid] > 0
 }
 
-// groupChanged queues a new scan of the group's snapshots.
-func (a *Agent) groupChanged(g *snapshotGroup) {
+// rescanGroup queues a new scan of the group's snapshots.
+func (a *Agent) rescanGroup(g *snapshotGroup) {
 	for resource, steps := range g.steps {
 		if len(steps) > 0 {
-			a.snapshotsChanged(resource)
+			a.rescanSnapshots(resource)
 		}
 	}
 }
@@ -397,16 +400,16 @@ func (a *Agent) resumeGroup(ctx context.Context, group string) (link.SnapshotRes
 	if !g.blockedAt.IsZero() {
 		out.WaitedUS = g.resumedAt.Sub(g.blockedAt).Microseconds()
 	}
-	a.groupChanged(g)
+	a.rescanGroup(g)
 	return out, nil
 }
 
-// snapshotsChanged queues a new scan of a resource's snapshots after steps that ran outside the reconciler.
-func (a *Agent) snapshotsChanged(resource string) {
+// rescanSnapshots queues a new scan of a resource's snapshots after steps that ran outside the reconciler.
+func (a *Agent) rescanSnapshots(resource string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if it, ok := a.items[link.SnapshotsOf(resource)]; ok {
-		it.freshness = a.bumpAll()
+		it.freshness = a.requireAllFreshScans()
 		a.enqueue(link.SnapshotsOf(resource), it)
 	}
 }
@@ -428,7 +431,7 @@ func (a *Agent) expire(group, reason string) {
 	if err := a.resumeIO(a.lifecycle.ctx, g); err != nil {
 		a.cfg.Log.Error("failed to resume I/O after a snapshot group expired", "group", group, "err", err)
 	}
-	a.groupChanged(g)
+	a.rescanGroup(g)
 }
 
 // resumeIO runs all resume commands and retries each failed command once. If a command still fails, the
@@ -439,7 +442,7 @@ func (a *Agent) resumeIO(ctx context.Context, g *snapshotGroup) error {
 		g.limitTimer.Stop()
 		g.heartbeatTimer.Stop()
 	}
-	resume, stopGuard := g.resume, g.stopGuard
+	resume, stopGuard := g.resume, g.stopWatchdog
 	a.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
 	var resumeErr error
@@ -478,19 +481,20 @@ func (a *Agent) resumeIO(ctx context.Context, g *snapshotGroup) error {
 // killed together with the satellite.
 func (a *Agent) expireAll() {
 	a.mu.Lock()
-	var armed []string
+	var blockingGroups []string
 	for name, g := range a.groups {
-		if g.stopGuard != nil || len(g.thaws) > 0 {
-			armed = append(armed, name)
+		if g.stopWatchdog != nil || len(g.thaws) > 0 {
+			blockingGroups = append(blockingGroups, name)
 		}
 	}
 	a.mu.Unlock()
-	for _, name := range armed {
+	for _, name := range blockingGroups {
 		a.expire(name, "the satellite is stopping")
 	}
 }
 
 func unknownGroupError() error {
 	return apierror.New(v1.FailUnknownError, "The satellite no longer knows about this snapshot.").
-		Because("it was restarted during the operation").Fix("Run the command again. I/O is no longer suspended.")
+		Because("the satellite was restarted during the operation").
+		Fix("Run the command again. I/O is no longer suspended.")
 }

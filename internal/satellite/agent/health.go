@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// healthInterval is the longest time that a pool can be full before the controller is notified. Writes to a
-// full pool hang.
+// healthInterval is the interval at which the health of the pools is polled. It is short because writes to a
+// full pool hang, so the controller must be notified quickly.
 const healthInterval = 5 * time.Second
 
 // pollHealth starts a scan when the health of a pool changes, without waiting for the periodic scan.

@@ -9,7 +9,7 @@ import (
 
 // isInitiator reports whether the replica uses the storage of another node over NVMe-oF. Its only local
 // storage is the parts that belong to layers above the network layer.
-func (w *planner) isInitiator() bool { return w.spec.Initiator() }
+func (w *planner) isInitiator() bool { return w.spec.IsInitiator() }
 
 // observedStorage returns the pool devices of the volumes as they were observed, without planning any change.
 func (w *planner) observedStorage(vols []link.Volume) map[int]layer.Device {
@@ -51,12 +51,12 @@ func (w *planner) observedDevice(pd poolDevice) (layer.Device, bool) {
 	if w.isInitiator() && have == nil && unknown {
 		return layer.Device{}, false
 	}
-	return w.device(pd, pool, have, false), true
+	return w.layerDevice(pd, pool, have, false), true
 }
 
 // releasedVolumes returns the volumes that a layer has already released under this instruction; see
-// recordReleased. This must be remembered if the layer detects the release from its parts, because the parts
-// are then deleted one by one.
+// recordReleased. The agent must remember this, because a layer may detect the release by inspecting the
+// volume's parts. The parts are then deleted one by one, so the layer could not detect it again.
 func (w *planner) releasedVolumes(l scannedLayer, vols []link.Volume) map[int]bool {
 	out := map[int]bool{}
 	for _, v := range vols {
@@ -80,7 +80,7 @@ func (w *planner) releasedKey(l scannedLayer, v link.Volume) string {
 }
 
 // drain brings up the stack of volumes that are being deleted, up to the layer that requested the drain. A
-// cache may hold dirty data that must be written to the target first. No devices are created.
+// cache may hold dirty data that must be written to the NVMe target first. No devices are created.
 func (w *planner) drain(volumes layer.Goals) *resourcePlan {
 	spec := w.spec
 	spec.Delete, spec.Inactive, spec.Volumes = false, false, nil

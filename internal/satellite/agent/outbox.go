@@ -65,8 +65,8 @@ func (o *outbox) addError(e link.ErrorReport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.errors = append(o.errors, e)
-	if len(o.errors) > maxErrors {
-		o.errors = o.errors[len(o.errors)-maxErrors:]
+	if len(o.errors) > maxQueuedErrors {
+		o.errors = o.errors[len(o.errors)-maxQueuedErrors:]
 	}
 	for rd := range o.readers {
 		rd.signal()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // isSignaled reports whether a reader has been signaled, and consumes the signal.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -27,8 +27,8 @@ type resourcePlan struct {
 	spec    link.Resource
 	steps   []plannedStep
 	volumes []link.VolumeReport
-	// completed lists the keys of everything that was observed as complete. Its create grant no longer
-	// applies.
+	// completed lists the keys of the devices and layers that were observed as complete. Their create grants
+	// no longer apply.
 	completed []string
 	inUse     *bool
 	// waiting describes what must happen on other nodes first.
@@ -46,7 +46,8 @@ type resourcePlan struct {
 func (p *resourcePlan) restrictToAttach() {
 	var keep []plannedStep
 	for _, s := range p.steps {
-		// Above the storage layer, a modification changes only configuration.
+		// Above the storage layer, EffectModify changes only configuration and not data, so it is allowed as
+		// well.
 		if s.Effect == provider.EffectAttach || (s.Effect == provider.EffectModify && s.layer != v1.LayerTypeStorage) {
 			keep = append(keep, s)
 		}
@@ -148,7 +149,7 @@ func (a *Agent) scanOnce(ctx context.Context, resources []link.Resource, pools m
 	out := view{pools: pools, storage: map[*scanner]*scan{}, layers: map[v1.LayerType]*scan{}}
 	byScanner := map[*scanner][]provider.Pool{}
 	for _, p := range providerPools(pools) {
-		byScanner[a.byKind[p.Kind]] = append(byScanner[a.byKind[p.Kind]], p)
+		byScanner[a.scannerByKind[p.Kind]] = append(byScanner[a.scannerByKind[p.Kind]], p)
 	}
 	for _, spec := range resources {
 		for _, s := range a.scannersOf(spec, pools) {
@@ -156,7 +157,7 @@ func (a *Agent) scanOnce(ctx context.Context, resources []link.Resource, pools m
 				continue
 			}
 			sc := &scan{}
-			s.fill(ctx, sc, byScanner[s])
+			s.scanInto(ctx, sc, byScanner[s])
 			out.storage[s] = sc
 			for kind, l := range a.layers {
 				if l.scanner == s {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -34,7 +34,8 @@ type planner struct {
 	ctx  context.Context
 	spec link.Resource
 	view view
-	// completed holds the keys of everything that exists and whose create grant no longer applies.
+	// completed holds the keys of the devices and layers that have been observed as complete. Their create
+	// grants no longer apply.
 	completed map[string]bool
 	// preview requests all steps to the desired state instead of only the next round.
 	preview bool
@@ -43,11 +44,12 @@ type planner struct {
 	layers []scannedLayer
 	// initiatorLayers holds the layers above an NVMe target, which exist only on its initiators.
 	initiatorLayers []scannedLayer
-	// base is the index in layers of the lowest layer that a diskless replica has.
-	base    int
-	plan    *resourcePlan
-	reports map[int]*link.VolumeReport
-	// released holds the volumes whose storage the layer at base has released.
+	// firstLayer is the index in layers of the lowest layer that the replica uses. It is 0 unless the replica
+	// is diskless.
+	firstLayer int
+	plan       *resourcePlan
+	reports    map[int]*link.VolumeReport
+	// released holds the volumes whose storage has been released by layers[firstLayer].
 	released map[int]bool
 	// goals holds the goals that layers requested in the previous round, which override the instruction.
 	// requestedGoals holds those requested in this round. drainLayer is the layer that requested a drain.
@@ -67,10 +69,10 @@ func (a *Agent) planResource(
 ) *resourcePlan {
 	w := &planner{a: a, ctx: ctx, spec: spec, view: v, completed: completed, preview: preview}
 	if resource, isSnapshots := link.ParseInstructionName(spec.Name); isSnapshots {
-		return w.snapshots(resource)
+		return w.planSnapshots(resource)
 	}
 	p := w.planStack()
-	if kept := w.requestedGoals.Filter(layer.GoalKeep); len(kept) > 0 && !preview {
+	if kept := w.requestedGoals.Filter(layer.GoalKeepDisk); len(kept) > 0 && !preview {
 		// Bring up the disk and use it normally until other nodes have the data.
 		keepPlanner := &planner{a: a, ctx: ctx, spec: spec, view: v, completed: completed, goals: kept}
 		p = keepPlanner.planStack()
@@ -96,9 +98,9 @@ func (w *planner) planStack() *resourcePlan {
 	} else if ready, err := w.identify(); err != nil || !ready {
 		p.err = err
 	} else {
-		w.up()
+		w.planUp()
 		if len(p.steps) == 0 || preview {
-			w.down()
+			w.planDown()
 		}
 	}
 	for _, vol := range spec.Volumes {
@@ -149,7 +151,7 @@ func (w *planner) resolveLayers() error {
 		w.layers, w.initiatorLayers = w.layers[:i+1], w.layers[i+1:]
 	}
 	if w.spec.Diskless && len(w.goals) == 0 {
-		w.base = w.networkLayerIndex()
+		w.firstLayer = w.networkLayerIndex()
 	}
 	return nil
 }
@@ -196,32 +198,32 @@ func (w *planner) fail(err error) {
 
 func (w *planner) add(steps []plannedStep) { w.plan.steps = append(w.plan.steps, steps...) }
 
-// up brings up the volumes that are kept.
-func (w *planner) up() {
-	kept := w.volumesWithGoal(layer.GoalUp, layer.GoalSpare, layer.GoalKeep, layer.GoalDrop)
+// planUp plans the steps that bring up the volumes that are kept.
+func (w *planner) planUp() {
+	kept := w.volumesWithGoal(layer.GoalUp, layer.GoalIgnoreDisk, layer.GoalKeepDisk, layer.GoalDropDisk)
 	if len(kept) == 0 {
 		return
 	}
-	lower := w.storageUp(kept)
+	lower := w.planStorageUp(kept)
 	if w.spec.Inactive {
 		return
 	}
 	data := lower
-	for i, l := range w.layers[w.base:] {
+	for i, l := range w.layers[w.firstLayer:] {
 		volumes := kept
-		if len(w.goals) > 0 && w.base+i < w.networkLayerIndex() {
-			// Below the network layer, only volumes with GoalKeep have devices.
-			volumes = w.volumesWithGoal(layer.GoalKeep)
+		if len(w.goals) > 0 && w.firstLayer+i < w.networkLayerIndex() {
+			// Below the network layer, only volumes with GoalKeepDisk have devices.
+			volumes = w.volumesWithGoal(layer.GoalKeepDisk)
 		}
-		lower = w.layerUp(l, volumes, lower)
+		lower = w.planLayerUp(l, volumes, lower)
 	}
 	if (len(w.plan.steps) == 0 || w.preview) && !w.skipFinishers {
-		w.finish(kept, lower, data)
+		w.planFinishers(kept, lower, data)
 	}
 }
 
-// finish runs the finishers for volumes whose stack is up.
-func (w *planner) finish(kept []link.Volume, top, data map[int]layer.Device) {
+// planFinishers plans the finishers of the volumes whose stack is up.
+func (w *planner) planFinishers(kept []link.Volume, top, data map[int]layer.Device) {
 	for i, v := range kept {
 		d := top[v.Number]
 		if !d.Present && !d.Planned {
@@ -240,12 +242,12 @@ func (w *planner) finish(kept []link.Volume, top, data map[int]layer.Device) {
 		}
 		rep := w.reports[v.Number]
 		for _, fin := range w.a.cfg.Finishers {
-			w.finishWith(fin, f, rep)
+			w.planFinisher(fin, f, rep)
 		}
 	}
 }
 
-func (w *planner) finishWith(fin layer.Finisher, f layer.FinishInput, rep *link.VolumeReport) {
+func (w *planner) planFinisher(fin layer.Finisher, f layer.FinishInput, rep *link.VolumeReport) {
 	key := f.Volume.UUID + "/" + fin.Name() + "/" + w.spec.Fingerprint
 	if w.completed[key] {
 		return
@@ -263,8 +265,8 @@ func (w *planner) finishWith(fin layer.Finisher, f layer.FinishInput, rep *link.
 	}
 }
 
-// storageUp plans the pool devices and returns them by volume number.
-func (w *planner) storageUp(kept []link.Volume) map[int]layer.Device {
+// planStorageUp plans the pool devices and returns them by volume number.
+func (w *planner) planStorageUp(kept []link.Volume) map[int]layer.Device {
 	out := map[int]layer.Device{}
 	for _, v := range kept {
 		if (w.spec.Diskless && w.goal(&v) == layer.GoalUp) || w.isDiskless(v.Pool) {
@@ -274,7 +276,7 @@ func (w *planner) storageUp(kept []link.Volume) map[int]layer.Device {
 				continue
 			}
 		}
-		if d, ok := w.volumeUp(v); ok {
+		if d, ok := w.planVolumeUp(v); ok {
 			out[v.Number] = d
 		}
 	}
@@ -283,10 +285,10 @@ func (w *planner) storageUp(kept []link.Volume) map[int]layer.Device {
 
 // isAbsent reports whether a pool device is known not to exist. A device in a pool that cannot be scanned may
 // exist.
-func (w *planner) isAbsent(pd poolDevice, have *provider.Observed) bool {
+func (w *planner) isAbsent(pd poolDevice, have *provider.ObservedDevice) bool {
 	pool, _, obs, err := w.poolOf(pd)
-	state, looked := obs.Pools[pool.Name]
-	if err != nil || !looked || state.DeleteErr() != nil {
+	state, scanned := obs.Pools[pool.Name]
+	if err != nil || !scanned || state.DeleteErr() != nil {
 		return false
 	}
 	if have == nil || have.Remnant {
@@ -299,14 +301,14 @@ func (w *planner) isDiskless(pool string) bool {
 	return capability.Of(w.view.pools[pool].Kind).Has(capability.Diskless)
 }
 
-func (w *planner) volumeUp(v link.Volume) (layer.Device, bool) {
-	pieces, err := w.poolDevices(v)
+func (w *planner) planVolumeUp(v link.Volume) (layer.Device, bool) {
+	devices, err := w.poolDevices(v)
 	if err != nil {
 		w.fail(err)
 		return layer.Device{}, false
 	}
 	var data layer.Device
-	for _, pd := range pieces {
+	for _, pd := range devices {
 		// Storage that is about to be removed is only observed here.
 		observeOnly := pd
 		observeOnly.remove, observeOnly.create = false, pd.create && !pd.remove
@@ -336,7 +338,7 @@ func (w *planner) volumeUp(v link.Volume) (layer.Device, bool) {
 }
 
 // recordStorage adds the observed state of a pool device to the volume's report.
-func (w *planner) recordStorage(volume int, pd poolDevice, have *provider.Observed, deleted bool) {
+func (w *planner) recordStorage(volume int, pd poolDevice, have *provider.ObservedDevice, deleted bool) {
 	rep := w.reports[volume]
 	lr, ok := storageReport(pd, have)
 	if !ok || deleted {
@@ -361,8 +363,8 @@ func (w *planner) setInUse(inUse bool) {
 	}
 }
 
-// layerUp plans one layer and returns the devices that it provides.
-func (w *planner) layerUp(l scannedLayer, kept []link.Volume, lower map[int]layer.Device) map[int]layer.Device {
+// planLayerUp plans one layer and returns the devices that it provides.
+func (w *planner) planLayerUp(l scannedLayer, kept []link.Volume, lower map[int]layer.Device) map[int]layer.Device {
 	kind := l.layer.Kind()
 	in := layer.Input{
 		Resource:    &w.spec,
@@ -452,15 +454,17 @@ func (w *planner) planLayer(l scannedLayer, in layer.Input) (layer.Output, error
 		if w.plan.rollback == nil {
 			w.plan.rollback = map[v1.LayerType]func() []plannedStep{}
 		}
-		w.plan.rollback[kind] = func() []plannedStep { return tagSteps(l, r.Recover(in)) }
+		w.plan.rollback[kind] = func() []plannedStep { return annotateLayerSteps(l, r.Recover(in)) }
 	}
 	return l.layer.Plan(in)
 }
 
-func (w *planner) addLayerSteps(l scannedLayer, steps []layer.Step) { w.add(tagSteps(l, steps)) }
+func (w *planner) addLayerSteps(l scannedLayer, steps []layer.Step) {
+	w.add(annotateLayerSteps(l, steps))
+}
 
-// tagSteps annotates steps with the layer that they belong to.
-func tagSteps(l scannedLayer, steps []layer.Step) []plannedStep {
+// annotateLayerSteps annotates steps with the layer that they belong to.
+func annotateLayerSteps(l scannedLayer, steps []layer.Step) []plannedStep {
 	var out []plannedStep
 	var explain func(hostio.Cmd, hostio.Result) error
 	if e, ok := l.layer.(layer.Explainer); ok {

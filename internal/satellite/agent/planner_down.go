@@ -7,52 +7,53 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
-// down removes volumes from the top of the stack. A layer is planned only after all layers above it have
-// released their devices.
-func (w *planner) down() {
+// planDown plans the removal of volumes, starting at the top of the stack. A layer is planned only after all
+// layers above it have released their devices.
+func (w *planner) planDown() {
 	entire := w.spec.Delete || w.spec.Inactive
-	removing, dropping := w.volumesWithGoal(layer.GoalDestroy), w.volumesWithGoal(layer.GoalDrop)
+	removing, dropping := w.volumesWithGoal(layer.GoalDestroy), w.volumesWithGoal(layer.GoalDropDisk)
 	if entire {
 		removing, dropping = slices.Clone(w.spec.Volumes), nil
 	}
 	if len(removing) > 0 {
-		from := w.base
+		from := w.firstLayer
 		if slices.ContainsFunc(removing, w.mayHaveDisk) {
 			from = 0
 		}
-		removing = slices.DeleteFunc(w.layersDown(w.layers[from:], removing, entire), func(v link.Volume) bool {
+		removing = slices.DeleteFunc(w.planLayersDown(w.layers[from:], removing, entire), func(v link.Volume) bool {
 			return w.goal(&v) != layer.GoalDestroy
 		})
-		w.storageDown(removing)
+		w.planStorageDown(removing)
 	}
 	if len(dropping) > 0 {
-		w.drop(dropping)
+		w.planDropDisk(dropping)
 	}
 }
 
 // mayHaveDisk reports whether the layers below the network layer may be up for a volume of a diskless
-// replica. That happens if the replica was about to lose its disk, or to get a disk while the previous disk
-// still existed.
+// replica. That happens in two cases: the replica was being converted to diskless, or it was about to get a
+// new disk while its previous disk still existed.
 func (w *planner) mayHaveDisk(v link.Volume) bool {
-	return w.goal(&v) == layer.GoalDrop || (!w.isInitiator() && !w.isDiskless(v.Pool))
+	return w.goal(&v) == layer.GoalDropDisk || (!w.isInitiator() && !w.isDiskless(v.Pool))
 }
 
-// drop removes the storage and the layers below the network layer from a replica that becomes diskless.
-func (w *planner) drop(dropping []link.Volume) {
+// planDropDisk plans the removal of the storage, and of the layers below the network layer, from a replica
+// that becomes diskless.
+func (w *planner) planDropDisk(dropping []link.Volume) {
 	if !w.preview {
 		dropping = slices.DeleteFunc(dropping, func(v link.Volume) bool { return !w.released[v.Number] })
 	}
 	if len(dropping) == 0 || (len(w.plan.steps) > 0 && !w.preview) {
 		return
 	}
-	if dropping = w.layersDown(w.layers[:w.base], dropping, true); len(dropping) > 0 {
-		w.storageDown(dropping)
+	if dropping = w.planLayersDown(w.layers[:w.firstLayer], dropping, true); len(dropping) > 0 {
+		w.planStorageDown(dropping)
 	}
 }
 
-// layersDown takes layers down from the top and returns the volumes that all of them have released. If entire
-// is true, no volume of the resource remains in these layers.
-func (w *planner) layersDown(layers []scannedLayer, removing []link.Volume, entire bool) []link.Volume {
+// planLayersDown takes layers down from the top and returns the volumes that all of the layers have released.
+// If entire is true, no volume of the resource remains in these layers.
+func (w *planner) planLayersDown(layers []scannedLayer, removing []link.Volume, entire bool) []link.Volume {
 	for i, l := range slices.Backward(layers) {
 		in := layer.Input{
 			Resource:       &w.spec,
@@ -100,12 +101,12 @@ func (w *planner) layersDown(layers []scannedLayer, removing []link.Volume, enti
 	return removing
 }
 
-// storageDown removes the pool devices of volumes that all layers have released.
-func (w *planner) storageDown(removing []link.Volume) {
+// planStorageDown plans the removal of the pool devices of volumes that all layers have released.
+func (w *planner) planStorageDown(removing []link.Volume) {
 	for _, v := range removing {
-		deleted := w.volumeDown(v)
+		deleted := w.planVolumeDown(v)
 		rep := w.reports[v.Number]
-		if w.goal(&v) == layer.GoalDrop {
+		if w.goal(&v) == layer.GoalDropDisk {
 			rep.Dropped = deleted
 			continue
 		}
@@ -116,20 +117,20 @@ func (w *planner) storageDown(removing []link.Volume) {
 	}
 }
 
-func (w *planner) volumeDown(v link.Volume) bool {
+func (w *planner) planVolumeDown(v link.Volume) bool {
 	if w.isDiskless(v.Pool) && !w.isInitiator() {
 		return true
 	}
-	pieces, err := w.poolDevices(v)
+	devices, err := w.poolDevices(v)
 	if err != nil {
 		w.fail(err)
 		return false
 	}
 	deleted := true
-	for _, pd := range pieces {
+	for _, pd := range devices {
 		pd.remove = true
 		_, have, steps, err := w.planDevice(pd)
-		if w.goal(&v) != layer.GoalDrop {
+		if w.goal(&v) != layer.GoalDropDisk {
 			w.recordStorage(v.Number, pd, have, false)
 		}
 		w.fail(err)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/file"
@@ -24,8 +24,8 @@ import (
 // fakeLayer is a layer that represents its device by a file on the simulated host.
 type fakeLayer struct {
 	kind v1.LayerType
-	// header is the space that the layer uses on the device below it.
-	header int64
+	// headerKiB is the space that the layer uses on the device below it.
+	headerKiB int64
 	// waitingFor returns what the volumes are waiting for, or "".
 	waitingFor func() string
 
@@ -77,7 +77,7 @@ func (p *fakeLayer) Plan(in layer.Input) (layer.Output, error) {
 				Effect: provider.EffectCreate,
 			})
 		default:
-			d := layer.Device{Path: "/dev/" + string(p.kind), SizeKiB: low.SizeKiB - p.header, Present: true}
+			d := layer.Device{Path: "/dev/" + string(p.kind), SizeKiB: low.SizeKiB - p.headerKiB, Present: true}
 			out.Devices[v.Number], out.Created[v.Number] = d, true
 			out.Volumes[v.Number] = link.LayerReport{DevicePath: d.Path, UsableKiB: d.SizeKiB, DiskState: "Up"}
 		}
@@ -86,10 +86,10 @@ func (p *fakeLayer) Plan(in layer.Input) (layer.Output, error) {
 }
 
 func (p *fakeLayer) LowerKiB(_ *link.Resource, _ *link.Volume, n int64) (int64, error) {
-	return n + p.header, nil
+	return n + p.headerKiB, nil
 }
 func (p *fakeLayer) UpperKiB(_ *link.Resource, _ *link.Volume, n int64) (int64, error) {
-	return n - p.header, nil
+	return n - p.headerKiB, nil
 }
 func (p *fakeLayer) Parts(*link.Resource, *link.Volume, int64) ([]link.Part, error) { return nil, nil }
 
@@ -138,9 +138,9 @@ func stackedReplica(fingerprint string, remove bool) link.Resource {
 func TestStackUpAndDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := startStackedAgent(t, &fakeLayer{
-			kind:   v1.LayerTypeDrbd,
-			header: 64,
-		}, &fakeLayer{kind: v1.LayerTypeLuks, header: 1024})
+			kind:      v1.LayerTypeDrbd,
+			headerKiB: 64,
+		}, &fakeLayer{kind: v1.LayerTypeLuks, headerKiB: 1024})
 		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{stackedReplica("up", false)}})
 		time.Sleep(time.Minute)
 		r := lastReport(a)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -20,14 +20,14 @@ func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err
 			cause = st.Err
 		}
 		a.recordPoolError(&rep, cause)
-		rep.Leftovers = a.leftovers(obs.Devices[p.Name])
-		a.out.putPool(rep)
+		rep.LeftoverResources = a.leftoverResources(obs.Devices[p.Name])
+		a.outbox.putPool(rep)
 	}
 }
 
-// leftovers returns the resources that have devices in a pool, judging by the device names, but are not in
-// the node's desired state.
-func (a *Agent) leftovers(devices map[string]provider.Observed) []string {
+// leftoverResources returns the resources that are not in the node's desired state although, according to the
+// device names, they have devices in a pool.
+func (a *Agent) leftoverResources(devices map[string]provider.ObservedDevice) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.attachOnly {
@@ -86,7 +86,7 @@ func (a *Agent) poolErrorID(rep *link.PoolReport, failure string) string {
 	if !ok {
 		return ""
 	}
-	a.out.addError(e)
+	a.outbox.addError(e)
 	return e.ID
 }
 

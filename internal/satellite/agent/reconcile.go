@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -26,20 +26,20 @@ func (a *Agent) reconcile(
 	ctx context.Context, it *workItem, spec link.Resource, generation uint64,
 ) link.ResourceReport {
 	a.mu.Lock()
-	forgetFinished(it.completed, spec.Fingerprint)
+	forgetFinisherResults(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
-	n, completed := maps.Clone(it.freshness), maps.Clone(it.completed)
+	required, completed := maps.Clone(it.freshness), maps.Clone(it.completed)
 	a.mu.Unlock()
-	if n == nil {
-		n = freshness{}
+	if required == nil {
+		required = freshness{}
 	}
 	if usesSharedPool(spec, pools) {
-		n = a.requireFreshScans(spec, pools)
+		required = a.requireFreshScans(spec, pools)
 	}
 	fresh := freshness{}
 	var p *resourcePlan
 	for range maxRounds {
-		p = a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, n), completed)
+		p = a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, required), completed)
 		if attachOnly {
 			p.restrictToAttach()
 		}
@@ -50,17 +50,17 @@ func (a *Agent) reconcile(
 		if len(p.steps) == 0 {
 			return p.report(p.progress(), nil)
 		}
-		if p.isDestructive() && (len(fresh) == 0 || !covers(n, fresh)) {
+		if p.isDestructive() && (len(fresh) == 0 || !isAtLeastAsFresh(required, fresh)) {
 			// Never destroy anything based on an older scan.
 			fresh = a.requireFreshScans(spec, pools)
-			n = fresh
+			required = fresh
 			continue
 		}
 		progressTimer := a.reportIfSlow(it, generation, p.report(progressWorking, nil))
 		err := a.execute(ctx, spec.Name, p, func() bool { return a.isOutdated(it, generation) })
 		progressTimer.Stop()
-		n, fresh = a.freshnessAfter(p, n, fresh, spec, pools)
-		a.raiseFreshness(it, n)
+		required, fresh = a.freshnessAfter(p, required, fresh, spec, pools)
+		a.raiseFreshness(it, required)
 		if err != nil {
 			return p.report(progressFailed, err)
 		}
@@ -81,10 +81,11 @@ func usesSharedPool(spec link.Resource, pools map[string]link.Pool) bool {
 	})
 }
 
-// freshnessAfter returns the scans that are required after a plan has run, which are those of the layers that
-// it touched. A destructive step or a storage step may have changed anything.
+// freshnessAfter returns the scans that are required after a plan has run. Normally, only the layers that the
+// plan touched are scanned again. After a destructive step or a storage step, everything is scanned again,
+// because such a step may have changed anything.
 func (a *Agent) freshnessAfter(
-	p *resourcePlan, n, fresh freshness, spec link.Resource, pools map[string]link.Pool,
+	p *resourcePlan, required, fresh freshness, spec link.Resource, pools map[string]link.Pool,
 ) (freshness, freshness) {
 	touched := map[v1.LayerType]bool{}
 	for _, s := range p.steps {
@@ -94,13 +95,13 @@ func (a *Agent) freshnessAfter(
 		all := a.requireFreshScans(spec, pools)
 		return all, all
 	}
-	n = maps.Clone(n)
+	required = maps.Clone(required)
 	for kind := range touched {
 		if l, ok := a.layers[kind]; ok {
-			n[l.scanner] = l.bump()
+			required[l.scanner] = l.invalidate()
 		}
 	}
-	return n, fresh
+	return required, fresh
 }
 
 // progressDelay is how long steps may run before they are reported as in progress. Most finish sooner and
@@ -113,7 +114,7 @@ func (a *Agent) reportIfSlow(it *workItem, generation uint64, rep link.ResourceR
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if it.running && it.generation == generation && !it.forgotten {
-			a.out.putResource(rep)
+			a.outbox.putResource(rep)
 		}
 	})
 }
@@ -128,9 +129,9 @@ func (it *workItem) forgetCompleted(spec link.Resource) {
 	}
 }
 
-// forgetFinished clears the finisher results of other instructions. If an earlier instruction returns, a
-// different state was desired in between, so its finishers must run again.
-func forgetFinished(completed map[string]bool, fingerprint string) {
+// forgetFinisherResults clears the finisher results of other instructions. If the controller sends an earlier
+// instruction again, a different state was desired in between, so the finishers must run again.
+func forgetFinisherResults(completed map[string]bool, fingerprint string) {
 	maps.DeleteFunc(completed, func(key string, _ bool) bool {
 		return strings.Count(key, "/") == 2 && !strings.HasSuffix(key, "/"+fingerprint)
 	})
@@ -149,7 +150,7 @@ func (a *Agent) recordCompleted(it *workItem, p *resourcePlan) map[string]bool {
 	return maps.Clone(it.completed)
 }
 
-func covers(have, want freshness) bool {
+func isAtLeastAsFresh(have, want freshness) bool {
 	for s, v := range want {
 		if have[s] < v {
 			return false
@@ -160,12 +161,12 @@ func covers(have, want freshness) bool {
 
 // raiseFreshness raises the scan freshness that an item requires. It never lowers it, because other
 // goroutines may have raised it while the steps ran.
-func (a *Agent) raiseFreshness(it *workItem, n freshness) {
+func (a *Agent) raiseFreshness(it *workItem, required freshness) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	merged := maps.Clone(n)
-	for s, epoch := range it.freshness {
-		merged[s] = max(merged[s], epoch)
+	merged := maps.Clone(required)
+	for s, generation := range it.freshness {
+		merged[s] = max(merged[s], generation)
 	}
 	it.freshness = merged
 }
@@ -179,14 +180,14 @@ func (a *Agent) scannersOf(spec link.Resource, pools map[string]link.Pool) []*sc
 		}
 	}
 	for _, v := range spec.Volumes {
-		add(a.byKind[pools[v.Pool].Kind])
+		add(a.scannerByKind[pools[v.Pool].Kind])
 		for _, p := range v.Parts {
-			add(a.byKind[pools[p.Pool].Kind])
+			add(a.scannerByKind[pools[p.Pool].Kind])
 		}
 	}
 	for _, s := range spec.Snapshots {
 		for _, v := range s.Volumes {
-			add(a.byKind[pools[v.Pool].Kind])
+			add(a.scannerByKind[pools[v.Pool].Kind])
 		}
 	}
 	for _, kind := range spec.Stack {
@@ -197,18 +198,20 @@ func (a *Agent) scannersOf(spec link.Resource, pools map[string]link.Pool) []*sc
 
 // requireFreshScans returns a requirement for scans that start after this call.
 func (a *Agent) requireFreshScans(spec link.Resource, pools map[string]link.Pool) freshness {
-	n := freshness{}
+	required := freshness{}
 	for _, s := range a.scannersOf(spec, pools) {
-		n[s] = s.bump()
+		required[s] = s.invalidate()
 	}
-	return n
+	return required
 }
 
 // observeFor returns sufficiently fresh scans of the providers and layers that a resource uses.
-func (a *Agent) observeFor(ctx context.Context, spec link.Resource, pools map[string]link.Pool, n freshness) view {
+func (a *Agent) observeFor(
+	ctx context.Context, spec link.Resource, pools map[string]link.Pool, required freshness,
+) view {
 	out := view{pools: pools, storage: map[*scanner]*scan{}, layers: map[v1.LayerType]*scan{}}
 	for _, s := range a.scannersOf(spec, pools) {
-		sc := s.observe(ctx, n[s])
+		sc := s.observe(ctx, required[s])
 		if s.provider != nil {
 			out.storage[s] = sc
 		}

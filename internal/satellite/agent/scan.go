@@ -13,7 +13,7 @@ import (
 // scanFunc observes one provider or layer. A layer's result is opaque to the agent.
 type scanFunc func(ctx context.Context, pools []provider.Pool) (provider.Observation, any, error)
 
-// freshness is the minimum epoch that is required from each scanner.
+// freshness is the minimum scan generation that is required from each scanner.
 type freshness map[*scanner]uint64
 
 // scanner shares the scans of one provider or layer among all resources. Only one scan runs at a time, and
@@ -30,19 +30,20 @@ type scanner struct {
 
 	mu      sync.Mutex
 	poolSet []provider.Pool
-	// epoch is incremented whenever the node may have changed. poolsEpoch is the epoch at which the pool set
-	// last changed.
-	epoch      uint64
-	poolsEpoch uint64
-	last       *scan
-	next       *scan
-	sweepState sweepState
+	// generation is incremented whenever the node may have changed. poolsGeneration is the generation at
+	// which the pool set last changed.
+	generation      uint64
+	poolsGeneration uint64
+	last            *scan
+	inProgress      *scan
+	sweepState      sweepState
 }
 
 // scan is one running or completed scan.
 type scan struct {
-	// epoch is the scanner's epoch when the scan started. The scan reflects all changes up to that epoch.
-	epoch      uint64
+	// generation is the scanner's generation when the scan started. The scan reflects all changes up to that
+	// generation.
+	generation uint64
 	done       chan struct{}
 	obs        provider.Observation
 	layerState any
@@ -50,7 +51,7 @@ type scan struct {
 }
 
 func newScanner(fn scanFunc, l *lifecycle) *scanner {
-	return &scanner{scanFunc: fn, epoch: 1, lifecycle: l}
+	return &scanner{scanFunc: fn, generation: 1, lifecycle: l}
 }
 
 // providerScanFunc returns a scanFunc that scans a provider if it has pools.
@@ -71,21 +72,21 @@ func layerScanFunc(l layer.Layer, h hostio.Host) scanFunc {
 	}
 }
 
-// bump records that the node may have changed and returns the new epoch. Only scans that start after this
-// call satisfy it.
-func (s *scanner) bump() uint64 {
+// invalidate records that the node may have changed and returns the new generation. Only scans that start
+// after this call have that generation.
+func (s *scanner) invalidate() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.epoch++
-	return s.epoch
+	s.generation++
+	return s.generation
 }
 
 func (s *scanner) setPools(pools []provider.Pool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.poolSet = pools
-	s.epoch++
-	s.poolsEpoch = s.epoch
+	s.generation++
+	s.poolsGeneration = s.generation
 }
 
 func (s *scanner) pools() []provider.Pool {
@@ -94,30 +95,30 @@ func (s *scanner) pools() []provider.Pool {
 	return s.poolSet
 }
 
-// observe returns a scan whose epoch is at least atLeast.
+// observe returns a scan whose generation is at least atLeast.
 func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 	for {
 		s.mu.Lock()
 		// A scan from before the pools changed does not cover the new pools.
-		atLeast = max(atLeast, s.poolsEpoch)
-		if s.last != nil && s.last.epoch >= atLeast {
+		atLeast = max(atLeast, s.poolsGeneration)
+		if s.last != nil && s.last.generation >= atLeast {
 			last := s.last
 			s.mu.Unlock()
 			return last
 		}
-		if s.next == nil {
-			next, pools := &scan{epoch: s.epoch, done: make(chan struct{})}, s.poolSet
+		if s.inProgress == nil {
+			next, pools := &scan{generation: s.generation, done: make(chan struct{})}, s.poolSet
 			if err := s.lifecycle.start(func() { s.run(next, pools) }); err != nil {
 				s.mu.Unlock()
 				return &scan{err: err}
 			}
-			s.next = next
+			s.inProgress = next
 		}
-		running := s.next
+		running := s.inProgress
 		s.mu.Unlock()
 		select {
 		case <-running.done:
-			if running.epoch >= atLeast {
+			if running.generation >= atLeast {
 				return running
 			}
 		case <-ctx.Done():
@@ -129,9 +130,9 @@ func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 // run performs a shared scan. It does not use the context of the first caller, because other callers wait for
 // it too. Every command is limited by the host's stall timeout.
 func (s *scanner) run(sc *scan, pools []provider.Pool) {
-	s.fill(s.lifecycle.ctx, sc, pools)
+	s.scanInto(s.lifecycle.ctx, sc, pools)
 	s.mu.Lock()
-	s.last, s.next = sc, nil
+	s.last, s.inProgress = sc, nil
 	s.mu.Unlock()
 	if s.report != nil {
 		// Report before waking the waiters, so that the pool report is sent together with their reports.
@@ -143,8 +144,8 @@ func (s *scanner) run(sc *scan, pools []provider.Pool) {
 	close(sc.done)
 }
 
-// fill scans the node and stores the result in sc.
-func (s *scanner) fill(ctx context.Context, sc *scan, pools []provider.Pool) {
+// scanInto scans the node and stores the result in sc.
+func (s *scanner) scanInto(ctx context.Context, sc *scan, pools []provider.Pool) {
 	sc.obs, sc.layerState, sc.err = s.scanFunc(ctx, pools)
 	if err := sc.err; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {
 		// A scan can fail because the state changed while it ran, so retry once.
@@ -155,7 +156,7 @@ func (s *scanner) fill(ctx context.Context, sc *scan, pools []provider.Pool) {
 // refresh scans again if anything may have changed since the last scan.
 func (s *scanner) refresh() {
 	s.mu.Lock()
-	epoch := s.epoch
+	generation := s.generation
 	s.mu.Unlock()
-	_ = s.observe(s.lifecycle.ctx, epoch)
+	_ = s.observe(s.lifecycle.ctx, generation)
 }

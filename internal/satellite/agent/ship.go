@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -22,8 +22,8 @@ type transferSet struct {
 	mu    sync.Mutex
 	byID  map[string]*transfer
 	lease *time.Timer
-	// rate limits the combined bandwidth of all transfers.
-	rate bandwidth
+	// limiter limits the combined bandwidth of all transfers.
+	limiter bandwidthLimiter
 	// metadataMu is held while a thin pool's metadata is read.
 	metadataMu sync.Mutex
 	// swept is true once the progress files of earlier runs have been cleaned up.
@@ -31,7 +31,7 @@ type transferSet struct {
 }
 
 func newTransferSet() *transferSet {
-	return &transferSet{byID: map[string]*transfer{}, rate: newBandwidth()}
+	return &transferSet{byID: map[string]*transfer{}, limiter: newBandwidthLimiter()}
 }
 
 // transfer is a job that has been started.
@@ -40,8 +40,8 @@ type transfer struct {
 	job    link.ShipJob
 	store  shipping.Store
 	cancel context.CancelFunc
-	// rate is the job's share of its remote's limit.
-	rate bandwidth
+	// limiter enforces the job's share of its remote's bandwidth limit.
+	limiter bandwidthLimiter
 	// leaseExpired is true if the transfer was stopped because no controller renewed it. It is guarded by
 	// transferSet.mu.
 	leaseExpired bool
@@ -54,8 +54,8 @@ type transfer struct {
 	offer    *link.Offer
 	ports    map[string]int
 	problem  *v1.ApiCallRc
-	// deliver receives the node to which the offered streams are sent.
-	deliver chan link.Delivery
+	// destination receives the address of the node to which the offered streams must be sent.
+	destination chan link.Delivery
 }
 
 // Ship sets the node's backup jobs. It starts new jobs and stops jobs that are no longer requested.
@@ -65,7 +65,7 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 	if a.transfers.lease != nil {
 		a.transfers.lease.Stop()
 	}
-	a.transfers.rate.limit(req.RateKiB)
+	a.transfers.limiter.setLimit(req.RateKiB)
 	var out link.ShipResponse
 	if !a.transfers.swept {
 		a.sweepProgress(req.Jobs)
@@ -75,7 +75,7 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 		t, started := a.transfers.byID[job.ID]
 		if started && t.leaseExpired {
 			if !t.isFinished() {
-				// Wait for the old transfer to stop, because two would overwrite each other's data.
+				// Wait for the old transfer to stop, because two transfers would overwrite each other's data.
 				out.Jobs = append(out.Jobs, link.ShipReport{ID: job.ID})
 				continue
 			}
@@ -85,7 +85,7 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 			t = a.startTransfer(job)
 			a.transfers.byID[job.ID] = t
 		}
-		t.rate.limit(job.RateKiB)
+		t.limiter.setLimit(job.RateKiB)
 		t.sendTo(job.Deliver)
 		out.Jobs = append(out.Jobs, t.report())
 	}
@@ -119,8 +119,8 @@ func (a *Agent) expireTransfers() {
 }
 
 func (a *Agent) startTransfer(job link.ShipJob) *transfer {
-	t := &transfer{a: a, job: job, rate: newBandwidth(), deliver: make(chan link.Delivery, 1)}
-	t.rate.limit(job.RateKiB)
+	t := &transfer{a: a, job: job, limiter: newBandwidthLimiter(), destination: make(chan link.Delivery, 1)}
+	t.limiter.setLimit(job.RateKiB)
 	for _, v := range job.Volumes {
 		for _, o := range v.Objects {
 			t.totalBytes.Add(o.Bytes)
@@ -179,12 +179,12 @@ func (t *transfer) run(ctx context.Context) error {
 	if t.job.Kind == link.ShipOffer {
 		return t.offerVolumes(ctx)
 	}
-	if t.a.cfg.Remote == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot access remotes.").
+	if t.a.cfg.OpenRemote == nil {
+		return apierror.New(v1.FailImplementationError, "This satellite cannot access remotes.").
 			Because("it was built without support for remotes").Fix("Use another node.")
 	}
 	var err error
-	if t.store, err = t.a.cfg.Remote(t.job.Remote); err != nil {
+	if t.store, err = t.a.cfg.OpenRemote(t.job.Remote); err != nil {
 		return err
 	}
 	if l, ok := t.store.(shipping.Listener); ok {

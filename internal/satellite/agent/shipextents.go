@@ -22,7 +22,7 @@ func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]sh
 			t.job.Resource, "err", err)
 	}
 	if sharer, ok := snap.disk.(hostio.BlockSharer); ok && base.disk != nil {
-		if got, err := sharer.Unshared(base.disk); err == nil {
+		if got, err := sharer.UnsharedExtents(base.disk); err == nil {
 			return clipExtents(got, snap.disk.Size()), nil
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// native returns a snapshot as a stream in its storage's native format, or nil if its blocks must be read
-// instead.
-func (t *transfer) native(ctx context.Context, snap, base sourceSnapshot) (*shipping.Native, error) {
+// nativeStream returns a snapshot as a stream in its storage's native format, or nil if its blocks must be
+// read instead.
+func (t *transfer) nativeStream(ctx context.Context, snap, base sourceSnapshot) (*shipping.NativeStream, error) {
 	sender, ok := snap.shipper.(provider.Sender)
 	if !ok || t.a.cfg.Disks == nil {
 		return nil, nil
@@ -19,7 +19,7 @@ func (t *transfer) native(ctx context.Context, snap, base sourceSnapshot) (*ship
 	if err != nil || cmd == nil {
 		return nil, err
 	}
-	return &shipping.Native{
+	return &shipping.NativeStream{
 		Bytes: bytes,
 		Open:  func(ctx context.Context) (io.ReadCloser, error) { return t.a.cfg.Disks.OpenOutput(ctx, *cmd) },
 	}, nil
@@ -27,7 +27,7 @@ func (t *transfer) native(ctx context.Context, snap, base sourceSnapshot) (*ship
 
 // nativeKiB returns the amount of data that restoring a snapshot from a native stream writes.
 func (t *transfer) nativeKiB(ctx context.Context, snap sourceSnapshot) (int64, error) {
-	full, err := t.native(ctx, snap, sourceSnapshot{})
+	full, err := t.nativeStream(ctx, snap, sourceSnapshot{})
 	if err != nil {
 		return 0, err
 	}

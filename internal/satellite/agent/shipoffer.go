@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -15,12 +15,12 @@ import (
 // offerVolumes serves the volumes of a snapshot to a node of another cluster until the transfer ends.
 func (t *transfer) offerVolumes(ctx context.Context) (err error) {
 	if t.a.cfg.Offer == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot serve volumes to other clusters.").
-			Because("it was built without support for that").Fix("Use another node.")
+		return apierror.New(v1.FailImplementationError, "This satellite cannot serve volumes to other clusters.").
+			Because("it was built without support for shipping between clusters").Fix("Use another node.")
 	}
 	streams := map[string]*shipping.Stream{}
 	for _, v := range t.job.Volumes {
-		src, rep, done, sourceErr := t.source(ctx, v)
+		src, rep, done, sourceErr := t.openSource(ctx, v)
 		if sourceErr != nil {
 			return sourceErr
 		}
@@ -43,7 +43,7 @@ func (t *transfer) offerVolumes(ctx context.Context) (err error) {
 	select {
 	case <-ctx.Done():
 		return nil
-	case to := <-t.deliver:
+	case to := <-t.destination:
 		return t.deliverAll(ctx, to, streams)
 	}
 }
@@ -55,7 +55,7 @@ func (t *transfer) sendTo(node *link.Delivery) {
 		return
 	}
 	select {
-	case t.deliver <- *node:
+	case t.destination <- *node:
 	default: // a delivery is already pending
 	}
 }

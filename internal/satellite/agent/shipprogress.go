@@ -22,26 +22,26 @@ import (
 // transferred again.
 const saveInterval = 5 * time.Second
 
-// downloadProgress is the progress of a volume download. The objects before Key, and that object up to Mark,
-// are durable on disk. The zero value means the beginning.
+// downloadProgress is the progress of a volume download. All objects before the object Key are durable on
+// disk, and so is that object up to Checkpoint. The zero value means the beginning.
 type downloadProgress struct {
-	Key  string              `json:"key"`
-	Mark shipping.Checkpoint `json:"mark"`
+	Key        string              `json:"key"`
+	Checkpoint shipping.Checkpoint `json:"mark"`
 }
 
-// index returns the index of the object at which the download resumes.
-func (d downloadProgress) index(v link.ShipVolume) int {
+// objectIndex returns the index of the object at which the download resumes.
+func (d downloadProgress) objectIndex(v link.ShipVolume) int {
 	return max(slices.IndexFunc(v.Objects, func(o link.ShipObject) bool { return o.Key == d.Key }), 0)
 }
 
-// bytes returns the number of bytes that do not need to be fetched again.
-func (d downloadProgress) bytes(v link.ShipVolume) (n int64) {
-	for _, o := range v.Objects[:d.index(v)] {
+// completedBytes returns the number of bytes that do not need to be fetched again.
+func (d downloadProgress) completedBytes(v link.ShipVolume) (n int64) {
+	for _, o := range v.Objects[:d.objectIndex(v)] {
 		n += o.Bytes
 	}
 	for _, o := range v.Objects {
 		if o.Key == d.Key {
-			for _, p := range o.Parts[:min(max(d.Mark.Parts, 0), len(o.Parts))] {
+			for _, p := range o.Parts[:min(max(d.Checkpoint.Parts, 0), len(o.Parts))] {
 				n += p.Bytes
 			}
 		}
@@ -49,16 +49,16 @@ func (d downloadProgress) bytes(v link.ShipVolume) (n int64) {
 	return n
 }
 
-// resumeAt returns the position at which a download resumes. Saved progress is valid only if the device is
-// the same and unmodified. The file system check of a restore test writes to it, and an incremental download
-// starts from a new copy of its base.
-func (t *transfer) resumeAt(
+// resumePosition returns the position at which a download resumes. Saved progress is valid only if the device
+// is the same and unmodified. It is therefore not used for a restore test, whose file system check writes to
+// the device, or for an incremental download, which starts from a new copy of its base.
+func (t *transfer) resumePosition(
 	ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access,
 ) (downloadProgress, error) {
 	isNewDevice := d.have == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
 		return s.Effect == provider.EffectCreate
 	})
-	resumable := !t.job.Check && v.BaseUUID == "" && access.UnzeroedChunk == 0
+	resumable := !t.job.CheckFileSystem && v.BaseUUID == "" && access.UnzeroedChunkBytes == 0
 	if !isNewDevice && resumable {
 		return loadProgress[downloadProgress](ctx, t, v), nil
 	}

@@ -6,16 +6,18 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// rateStep is the burst size of a rate limit, in bytes.
-const rateStep = 64 << 10
+// burstBytes is the burst size of a rate limit.
+const burstBytes = 64 << 10
 
-// bandwidth limits network throughput.
-type bandwidth struct{ limiter *rate.Limiter }
+// bandwidthLimiter limits network throughput.
+type bandwidthLimiter struct{ limiter *rate.Limiter }
 
-func newBandwidth() bandwidth { return bandwidth{rate.NewLimiter(rate.Inf, rateStep)} }
+func newBandwidthLimiter() bandwidthLimiter {
+	return bandwidthLimiter{rate.NewLimiter(rate.Inf, burstBytes)}
+}
 
-// limit sets the rate in KiB per second. Zero means unlimited.
-func (b bandwidth) limit(kib int64) {
+// setLimit sets the rate in KiB per second. Zero means unlimited.
+func (b bandwidthLimiter) setLimit(kib int64) {
 	want := rate.Inf
 	if kib > 0 {
 		want = rate.Limit(kib) * 1024
@@ -28,9 +30,9 @@ func (b bandwidth) limit(kib int64) {
 // throttle counts n transferred bytes and blocks until the limits of the node and the job allow more.
 func (t *transfer) throttle(ctx context.Context, n int64) {
 	t.transferredBytes.Add(n)
-	for ; n > 0 && ctx.Err() == nil; n -= rateStep {
-		for _, b := range []bandwidth{t.a.transfers.rate, t.rate} {
-			_ = b.limiter.WaitN(ctx, int(min(n, rateStep))) // fails only when the transfer is canceled
+	for ; n > 0 && ctx.Err() == nil; n -= burstBytes {
+		for _, b := range []bandwidthLimiter{t.a.transfers.limiter, t.limiter} {
+			_ = b.limiter.WaitN(ctx, int(min(n, burstBytes))) // fails only when the transfer is canceled
 		}
 	}
 }

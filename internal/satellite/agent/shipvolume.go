@@ -21,11 +21,13 @@ type shipDevice struct {
 	pool    provider.Pool
 	state   provider.PoolState
 	snap    provider.Volume
-	have    *provider.Observed
+	have    *provider.ObservedDevice
 }
 
-// find scans the storage for the device of a snapshot.
-func (t *transfer) find(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (d shipDevice, err error) {
+// findSnapshotDevice scans the storage for the device of a snapshot.
+func (t *transfer) findSnapshotDevice(
+	ctx context.Context, v link.ShipVolume, snapshot, uuid string,
+) (d shipDevice, err error) {
 	spec := link.Resource{
 		Name:      link.SnapshotsOf(t.job.Resource),
 		Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}},
@@ -67,7 +69,7 @@ func (t *transfer) open(
 ) (hostio.Disk, func(complete bool) error, error) {
 	disks := t.a.cfg.Disks
 	if disks == nil {
-		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").
+		return nil, nil, apierror.New(v1.FailImplementationError, "This satellite cannot read its volumes.").
 			Fix("Report this as a bug.")
 	}
 	if err := t.runSteps(ctx, access.Open); err != nil {
@@ -106,7 +108,7 @@ func (t *transfer) runSteps(ctx context.Context, steps []provider.Step) error {
 
 // upload uploads one volume of a snapshot as an object.
 func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	src, rep, done, err := t.source(ctx, v)
+	src, rep, done, err := t.openSource(ctx, v)
 	if err != nil {
 		return rep, err
 	}
@@ -128,9 +130,9 @@ func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 	return rep, nil
 }
 
-// source opens a snapshot volume for sending and, for an incremental transfer, its base snapshot. done closes
-// both.
-func (t *transfer) source(
+// openSource opens a snapshot volume for sending and, for an incremental transfer, its base snapshot. done
+// closes both.
+func (t *transfer) openSource(
 	ctx context.Context, v link.ShipVolume,
 ) (src shipping.Source, rep link.ShipVolumeReport, done func() error, err error) {
 	snap, base, err := t.findWithBase(ctx, v)
@@ -138,7 +140,7 @@ func (t *transfer) source(
 		return src, rep, nil, err
 	}
 	done = func() error { return nil }
-	if src.Native, err = t.native(ctx, snap, base); err == nil && src.Native == nil {
+	if src.Native, err = t.nativeStream(ctx, snap, base); err == nil && src.Native == nil {
 		src, done, err = t.openBlocks(ctx, snap, base)
 	}
 	t.totalBytes.Add(src.Bytes())
@@ -194,7 +196,7 @@ func (t *transfer) findWithBase(ctx context.Context, v link.ShipVolume) (snap, b
 }
 
 func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (sourceSnapshot, error) {
-	d, err := t.find(ctx, v, snapshot, uuid)
+	d, err := t.findSnapshotDevice(ctx, v, snapshot, uuid)
 	if err != nil {
 		return sourceSnapshot{}, err
 	}
@@ -204,7 +206,7 @@ func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot
 
 // download restores one volume of a snapshot from its objects.
 func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	d, err := t.find(ctx, v, t.job.Snapshot, v.UUID)
+	d, err := t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
 	if err != nil {
 		return rep, err
 	}
@@ -216,7 +218,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		rep.SizeKiB = d.have.SizeKiB
 		return rep, nil
 	}
-	from, err := t.resumeAt(ctx, v, d, access)
+	from, err := t.resumePosition(ctx, v, d, access)
 	if err != nil {
 		return rep, err
 	}
@@ -224,7 +226,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 	if err != nil {
 		return rep, err
 	}
-	if access.UnzeroedChunk > 0 && d.have != nil && v.BaseUUID == "" {
+	if access.UnzeroedChunkBytes > 0 && d.have != nil && v.BaseUUID == "" {
 		// A power failure may have interrupted the zeroing of a chunk.
 		err = disk.ZeroRange(0, disk.Size())
 	}
@@ -232,7 +234,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		err = t.receive(ctx, v, writeTarget(disk, access), disk.Size(), from,
 			progressSaver[downloadProgress](ctx, t, v, disk.Sync))
 	}
-	if err == nil && t.job.Check {
+	if err == nil && t.job.CheckFileSystem {
 		// Check before the snapshot is taken, because replaying a journal writes and a ZFS snapshot is
 		// read-only.
 		rep.FileSystem, err = t.checkFileSystem(ctx, v.Number, access.Path)
@@ -241,8 +243,8 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 	if err = errors.Join(err, done(err == nil)); err != nil {
 		return rep, err
 	}
-	// Scan again. Based on the scan from before the download, the snapshot would be reported as missing.
-	_, err = t.find(ctx, v, t.job.Snapshot, v.UUID)
+	// Scan again, because the scan from before the download would report the snapshot as missing.
+	_, err = t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
 	return rep, err
 }
 
@@ -252,7 +254,7 @@ func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevi
 	if v.BaseUUID == "" {
 		return d.shipper.PlanReceive(d.pool, d.state, d.snap, d.have)
 	}
-	base, err := t.find(ctx, v, v.BaseSnapshot, v.BaseUUID)
+	base, err := t.findSnapshotDevice(ctx, v, v.BaseSnapshot, v.BaseUUID)
 	if err != nil {
 		return provider.Access{}, err
 	}
@@ -268,10 +270,10 @@ func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevi
 
 // writeTarget returns the target through which a snapshot's disk is written.
 func writeTarget(disk hostio.Disk, access provider.Access) shipping.Target {
-	if access.UnzeroedChunk == 0 {
+	if access.UnzeroedChunkBytes == 0 {
 		return disk
 	}
-	return shipping.ZeroingTarget(disk, access.UnzeroedChunk, disk.Size())
+	return shipping.ZeroingTarget(disk, access.UnzeroedChunkBytes, disk.Size())
 }
 
 // receive reads the objects of a volume in order, starting at from. If to is nil, it only verifies them. If
@@ -280,11 +282,11 @@ func (t *transfer) receive(
 	ctx context.Context, v link.ShipVolume, to shipping.Target, size int64, from downloadProgress,
 	onProgress func(downloadProgress) error,
 ) error {
-	t.readBytes.Add(from.bytes(v))
-	for _, o := range v.Objects[from.index(v):] {
+	t.readBytes.Add(from.completedBytes(v))
+	for _, o := range v.Objects[from.objectIndex(v):] {
 		r := shipping.Receiver{Store: t.store, OnReceived: func(n int64) { t.throttle(ctx, n); t.readBytes.Add(n) }}
 		if o.Key == from.Key {
-			r.From = from.Mark
+			r.From = from.Checkpoint
 		}
 		if onProgress != nil {
 			r.OnCheckpoint = func(m shipping.Checkpoint) error { return onProgress(downloadProgress{o.Key, m}) }

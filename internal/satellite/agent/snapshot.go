@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// snapshots plans all snapshots of a resource and records their state.
-func (w *planner) snapshots(resource string) *resourcePlan {
+// planSnapshots plans all snapshots of a resource and records their state.
+func (w *planner) planSnapshots(resource string) *resourcePlan {
 	w.plan = &resourcePlan{spec: w.spec}
 	for _, s := range w.spec.Snapshots {
 		rep := link.SnapshotReport{
@@ -23,7 +23,7 @@ func (w *planner) snapshots(resource string) *resourcePlan {
 		}
 		var steps []plannedStep
 		for _, v := range s.Volumes {
-			got, err := w.snapshot(resource, s, v, &rep)
+			got, err := w.planSnapshotDevice(resource, s, v, &rep)
 			if err != nil {
 				rep.Created, rep.Deleted, rep.Problem = false, false, toProblem(err)
 				w.fail(err)
@@ -39,15 +39,15 @@ func (w *planner) snapshots(resource string) *resourcePlan {
 			w.add(steps)
 		}
 		if rep.Created && s.Create {
-			rep.InUse, _ = w.a.inUse(w.ctx, resource, w.view.pools)
+			rep.InUse, _ = w.a.usage(w.ctx, resource, w.view.pools)
 		}
 		w.plan.snapshots = append(w.plan.snapshots, rep)
 	}
 	return w.plan
 }
 
-// inUse reports whether a resource is or may be in use, and returns its device paths.
-func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]link.Pool) (inUse bool, devices []string) {
+// usage reports whether a resource is or may be in use, and returns its device paths.
+func (a *Agent) usage(ctx context.Context, resource string, pools map[string]link.Pool) (inUse bool, devices []string) {
 	a.mu.Lock()
 	it, ok := a.items[resource]
 	if !ok || it.forgotten {
@@ -68,8 +68,8 @@ func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]lin
 	return *p.inUse, devices
 }
 
-// snapshot plans one device of a snapshot.
-func (w *planner) snapshot(
+// planSnapshotDevice plans one device of a snapshot.
+func (w *planner) planSnapshotDevice(
 	resource string, s link.Snapshot, v link.SnapshotVolume, rep *link.SnapshotReport,
 ) ([]plannedStep, error) {
 	pd := poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool, uuid: v.UUID, remove: s.Delete}
@@ -111,9 +111,9 @@ func (w *planner) snapshot(
 	if have == nil && state.Err != nil {
 		return nil, state.Err
 	}
-	// The group that takes a snapshot owns its steps. Any other pass would repeat them later, on different data.
-	owner := s.Group == "" || s.Group == w.group || w.preview
-	if have == nil && !owner {
+	// Only the snapshot's group may run its steps. An ordinary pass would run them later, on different data.
+	isOwner := s.Group == "" || s.Group == w.group || w.preview
+	if have == nil && !isOwner {
 		rep.Created = false
 		return nil, nil
 	}
@@ -122,12 +122,12 @@ func (w *planner) snapshot(
 		return nil, snapshotMissingError(resource, s.Name, snap.Name, pool)
 	}
 	steps, err := snapshotter.PlanSnapshot(pool, state, source, findDevice(obs, pool.Name, source.Name), snap, have)
-	if !owner && (len(steps) > 0 || err != nil) {
+	if !isOwner && (len(steps) > 0 || err != nil) {
 		rep.Created = false // the group is still working on it
 		return nil, nil
 	}
 	if len(steps) > 0 && !s.Create && !needsTakeOver(snap, have) {
-		// The snapshot was reported as taken, and its source has changed since.
+		// The snapshot was reported as taken. It cannot be completed now, because its source has changed.
 		steps, err = nil, snapshotIncompleteError(resource, s.Name, snap.Name, pool)
 	}
 	if apiErr, ok := apierror.As(err); ok && apiErr.Code == v1.FailNotFoundSnapshot {
@@ -136,7 +136,7 @@ func (w *planner) snapshot(
 	if err == nil && len(steps) == 0 {
 		w.plan.completed = append(w.plan.completed, snap.UUID)
 	}
-	return w.tagSnapshot(pd, prov, steps, snap.UUID), err
+	return w.annotateSnapshotSteps(pd, prov, steps, snap.UUID), err
 }
 
 func snapshotsUnsupportedError(pool provider.Pool) error {
@@ -162,7 +162,7 @@ func snapshotIncompleteError(resource, snapshot, device string, pool provider.Po
 // planSnapshotDelete plans the removal of one device of a snapshot.
 func (w *planner) planSnapshotDelete(
 	pd poolDevice, prov provider.Provider, snapshotter provider.Snapshotter, pool provider.Pool,
-	state provider.PoolState, snap provider.Volume, have *provider.Observed,
+	state provider.PoolState, snap provider.Volume, have *provider.ObservedDevice,
 ) ([]plannedStep, error) {
 	if state.DeleteErr() != nil {
 		return nil, state.Err
@@ -177,11 +177,13 @@ func (w *planner) planSnapshotDelete(
 		return nil, nil
 	}
 	steps, err := snapshotter.PlanSnapshotDelete(pool, snap, have)
-	return w.tagSnapshot(pd, prov, steps, snap.UUID), err
+	return w.annotateSnapshotSteps(pd, prov, steps, snap.UUID), err
 }
 
-func (w *planner) tagSnapshot(pd poolDevice, prov provider.Provider, steps []provider.Step, uuid string) []plannedStep {
-	out := w.tagStorageSteps(pd, prov, steps)
+func (w *planner) annotateSnapshotSteps(
+	pd poolDevice, prov provider.Provider, steps []provider.Step, uuid string,
+) []plannedStep {
+	out := w.annotateStorageSteps(pd, prov, steps)
 	for i := range out {
 		out[i].snapshot = uuid
 	}

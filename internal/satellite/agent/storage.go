@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -46,7 +46,7 @@ func (w *planner) poolDevices(v link.Volume) ([]poolDevice, error) {
 		from:     v.From,
 		takeOver: v.TakeOver,
 		release:  v.Release,
-		remove:   goal != layer.GoalUp && goal != layer.GoalKeep,
+		remove:   goal != layer.GoalUp && goal != layer.GoalKeepDisk,
 	}
 	parts := map[string]link.Part{}
 	for _, p := range v.Parts {
@@ -110,7 +110,7 @@ func (w *planner) computeSizes(v *link.Volume, data *poolDevice, parts map[strin
 }
 
 // planDevice plans one pool device. It also returns the device as it was observed.
-func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.Observed, []plannedStep, error) {
+func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDevice, []plannedStep, error) {
 	pool, prov, obs, err := w.poolOf(pd)
 	if err != nil {
 		return layer.Device{}, nil, nil, err
@@ -151,7 +151,7 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.Observed, [
 		adopted.UUID = want.UUID
 		have = &adopted
 	}
-	return w.device(pd, pool, have, len(steps) > 0), have, w.tagStorageSteps(pd, prov, steps), nil
+	return w.layerDevice(pd, pool, have, len(steps) > 0), have, w.annotateStorageSteps(pd, prov, steps), nil
 }
 
 func notScannedError(pool provider.Pool) error {
@@ -160,7 +160,7 @@ func notScannedError(pool provider.Pool) error {
 		Fix("No action is required. The satellite continues automatically.")
 }
 
-func (w *planner) tagStorageSteps(pd poolDevice, prov provider.Provider, steps []provider.Step) []plannedStep {
+func (w *planner) annotateStorageSteps(pd poolDevice, prov provider.Provider, steps []provider.Step) []plannedStep {
 	var explain func(hostio.Cmd, hostio.Result) error
 	if e, ok := prov.(provider.Explainer); ok {
 		explain = e.Explain
@@ -180,9 +180,9 @@ func (w *planner) poolOf(pd poolDevice) (provider.Pool, provider.Provider, provi
 			"Volume %d of resource '%s' is in storage pool '%s', which does not exist on this node.",
 			pd.volume, w.spec.Name, pd.pool).Fix("Create the storage pool, or delete the resource on this node.")
 	}
-	s, ok := w.a.byKind[pool.Kind]
+	s, ok := w.a.scannerByKind[pool.Kind]
 	if !ok {
-		return provider.Pool{}, nil, zero, unsupportedKind(pool.Kind)
+		return provider.Pool{}, nil, zero, unsupportedKindError(pool.Kind)
 	}
 	o := w.view.storage[s]
 	if o.err != nil {
@@ -200,11 +200,14 @@ func (w *planner) poolOf(pd poolDevice) (provider.Pool, provider.Provider, provi
 	}, s.provider, o.obs, nil
 }
 
-// device returns the device that is passed to the layer above.
-func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Observed, pending bool) layer.Device {
+// layerDevice returns the device that is passed to the layer above. hasSteps is true if steps for the device
+// remain.
+func (w *planner) layerDevice(
+	pd poolDevice, pool provider.Pool, have *provider.ObservedDevice, hasSteps bool,
+) layer.Device {
 	caps := capability.Of(pool.Kind)
 	d := layer.Device{Thin: caps.Has(capability.Thin), ZeroFilled: caps.Has(capability.ZeroFilled)}
-	planned := pending && w.preview && !pd.remove
+	planned := hasSteps && w.preview && !pd.remove
 	if have == nil || have.UUID != pd.uuid {
 		if planned {
 			// Many providers know the path only after the device has been created.
@@ -214,7 +217,7 @@ func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Obser
 		return d
 	}
 	d.Path, d.SizeKiB, d.AllocatedKiB, d.Open = have.Path, have.SizeKiB, have.AllocatedKiB, have.Open
-	d.Present = have.Path != "" && !pending
+	d.Present = have.Path != "" && !hasSteps
 	if have.Path != "" && planned {
 		// The device exists and will have been resized.
 		d.Present, d.SizeKiB = true, max(have.SizeKiB, pd.sizeKiB)
@@ -224,7 +227,7 @@ func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Obser
 
 func (w *planner) deviceSteps(
 	pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume,
-	have *provider.Observed,
+	have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if releaser, ok := prov.(provider.Releaser); ok && pd.release {
 		if steps, err := releaser.PlanRelease(pool, have); err != nil || len(steps) > 0 || !pd.remove {
@@ -262,7 +265,7 @@ func (w *planner) deviceSteps(
 // exists.
 func (w *planner) restoreSteps(
 	pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume,
-	have *provider.Observed,
+	have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	snapshotter, ok := prov.(provider.Snapshotter)
 	if !ok {
@@ -284,7 +287,7 @@ func (w *planner) restoreSteps(
 }
 
 func (w *planner) removeSteps(
-	pd poolDevice, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed,
+	pd poolDevice, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if have != nil && have.UUID != want.UUID && !have.UUIDUnknown {
 		// The device with this name belongs to something else. The volume is already deleted, so leave the
@@ -309,7 +312,7 @@ func (w *planner) removeSteps(
 	return prov.PlanDelete(pool, want, have)
 }
 
-func findDevice(obs provider.Observation, pool, name string) *provider.Observed {
+func findDevice(obs provider.Observation, pool, name string) *provider.ObservedDevice {
 	if d, ok := obs.Devices[pool][name]; ok {
 		return &d
 	}
@@ -332,7 +335,7 @@ func resourceOf(device string) (string, bool) {
 }
 
 // storageReport returns the storage layer's report for a pool device.
-func storageReport(pd poolDevice, have *provider.Observed) (link.LayerReport, bool) {
+func storageReport(pd poolDevice, have *provider.ObservedDevice) (link.LayerReport, bool) {
 	if have == nil || have.UUID != pd.uuid {
 		return link.LayerReport{}, false
 	}

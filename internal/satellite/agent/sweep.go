@@ -9,8 +9,8 @@ import (
 // sweepState tracks a scanner's cleanup of the devices whose deletion its provider has deferred.
 type sweepState struct {
 	running bool
-	// minEpoch is the first epoch whose scans reflect the previous sweep.
-	minEpoch uint64
+	// minGeneration is the first generation whose scans reflect the previous sweep.
+	minGeneration uint64
 	// failures holds the errors that were already logged, so that they are not logged after every scan.
 	failures map[string]bool
 }
@@ -23,17 +23,17 @@ func (a *Agent) sweep(s *scanner, sc *scan, pools []provider.Pool) {
 	if !ok || sc.err != nil {
 		return
 	}
-	todo := sweeper.PlanSweep(pools, sc.obs)
-	if len(todo) == 0 || a.isAttachOnly() {
+	deletions := sweeper.PlanSweep(pools, sc.obs)
+	if len(deletions) == 0 || a.isAttachOnly() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sweepState.running || sc.epoch < s.sweepState.minEpoch {
+	if s.sweepState.running || sc.generation < s.sweepState.minGeneration {
 		return
 	}
 	// start fails if the agent has stopped.
-	s.sweepState.running = s.lifecycle.start(func() { a.sweepAll(s.lifecycle.ctx, s, todo) }) == nil
+	s.sweepState.running = s.lifecycle.start(func() { a.sweepAll(s.lifecycle.ctx, s, deletions) }) == nil
 }
 
 func (a *Agent) isAttachOnly() bool {
@@ -42,10 +42,10 @@ func (a *Agent) isAttachOnly() bool {
 	return a.attachOnly
 }
 
-func (a *Agent) sweepAll(ctx context.Context, s *scanner, todo [][]provider.Step) {
+func (a *Agent) sweepAll(ctx context.Context, s *scanner, deletions [][]provider.Step) {
 	swept := false
 	failures := map[string]bool{}
-	for _, steps := range todo {
+	for _, steps := range deletions {
 		err := a.sweepOne(ctx, steps)
 		if err == nil {
 			swept = true
@@ -53,13 +53,13 @@ func (a *Agent) sweepAll(ctx context.Context, s *scanner, todo [][]provider.Step
 		}
 		message := err.Error()
 		failures[message] = true
-		if ctx.Err() == nil && !s.hasFailed(message) {
+		if ctx.Err() == nil && !s.isFailureLogged(message) {
 			a.cfg.Log.Warn("deferred deletion failed; will retry", "err", err)
 		}
 	}
-	epoch := s.bump()
+	generation := s.invalidate()
 	s.mu.Lock()
-	s.sweepState = sweepState{minEpoch: epoch, failures: failures}
+	s.sweepState = sweepState{minGeneration: generation, failures: failures}
 	s.mu.Unlock()
 	if swept {
 		// The pool has more free space now.
@@ -67,7 +67,7 @@ func (a *Agent) sweepAll(ctx context.Context, s *scanner, todo [][]provider.Step
 	}
 }
 
-func (s *scanner) hasFailed(message string) bool {
+func (s *scanner) isFailureLogged(message string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sweepState.failures[message]

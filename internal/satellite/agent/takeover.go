@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
 // needsTakeOver reports whether a device that LINSTOR created is taken over in this round.
-func needsTakeOver(want provider.Volume, have *provider.Observed) bool {
+func needsTakeOver(want provider.Volume, have *provider.ObservedDevice) bool {
 	should, err := want.ShouldTakeOver(have)
 	return should || err != nil
 }
@@ -25,9 +25,9 @@ func takeOverMissingError(pd poolDevice, resource string, pool provider.Pool, na
 			"If the data is permanently lost, delete the resource on this node and create it again.")
 }
 
-// pendingTakeOver returns the volumes of the resource whose devices have not been taken over from LINSTOR
+// volumesToTakeOver returns the volumes of the resource whose devices have not been taken over from LINSTOR
 // yet.
-func (w *planner) pendingTakeOver() []link.Volume {
+func (w *planner) volumesToTakeOver() []link.Volume {
 	return slices.DeleteFunc(slices.Clone(w.spec.Volumes), func(v link.Volume) bool {
 		return !v.TakeOver || w.completed[v.UUID] || w.isDiskless(v.Pool)
 	})
@@ -37,7 +37,7 @@ func (w *planner) pendingTakeOver() []link.Volume {
 // proceed. Nothing else is done until the controller has assigned those UUIDs to the volumes. A layer that
 // cannot be taken over is rejected before anything is changed.
 func (w *planner) identify() (ready bool, err error) {
-	volumes, ready := w.pendingTakeOver(), true
+	volumes, ready := w.volumesToTakeOver(), true
 	if len(volumes) == 0 {
 		return true, nil
 	}

@@ -22,7 +22,7 @@ func (a *Agent) watch(ctx context.Context, l scannedLayer, w layer.Watcher) {
 	pause := time.Second
 	for ctx.Err() == nil {
 		start := time.Now()
-		err := w.Watch(ctx, a.cfg.Host, batch.changed)
+		err := w.Watch(ctx, a.cfg.Host, batch.add)
 		if ctx.Err() != nil {
 			return
 		}
@@ -30,7 +30,7 @@ func (a *Agent) watch(ctx context.Context, l scannedLayer, w layer.Watcher) {
 			pause = time.Second
 		}
 		a.cfg.Log.Debug("layer event stream ended; reopening it", "layer", l.layer.Kind(), "err", err)
-		batch.changed("")
+		batch.add("")
 		select {
 		case <-ctx.Done():
 			return
@@ -50,7 +50,8 @@ type eventBatch struct {
 	timer *time.Timer
 }
 
-func (batch *eventBatch) changed(resource string) {
+// add records that a resource has changed. An empty name stands for all resources.
+func (batch *eventBatch) add(resource string) {
 	batch.mu.Lock()
 	defer batch.mu.Unlock()
 	batch.names[resource] = true
@@ -76,13 +77,13 @@ func (batch *eventBatch) flush() {
 	a := batch.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	epoch := batch.layer.bump()
+	generation := batch.layer.invalidate()
 	for name, it := range a.items {
 		changed := names[name] || names[""]
 		if it.forgotten || !changed || !a.usesLayer(it, batch.layer) {
 			continue
 		}
-		next := freshness{batch.layer.scanner: epoch}
+		next := freshness{batch.layer.scanner: generation}
 		for s, v := range it.freshness {
 			if s != batch.layer.scanner {
 				next[s] = v

@@ -25,13 +25,13 @@ func serveText(t *testing.T, text string) link.Offer {
 		Data:    strings.NewReader(text),
 		Extents: []shipping.Extent{{Offset: 0, Length: int64(len(text))}},
 	}
-	at, stop, err := backupstream.Offer(map[string]*shipping.Stream{"vol": shipping.NewStream(src)}, nil)
+	offer, stop, err := backupstream.Offer(map[string]*shipping.Stream{"vol": shipping.NewStream(src)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	at.Addresses = []string{"127.0.0.1"}
-	return at
+	offer.Addresses = []string{"127.0.0.1"}
+	return offer
 }
 
 type volume []byte
@@ -49,8 +49,8 @@ func TestNodeToNodeTransfer(t *testing.T) {
 	noise := make([]byte, 5<<20)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(noise)
 	text := string(noise)
-	at := serveText(t, text)
-	from, err := backupstream.Open(at)
+	offer := serveText(t, text)
+	from, err := backupstream.Open(offer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,9 +60,9 @@ func TestNodeToNodeTransfer(t *testing.T) {
 		t.Fatalf("the received %d bytes differ from the source: %v", len(got), err)
 	}
 	full := read(t, from, 0)
-	for _, at := range []int64{1, 3 << 20, int64(len(full)) - 1} {
-		if !bytes.Equal(full[at:], read(t, from, at)) {
-			t.Errorf("the stream differs when it is read from offset %d", at)
+	for _, offer := range []int64{1, 3 << 20, int64(len(full)) - 1} {
+		if !bytes.Equal(full[offer:], read(t, from, offer)) {
+			t.Errorf("the stream differs when it is read from offset %d", offer)
 		}
 	}
 }
@@ -83,12 +83,12 @@ func read(t *testing.T, s shipping.Store, from int64) []byte {
 
 // TestOfferAuthentication checks that a wrong token and a wrong certificate fingerprint are rejected.
 func TestOfferAuthentication(t *testing.T) {
-	at := serveText(t, "secret")
+	offer := serveText(t, "secret")
 	for name, change := range map[string]func(*link.Offer){
 		"token":       func(o *link.Offer) { o.Token = "guessed" },
 		"certificate": func(o *link.Offer) { o.Fingerprint = strings.Repeat("0", 64) },
 	} {
-		wrong := at
+		wrong := offer
 		change(&wrong)
 		s, err := backupstream.Open(wrong)
 		if err != nil {
@@ -98,7 +98,7 @@ func TestOfferAuthentication(t *testing.T) {
 			t.Errorf("the read succeeded with a wrong %s", name)
 		}
 	}
-	s, err := backupstream.Open(at)
+	s, err := backupstream.Open(offer)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,8 @@ import (
 // reads the same stream that would be stored in a bucket. The protocol has no authentication or encryption.
 
 const (
-	// acceptTimeout is how long the sender may take to connect. dialTimeout is how long it may take to reach
-	// the receiver.
+	// acceptTimeout is how long the receiver waits for the sender to connect. dialTimeout limits the sender's
+	// attempt to connect.
 	acceptTimeout = 10 * time.Minute
 	dialTimeout   = 10 * time.Second
 	// drainTimeout is how long the receiver may take to write the end of the stream.

@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 )
 
-// maxClaim limits the size of a claim, which an unauthenticated client can send.
-const maxClaim = 64 << 10
+// maxClaimBytes limits the size of a claim, which an unauthenticated client can send. A claim is a
+// controller's request that the satellite join its cluster.
+const maxClaimBytes = 64 << 10
 
 // Authenticator decides which controllers may use the satellite. The chain is the client's certificate chain.
 // TLS has already verified that the client has its private key.
@@ -36,7 +37,7 @@ func AuthenticatedHandler(auth Authenticator, p link.Peer) http.Handler {
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)))
 	})
 	mux.HandleFunc("POST "+wire.PathClaim, func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, maxClaim)
+		r.Body = http.MaxBytesReader(w, r.Body, maxClaimBytes)
 		jsonHandler(func(_ context.Context, c wire.Claim) (struct{}, error) {
 			return struct{}{}, auth.Claim(peerChain(r), c)
 		})(w, r)

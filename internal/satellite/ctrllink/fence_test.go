@@ -15,21 +15,21 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// disk holds the state that survives a restart of the satellite.
-type disk struct {
-	fence wire.Fence
-	full  bool
-	now   time.Time
+// stateDir holds the state that survives a restart of the satellite.
+type stateDir struct {
+	fence    wire.Fence
+	diskFull bool
+	now      time.Time
 }
 
-func (d *disk) start() *ctrllink.Service {
+func (d *stateDir) startService() *ctrllink.Service {
 	log := slog.New(slog.DiscardHandler)
 	return ctrllink.New(ctrllink.Config{Log: log, Now: func() time.Time { return d.now },
 		Agent:        agent.New(agent.Config{Host: simhost.NewMachine("n1"), Log: log}),
-		Support:      func(context.Context) wire.Welcome { return wire.Welcome{} },
+		Capabilities: func(context.Context) wire.Welcome { return wire.Welcome{} },
 		InitialFence: d.fence,
 		SaveFence: func(f wire.Fence) error {
-			if d.full {
+			if d.diskFull {
 				return errors.New("no space left on device")
 			}
 			d.fence = f
@@ -52,15 +52,15 @@ func hello(s *ctrllink.Service, f wire.Fence) error {
 func TestDeposedControllerIsRejectedAfterRestart(t *testing.T) {
 	old := wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}
 	current := wire.Fence{Cluster: "c", Controller: "b", Epoch: 2}
-	d := &disk{now: time.Unix(1000, 0)}
-	s := d.start()
+	d := &stateDir{now: time.Unix(1000, 0)}
+	s := d.startService()
 	for _, f := range []wire.Fence{old, current} {
 		if err := hello(s, f); err != nil {
 			t.Fatalf("epoch %d: %v", f.Epoch, err)
 		}
 	}
-	s = d.start()
-	var refused *link.Refused
+	s = d.startService()
+	var refused *link.RefusedError
 	if err := hello(s, old); !errors.As(err, &refused) || refused.State != string(model.ConnOtherController) ||
 		!refused.Superseded {
 		t.Errorf("the deposed controller got %v", err)
@@ -72,7 +72,7 @@ func TestDeposedControllerIsRejectedAfterRestart(t *testing.T) {
 		t.Errorf("the leader was rejected: %v", err)
 	}
 	// Another cluster must not gain access, no matter how long the controller has been offline.
-	s = d.start()
+	s = d.startService()
 	d.now = d.now.Add(24 * time.Hour)
 	if err := hello(s, wire.Fence{Cluster: "other", Controller: "x", Epoch: 1}); err == nil {
 		t.Error("another cluster was admitted while the satellite's own controller was offline")
@@ -80,12 +80,12 @@ func TestDeposedControllerIsRejectedAfterRestart(t *testing.T) {
 }
 
 func TestControllerIsRejectedIfFenceCannotBeSaved(t *testing.T) {
-	d := &disk{full: true, now: time.Unix(1000, 0)}
-	s := d.start()
+	d := &stateDir{diskFull: true, now: time.Unix(1000, 0)}
+	s := d.startService()
 	if err := hello(s, wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}); err == nil {
 		t.Fatal("a controller was admitted although its fence could not be saved")
 	}
-	d.full = false
+	d.diskFull = false
 	if err := hello(s, wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}); err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Host handles the requests that concern the host rather than its volumes.

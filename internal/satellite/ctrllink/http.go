@@ -7,13 +7,13 @@ import (
 	"net/http"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
-// maxMessage is the maximum size of a request. It fits a full set of 100,000 volumes.
-const maxMessage = 256 << 20
+// maxRequestBytes is the maximum size of a request. It fits a full set of 100,000 volumes.
+const maxRequestBytes = 256 << 20
 
 // Handler serves a satellite over HTTP.
 func Handler(p link.Peer) http.Handler {
@@ -60,7 +60,7 @@ func jsonHandler[In, Out any](f func(context.Context, In) (Out, error)) http.Han
 }
 
 func decode(w http.ResponseWriter, r *http.Request, in any) bool {
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxMessage)).Decode(in); err != nil {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(in); err != nil {
 		writeError(w, apierror.New(v1.APICallParseError, "Cannot parse the message.").Because("%v", err))
 		return false
 	}
@@ -68,7 +68,7 @@ func decode(w http.ResponseWriter, r *http.Request, in any) bool {
 }
 
 func writeError(w http.ResponseWriter, err error) {
-	var r *link.Refused
+	var r *link.RefusedError
 	if !errors.As(err, &r) {
 		f, ok := apierror.As(err)
 		if !ok {

@@ -1,5 +1,6 @@
 // Package ctrllink is the satellite's end of the controller link. It admits one controller at a time, passes
-// its instructions to the agent, and streams the agent's reports.
+// its instructions to the agent, and streams the agent's reports. Every message carries a fence, which names
+// the cluster, the controller and its epoch.
 //
 // Invariant: a message from a deposed controller or from another cluster changes nothing.
 package ctrllink
@@ -12,7 +13,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
@@ -23,9 +24,9 @@ import (
 // heartbeatInterval is the interval between heartbeats to a watching controller.
 const heartbeatInterval = time.Second
 
-// Physical lists the node's physical devices and creates device pools.
-type Physical interface {
-	Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error)
+// DeviceHandler lists the node's physical devices and creates device pools.
+type DeviceHandler interface {
+	ListOrCreate(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error)
 }
 
 // Inspector reads the local DRBD state of a resource.
@@ -33,28 +34,28 @@ type Inspector interface {
 	Inspect(ctx context.Context, resource string) (wire.InspectResponse, error)
 }
 
-// Placer installs the configuration files of gateway targets.
-type Placer interface {
-	Place(ctx context.Context, req wire.ServicesRequest) wire.ServicesResponse
+// ServiceInstaller installs the configuration files of gateway targets.
+type ServiceInstaller interface {
+	Install(ctx context.Context, req wire.ServicesRequest) wire.ServicesResponse
 }
 
 // Config configures a Service.
 type Config struct {
-	Agent     *agent.Agent
-	Physical  Physical
-	Inspector Inspector
-	Placer    Placer
-	Host      Host
-	Log       *slog.Logger
-	Now       func() time.Time
+	Agent            *agent.Agent
+	Devices          DeviceHandler
+	Inspector        Inspector
+	ServiceInstaller ServiceInstaller
+	Host             Host
+	Log              *slog.Logger
+	Now              func() time.Time
 	// Session identifies this run of the satellite.
 	Session string
 	// Node is the node name that the controller must use. If it is empty, any name is accepted.
 	Node string
-	// Support returns the host's capabilities. It is called for every handshake.
-	Support func(ctx context.Context) wire.Welcome
-	// Applied is called after every accepted set, so that the set can be saved for the next start.
-	Applied func(wire.Set)
+	// Capabilities returns the host's capabilities. It is called for every handshake.
+	Capabilities func(ctx context.Context) wire.Welcome
+	// OnApplied is called after every accepted set, so that the set can be saved for the next start.
+	OnApplied func(wire.Set)
 	// Level is the satellite's log level, or nil if it cannot be changed.
 	Level *slog.LevelVar
 	// InitialFence is the fence of the previous run, or the zero value. SaveFence, if not nil, persists a new
@@ -79,14 +80,14 @@ var _ link.Peer = (*Service)(nil)
 func New(cfg Config) *Service { return &Service{cfg: cfg, fence: cfg.InitialFence} }
 
 // admit checks the fence of a message. The caller's certificate determines its cluster and its maximum epoch,
-// regardless of what the message claims. Without certificates, the first cluster keeps the satellite until a
-// local administrator removes it.
+// regardless of what the message says. Without certificates, the satellite belongs to the first cluster that
+// connects, until a local administrator runs "holdfast-satellite leave".
 func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 	caller, authenticated := callerOf(ctx)
 	if authenticated {
 		f.Cluster = caller.Cluster
 		if f.Epoch > caller.Epoch {
-			return rejectOtherController("it claims epoch %d, but its certificate was issued in epoch %d",
+			return rejectOtherController("the controller sent epoch %d, but its certificate was issued in epoch %d",
 				f.Epoch, caller.Epoch)
 		}
 	}
@@ -99,7 +100,7 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 	case f.Cluster == s.fence.Cluster && f.Epoch < s.fence.Epoch:
 		return rejectStaleEpoch(s.fence.Epoch, f.Epoch)
 	case !isHello:
-		return rejectOtherController("the session belongs to another controller")
+		return rejectOtherController("the satellite is connected to another controller")
 	case f.Cluster != s.fence.Cluster && !authenticated:
 		return rejectOtherController("the satellite belongs to another cluster")
 	}
@@ -128,7 +129,8 @@ func rejectStaleEpoch(current, claimed uint64) error {
 
 func rejectOtherController(format string, args ...any) error {
 	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").Because(format, args...).
-		Fix("Stop the other controller, or delete the node in its cluster and run 'holdfast-satellite leave' on it.")
+		Fix("Stop the other controller. Alternatively, delete the node from the other controller's cluster and run " +
+			"'holdfast-satellite leave' on the node.")
 	return link.Refuse(string(model.ConnOtherController), f.RC())
 }
 
@@ -151,27 +153,27 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	if err := s.admit(ctx, h.Fence, true); err != nil {
 		return wire.Welcome{}, err
 	}
-	w := s.cfg.Support(ctx)
-	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.Number()
+	w := s.cfg.Capabilities(ctx)
+	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.SetNumber()
 	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program",
 		h.Program, "version", version)
 	return w, nil
 }
 
 // Apply implements link.Peer.
-func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
+func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
 	if err := s.admit(ctx, set.Fence, false); err != nil {
-		return wire.Applied{}, err
+		return wire.SetResponse{}, err
 	}
 	applied, err := s.cfg.Agent.Apply(set)
 	if errors.Is(err, agent.ErrNeedFull) {
-		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs the full set.").
+		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs its complete desired state.").
 			Because("%v", err).RC())
 		r.NeedFull = true
-		return wire.Applied{}, r
+		return wire.SetResponse{}, r
 	}
-	if err == nil && s.cfg.Applied != nil {
-		s.cfg.Applied(set)
+	if err == nil && s.cfg.OnApplied != nil {
+		s.cfg.OnApplied(set)
 	}
 	return applied, err
 }
@@ -191,13 +193,13 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report
 			return ctx.Err()
 		case <-r.Changed():
 			rep := r.Take()
-			rep.Session, rep.Number = s.cfg.Session, s.cfg.Agent.Number()
+			rep.Session, rep.Number = s.cfg.Session, s.cfg.Agent.SetNumber()
 			send(rep)
 		case <-heartbeat.C:
 			if err := s.admit(ctx, f, false); err != nil {
 				return err
 			}
-			send(wire.Report{Heartbeat: true, Session: s.cfg.Session, Number: s.cfg.Agent.Number()})
+			send(wire.Report{Heartbeat: true, Session: s.cfg.Session, Number: s.cfg.Agent.SetNumber()})
 		}
 	}
 }
@@ -215,7 +217,7 @@ func (s *Service) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.
 	if err := s.admit(ctx, req.Fence, false); err != nil {
 		return wire.PhysicalResponse{}, err
 	}
-	return s.cfg.Physical.Physical(ctx, req)
+	return s.cfg.Devices.ListOrCreate(ctx, req)
 }
 
 // Inspect implements link.Peer.
@@ -247,7 +249,7 @@ func (s *Service) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.
 			Fix("Set the level in the [logging] section of linstor_satellite.toml and restart the satellite.")
 	}
 	if req.Level != "" {
-		level, err := logging.Level(string(req.Level))
+		level, err := logging.ParseLevel(string(req.Level))
 		if err != nil {
 			return wire.LogLevelResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is not a log level.", req.Level).
 				Because("field 'level' has an unknown value").Fix("Use ERROR, WARN, INFO, DEBUG or TRACE.")
@@ -287,7 +289,7 @@ func (s *Service) Services(ctx context.Context, req wire.ServicesRequest) (wire.
 	if err := s.admit(ctx, req.Fence, false); err != nil {
 		return wire.ServicesResponse{}, err
 	}
-	return s.cfg.Placer.Place(ctx, req), nil
+	return s.cfg.ServiceInstaller.Install(ctx, req), nil
 }
 
 // Ship implements link.Peer.

@@ -14,8 +14,8 @@ type Settings struct {
 	Node                             string
 	User, Password, Token            string
 	CertificateFile, KeyFile, CAFile string
-	// Volumes holds the default options for new volumes.
-	Volumes map[string]string
+	// VolumeDefaults holds the default options for new volumes.
+	VolumeDefaults map[string]string
 }
 
 // ParseSettings parses a file in the format of LINSTOR's docker-volume.conf, with key = value lines under
@@ -51,9 +51,9 @@ func ParseSettings(text string, getenv func(string) string) (Settings, error) {
 		CertificateFile: take("certfile", "LS_USER_CERTIFICATE"),
 		KeyFile:         take("keyfile", "LS_USER_KEY"),
 		CAFile:          take("cafile", "LS_ROOT_CA"),
-		Volumes:         maps.Clone(set),
+		VolumeDefaults:  maps.Clone(set),
 	}
-	if _, err := ParseOptions(out.Volumes, nil); err != nil {
+	if _, err := ParseOptions(out.VolumeDefaults, nil); err != nil {
 		return out, err
 	}
 	return out, nil

@@ -24,10 +24,10 @@ import (
 const (
 	propIsDocker = "Aux/is-linstor-docker-volume"
 	// propName stores the volume's name if it differs from the resource name.
-	propName       = "Aux/docker-volume-name"
-	propMount      = "Aux/docker-volume-mountopts"
-	propFileSystem = "FileSystem/Type"
-	propMkfs       = "FileSystem/MkfsParams"
+	propName         = "Aux/docker-volume-name"
+	propMountOptions = "Aux/docker-volume-mountopts"
+	propFileSystem   = "FileSystem/Type"
+	propMkfs         = "FileSystem/MkfsParams"
 )
 
 // Config configures a Driver.
@@ -68,8 +68,9 @@ func (d *Driver) lock(resource string) (unlock func()) {
 	return l.Unlock
 }
 
-// resourceNames returns the possible resource names of a volume, in order of preference. Docker's volume
-// names can be too long for a resource, as those of anonymous volumes are, and they can differ only in case.
+// resourceNames returns the possible resource names of a volume, in order of preference. The name that is
+// derived from a hash is needed in two cases: the volume name is not a valid resource name (those of
+// anonymous volumes are too long), or it differs only in case from that of another volume.
 func resourceNames(volume string) []string {
 	derived := fmt.Sprintf("docker-%x", sha256.Sum256([]byte(volume)))[:40]
 	if name.CheckResource(volume) == nil {
@@ -183,7 +184,7 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 		rd.Props[propMkfs] = o.MkfsParams
 	}
 	if o.MountOptions != "" {
-		rd.Props[propMount] = o.MountOptions
+		rd.Props[propMountOptions] = o.MountOptions
 	}
 	if _, err := d.cfg.API.ResourceDefinitions.Create(ctx,
 		v1.ResourceDefinitionCreate{ResourceDefinition: &rd}); err != nil {

@@ -58,10 +58,10 @@ func (h host) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return out, nil
 }
 
-// api is a RoundTripper that calls the controller directly.
-type api struct{ c *cluster.Cluster }
+// directTransport is a RoundTripper that calls the controller directly.
+type directTransport struct{ c *cluster.Cluster }
 
-func (a api) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a directTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	in := r.Clone(r.Context())
 	in.RequestURI, in.RemoteAddr = r.URL.RequestURI(), "192.0.2.2:1234"
 	if in.Body == nil {
@@ -82,7 +82,7 @@ func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
 	t.Helper()
 	m := c.Node(node).Machine
 	m.MakeDir("/run/volumes")
-	apiClient, err := client.New(client.Config{Transport: api{c}, Timeout: -1})
+	apiClient, err := client.New(client.Config{Transport: directTransport{c}, Timeout: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func (d daemon) call(method, body string) string {
 	return out.String()
 }
 
-func (d daemon) must(method, body, want string) {
+func (d daemon) expect(method, body, want string) {
 	d.t.Helper()
 	if got := d.call(method, body); !strings.Contains(got, want) || (want == "{}" && got != want) {
 		d.t.Errorf("%s %s returned %s, want %s", method, body, got, want)
@@ -134,31 +134,31 @@ func TestVolumeFollowsItsContainer(t *testing.T) {
 			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "others"}})
 		first, second := newDaemon(t, c, "n1"), newDaemon(t, c, "n3")
 
-		first.must("Plugin.Activate", "", `"VolumeDriver"`)
-		first.must("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
-		first.must("VolumeDriver.Create", `{"Name":"web"}`, "{}")
+		first.expect("Plugin.Activate", "", `"VolumeDriver"`)
+		first.expect("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
+		first.expect("VolumeDriver.Create", `{"Name":"web"}`, "{}")
 		if vols := cluster.Get[[]v1.VolumeDefinition](c,
 			"/v1/resource-definitions/web/volume-definitions"); len(vols) != 1 || vols[0].SizeKiB != 200<<10 {
 			t.Errorf("size without a unit: %+v", vols)
 		}
 		time.Sleep(time.Minute)
 		for _, id := range []string{"a", "b"} {
-			first.must("VolumeDriver.Mount", `{"Name":"web","ID":"`+id+`"}`, `"/run/volumes/web/data"`)
+			first.expect("VolumeDriver.Mount", `{"Name":"web","ID":"`+id+`"}`, `"/run/volumes/web/data"`)
 		}
 		time.Sleep(time.Minute)
-		second.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, "in use on node n1")
-		first.must("VolumeDriver.Unmount", `{"Name":"web","ID":"a"}`, "{}")
-		first.must("VolumeDriver.Get", `{"Name":"web"}`, `"Mountpoint":"/run/volumes/web/data"`)
-		first.must("VolumeDriver.Unmount", `{"Name":"web","ID":"b"}`, "{}")
+		second.expect("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, "in use on node n1")
+		first.expect("VolumeDriver.Unmount", `{"Name":"web","ID":"a"}`, "{}")
+		first.expect("VolumeDriver.Get", `{"Name":"web"}`, `"Mountpoint":"/run/volumes/web/data"`)
+		first.expect("VolumeDriver.Unmount", `{"Name":"web","ID":"b"}`, "{}")
 		time.Sleep(time.Minute)
-		second.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, `"/run/volumes/web/data"`)
-		second.must("VolumeDriver.Unmount", `{"Name":"web","ID":"c"}`, "{}")
+		second.expect("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, `"/run/volumes/web/data"`)
+		second.expect("VolumeDriver.Unmount", `{"Name":"web","ID":"c"}`, "{}")
 		time.Sleep(time.Minute)
 
-		first.must("VolumeDriver.List", "{}", `{"Volumes":[{"Name":"web","Status":{"resource":"web"}}]}`)
-		first.must("VolumeDriver.Remove", `{"Name":"others"}`, "is not a Docker volume")
-		first.must("VolumeDriver.Remove", `{"Name":"web"}`, "{}")
-		first.must("VolumeDriver.Get", `{"Name":"web"}`, "no such volume")
+		first.expect("VolumeDriver.List", "{}", `{"Volumes":[{"Name":"web","Status":{"resource":"web"}}]}`)
+		first.expect("VolumeDriver.Remove", `{"Name":"others"}`, "is not a Docker volume")
+		first.expect("VolumeDriver.Remove", `{"Name":"web"}`, "{}")
+		first.expect("VolumeDriver.Get", `{"Name":"web"}`, "no such volume")
 	})
 }
 
@@ -180,13 +180,13 @@ func TestBadOptions(t *testing.T) {
 			`{"replicas":"3"}`:      "node",
 			`{"nodes":"elsewhere"}`: "elsewhere",
 		} {
-			d.must("VolumeDriver.Create", `{"Name":"web","Opts":`+opts+`}`, want)
+			d.expect("VolumeDriver.Create", `{"Name":"web","Opts":`+opts+`}`, want)
 		}
-		d.must("VolumeDriver.Create", `{"Name":"web","Opts":{"mountopts":"noatime,X-mount.subdir=a"}}`,
+		d.expect("VolumeDriver.Create", `{"Name":"web","Opts":{"mountopts":"noatime,X-mount.subdir=a"}}`,
 			"option mountopts")
 		long := strings.Repeat("0123456789abcdef", 4)
-		d.must("VolumeDriver.Create", `{"Name":"`+long+`","Opts":{"replicas":"1"}}`, "{}")
-		d.must("VolumeDriver.List", "{}", `"Name":"`+long+`"`)
+		d.expect("VolumeDriver.Create", `{"Name":"`+long+`","Opts":{"replicas":"1"}}`, "{}")
+		d.expect("VolumeDriver.List", "{}", `"Name":"`+long+`"`)
 		if definitions := cluster.Get[[]v1.ResourceDefinition](c, "/v1/resource-definitions"); len(definitions) != 1 {
 			t.Errorf("definitions: %+v", definitions)
 		}
@@ -205,21 +205,21 @@ func TestNamesAndDeletion(t *testing.T) {
 		c.Register("n1")
 		d := newDaemon(t, c, "n1")
 		for _, name := range []string{"Case", "case", "CASE"} {
-			d.must("VolumeDriver.Create", `{"Name":"`+name+`","Opts":{"replicas":"1"}}`, "{}")
+			d.expect("VolumeDriver.Create", `{"Name":"`+name+`","Opts":{"replicas":"1"}}`, "{}")
 		}
 		time.Sleep(time.Minute)
-		d.must("VolumeDriver.Mount", `{"Name":"case","ID":"a"}`, `/data"`)
-		d.must("VolumeDriver.Remove", `{"Name":"case"}`, "in use on node n1")
-		d.must("VolumeDriver.Remove", `{"Name":"CASE"}`, "{}")
+		d.expect("VolumeDriver.Mount", `{"Name":"case","ID":"a"}`, `/data"`)
+		d.expect("VolumeDriver.Remove", `{"Name":"case"}`, "in use on node n1")
+		d.expect("VolumeDriver.Remove", `{"Name":"CASE"}`, "{}")
 		time.Sleep(time.Minute)
-		d.must("VolumeDriver.Mount", `{"Name":"case","ID":"b"}`, `/data"`)
+		d.expect("VolumeDriver.Mount", `{"Name":"case","ID":"b"}`, `/data"`)
 		for _, id := range []string{"a", "b"} {
-			d.must("VolumeDriver.Unmount", `{"Name":"case","ID":"`+id+`"}`, "{}")
+			d.expect("VolumeDriver.Unmount", `{"Name":"case","ID":"`+id+`"}`, "{}")
 		}
 		time.Sleep(time.Minute)
 		for _, name := range []string{"Case", "case"} {
-			d.must("VolumeDriver.Get", `{"Name":"`+name+`"}`, `"Name":"`+name+`"`)
+			d.expect("VolumeDriver.Get", `{"Name":"`+name+`"}`, `"Name":"`+name+`"`)
 		}
-		d.must("VolumeDriver.Get", `{"Name":"CASE"}`, "no such volume")
+		d.expect("VolumeDriver.Get", `{"Name":"CASE"}`, "no such volume")
 	})
 }

@@ -142,7 +142,7 @@ func (d *Driver) attach(ctx context.Context, rd v1.ResourceDefinition) error {
 }
 
 func (d *Driver) mount(ctx context.Context, rd v1.ResourceDefinition, device string) error {
-	dir, options := d.mountPoint(rd.Name), rd.Props[propMount]
+	dir, options := d.mountPoint(rd.Name), rd.Props[propMountOptions]
 	mount := []string{"mount", "-t", rd.Props[propFileSystem]}
 	if options != "" {
 		mount = append(mount, "-o", options)

@@ -37,8 +37,8 @@ type Volume struct {
 
 const mediaType = "application/vnd.docker.plugins.v1.2+json"
 
-// maxRequest is the maximum size of a request body.
-const maxRequest = 1 << 20
+// maxRequestBytes is the maximum size of a request body.
+const maxRequestBytes = 1 << 20
 
 // Handler returns the HTTP handler for the Docker daemon's requests.
 func (d *Driver) Handler() http.Handler {
@@ -86,7 +86,7 @@ func (d *Driver) serve(
 	w http.ResponseWriter, r *http.Request, handle func(context.Context, request) (response, error),
 ) {
 	var in request
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&in)
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&in)
 	if r.ContentLength == 0 {
 		err = nil
 	}

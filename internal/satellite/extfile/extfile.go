@@ -26,8 +26,8 @@ import (
 // recordFile is the file in the state directory that records the installed files.
 const recordFile = "external-files.json"
 
-// Placer installs external files on one host. It is safe for concurrent use.
-type Placer struct {
+// Installer installs external files on one host. It is safe for concurrent use.
+type Installer struct {
 	host hostio.Host
 	// allowedDirs lists the directories that files may be written to. recordPath is the path of the record
 	// file.
@@ -37,15 +37,16 @@ type Placer struct {
 	mu sync.Mutex
 }
 
-// New returns a Placer. stateDir must persist across restarts of the satellite.
-func New(h hostio.Host, allowedDirs []string, stateDir string) *Placer {
-	return &Placer{host: h, allowedDirs: allowedDirs, recordPath: path.Join(stateDir, recordFile)}
+// New returns an Installer. stateDir must persist across restarts of the satellite.
+func New(h hostio.Host, allowedDirs []string, stateDir string) *Installer {
+	return &Installer{host: h, allowedDirs: allowedDirs, recordPath: path.Join(stateDir, recordFile)}
 }
 
 // fileRecord describes a file that the satellite has installed.
 type fileRecord struct {
 	AltSuffixes []string `json:"alt_suffixes,omitempty"`
-	// Hashes holds the hashes of the most recent contents. The last content may not have been written yet.
+	// Hashes holds the hashes of the two most recent versions of the file. The newer version may not have
+	// been written yet.
 	Hashes []string `json:"hashes"`
 }
 
@@ -57,13 +58,13 @@ func hash(content []byte) string {
 }
 
 // isAllowed reports whether a path is in one of the allowed directories.
-func (p *Placer) isAllowed(file string) bool {
+func (p *Installer) isAllowed(file string) bool {
 	return path.IsAbs(file) && path.Clean(file) == file && slices.Contains(p.allowedDirs, path.Dir(file))
 }
 
-// Place writes the requested files and removes the files that are no longer requested. A failure for one file
-// does not affect the others.
-func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error) {
+// Install writes the requested files and removes the files that are no longer requested. A failure for one
+// file does not affect the others.
+func (p *Installer) Install(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	records, err := p.loadRecords(ctx)
@@ -73,7 +74,7 @@ func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesRe
 	out := link.FilesResponse{Files: map[string]link.FileState{}}
 	for _, f := range req.Files {
 		state, err := p.inspect(ctx, f)
-		if err == nil && !req.CheckOnly && !state.Same {
+		if err == nil && !req.CheckOnly && !state.ContentMatches {
 			err = p.write(ctx, f, &state, records)
 		}
 		if err != nil {
@@ -84,24 +85,25 @@ func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesRe
 	if req.CheckOnly {
 		return out, nil
 	}
-	return out, p.sweep(ctx, req, records, out)
+	return out, p.removeUnrequested(ctx, req, records, out)
 }
 
-// inspect returns the state of a file. A file that was disabled has an alternative suffix.
-func (p *Placer) inspect(ctx context.Context, f link.ExternalFile) (link.FileState, error) {
+// inspect returns the state of a file. The file may have one of its alternative suffixes, which it gets when
+// it is disabled.
+func (p *Installer) inspect(ctx context.Context, f link.ExternalFile) (link.FileState, error) {
 	out := link.FileState{Allowed: p.isAllowed(f.Path)}
 	if !out.Allowed {
 		return out, fmt.Errorf("the satellite does not allow files in %s; add the directory to allowExtFiles in the "+
 			"[files] section of linstor_satellite.toml and restart the satellite", path.Dir(f.Path))
 	}
 	actual, content, err := p.readActual(ctx, f.Path, f.AltSuffixes)
-	out.Actual, out.Same = actual, err == nil && actual != "" && bytes.Equal(content, f.Content)
+	out.ActualPath, out.ContentMatches = actual, err == nil && actual != "" && bytes.Equal(content, f.Content)
 	return out, err
 }
 
 // readActual reads a file under its current name, which may have one of the suffixes. The name is empty if
 // the file does not exist.
-func (p *Placer) readActual(
+func (p *Installer) readActual(
 	ctx context.Context, file string, suffixes []string,
 ) (actual string, content []byte, err error) {
 	for _, s := range append([]string{""}, suffixes...) {
@@ -122,17 +124,17 @@ func (p *Placer) readActual(
 	return actual, content, nil
 }
 
-func (p *Placer) write(
+func (p *Installer) write(
 	ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord,
 ) error {
-	if state.Actual != "" {
-		content, err := p.host.ReadFile(ctx, state.Actual)
+	if state.ActualPath != "" {
+		content, err := p.host.ReadFile(ctx, state.ActualPath)
 		if err != nil {
-			return fmt.Errorf("read %s: %w", state.Actual, err)
+			return fmt.Errorf("read %s: %w", state.ActualPath, err)
 		}
 		if !records[f.Path].matches(content) {
 			return fmt.Errorf("%s already exists with different content that Holdfast did not write; "+
-				"move it away to install the cluster's file", state.Actual)
+				"move it away to install the cluster's file", state.ActualPath)
 		}
 	}
 	// Record the file before writing it, so that it is still recognized after a crash in between.
@@ -141,29 +143,29 @@ func (p *Placer) write(
 	if err := p.saveRecords(ctx, records); err != nil {
 		return err
 	}
-	target := state.Actual
+	target := state.ActualPath
 	if target == "" {
 		target = f.Path
 	}
 	if err := p.host.WriteFile(ctx, hostio.File{
 		Path:      target,
 		Data:      f.Content,
-		Exclusive: state.Actual == "",
+		Exclusive: state.ActualPath == "",
 	}); err != nil {
 		return fmt.Errorf("write %s: %w", target, err)
 	}
-	state.Actual, state.Same = target, true
+	state.ActualPath, state.ContentMatches = target, true
 	return nil
 }
 
-// sweep removes the files that were installed earlier and are no longer requested.
-func (p *Placer) sweep(
+// removeUnrequested removes the files that were installed earlier and are no longer requested.
+func (p *Installer) removeUnrequested(
 	ctx context.Context, req link.FilesRequest, records map[string]fileRecord, out link.FilesResponse,
 ) error {
 	changed := false
 	for _, f := range req.Files {
 		// An existing file with the requested content is adopted.
-		if w := records[f.Path]; out.Files[f.Path].Same && !w.matches(f.Content) {
+		if w := records[f.Path]; out.Files[f.Path].ContentMatches && !w.matches(f.Content) {
 			records[f.Path], changed = fileRecord{AltSuffixes: f.AltSuffixes, Hashes: []string{hash(f.Content)}}, true
 		}
 	}
@@ -171,7 +173,7 @@ func (p *Placer) sweep(
 		if slices.ContainsFunc(req.Files, func(f link.ExternalFile) bool { return f.Path == file }) {
 			continue
 		}
-		if slices.Contains(req.Ceded, file) {
+		if slices.Contains(req.TransferredPaths, file) {
 			delete(records, file)
 			changed = true
 			continue
@@ -192,7 +194,7 @@ func (p *Placer) sweep(
 }
 
 // remove removes an installed file and reports whether its record should be deleted.
-func (p *Placer) remove(ctx context.Context, file string, w fileRecord) (forget bool, err error) {
+func (p *Installer) remove(ctx context.Context, file string, w fileRecord) (forget bool, err error) {
 	if !p.isAllowed(file) {
 		return true, fmt.Errorf("%s was not removed, because the satellite no longer allows files in its directory",
 			file)
@@ -212,7 +214,7 @@ func (p *Placer) remove(ctx context.Context, file string, w fileRecord) (forget 
 	return true, nil
 }
 
-func (p *Placer) loadRecords(ctx context.Context) (map[string]fileRecord, error) {
+func (p *Installer) loadRecords(ctx context.Context) (map[string]fileRecord, error) {
 	records := map[string]fileRecord{}
 	data, err := p.host.ReadFile(ctx, p.recordPath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -227,7 +229,7 @@ func (p *Placer) loadRecords(ctx context.Context) (map[string]fileRecord, error)
 	return records, nil
 }
 
-func (p *Placer) saveRecords(ctx context.Context, records map[string]fileRecord) error {
+func (p *Installer) saveRecords(ctx context.Context, records map[string]fileRecord) error {
 	data, err := json.Marshal(records)
 	if err == nil {
 		err = p.host.WriteFile(ctx, hostio.File{Path: p.recordPath, Data: data})

@@ -2,6 +2,9 @@
 // directory. The membership is reread before every decision, so that an administrator's changes take effect
 // immediately.
 //
+// A controller claims a satellite by sending it a certificate, which makes the satellite a member of the
+// controller's cluster.
+//
 // Invariants: a satellite that belongs to a cluster rejects all other clusters until a local administrator
 // removes it or its cluster releases it. If the membership cannot be read, every controller is rejected.
 package identity
@@ -85,17 +88,17 @@ func Open(cfg Config) (*Member, error) {
 	if m.self, err = newIdentity(key, cfg.Now()); err != nil {
 		return nil, err
 	}
-	b, err := m.refresh()
+	current, err := m.refresh()
 	switch {
 	case err != nil:
 		cfg.Log.Error("cannot read the cluster membership; rejecting all controllers", "err", err)
-	case b != nil:
-		cfg.Log.Info("satellite is a member of a cluster", "identity", m.self.Identity, "cluster", b.cluster)
+	case current != nil:
+		cfg.Log.Info("satellite is a member of a cluster", "identity", m.self.Identity, "cluster", current.cluster)
 	case cfg.Cluster != "":
 		cfg.Log.Info("satellite is not in a cluster; waiting for the cluster in netcom.cluster", "identity",
 			m.self.Identity, "cluster", cfg.Cluster)
 	case cfg.ClaimTime > 0:
-		cfg.Log.Info("satellite is not in a cluster; the first controller that connects will claim it",
+		cfg.Log.Info("satellite is not in a cluster; it will join the cluster of the first controller that connects",
 			"identity", m.self.Identity, "within", cfg.ClaimTime)
 	default:
 		cfg.Log.Info("satellite is not in a cluster; waiting for 'holdfast-satellite join'", "identity",
@@ -116,9 +119,9 @@ func newIdentity(key *ecdsa.PrivateKey, now time.Time) (pki.SatelliteInfo, error
 	return pki.SatelliteInfo{Identity: pki.Fingerprint(c), Certificate: c}, nil
 }
 
-// TLS returns the configuration for the link's listener. The client is authenticated for each request instead
-// of in the handshake, so that a rejection can include the reason.
-func (m *Member) TLS() *tls.Config {
+// TLSConfig returns the configuration for the link's listener. The client is authenticated for each request
+// instead of in the handshake, so that a rejection can include the reason.
+func (m *Member) TLSConfig() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.certificate() }}
 }
@@ -127,12 +130,12 @@ func (m *Member) TLS() *tls.Config {
 func (m *Member) certificate() (*tls.Certificate, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.refresh()
+	current, err := m.refresh()
 	if err != nil {
 		return nil, err
 	}
-	if b != nil {
-		return &tls.Certificate{Certificate: [][]byte{b.Certificate, b.Authority}, PrivateKey: m.key}, nil
+	if current != nil {
+		return &tls.Certificate{Certificate: [][]byte{current.Certificate, current.Authority}, PrivateKey: m.key}, nil
 	}
 	t, err := readToken(m.cfg.Dir)
 	if err != nil {
@@ -162,45 +165,45 @@ func (m *Member) refresh() (*membership, error) {
 	if m.membership != nil && bytes.Equal(raw, m.raw) {
 		return m.membership, nil
 	}
-	b, err := parseMembership(raw)
+	current, err := parseMembership(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a valid cluster membership file (%w); "+
 			"run 'holdfast-satellite leave' to remove it",
 			filepath.Join(m.cfg.Dir, clusterFile), err)
 	}
-	m.raw, m.membership = raw, b
-	return b, nil
+	m.raw, m.membership = raw, current
+	return current, nil
 }
 
 func parseMembership(raw []byte) (*membership, error) {
-	b := new(membership)
-	if err := json.Unmarshal(raw, b); err != nil {
+	current := new(membership)
+	if err := json.Unmarshal(raw, current); err != nil {
 		return nil, err
 	}
-	ca, err := x509.ParseCertificate(b.Authority)
+	ca, err := x509.ParseCertificate(current.Authority)
 	if err != nil {
 		return nil, err
 	}
-	b.cluster = pki.Fingerprint(ca)
-	return b, nil
+	current.cluster = pki.Fingerprint(ca)
+	return current, nil
 }
 
 // Admit verifies that a certificate chain belongs to a controller of the satellite's cluster.
 func (m *Member) Admit(chain []*x509.Certificate) (pki.ControllerInfo, error) {
 	caller, err := pki.IdentifyController(chain, m.cfg.Now())
 	if err != nil {
-		return caller, rejectCaller(err)
+		return caller, authenticationError(err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.refresh()
+	current, err := m.refresh()
 	switch {
 	case err != nil:
-		return caller, rejectCaller(err)
-	case b == nil:
-		return caller, rejectUnclaimed()
-	case b.cluster != caller.Cluster:
-		return caller, rejectOtherCluster(b.cluster, caller.Cluster)
+		return caller, authenticationError(err)
+	case current == nil:
+		return caller, notInClusterError()
+	case current.cluster != caller.Cluster:
+		return caller, otherClusterError(current.cluster, caller.Cluster)
 	}
 	return caller, nil
 }
@@ -210,23 +213,23 @@ func (m *Member) Admit(chain []*x509.Certificate) (pki.ControllerInfo, error) {
 func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 	caller, err := pki.IdentifyController(chain, m.cfg.Now())
 	if err != nil {
-		return rejectCaller(err)
+		return authenticationError(err)
 	}
 	ca := chain[1]
 	issued, err := x509.ParseCertificate(c.Certificate)
 	if err != nil || pki.Fingerprint(issued) != m.self.Identity || issued.CheckSignatureFrom(ca) != nil {
-		return rejectCaller(errors.New("the controller sent a certificate that is not for this satellite"))
+		return authenticationError(errors.New("the controller sent a certificate that is not for this satellite"))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.refresh()
+	current, err := m.refresh()
 	switch {
 	case err != nil:
-		return rejectCaller(err)
-	case b == nil:
+		return authenticationError(err)
+	case current == nil:
 		err = m.checkClaim(caller.Cluster)
-	case b.cluster != caller.Cluster:
-		err = rejectOtherCluster(b.cluster, caller.Cluster)
+	case current.cluster != caller.Cluster:
+		err = otherClusterError(current.cluster, caller.Cluster)
 	}
 	if err != nil {
 		return err
@@ -236,17 +239,17 @@ func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 		Certificate: c.Certificate,
 		Since:       m.cfg.Now().UTC(),
 	}); err != nil {
-		return rejectCaller(err)
+		return authenticationError(err)
 	}
-	if b == nil {
+	if current == nil {
 		m.cfg.Log.Warn("satellite joined a cluster and now rejects all other clusters", "identity", m.self.Identity,
 			"cluster", caller.Cluster)
 	}
 	return nil
 }
 
-func (m *Member) saveMembership(b membership) error {
-	data, err := json.Marshal(b)
+func (m *Member) saveMembership(current membership) error {
+	data, err := json.Marshal(current)
 	if err != nil {
 		return fmt.Errorf("encode the cluster membership: %w", err)
 	}
@@ -265,21 +268,21 @@ func (m *Member) checkClaim(cluster string) error {
 	t, err := readToken(m.cfg.Dir)
 	switch {
 	case err != nil:
-		return rejectCaller(err)
+		return authenticationError(err)
 	case m.cfg.Cluster != "" && m.cfg.Cluster != cluster:
-		return rejectConfigMismatch(m.cfg.Cluster, cluster)
+		return configMismatchError(m.cfg.Cluster, cluster)
 	case t != nil && t.Cluster != cluster:
-		return rejectTokenMismatch(t.Cluster, cluster)
+		return tokenMismatchError(t.Cluster, cluster)
 	case t != nil:
 		return nil
 	case m.leftCluster == cluster:
-		return rejectFormerCluster()
+		return formerClusterError()
 	case m.cfg.Cluster == cluster:
 		return nil
 	case m.cfg.ClaimTime == 0:
-		return rejectMissingToken()
+		return missingTokenError()
 	case m.cfg.Now().Sub(m.claimableSince) > m.cfg.ClaimTime:
-		return rejectLateClaim(m.cfg.ClaimTime)
+		return lateClaimError(m.cfg.ClaimTime)
 	}
 	return nil
 }
@@ -288,14 +291,14 @@ func (m *Member) checkClaim(cluster string) error {
 func (m *Member) Leave() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.refresh()
-	if err != nil || b == nil {
+	current, err := m.refresh()
+	if err != nil || current == nil {
 		return err
 	}
 	if err := removeMembership(m.cfg.Dir); err != nil {
 		return err
 	}
-	m.leftCluster = b.cluster
+	m.leftCluster = current.cluster
 	_, err = m.refresh()
 	return err
 }

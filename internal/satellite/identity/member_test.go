@@ -98,7 +98,7 @@ func claim(t *testing.T, a pki.Authority, m *Member, now time.Time) error {
 }
 
 func connState(err error) model.ConnState {
-	if r, ok := errors.AsType[*link.Refused](err); ok {
+	if r, ok := errors.AsType[*link.RefusedError](err); ok {
 		return model.ConnState(r.State)
 	}
 	return ""
@@ -171,7 +171,7 @@ func TestClaimTimeExpires(t *testing.T) {
 func TestOnlyConfiguredClusterCanClaim(t *testing.T) {
 	h := newHost(t)
 	home, other := newCluster(t, h.now), newCluster(t, h.now)
-	h.configuredCluster = home.Cluster()
+	h.configuredCluster = home.ClusterFingerprint()
 	m := h.start()
 	if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
 		t.Fatalf("an earlier claim by another cluster returned %v", err)
@@ -180,7 +180,7 @@ func TestOnlyConfiguredClusterCanClaim(t *testing.T) {
 	if err := claim(t, home, m, h.now); err != nil {
 		t.Fatalf("a late claim by the configured cluster returned %v", err)
 	}
-	h.configuredCluster = other.Cluster()
+	h.configuredCluster = other.ClusterFingerprint()
 	m = h.start()
 	if _, err := m.Admit(controllerChain(t, home, h.now)); err != nil {
 		t.Errorf("changing netcom.cluster removed the satellite from its cluster: %v", err)
@@ -200,7 +200,7 @@ func TestJoinToken(t *testing.T) {
 	}
 	if seen, _ := home.IdentifySatellite(satelliteChain(t, m), h.now); home.VerifyJoinToken(seen, "node-uuid",
 		h.now) == nil {
-		t.Error("a node without a token is treated as invited")
+		t.Error("a node without a join token passed the token check")
 	}
 	token, err := home.NewJoinToken("node-uuid", h.now.Add(time.Hour))
 	if err != nil {
@@ -217,7 +217,7 @@ func TestJoinToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := home.VerifyJoinToken(seen, "node-uuid", h.now); err != nil {
-		t.Errorf("the invited node was rejected: %v", err)
+		t.Errorf("the node with the join token was rejected: %v", err)
 	}
 	if home.VerifyJoinToken(seen, "another", h.now) == nil ||
 		home.VerifyJoinToken(seen, "node-uuid", h.now.Add(2*time.Hour)) == nil {
@@ -298,16 +298,16 @@ func TestClockSkew(t *testing.T) {
 	}
 	later := h.now.Add(3 * 365 * 24 * time.Hour)
 	if got, err := a.IdentifySatellite(satelliteChain(t, m), later); err != nil || got.Affiliation != pki.Member ||
-		!got.Renew {
+		!got.NeedsRenewal {
 		t.Errorf("after three years the satellite is identified as %+v, %v", got, err)
 	}
-	if got, _ := a.IdentifySatellite(satelliteChain(t, m), h.now.Add(24*time.Hour)); got.Renew {
+	if got, _ := a.IdentifySatellite(satelliteChain(t, m), h.now.Add(24*time.Hour)); got.NeedsRenewal {
 		t.Error("a one-day-old certificate is due for renewal")
 	}
 	if err := claim(t, a, m, later); err != nil {
 		t.Errorf("the renewal was rejected: %v", err)
 	}
-	if got, _ := a.IdentifySatellite(satelliteChain(t, m), later); got.Renew {
+	if got, _ := a.IdentifySatellite(satelliteChain(t, m), later); got.NeedsRenewal {
 		t.Error("the satellite does not present the renewed certificate")
 	}
 }
@@ -323,9 +323,9 @@ func TestStatusAndKeySurviveRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	st, err := ReadStatus(h.dir)
-	matches := st.Identity == m.self.Identity && st.Cluster == a.Cluster()
+	matches := st.Identity == m.self.Identity && st.Cluster == a.ClusterFingerprint()
 	if err != nil || !matches || h.start().self.Identity != st.Identity {
-		t.Errorf("status %+v, %v; want identity %s in cluster %s", st, err, m.self.Identity, a.Cluster())
+		t.Errorf("status %+v, %v; want identity %s in cluster %s", st, err, m.self.Identity, a.ClusterFingerprint())
 	}
 	for _, name := range []string{keyFile, clusterFile} {
 		if info, err := os.Stat(filepath.Join(h.dir, name)); err != nil || info.Mode().Perm() != 0o600 {

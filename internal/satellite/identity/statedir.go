@@ -27,7 +27,8 @@ const (
 )
 
 // loadOrCreateKey reads the satellite's private key, or generates one. A corrupt key file is renamed and
-// replaced, because the node's volumes must still come up. The controller then tells the user what to do.
+// replaced, because the node's volumes must still come up. The controller then notices the new identity and
+// tells the user how to accept it.
 func loadOrCreateKey(dir string, log *slog.Logger) (*ecdsa.PrivateKey, error) {
 	path := filepath.Join(dir, keyFile)
 	key, err := readKey(path)
@@ -95,8 +96,8 @@ type Status struct {
 	// Cluster is the fingerprint of the satellite's cluster, or empty if it has none.
 	Cluster string     `json:"cluster,omitempty"`
 	Since   *time.Time `json:"since,omitempty"`
-	// Invited is the cluster that issued the pending join token.
-	Invited string `json:"invited,omitempty"`
+	// TokenIssuer is the cluster that issued the pending join token.
+	TokenIssuer string `json:"invited,omitempty"`
 	// Resources lists the resources in the most recent desired state from the controller.
 	Resources []string `json:"resources"`
 }
@@ -121,7 +122,7 @@ func ReadStatus(dir string) (Status, error) {
 		return out, err
 	}
 	if t != nil {
-		out.Invited = t.Cluster
+		out.TokenIssuer = t.Cluster
 	}
 	if out.Resources, err = desiredResources(dir); err != nil {
 		return out, err

@@ -2,11 +2,11 @@ package layer
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// PlanEach plans the volumes of in one at a time, calling up for each volume, or down if the volumes are
-// being taken down. The callbacks add their steps to out. An error for one volume does not block the others:
-// PlanEach returns the first error only if there are no steps to run. busy reports whether the layer's device
-// for a volume is in use.
-func PlanEach(in Input, out *Output, up, down func(*link.Volume) error, busy func(*link.Volume) bool) error {
+// PlanEach plans the volumes in in.Volumes one at a time. It calls up for each volume, or down if the volumes
+// are being taken down. The callbacks add their steps to out. An error for one volume does not block the
+// others: PlanEach returns the first error only if there are no steps to run. isInUse reports whether the
+// layer's device for a volume is in use.
+func PlanEach(in Input, out *Output, up, down func(*link.Volume) error, isInUse func(*link.Volume) bool) error {
 	plan := up
 	if in.Down {
 		plan = down
@@ -18,7 +18,7 @@ func PlanEach(in Input, out *Output, up, down func(*link.Volume) error, busy fun
 		if err := plan(v); err != nil && firstErr == nil {
 			firstErr = err
 		}
-		inUse = inUse || busy(v)
+		inUse = inUse || isInUse(v)
 	}
 	out.InUse = &inUse
 	if len(out.Steps) > 0 {

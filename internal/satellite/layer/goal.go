@@ -12,15 +12,15 @@ type Goal string
 const (
 	// GoalUp makes the volume usable. On a diskless replica, it is accessed over the network.
 	GoalUp Goal = "up"
-	// GoalSpare runs the replica diskless but leaves its former disk untouched, because the disk is about to
-	// be used again.
-	GoalSpare Goal = "spare"
-	// GoalKeep keeps a disk that is due for removal in use until a peer is known to have its data. Only
+	// GoalIgnoreDisk runs the replica diskless but leaves its former disk untouched, because the disk is
+	// about to be used again.
+	GoalIgnoreDisk Goal = "ignore-disk"
+	// GoalKeepDisk keeps using a disk that is due for removal, until a peer is known to have its data. Only
 	// layers request this goal.
-	GoalKeep Goal = "keep"
-	// GoalDrop removes the disk and the layers below the network layer. The replica remains, as a diskless
-	// replica.
-	GoalDrop Goal = "drop"
+	GoalKeepDisk Goal = "keep"
+	// GoalDropDisk removes the disk and the layers below the network layer. The replica remains, as a
+	// diskless replica.
+	GoalDropDisk Goal = "drop"
 	// GoalDrain brings up the layers of a volume that is due for deletion once more, because a cache may hold
 	// data that must reach another node. Only layers request this goal.
 	GoalDrain Goal = "drain"
@@ -34,15 +34,15 @@ func GoalOf(r *link.Resource, v *link.Volume) Goal {
 	case r.Delete || v.Delete:
 		return GoalDestroy
 	case v.Drop:
-		return GoalDrop
+		return GoalDropDisk
 	case r.Diskless && r.DRBD != nil && r.DRBD.MayKeepDisk:
-		return GoalSpare
+		return GoalIgnoreDisk
 	}
 	return GoalUp
 }
 
 // RemovesStorage reports whether the goal removes the volume's storage from this node.
-func (g Goal) RemovesStorage() bool { return g == GoalDrop || g == GoalDestroy }
+func (g Goal) RemovesStorage() bool { return g == GoalDropDisk || g == GoalDestroy }
 
 // Goals maps volume numbers to goals.
 type Goals map[int]Goal

@@ -24,11 +24,11 @@ func TestGoalOf(t *testing.T) {
 		{"disk being removed", link.Resource{
 			Diskless: true,
 			DRBD:     mayKeep,
-		}, link.Volume{Drop: true}, layer.GoalDrop, true},
+		}, link.Volume{Drop: true}, layer.GoalDropDisk, true},
 		{"removed disk that is needed again", link.Resource{
 			Diskless: true,
 			DRBD:     mayKeep,
-		}, link.Volume{}, layer.GoalSpare, false},
+		}, link.Volume{}, layer.GoalIgnoreDisk, false},
 		{"deleted volume", link.Resource{}, link.Volume{Delete: true}, layer.GoalDestroy, true},
 		{"deleted volume on a disk being removed", link.Resource{
 			Diskless: true,

@@ -15,6 +15,6 @@ type Identifier interface {
 		lower string) (string, error)
 }
 
-// Adopter is implemented by layers whose devices do not carry the volume's UUID. Such a layer recognizes
-// devices that are taken over from LINSTOR on its own.
+// Adopter is a marker interface for layers whose devices do not carry the volume's UUID. Such a layer does
+// not need an Identifier to recognize the devices that are taken over from LINSTOR.
 type Adopter interface{ Adopts() }

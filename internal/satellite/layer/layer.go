@@ -15,7 +15,7 @@ import (
 	"context"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -57,11 +57,11 @@ type Suspender interface {
 	// Suspend returns the commands that suspend and resume I/O. Both are idempotent. ok is false if the node
 	// has no device for the resource. Suspend has no side effects.
 	Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool)
-	// Freezes reports whether the suspend command also freezes a mounted file system.
-	Freezes(ctx context.Context, h hostio.Host) bool
-	// Quiesced reports whether all writes that started before the suspension have completed. It also returns
-	// the nodes, including this node, that then hold identical data.
-	Quiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, inSync []string, err error)
+	// FreezesOnSuspend reports whether the suspend command also freezes a mounted file system.
+	FreezesOnSuspend(ctx context.Context, h hostio.Host) bool
+	// CheckQuiesced reports whether all writes that started before the suspension have completed. It also
+	// returns the nodes, including this node, that then hold identical data.
+	CheckQuiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, inSync []string, err error)
 }
 
 // Explainer converts the error output of a layer's tool into an error for the user. Explain returns nil if it
@@ -102,8 +102,8 @@ type Input struct {
 	// Released contains the volumes that the layer has already released under the same instruction. Their
 	// devices are not inspected again while the storage is removed.
 	Released map[int]bool
-	// Reactivated is only used with Preview. It reports that the layer will have been brought up for a layer
-	// above it before it is taken down.
+	// Reactivated is only used with Preview. It reports that the layer will be running when it is taken down,
+	// even if it is not running now, because the stack is first brought up to drain a cache above it.
 	Reactivated bool
 	// Lower maps volume numbers to the devices below the layer. A device that does not exist either has no
 	// entry or is not Present. On a diskless replica, Lower is empty. On an NVMe initiator it contains the
@@ -113,7 +113,7 @@ type Input struct {
 	MayCreate map[int]bool
 	// Goals are the goals that layers have requested in place of the instruction's goals; see Output.Goals.
 	Goals Goals
-	// LowerFailed reports that a lower layer cannot bring up a disk that is to be kept, and will not recover
+	// LowerFailed reports that a lower layer cannot bring up a disk with GoalKeepDisk, and will not recover
 	// without intervention.
 	LowerFailed bool
 	// Observed and Probed are the results of Scan and Probe.
@@ -156,9 +156,9 @@ type Output struct {
 	Released map[int]bool
 	// Created contains the volumes that are initialized and no longer need a grant to be created.
 	Created map[int]bool
-	// Goals contains the volumes that need an intermediate goal to avoid data loss: GoalKeep when bringing up
-	// a replica that is becoming diskless, and GoalDrain when taking down. The satellite brings the stack up
-	// for these volumes as far as necessary and then calls the layer again.
+	// Goals contains the volumes that need an intermediate goal to avoid data loss: GoalKeepDisk when
+	// bringing up a replica that is becoming diskless, and GoalDrain when taking down. The satellite brings
+	// the stack up for these volumes as far as necessary and then calls the layer again.
 	Goals Goals
 	// Waiting describes the external events that must occur before the layer can continue.
 	Waiting []string

@@ -7,7 +7,7 @@ type Network interface {
 	// AccessesRemotely reports whether the layer can provide a device on this node without a local device
 	// below it.
 	AccessesRemotely(r *link.Resource) bool
-	// Exports reports whether the layers above this layer run on the nodes that use the device instead of on
-	// this node.
+	// Exports reports whether the layer exports the device to other nodes. The layers above it then run on
+	// the nodes that use the device instead of on this node.
 	Exports(r *link.Resource) bool
 }

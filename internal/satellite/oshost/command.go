@@ -35,11 +35,11 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	limit := orDefault(h.MaxOutput, DefaultMaxOutput)
+	limit := orDefault(h.MaxOutputBytes, DefaultMaxOutputBytes)
 	stdout, stderr := &limitedBuffer{limit: limit}, &limitedBuffer{limit: limit}
 	// CommandContext is not used because it would kill only the process, not its group.
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
-	p.Env = append(environment(os.Environ()), c.Env...)
+	p.Env = append(environmentWithoutLocale(os.Environ()), c.Env...)
 	p.Dir = "/"
 	if len(c.Stdin) > 0 {
 		p.Stdin = bytes.NewReader(c.Stdin)
@@ -47,7 +47,7 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	p.Stdout, p.Stderr = stdout, stderr
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// An orphaned child may keep the pipes open after the command has exited.
-	p.WaitDelay = orDefault(h.Grace, DefaultGrace)
+	p.WaitDelay = orDefault(h.GracePeriod, DefaultGracePeriod)
 	if err := p.Start(); err != nil {
 		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
@@ -65,9 +65,9 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 
 // await waits for a command to exit. It returns nil if the command exited normally, with any exit code.
 func (h *Host) await(ctx context.Context, p *exec.Cmd, done <-chan error, stallTimeout time.Duration) error {
-	poll := time.NewTicker(orDefault(h.Poll, DefaultPoll))
+	poll := time.NewTicker(orDefault(h.PollInterval, DefaultPollInterval))
 	defer poll.Stop()
-	monitor := newProgress(p.Process.Pid, time.Now())
+	monitor := newProgressMonitor(p.Process.Pid, time.Now())
 	for {
 		select {
 		case err := <-done:
@@ -103,7 +103,7 @@ func (h *Host) kill(pid int, done <-chan error, reason error) error {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		// The group may already have exited, or may never exit. The select handles both cases.
 		_ = syscall.Kill(-pid, sig)
-		wait := time.NewTimer(orDefault(h.Grace, DefaultGrace))
+		wait := time.NewTimer(orDefault(h.GracePeriod, DefaultGracePeriod))
 		select {
 		case <-done:
 			wait.Stop()
@@ -116,9 +116,9 @@ func (h *Host) kill(pid int, done <-chan error, reason error) error {
 	return errors.Join(reason, ErrUnkillable)
 }
 
-// environment returns the environment without the locale and time zone settings, which would change the
-// output of tools.
-func environment(all []string) []string {
+// environmentWithoutLocale returns the environment without the locale and time zone settings, which would
+// change the output of tools.
+func environmentWithoutLocale(all []string) []string {
 	out := make([]string, 0, len(all)+2)
 	for _, kv := range all {
 		if !strings.HasPrefix(kv, "LC_") && !strings.HasPrefix(kv, "LANG") && !strings.HasPrefix(kv, "TZ=") {

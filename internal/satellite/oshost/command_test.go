@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 }
 
 func newFastHost() *Host {
-	return &Host{StallTimeout: 100 * time.Millisecond, Poll: 5 * time.Millisecond, Grace: 2 * time.Second}
+	return &Host{StallTimeout: 100 * time.Millisecond, PollInterval: 5 * time.Millisecond, GracePeriod: 2 * time.Second}
 }
 
 func sh(script string, args ...string) hostio.Cmd {
@@ -81,7 +81,7 @@ func TestRunIgnoresUnreadStdin(t *testing.T) {
 func TestRunFailsIfOutcomeIsUnknown(t *testing.T) {
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
-	small := &Host{MaxOutput: 10}
+	small := &Host{MaxOutputBytes: 10}
 	for name, c := range map[string]struct {
 		h    *Host
 		ctx  context.Context
@@ -123,7 +123,7 @@ func TestRunKillsStalledCommand(t *testing.T) {
 
 func TestRunKillsGroupThatIgnoresSIGTERM(t *testing.T) {
 	h := newFastHost()
-	h.Grace = 50 * time.Millisecond
+	h.GracePeriod = 50 * time.Millisecond
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	_, err := h.Run(t.Context(), sh(`trap "" TERM; echo $$ > "$1"; while :; do sleep 600; done`, pidFile))
 	if !errors.Is(err, ErrNoProgress) || errors.Is(err, ErrUnkillable) {
@@ -152,7 +152,7 @@ func TestRunStopsOnCancel(t *testing.T) {
 }
 
 func TestRunUsesCommandStallTimeout(t *testing.T) {
-	h := &Host{Poll: 5 * time.Millisecond, Grace: 2 * time.Second}
+	h := &Host{PollInterval: 5 * time.Millisecond, GracePeriod: 2 * time.Second}
 	c := hostio.Command("sleep", "600")
 	c.Timeout = 50 * time.Millisecond
 	if _, err := h.Run(t.Context(), c); !errors.Is(err, ErrNoProgress) {
@@ -161,7 +161,7 @@ func TestRunUsesCommandStallTimeout(t *testing.T) {
 }
 
 func TestRunAllowsSlowCommand(t *testing.T) {
-	h := &Host{StallTimeout: time.Second, Poll: 20 * time.Millisecond}
+	h := &Host{StallTimeout: time.Second, PollInterval: 20 * time.Millisecond}
 	// The parent only waits. Its child does the work, for longer than the stall timeout.
 	res, err := h.Run(t.Context(), sh(`timeout 2.5 yes > /dev/null; echo $?`))
 	if err != nil {
@@ -173,7 +173,7 @@ func TestRunAllowsSlowCommand(t *testing.T) {
 }
 
 func TestRunDoesNotWaitForDetachedChild(t *testing.T) {
-	h := &Host{Grace: 50 * time.Millisecond}
+	h := &Host{GracePeriod: 50 * time.Millisecond}
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	res, err := h.Run(t.Context(), sh(`setsid sleep 600 & echo $! > "$1"; echo started`, pidFile))
 	if err != nil || string(res.Stdout) != "started\n" {
@@ -188,7 +188,7 @@ func TestUnkillableDoesNotBlock(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	h := &Host{Grace: time.Millisecond}
+	h := &Host{GracePeriod: time.Millisecond}
 	never := make(chan error)
 	if err := h.kill(p.Process.Pid, never, ErrNoProgress); !errors.Is(err, ErrUnkillable) ||
 		!errors.Is(err, ErrNoProgress) {
@@ -222,7 +222,7 @@ func TestProgressDetectsActivity(t *testing.T) {
 	}
 	echo()
 	start := time.Unix(1000, 0)
-	pr := newProgress(p.Process.Pid, start)
+	pr := newProgressMonitor(p.Process.Pid, start)
 	echo()
 	if stalled := pr.stalledFor(start.Add(time.Minute)); stalled != 0 {
 		t.Errorf("stalled for %s after doing work", stalled)

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-var _ hostio.Disks = (*Host)(nil)
+var _ hostio.DiskOpener = (*Host)(nil)
 
 // disk is an open block device or image file.
 type disk struct {

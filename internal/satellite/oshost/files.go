@@ -42,7 +42,7 @@ func (h *Host) Remove(ctx context.Context, path string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	defer h.paths.lock(path)()
+	defer h.pathLocks.lock(path)()
 	// Also remove the temporary file that a crash during WriteFile may have left.
 	if err := unlink(tempPath(path)); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (h *Host) WriteFile(ctx context.Context, f hostio.File) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	defer h.paths.lock(f.Path)()
+	defer h.pathLocks.lock(f.Path)()
 	if f.Exclusive {
 		// This is only a fast path. The link call is the authoritative check.
 		if _, err := os.Lstat(f.Path); err == nil {

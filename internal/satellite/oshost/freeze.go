@@ -30,7 +30,8 @@ const frozenLine = "frozen\n"
 // The kernel never thaws automatically, and a freeze can block for as long as the device does. So each
 // freeze belongs to a helper process that thaws when the caller releases it, dies or takes too long.
 type Freezer struct {
-	// Dir contains a record for each device that may be frozen, in case the helper is killed too.
+	// Dir contains a record file for each device that may be frozen, so that the device can be thawed if the
+	// helper is killed.
 	Dir string
 }
 

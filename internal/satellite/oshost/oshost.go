@@ -21,23 +21,23 @@ import (
 const (
 	// DefaultStallTimeout is how long a command may run without making progress.
 	DefaultStallTimeout = 45 * time.Second
-	// DefaultPoll is the interval between progress checks.
-	DefaultPoll = time.Second
-	// DefaultGrace is how long a process may take to exit after each signal.
-	DefaultGrace = 5 * time.Second
-	// DefaultMaxOutput is the maximum number of bytes kept from each output stream.
-	DefaultMaxOutput = 8 << 20
+	// DefaultPollInterval is the interval between progress checks.
+	DefaultPollInterval = time.Second
+	// DefaultGracePeriod is how long a process may take to exit after each signal.
+	DefaultGracePeriod = 5 * time.Second
+	// DefaultMaxOutputBytes is the maximum number of bytes kept from each output stream.
+	DefaultMaxOutputBytes = 8 << 20
 )
 
 // Host is the local host. Fields that are zero use their defaults.
 type Host struct {
-	StallTimeout time.Duration
-	Poll         time.Duration
-	Grace        time.Duration
-	MaxOutput    int
+	StallTimeout   time.Duration
+	PollInterval   time.Duration
+	GracePeriod    time.Duration
+	MaxOutputBytes int
 
-	// paths serializes writers of the same path, because they share a temporary file.
-	paths keyedMutex
+	// pathLocks serializes writers of the same path, because they share a temporary file.
+	pathLocks keyedMutex
 	// reapers tracks the goroutines that wait for processes, including abandoned ones.
 	reapers sync.WaitGroup
 }

@@ -26,7 +26,7 @@ type output struct {
 	err  error
 }
 
-// OpenOutput implements hostio.Disks.
+// OpenOutput implements hostio.DiskOpener.
 func (h *Host) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// progress detects whether a command's processes use CPU time, read, write or discard. For example, mkfs on a
-// huge disk makes progress. A command that waits for a lock or a dead disk does not, even if the kernel wakes
-// it occasionally.
-type progress struct {
+// progressMonitor detects whether a command's processes use CPU time, read, write or discard. For example,
+// mkfs on a huge disk makes progress. A command that waits for a lock or a dead disk does not, even if the
+// kernel wakes it occasionally.
+type progressMonitor struct {
 	pid   int
 	last  activity
 	since time.Time
@@ -36,14 +36,16 @@ const (
 	idleRatio = 100
 )
 
-func newProgress(pid int, now time.Time) *progress {
-	return &progress{pid: pid, last: activityOf(pid), since: now}
+func newProgressMonitor(pid int, now time.Time) *progressMonitor {
+	return &progressMonitor{pid: pid, last: activityOf(pid), since: now}
 }
 
 // stalledFor samples the command's activity and returns how long it has made no progress.
-func (p *progress) stalledFor(now time.Time) time.Duration { return p.observe(activityOf(p.pid), now) }
+func (p *progressMonitor) stalledFor(now time.Time) time.Duration {
+	return p.observe(activityOf(p.pid), now)
+}
 
-func (p *progress) observe(a activity, now time.Time) time.Duration {
+func (p *progressMonitor) observe(a activity, now time.Time) time.Duration {
 	stalled := now.Sub(p.since)
 	used := time.Duration(a.ticks-p.last.ticks) * tick
 	busy := used > 0 && used*idleRatio >= stalled

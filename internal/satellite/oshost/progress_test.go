@@ -27,7 +27,7 @@ func TestPollingCommandIsStalled(t *testing.T) {
 		"a child exits": {{9 * time.Second, activity{"1 0", 3}, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &progress{last: activity{"1 0", 5}, since: start}
+			p := &progressMonitor{last: activity{"1 0", 5}, since: start}
 			for _, s := range steps {
 				if got := p.observe(s.a, start.Add(s.after)); got != s.stalled {
 					t.Errorf("after %s: stalled for %s, want %s", s.after, got, s.stalled)

@@ -17,11 +17,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// maxLine is the length of the longest line that a stream delivers.
-const maxLine = 1 << 20
+// maxLineBytes is the length of the longest line that a stream delivers.
+const maxLineBytes = 1 << 20
 
-// maxStderr is the number of bytes kept from a stream's standard error.
-const maxStderr = 4 << 10
+// maxStderrBytes is the number of bytes kept from a stream's standard error.
+const maxStderrBytes = 4 << 10
 
 var _ hostio.Streamer = (*Host)(nil)
 
@@ -44,16 +44,16 @@ func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) erro
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	stderr := &limitedBuffer{limit: maxStderr}
+	stderr := &limitedBuffer{limit: maxStderrBytes}
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
-	p.Env = append(environment(os.Environ()), c.Env...)
+	p.Env = append(environmentWithoutLocale(os.Environ()), c.Env...)
 	p.Dir = "/"
 	if len(c.Stdin) > 0 {
 		p.Stdin = bytes.NewReader(c.Stdin)
 	}
 	p.Stdout, p.Stderr = stdout, stderr
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	p.WaitDelay = orDefault(h.Grace, DefaultGrace)
+	p.WaitDelay = orDefault(h.GracePeriod, DefaultGracePeriod)
 	if err := p.Start(); err != nil {
 		return fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
@@ -92,7 +92,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	n := len(p)
 	for !w.stopped {
 		head, tail, complete := bytes.Cut(p, []byte{'\n'})
-		if len(w.partial)+len(head) > maxLine {
+		if len(w.partial)+len(head) > maxLineBytes {
 			w.partial, w.skip = nil, true
 		}
 		if !w.skip {

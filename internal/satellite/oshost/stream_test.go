@@ -47,7 +47,11 @@ func TestStreamDeliversLines(t *testing.T) {
 // TestStreamStopsOnCancel checks that canceling the context stops an idle stream and its children, and that
 // no lines are delivered afterwards.
 func TestStreamStopsOnCancel(t *testing.T) {
-	h := &oshost.Host{Grace: 200 * time.Millisecond, StallTimeout: time.Millisecond, Poll: time.Millisecond}
+	h := &oshost.Host{
+		GracePeriod:  200 * time.Millisecond,
+		StallTimeout: time.Millisecond,
+		PollInterval: time.Millisecond,
+	}
 	defer h.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

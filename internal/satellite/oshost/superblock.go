@@ -87,8 +87,9 @@ func (s *superblock) close() {
 	_, _ = unix.Close(s.root), unix.Close(s.mount) // nothing was written through them
 }
 
-// freezeUntil keeps the file system frozen until ctx ends. The file record exists for as long as it may be frozen.
-func (s *superblock) freezeUntil(ctx context.Context, record string, frozen func()) error {
+// freezeUntil keeps the file system frozen until ctx ends. The record file exists for as long as the file
+// system may be frozen. onFrozen is called once the freeze has succeeded.
+func (s *superblock) freezeUntil(ctx context.Context, record string, onFrozen func()) error {
 	// Writers are not blocked yet, so this leaves little for the freeze to write.
 	if err := unix.Syncfs(s.root); err != nil {
 		return fmt.Errorf("sync the file system: %w", err)
@@ -107,7 +108,7 @@ func (s *superblock) freezeUntil(ctx context.Context, record string, frozen func
 	case err != nil:
 		return errors.Join(fmt.Errorf("freeze the file system: %w", err), os.Remove(record))
 	}
-	frozen()
+	onFrozen()
 	<-ctx.Done()
 	return s.thaw(record)
 }
@@ -120,7 +121,7 @@ func (s *superblock) thaw(record string) error {
 	return os.RemoveAll(record)
 }
 
-// lockRecord creates and locks a record. A record that is not locked no longer has a helper.
+// lockRecord creates and locks a record file. If a record file is not locked, its helper process has died.
 func lockRecord(record string) (*os.File, error) {
 	f, err := os.OpenFile(record, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -44,35 +44,35 @@ type parsedFile struct {
 
 // seed initializes the cache with the recorded configuration of started services. That configuration is used
 // if a file has become invalid since.
-func (f *configLoader) seed(started []reactor.Service) {
-	f.cache = map[string]parsedFile{}
+func (l *configLoader) seed(started []reactor.Service) {
+	l.cache = map[string]parsedFile{}
 	for _, s := range started {
-		p := f.cache[s.Path]
+		p := l.cache[s.Path]
 		p.file.Services = append(p.file.Services, s)
-		f.cache[s.Path] = p
+		l.cache[s.Path] = p
 	}
 }
 
 // services returns the services that the files configure, by resource.
-func (f *configLoader) services(ctx context.Context) (map[string]reactor.Service, error) {
+func (l *configLoader) services(ctx context.Context) (map[string]reactor.Service, error) {
 	cache := map[string]parsedFile{}
-	main, err := f.read(ctx, MainFile)
+	main, err := l.read(ctx, MainFile)
 	if err != nil {
 		return nil, err
 	}
 	cache[MainFile] = main
 	dir := configDirOf(main.file)
-	names, err := f.host.Glob(ctx, dir+"/*.toml")
+	names, err := l.host.Glob(ctx, dir+"/*.toml")
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
 	for _, name := range names {
-		if cache[name], err = f.read(ctx, name); err != nil {
-			f.log.Warn("cannot read a service configuration file; keeping its previous content", "err", err)
-			cache[name] = f.cache[name]
+		if cache[name], err = l.read(ctx, name); err != nil {
+			l.log.Warn("cannot read a service configuration file; keeping its previous content", "err", err)
+			cache[name] = l.cache[name]
 		}
 	}
-	f.cache = cache
+	l.cache = cache
 	out := map[string]reactor.Service{}
 	for _, name := range append([]string{MainFile}, names...) {
 		for _, s := range cache[name].file.Services {
@@ -84,16 +84,16 @@ func (f *configLoader) services(ctx context.Context) (map[string]reactor.Service
 	return out, nil
 }
 
-// Configured returns the sorted names of the resources that have services configured on this node.
-func Configured(ctx context.Context, h hostio.Host) ([]string, error) {
+// ConfiguredResources returns the sorted names of the resources that have services configured on this node.
+func ConfiguredResources(ctx context.Context, h hostio.Host) ([]string, error) {
 	f := configLoader{host: h, log: slog.New(slog.DiscardHandler)}
 	services, err := f.services(ctx)
 	return slices.Sorted(maps.Keys(services)), err
 }
 
 // exporters returns the prometheus sections of the most recently read files.
-func (f *configLoader) exporters() (out []snippet.Exporter) {
-	for _, p := range f.cache {
+func (l *configLoader) exporters() (out []snippet.Exporter) {
+	for _, p := range l.cache {
 		out = append(out, p.file.Exporters...)
 	}
 	return out
@@ -120,25 +120,25 @@ func ConfigDir(ctx context.Context, h hostio.Host) (string, error) {
 }
 
 // read reads one file. If the file can no longer be parsed, its previous content stays in effect.
-func (f *configLoader) read(ctx context.Context, name string) (parsedFile, error) {
-	text, err := f.host.ReadFile(ctx, name)
+func (l *configLoader) read(ctx context.Context, name string) (parsedFile, error) {
+	text, err := l.host.ReadFile(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return parsedFile{}, nil
 	}
 	if err != nil {
 		return parsedFile{}, fmt.Errorf("read %s: %w", name, err)
 	}
-	old := f.cache[name]
+	old := l.cache[name]
 	if old.text != nil && bytes.Equal(old.text, text) {
 		return old, nil
 	}
 	p := parsedFile{text: text}
 	p.file, err = snippet.Parse(name, text)
 	for _, w := range p.file.Warnings {
-		f.log.Warn("service configuration warning", "reason", w)
+		l.log.Warn("service configuration warning", "reason", w)
 	}
 	if err != nil {
-		f.log.Error("invalid service configuration; the previous configuration stays in effect", "err", err)
+		l.log.Error("invalid service configuration; the previous configuration stays in effect", "err", err)
 		p.file = old.file
 	}
 	return p, nil

@@ -27,7 +27,8 @@ const ocfRoot = "/usr/lib/ocf"
 // AgentPath returns the path of a resource agent's executable.
 func AgentPath(a *reactor.Agent) string { return ocfRoot + "/resource.d/" + a.Vendor + "/" + a.Type }
 
-// action is an operation on an entry.
+// action is an operation on an entry. An entry is one item of a start or stop list: a systemd unit, a
+// resource agent or a script.
 type action string
 
 const (
@@ -36,9 +37,9 @@ const (
 	monitor action = "monitor"
 )
 
-// command builds the command line for an entry. Parameters are passed to agents in the environment, where
+// entryCommand builds the command line for an entry. Parameters are passed to agents in the environment, where
 // other users cannot see them.
-func command(e reactor.Entry, resource string, op action) hostio.Cmd {
+func entryCommand(e reactor.Entry, resource string, op action) hostio.Cmd {
 	switch {
 	case e.Agent != nil:
 		a := e.Agent
@@ -65,8 +66,8 @@ func runAction(ctx context.Context, h hostio.Host, e reactor.Entry, resource str
 	return nil
 }
 
-// builtin is a built-in implementation of a resource agent.
-type builtin struct {
+// builtinAgent is a built-in implementation of a resource agent.
+type builtinAgent struct {
 	handles     func(context.Context, hostio.Host, *reactor.Agent) (bool, error)
 	start, stop func(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) error
 	isRunning   func(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) (bool, error)
@@ -74,8 +75,8 @@ type builtin struct {
 	canFallBack bool
 }
 
-func builtins() []builtin {
-	return []builtin{
+func builtinAgents() []builtinAgent {
+	return []builtinAgent{
 		{lio.Handles, lio.Start, lio.Stop, lio.IsRunning, false},
 		{nvmet.Handles, nvmet.Start, nvmet.Stop, nvmet.IsRunning, false},
 		{portblock.Handles, portblock.Start, portblock.Stop, portblock.IsRunning, false},
@@ -87,8 +88,8 @@ func builtins() []builtin {
 
 // findBuiltin returns the built-in implementation that handles an agent, or nil if the external agent must be
 // run.
-func findBuiltin(ctx context.Context, h hostio.Host, a *reactor.Agent) (*builtin, error) {
-	for _, b := range builtins() {
+func findBuiltin(ctx context.Context, h hostio.Host, a *reactor.Agent) (*builtinAgent, error) {
+	for _, b := range builtinAgents() {
 		if handles, err := b.handles(ctx, h, a); handles || err != nil {
 			return &b, err
 		}
@@ -109,19 +110,19 @@ func dispatchAction(ctx context.Context, h hostio.Host, e reactor.Entry, resourc
 		}
 	}
 	if op == start && e.Agent != nil {
-		if err := prepare(ctx, h, e.Agent); err != nil {
+		if err := prepareKernel(ctx, h, e.Agent); err != nil {
 			return err
 		}
 	}
-	_, err = hostio.RunChecked(ctx, h, command(e, resource, op))
+	_, err = hostio.RunChecked(ctx, h, entryCommand(e, resource, op))
 	if err == nil && op == stop && isNFSServer(e) {
 		return stopNFSThreads(ctx, h)
 	}
 	return err
 }
 
-// prepare sets up the kernel state that an agent expects or does not configure itself.
-func prepare(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
+// prepareKernel sets up the kernel state that an agent expects or does not configure itself.
+func prepareKernel(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 	switch {
 	case strings.HasPrefix(a.Type, "nvmet-"):
 		_, err := h.Run(ctx, hostio.Command("modprobe", "nvmet"))
@@ -160,7 +161,7 @@ func IsRunning(ctx context.Context, h hostio.Host, e reactor.Entry, resource str
 	if err != nil {
 		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
 	}
-	r, err := h.Run(ctx, command(e, resource, monitor))
+	r, err := h.Run(ctx, entryCommand(e, resource, monitor))
 	if err != nil {
 		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
 	}

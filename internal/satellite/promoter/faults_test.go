@@ -116,7 +116,7 @@ func TestFailedAddressStopFencesNode(t *testing.T) {
 		var fenced atomic.Bool
 		node := c.injectFaults(func(_ context.Context, command string) bool {
 			if command == "systemctl reboot" {
-				fenced.Store(len(c.Services["n1"].Duplicates()) == 0)
+				fenced.Store(len(c.Services["n1"].DuplicateStarts()) == 0)
 				return true
 			}
 			return strings.HasSuffix(command, "IPaddr2 stop")

@@ -17,22 +17,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// fencePoll is the interval at which DRBD is polled while a stop blocks the supervisor.
-const fencePoll = time.Second
+// fencePollInterval is the interval at which DRBD is polled while a stop blocks the supervisor.
+const fencePollInterval = time.Second
 
-// fenceIfSuspended fences the services if their I/O is suspended, and reports whether it did. A target is
-// fenced even if drbd-reactor started it, because drbd-reactor's stop would wait for the I/O.
-func (k *supervisor) fenceIfSuspended(ctx context.Context, seen reactor.Observation) bool {
-	started := k.startedConfig()
-	if started == nil && !k.cfg.Target {
+// fenceIfSuspended fences the services if their I/O is suspended, and reports whether it did. A gateway
+// target is fenced even if drbd-reactor started it, because drbd-reactor's stop would wait for the I/O.
+func (s *supervisor) fenceIfSuspended(ctx context.Context, seen reactor.Observation) bool {
+	started := s.startedConfig()
+	if started == nil && !s.cfg.IsGatewayTarget {
 		return false
 	}
-	w := worker{cfg: cmp.Or(started, k.cfg), host: k.host, log: k.log}
+	w := worker{cfg: cmp.Or(started, s.cfg), host: s.host, log: s.log}
 	if !w.cfg.MustFence(seen) {
 		return false
 	}
-	if k.state.Phase == reactor.Starting {
-		k.cancel() // The start must not reopen the ports.
+	if s.state.Phase == reactor.Starting {
+		s.cancel() // The start must not reopen the ports.
 	}
 	w.fence(ctx)
 	return true
@@ -44,7 +44,7 @@ func (w worker) fenceDuring(ctx context.Context, stop func()) (fenced bool) {
 	polling, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep(polling, fencePoll); polling.Err() == nil; sleep(polling, fencePoll) {
+		for sleep(polling, fencePollInterval); polling.Err() == nil; sleep(polling, fencePollInterval) {
 			if seen, _, err := observeResource(polling, w.host, w.cfg.Resource); err == nil && w.cfg.MustFence(seen) {
 				w.fence(ctx)
 				fenced = true
@@ -92,10 +92,10 @@ func (w worker) fence(ctx context.Context) {
 
 // renewConnections recreates the connections to peers that are missing the writes that were just failed.
 //
-// These writes are on the local disk. If no other node becomes Primary, the data generation stays the same,
-// and DRBD 9.3.3 clears the out-of-sync bits when an old connection returns ("no-sync by rule=reconnected"),
-// because it expects the Primary to resend the writes. On a new connection, it resynchronizes them instead
-// ("rule=lost-quorum").
+// These writes are on the local disk only, and are marked as out of sync. If no other node becomes Primary,
+// the data generation stays the same. When the existing connection is then reestablished, DRBD 9.3.3 clears
+// the out-of-sync bits ("no-sync by rule=reconnected"), because it expects the Primary to resend the writes.
+// On a newly created connection, DRBD resynchronizes the blocks instead ("rule=lost-quorum").
 func (w worker) renewConnections(ctx context.Context) error {
 	s, _, err := queryState(ctx, w.host, w.cfg.Resource)
 	if err != nil {

@@ -12,35 +12,37 @@ import (
 // startedConfig returns the configuration of the services that may be running on this node, or nil. Other
 // goroutines may call it only after run has returned.
 func (s *supervisor) startedConfig() *reactor.Service {
-	if s.inherited != nil || s.state.Phase == reactor.Standby || s.state.Phase == reactor.Waiting {
+	if s.inherited != nil || s.state.Phase == reactor.Idle || s.state.Phase == reactor.Waiting {
 		return s.inherited
 	}
 	return s.cfg
 }
 
 // inherit handles the services that a previous configuration or run of the satellite started, and reports
-// whether to resume them. A changed or removed entry is stopped after all entries that follow it, because
-// they depend on it. A target cannot be changed under its logical units, and clients must be blocked in the
-// meantime.
+// whether to resume them.
+//
+// If an entry was changed or removed, it is stopped together with all entries that follow it, in reverse
+// order, because they depend on it. For example, an iSCSI target cannot be changed while it has logical
+// units, and its port must be blocked during the change.
 func (s *supervisor) inherit(ctx context.Context, seen reactor.Observation) (resume bool) {
-	if !seen.Primary || seen.Blocked != "" || s.startedByReactor(ctx) {
+	if !seen.Primary || seen.BlockedReason != "" || s.startedByReactor(ctx) {
 		s.stopServices(ctx, "the resource is no longer promoted here, or its services are not allowed on this node")
 		return false
 	}
-	if !seen.Quorum && !s.cfg.Freeze {
+	if !seen.Quorum && !s.cfg.FreezeOnQuorumLoss {
 		// A peer may be serving by now, and adding the address again would take its clients away.
 		s.stopServices(ctx, "quorum is lost")
 		return false
 	}
 	previous := worker{cfg: s.inherited, host: s.host, log: s.log}
-	if previous.cfg.Freeze {
+	if previous.cfg.FreezeOnQuorumLoss {
 		previous.freezeOrThaw(ctx, reactor.Thaw)
 	}
-	first := slices.IndexFunc(previous.cfg.Start, func(e reactor.Entry) bool {
+	firstChanged := slices.IndexFunc(previous.cfg.Start, func(e reactor.Entry) bool {
 		return !slices.ContainsFunc(s.cfg.Start, func(o reactor.Entry) bool { return reflect.DeepEqual(e, o) })
 	})
-	if first >= 0 {
-		stale := slices.Clone(previous.cfg.Start[first:])
+	if firstChanged >= 0 {
+		stale := slices.Clone(previous.cfg.Start[firstChanged:])
 		slices.Reverse(stale)
 		if previous.fenceDuring(ctx, func() { previous.stopEntries(ctx, stale) }) {
 			return false
@@ -62,46 +64,48 @@ func (s *supervisor) stopServices(ctx context.Context, reason string) {
 		s.removeRecord(ctx)
 	default:
 		s.log.Info("stopping services on this node", "reason", reason)
-		if previous.cfg.Freeze {
+		if previous.cfg.FreezeOnQuorumLoss {
 			previous.freezeOrThaw(ctx, reactor.Thaw) // systemd cannot stop a frozen unit
 		}
 		previous.fenceDuring(ctx, func() { previous.stop(ctx) })
 	}
 	if ctx.Err() == nil {
-		s.inherited, s.state = nil, s.state.Stopped()
+		s.inherited, s.state = nil, s.state.AfterStop()
 	}
 }
 
-// startedByReactor reports whether the services belong to a drbd-reactor target, in which case systemd starts
-// and stops them.
+// startedByReactor reports whether the services belong to drbd-reactor's systemd target unit, in which case
+// systemd starts and stops them.
 func (s *supervisor) startedByReactor(ctx context.Context) bool {
-	running, _ := IsRunning(ctx, s.host, s.reactorTarget(), s.cfg.Resource)
+	running, _ := IsRunning(ctx, s.host, s.reactorTargetUnit(), s.cfg.Resource)
 	return running
 }
 
-func (s *supervisor) reactorTarget() reactor.Entry {
+func (s *supervisor) reactorTargetUnit() reactor.Entry {
 	return reactor.Entry{Unit: "drbd-services@" + s.cfg.Resource + ".target"}
 }
 
-// hasUnrecordedServices reports whether services are running without a record. That happens if their file was
-// temporarily removed.
+// hasUnrecordedServices reports whether services are running although there is no record of their start (see
+// recordPrefix). That happens if their configuration file was temporarily removed.
 func (s *supervisor) hasUnrecordedServices(ctx context.Context) bool {
-	foreign, err := IsRunning(ctx, s.host, s.reactorTarget(), s.cfg.Resource)
-	if foreign {
+	startedByReactor, err := IsRunning(ctx, s.host, s.reactorTargetUnit(), s.cfg.Resource)
+	if startedByReactor {
 		s.log.Warn("services were started by drbd-reactor, which is no longer running; "+
-			"stop its target so that the satellite can manage them", "target", s.reactorTarget().Unit)
+			"stop their systemd target unit so that the satellite can manage them", "target",
+			s.reactorTargetUnit().Unit)
 	}
 	unknown := err != nil && !hostio.IsNotInstalled(err)
-	if foreign || unknown || s.promotedBySystemd(ctx) {
+	if startedByReactor || unknown || s.promotedBySystemd(ctx) {
 		return false
 	}
 	running, err := s.anyRunning(ctx)
 	return running && err == nil
 }
 
-// promotedBySystemd reports whether drbd-reactor's units may still be starting or stopping. Their target is
-// inactive during that time, but the promotion unit starts first and stops last. Resuming services that are
-// being stopped would expose a target without its volumes to clients.
+// promotedBySystemd reports whether drbd-reactor's units may still be starting or stopping. The systemd
+// target unit is inactive during that time, so this checks the drbd-promote unit, which starts first and
+// stops last. Resuming services that are being stopped could offer clients a gateway target that has no
+// volumes.
 func (s *supervisor) promotedBySystemd(ctx context.Context) bool {
 	states, err := unitStates(ctx, s.host, "drbd-promote@"+s.cfg.Resource+".service")
 	return err != nil || slices.ContainsFunc(states, isActiveState)

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// exitUnknown is drbdsetup's exit code for a resource that does not exist in the kernel.
-const exitUnknown = 10
+// exitUnknownResource is drbdsetup's exit code for a resource that does not exist in the kernel.
+const exitUnknownResource = 10
 
 // observeResource returns the DRBD state that the promoter needs. known is false if the resource does not
 // exist in the kernel.
@@ -34,7 +34,7 @@ func queryState(ctx context.Context, h hostio.Host, resource string) (s drbdlaye
 	if err != nil {
 		return s, false, fmt.Errorf("query the state of resource %s: %w", resource, err)
 	}
-	if r.ExitCode == exitUnknown {
+	if r.ExitCode == exitUnknownResource {
 		return s, false, nil
 	}
 	if r.ExitCode != 0 {
@@ -79,8 +79,8 @@ func summarize(s drbdlayer.State) reactor.Observation {
 	return seen
 }
 
-// Primary returns the node on which a resource is Primary, or "" if this node sees no Primary.
-func Primary(ctx context.Context, h hostio.Host, resource string) (string, error) {
+// PrimaryNode returns the node on which a resource is Primary, or "" if this node sees no Primary.
+func PrimaryNode(ctx context.Context, h hostio.Host, resource string) (string, error) {
 	s, _, err := queryState(ctx, h, resource)
 	if err != nil {
 		return "", err

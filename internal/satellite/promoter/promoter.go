@@ -36,8 +36,9 @@ type Config struct {
 	Node func(context.Context) string
 	// IsManaged reports whether the satellite itself brings a resource up.
 	IsManaged func(resource string) bool
-	// Export, if not nil, is called after every poll with the metrics exporters that the files configure.
-	Export func([]snippet.Exporter)
+	// SetExporters, if not nil, is called after every poll with the metrics exporters that the files
+	// configure.
+	SetExporters func([]snippet.Exporter)
 }
 
 type manager struct {
@@ -123,25 +124,25 @@ func (m *manager) reconcile(ctx context.Context) error {
 	}
 	exporters := m.loader.exporters()
 	if len(configured)+len(exporters) > 0 && time.Since(m.reactorCheckedAt) >= reactorPollInterval {
-		reactor, err := IsReactorActive(ctx, m.cfg.Host)
+		reactorActive, err := IsReactorActive(ctx, m.cfg.Host)
 		if err != nil {
 			return err
 		}
-		if reactor && !m.reactorActive {
+		if reactorActive && !m.reactorActive {
 			m.cfg.Log.Info("drbd-reactor is active on this node; leaving the services to it")
 		}
 		m.mu.Lock()
-		m.reactorActive, m.reactorCheckedAt = reactor, time.Now()
+		m.reactorActive, m.reactorCheckedAt = reactorActive, time.Now()
 		m.mu.Unlock()
 	}
 	if m.reactorActive {
 		exporters = nil
 	}
-	if m.cfg.Export != nil {
-		m.cfg.Export(exporters)
+	if m.cfg.SetExporters != nil {
+		m.cfg.SetExporters(exporters)
 	}
 	m.mu.Lock()
-	changed := !slices.Equal(evicted, m.evicted)
+	evictionsChanged := !slices.Equal(evicted, m.evicted)
 	m.evicted = evicted
 	m.mu.Unlock()
 	for name, sup := range m.supervisors {
@@ -152,7 +153,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 			m.removeIfDone(sup)
 		case sup.task != taskSupervise || !reflect.DeepEqual(current, *sup.cfg):
 			m.startSupervisor(ctx, current, taskSupervise)
-		case changed:
+		case evictionsChanged:
 			sup.notify()
 		}
 	}
@@ -172,7 +173,7 @@ func (m *manager) startSupervisor(ctx context.Context, s reactor.Service, purpos
 		task: purpose,
 		supervisor: &supervisor{
 			worker:      worker{cfg: &s, host: m.cfg.Host, log: log},
-			state:       reactor.State{Phase: reactor.Standby},
+			state:       reactor.State{Phase: reactor.Idle},
 			blockReason: m.blockReason,
 			node:        m.cfg.Node,
 			isManaged:   m.cfg.IsManaged,

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -71,7 +71,7 @@ func (c *promoterCluster) activeNode(wait time.Duration) string {
 			c.t.Errorf("%s runs only %v", n, got)
 		}
 	}
-	if duplicates := c.Services["n1"].Duplicates(); len(duplicates) > 0 {
+	if duplicates := c.Services["n1"].DuplicateStarts(); len(duplicates) > 0 {
 		c.t.Errorf("services ran twice: %v", duplicates)
 	}
 	return out
@@ -232,8 +232,8 @@ func TestReactorStopIsNotUndone(t *testing.T) {
 	})
 }
 
-// reactor runs a reactor subcommand on a node, as a user would.
-func (c *promoterCluster) reactor(node string, args ...string) (string, error) {
+// runReactorCommand runs a reactor subcommand on a node, as a user would.
+func (c *promoterCluster) runReactorCommand(node string, args ...string) (string, error) {
 	var out strings.Builder
 	err := ctl.Run(c.t.Context(), ctl.Env{Host: c.Node(node).Machine.Observer(), Out: &out, Err: &out,
 		Sleep: func(_ context.Context, d time.Duration) { time.Sleep(d) }}, args) // simulated time
@@ -259,7 +259,7 @@ func TestReactorCommands(t *testing.T) {
 			{"evict", "nothing to do"},
 		}
 		for _, s := range steps {
-			out, err := c.reactor(first, strings.Fields(s.args)...)
+			out, err := c.runReactorCommand(first, strings.Fields(s.args)...)
 			if err != nil || !strings.Contains(out, s.want) {
 				t.Errorf("reactor %s: %v\n%s", s.args, err, out)
 			}
@@ -268,17 +268,17 @@ func TestReactorCommands(t *testing.T) {
 		if second == "" || second == first {
 			t.Fatalf("after the eviction from %s the services run on %q", first, second)
 		}
-		if _, err := c.reactor(second, "disable", "--now", "web"); err != nil {
+		if _, err := c.runReactorCommand(second, "disable", "--now", "web"); err != nil {
 			t.Error(err)
 		}
 		if active := c.activeNode(time.Minute); active == "" || active == second {
 			t.Errorf("after disabling them on %s, the services run on %q", second, active)
 		}
-		if _, err := c.reactor(second, "enable", "web"); err != nil {
+		if _, err := c.runReactorCommand(second, "enable", "web"); err != nil {
 			t.Error(err)
 		}
 		for _, args := range []string{"evict nosuch", "disable --later", "rm web", "sing", "evict -k -u web"} {
-			if out, err := c.reactor(first, strings.Fields(args)...); err == nil {
+			if out, err := c.runReactorCommand(first, strings.Fields(args)...); err == nil {
 				t.Errorf("reactor %s succeeded, want an error: %s", args, out)
 			}
 		}
@@ -293,7 +293,7 @@ func TestEditAndStartUntil(t *testing.T) {
 		defer c.Close()
 		last := c.activeNode(10 * time.Second)
 		for _, n := range append(clustertest.OtherNodes(last), last) {
-			if out, err := c.reactor(n, "disable", "--now", "web"); err != nil {
+			if out, err := c.runReactorCommand(n, "disable", "--now", "web"); err != nil {
 				t.Fatal(out, err)
 			}
 		}
@@ -304,11 +304,12 @@ func TestEditAndStartUntil(t *testing.T) {
 				return host.WriteFile(ctx, hostio.File{Path: file, Data: []byte(text)})
 			}}, []string{"edit", "web"})
 		}
-		if validErr, invalidErr := edit(strings.Replace(webFile, "web.service", "shop.service", 1)),
-			edit("[[promoter"); validErr != nil || invalidErr == nil {
+		validErr := edit(strings.Replace(webFile, "web.service", "shop.service", 1))
+		invalidErr := edit("[[promoter")
+		if validErr != nil || invalidErr == nil {
 			t.Errorf("editing a valid file: %v; an invalid file: %v", validErr, invalidErr)
 		}
-		_, err := c.reactor("n1", "start-until", "shop.service", "web")
+		_, err := c.runReactorCommand("n1", "start-until", "shop.service", "web")
 		if got := c.Services["n1"].Running(); err != nil || !slices.Equal(got, []string{"fs_data", "shop.service"}) {
 			t.Errorf("running services = %v, error = %v", got, err)
 		}

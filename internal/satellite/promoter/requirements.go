@@ -40,8 +40,8 @@ func requirementsOf(a *reactor.Agent) requirements {
 	return requirements{}
 }
 
-// CheckRequirements verifies that the host can run the start list of a target. The error names the first
-// missing agent, binary, kernel module or network, and how to fix it.
+// CheckRequirements verifies that the host can run the start list of a gateway target. The error names the
+// first missing agent, binary, kernel module or network, and how to fix it.
 func CheckRequirements(ctx context.Context, h hostio.Host, entries []reactor.Entry) error {
 	for _, e := range entries {
 		if e.Agent == nil {

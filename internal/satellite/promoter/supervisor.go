@@ -15,9 +15,9 @@ import (
 const (
 	// monitorInterval is the interval at which running services are monitored.
 	monitorInterval = 15 * time.Second
-	// initialMonitorInterval is the first interval after a start. It doubles up to monitorInterval.
-	// Monitoring also records the connected clients, so that the next node can send them tickle ACKs, and
-	// most clients connect right after a start.
+	// initialMonitorInterval is the first interval after a start. It doubles up to monitorInterval. The first
+	// intervals are short because monitoring also records the connected clients, most of which connect right
+	// after a start. After a failover, the next node sends tickle ACKs to the recorded clients.
 	initialMonitorInterval = 2 * time.Second
 	// retryDelay is the pause after a failed query or action.
 	retryDelay = 5 * time.Second
@@ -44,9 +44,9 @@ type supervisor struct {
 	// outcome receives the result of the running start or stop, and cancel aborts it.
 	outcome chan reactor.Outcome
 	cancel  context.CancelFunc
-	// nextMonitor is when the services are monitored next, and monitorPause is the current interval.
-	nextMonitor  time.Time
-	monitorPause time.Duration
+	// nextMonitor is when the services are monitored next, and currentMonitorInterval is the current interval.
+	nextMonitor            time.Time
+	currentMonitorInterval time.Duration
 	// monitorResult receives the result of a running monitor check, and cancelMonitor aborts it.
 	// failedService is the service that the last check found stopped.
 	monitorResult chan string
@@ -82,14 +82,14 @@ func (s *supervisor) step(ctx context.Context) time.Duration {
 		return retryDelay
 	}
 	if s.fenceIfSuspended(ctx, seen) {
-		seen.Blocked = cmp.Or(seen.Blocked, "quorum or access to up-to-date data is lost")
+		seen.BlockedReason = cmp.Or(seen.BlockedReason, "quorum or access to up-to-date data is lost")
 	}
 	inherits := s.inherited != nil
 	if inherits && !s.inherit(ctx, seen) {
 		return 0
 	}
-	promotedInStandby := s.state.Phase == reactor.Standby && seen.Primary && seen.Blocked == ""
-	if inherits || (promotedInStandby && s.hasUnrecordedServices(ctx)) {
+	primaryWhileIdle := s.state.Phase == reactor.Idle && seen.Primary && seen.BlockedReason == ""
+	if inherits || (primaryWhileIdle && s.hasUnrecordedServices(ctx)) {
 		s.state = reactor.Resume(seen)
 		s.startAsync(ctx, true)
 		return monitorInterval
@@ -105,7 +105,7 @@ func (s *supervisor) step(ctx context.Context) time.Duration {
 	s.monitor(ctx)
 	s.act(ctx, decision)
 	if s.state.Phase == reactor.Waiting {
-		return time.Until(s.state.Due(s.cfg, seen))
+		return time.Until(s.state.StartTime(s.cfg, seen))
 	}
 	if s.state.Phase == reactor.Active && s.monitorResult == nil {
 		return time.Until(s.nextMonitor)
@@ -118,18 +118,18 @@ func (s *supervisor) observe(ctx context.Context) (reactor.Observation, error) {
 	if err != nil {
 		return seen, err
 	}
-	needsAdjust := !known && s.cfg.Adjust && !s.isManaged(s.cfg.Resource)
-	if needsAdjust && s.state.Phase == reactor.Standby {
+	needsAdjust := !known && s.cfg.AdjustOnStart && !s.isManaged(s.cfg.Resource)
+	if needsAdjust && s.state.Phase == reactor.Idle {
 		if _, err := hostio.RunChecked(ctx, s.host, hostio.Command("drbdadm", "adjust", s.cfg.Resource)); err != nil {
 			return seen, err
 		}
 		seen, _, err = observeResource(ctx, s.host, s.cfg.Resource)
 	}
-	seen.Node, seen.Blocked = s.node(ctx), s.blockReason(s.cfg.Resource)
+	seen.Node, seen.BlockedReason = s.node(ctx), s.blockReason(s.cfg.Resource)
 	if !seen.Primary {
 		// A file is removed on all nodes at once. The node that notices last must not take over the services.
 		if _, err := s.host.ReadFile(ctx, s.cfg.Path); errors.Is(err, fs.ErrNotExist) {
-			seen.Blocked = "the configuration file was removed"
+			seen.BlockedReason = "the configuration file was removed"
 		}
 	}
 	seen.FailedEntry, s.failedService = s.failedService, ""
@@ -152,8 +152,8 @@ func (s *supervisor) monitor(ctx context.Context) {
 }
 
 func (s *supervisor) scheduleMonitor(pause time.Duration) {
-	s.monitorPause = max(pause, initialMonitorInterval)
-	s.nextMonitor = time.Now().Add(s.monitorPause)
+	s.currentMonitorInterval = max(pause, initialMonitorInterval)
+	s.nextMonitor = time.Now().Add(s.currentMonitorInterval)
 }
 
 // act carries out a decision. Starts and stops continue in the background.
@@ -175,7 +175,7 @@ func (s *supervisor) act(ctx context.Context, decision reactor.Action) {
 	}
 }
 
-// startAsync starts the services in the background. If they are resumed, some may already be running.
+// startAsync starts the services in the background. If resumed is set, some of them may already be running.
 func (s *supervisor) startAsync(ctx context.Context, resumed bool) {
 	ctx, s.cancel = context.WithCancel(ctx)
 	go func() { s.outcome <- s.start(ctx, resumed) }()
@@ -193,7 +193,7 @@ func (s *supervisor) wait(ctx context.Context, limit time.Duration) {
 	case s.failedService = <-s.monitorResult:
 		s.cancelMonitor()
 		s.monitorResult = nil
-		s.scheduleMonitor(min(2*s.monitorPause, monitorInterval))
+		s.scheduleMonitor(min(2*s.currentMonitorInterval, monitorInterval))
 	case o := <-s.outcome:
 		s.cancel()
 		s.cancel = nil
@@ -202,9 +202,9 @@ func (s *supervisor) wait(ctx context.Context, limit time.Duration) {
 		}
 		s.scheduleMonitor(initialMonitorInterval)
 		if s.state.Phase == reactor.Stopping {
-			s.state = s.state.Stopped()
+			s.state = s.state.AfterStop()
 			return
 		}
-		s.state = s.state.Started(o, time.Now())
+		s.state = s.state.AfterStart(o, time.Now())
 	}
 }

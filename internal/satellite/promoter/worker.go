@@ -21,9 +21,9 @@ type worker struct {
 	log  *slog.Logger
 }
 
-// start promotes the resource and starts its services in order. If they are resumed, running services are
-// left alone. Otherwise no service can be running yet, so they are started without a check, which would only
-// delay clients.
+// start promotes the resource and starts its services in order. If resumed is set, services that are already
+// running are left alone. If it is not set, no service can be running yet, so start skips that check, which
+// would only delay clients.
 func (w worker) start(ctx context.Context, resumed bool) reactor.Outcome {
 	w.writeRecord(ctx)
 	if !resumed && !w.promote(ctx) {
@@ -36,7 +36,8 @@ func (w worker) start(ctx context.Context, resumed bool) reactor.Outcome {
 				return reactor.Failed // the caller that canceled stops the services
 			}
 			w.log.Error("failed to start a service", "err", err)
-			if failed = true; !w.cfg.ContinueOnError {
+			failed = true
+			if !w.cfg.ContinueOnError {
 				break
 			}
 		}
@@ -143,7 +144,7 @@ func (w worker) stopEntries(ctx context.Context, entries []reactor.Entry) (remai
 
 func (w worker) demote(ctx context.Context) error {
 	r, err := hostio.RunChecked(ctx, w.host, hostio.Command("drbdsetup", "secondary", w.cfg.Resource))
-	if r.ExitCode == exitUnknown {
+	if r.ExitCode == exitUnknownResource {
 		// A resource that does not exist in the kernel is no reason to fence the node.
 		if _, known, err := queryState(ctx, w.host, w.cfg.Resource); err == nil && !known {
 			return nil
@@ -159,15 +160,17 @@ func (w worker) demote(ctx context.Context) error {
 
 // runFailureAction runs the configured on-drbd-demote-failure action.
 func (w worker) runFailureAction(ctx context.Context) {
-	action, mode, _ := strings.Cut(string(w.cfg.Failure), "-")
-	if action == "" || w.cfg.Failure == reactor.FailureNone {
+	action, mode, _ := strings.Cut(string(w.cfg.DemoteFailureAction), "-")
+	if action == "" || w.cfg.DemoteFailureAction == reactor.FailureNone {
 		return
 	}
 	argv := []string{"systemctl", action}
+	// systemctl takes --force once for the mode "force" and twice for "immediate".
 	for range slices.Index([]string{"", "force", "immediate"}, mode) {
 		argv = append(argv, "--force")
 	}
-	w.log.Error("taking this node out of service as configured by on-drbd-demote-failure", "action", w.cfg.Failure)
+	w.log.Error("taking this node out of service as configured by on-drbd-demote-failure", "action",
+		w.cfg.DemoteFailureAction)
 	_, err := hostio.RunChecked(ctx, w.host, hostio.Command(argv...))
 	if err != nil && mode == "immediate" {
 		// If systemd does not work, use the kernel's SysRq trigger.

@@ -13,7 +13,7 @@ import (
 // provider that planned the step.
 var ErrMalformedStep = errors.New("step must specify exactly one of: a command, a file to write, a file to remove")
 
-// Execute runs one step. If a command exits with a code that is neither 0 nor listed in OKExit, Execute
+// Execute runs one step. If a command exits with a code that is neither 0 nor listed in OKExitCodes, Execute
 // returns a *hostio.ExitError. After any other error the outcome of the step is unknown, and the caller must
 // scan again before it continues.
 func Execute(ctx context.Context, h hostio.Host, s Step) error {
@@ -51,7 +51,7 @@ func executeCommand(ctx context.Context, h hostio.Host, s Step) error {
 	if err != nil {
 		return fmt.Errorf("%s: run %s: %w", s.Why, s.Cmd.Argv[0], err)
 	}
-	if res.ExitCode != 0 && !slices.Contains(s.OKExit, res.ExitCode) {
+	if res.ExitCode != 0 && !slices.Contains(s.OKExitCodes, res.ExitCode) {
 		return fmt.Errorf("%s: %w", s.Why, &hostio.ExitError{Cmd: *s.Cmd, Result: res})
 	}
 	return nil

@@ -34,9 +34,9 @@ func TestExecute(t *testing.T) {
 			step: provider.Step{Why: "remove note", Remove: "/tmp"},
 			want: "remove note: remove /tmp",
 		},
-		"expected exit code": {step: provider.Step{Cmd: &remove, OKExit: []int{3, 5}}},
+		"expected exit code": {step: provider.Step{Cmd: &remove, OKExitCodes: []int{3, 5}}},
 		"unexpected exit code": {
-			step: provider.Step{Why: "remove volume", Cmd: &remove, OKExit: []int{3}},
+			step: provider.Step{Why: "remove volume", Cmd: &remove, OKExitCodes: []int{3}},
 			want: "remove volume: lvremove exited with 5: last line",
 		},
 		"no such tool": {

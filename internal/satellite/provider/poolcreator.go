@@ -3,7 +3,7 @@ package provider
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -19,7 +19,7 @@ type BlockDevice struct {
 // DevicePool describes a pool to create from entire block devices.
 type DevicePool struct {
 	Kind v1.ProviderKind
-	// Name is the name of the pool on the node, not of the storage pool object.
+	// Name is the name of the volume group or zpool on the node, not of the storage pool object.
 	Name    string
 	Devices []BlockDevice
 	// Args are additional arguments for the commands that create the pool.
@@ -50,8 +50,8 @@ type DevicePoolState struct {
 // PoolCreator does not check that a device is unused, but it never passes an option that overrides the tool's
 // own check.
 type PoolCreator interface {
-	// Backing returns the value of StorDriver/StorPoolName for a pool created under name.
-	Backing(kind v1.ProviderKind, name string) string
+	// BackingName returns the value of StorDriver/StorPoolName for a pool created under name.
+	BackingName(kind v1.ProviderKind, name string) string
 	// ScanDevicePool reports what already exists under the pool's name.
 	ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.ProviderKind, name string) (DevicePoolState, error)
 	// PlanDevicePool returns the steps that create the pool or complete a creation that a crash interrupted.

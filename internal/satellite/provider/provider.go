@@ -12,7 +12,7 @@ import (
 	"regexp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -82,8 +82,8 @@ type Volume struct {
 	Export *Export
 }
 
-// Observed is a device that a scan found on the node.
-type Observed struct {
+// ObservedDevice is a device that a scan found on the node.
+type ObservedDevice struct {
 	Pool string
 	Name string
 	// UUID is the ownership tag found on the device. It is empty for a foreign device.
@@ -162,7 +162,7 @@ type Observation struct {
 	Pools map[string]PoolState
 	// Devices is keyed by pool name and then by device name, or by UUID if the name does not identify the
 	// volume.
-	Devices map[string]map[string]Observed
+	Devices map[string]map[string]ObservedDevice
 }
 
 // Effect classifies a step for plans and grants.
@@ -190,17 +190,17 @@ type Step struct {
 	Effect Effect
 	// Destructive steps destroy data and require an explicit grant.
 	Destructive bool
-	// OKExit lists the nonzero exit codes that also mean that the step has reached its goal.
-	OKExit []int
+	// OKExitCodes lists the nonzero exit codes that also mean that the step has reached its goal.
+	OKExitCodes []int
 	// ContinuesAfterTimeout reports that the operation keeps running on the node if its command is aborted
 	// for making no progress. Such a timeout is not a failure, and the caller should scan again.
 	ContinuesAfterTimeout bool
 	// CopySource is the device that the step copies in full, which may take hours. It is empty for other
 	// steps. The copy is consistent only if nothing writes to the device in the meantime.
 	CopySource string
-	// Bookkeeping steps only write or remove a record, such as an ownership tag or a configuration file. They
+	// RecordOnly steps only write or remove a record, such as an ownership tag or a configuration file. They
 	// do not change a device.
-	Bookkeeping bool
+	RecordOnly bool
 	// DryRun is a command that prints what Cmd would change, one line per change, without changing anything.
 	// It works even before the preceding steps have run. It is nil if the tool has no such mode.
 	DryRun *hostio.Cmd
@@ -209,22 +209,23 @@ type Step struct {
 // DeletePreviewer is implemented by providers whose PlanDelete takes several rounds with a scan between them.
 // PreviewDelete returns the steps of all rounds, for plans that are shown to a user.
 type DeletePreviewer interface {
-	PreviewDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
+	PreviewDelete(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
 }
 
 // Releaser is implemented by providers whose pools can be shared by several nodes.
 type Releaser interface {
 	// PlanRelease returns the steps that deactivate a Holdfast volume on this node, or no steps if the volume
 	// is inactive. It returns an error if the volume is in use, and has no side effects.
-	PlanRelease(pool Pool, have *Observed) ([]Step, error)
+	PlanRelease(pool Pool, have *ObservedDevice) ([]Step, error)
 }
 
 // Sweeper is implemented by providers that defer deletions: if a volume cannot be removed yet because one of
-// the user's objects depends on it, the provider sets the volume aside and removes it later.
+// the user's objects depends on it, the provider renames the volume and removes it later.
 type Sweeper interface {
-	// PlanSweep returns the steps that remove the set-aside volumes that no longer have dependents, one list
-	// per device. It only removes devices that carry the tags that the provider set when it deferred the
-	// deletion, and it uses a command that fails if a dependent still exists. It has no side effects.
+	// PlanSweep returns the steps that complete the deferred deletions of volumes that no longer have
+	// dependents, one list per device. It only removes devices that carry the tags that the provider set when
+	// it deferred the deletion, and it uses a command that fails if a dependent still exists. It has no side
+	// effects.
 	PlanSweep(pools []Pool, obs Observation) [][]Step
 }
 
@@ -246,9 +247,9 @@ type Provider interface {
 	// Plan returns the next steps that move one volume toward the desired state, or no steps if the volume is
 	// in that state. have is nil if the scan found no such device. If a foreign device has the volume's name,
 	// Plan returns an error and never a step. Plan has no side effects.
-	Plan(pool Pool, state PoolState, want Volume, have *Observed) ([]Step, error)
+	Plan(pool Pool, state PoolState, want Volume, have *ObservedDevice) ([]Step, error)
 	// PlanDelete returns the steps that remove the volume, or no steps if it no longer exists. Only a device
 	// that carries the volume's UUID is removed; any other device of that name causes an error. PlanDelete
 	// has no side effects.
-	PlanDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
+	PlanDelete(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
 }

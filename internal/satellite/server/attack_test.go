@@ -14,19 +14,19 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// target is a running satellite that an attacker can reach over the network.
-type target struct {
+// testSatellite is a running satellite that an attacker can reach over the network.
+type testSatellite struct {
 	t       *testing.T
 	addr    string
 	machine *simhost.Machine
 }
 
-func startTarget(t *testing.T) target {
+func startSatellite(t *testing.T) testSatellite {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.MakeDir("/pool")
@@ -43,22 +43,22 @@ func startTarget(t *testing.T) target {
 			ClaimTime: time.Hour,
 			Workers:   1,
 			Log:       slog.New(slog.DiscardHandler),
-			Ready:     func(addr string) { ready <- addr },
+			OnReady:   func(addr string) { ready <- addr },
 		})
 	}()
 	t.Cleanup(func() { cancel(); <-done })
 	select {
 	case addr := <-ready:
-		return target{t, addr, m}
+		return testSatellite{t, addr, m}
 	case err := <-done:
 		t.Fatal(err)
 	}
-	return target{}
+	return testSatellite{}
 }
 
 // send posts a message with a client certificate and returns the HTTP status, or 0 if the connection was
 // rejected.
-func (g target) send(scheme string, cert *tls.Certificate, path string, in any) (int, []*x509.Certificate) {
+func (g testSatellite) send(scheme string, cert *tls.Certificate, path string, in any) (int, []*x509.Certificate) {
 	g.t.Helper()
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -94,7 +94,7 @@ func newCluster(t *testing.T) (pki.Authority, *tls.Certificate) {
 	return a, c
 }
 
-func (g target) claim(a pki.Authority, cert *tls.Certificate) int {
+func (g testSatellite) claim(a pki.Authority, cert *tls.Certificate) int {
 	g.t.Helper()
 	// Any request reveals the satellite's certificate.
 	_, chain := g.send("https", cert, wire.PathPing, wire.Fence{})
@@ -121,7 +121,7 @@ func newHello(cluster string, epoch uint64) wire.Hello {
 // TestUnauthorizedClientsAreRejected simulates a network attacker that connects to the satellite and tries to
 // create volumes or remove its existing ones.
 func TestUnauthorizedClientsAreRejected(t *testing.T) {
-	g := startTarget(t)
+	g := startSatellite(t)
 	home, controller := newCluster(t)
 	other, foreign := newCluster(t)
 	if status := g.claim(home, controller); status != http.StatusOK {
@@ -185,7 +185,7 @@ func TestUnauthorizedClientsAreRejected(t *testing.T) {
 // TestEpochIsLimitedByCertificate checks that a handshake with a made-up epoch cannot lock out the cluster's
 // controllers permanently.
 func TestEpochIsLimitedByCertificate(t *testing.T) {
-	g := startTarget(t)
+	g := startSatellite(t)
 	a, first := newCluster(t)
 	if status := g.claim(a, first); status != http.StatusOK {
 		t.Fatalf("the claim returned status %d", status)
@@ -210,7 +210,7 @@ func TestEpochIsLimitedByCertificate(t *testing.T) {
 // TestUnclaimedSatelliteAcceptsOnlyClaims checks that no other request is accepted before the satellite has
 // been claimed.
 func TestUnclaimedSatelliteAcceptsOnlyClaims(t *testing.T) {
-	g := startTarget(t)
+	g := startSatellite(t)
 	_, foreign := newCluster(t)
 	for _, path := range []string{wire.PathHello, wire.PathPhysical, wire.PathApply, wire.PathWatch} {
 		if status, _ := g.send("https", foreign, path, newHello("x", 1)); status == http.StatusOK {

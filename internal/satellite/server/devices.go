@@ -4,7 +4,7 @@ import (
 	"context"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
@@ -12,24 +12,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// devices lists the node's physical devices and creates device pools on them.
-type devices struct{ host hostio.Host }
+// deviceHandler lists the node's physical devices and creates device pools on them.
+type deviceHandler struct{ host hostio.Host }
 
-// maxPlans limits how often a device pool is planned in one request.
-const maxPlans = 8
+// maxRounds limits how often one request scans the devices, plans and runs the steps.
+const maxRounds = 8
 
-// Physical implements ctrllink.Physical.
-func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
+// ListOrCreate implements ctrllink.DeviceHandler. It creates the device pool that the request describes, or else lists
+// the unused devices. For a dry run, it returns the first round of steps without running them.
+func (d deviceHandler) ListOrCreate(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
 	if req.Create == nil {
 		return d.list(ctx)
 	}
 	creator := physical.NewCreator(all.Providers()...)
-	backing, err := creator.Backing(*req.Create)
+	backing, err := creator.BackingName(*req.Create)
 	if err != nil {
 		return wire.PhysicalResponse{}, err
 	}
 	out := wire.PhysicalResponse{Backing: backing}
-	for range maxPlans {
+	for range maxRounds {
 		steps, err := d.plan(ctx, creator, *req.Create)
 		if err != nil || len(steps) == 0 {
 			return out, err
@@ -42,7 +43,7 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 				Destructive: s.Destructive,
 			})
 		}
-		if req.Plan {
+		if req.DryRun {
 			return out, nil
 		}
 		for _, s := range steps {
@@ -53,11 +54,12 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 			}
 		}
 	}
-	return out, apierror.New(v1.FailUnknownError, "The device pool does not reach its desired state.").
-		Because("the same steps are required repeatedly").Fix("Inspect the devices manually.")
+	return out, apierror.New(v1.FailUnknownError, "Failed to create the device pool.").
+		Because("its commands succeed, but the pool is still incomplete afterwards").
+		Fix("Check the devices and the volume group or ZFS pool on the node, for example with lsblk.")
 }
 
-func (d devices) plan(
+func (d deviceHandler) plan(
 	ctx context.Context, creator *physical.Creator, req v1.PhysicalStorageCreate,
 ) ([]provider.Step, error) {
 	o, err := creator.Observe(ctx, d.host, req)
@@ -67,14 +69,14 @@ func (d devices) plan(
 	return creator.PlanCreate(req, o)
 }
 
-func (d devices) list(ctx context.Context) (wire.PhysicalResponse, error) {
-	disks, err := physical.List(ctx, d.host)
+func (d deviceHandler) list(ctx context.Context) (wire.PhysicalResponse, error) {
+	disks, err := physical.ListUnused(ctx, d.host)
 	if err != nil {
 		return wire.PhysicalResponse{}, err
 	}
 	out := wire.PhysicalResponse{Devices: []wire.PhysicalDevice{}}
 	for _, disk := range disks {
-		n := disk.Node()
+		n := disk.ToAPI()
 		out.Devices = append(out.Devices, wire.PhysicalDevice{
 			Device:     n.Device,
 			SizeBytes:  n.Size,

@@ -49,8 +49,8 @@ type Config struct {
 	Listen string
 	// UserTLS is an optional outer TLS layer that uses the user's own certificates.
 	UserTLS *tls.Config
-	// Plain disables the built-in TLS, so that any client that can reach the link may use it.
-	Plain bool
+	// DisableTLS disables the built-in TLS, so that any client that can reach the link may use it.
+	DisableTLS bool
 	// ClaimTime is how long after startup the first controller may claim a satellite that is not in a
 	// cluster. If it is zero, a join token is required.
 	ClaimTime time.Duration
@@ -66,15 +66,15 @@ type Config struct {
 	// Level is the level of Log, or nil if it cannot be changed.
 	Level   *slog.LevelVar
 	Version string
-	// Ready is called when the devices are up and the link is listening.
-	Ready func(addr string)
+	// OnReady is called when the devices are up and the link is listening.
+	OnReady func(addr string)
 	// Host runs commands and accesses files on the node.
 	Host hostio.Host
 	// Disks provides access to volume contents.
-	Disks hostio.Disks
-	// Guard resumes suspended I/O even if the satellite is killed; see agent.Config. It is nil on a simulated
-	// host.
-	Guard func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
+	Disks hostio.DiskOpener
+	// StartWatchdog arranges for suspended I/O to resume even if the satellite is killed; see agent.Config.
+	// It is nil on a simulated host.
+	StartWatchdog func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
 	// Freezer freezes mounted file systems for snapshots. It is nil on a simulated host.
 	Freezer agent.Freezer
 	// Layers lists the layers that the agent manages. If it is nil, all layers are used.
@@ -83,8 +83,8 @@ type Config struct {
 	Handlers []string
 	// ExtFileDirs lists the directories that external files may be written to.
 	ExtFileDirs []string
-	// special marks a satellite that manages only remote storage services.
-	special bool
+	// isSpecialNode is true for the satellite of a special node, which manages only remote storage services.
+	isSpecialNode bool
 }
 
 // Run runs a satellite until the context is canceled.
@@ -97,23 +97,23 @@ func Run(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("listen on %s: %w", cfg.Listen, err)
 	}
 	ag := agent.New(agent.Config{
-		Host:       cfg.Host,
-		Providers:  all.Providers(),
-		Layers:     cfg.Layers,
-		Finishers:  layers.Finishers(),
-		Log:        cfg.Log,
-		Workers:    cfg.Workers,
-		Rescan:     rescanInterval,
-		AttachOnly: true,
-		Guard:      cfg.Guard,
-		Freezer:    cfg.Freezer,
-		Disks:      cfg.Disks,
-		Remote:     openRemote,
-		Offer:      backupstream.Offer,
-		Deliver:    backupstream.Deliver,
-		StateDir:   cfg.StateDir,
-		Node:       nodeName(cfg),
-		Version:    cfg.Version,
+		Host:           cfg.Host,
+		Providers:      all.Providers(),
+		Layers:         cfg.Layers,
+		Finishers:      layers.Finishers(),
+		Log:            cfg.Log,
+		Workers:        cfg.Workers,
+		RescanInterval: rescanInterval,
+		AttachOnly:     true,
+		StartWatchdog:  cfg.StartWatchdog,
+		Freezer:        cfg.Freezer,
+		Disks:          cfg.Disks,
+		OpenRemote:     openRemote,
+		Offer:          backupstream.Offer,
+		Deliver:        backupstream.Deliver,
+		StateDir:       cfg.StateDir,
+		Node:           nodeName(cfg),
+		Version:        cfg.Version,
 	})
 	cache := &stateCache{
 		path:  filepath.Join(cfg.StateDir, identity.DesiredStateFile),
@@ -126,25 +126,25 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	srv := httplimit.Server(handler, 2*time.Minute, cfg.Log)
+	srv := httplimit.NewServer(handler, 2*time.Minute, cfg.Log)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { ag.Run(gctx); return nil })
 	g.Go(func() error { cache.run(gctx); return nil })
 	g.Go(func() error {
 		cache.bringUp(gctx)
-		if cfg.Ready != nil {
-			cfg.Ready(l.Addr().String())
+		if cfg.OnReady != nil {
+			cfg.OnReady(l.Addr().String())
 		}
 		cfg.Log.Info("satellite is ready", "op", l.Addr().String())
 		exporters := drbdmetrics.New(cfg.Host, cfg.Log)
 		defer exporters.Set(nil)
 		// Start the promoter after the node's volumes, because its services depend on them.
 		promoter.Run(gctx, promoter.Config{
-			Host:      cfg.Host,
-			Log:       cfg.Log,
-			Export:    exporters.Set,
-			IsManaged: func(name string) bool { return managesResource(ag, name) },
-			Node:      func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) },
+			Host:         cfg.Host,
+			Log:          cfg.Log,
+			SetExporters: exporters.Set,
+			IsManaged:    func(name string) bool { return managesResource(ag, name) },
+			Node:         func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) },
 		})
 		return nil
 	})
@@ -182,15 +182,15 @@ func serve(srv *http.Server, l net.Listener) error {
 
 // secureLink wraps the link's listener and handler with TLS and controller authentication.
 func secureLink(
-	cfg Config, l net.Listener, ag *agent.Agent, applied func(wire.Set), fence fenceFile,
+	cfg Config, l net.Listener, ag *agent.Agent, onApplied func(wire.Set), fence fenceFile,
 ) (net.Listener, http.Handler, error) {
 	if cfg.UserTLS != nil {
 		l = tls.NewListener(l, cfg.UserTLS)
 	}
-	if cfg.Plain {
+	if cfg.DisableTLS {
 		cfg.Log.Warn("TLS is disabled: any client that can reach the link's port controls this node's disks", "key",
 			"netcom.plain")
-		return l, ctrllink.Handler(newService(cfg, ag, applied, fence, nil)), nil
+		return l, ctrllink.Handler(newService(cfg, ag, onApplied, fence, nil)), nil
 	}
 	m, err := identity.Open(identity.Config{
 		Dir:       cfg.StateDir,
@@ -202,17 +202,17 @@ func secureLink(
 	if err != nil {
 		return nil, nil, err
 	}
-	return tls.NewListener(l, m.TLS()), ctrllink.AuthenticatedHandler(m,
-		newService(cfg, ag, applied, fence, m.Leave)), nil
+	return tls.NewListener(l, m.TLSConfig()), ctrllink.AuthenticatedHandler(m,
+		newService(cfg, ag, onApplied, fence, m.Leave)), nil
 }
 
 // NewService returns the node's end of the link for an agent.
-func NewService(cfg Config, ag *agent.Agent, applied func(wire.Set)) *ctrllink.Service {
-	return newService(cfg, ag, applied, fenceFile{}, nil)
+func NewService(cfg Config, ag *agent.Agent, onApplied func(wire.Set)) *ctrllink.Service {
+	return newService(cfg, ag, onApplied, fenceFile{}, nil)
 }
 
 func newService(
-	cfg Config, ag *agent.Agent, applied func(wire.Set), fence fenceFile, leave func() error,
+	cfg Config, ag *agent.Agent, onApplied func(wire.Set), fence fenceFile, leave func() error,
 ) *ctrllink.Service {
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
@@ -221,21 +221,21 @@ func newService(
 		return probeCapabilities(ctx, cfg)
 	}}
 	return ctrllink.New(ctrllink.Config{
-		InitialFence: fence.read(),
-		SaveFence:    fence.write,
-		Agent:        ag,
-		Physical:     devices{cfg.Host},
-		Inspector:    inspector{cfg.Host, ag},
-		Placer:       targetfile.New(cfg.Host),
-		Host:         newHostTools(cfg, capabilities),
-		Log:          cfg.Log,
-		Level:        cfg.Level,
-		Now:          time.Now,
-		Session:      uuid.NewString(),
-		Node:         cfg.Node,
-		Applied:      applied,
-		Support:      capabilities.get,
-		Leave:        leave,
+		InitialFence:     fence.read(),
+		SaveFence:        fence.write,
+		Agent:            ag,
+		Devices:          deviceHandler{cfg.Host},
+		Inspector:        inspector{cfg.Host, ag},
+		ServiceInstaller: targetfile.New(cfg.Host),
+		Host:             newHostTools(cfg, capabilities),
+		Log:              cfg.Log,
+		Level:            cfg.Level,
+		Now:              time.Now,
+		Session:          uuid.NewString(),
+		Node:             cfg.Node,
+		OnApplied:        onApplied,
+		Capabilities:     capabilities.get,
+		Leave:            leave,
 	})
 }
 

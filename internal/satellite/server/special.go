@@ -20,22 +20,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// RunSpecial runs the satellite of a node that represents a remote SPDK target or EBS, until the context is
-// canceled. It stores no state. The link has no authentication, so only the controller must be able to reach
-// the listener.
+// RunSpecial runs the satellite of a special node, which represents a remote SPDK target or EBS, until the
+// context is canceled. It stores no state. The link has no authentication, so the listener must not be
+// reachable by anything but the controller.
 func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *slog.Logger) error {
-	cfg := Config{Node: node, Version: version, Log: log, Level: new(slog.LevelVar), Host: serviceHost{}, special: true}
+	cfg := Config{
+		Node:          node,
+		Version:       version,
+		Log:           log,
+		Level:         new(slog.LevelVar),
+		Host:          serviceHost{},
+		isSpecialNode: true,
+	}
 	ag := agent.New(agent.Config{
-		Host:      cfg.Host,
-		Providers: all.Providers(),
-		Layers:    layers.Layers(),
-		Log:       log,
-		Workers:   4,
-		Rescan:    rescanInterval,
-		Node:      node,
-		Version:   version,
+		Host:           cfg.Host,
+		Providers:      all.Providers(),
+		Layers:         layers.Layers(),
+		Log:            log,
+		Workers:        4,
+		RescanInterval: rescanInterval,
+		Node:           node,
+		Version:        version,
 	})
-	srv := httplimit.Server(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
+	srv := httplimit.NewServer(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -59,9 +66,9 @@ func (serviceHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error)
 	var err error
 	switch strings.Join(c.Argv[:min(2, len(c.Argv))], " ") {
 	case "holdfast-satellite " + spdkrpc.Name:
-		err = spdkrpc.Command(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
+		err = spdkrpc.RunCommand(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
 	case "holdfast-satellite " + ec2.Name:
-		err = ec2.Command(ctx, ec2.Machine{
+		err = ec2.RunCommand(ctx, ec2.Machine{
 			Host:         ec2.TargetHost,
 			PollInterval: time.Second,
 		}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)

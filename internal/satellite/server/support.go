@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
 	providers "github.com/holdfast-storage/holdfast/internal/satellite/provider/support"
@@ -33,7 +33,8 @@ func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	}
 	for _, row := range capability.Pools(capability.Implemented) {
 		switch k := kinds[row.Kind]; {
-		case (row.NodeType != "") != cfg.special:
+		case (row.NodeType != "") != cfg.isSpecialNode:
+			// Special nodes report only the kinds of storage services, and other nodes only the remaining kinds.
 		case k.Supported:
 			w.Providers = append(w.Providers, row.Kind)
 		case err != nil:
@@ -43,7 +44,7 @@ func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 		}
 	}
 	probeLayers(ctx, cfg, &w)
-	w.Crypto = kernelHashes(ctx, cfg.Host)
+	w.HashAlgorithms = kernelHashes(ctx, cfg.Host)
 	return w
 }
 

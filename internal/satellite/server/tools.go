@@ -9,7 +9,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/extfile"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
@@ -19,7 +19,7 @@ import (
 
 // hostTools handles the requests that concern the host rather than its volumes.
 type hostTools struct {
-	*extfile.Placer
+	*extfile.Installer
 	host         hostio.Host
 	log          *slog.Logger
 	capabilities *capabilityCache
@@ -31,24 +31,25 @@ func newHostTools(cfg Config, capabilities *capabilityCache) hostTools {
 
 // Files implements ctrllink.Host.
 func (t hostTools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
-	return t.Place(ctx, req)
+	return t.Install(ctx, req)
 }
 
 // Collect implements ctrllink.Host.
 func (t hostTools) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
-	out := wire.CollectResponse{Files: sosreport.Node(ctx, t.host, req.Since)}
+	out := wire.CollectResponse{Files: sosreport.CollectNode(ctx, t.host, req.Since)}
 	// Include the host's capabilities and the satellite's version.
 	data, err := json.MarshalIndent(t.capabilities.get(ctx), "", "  ")
 	out.Files = append(out.Files, wire.CollectedFile{Name: "extTools", Data: data})
 	return out, err
 }
 
-// configName matches valid names of promoter configuration files. A name can never be mistaken for an option.
-var configName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
+// configNamePattern matches valid names of promoter configuration files. A name can never be mistaken for an
+// option.
+var configNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 
 // Reactor implements ctrllink.Host.
 func (t hostTools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
-	if req.Name != "" && !configName.MatchString(req.Name) {
+	if req.Name != "" && !configNamePattern.MatchString(req.Name) {
 		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest,
 			"'%s' is not a valid configuration file name.", req.Name).
 			Because("it contains characters other than letters, digits, '_', '-', '.' and '@'").
@@ -86,7 +87,7 @@ func (t hostTools) runReactor(ctx context.Context, args []string) wire.ReactorRe
 		return out
 	}
 	if args[0] == "evict" {
-		out.Active = ctl.Active(ctx, m, args[1:])
+		out.ActiveNode = ctl.ActiveNode(ctx, m, args[1:])
 	}
 	return out
 }

@@ -26,7 +26,7 @@ var (
 		}
 		return ""
 	}}
-	dataset   = unchecked("a zpool or a dataset, as pool/dataset")
+	dataset   = uncheckedBacking("a zpool or a dataset, as pool/dataset")
 	directory = Backing{"an absolute path of a directory", func(b string) string {
 		if !path.IsAbs(b) {
 			return "'" + b + "' is not an absolute path"
@@ -35,7 +35,7 @@ var (
 	}}
 )
 
-func unchecked(help string) Backing { return Backing{Help: help} }
+func uncheckedBacking(help string) Backing { return Backing{Help: help} }
 
 // CheckBacking returns why backing is not valid for this kind of pool, or "" if it is valid.
 func (p Pool) CheckBacking(backing string) string {

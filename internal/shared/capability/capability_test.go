@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
@@ -12,7 +12,7 @@ import (
 func TestCatalogEntries(t *testing.T) {
 	cliNames := map[string]bool{}
 	for _, p := range capability.Pools(0) {
-		resolves := capability.Named(p.CLIName).Kind == p.Kind && capability.Of(p.Kind).CLIName == p.CLIName
+		resolves := capability.ByCLIName(p.CLIName).Kind == p.Kind && capability.Of(p.Kind).CLIName == p.CLIName
 		if p.CLIName == "" || cliNames[p.CLIName] || !resolves {
 			t.Errorf("%s has a missing, duplicate or unresolvable CLI name '%s'", p.Kind, p.CLIName)
 		}
@@ -63,7 +63,8 @@ func TestBacking(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	if got := capability.Names(capability.Implemented | capability.OnDevices); got != "LVM, LVM_THIN, ZFS or ZFS_THIN" {
+	if got := capability.Names(capability.Implemented | capability.CreatableOnDevices); got !=
+		"LVM, LVM_THIN, ZFS or ZFS_THIN" {
 		t.Error(got)
 	}
 	if got := capability.HeadersKiB([]v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks,
@@ -76,7 +77,7 @@ func TestNames(t *testing.T) {
 }
 
 func TestFamilies(t *testing.T) {
-	mix := func(a, b v1.ProviderKind, mixed bool) bool {
+	canMix := func(a, b v1.ProviderKind, mixed bool) bool {
 		return capability.FamiliesOf(a, mixed)&capability.FamiliesOf(b, mixed) != 0
 	}
 	const lvm, thin, zfs, zt = v1.ProviderKindLvm, v1.ProviderKindLvmThin, v1.ProviderKindZfs, v1.ProviderKindZfsThin
@@ -92,7 +93,7 @@ func TestFamilies(t *testing.T) {
 		{"NEW", "NEW", false, false},
 	}
 	for _, tt := range tests {
-		if mix(tt.a, tt.b, false) != tt.always || mix(tt.b, tt.a, true) != tt.mixed {
+		if canMix(tt.a, tt.b, false) != tt.always || canMix(tt.b, tt.a, true) != tt.mixed {
 			t.Errorf("wrong mixing result for %s and %s", tt.a, tt.b)
 		}
 	}

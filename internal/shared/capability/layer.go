@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// DRBDMeta is the suffix of the volume part that holds DRBD's external metadata.
-const DRBDMeta = ".meta"
+// DRBDMetaSuffix is the suffix of the volume part that holds DRBD's external metadata.
+const DRBDMetaSuffix = ".meta"
 
 // Layer describes one type of layer in a layer stack.
 type Layer struct {
@@ -21,9 +21,9 @@ type Layer struct {
 	HeaderKiB int64
 	// Parts lists the additional devices that a volume can have for this layer.
 	Parts []Part
-	// Settings is the namespace of the layer's properties that volumes inherit from the node and the
+	// SettingsNamespace is the namespace of the layer's properties that volumes inherit from the node and the
 	// controller; empty if there is none.
-	Settings string
+	SettingsNamespace string
 	// LargeBlocks is set if the layer's device may have 4 KiB blocks regardless of the underlying storage.
 	LargeBlocks bool
 }
@@ -31,11 +31,11 @@ type Layer struct {
 // Part describes an additional device of a volume.
 type Part struct {
 	Suffix string
-	// Pools lists the properties that select the part's storage pool; the first property that is set applies.
-	// If the list is empty, the layer's own allocation chooses the pool.
-	Pools []string
-	// Requires lists other properties that must be set.
-	Requires []string
+	// PoolKeys lists the properties that select the part's storage pool; the first property that is set
+	// applies. If the list is empty, the code of the layer chooses the pool.
+	PoolKeys []string
+	// RequiredKeys lists other properties that must be set.
+	RequiredKeys []string
 }
 
 // LayerOf returns the entry of a layer. known is false if there is no such layer.
@@ -61,7 +61,7 @@ func LayerNames() string {
 
 // IsCache reports whether the layer keeps data of the volume on a separate cache device.
 func (l Layer) IsCache() bool {
-	return slices.ContainsFunc(l.Parts, func(p Part) bool { return len(p.Pools) > 0 })
+	return slices.ContainsFunc(l.Parts, func(p Part) bool { return len(p.PoolKeys) > 0 })
 }
 
 // HeadersKiB returns the space that the layers of a stack use at the start of a device. It excludes DRBD's

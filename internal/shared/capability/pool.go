@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Pool describes a kind of storage pool.
@@ -45,12 +45,12 @@ const (
 	Snapshots
 	// Shippable means that snapshots can be sent to other clusters and to backup remotes.
 	Shippable
-	// HeldBySnapshots means that a volume cannot be removed while it has snapshots.
-	HeldBySnapshots
+	// SnapshotsBlockDeletion means that a volume cannot be removed while it has snapshots.
+	SnapshotsBlockDeletion
 	// Discards means that a volume releases entire allocation units when DRBD discards them.
 	Discards
-	// OnDevices means that the pool can be created on unused block devices.
-	OnDevices
+	// CreatableOnDevices means that the pool can be created on unused block devices.
+	CreatableOnDevices
 	// Mixable means that a resource may combine this kind with other mixable kinds, if the user allows it and
 	// DRBD on all nodes supports differently rounded sizes.
 	Mixable
@@ -71,8 +71,8 @@ func lookup(k v1.ProviderKind) *Pool {
 	return &Pool{}
 }
 
-// Named returns the entry of the kind with the given command-line name.
-func Named(cliName string) Pool {
+// ByCLIName returns the entry of the kind with the given command-line name.
+func ByCLIName(cliName string) Pool {
 	i := slices.IndexFunc(pools, func(p Pool) bool { return p.CLIName == cliName })
 	if i < 0 {
 		return Pool{}
@@ -100,15 +100,15 @@ func Names(t Traits) string {
 // Families is a bit set of families; see Pool.Families.
 type Families uint32
 
-// mixed is the family of all mixable kinds.
-const mixed Families = 1 << 31
+// mixableFamily is the family of all mixable kinds.
+const mixableFamily Families = 1 << 31
 
 // FamiliesOf returns the families of a kind. If allowMixing is set, all mixable kinds share an additional
 // family.
 func FamiliesOf(k v1.ProviderKind, allowMixing bool) Families {
 	p := lookup(k)
 	if allowMixing && p.Has(Mixable) {
-		return p.families | mixed
+		return p.families | mixableFamily
 	}
 	return p.families
 }
@@ -130,7 +130,7 @@ func assignFamilyBits(entries []Pool) []Pool {
 	}
 	for i := range entries {
 		if entries[i].Has(Diskless) {
-			entries[i].families = 1<<len(known) - 1 | mixed
+			entries[i].families = 1<<len(known) - 1 | mixableFamily
 		}
 	}
 	return entries

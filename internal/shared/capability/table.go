@@ -1,6 +1,6 @@
 package capability
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // pools lists the kinds of storage pools in display order.
 var pools = assignFamilyBits([]Pool{
@@ -16,7 +16,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "LVM",
 		Backing:  volumeGroup,
 		Families: []string{"lvm"},
-		Traits:   Implemented | OnDevices | Mixable,
+		Traits:   Implemented | CreatableOnDevices | Mixable,
 	},
 	{
 		Kind:     v1.ProviderKindLvmThin,
@@ -24,7 +24,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "LVMThin",
 		Backing:  thinPool,
 		Families: []string{"lvm thin"},
-		Traits:   Implemented | OnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable | Discards,
+		Traits:   Implemented | CreatableOnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable | Discards,
 	},
 	{
 		Kind:     v1.ProviderKindZfs,
@@ -32,7 +32,8 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "ZFS/Thin",
 		Backing:  dataset,
 		Families: []string{"zfs"},
-		Traits:   Implemented | OnDevices | Mixable | ZeroFilled | Snapshots | Shippable | HeldBySnapshots,
+		Traits: Implemented | CreatableOnDevices | Mixable | ZeroFilled | Snapshots | Shippable |
+			SnapshotsBlockDeletion,
 	},
 	{
 		Kind:     v1.ProviderKindZfsThin,
@@ -40,7 +41,8 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "ZFS/Thin",
 		Backing:  dataset,
 		Families: []string{"zfs"},
-		Traits: Implemented | OnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable | HeldBySnapshots |
+		Traits: Implemented | CreatableOnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable |
+			SnapshotsBlockDeletion |
 			Discards,
 	},
 	{
@@ -63,7 +65,7 @@ var pools = assignFamilyBits([]Pool{
 		Kind:     v1.ProviderKindSpdk,
 		CLIName:  "spdk",
 		Column:   "SPDK",
-		Backing:  unchecked("an lvol store"),
+		Backing:  uncheckedBacking("an lvol store"),
 		Families: []string{"spdk"},
 		Traits:   Implemented,
 		Stack:    []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeStorage},
@@ -72,7 +74,7 @@ var pools = assignFamilyBits([]Pool{
 		Kind:     v1.ProviderKindRemoteSpdk,
 		CLIName:  "remotespdk",
 		Column:   "Remote_SPDK",
-		Backing:  unchecked("an lvol store"),
+		Backing:  uncheckedBacking("an lvol store"),
 		Families: []string{"remote spdk"},
 		Traits:   Implemented,
 		Stack:    []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeStorage},
@@ -85,7 +87,7 @@ var pools = assignFamilyBits([]Pool{
 		Kind:     v1.ProviderKindStorageSpaces,
 		CLIName:  "storagespaces",
 		Column:   "Storage_Spaces",
-		Backing:  unchecked("a storage pool"),
+		Backing:  uncheckedBacking("a storage pool"),
 		Families: []string{"lvm", "lvm thin", "zfs"},
 		Traits:   Mixable,
 	},
@@ -93,7 +95,7 @@ var pools = assignFamilyBits([]Pool{
 		Kind:     v1.ProviderKindStorageSpacesThin,
 		CLIName:  "storagespacesthin",
 		Column:   "Storage_Spaces/Thin",
-		Backing:  unchecked("a storage pool"),
+		Backing:  uncheckedBacking("a storage pool"),
 		Families: []string{"lvm", "lvm thin", "zfs"},
 		Traits:   Mixable,
 	},
@@ -111,7 +113,7 @@ var pools = assignFamilyBits([]Pool{
 	{
 		Kind:     v1.ProviderKindEbsInit,
 		CLIName:  "ebs_initiator",
-		Backing:  unchecked("the name of an EBS remote"),
+		Backing:  uncheckedBacking("the name of an EBS remote"),
 		Families: []string{"ebs"},
 		Traits:   Implemented | ZeroFilled,
 	},
@@ -124,7 +126,7 @@ var layers = []Layer{
 		Column: "DRBD",
 		Below: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage, v1.LayerTypeWritecache,
 			v1.LayerTypeCache, v1.LayerTypeBcache},
-		Parts: []Part{{Suffix: DRBDMeta}},
+		Parts: []Part{{Suffix: DRBDMetaSuffix}},
 	},
 	{Type: v1.LayerTypeLuks, Column: "LUKS", Below: []v1.LayerType{v1.LayerTypeStorage}, HeaderKiB: 16 << 10},
 	{
@@ -139,32 +141,33 @@ var layers = []Layer{
 		Column: "Cache",
 		Below: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage, v1.LayerTypeWritecache,
 			v1.LayerTypeBcache},
-		LargeBlocks: true,
-		Settings:    "Cache/",
+		LargeBlocks:       true,
+		SettingsNamespace: "Cache/",
 		Parts: []Part{{
-			Suffix: ".dmcache_cache",
-			Pools:  []string{"Cache/CachePool"},
-		}, {Suffix: ".dmcache_meta", Pools: []string{"Cache/MetaPool", "Cache/CachePool"}}},
+			Suffix:   ".dmcache_cache",
+			PoolKeys: []string{"Cache/CachePool"},
+		}, {Suffix: ".dmcache_meta", PoolKeys: []string{"Cache/MetaPool", "Cache/CachePool"}}},
 	},
 	{
-		Type:        v1.LayerTypeBcache,
-		Column:      "BCache",
-		Below:       []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage, v1.LayerTypeWritecache},
-		LargeBlocks: true,
-		Settings:    "BCache/",
-		Parts:       []Part{{Suffix: ".bcache", Pools: []string{"BCache/PoolName"}}},
+		Type:   v1.LayerTypeBcache,
+		Column: "BCache",
+		Below: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage,
+			v1.LayerTypeWritecache},
+		LargeBlocks:       true,
+		SettingsNamespace: "BCache/",
+		Parts:             []Part{{Suffix: ".bcache", PoolKeys: []string{"BCache/PoolName"}}},
 	},
 	{
 		Type:   v1.LayerTypeWritecache,
 		Column: "WriteCache",
 		Below: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage, v1.LayerTypeCache,
 			v1.LayerTypeBcache},
-		LargeBlocks: true,
-		Settings:    "Writecache/",
+		LargeBlocks:       true,
+		SettingsNamespace: "Writecache/",
 		Parts: []Part{{
-			Suffix:   ".cache",
-			Pools:    []string{"Writecache/PoolName"},
-			Requires: []string{"Writecache/Size"},
+			Suffix:       ".cache",
+			PoolKeys:     []string{"Writecache/PoolName"},
+			RequiredKeys: []string{"Writecache/Size"},
 		}},
 	},
 	{Type: v1.LayerTypeStorage, Column: "Storage"},

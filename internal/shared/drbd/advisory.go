@@ -13,13 +13,13 @@ type Advisory struct {
 }
 
 var (
-	firstModule      = Version{9, 0, 0}
-	firstQuorum      = Version{9, 0, 18}
-	firstFixed92     = Version{9, 2, 19}
-	firstFixed93     = Version{9, 3, 3}
-	branch93         = Version{9, 3, 0}
-	firstUtils       = Version{9, 0, 0}
-	divergenceAdvice = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, " +
+	minModuleVersion    = Version{9, 0, 0}
+	minQuorumVersion    = Version{9, 0, 18}
+	divergenceFixedIn92 = Version{9, 2, 19}
+	divergenceFixedIn93 = Version{9, 3, 3}
+	branch93            = Version{9, 3, 0}
+	minUtilsVersion     = Version{9, 0, 0}
+	divergenceAdvice    = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, " +
 		"and verify replicas regularly."
 )
 
@@ -33,11 +33,11 @@ func Advisories(t Tools) []Advisory {
 	case !k.Known():
 		add("module-missing", true, "Install DRBD 9 for this kernel, and load it with modprobe drbd.",
 			"The DRBD kernel module is not loaded.")
-	case !k.AtLeast(firstModule):
+	case !k.AtLeast(minModuleVersion):
 		add("module-old", true, "Install DRBD 9 for this kernel; the in-tree module is DRBD 8.",
 			"The DRBD kernel module is %s; resources need DRBD 9.", k)
 	default:
-		if !k.AtLeast(firstQuorum) {
+		if !k.AtLeast(minQuorumVersion) {
 			add("module-no-quorum", false, "Update the module to 9.0.18 or newer.",
 				"The DRBD kernel module %s has no usable quorum, so quorum is disabled for resources on this node.", k)
 		}
@@ -49,7 +49,7 @@ func Advisories(t Tools) []Advisory {
 	}
 	if !t.Utils.Known() {
 		add("utils-missing", true, "Install the package drbd-utils.", "drbd-utils is not installed.")
-	} else if !t.Utils.AtLeast(firstUtils) {
+	} else if !t.Utils.AtLeast(minUtilsVersion) {
 		add("utils-old", true, "Install drbd-utils 9 or newer.",
 			"The drbd-utils version is %s; resources need version 9.", t.Utils)
 	}
@@ -59,7 +59,7 @@ func Advisories(t Tools) []Advisory {
 // hasDivergenceBug reports whether a module version has the data divergence bug that 9.2.19 and 9.3.3 fix.
 func hasDivergenceBug(k Version) bool {
 	if k.AtLeast(branch93) {
-		return !k.AtLeast(firstFixed93)
+		return !k.AtLeast(divergenceFixedIn93)
 	}
-	return !k.AtLeast(firstFixed92)
+	return !k.AtLeast(divergenceFixedIn92)
 }

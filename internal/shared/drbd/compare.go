@@ -33,8 +33,8 @@ type Comparison struct {
 	Relation Relation
 	// Ahead is the node that has the newer data; empty if there is none.
 	Ahead string
-	// Full is set if a resync has to copy all data.
-	Full bool
+	// FullResync is set if a resync has to copy all data.
+	FullResync bool
 	// Message explains the result to the user.
 	Message string
 }
@@ -45,33 +45,33 @@ func Compare(a, b Replica) Comparison {
 	switch {
 	case x.Current == JustCreated && y.Current == JustCreated:
 		return Comparison{
-			Relation: RelationNew,
-			Full:     true,
+			Relation:   RelationNew,
+			FullResync: true,
 			Message: fmt.Sprintf("Neither %s nor %s has ever had data; one of them must be chosen as the sync source.",
 				a.Node, b.Node),
 		}
 	case x.Current == JustCreated:
-		return initialSync(b.Node, a.Node)
+		return initialSyncComparison(b.Node, a.Node)
 	case y.Current == JustCreated:
-		return initialSync(a.Node, b.Node)
+		return initialSyncComparison(a.Node, b.Node)
 	case x.Current == y.Current:
 		return Comparison{Relation: RelationSame, Message: fmt.Sprintf("%s and %s have the same data.", a.Node, b.Node)}
 	case x.Bitmap == y.Current:
-		return ahead(a.Node, b.Node, false)
+		return aheadComparison(a.Node, b.Node, false)
 	case y.Bitmap == x.Current:
-		return ahead(b.Node, a.Node, false)
+		return aheadComparison(b.Node, a.Node, false)
 	case slices.Contains(x.History, y.Current):
-		return ahead(a.Node, b.Node, true)
+		return aheadComparison(a.Node, b.Node, true)
 	case slices.Contains(y.History, x.Current):
-		return ahead(b.Node, a.Node, true)
+		return aheadComparison(b.Node, a.Node, true)
 	case x.Bitmap != 0 && x.Bitmap == y.Bitmap:
-		return splitBrain(a.Node, b.Node, false)
+		return splitBrainComparison(a.Node, b.Node, false)
 	case slices.ContainsFunc(ancestors(x), func(u UUID) bool { return slices.Contains(ancestors(y), u) }):
-		return splitBrain(a.Node, b.Node, true)
+		return splitBrainComparison(a.Node, b.Node, true)
 	}
 	return Comparison{
-		Relation: RelationUnrelated,
-		Full:     true,
+		Relation:   RelationUnrelated,
+		FullResync: true,
 		Message: fmt.Sprintf(
 			"%s and %s have no data generation in common. They are unrelated, or the metadata of one was recreated; "+
 				"DRBD will not connect them.", a.Node, b.Node),
@@ -80,10 +80,10 @@ func Compare(a, b Replica) Comparison {
 
 // normalize clears the role bits and removes empty history entries.
 func normalize(g GI) GI {
-	out := GI{Current: g.Current.Plain(), Bitmap: g.Bitmap.Plain()}
+	out := GI{Current: g.Current.WithoutRoleBit(), Bitmap: g.Bitmap.WithoutRoleBit()}
 	for _, u := range g.History {
-		if u.Plain() != 0 {
-			out.History = append(out.History, u.Plain())
+		if u.WithoutRoleBit() != 0 {
+			out.History = append(out.History, u.WithoutRoleBit())
 		}
 	}
 	return out
@@ -97,24 +97,24 @@ func ancestors(g GI) []UUID {
 	return append([]UUID{g.Bitmap}, g.History...)
 }
 
-func initialSync(source, target string) Comparison {
-	return Comparison{Relation: RelationNew, Ahead: source, Full: true,
+func initialSyncComparison(source, target string) Comparison {
+	return Comparison{Relation: RelationNew, Ahead: source, FullResync: true,
 		Message: fmt.Sprintf("%s has never had data and receives a full sync from %s.", target, source)}
 }
 
-func ahead(source, target string, full bool) Comparison {
+func aheadComparison(source, target string, full bool) Comparison {
 	resync := "a resync of the changed blocks brings it up to date"
 	if full {
 		resync = "the bitmap does not cover all changes, so a full resync is needed"
 	}
-	return Comparison{Relation: RelationAhead, Ahead: source, Full: full,
+	return Comparison{Relation: RelationAhead, Ahead: source, FullResync: full,
 		Message: fmt.Sprintf("%s has newer data than %s; %s.", source, target, resync)}
 }
 
-func splitBrain(a, b string, full bool) Comparison {
+func splitBrainComparison(a, b string, full bool) Comparison {
 	return Comparison{
-		Relation: RelationSplitBrain,
-		Full:     full,
+		Relation:   RelationSplitBrain,
+		FullResync: full,
 		Message: fmt.Sprintf(
 			"Split brain: %s and %s were both modified while they were disconnected. "+
 				"You must choose the node whose changes are discarded.", a, b),

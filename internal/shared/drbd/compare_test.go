@@ -34,12 +34,12 @@ func TestCompare(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := drbd.Compare(drbd.Replica{Node: "a", GI: c.a}, drbd.Replica{Node: "b", GI: c.b})
-			matches := got.Relation == c.rel && got.Ahead == c.ahead && got.Full == c.full
+			matches := got.Relation == c.rel && got.Ahead == c.ahead && got.FullResync == c.full
 			if !matches || got.Message == "" {
 				t.Errorf("got %+v", got)
 			}
 			swapped := drbd.Compare(drbd.Replica{Node: "b", GI: c.b}, drbd.Replica{Node: "a", GI: c.a})
-			if swapped.Relation != got.Relation || swapped.Ahead != got.Ahead || swapped.Full != got.Full {
+			if swapped.Relation != got.Relation || swapped.Ahead != got.Ahead || swapped.FullResync != got.FullResync {
 				t.Errorf("with swapped arguments: got %+v", swapped)
 			}
 		})

@@ -2,28 +2,31 @@ package drbd
 
 // Minimum versions of DRBD and drbd-utils for optional features.
 var (
-	// SinceTiebreaker is required to specify in a resource file which diskless nodes have a vote.
+	// SinceTiebreaker is the first pair of versions that lets a resource file specify which diskless nodes
+	// have a vote.
 	SinceTiebreaker = Tools{Kernel: Version{9, 3, 1}, Utils: utils934}
-	// SinceOutsideAddress is required to specify an outside address for a node in a resource file.
+	// SinceOutsideAddress is the first drbd-utils version that lets a resource file specify an outside
+	// address for a node.
 	SinceOutsideAddress = Version{9, 23, 0}
 	// SincePeersResyncAfter is the first version in which drbdadm also parses the resync-after option of
 	// peers. Older versions try to resolve the named volume on the peer's behalf, and fail.
 	SincePeersResyncAfter = Version{9, 23, 1}
-	// SinceBitmapBlock is required for bitmaps in which one bit covers more than 4 KiB.
+	// SinceBitmapBlock is the first drbd-utils version that supports bitmaps in which one bit covers more
+	// than 4 KiB.
 	SinceBitmapBlock = utils933
 )
 
-// MixesStorage reports whether a module version supports replicas on storage with different granularity.
-func (v Version) MixesStorage() bool {
+// SupportsMixedStorage reports whether a module version supports replicas on storage with different granularity.
+func (v Version) SupportsMixedStorage() bool {
 	if v.AtLeast(Version{9, 2, 0}) {
 		return v.AtLeast(Version{9, 2, 7})
 	}
 	return v.AtLeast(Version{9, 1, 18})
 }
 
-// ForgetsVoters reports whether a module version can forget a peer that has no bitmap in the metadata. Older
-// versions count its vote forever.
-func (v Version) ForgetsVoters() bool {
+// CanForgetDisklessPeers reports whether a module version can forget a peer that has no bitmap in the
+// metadata. Older versions count the vote of such a peer forever.
+func (v Version) CanForgetDisklessPeers() bool {
 	if v.AtLeast(Version{9, 2, 0}) {
 		return v.AtLeast(Version{9, 2, 5})
 	}

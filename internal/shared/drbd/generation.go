@@ -26,11 +26,11 @@ func ParseUUID(s string) (UUID, error) {
 // String formats the UUID as the DRBD tools do.
 func (u UUID) String() string { return fmt.Sprintf("%016X", uint64(u)) }
 
-// Plain returns the UUID without the role bit.
-func (u UUID) Plain() UUID { return u &^ 1 }
+// WithoutRoleBit returns the UUID without the role bit.
+func (u UUID) WithoutRoleBit() UUID { return u &^ 1 }
 
-// Usable reports whether the UUID can be assigned to new metadata.
-func (u UUID) Usable() bool { return u.Plain() == u && u != 0 && u != JustCreated }
+// IsAssignable reports whether the UUID can be assigned to new metadata.
+func (u UUID) IsAssignable() bool { return u.WithoutRoleBit() == u && u != 0 && u != JustCreated }
 
 // Flags holds the flags that show-gi and get-gi print after the identifiers.
 type Flags struct {
@@ -51,7 +51,8 @@ type Start string
 
 // Initialization modes. The values are part of the database format.
 const (
-	// StartWinner is for the one replica that provides the volume's initial data.
+	// StartWinner is for the one replica that provides the volume's initial data. That replica is called the
+	// winner.
 	StartWinner Start = "winner"
 	// StartSkip is for a replica that is known to start with the same data as the winner, such as a thin
 	// volume that reads as zeros. It skips the initial sync.
@@ -66,11 +67,14 @@ type SetGI struct {
 	Arg    string
 }
 
-// StartGIs returns the identifiers to write, in order. The local node's entry comes last, because it replaces
-// the current UUID JustCreated. Finding JustCreated therefore proves that initialization is incomplete.
+// StartGIs returns the identifiers to write to new metadata, in order. day0 is the UUID that all replicas
+// share as their starting point, and random is the winner's first UUID of its own.
+//
+// The local node's entry comes last, because it replaces the current UUID JustCreated. Finding JustCreated
+// therefore proves that initialization is incomplete.
 //
 // Every known peer starts with an empty bitmap. For any other peer, the winner's history marks the peer's
-// data as old, so that the peer receives a full sync instead of being rejected as unrelated.
+// data as stale, so that the peer receives a full sync instead of being rejected as unrelated.
 func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	switch s {
 	case StartWinner:
@@ -86,8 +90,8 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	return nil
 }
 
-// Current returns the current UUID that results from the initialization mode.
-func (s Start) Current(day0, random UUID) UUID {
+// CurrentUUID returns the current UUID that results from the initialization mode.
+func (s Start) CurrentUUID(day0, random UUID) UUID {
 	switch s {
 	case StartWinner:
 		return random

@@ -21,10 +21,10 @@ const (
 
 // OptionInfo describes how drbd-utils handles an option.
 type OptionInfo struct {
-	// Quoted is set for text and symbol values, which are written in quotes. All other values are numbers,
-	// booleans, or either a number or a symbol.
+	// Quoted is set for text and symbol values, which are written in quotes. Numbers, booleans and values
+	// that may be either a number or a symbol are written without quotes.
 	Quoted bool
-	// Secret is set if the value must never appear in a comment.
+	// Secret is set if the value must never appear in a comment of the resource file.
 	Secret bool
 	// since is the first drbd-utils version that supports the option.
 	since Version
@@ -39,24 +39,24 @@ type OptionInfo struct {
 func (t Tools) CheckOption(s Section, name, value string) (info OptionInfo, problem string) {
 	info, known := optionTable[s][name]
 	switch {
-	case reserved[name] != "":
-		return info, reserved[name]
+	case reservedOptions[name] != "":
+		return info, reservedOptions[name]
 	case !known:
 		return info, "this version does not support it"
 	case !t.Utils.AtLeast(info.since):
 		return info, fmt.Sprintf("it needs drbd-utils %s, the node has %s", info.since, t.Utils)
-	case info.tooLarge(value, t.Utils):
+	case info.exceedsLimit(value, t.Utils):
 		return info, fmt.Sprintf("a value above %d needs drbd-utils %s, the node has %s",
 			info.formerMax, info.raisedIn, t.Utils)
 	}
 	return info, ""
 }
 
-// Reserved reports whether an option is controlled by other settings and cannot be set in any version.
-func Reserved(name string) bool { return reserved[name] != "" }
+// IsReservedOption reports whether an option is controlled by other settings and cannot be set in any version.
+func IsReservedOption(name string) bool { return reservedOptions[name] != "" }
 
-// tooLarge reports whether value exceeds the limit of the given drbd-utils version.
-func (i OptionInfo) tooLarge(value string, utils Version) bool {
+// exceedsLimit reports whether value exceeds the limit of the given drbd-utils version.
+func (i OptionInfo) exceedsLimit(value string, utils Version) bool {
 	if i.formerMax == 0 || utils.AtLeast(i.raisedIn) {
 		return false
 	}
@@ -82,38 +82,42 @@ var (
 
 // optionTable lists all options that may be written to a resource file, by section.
 var optionTable = map[Section]map[string]OptionInfo{
-	SectionHandlers: quoted("after-resync-target before-resync-target before-resync-source out-of-sync quorum-lost " +
+	SectionHandlers: quotedOptions("after-resync-target before-resync-target before-resync-source out-of-sync " +
+		"quorum-lost " +
 		"fence-peer unfence-peer initial-split-brain local-io-error pri-lost pri-lost-after-sb " +
 		"pri-on-incon-degr split-brain"),
 	SectionOptions: merge(
-		quoted("cpu-mask on-no-data-accessible on-no-quorum on-suspended-primary-outdated"),
-		bare("auto-promote peer-ack-window peer-ack-delay twopc-timeout twopc-retry-timeout auto-promote-timeout "+
+		quotedOptions("cpu-mask on-no-data-accessible on-no-quorum on-suspended-primary-outdated"),
+		unquotedOptions("auto-promote peer-ack-window peer-ack-delay twopc-timeout twopc-retry-timeout "+
+			"auto-promote-timeout "+
 			"max-io-depth quorum quorum-minimum-redundancy"),
-		since(utils933, bare("drbd8-api-compatibility")),
+		withMinVersion(utils933, unquotedOptions("drbd8-api-compatibility")),
 	),
 	SectionNet: merge(
-		quoted("transport protocol cram-hmac-alg after-sb-0pri after-sb-1pri after-sb-2pri rr-conflict "+
+		quotedOptions("transport protocol cram-hmac-alg after-sb-0pri after-sb-1pri after-sb-2pri rr-conflict "+
 			"data-integrity-alg on-congestion csums-alg verify-alg fencing"),
-		buffers("sndbuf-size rcvbuf-size"),
-		bare("timeout max-epoch-size connect-int ping-int ko-count allow-two-primaries always-asbp "+
+		bufferSizeOptions("sndbuf-size rcvbuf-size"),
+		unquotedOptions("timeout max-epoch-size connect-int ping-int ko-count allow-two-primaries always-asbp "+
 			"ping-timeout tcp-cork congestion-fill congestion-extents csums-after-crash-only use-rle "+
 			"socket-check-timeout "+
 			"max-buffers allow-remote-read"),
 		map[string]OptionInfo{"shared-secret": {Quoted: true, Secret: true}},
-		since(Version{9, 26, 0}, bare("load-balance-paths tls rdma-ctrl-rcvbuf-size rdma-ctrl-sndbuf-size")),
-		since(Version{9, 26, 0}, quoted("tls-keyring tls-privkey tls-certificate")),
+		withMinVersion(Version{9, 26, 0},
+			unquotedOptions("load-balance-paths tls rdma-ctrl-rcvbuf-size rdma-ctrl-sndbuf-size")),
+		withMinVersion(Version{9, 26, 0}, quotedOptions("tls-keyring tls-privkey tls-certificate")),
 	),
 	SectionDisk: merge(
-		quoted("on-io-error resync-after read-balancing"),
-		bare("disk-barrier disk-flushes disk-drain md-flushes al-extents al-updates discard-zeroes-if-aligned "+
+		quotedOptions("on-io-error resync-after read-balancing"),
+		unquotedOptions("disk-barrier disk-flushes disk-drain md-flushes al-extents al-updates "+
+			"discard-zeroes-if-aligned "+
 			"disable-write-same disk-timeout rs-discard-granularity"),
-		since(Version{9, 24, 0}, bare("block-size max-bio-size")),
-		since(utils934, bare("discard-granularity")),
+		withMinVersion(Version{9, 24, 0}, unquotedOptions("block-size max-bio-size")),
+		withMinVersion(utils934, unquotedOptions("discard-granularity")),
 	),
 	SectionPeerDevice: merge(
-		bare("bitmap resync-rate c-plan-ahead c-delay-target c-fill-target c-max-rate c-min-rate"),
-		since(Version{9, 32, 0}, bare("resync-without-replication")),
-		since(utils934, bare("peer-tiebreaker")),
+		unquotedOptions("bitmap resync-rate c-plan-ahead c-delay-target c-fill-target c-max-rate c-min-rate"),
+		withMinVersion(Version{9, 32, 0}, unquotedOptions("resync-without-replication")),
+		withMinVersion(utils934, unquotedOptions("peer-tiebreaker")),
 	),
 }
 
@@ -123,18 +127,20 @@ func (t Tools) SupportsDiskOption(name string) bool {
 	return ok && t.Utils.AtLeast(info.since)
 }
 
-// reserved maps the options that are controlled by other settings to advice for the user.
-var reserved = map[string]string{
+// reservedOptions maps the options that are controlled by other settings to advice for the user.
+var reservedOptions = map[string]string{
 	"diskless": "use resource toggle-disk to make a replica diskless",
 	"size":     "use DrbdOptions/ExactSize",
 }
 
-// bare returns options whose values are written without quotes.
-func bare(names string) map[string]OptionInfo { return infos(names, OptionInfo{}) }
+// unquotedOptions returns options whose values are written without quotes.
+func unquotedOptions(names string) map[string]OptionInfo { return optionsWithInfo(names, OptionInfo{}) }
 
-func quoted(names string) map[string]OptionInfo { return infos(names, OptionInfo{Quoted: true}) }
+func quotedOptions(names string) map[string]OptionInfo {
+	return optionsWithInfo(names, OptionInfo{Quoted: true})
+}
 
-func infos(names string, info OptionInfo) map[string]OptionInfo {
+func optionsWithInfo(names string, info OptionInfo) map[string]OptionInfo {
 	out := map[string]OptionInfo{}
 	for n := range strings.FieldsSeq(names) {
 		out[n] = info
@@ -142,12 +148,12 @@ func infos(names string, info OptionInfo) map[string]OptionInfo {
 	return out
 }
 
-// buffers returns buffer size options, whose limit was raised from 10 MiB to 128 MiB.
-func buffers(names string) map[string]OptionInfo {
-	return infos(names, OptionInfo{formerMax: 10 << 20, raisedIn: Version{9, 26, 0}})
+// bufferSizeOptions returns buffer size options, whose limit was raised from 10 MiB to 128 MiB.
+func bufferSizeOptions(names string) map[string]OptionInfo {
+	return optionsWithInfo(names, OptionInfo{formerMax: 10 << 20, raisedIn: Version{9, 26, 0}})
 }
 
-func since(v Version, in map[string]OptionInfo) map[string]OptionInfo {
+func withMinVersion(v Version, in map[string]OptionInfo) map[string]OptionInfo {
 	for n, i := range in {
 		i.since = v
 		in[n] = i

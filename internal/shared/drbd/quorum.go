@@ -18,7 +18,8 @@ type Member struct {
 	// disk removal was canceled and that is about to get a disk again.
 	RemovingDisk bool
 	// DeletionDeferred is set for a Deleting replica that keeps running because its data or its vote is
-	// needed. It counts for quorum, but not when deciding what the resource needs after the deletion.
+	// needed. The quorum decision counts such a replica. The tiebreaker decision does not, because it plans
+	// for the time after the deletion.
 	DeletionDeferred bool
 	// Deleting and Inactive replicas are not counted.
 	Deleting bool
@@ -69,7 +70,7 @@ type QuorumDecision struct {
 }
 
 type memberCount struct {
-	diskful, voters, tiebreakers int
+	diskful, disklessVoters, tiebreakers int
 	// removingDisk lists the nodes whose disk is being removed. They are counted as diskless.
 	removingDisk []string
 	// noQuorumSupport is a member whose DRBD version has no usable quorum; nil if there is none.
@@ -93,9 +94,9 @@ func countMembers(members []Member) memberCount {
 		case m.Tiebreaker:
 			c.tiebreakers++
 		default:
-			c.voters++
+			c.disklessVoters++
 		}
-		if m.Kernel.Known() && !m.Kernel.AtLeast(firstQuorum) && c.noQuorumSupport == nil {
+		if m.Kernel.Known() && !m.Kernel.AtLeast(minQuorumVersion) && c.noQuorumSupport == nil {
 			c.noQuorumSupport = m
 		}
 	}
@@ -116,12 +117,12 @@ func currentMembers(members []Member) []Member {
 	return out
 }
 
-// Quorum decides the value of DRBD's quorum option. Quorum requires three disks, or two disks and a diskless
+// DecideQuorum decides the value of DRBD's quorum option. Quorum requires three disks, or two disks and a diskless
 // voter. A disk counts until it has been removed, because without quorum its node could serve stale data
 // while it is disconnected from the others.
-func Quorum(in QuorumInput) QuorumDecision {
+func DecideQuorum(in QuorumInput) QuorumDecision {
 	c := countMembers(currentMembers(in.Members))
-	votes := c.voters + c.tiebreakers
+	disklessVotes := c.disklessVoters + c.tiebreakers
 	d := QuorumDecision{Value: QuorumOff}
 	switch {
 	case in.SetBy == QuorumByUser:
@@ -130,12 +131,12 @@ func Quorum(in QuorumInput) QuorumDecision {
 			"it is not managed automatically.", in.Resource, d.Value)
 	case c.noQuorumSupport != nil:
 		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off, because node '%s' has DRBD %s; %s or newer is needed.",
-			in.Resource, c.noQuorumSupport.Node, c.noQuorumSupport.Kernel, firstQuorum)
+			in.Resource, c.noQuorumSupport.Node, c.noQuorumSupport.Kernel, minQuorumVersion)
 	case c.diskful >= 3:
 		d.Value = QuorumMajority
 		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with %d diskful replicas, "+
 			"a disconnected replica is outvoted.", in.Resource, c.diskful)
-	case c.diskful == 2 && votes >= 1:
+	case c.diskful == 2 && disklessVotes >= 1:
 		d.Value = QuorumMajority
 		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with two disks, a diskless node breaks the tie.",
 			in.Resource)
@@ -143,8 +144,9 @@ func Quorum(in QuorumInput) QuorumDecision {
 		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: with two disks and no tiebreaker, "+
 			"the loss of either would stop all writes.", in.Resource)
 	default:
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: it has %s, but needs at least two and a third vote.",
-			in.Resource, diskfulReplicas(c.diskful))
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: it has %s, "+
+			"but quorum needs at least two disks and a third vote.",
+			in.Resource, formatDiskfulCount(c.diskful))
 	}
 	d.Changed = in.Current != d.Value
 	return d
@@ -155,12 +157,13 @@ type TiebreakerAction string
 
 // Tiebreaker actions.
 const (
-	TiebreakerKeep     TiebreakerAction = "keep"
-	TiebreakerCreate   TiebreakerAction = "create"
-	TiebreakerDelete   TiebreakerAction = "delete"
-	TiebreakerTakeOver TiebreakerAction = "take over"
-	// TiebreakerPromote turns a tiebreaker that is in use into an ordinary diskless replica.
-	TiebreakerPromote TiebreakerAction = "promote"
+	TiebreakerKeep   TiebreakerAction = "keep"
+	TiebreakerCreate TiebreakerAction = "create"
+	TiebreakerDelete TiebreakerAction = "delete"
+	// TiebreakerReuseReplica cancels the deletion of a replica and makes it the tiebreaker.
+	TiebreakerReuseReplica TiebreakerAction = "take over"
+	// TiebreakerToDiskless turns a tiebreaker that is in use into an ordinary diskless replica.
+	TiebreakerToDiskless TiebreakerAction = "promote"
 )
 
 // TiebreakerDecision is a tiebreaker action and the reason for it.
@@ -169,13 +172,13 @@ type TiebreakerDecision struct {
 	// Node is the node of the affected replica. It is empty for TiebreakerCreate, because the placer chooses
 	// the node.
 	Node string
-	// ToDiskless is set if the replica that becomes the tiebreaker must first remove its disk.
-	ToDiskless bool
+	// RemoveDisk is set if the replica that becomes the tiebreaker must first remove its disk.
+	RemoveDisk bool
 	Reason     string
 }
 
-// TiebreakerWanted reports whether a resource should have a tiebreaker, and why.
-func TiebreakerWanted(in QuorumInput) (bool, string) {
+// NeedsTiebreaker reports whether a resource should have a tiebreaker, and why.
+func NeedsTiebreaker(in QuorumInput) (bool, string) {
 	c := countMembers(in.Members)
 	switch {
 	case !in.AutoTiebreaker:
@@ -186,31 +189,31 @@ func TiebreakerWanted(in QuorumInput) (bool, string) {
 		return false, fmt.Sprintf("node '%s' has DRBD %s, which has no usable quorum",
 			c.noQuorumSupport.Node, c.noQuorumSupport.Kernel)
 	case c.diskful < 2:
-		return false, fmt.Sprintf("it has %s, which cannot be split into equal halves", diskfulReplicas(c.diskful))
+		return false, fmt.Sprintf("it has %s, which cannot be split into equal halves", formatDiskfulCount(c.diskful))
 	case c.diskful%2 != 0:
-		return false, fmt.Sprintf("it has %s, an odd number, so one side of a split always has a majority",
-			diskfulReplicas(c.diskful))
-	case c.voters > 0:
+		return false, fmt.Sprintf("it has %s, an odd number, so one side of a network partition always has a majority",
+			formatDiskfulCount(c.diskful))
+	case c.disklessVoters > 0:
 		return false, "a diskless replica already breaks the tie"
 	}
 	return true, fmt.Sprintf("it has %s, an even number, which can be split into equal halves",
-		diskfulReplicas(c.diskful))
+		formatDiskfulCount(c.diskful))
 }
 
-// Tiebreaker decides the next tiebreaker action. Callers repeat it after each change.
-func Tiebreaker(in QuorumInput) TiebreakerDecision {
+// DecideTiebreaker decides the next tiebreaker action. Callers repeat it after each change.
+func DecideTiebreaker(in QuorumInput) TiebreakerDecision {
 	members := slices.SortedFunc(slices.Values(in.Members), func(a, b Member) int {
 		return cmp.Compare(a.Node, b.Node)
 	})
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Tiebreaker && m.isCounted() && m.InUse }); i >= 0 {
 		return TiebreakerDecision{
-			Action: TiebreakerPromote,
+			Action: TiebreakerToDiskless,
 			Node:   members[i].Node,
 			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is in use, "+
 				"so it becomes an ordinary diskless replica.", in.Resource, members[i].Node),
 		}
 	}
-	wanted, reason := TiebreakerWanted(in)
+	wanted, reason := NeedsTiebreaker(in)
 	var tiebreakers []Member
 	for _, m := range members {
 		if m.Tiebreaker && m.isCounted() {
@@ -251,7 +254,9 @@ func addTiebreaker(in QuorumInput, members []Member, reason string) TiebreakerDe
 	})
 	// Prefer a diskless replica, which only needs its flags changed. A diskful replica has to remove its
 	// disk.
-	slices.SortStableFunc(candidates, func(a, b Member) int { return cmp.Compare(diskfulLast(a), diskfulLast(b)) })
+	slices.SortStableFunc(candidates, func(a, b Member) int {
+		return cmp.Compare(diskfulLastRank(a), diskfulLastRank(b))
+	})
 	if len(candidates) == 0 {
 		return TiebreakerDecision{
 			Action: TiebreakerCreate,
@@ -260,16 +265,16 @@ func addTiebreaker(in QuorumInput, members []Member, reason string) TiebreakerDe
 	}
 	m := candidates[0]
 	return TiebreakerDecision{
-		Action:     TiebreakerTakeOver,
+		Action:     TiebreakerReuseReplica,
 		Node:       m.Node,
-		ToDiskless: !m.Diskless,
+		RemoveDisk: !m.Diskless,
 		Reason: fmt.Sprintf(
 			"The replica of resource '%s' on node '%s' becomes the tiebreaker instead of being deleted: %s.",
 			in.Resource, m.Node, reason),
 	}
 }
 
-func diskfulLast(m Member) int {
+func diskfulLastRank(m Member) int {
 	if m.Diskless {
 		return 0
 	}
@@ -281,7 +286,9 @@ func removeSurplusTiebreaker(in QuorumInput, tiebreakers []Member, wanted bool, 
 	if wanted {
 		reason = "it has another tiebreaker"
 		// Keep the first tiebreaker that is online.
-		slices.SortStableFunc(tiebreakers, func(a, b Member) int { return cmp.Compare(offlineLast(a), offlineLast(b)) })
+		slices.SortStableFunc(tiebreakers, func(a, b Member) int {
+			return cmp.Compare(offlineLastRank(a), offlineLastRank(b))
+		})
 		tiebreakers = tiebreakers[1:]
 	}
 	for _, m := range tiebreakers {
@@ -303,14 +310,14 @@ func removeSurplusTiebreaker(in QuorumInput, tiebreakers []Member, wanted bool, 
 	}
 }
 
-func offlineLast(m Member) int {
+func offlineLastRank(m Member) int {
 	if m.Online {
 		return 0
 	}
 	return 1
 }
 
-func diskfulReplicas(n int) string {
+func formatDiskfulCount(n int) string {
 	if n == 1 {
 		return "1 diskful replica"
 	}

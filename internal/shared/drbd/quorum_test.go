@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// members parses a compact notation. Each letter is a replica: D diskful, d diskless, l diskless with a disk
+// parseMembers parses a compact notation. Each letter is a replica: D diskful, d diskless, l diskless with a disk
 // that may still exist, t tiebreaker, c client. A suffix modifies the preceding replica: - being deleted, ~
 // inactive, ! in use, ? offline, o old DRBD version.
-func members(s string) []drbd.Member {
+func parseMembers(s string) []drbd.Member {
 	var out []drbd.Member
 	for _, c := range s {
 		if strings.ContainsRune("Ddltc", c) {
@@ -54,13 +54,17 @@ func TestQuorum(t *testing.T) {
 		"DDc": "off", "DDD-": "off", "DDD~": "off", "DDd-": "off", "DDDo": "off", "DDDcc": "majority",
 		"DDDDo-": "majority",
 	} {
-		got := drbd.Quorum(drbd.QuorumInput{Resource: "web", Members: members(layout), Current: "off"})
+		got := drbd.DecideQuorum(drbd.QuorumInput{Resource: "web", Members: parseMembers(layout), Current: "off"})
 		if got.Value != want || got.Changed != (want != "off") || !strings.Contains(got.Reason, "'web'") {
 			t.Errorf("%s: %+v, want %s", layout, got, want)
 		}
 	}
 	for user, want := range map[string]string{"": "majority", "off": "off", "all": "all", "2": "2"} {
-		got := drbd.Quorum(drbd.QuorumInput{Members: members("D"), SetBy: drbd.QuorumByUser, UserValue: user})
+		got := drbd.DecideQuorum(drbd.QuorumInput{
+			Members:   parseMembers("D"),
+			SetBy:     drbd.QuorumByUser,
+			UserValue: user,
+		})
 		if got.Value != want {
 			t.Errorf("user value %q: got %s", user, got.Value)
 		}
@@ -78,9 +82,13 @@ func TestTiebreaker(t *testing.T) {
 		"Dlt": "keep n2", "Dltt": "keep n2", "DDl": "keep ",
 		"DDo": "keep ", "DD~": "keep ", "DDt-": "take over n2",
 	} {
-		d := drbd.Tiebreaker(drbd.QuorumInput{Resource: "web", Members: members(layout), AutoTiebreaker: true})
+		d := drbd.DecideTiebreaker(drbd.QuorumInput{
+			Resource:       "web",
+			Members:        parseMembers(layout),
+			AutoTiebreaker: true,
+		})
 		got := string(d.Action) + " " + d.Node
-		if d.ToDiskless {
+		if d.RemoveDisk {
 			got += " to diskless"
 		}
 		if got != want || !strings.Contains(d.Reason, "'web'") {
@@ -88,11 +96,11 @@ func TestTiebreaker(t *testing.T) {
 		}
 	}
 	for _, in := range []drbd.QuorumInput{
-		{Members: members("DD")},
-		{Members: members("DD"), AutoTiebreaker: true, SetBy: drbd.QuorumByUser, UserValue: "off"},
+		{Members: parseMembers("DD")},
+		{Members: parseMembers("DD"), AutoTiebreaker: true, SetBy: drbd.QuorumByUser, UserValue: "off"},
 	} {
-		if ok, reason := drbd.TiebreakerWanted(in); ok || reason == "" {
-			t.Errorf("TiebreakerWanted(%+v) = true or has no reason", in)
+		if ok, reason := drbd.NeedsTiebreaker(in); ok || reason == "" {
+			t.Errorf("NeedsTiebreaker(%+v) = true or has no reason", in)
 		}
 	}
 }
@@ -101,12 +109,12 @@ func TestTiebreaker(t *testing.T) {
 // a resource that should have a tiebreaker then has quorum enabled.
 func TestTiebreakerConverges(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		list := members(rapid.StringMatching(`([Ddltc][-~!?]?){0,7}`).Draw(rt, "members"))
+		list := parseMembers(rapid.StringMatching(`([Ddltc][-~!?]?){0,7}`).Draw(rt, "members"))
 		for range 10 {
 			in := drbd.QuorumInput{Resource: "r", Members: list, AutoTiebreaker: true}
-			d := drbd.Tiebreaker(in)
+			d := drbd.DecideTiebreaker(in)
 			if d.Action == drbd.TiebreakerKeep {
-				if wanted, _ := drbd.TiebreakerWanted(in); wanted && drbd.Quorum(in).Value != drbd.QuorumMajority {
+				if wanted, _ := drbd.NeedsTiebreaker(in); wanted && drbd.DecideQuorum(in).Value != drbd.QuorumMajority {
 					rt.Fatalf("quorum is disabled with members %+v", list)
 				}
 				return
@@ -125,9 +133,9 @@ func applyDecision(list []drbd.Member, d drbd.TiebreakerDecision) []drbd.Member 
 		return append(list, drbd.Member{Node: "new", Diskless: true, Tiebreaker: true, Online: true})
 	case drbd.TiebreakerDelete:
 		list[i].Deleting = true
-	case drbd.TiebreakerTakeOver:
+	case drbd.TiebreakerReuseReplica:
 		list[i].Deleting, list[i].Diskless, list[i].Tiebreaker = false, true, true
-	case drbd.TiebreakerPromote:
+	case drbd.TiebreakerToDiskless:
 		list[i].Tiebreaker = false
 	}
 	return list

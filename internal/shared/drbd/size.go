@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -21,9 +21,9 @@ const (
 	DefaultALStripeSizeKiB = 32
 	DefaultBitmapBlockKiB  = 4
 
-	// MoveKiB is the amount by which a volume is temporarily grown to make DRBD move its metadata. It is the
-	// smallest size change that DRBD recognizes.
-	MoveKiB = alignKiB
+	// MinGrowthKiB is the smallest size change that DRBD recognizes. A volume is temporarily grown by this
+	// amount to make DRBD move its metadata.
+	MinGrowthKiB = alignKiB
 
 	superblockKiB int64 = 4
 	alignKiB      int64 = 4
@@ -49,7 +49,7 @@ type MetaLayout struct {
 // LayoutOf returns the layout that a satellite instruction specifies.
 func LayoutOf(v link.DRBDVolume) MetaLayout {
 	return MetaLayout{
-		Peers:           v.Peers,
+		Peers:           v.PeerSlots,
 		ALStripes:       v.ALStripes,
 		ALStripeSizeKiB: v.ALStripeKiB,
 		BitmapBlockKiB:  v.BitmapBlockKiB,
@@ -57,9 +57,9 @@ func LayoutOf(v link.DRBDVolume) MetaLayout {
 	}
 }
 
-// Complete returns the layout with defaults filled in. It returns an error if drbdmeta would reject the
+// Resolve returns the layout with defaults filled in. It returns an error if drbdmeta would reject the
 // layout.
-func (m MetaLayout) Complete() (MetaLayout, error) { return m.withDefaults(), m.check() }
+func (m MetaLayout) Resolve() (MetaLayout, error) { return m.withDefaults(), m.check() }
 
 func (m MetaLayout) withDefaults() MetaLayout {
 	for _, f := range []struct {
@@ -155,8 +155,8 @@ func GrossKiB(netKiB int64, m MetaLayout) (int64, error) {
 	}
 }
 
-// ExternalKiB returns the size of the device for a volume's external metadata.
-func ExternalKiB(netKiB int64, m MetaLayout) (int64, error) {
+// ExternalMetaKiB returns the size of the device for a volume's external metadata.
+func ExternalMetaKiB(netKiB int64, m MetaLayout) (int64, error) {
 	if err := m.checkNet(netKiB); err != nil {
 		return 0, err
 	}

@@ -24,8 +24,8 @@ func TestSizeLimits(t *testing.T) {
 		if _, err := drbd.GrossKiB(n, drbd.MetaLayout{}); err == nil {
 			t.Errorf("GrossKiB(%d) succeeded, want an error", n)
 		}
-		if _, err := drbd.ExternalKiB(n, drbd.MetaLayout{}); err == nil {
-			t.Errorf("ExternalKiB(%d) succeeded, want an error", n)
+		if _, err := drbd.ExternalMetaKiB(n, drbd.MetaLayout{}); err == nil {
+			t.Errorf("ExternalMetaKiB(%d) succeeded, want an error", n)
 		}
 	}
 	if _, err := drbd.NetKiB(drbd.MinGrossKiB-1, drbd.MetaLayout{Peers: 1}); err == nil {

@@ -53,14 +53,14 @@ func TestAdvisories(t *testing.T) {
 	}
 }
 
-func TestMixesStorage(t *testing.T) {
+func TestSupportsMixedStorage(t *testing.T) {
 	for version, want := range map[string]bool{
 		"9.1.17": false, "9.1.18": true, "9.2.0": false, "9.2.6": false, "9.2.7": true, "9.2.7-rc.1": true,
 		"9.3.0": true, "10.0.0": true, "8.4.11": false, "9.0.32": false, "": false, "x": false,
 	} {
 		v, _ := drbd.ParseVersion(version)
-		if v.MixesStorage() != want {
-			t.Errorf("MixesStorage of %s is not %v", version, want)
+		if v.SupportsMixedStorage() != want {
+			t.Errorf("SupportsMixedStorage of %s is not %v", version, want)
 		}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Disks is implemented by hosts that provide direct access to the contents of block devices and image files.
-type Disks interface {
+// DiskOpener is implemented by hosts that provide direct access to the contents of block devices and image files.
+type DiskOpener interface {
 	// OpenDisk opens a block device or an image file, read-only unless write is set. It never creates the
 	// file.
 	OpenDisk(ctx context.Context, path string, write bool) (Disk, error)
@@ -36,7 +36,7 @@ type Extent struct{ Offset, Length int64 }
 // BlockSharer is a Disk that can determine which of its blocks are physically shared with another Disk.
 type BlockSharer interface {
 	Disk
-	// Unshared returns the ranges in which this disk may differ from other, in ascending order. An error only
+	// UnsharedExtents returns the ranges in which this disk may differ from other, in ascending order. An error only
 	// means that the caller has to compare the contents instead.
-	Unshared(other Disk) ([]Extent, error)
+	UnsharedExtents(other Disk) ([]Extent, error)
 }

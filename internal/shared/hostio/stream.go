@@ -4,7 +4,7 @@ import "context"
 
 // Streamer is implemented by hosts that can follow the output of a long-running command.
 type Streamer interface {
-	// Stream runs a command and calls line for each line of its output, without the line terminator, until
+	// Stream runs a command and calls onLine for each line of its output, without the line terminator, until
 	// the command exits or ctx is done. The error says why it ended. An incomplete last line may be lost.
-	Stream(ctx context.Context, c Cmd, line func(string)) error
+	Stream(ctx context.Context, c Cmd, onLine func(string)) error
 }

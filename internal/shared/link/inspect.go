@@ -12,8 +12,8 @@ import (
 // inspectTimeout is how long a node may take to respond to an inspect request.
 const inspectTimeout = 10 * time.Second
 
-// Inspected is one node's response to an inspect request, or the error that prevented it.
-type Inspected struct {
+// InspectResult is one node's response to an inspect request, or the error that prevented it.
+type InspectResult struct {
 	Response link.InspectResponse
 	Err      error
 }
@@ -22,15 +22,15 @@ type Inspected struct {
 // node. A node that does not respond in time gets an error and does not delay the other nodes.
 func Inspect(
 	ctx context.Context, peer func(node string) (Peer, bool), fence link.Fence, resource string, nodes []string,
-) map[string]Inspected {
+) map[string]InspectResult {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	out := make(map[string]Inspected, len(nodes))
+	out := make(map[string]InspectResult, len(nodes))
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		wg.Go(func() {
-			var result Inspected
+			var result InspectResult
 			if p, ok := peer(n); ok {
 				result.Response, result.Err = p.Inspect(ctx, link.InspectRequest{Fence: fence, Resource: resource})
 			} else {

@@ -8,15 +8,15 @@ import (
 	"context"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Peer is the controller's connection to a satellite.
 type Peer interface {
-	// Hello opens a session. If the satellite refuses it, the error is a *Refused.
+	// Hello opens a session. If the satellite refuses it, the error is a *RefusedError.
 	Hello(ctx context.Context, h link.Hello) (link.Welcome, error)
 	// Apply sends the node's desired state.
-	Apply(ctx context.Context, set link.Set) (link.Applied, error)
+	Apply(ctx context.Context, set link.Set) (link.SetResponse, error)
 	// Watch calls onReport for every report, starting with the complete state, until ctx is done or the
 	// connection breaks. Heartbeats arrive at least every two seconds.
 	Watch(ctx context.Context, fence link.Fence, onReport func(link.Report)) error
@@ -50,20 +50,20 @@ type Peer interface {
 	Close()
 }
 
-// Refused is the error for a request that the satellite explicitly refused, as opposed to a transport error.
-type Refused struct {
+// RefusedError is the error for a request that the satellite explicitly refused, as opposed to a transport error.
+type RefusedError struct {
 	link.ErrorResponse
 }
 
 // Error returns the message and the cause of the refusal.
-func (r *Refused) Error() string {
+func (r *RefusedError) Error() string {
 	if r.Problem.Cause != "" {
 		return r.Problem.Message + " (" + r.Problem.Cause + ")"
 	}
 	return r.Problem.Message
 }
 
-// Refuse returns a Refused error with the given connection state and problem.
-func Refuse(state string, rc v1.ApiCallRc) *Refused {
-	return &Refused{link.ErrorResponse{Problem: rc, State: state}}
+// Refuse returns a RefusedError with the given connection state and problem.
+func Refuse(state string, rc v1.ApiCallRc) *RefusedError {
+	return &RefusedError{link.ErrorResponse{Problem: rc, State: state}}
 }

@@ -27,17 +27,17 @@ const (
 	iterations = 5000
 	keyBytes   = 16
 	saltBytes  = 16
-	// Secrets are padded to a multiple of chunk bytes to hide their length.
-	chunk       = 32
-	lengthBytes = 2
+	// Secrets are padded to a multiple of paddingBytes to hide their length.
+	paddingBytes = 32
+	lengthBytes  = 2
 )
 
 // argon names the key derivation of new records, including its cost: two passes over 19 MiB make guessing
 // slow and still fit on a small controller. A different cost needs a different name.
 const (
-	argon       = "argon2id-19MiB-2"
-	argonKiB    = 19 << 10
-	argonPasses = 2
+	argonDerivation = "argon2id-19MiB-2"
+	argonKiB        = 19 << 10
+	argonPasses     = 2
 )
 
 var (
@@ -62,8 +62,8 @@ type Record struct {
 	Derivation string `json:",omitempty"`
 }
 
-// Outdated reports whether the record should be wrapped again because it uses a weaker key derivation.
-func (r Record) Outdated() bool { return r.Derivation != argon }
+// NeedsRewrap reports whether the record should be wrapped again because it uses a weaker key derivation.
+func (r Record) NeedsRewrap() bool { return r.Derivation != argonDerivation }
 
 // Key is an unlocked master key. It can be copied, and it is redacted in all text output.
 type Key struct{ bytes *[keyBytes]byte }
@@ -93,7 +93,7 @@ func New(passphrase string, random Random) (Key, Record, error) {
 
 // Wrap returns the record of the key wrapped with a passphrase.
 func (k Key) Wrap(passphrase string, random Random) (Record, error) {
-	return k.wrap(argon, passphrase, random)
+	return k.wrap(argonDerivation, passphrase, random)
 }
 
 // WrapForLinstor returns a record that LINSTOR can also read. Use it only for data that is exported to
@@ -183,7 +183,7 @@ func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 // derive derives the wrapping key from a passphrase.
 func derive(derivation, passphrase string, salt []byte) ([]byte, error) {
 	switch derivation {
-	case argon:
+	case argonDerivation:
 		return argon2.IDKey([]byte(passphrase), salt, argonPasses, argonKiB, 1, keyBytes), nil
 	case "":
 		return deriveLinstor(passphrase, salt)
@@ -212,14 +212,14 @@ func pad(data []byte, random Random) ([]byte, error) {
 	}
 	out := binary.BigEndian.AppendUint16(nil, uint16(len(data)))
 	out = append(out, data...)
-	if rest := len(out) % chunk; rest > 0 {
-		out = append(out, random(chunk-rest)...)
+	if rest := len(out) % paddingBytes; rest > 0 {
+		out = append(out, random(paddingBytes-rest)...)
 	}
 	return out, nil
 }
 
 func unpad(padded []byte) ([]byte, error) {
-	if len(padded) < lengthBytes || len(padded)%chunk != 0 {
+	if len(padded) < lengthBytes || len(padded)%paddingBytes != 0 {
 		return nil, fmt.Errorf("read a secret: %w", ErrCorrupt)
 	}
 	n := int(binary.BigEndian.Uint16(padded))

@@ -42,7 +42,7 @@ func TestKnownRecords(t *testing.T) {
 	} {
 		want := masterkey.Record{Hash: knownHash, Key: wrapped, Salt: knownSalt}
 		k, err := masterkey.Unlock(want, passphrase)
-		if err != nil || !want.Outdated() {
+		if err != nil || !want.NeedsRewrap() {
 			t.Fatalf("%s: %v", passphrase, err)
 		}
 		if got, err := k.WrapForLinstor(passphrase, fakeRandom(0, 50, 100)); err != nil || got != want {
@@ -55,7 +55,7 @@ func TestKnownRecords(t *testing.T) {
 			t.Errorf("Encrypt = %s, %v", got, err)
 		}
 		renewed, err := k.Wrap(passphrase, fakeRandom(0, 50, 100))
-		if err != nil || renewed.Outdated() {
+		if err != nil || renewed.NeedsRewrap() {
 			t.Fatalf("%+v, %v", renewed, err)
 		}
 		unlocked, err := masterkey.Unlock(renewed, passphrase)

@@ -23,8 +23,8 @@ type HAStatus struct {
 	Unreachable []string
 	// EmbeddedDB is set if the controllers host the database themselves.
 	EmbeddedDB bool
-	// AnnounceError is why the leader cannot publish its address; empty if it can.
-	AnnounceError string
+	// PublishAddressError is why the leader cannot publish its address; empty if it can.
+	PublishAddressError string
 }
 
 // ControllerRegistry is the name of the key-value store that lists the controllers sharing a database server.
@@ -33,7 +33,7 @@ const ControllerRegistry = "holdfast-controllers"
 // Equal reports whether c and o are the same.
 func (c HAStatus) Equal(o HAStatus) bool {
 	return slices.Equal(c.Unreachable, o.Unreachable) && c.EmbeddedDB == o.EmbeddedDB &&
-		c.AnnounceError == o.AnnounceError
+		c.PublishAddressError == o.PublishAddressError
 }
 
 // SetHAStatus records the leader's view of controller high availability.
@@ -43,15 +43,15 @@ func (tx *Tx) SetHAStatus(c HAStatus) {
 	}
 }
 
-// KeyTokens is the controller property that enables token authentication even if the configuration does not
-// require authentication.
-const KeyTokens = "Auth/TokenAuthenticationEnabled"
+// KeyTokenAuthentication is the controller property that enables token authentication even if the
+// configuration does not require authentication.
+const KeyTokenAuthentication = "Auth/TokenAuthenticationEnabled"
 
 // ControllerStatus returns the operating state of the running controller.
 func (w *World) ControllerStatus() ControllerStatus {
-	g := w.status
-	g.Unauthenticated = g.Unauthenticated && !strings.EqualFold(w.Props()[KeyTokens], "true")
-	return g
+	status := w.status
+	status.Unauthenticated = status.Unauthenticated && !strings.EqualFold(w.Props()[KeyTokenAuthentication], "true")
+	return status
 }
 
 // LoadSafeMode sets the reason for safe mode. It must only be called before the World is published.
@@ -63,8 +63,9 @@ func (tx *Tx) EnterSafeMode(kind, key, reason string) {
 	tx.record(kind, key, reason)
 }
 
-// LeaveSafeMode resumes instructions to nodes and deletes the safe mode record. It restarts every node's
-// offline time, because the nodes were not the cause of the silence.
+// LeaveSafeMode resumes instructions to nodes and deletes the safe mode record. It resets the time since
+// which each node counts as offline, because it was safe mode, not the node, that kept the node from coming
+// online.
 func (tx *Tx) LeaveSafeMode(kind, key string) {
 	tx.status.SafeModeReason = ""
 	tx.record(kind, key, nil)

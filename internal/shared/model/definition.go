@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Definition is a resource definition: the part of a resource that is the same on every node.
@@ -48,16 +48,17 @@ type AutoSnapshotFailure struct {
 type Rollback struct {
 	// Snapshot is the name of the snapshot to roll back to.
 	Snapshot string
-	// Safety is the name of the snapshot that preserves the data from before the rollback. It is deleted once
-	// the new replicas exist.
-	Safety string `json:",omitempty"`
-	// Missing lists the former replicas that have not been replaced yet.
-	Missing []Resource `json:"Lacking,omitempty"`
-	// Restored lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that the
-	// rollback has taken effect.
-	Restored []string `json:",omitempty"`
-	// Blocked is why the missing replicas cannot be created now; the controller retries. Empty if nothing blocks them.
-	Blocked string `json:",omitempty"`
+	// SafetySnapshot is the name of the snapshot that preserves the data from before the rollback. It is
+	// deleted once the new replicas exist.
+	SafetySnapshot string `json:"Safety,omitempty"`
+	// MissingReplicas lists the former replicas that have not been replaced yet.
+	MissingReplicas []Resource `json:"Lacking,omitempty"`
+	// RestoredUUIDs lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that
+	// the rollback has taken effect.
+	RestoredUUIDs []string `json:"Restored,omitempty"`
+	// BlockedReason is why the missing replicas cannot be created now; the controller retries. It is empty if
+	// nothing blocks them.
+	BlockedReason string `json:"Blocked,omitempty"`
 }
 
 // Clone describes the source and the progress of a cloned resource.
@@ -88,9 +89,11 @@ type DRBDDefinition struct {
 	FormerPeers []FormerPeer `json:"Former,omitempty"`
 }
 
-// FormerPeer is a deleted replica that all diskful nodes must forget. Until they do, DRBD counts it as a
-// missing voter. The nodes forget it twice, because a node that is late in the first pass has by then
-// reintroduced the peer to the other nodes.
+// FormerPeer is a deleted replica that all diskful nodes must forget (drbdsetup forget-peer). Until they do,
+// DRBD counts it as a missing voter.
+//
+// The nodes forget the peer in two passes. During the first pass, a node that still knows the peer can
+// reintroduce it to nodes that have already forgotten it. The second pass removes it from those nodes again.
 type FormerPeer struct {
 	// NodeID is the DRBD node ID that the replica had.
 	NodeID int
@@ -131,14 +134,15 @@ type Resize struct {
 	Step link.GrowStep `json:",omitempty"`
 	// NetKiB is the size at which the DRBD device is held until the last step; 0 if it is not known yet.
 	NetKiB int64 `json:",omitempty"`
-	// EndKiB is the previous size of the largest device below DRBD. No data was ever written beyond this
-	// offset. It is 0 if unknown.
-	EndKiB int64 `json:",omitempty"`
-	// Disks lists the UUIDs of the volumes that have participated since the step that zeroes the new space
-	// started. If another disk joins later, the resize restarts from the first step.
-	Disks []string `json:",omitempty"`
-	// Node is the node that performs the steps that run once for the whole resource; empty if there is none.
-	Node string `json:",omitempty"`
+	// PreviousEndKiB is the previous size of the largest device below DRBD. No data was ever written beyond
+	// this offset. It is 0 if unknown.
+	PreviousEndKiB int64 `json:"EndKiB,omitempty"`
+	// DiskUUIDs lists the UUIDs of the diskful volumes that existed when the step that zeroes the new space
+	// started. If the set of disks changes after that, the resize restarts from the first step.
+	DiskUUIDs []string `json:"Disks,omitempty"`
+	// Coordinator is the node that performs the steps that run once for the whole resource; empty if there is
+	// none.
+	Coordinator string `json:"Node,omitempty"`
 }
 
 // Volume returns the volume definition with the given number.
@@ -167,17 +171,20 @@ type Resource struct {
 	Volumes  []Volume `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
-	// Standby is the shared space in which a replica on a different node owns this replica's volumes;
-	// empty for a replica that owns its storage. See package sharedpool.
-	Standby string `json:",omitempty"`
+	// NonOwnerSpace is set if the replica uses volumes that a replica on another node owns. It is the name of
+	// the shared space that holds these volumes. It is empty for a replica that owns its storage. See package
+	// sharedpool.
+	NonOwnerSpace string `json:"Standby,omitempty"`
 	// EBSInitiator is set if the replica attaches the volumes that were created by the replica on an EBS
 	// target node.
 	EBSInitiator bool `json:",omitempty"`
-	// Deletions counts how often deletion was requested. It keeps a report from before a canceled deletion
-	// from being mistaken for a current report.
-	Deletions int `json:",omitempty"`
-	// Removals counts how often the removal of the disk was started, for the same purpose as Deletions.
-	Removals int `json:",omitempty"`
+	// DeletionCount counts how often deletion was requested. A deletion can be canceled and requested again;
+	// the count keeps a report about the earlier deletion from being mistaken for a report about the current
+	// one.
+	DeletionCount int `json:"Deletions,omitempty"`
+	// DiskRemovalCount counts how often the removal of the disk was started, for the same purpose as
+	// DeletionCount.
+	DiskRemovalCount int `json:"Removals,omitempty"`
 	// Created is when the satellite first reported the replica; nil until then.
 	Created *time.Time `json:",omitempty"`
 	// DRBD holds the replica's DRBD settings; nil if the layer stack has no DRBD.
@@ -187,9 +194,9 @@ type Resource struct {
 	// ToggleTo is the kind of diskless replica that results from removing the disk. It is empty for an
 	// ordinary diskless replica, and if no disk is being removed.
 	ToggleTo DisklessKind `json:",omitempty"`
-	// FormerDisk is set while the replica is about to get a disk, if an earlier disk may still exist with its
-	// data because its removal was canceled halfway.
-	FormerDisk bool `json:",omitempty"`
+	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
+	// disk was canceled halfway. The previous disk may then still exist with its data.
+	MayHaveFormerDisk bool `json:"FormerDisk,omitempty"`
 }
 
 // ReplicaDRBD holds the DRBD settings and the pending DRBD repair actions of one replica.
@@ -209,11 +216,11 @@ type ReplicaDRBD struct {
 	// lists once it is connected.
 	Reconnect []string `json:",omitempty"`
 	Discard   []string `json:",omitempty"`
-	// RetractDiscard lists the peers for which a discard did not take effect. DRBD may still have the discard
-	// flag set and would apply it as soon as it reaches the peer.
+	// RetractDiscard lists the peers for which a discard did not take effect and must be canceled. Otherwise
+	// DRBD might keep the discard-my-data flag and apply it as soon as it reaches the peer.
 	RetractDiscard []string `json:"Retract,omitempty"`
-	// Restart requests that a diskless replica is taken down and brought up again, so that it can connect to
-	// data that is older than the data it has seen.
+	// Restart requests that a diskless replica is taken down and brought up again. DRBD then forgets the
+	// newest data generation that the replica has seen, so the replica can connect to peers with older data.
 	Restart bool `json:",omitempty"`
 	// MarkUpToDate requests that the replica declares its data UpToDate. It is used if all replicas have the
 	// same data and all are Outdated.
@@ -230,8 +237,8 @@ type ReplicaDRBD struct {
 
 // ReconnectAttempts counts how often two nodes were reconnected while their state did not change.
 type ReconnectAttempts struct {
-	// Situation identifies the state of the two nodes during the attempts.
-	Situation string
+	// StateKey identifies the state of the two nodes during the attempts.
+	StateKey string `json:"Situation"`
 	// Count is the number of attempts, and Last is the time of the latest attempt.
 	Count int `json:"Times"`
 	Last  time.Time

@@ -16,7 +16,7 @@ func (w *World) putFile(f *ExternalFile) { w.Files.m.Set(f.Path, f) }
 // File returns the external file with the given path.
 func (w *World) File(path string) (*ExternalFile, bool) {
 	v, ok := w.Files.m.Get(path)
-	return object[ExternalFile](v), ok
+	return asPointer[ExternalFile](v), ok
 }
 
 // PutFile stores an external file.

@@ -1,6 +1,6 @@
 package model
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // Group is a resource group: the template and the placement policy for its resource definitions.
 type Group struct {

@@ -27,7 +27,7 @@ func (w *World) buildIndexes() {
 	for _, replicas := range nodes {
 		s := deltaSet{w: w}
 		for _, r := range replicas {
-			s.accountOf(r.def, r.Resource, 1)
+			s.accountWithDefinition(r.def, r.Resource, 1)
 		}
 		s.flush()
 	}

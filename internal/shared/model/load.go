@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// Loaded is the result of Load.
-type Loaded struct {
+// LoadResult is the result of Load.
+type LoadResult struct {
 	World *World
-	// Bad lists the records that could not be decoded.
-	Bad []BadRecord
+	// BadRecords lists the records that could not be decoded.
+	BadRecords []BadRecord
 }
 
 // BadRecord is a stored record that this version cannot decode.
@@ -30,8 +30,8 @@ const batchSize = 8192
 
 // Load builds a World from stored records. Records that cannot be decoded are skipped and listed in the
 // result, so that the remaining state can still be served.
-func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool)) Loaded {
-	out := Loaded{World: NewWorld()}
+func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool)) LoadResult {
+	out := LoadResult{World: NewWorld()}
 	out.World.Rev = rev
 	readers := make([]reader, runtime.GOMAXPROCS(0))
 	for i := range readers {
@@ -40,20 +40,20 @@ func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool))
 	var pending, decoded []record
 	each(func(kind, key string, data []byte) bool {
 		if pending = append(pending, record{kind: kind, key: key, data: data}); len(pending) == batchSize {
-			out.step(readers, pending, decoded)
+			out.processBatch(readers, pending, decoded)
 			pending, decoded = decoded[:0], pending
 		}
 		return true
 	})
-	out.step(readers, pending, decoded)
-	out.step(nil, nil, pending)
+	out.processBatch(readers, pending, decoded)
+	out.processBatch(nil, nil, pending)
 	out.World.buildIndexes()
 	return out
 }
 
-// step decodes the pending records in parallel, split across the readers. Meanwhile it adds the previously
-// decoded records to the World.
-func (l *Loaded) step(readers []reader, pending, decoded []record) {
+// processBatch decodes the pending records in parallel, split across the readers. Meanwhile it adds the
+// previously decoded records to the World.
+func (l *LoadResult) processBatch(readers []reader, pending, decoded []record) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for i, r := range readers {
@@ -61,7 +61,7 @@ func (l *Loaded) step(readers []reader, pending, decoded []record) {
 	}
 	for _, r := range decoded {
 		if r.put == nil {
-			l.Bad = append(l.Bad, BadRecord{r.kind, r.key, r.reason})
+			l.BadRecords = append(l.BadRecords, BadRecord{r.kind, r.key, r.reason})
 			continue
 		}
 		r.put(l.World)

@@ -9,9 +9,10 @@ import (
 // nodes knew when they were last reachable. Package membership interprets it.
 type Membership struct {
 	Stage Stage `json:",omitempty"`
-	// Unannounced lists the nodes that must not be notified yet of the empty disk that the replica is about
-	// to get, because DRBD on those nodes would count its vote. It may contain AllNodes.
-	Unannounced []string `json:",omitempty"`
+	// DiskHiddenFrom lists the nodes whose DRBD configuration must still list the replica as diskless
+	// although it is getting an empty disk, because DRBD on those nodes would count the vote of that disk.
+	// The list may contain AllNodes.
+	DiskHiddenFrom []string `json:"Unannounced,omitempty"`
 	// Isolated lists the peers to which the replica must not connect for now. It is sorted.
 	Isolated []Isolation `json:"Apart,omitempty"`
 }
@@ -23,8 +24,8 @@ type Stage string
 const (
 	// StageMember means that the other nodes replicate with the replica.
 	StageMember Stage = ""
-	// StageExcluded means that the other nodes run without the replica. A deleted or deactivated replica in
-	// this stage has been taken down on its node. Any other replica is about to join.
+	// StageExcluded means that the other nodes run without the replica. If the replica is deleted or
+	// deactivated, DRBD on its node has been taken down. If it is neither, it is about to join.
 	StageExcluded Stage = "out"
 	// StageDeletionDeferred means that the replica's deletion has to wait, and that it keeps operating as
 	// before.
@@ -45,18 +46,18 @@ type IsolationReason string
 
 // Isolation reasons that must be stored. The values are part of the database format.
 const (
-	IsolationNewReplica IsolationReason = "new copy"
-	IsolationLostDisk   IsolationReason = "lost disk"
-	IsolationNewDisk    IsolationReason = "new disk"
-	IsolationOldData    IsolationReason = "old data"
+	IsolationUnawareOfNewReplica  IsolationReason = "new copy"
+	IsolationUnawareOfRemovedDisk IsolationReason = "lost disk"
+	IsolationUnawareOfOwnDisk     IsolationReason = "new disk"
+	IsolationStaleData            IsolationReason = "old data"
 )
 
 // IsolatedFrom returns the peers from which the replica is isolated for any of the given reasons.
 func (m *Membership) IsolatedFrom(reasons ...IsolationReason) []string {
 	var out []string
-	for _, a := range m.Isolated {
-		if slices.Contains(reasons, a.Reason) {
-			out = append(out, a.Node)
+	for _, isolation := range m.Isolated {
+		if slices.Contains(reasons, isolation.Reason) {
+			out = append(out, isolation.Node)
 		}
 	}
 	return out
@@ -80,5 +81,6 @@ func (m Membership) WithIsolation(peers []Isolation, reasons ...IsolationReason)
 
 // Equal reports whether m and o are the same.
 func (m Membership) Equal(o Membership) bool {
-	return m.Stage == o.Stage && slices.Equal(m.Unannounced, o.Unannounced) && slices.Equal(m.Isolated, o.Isolated)
+	return m.Stage == o.Stage && slices.Equal(m.DiskHiddenFrom, o.DiskHiddenFrom) &&
+		slices.Equal(m.Isolated, o.Isolated)
 }

@@ -20,10 +20,12 @@ const (
 )
 
 // HasSatellite reports whether nodes of this type run a satellite.
-func (t NodeType) HasSatellite() bool { return t == NodeSatellite || t == NodeCombined || t.Special() }
+func (t NodeType) HasSatellite() bool {
+	return t == NodeSatellite || t == NodeCombined || t.IsSpecial()
+}
 
-// Special reports whether the controller itself runs the satellite for nodes of this type.
-func (t NodeType) Special() bool { return t == NodeRemoteSPDK || t == NodeEBSTarget }
+// IsSpecial reports whether the controller itself runs the satellite for nodes of this type.
+func (t NodeType) IsSpecial() bool { return t == NodeRemoteSPDK || t == NodeEBSTarget }
 
 // Node is a host in the cluster.
 type Node struct {
@@ -32,14 +34,14 @@ type Node struct {
 	Type       NodeType
 	Props      map[string]string `json:",omitempty"`
 	Interfaces []NetInterface    `json:",omitempty"`
-	// Active is the name of the interface through which the controller connects to the satellite; empty if
-	// there is none.
-	Active string `json:",omitempty"`
+	// ActiveInterface is the name of the interface through which the controller connects to the satellite;
+	// empty if there is none.
+	ActiveInterface string `json:"Active,omitempty"`
 	// Identity is the fingerprint of the satellite's key. Once it is set, no other host is accepted as this
 	// node. It is empty before the first connection and without TLS.
 	Identity string `json:",omitempty"`
-	// Adopted is when another host was allowed to take the node's place; nil if that never happened.
-	Adopted *time.Time `json:",omitempty"`
+	// HostReplacedAt is when another host was allowed to take the node's place; nil if that never happened.
+	HostReplacedAt *time.Time `json:"Adopted,omitempty"`
 	// Evacuating is set while replicas are being moved off the node. The node accepts no new replicas.
 	Evacuating bool `json:",omitempty"`
 	// Evicted is set if the node was evicted after being offline for too long.
@@ -70,10 +72,10 @@ func (n *Node) Interface(name string) (NetInterface, bool) {
 
 // SatelliteAddress returns the interface through which the controller connects to the satellite.
 func (n *Node) SatelliteAddress() (NetInterface, bool) {
-	if n.Active == "" {
+	if n.ActiveInterface == "" {
 		return NetInterface{}, false
 	}
-	return n.Interface(n.Active)
+	return n.Interface(n.ActiveInterface)
 }
 
 // NodeConnection holds the properties of a pair of nodes. Key(A) sorts before Key(B).

@@ -3,15 +3,15 @@ package model
 import (
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 )
 
 // Controller holds the cluster-wide settings. A cluster has exactly one Controller record.
 type Controller struct {
 	Props map[string]string
-	// Crypt is the wrapped master key; nil until a master passphrase is set. The API never exposes it.
-	Crypt *masterkey.Record `json:",omitempty"`
+	// WrappedKey is the wrapped master key; nil until a master passphrase is set. The API never exposes it.
+	WrappedKey *masterkey.Record `json:"Crypt,omitempty"`
 }
 
 // Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and
@@ -43,15 +43,15 @@ type SnapshotDefinition struct {
 	// Group is set while the snapshot is being taken simultaneously on all its nodes. Snapshots with the same
 	// Group are taken together.
 	Group string `json:",omitempty"`
-	// Automatic is the scheduled time of an automatic snapshot; nil for other snapshots.
-	Automatic *time.Time `json:",omitempty"`
+	// ScheduledAt is the scheduled time of an automatic snapshot; nil for other snapshots.
+	ScheduledAt *time.Time `json:"Automatic,omitempty"`
 	// InSync is set if the snapshot was taken on all nodes at a moment when all their disks held the same
 	// data.
 	InSync bool `json:"Same,omitempty"`
 	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
 	Taken *time.Time `json:",omitempty"`
 	// Safety is set on the snapshot that preserves a resource's data during a rollback.
-	Safety *Safety `json:",omitempty"`
+	Safety *SafetyInfo `json:",omitempty"`
 }
 
 // DataTime returns the point in time whose data the snapshot contains; nil until it has been taken.
@@ -65,8 +65,8 @@ func (s *SnapshotDefinition) DataTime() *time.Time {
 	return oldest
 }
 
-// Safety describes the rollback for which a safety snapshot was taken.
-type Safety struct {
+// SafetyInfo describes the rollback for which a safety snapshot was taken.
+type SafetyInfo struct {
 	// Target is the snapshot that the user asked to roll back to.
 	Target string
 	// Failure is why the rollback failed, and FailedAt when. The safety snapshot of a failed rollback
@@ -125,8 +125,8 @@ type Origin struct {
 	ExternalMetadata bool `json:"MetaApart,omitempty"`
 }
 
-// On returns the part of the snapshot that is stored on the given node.
-func (s *SnapshotDefinition) On(node string) (SnapshotNode, bool) {
+// OnNode returns the part of the snapshot that is stored on the given node.
+func (s *SnapshotDefinition) OnNode(node string) (SnapshotNode, bool) {
 	for _, n := range s.Nodes {
 		if Key(n.Node) == Key(node) {
 			return n, true

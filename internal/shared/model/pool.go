@@ -1,7 +1,7 @@
 package model
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
@@ -48,8 +48,8 @@ func (p *Pool) Diskless() bool { return capability.Of(p.Kind).Has(capability.Dis
 // Thin reports whether the pool is thinly provisioned.
 func (p *Pool) Thin() bool { return capability.Of(p.Kind).Has(capability.Thin) }
 
-// Locked reports whether the pool is a volume group that several nodes share under lvmlockd.
-func (p *Pool) Locked() bool {
+// UsesLvmlockd reports whether the pool is a volume group that several nodes share under lvmlockd.
+func (p *Pool) UsesLvmlockd() bool {
 	return p.SharedSpace != "" && p.ExternalLocking && p.Kind == v1.ProviderKindLvm
 }
 

@@ -35,8 +35,8 @@ type Remote struct {
 	MaxRateKiB, MaxConcurrent int32 `json:",omitempty"`
 	// Cluster is the ID of the remote cluster.
 	Cluster string `json:",omitempty"`
-	// Holdfast is set if the remote cluster runs Holdfast rather than LINSTOR.
-	Holdfast bool `json:",omitempty"`
+	// RunsHoldfast is set if the remote cluster runs Holdfast rather than LINSTOR.
+	RunsHoldfast bool `json:"Holdfast,omitempty"`
 	// Fingerprint pins the SHA-256 hash of the remote controller's certificate if no trusted CA has signed
 	// it.
 	Fingerprint string `json:",omitempty"`

@@ -18,13 +18,13 @@ func (w *World) PoolReservation(node, pool string) Reservation {
 
 // ResourceCount returns the number of replicas on a node.
 func (w *World) ResourceCount(node string) int {
-	n, _ := lookup(w.counts, node)
+	n, _ := lookup(w.replicaCounts, node)
 	return n
 }
 
 // deltaSet accumulates the effect of a change on replica counts and reservations. A replica's usage is
-// subtracted before the change and added after it, and only the difference is written. Most changes make no
-// difference, and every write to a tree copies nodes.
+// subtracted before the change and added after it, and only the difference is written. This saves time,
+// because the difference is usually zero and every write to a B-tree copies some of its pages.
 type deltaSet struct {
 	w *World
 	// inline holds the first deltas without allocating. It is usually enough, because a change typically
@@ -64,11 +64,11 @@ func (s *deltaSet) at(key string) *delta {
 // account adds (sign 1) or subtracts (sign -1) a replica's usage, based on the current state of the World.
 func (s *deltaSet) account(r *Resource, sign int64) {
 	d, _ := s.w.Definitions.Get(r.Definition)
-	s.accountOf(d, r, sign)
+	s.accountWithDefinition(d, r, sign)
 }
 
-// accountOf is like account, but takes the replica's definition, which is nil if it does not exist.
-func (s *deltaSet) accountOf(d *Definition, r *Resource, sign int64) {
+// accountWithDefinition is like account, but takes the replica's definition, which is nil if it does not exist.
+func (s *deltaSet) accountWithDefinition(d *Definition, r *Resource, sign int64) {
 	s.at(Key(r.Node)).count += int(sign)
 	if d == nil {
 		return
@@ -106,15 +106,15 @@ func (s *deltaSet) flush() {
 	}
 }
 
-func (m *delta) apply(w *World) {
-	if m.count != 0 {
-		c, _ := w.counts.Get(m.key)
-		w.counts.Set(m.key, c+m.count)
+func (d *delta) apply(w *World) {
+	if d.count != 0 {
+		c, _ := w.replicaCounts.Get(d.key)
+		w.replicaCounts.Set(d.key, c+d.count)
 	}
-	if m.reservation != (Reservation{}) {
-		t, _ := w.reservations.Get(m.key)
-		t.ReservedKiB += m.reservation.ReservedKiB
-		t.PresentKiB += m.reservation.PresentKiB
-		w.reservations.Set(m.key, t)
+	if d.reservation != (Reservation{}) {
+		t, _ := w.reservations.Get(d.key)
+		t.ReservedKiB += d.reservation.ReservedKiB
+		t.PresentKiB += d.reservation.PresentKiB
+		w.reservations.Set(d.key, t)
 	}
 }

@@ -1,14 +1,14 @@
 package model
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 )
 
-// Crypt returns the wrapped master key, or nil if no master passphrase is set.
-func (w *World) Crypt() *masterkey.Record {
+// WrappedKey returns the wrapped master key, or nil if no master passphrase is set.
+func (w *World) WrappedKey() *masterkey.Record {
 	if c := w.Controller(); c != nil {
-		return c.Crypt
+		return c.WrappedKey
 	}
 	return nil
 }
@@ -27,23 +27,24 @@ func (w *World) MasterKey() (masterkey.Key, bool) {
 	return w.master.key, true
 }
 
-// CryptForLinstor returns the master key wrapped in LINSTOR's format. The result is false if the key is
+// WrappedKeyForLinstor returns the master key wrapped in LINSTOR's format. The result is false if the key is
 // locked or not set.
-func (w *World) CryptForLinstor() (masterkey.Record, bool) {
+func (w *World) WrappedKeyForLinstor() (masterkey.Record, bool) {
 	if w.master == nil {
 		return masterkey.Record{}, false
 	}
 	return w.master.forLinstor, true
 }
 
-// SetCrypt stores the wrapped master key.
-func (tx *Tx) SetCrypt(r masterkey.Record) {
-	tx.SetController(&Controller{Props: tx.Props(), Crypt: &r})
+// SetWrappedKey stores the wrapped master key.
+func (tx *Tx) SetWrappedKey(r masterkey.Record) {
+	tx.SetController(&Controller{Props: tx.Props(), WrappedKey: &r})
 }
 
-// Unlock sets the unlocked master key and its record in LINSTOR's format; neither is stored. It touches all
-// nodes, which must be sent the keys of the volumes that they can now open. It also touches all encrypted
-// resources, because their existing reports may have been waiting only for the key.
+// Unlock sets the unlocked master key and its record in LINSTOR's format; neither is stored. It marks all
+// nodes as touched, because they must be sent the keys of the volumes that they can now open. It also marks
+// all encrypted resources as touched, so that the rules evaluate the reports that arrived while the key was
+// locked.
 func (tx *Tx) Unlock(k masterkey.Key, forLinstor masterkey.Record) {
 	tx.master = &unlockedKey{key: k, forLinstor: forLinstor}
 	for r := range tx.Resources.All {

@@ -65,12 +65,13 @@ type HostInfo struct {
 	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.
 	LayerSet    map[v1.LayerType]bool
 	ProviderSet map[v1.ProviderKind]bool
-	// Crypto lists the hash algorithms of the host's kernel; nil if unknown.
-	Crypto []string
+	// HashAlgorithms lists the hash algorithms of the host's kernel; nil if unknown.
+	HashAlgorithms []string
 	// Versions maps "drbd" and "drbd-utils" to the installed versions.
 	Versions map[string]string
 	// Leftovers lists the DRBD resources that were running on the host when it connected and for which the
-	// cluster has no replica. They are left over from an evicted or lost node, or belong to another cluster.
+	// cluster has no replica. Either they date from before the node was evicted or declared lost, or they
+	// belong to another cluster.
 	Leftovers []link.DRBDRunning
 	// UnsupportedReasons maps each unsupported layer and provider kind to an explanation for the user.
 	UnsupportedReasons map[string]string
@@ -91,8 +92,8 @@ type PoolStatus struct {
 	MinIOSizeBytes int64
 	// FullCopyReason is why a snapshot in this pool copies all data; empty if snapshots share their data.
 	FullCopyReason string
-	// Degraded is set if the pool works but has lost redundancy. The text says how to repair it.
-	Degraded string
+	// DegradedReason is set if the pool works but has lost redundancy. The text says how to repair it.
+	DegradedReason string
 	// Leftovers lists the resources that have volumes in the pool but no instruction on the node, for example
 	// after the node was evicted.
 	Leftovers []string
@@ -164,8 +165,8 @@ type VolumeStatus struct {
 	FileSystem string
 	// Identity is the UUID that the volume must have in order to be adopted from LINSTOR.
 	Identity string
-	// Dropped is set once the storage of a replica that is becoming diskless has been destroyed.
-	Dropped bool
+	// StorageDestroyed is set once the storage of a replica that is becoming diskless has been destroyed.
+	StorageDestroyed bool
 	// Layers has one entry per layer and device, top layer first.
 	Layers []LayerStatus
 	// DRBD is the reported DRBD state of the volume; nil if there is none.

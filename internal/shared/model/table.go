@@ -58,16 +58,16 @@ type Table[T any] struct {
 	m *btree.Map[string, any]
 }
 
-// object converts a table value to *T. It returns nil if v is nil.
-func object[T any](v any) *T {
+// asPointer converts a table value to *T. It returns nil if v is nil.
+func asPointer[T any](v any) *T {
 	o, _ := v.(*T)
 	return o
 }
 
 func newTable[T any]() Table[T] { return Table[T]{m: newMap[any]()} }
 
-// degree limits a tree node to 15 entries. Nodes are kept small because a write copies all nodes on its path,
-// and a spawn performs dozens of writes.
+// degree limits a B-tree node to 15 entries. B-tree nodes are kept small because a write copies all of them
+// on its path from the root, and spawning a resource performs dozens of writes.
 const degree = 8
 
 func newMap[V any]() *btree.Map[string, V] { return btree.NewMap[string, V](degree) }
@@ -77,7 +77,7 @@ func (t Table[T]) copy() Table[T] { return Table[T]{m: t.m.Copy()} }
 // Get returns the object with the given name parts.
 func (t Table[T]) Get(parts ...string) (*T, bool) {
 	v, ok := lookup(t.m, parts...)
-	return object[T](v), ok
+	return asPointer[T](v), ok
 }
 
 // lookup builds the key on the stack, which is possible because the map does not retain it.

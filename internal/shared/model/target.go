@@ -34,9 +34,9 @@ type Target struct {
 	// Implementation is the server implementation that the user chose; empty selects the default.
 	Implementation string         `json:",omitempty"`
 	Volumes        []TargetVolume `json:",omitempty"`
-	// Replaces is the checksum of the LINSTOR Gateway file from which the target was adopted. It is the grant
-	// for nodes to overwrite that file.
-	Replaces string `json:",omitempty"`
+	// ReplacedChecksum is the checksum of the LINSTOR Gateway file from which the target was adopted. It is
+	// the grant for nodes to overwrite that file.
+	ReplacedChecksum string `json:"Replaces,omitempty"`
 	// Stopped is set if the target must not be served on any node.
 	Stopped bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the target is not being deleted.

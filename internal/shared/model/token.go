@@ -46,8 +46,8 @@ func (w *World) putToken(t *Token) { w.Tokens.m.Set(t.Key(), t) }
 // Token returns the token with the given ID.
 func (w *World) Token(id int64) (*Token, bool) { return w.Tokens.Get(tokenKey(id)) }
 
-// TokenOf returns the token with the given hash.
-func (w *World) TokenOf(hash string) (*Token, bool) {
+// TokenByHash returns the token with the given hash.
+func (w *World) TokenByHash(hash string) (*Token, bool) {
 	for t := range w.Tokens.All {
 		if t.Hash == hash {
 			return t, true

@@ -56,8 +56,8 @@ type Transfer struct {
 	// Node is the node that executes the transfer. PreferredNode is the node that the user requested, if any.
 	Node          string `json:",omitempty"`
 	PreferredNode string `json:"Wanted,omitempty"`
-	// Incremental allows sending only the changes since the last backup. Base is the ID of that backup's
-	// transfer, once it has been chosen.
+	// Incremental allows sending only the changes since the last backup. Base is the ID of the transfer that
+	// created that backup; it is empty until a base has been chosen.
 	Incremental bool   `json:",omitempty"`
 	Base        string `json:",omitempty"`
 	// BaseBackup is the base backup's ID on the remote, and BaseSnapshot is the name of its local snapshot.
@@ -84,7 +84,8 @@ type Transfer struct {
 	Requested time.Time  `json:"Begun"`
 	Started   *time.Time `json:",omitempty"`
 	Ended     *time.Time `json:",omitempty"`
-	// Taken is the time of the data in a backup of an existing snapshot; nil if the snapshot was taken for it.
+	// Taken is the time of the data in a backup of an existing snapshot; nil if the snapshot was taken for
+	// this backup.
 	Taken *time.Time `json:",omitempty"`
 	// Problem is why the transfer failed; empty if it did not. Aborted is set if a user canceled it.
 	Problem string `json:",omitempty"`

@@ -9,7 +9,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Tx is a transaction: one change that is prepared on a private copy of the World. It embeds the copy, so
@@ -42,7 +42,8 @@ type Tx struct {
 
 type recordKey struct{ kind, key string }
 
-// Touched lists the objects that a change affects, in their durable or their volatile state.
+// Touched lists the objects that a change affects, in their durable or their volatile state. To touch an
+// object is to add it to these lists.
 type Touched struct {
 	// Definitions, Nodes and Pools map keys to display names.
 	Definitions map[string]string
@@ -79,9 +80,9 @@ func (w *World) Begin(env Env) *Tx {
 		touched: Touched{Definitions: map[string]string{}, Nodes: map[string]string{}, Pools: map[string][2]string{}}}
 }
 
-// Trial starts a throwaway change on a copy of the transaction's current state. It shows whether a
-// function would fail, without leaving its partial writes in the transaction.
-func (tx *Tx) Trial() *Tx {
+// BeginTrial starts a throwaway change on a copy of the transaction's current state. A caller uses it to find
+// out whether a function would fail, without leaving the partial writes of that function in the transaction.
+func (tx *Tx) BeginTrial() *Tx {
 	return tx.Begin(Env{Now: tx.Now, NewUUID: tx.NewUUID, Secret: tx.Secret, Random: tx.Random, Actor: tx.Actor})
 }
 
@@ -102,11 +103,11 @@ func (tx *Tx) Note(rc v1.ApiCallRc) {
 // Notes returns the entries added by Note.
 func (tx *Tx) Notes() []v1.ApiCallRc { return tx.notes }
 
-// Durable reports whether the transaction has changes that must be stored.
-func (tx *Tx) Durable() bool { return len(tx.changes) > 0 }
+// HasDurableChanges reports whether the transaction has changes that must be stored.
+func (tx *Tx) HasDurableChanges() bool { return len(tx.changes) > 0 }
 
-// Writes returns the number of durable writes so far.
-func (tx *Tx) Writes() int { return tx.writes }
+// WriteCount returns the number of durable writes so far.
+func (tx *Tx) WriteCount() int { return tx.writes }
 
 // StartRules marks the end of the request's own changes. All later writes are attributed to rules.
 func (tx *Tx) StartRules() { tx.inRules = true }

@@ -7,9 +7,9 @@ import (
 
 // SetController stores the controller's properties, which are also sent to all satellites.
 func (tx *Tx) SetController(c *Controller) {
-	if r := tx.Crypt(); c.Crypt == nil && r != nil {
+	if r := tx.WrappedKey(); c.WrappedKey == nil && r != nil {
 		// A caller that only sets properties must not erase the master key.
-		c.Crypt = r
+		c.WrappedKey = r
 	}
 	tx.putController(c)
 	tx.record(kindController, Key(controllerKey), c)
@@ -121,7 +121,8 @@ func (tx *Tx) DeleteDefinition(name string) {
 	}
 	d, known := tx.Definitions.Get(name)
 	for _, t := range slices.Collect(tx.Transfers.Under(name)) {
-		// A failed restore deletes the definition that it created. Its record must remain to show the error.
+		// A failed restore deletes the definition that it created. The record of the transfer must remain to
+		// show the error.
 		createdByTransfer := known && t.CreatedDefinition == d.UUID
 		failed := createdByTransfer && t.Problem != "" && !t.Aborted
 		if !t.Active() && !failed {

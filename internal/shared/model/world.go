@@ -49,10 +49,10 @@ type World struct {
 	// byGroup indexes definitions by GROUP/DEFINITION.
 	byGroup Table[Definition]
 	// reservations is keyed by NODE/POOL. counts holds the number of replicas by NODE.
-	reservations *btree.Map[string, Reservation]
-	counts       *btree.Map[string, int]
-	// shared is common to a World and all Worlds derived from it; see Shared.
-	shared *sync.Map
+	reservations  *btree.Map[string, Reservation]
+	replicaCounts *btree.Map[string, int]
+	// sharedCache is common to a World and all Worlds derived from it; see SharedCache.
+	sharedCache *sync.Map
 	// minors holds the DRBD minor numbers in use, and ports holds the TCP ports in use on each node.
 	minors, ports numberSet
 	// copyMu serializes copies of this World, because copying a B-tree writes to the original.
@@ -89,8 +89,8 @@ func NewWorld() *World {
 		byPool:          newTable[Resource](),
 		byGroup:         newTable[Definition](),
 		reservations:    newMap[Reservation](),
-		counts:          newMap[int](),
-		shared:          &sync.Map{},
+		replicaCounts:   newMap[int](),
+		sharedCache:     &sync.Map{},
 		minors:          newNumberSet(),
 		ports:           newNumberSet(),
 	}
@@ -130,8 +130,8 @@ func (w *World) copy() *World {
 		byPool:          w.byPool.copy(),
 		byGroup:         w.byGroup.copy(),
 		reservations:    w.reservations.Copy(),
-		counts:          w.counts.Copy(),
-		shared:          w.shared,
+		replicaCounts:   w.replicaCounts.Copy(),
+		sharedCache:     w.sharedCache,
 		minors:          w.minors.copy(),
 		ports:           w.ports.copy(),
 	}
@@ -157,15 +157,15 @@ func (w *World) Props() map[string]string {
 	return nil
 }
 
-// Shared returns the value for key that this World shares with all its ancestors and descendants, calling
+// SharedCache returns the value for key that this World shares with all its ancestors and descendants, calling
 // create on first use. It is meant for caches of results that are derived from rarely changing state. The
 // results must depend only on that state, so that the presence of the cache is not observable. The value must
 // be safe for concurrent use.
-func (w *World) Shared(key any, create func() any) any {
-	if v, ok := w.shared.Load(key); ok {
+func (w *World) SharedCache(key any, create func() any) any {
+	if v, ok := w.sharedCache.Load(key); ok {
 		return v
 	}
-	v, _ := w.shared.LoadOrStore(key, create())
+	v, _ := w.sharedCache.LoadOrStore(key, create())
 	return v
 }
 
@@ -253,10 +253,10 @@ func kinds() []recordKind {
 	}
 }
 
-// AdoptStatus copies the volatile state of another World for the objects that still exist. It must only be
+// CopyStatusFrom copies the volatile state of another World for the objects that still exist. It must only be
 // called before w is published.
-func (w *World) AdoptStatus(from *World) {
-	if w.Crypt() != nil {
+func (w *World) CopyStatusFrom(from *World) {
+	if w.WrappedKey() != nil {
 		w.master = from.master
 	}
 	w.status.Unauthenticated, w.status.HA = from.status.Unauthenticated, from.status.HA

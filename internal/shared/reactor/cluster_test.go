@@ -19,29 +19,29 @@ type node struct {
 	// running is set if any of the services is or may be running.
 	running bool
 	// failStart makes every start fail. blocked forbids running the services.
-	failStart bool
-	blocked   string
-	broken    bool
-	disk      string
+	failStart      bool
+	blocked        string
+	serviceCrashed bool
+	disk           string
 	// busyUntil is when the start or stop in progress ends.
 	busyUntil time.Time
 }
 
 type cluster struct {
-	t     *rapid.T
-	cfg   reactor.Service
-	now   time.Time
-	nodes []*node
-	cut   map[[2]int]bool
-	log   []string
+	t                 *rapid.T
+	cfg               reactor.Service
+	now               time.Time
+	nodes             []*node
+	disconnectedPairs map[[2]int]bool
+	log               []string
 }
 
 func (c *cluster) connected(i, j int) bool {
 	bothUp := c.nodes[i].up && c.nodes[j].up
-	return i == j || (bothUp && !c.cut[[2]int{min(i, j), max(i, j)}])
+	return i == j || (bothUp && !c.disconnectedPairs[[2]int{min(i, j), max(i, j)}])
 }
 
-func (c *cluster) quorum(i int) bool {
+func (c *cluster) hasQuorum(i int) bool {
 	n := 0
 	for j := range c.nodes {
 		if c.connected(i, j) {
@@ -67,9 +67,15 @@ func (c *cluster) noOtherPrimary(i int) bool {
 
 func (c *cluster) observe(i int) reactor.Observation {
 	n := c.nodes[i]
-	s := reactor.Observation{Node: n.name, Primary: n.primary, Quorum: c.quorum(i), Disk: n.disk, Blocked: n.blocked}
+	s := reactor.Observation{
+		Node:          n.name,
+		Primary:       n.primary,
+		Quorum:        c.hasQuorum(i),
+		Disk:          n.disk,
+		BlockedReason: n.blocked,
+	}
 	s.MayPromote = !n.primary && s.Quorum && c.noOtherPrimary(i)
-	if n.broken {
+	if n.serviceCrashed {
 		s.FailedEntry = "web.service"
 	}
 	for j, p := range c.nodes {
@@ -114,10 +120,10 @@ func (c *cluster) finish(n *node) {
 		if n.failStart {
 			outcome, n.running, n.primary = reactor.Failed, false, false
 		}
-		n.state = n.state.Started(outcome, c.now)
+		n.state = n.state.AfterStart(outcome, c.now)
 	case reactor.Stopping:
-		n.running, n.primary, n.broken = false, false, false
-		n.state = n.state.Stopped()
+		n.running, n.primary, n.serviceCrashed = false, false, false
+		n.state = n.state.AfterStop()
 	}
 }
 
@@ -128,14 +134,14 @@ func (c *cluster) act(i int, action reactor.Action) {
 	}
 	switch action {
 	case reactor.Start:
-		if !c.quorum(i) || !c.noOtherPrimary(i) {
-			n.state = n.state.Started(reactor.Refused, c.now)
+		if !c.hasQuorum(i) || !c.noOtherPrimary(i) {
+			n.state = n.state.AfterStart(reactor.Refused, c.now)
 			return
 		}
 		n.primary, n.running, n.busyUntil = true, true, randomEnd(8)
 	case reactor.Stop:
 		// Stops always finish within the grace period. A longer stop would be a configuration error.
-		n.busyUntil = randomEnd(int(c.cfg.Grace/time.Second) - 1)
+		n.busyUntil = randomEnd(int(c.cfg.GracePeriod/time.Second) - 1)
 	}
 }
 
@@ -152,28 +158,30 @@ func (c *cluster) check() {
 	}
 }
 
-// event injects or repairs one random fault.
-func (c *cluster) event() {
+// injectEvent injects or repairs one random fault.
+func (c *cluster) injectEvent() {
 	i := rapid.IntRange(0, len(c.nodes)-1).Draw(c.t, "node")
 	n := c.nodes[i]
-	switch event := rapid.SampledFrom([]string{"cut", "join", "off", "on", "bar", "unbar", "cannot", "can", "break",
-		"disk", "quiet", "quiet"}).Draw(c.t, "event"); event {
-	case "cut", "join":
+	// "none" is listed twice to make it more likely.
+	events := []string{"disconnect", "reconnect", "power-off", "power-on", "block", "unblock", "fail-starts",
+		"allow-starts", "crash-service", "change-disk", "none", "none"}
+	switch event := rapid.SampledFrom(events).Draw(c.t, "event"); event {
+	case "disconnect", "reconnect":
 		j := rapid.IntRange(0, len(c.nodes)-1).Draw(c.t, "peer")
-		c.cut[[2]int{min(i, j), max(i, j)}] = event == "cut"
-	case "off":
+		c.disconnectedPairs[[2]int{min(i, j), max(i, j)}] = event == "disconnect"
+	case "power-off":
 		*n = node{name: n.name, disk: n.disk}
-	case "on":
+	case "power-on":
 		n.up = true
-	case "bar":
+	case "block":
 		n.blocked = "it was evicted"
-	case "unbar":
+	case "unblock":
 		n.blocked = ""
-	case "cannot", "can":
-		n.failStart = event == "cannot"
-	case "break":
-		n.broken = n.state.Phase == reactor.Active
-	case "disk":
+	case "fail-starts", "allow-starts":
+		n.failStart = event == "fail-starts"
+	case "crash-service":
+		n.serviceCrashed = n.state.Phase == reactor.Active
+	case "change-disk":
 		n.disk = rapid.SampledFrom([]string{"UpToDate", "Outdated", "Inconsistent", "Diskless"}).Draw(c.t, "disk")
 	}
 }
@@ -183,28 +191,28 @@ func (c *cluster) event() {
 func TestClusterRunsServicesOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := &cluster{
-			t:   t,
-			now: time.Unix(0, 0).UTC(),
-			cut: map[[2]int]bool{},
+			t:                 t,
+			now:               time.Unix(0, 0).UTC(),
+			disconnectedPairs: map[[2]int]bool{},
 			cfg: reactor.Service{
-				Resource:      "r",
-				Grace:         5 * time.Second,
-				DelayFactor:   rapid.IntRange(0, 2).Draw(t, "factor"),
-				Preferred:     rapid.SampledFrom([][]string{nil, {"n1"}, {"n2", "n0"}}).Draw(t, "preferred"),
-				PreferAtStart: rapid.Bool().Draw(t, "start only"),
+				Resource:       "r",
+				GracePeriod:    5 * time.Second,
+				DelayFactor:    rapid.IntRange(0, 2).Draw(t, "factor"),
+				PreferredNodes: rapid.SampledFrom([][]string{nil, {"n1"}, {"n2", "n0"}}).Draw(t, "preferred"),
+				PreferAtStart:  rapid.Bool().Draw(t, "start only"),
 			},
 		}
 		for i := range rapid.SampledFrom([]int{3, 5}).Draw(t, "nodes") {
 			c.nodes = append(c.nodes, &node{name: fmt.Sprintf("n%d", i), up: true, disk: "UpToDate"})
 		}
 		for range rapid.IntRange(0, 30).Draw(t, "events") {
-			c.event()
+			c.injectEvent()
 			for range rapid.IntRange(1, 15).Draw(t, "pause") {
 				c.step()
 				c.now = c.now.Add(time.Second)
 			}
 		}
-		clear(c.cut)
+		clear(c.disconnectedPairs)
 		for _, n := range c.nodes {
 			n.up, n.blocked, n.failStart = true, "", false
 		}
@@ -244,12 +252,12 @@ func TestStopReasons(t *testing.T) {
 			want:   reactor.Stop,
 		},
 		"quorum lost with freeze policy": {
-			cfg:    reactor.Service{Freeze: true},
+			cfg:    reactor.Service{FreezeOnQuorumLoss: true},
 			change: func(s *reactor.Observation) { s.Quorum = false },
 			want:   reactor.Freeze,
 		},
 		"evicted": {
-			change: func(s *reactor.Observation) { s.Blocked = "x" },
+			change: func(s *reactor.Observation) { s.BlockedReason = "x" },
 			want:   reactor.Stop,
 		},
 		"not primary": {
@@ -276,18 +284,18 @@ func TestStopReasons(t *testing.T) {
 		},
 		"disk lost without UpToDate peer": {cfg: reactor.Service{FailOverOnDetach: true}, want: reactor.Nothing,
 			change: func(s *reactor.Observation) { s.DiskLost, s.Peers = true, nil }},
-		"preferred node becomes UpToDate": {cfg: reactor.Service{Preferred: []string{"b"}}, want: reactor.Stop},
+		"preferred node becomes UpToDate": {cfg: reactor.Service{PreferredNodes: []string{"b"}}, want: reactor.Stop},
 		"preferred node was already UpToDate": {
-			cfg:           reactor.Service{Preferred: []string{"b"}},
+			cfg:           reactor.Service{PreferredNodes: []string{"b"}},
 			upToDatePeers: []string{"b"},
 			want:          reactor.Nothing,
 		},
 		"preferred node with start-only policy": {
-			cfg:  reactor.Service{Preferred: []string{"b"}, PreferAtStart: true},
+			cfg:  reactor.Service{PreferredNodes: []string{"b"}, PreferAtStart: true},
 			want: reactor.Nothing,
 		},
 		"less preferred node becomes UpToDate": {
-			cfg:  reactor.Service{Preferred: []string{"a", "b"}},
+			cfg:  reactor.Service{PreferredNodes: []string{"a", "b"}},
 			want: reactor.Nothing,
 		},
 	}
@@ -325,7 +333,7 @@ func TestPromoteDelay(t *testing.T) {
 		{"Diskless", "a", 1, true, 11}, // later than nodes with data, even during the grace period
 	}
 	for _, tt := range tests {
-		cfg := reactor.Service{Preferred: []string{"a", "b"}, DelayFactor: tt.factor, Grace: 5 * time.Second}
+		cfg := reactor.Service{PreferredNodes: []string{"a", "b"}, DelayFactor: tt.factor, GracePeriod: 5 * time.Second}
 		obs := reactor.Observation{
 			Node:       tt.node,
 			Disk:       tt.disk,
@@ -335,14 +343,14 @@ func TestPromoteDelay(t *testing.T) {
 		}
 		start := time.Unix(100, 0)
 		s, _ := reactor.State{}.Next(&cfg, obs, start)
-		if got := int(s.Due(&cfg, obs).Sub(start) / time.Second); got != tt.want {
+		if got := int(s.StartTime(&cfg, obs).Sub(start) / time.Second); got != tt.want {
 			t.Errorf("%+v: %d seconds", tt, got)
 		}
 	}
 }
 
 func TestFrozenServicesThawOrStop(t *testing.T) {
-	cfg := reactor.Service{Freeze: true}
+	cfg := reactor.Service{FreezeOnQuorumLoss: true}
 	for name, tt := range map[string]struct {
 		obs  reactor.Observation
 		want reactor.Action

@@ -20,8 +20,8 @@ type Service struct {
 	Resource string
 	// Path is the configuration file that defines the service.
 	Path string
-	// Target is set if the file belongs to a gateway target.
-	Target bool
+	// IsGatewayTarget is set if the file belongs to a gateway target.
+	IsGatewayTarget bool `json:"Target"`
 	// Start lists the entries in start order. They are stopped in reverse order.
 	Start []Entry
 	// Stop, if set, replaces the reverse order. It is used only with scripts.
@@ -30,26 +30,27 @@ type Service struct {
 	// (both stop-services-on-exit). A gateway target keeps running when the satellite exits.
 	StopOnExit    bool
 	StopOnRemoval bool `json:"StopWhenGone"`
-	// Failure is the action for a node that cannot demote the resource (on-drbd-demote-failure).
-	Failure FailureAction
+	// DemoteFailureAction is the action for a node that cannot demote the resource (on-drbd-demote-failure).
+	DemoteFailureAction FailureAction `json:"Failure"`
 	// ForceSecondary forces the demotion, so that processes that still have the device open get I/O errors
 	// (secondary-force).
 	ForceSecondary bool
-	// Preferred lists the nodes that should run the services, most preferred first (preferred-nodes).
-	Preferred []string
-	// PreferAtStart applies Preferred only at the start, so running services are not moved
+	// PreferredNodes lists the nodes that should run the services, most preferred first (preferred-nodes).
+	PreferredNodes []string `json:"Preferred"`
+	// PreferAtStart applies PreferredNodes only at the start, so running services are not moved
 	// (preferred-nodes-policy start-only).
 	PreferAtStart bool
 	// DelayFactor multiplies the delay before a promotion (sleep-before-promote-factor).
 	DelayFactor int `json:"PauseFactor"`
-	// Freeze freezes the services instead of stopping them when quorum is lost (on-quorum-loss freeze).
-	Freeze bool
+	// FreezeOnQuorumLoss freezes the services instead of stopping them when quorum is lost (on-quorum-loss
+	// freeze).
+	FreezeOnQuorumLoss bool `json:"Freeze"`
 	// FailOverOnDetach moves the services away from a node whose disk has failed (on-disk-detach fail-over).
 	FailOverOnDetach bool `json:"LeaveDisk"`
-	// Grace is the time that an unreachable peer is given to stop its services (fencing-promote-delay).
-	Grace time.Duration
-	// Adjust brings up a resource that is configured but not running (adjust-resource-on-start).
-	Adjust bool
+	// GracePeriod is the time that an unreachable peer is given to stop its services (fencing-promote-delay).
+	GracePeriod time.Duration `json:"Grace"`
+	// AdjustOnStart brings up a resource that is configured but not running (adjust-resource-on-start).
+	AdjustOnStart bool `json:"Adjust"`
 	// ContinueOnError starts the next entry even if an entry fails to start (dependencies-as Wants).
 	ContinueOnError bool `json:"GoOn"`
 	// TolerateFailure keeps the other entries running if an entry fails (target-as Wants).

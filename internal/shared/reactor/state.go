@@ -12,8 +12,8 @@ type Phase string
 
 // Phases of the services on a node.
 const (
-	// Standby means that the services do not run on this node and there is no reason to start them.
-	Standby Phase = "standby"
+	// Idle means that the services do not run on this node and there is no reason to start them.
+	Idle Phase = "standby"
 	// Waiting means that the resource may be promoted, but better nodes get a head start.
 	Waiting Phase = "waiting"
 	// Starting means that the resource is being promoted and the services are being started.
@@ -43,8 +43,8 @@ type Observation struct {
 	Peers    []Peer
 	// FailedEntry is the name of a service that has stopped unexpectedly; empty if there is none.
 	FailedEntry string
-	// Blocked is why the services must not run on this node; empty if they may.
-	Blocked string
+	// BlockedReason is why the services must not run on this node; empty if they may.
+	BlockedReason string
 }
 
 // Peer is another node that has a replica of the resource.
@@ -65,8 +65,8 @@ type State struct {
 	NotBefore time.Time
 	// Failures counts the consecutive failed starts.
 	Failures int
-	// UpToDatePeers lists the peers that were UpToDate in the previous observation. A preferred peer that is
-	// added to this list triggers a move.
+	// UpToDatePeers lists the peers that were UpToDate in the previous observation. When a more preferred
+	// peer becomes UpToDate, the node stops the services so that they move to that peer.
 	UpToDatePeers []string
 	// StopReason is the reason for the latest stop.
 	StopReason string
@@ -115,17 +115,17 @@ func (s State) Next(cfg *Service, obs Observation, now time.Time) (State, Action
 	case Stopping:
 		return s, Nothing
 	case Starting:
-		if reason := obs.mustStop(); reason != "" {
+		if reason := obs.mandatoryStopReason(); reason != "" {
 			return s.stop(reason)
 		}
 		s.UpToDatePeers = obs.upToDatePeers()
 		return s, Nothing
 	case Active:
-		return s.active(cfg, obs, now)
+		return s.nextWhileActive(cfg, obs, now)
 	case Frozen:
 		switch {
-		case obs.Blocked != "":
-			return s.stop(obs.Blocked)
+		case obs.BlockedReason != "":
+			return s.stop(obs.BlockedReason)
 		case !obs.Primary:
 			return s.stop("another node has taken over the resource")
 		case obs.Quorum:
@@ -134,27 +134,27 @@ func (s State) Next(cfg *Service, obs Observation, now time.Time) (State, Action
 		}
 		return s, Nothing
 	}
-	return s.idle(cfg, obs, now)
+	return s.nextWhileIdle(cfg, obs, now)
 }
 
-// idle decides whether to start the services on this node.
-func (s State) idle(cfg *Service, obs Observation, now time.Time) (State, Action) {
-	if !obs.MayPromote || obs.Blocked != "" {
-		s.Phase, s.Since = Standby, time.Time{}
+// nextWhileIdle decides whether to start the services on this node.
+func (s State) nextWhileIdle(cfg *Service, obs Observation, now time.Time) (State, Action) {
+	if !obs.MayPromote || obs.BlockedReason != "" {
+		s.Phase, s.Since = Idle, time.Time{}
 		return s, Nothing
 	}
 	if s.Phase != Waiting {
 		s.Phase, s.Since = Waiting, now
 	}
-	if now.Before(s.Due(cfg, obs)) {
+	if now.Before(s.StartTime(cfg, obs)) {
 		return s, Nothing
 	}
 	s.Phase, s.UpToDatePeers = Starting, obs.upToDatePeers()
 	return s, Start
 }
 
-// Due returns when a waiting node starts the services, unless another node is faster.
-func (s State) Due(cfg *Service, obs Observation) time.Time {
+// StartTime returns when a waiting node starts the services, unless another node is faster.
+func (s State) StartTime(cfg *Service, obs Observation) time.Time {
 	due := s.Since.Add(promoteDelay(cfg, obs))
 	if s.NotBefore.After(due) {
 		return s.NotBefore
@@ -165,17 +165,17 @@ func (s State) Due(cfg *Service, obs Observation) time.Time {
 // promoteDelay gives nodes with better data and preferred nodes a head start. It also gives an unreachable
 // peer time to stop the services that it may still be running.
 func promoteDelay(cfg *Service, obs Observation) time.Duration {
-	p := time.Duration((diskDelay(obs.Disk)+cfg.rank(obs.Node))*cfg.DelayFactor) * time.Second
+	p := time.Duration((diskDelaySeconds(obs.Disk)+cfg.rank(obs.Node))*cfg.DelayFactor) * time.Second
 	peerUnreachable := slices.ContainsFunc(obs.Peers, func(p Peer) bool { return !p.Connected })
 	if peerUnreachable {
-		return cfg.Grace + p // adding p keeps the best node first
+		return cfg.GracePeriod + p // adding p keeps the best node first
 	}
 	return p
 }
 
-// diskDelay returns a delay in seconds. The values match drbd-reactor's, so that nodes running either
+// diskDelaySeconds returns a delay in seconds. The values match drbd-reactor's, so that nodes running either
 // implementation can compete for the same resource.
-func diskDelay(disk string) int {
+func diskDelaySeconds(disk string) int {
 	switch disk {
 	case drbd.DiskUpToDate:
 		return 0
@@ -191,23 +191,23 @@ func diskDelay(disk string) int {
 
 // rank returns the position of a node in the list of preferred nodes. Unlisted nodes rank last.
 func (cfg *Service) rank(node string) int {
-	if i := slices.Index(cfg.Preferred, node); i >= 0 {
+	if i := slices.Index(cfg.PreferredNodes, node); i >= 0 {
 		return i
 	}
-	return len(cfg.Preferred)
+	return len(cfg.PreferredNodes)
 }
 
-// active decides whether the running services must be stopped or frozen.
-func (s State) active(cfg *Service, obs Observation, now time.Time) (State, Action) {
+// nextWhileActive decides whether the running services must be stopped or frozen.
+func (s State) nextWhileActive(cfg *Service, obs Observation, now time.Time) (State, Action) {
 	before := s.UpToDatePeers
 	s.UpToDatePeers = obs.upToDatePeers()
 	lostQuorum := obs.Primary && !obs.Quorum
 	switch {
-	case obs.Blocked == "" && lostQuorum && cfg.Freeze:
+	case obs.BlockedReason == "" && lostQuorum && cfg.FreezeOnQuorumLoss:
 		s.Phase = Frozen
 		return s, Freeze
-	case obs.mustStop() != "":
-		return s.stop(obs.mustStop())
+	case obs.mandatoryStopReason() != "":
+		return s.stop(obs.mandatoryStopReason())
 	case !obs.Primary:
 		return s.stop("the resource is no longer Primary on this node")
 	case obs.FailedEntry != "" && !cfg.TolerateFailure:
@@ -228,11 +228,12 @@ func (s State) active(cfg *Service, obs Observation, now time.Time) (State, Acti
 	return s, Nothing
 }
 
-// mustStop returns why the services must stop regardless of the configuration, or "" if they need not.
-func (obs Observation) mustStop() string {
+// mandatoryStopReason returns why the services must stop regardless of the configuration, or "" if they need
+// not.
+func (obs Observation) mandatoryStopReason() string {
 	switch {
-	case obs.Blocked != "":
-		return obs.Blocked
+	case obs.BlockedReason != "":
+		return obs.BlockedReason
 	case !obs.Quorum:
 		return "quorum is lost"
 	}
@@ -240,12 +241,15 @@ func (obs Observation) mustStop() string {
 }
 
 // MustFence reports whether the services must be disconnected from their clients and their I/O must be
-// failed. They cannot stop while their I/O is suspended, and their address would conflict with the next
-// Primary. Services other than targets wait for missing data as long as they have quorum.
+// failed. This is needed because services cannot stop while their I/O is suspended, and their IP address
+// would then conflict with the same address on the next Primary.
+//
+// A gateway target is fenced whenever its I/O is suspended. Other services are fenced only after the loss of
+// quorum; while they have quorum, they wait for the data to become accessible again.
 func (cfg *Service) MustFence(obs Observation) bool {
 	stuck := obs.Primary && obs.Suspended
-	allowed := cfg.ForceSecondary && !cfg.Freeze
-	required := cfg.Target || !obs.Quorum
+	allowed := cfg.ForceSecondary && !cfg.FreezeOnQuorumLoss
+	required := cfg.IsGatewayTarget || !obs.Quorum
 	return stuck && allowed && required
 }
 
@@ -264,8 +268,8 @@ func (obs Observation) upToDatePeers() (names []string) {
 	return names
 }
 
-// Started returns the state after a start has ended with the given outcome.
-func (s State) Started(o Outcome, now time.Time) State {
+// AfterStart returns the state after a start has ended with the given outcome.
+func (s State) AfterStart(o Outcome, now time.Time) State {
 	if s.Phase != Starting {
 		return s // the start was aborted
 	}
@@ -279,12 +283,12 @@ func (s State) Started(o Outcome, now time.Time) State {
 		s.Failures++
 		s.NotBefore = now.Add(min(time.Duration(s.Failures)*failedDelay, maxDelay))
 	}
-	s.Phase = Standby
+	s.Phase = Idle
 	return s
 }
 
-// Stopped returns the state after the services have stopped.
-func (s State) Stopped() State {
-	s.Phase = Standby
+// AfterStop returns the state after the services have stopped.
+func (s State) AfterStop() State {
+	s.Phase = Idle
 	return s
 }

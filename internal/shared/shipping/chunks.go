@@ -17,27 +17,27 @@ type ReadableTarget interface {
 func ZeroingTarget(to ReadableTarget, chunk, size int64) Target {
 	return &zeroingTarget{
 		ReadableTarget: to,
-		chunk:          chunk,
+		chunkBytes:     chunk,
 		size:           size,
-		last:           -1,
+		lastChunk:      -1,
 		buf:            make([]byte, min(chunk, frameBytes)),
 	}
 }
 
 type zeroingTarget struct {
 	ReadableTarget
-	chunk, size int64
-	// last is the offset of the most recently zeroed chunk. Tracking one chunk is enough because streams are
-	// written in ascending order.
-	last int64
-	buf  []byte
+	chunkBytes, size int64
+	// lastChunk is the offset of the most recently zeroed chunk. Tracking one chunk is enough because streams
+	// are written in ascending order.
+	lastChunk int64
+	buf       []byte
 }
 
 // WriteAt implements io.WriterAt.
 func (w *zeroingTarget) WriteAt(b []byte, offset int64) (int, error) {
 	for _, edge := range []int64{offset, offset + int64(len(b))} {
-		if start := edge - edge%w.chunk; start != edge && start != w.last {
-			if err := w.fill(start); err != nil {
+		if start := edge - edge%w.chunkBytes; start != edge && start != w.lastChunk {
+			if err := w.zeroChunk(start); err != nil {
 				return 0, fmt.Errorf("zero the chunk at byte %d: %w", start, err)
 			}
 		}
@@ -45,16 +45,17 @@ func (w *zeroingTarget) WriteAt(b []byte, offset int64) (int, error) {
 	return w.ReadableTarget.WriteAt(b, offset)
 }
 
-// fill writes zeros to the chunk at the given offset if the chunk currently reads as zeros.
-func (w *zeroingTarget) fill(start int64) error {
-	end, step := min(start+w.chunk, w.size), int64(len(w.buf))
+// zeroChunk writes zeros to the chunk at the given offset if the chunk currently reads as zeros. Such a chunk
+// may be unallocated, and the write allocates it with known content.
+func (w *zeroingTarget) zeroChunk(start int64) error {
+	end, step := min(start+w.chunkBytes, w.size), int64(len(w.buf))
 	for offset := start; offset < end; offset += step {
 		b := w.buf[:min(step, end-offset)]
 		if err := readAt(w.ReadableTarget, b, offset); err != nil {
 			return err
 		}
 		if n, empty := uniformPrefix(b); !empty || n < len(b) {
-			w.last = start
+			w.lastChunk = start
 			return nil // the chunk is already allocated
 		}
 	}
@@ -63,6 +64,6 @@ func (w *zeroingTarget) fill(start int64) error {
 			return err
 		}
 	}
-	w.last = start
+	w.lastChunk = start
 	return nil
 }

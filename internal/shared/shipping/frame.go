@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// block is the granularity of a stream: a block is either included entirely or omitted.
-	block = 64 << 10
+	// blockBytes is the granularity of a stream: a block is either included entirely or omitted.
+	blockBytes = 64 << 10
 	// frameBytes is the amount of volume data that is compressed as one frame.
 	frameBytes = 1 << 20
 	// maxFrameBytes is large enough for an incompressible frame and its headers.
-	maxFrameBytes = frameBytes + block
+	maxFrameBytes = frameBytes + blockBytes
 )
 
 // Extent is a range of a volume, in bytes.
@@ -31,7 +31,7 @@ type Source struct {
 	// If Base is nil, everything is sent.
 	Base io.ReaderAt
 	// Native replaces the other fields if the storage generates the stream itself.
-	Native *Native
+	Native *NativeStream
 }
 
 // Bytes returns the number of bytes to read, which is an estimate for a native stream.
@@ -39,7 +39,7 @@ func (s *Source) Bytes() int64 {
 	if s.Native != nil {
 		return s.Native.Bytes
 	}
-	return total(s.Extents)
+	return totalBytes(s.Extents)
 }
 
 // appendEnd appends the frame with the end record. A native stream already contains its own end record.
@@ -81,9 +81,9 @@ type frame struct {
 	data  []byte
 	count recordCounts
 	end   position
-	// read is the number of volume bytes that the frame covers.
-	read int64
-	err  error
+	// bytesRead is the number of volume bytes that the frame covers.
+	bytesRead int64
+	err       error
 }
 
 // encoder builds frames. Each worker has its own encoder.
@@ -107,7 +107,7 @@ func newEncoder() (*encoder, error) {
 func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 	f := frame{data: buffer, end: j.end}
 	if j.raw != nil {
-		f.data, f.read = e.z.EncodeAll(j.raw, buffer), int64(len(j.raw))
+		f.data, f.bytesRead = e.z.EncodeAll(j.raw, buffer), int64(len(j.raw))
 		return f
 	}
 	e.raw = e.raw[:0]
@@ -119,8 +119,8 @@ func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 		if f.err = e.read(src, r); f.err != nil {
 			return f
 		}
-		f.read += r.Length
-		e.records(src, r, &f.count)
+		f.bytesRead += r.Length
+		e.appendRecords(src, r, &f.count)
 	}
 	if len(e.raw) > 0 {
 		f.data = e.z.EncodeAll(e.raw, buffer)
@@ -143,8 +143,8 @@ func (e *encoder) read(src *Source, r Extent) error {
 	return nil
 }
 
-// records appends the blocks that must be sent, merging adjacent blocks into one record.
-func (e *encoder) records(src *Source, r Extent, count *recordCounts) {
+// appendRecords appends the blocks that must be sent, merging adjacent blocks into one record.
+func (e *encoder) appendRecords(src *Source, r Extent, count *recordCounts) {
 	start := int64(-1)
 	flush := func(end int64) {
 		if start < 0 {
@@ -157,7 +157,7 @@ func (e *encoder) records(src *Source, r Extent, count *recordCounts) {
 	}
 	for offset := int64(0); offset < r.Length; {
 		// Blocks are aligned to the start of the volume, not to the start of the range.
-		end := min(offset+block-(r.Offset+offset)%block, r.Length)
+		end := min(offset+blockBytes-(r.Offset+offset)%blockBytes, r.Length)
 		var include bool
 		switch {
 		case src.Base != nil:
@@ -194,7 +194,7 @@ func readAt(r io.ReaderAt, b []byte, off int64) error {
 }
 
 // zeroes is the reference for detecting all-zero blocks.
-var zeroes [block]byte
+var zeroes [blockBytes]byte
 
 func isZero(b []byte) bool { return bytes.Equal(b, zeroes[:len(b)]) }
 

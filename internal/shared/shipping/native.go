@@ -8,8 +8,8 @@ import (
 	"io"
 )
 
-// Native is a snapshot in the stream format of its storage, such as the output of "zfs send".
-type Native struct {
+// NativeStream is a snapshot in the stream format of its storage, such as the output of "zfs send".
+type NativeStream struct {
 	// Open starts the stream at its first byte. A stream that fails must not end with io.EOF.
 	Open func(context.Context) (io.ReadCloser, error)
 	// Bytes is an estimate of the stream's length.
@@ -45,7 +45,7 @@ func (p *producer) planNative(ctx context.Context) error {
 			return errStreamChanged
 		}
 		if pos.frames <= p.from.frames {
-			p.skipped(int64(n))
+			p.onSkipped(int64(n))
 			p.buffers.put(raw)
 		} else if err := p.submit(ctx, job{raw: raw[:n], end: pos}); err != nil {
 			return err

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/zfsstream"
 )
 
-// native returns a native source that yields stream and then the error end. io.EOF is a regular end.
-func native(stream []byte, end error) shipping.Source {
-	return shipping.Source{Native: &shipping.Native{
+// nativeSource returns a native source that yields stream and then the error end. io.EOF is a regular end.
+func nativeSource(stream []byte, end error) shipping.Source {
+	return shipping.Source{Native: &shipping.NativeStream{
 		Bytes: int64(len(stream)),
 		Open: func(context.Context) (io.ReadCloser, error) {
 			return io.NopCloser(io.MultiReader(bytes.NewReader(stream), iotest.ErrReader(end))), nil
@@ -35,7 +35,7 @@ func (v volume) zfsStream() []byte {
 
 // TestNativeResume checks that a native stream resumes after its last part, unless its beginning has changed.
 func TestNativeResume(t *testing.T) {
-	v := filled(6)[:24<<20]
+	v := mixedVolume(6)[:24<<20]
 	changed := slices.Clone(v)
 	changed[0]++
 	for wantRestarts, resumed := range []volume{v, changed} {
@@ -48,7 +48,7 @@ func TestNativeResume(t *testing.T) {
 			saved, saved.Parts = p, slices.Clone(p.Parts[:1])
 			return context.Canceled
 		}}
-		if _, err := s.Send(t.Context(), "v", native(v.zfsStream(), io.EOF), shipping.Progress{}); err == nil {
+		if _, err := s.Send(t.Context(), "v", nativeSource(v.zfsStream(), io.EOF), shipping.Progress{}); err == nil {
 			t.Fatal("Send succeeded although it was interrupted")
 		}
 		var restarts atomic.Int64
@@ -59,7 +59,7 @@ func TestNativeResume(t *testing.T) {
 			return nil
 		})
 		s.Save = nil
-		sent, err := s.Send(t.Context(), "v", native(resumed.zfsStream(), io.EOF), saved)
+		sent, err := s.Send(t.Context(), "v", nativeSource(resumed.zfsStream(), io.EOF), saved)
 		got := make(volume, len(v))
 		if err = errors.Join(err, receive(b, "v", sent.Parts, got, true)); err != nil || !bytes.Equal(got, resumed) ||
 			int(restarts.Load()) != wantRestarts {
@@ -73,7 +73,8 @@ func TestNativeResume(t *testing.T) {
 func TestNativeFailure(t *testing.T) {
 	b, failed := shippingtest.New(), errors.New("exit code 1")
 	s := shipping.Sender{Store: b, Retry: quickRetry()}
-	if _, err := s.Send(t.Context(), "v", native(make([]byte, 2<<20), failed), shipping.Progress{}); !errors.Is(err,
+	if _, err := s.Send(t.Context(), "v", nativeSource(make([]byte, 2<<20), failed),
+		shipping.Progress{}); !errors.Is(err,
 		failed) || len(b.Keys()) > 0 {
 		t.Errorf("objects %v, error %v", b.Keys(), err)
 	}
@@ -88,7 +89,7 @@ func TestZFSIncremental(t *testing.T) {
 		Length: -1,
 	}, zfsstream.Change{Offset: 2, Data: []byte("new data")})
 	restore := func(stream []byte, to volume) error {
-		send(t, b, "v", native(stream, io.EOF))
+		send(t, b, "v", nativeSource(stream, io.EOF))
 		return receive(b, "v", nil, to, false)
 	}
 	got := volume("..............")

@@ -34,7 +34,7 @@ func (d *decompressor) Read(b []byte) (int, error) {
 		case d.from.err != nil:
 			return n, d.from.err
 		case !errors.Is(err, io.EOF):
-			return n, damaged("%v", err)
+			return n, damagedError("%v", err)
 		}
 		if err := d.nextPart(); err != nil {
 			return 0, err
@@ -56,18 +56,18 @@ func (d *decompressor) nextPart() error {
 	return d.z.Reset(d.from)
 }
 
-// partReader reads the current part of an object, and returns the end of the part only if its checksum is
-// correct. If no parts are known, it reads the entire object.
+// partReader reads the current part of an object. It returns the last bytes of a part only if the checksum of
+// the part is correct. If no parts are known, it reads the entire object.
 type partReader struct {
 	r     io.Reader
 	parts []Part
 	index int
-	// got is the number of bytes read from the current part, and sum is their checksum. verified is set once
-	// the checksum of the complete part has matched.
-	got      int64
-	sum      hash.Hash
-	verified bool
-	ready    bytes.Buffer
+	// bytesRead is the number of bytes read from the current part, and sum is their checksum. verified is set
+	// once the checksum of the complete part has matched.
+	bytesRead int64
+	sum       hash.Hash
+	verified  bool
+	buffer    bytes.Buffer
 	// err is sticky, so that the data of a rejected part is never returned. It is never io.EOF.
 	err error
 }
@@ -82,29 +82,29 @@ func (c *partReader) Read(b []byte) (n int, err error) {
 			c.err = err
 		}
 		return n, err
-	case c.ready.Len() == 0 && !c.verified:
+	case c.buffer.Len() == 0 && !c.verified:
 		if c.err = c.fill(c.parts[c.index]); c.err != nil {
 			return 0, c.err
 		}
 	}
-	return c.ready.Read(b)
+	return c.buffer.Read(b)
 }
 
 func (c *partReader) fill(p Part) error {
-	want := min(max(p.Bytes-c.got, 0), maxBufferedBytes)
-	c.ready.Reset()
-	c.ready.Grow(int(want) + bytes.MinRead)
-	if _, err := io.CopyN(&c.ready, c.r, want); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("it is shorter than the data that was written")
+	want := min(max(p.Bytes-c.bytesRead, 0), maxBufferedBytes)
+	c.buffer.Reset()
+	c.buffer.Grow(int(want) + bytes.MinRead)
+	if _, err := io.CopyN(&c.buffer, c.r, want); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return damagedError("it is shorter than the data that was written")
 	} else if err != nil {
 		return err
 	}
-	c.sum.Write(c.ready.Bytes())
-	if c.got += want; c.got < p.Bytes {
+	c.sum.Write(c.buffer.Bytes())
+	if c.bytesRead += want; c.bytesRead < p.Bytes {
 		return nil
 	}
 	if c.verified = bytes.Equal(c.sum.Sum(nil), p.Sum); !c.verified {
-		return damaged("the checksum of a part of %d bytes is wrong", p.Bytes)
+		return damagedError("the checksum of a part of %d bytes is wrong", p.Bytes)
 	}
 	return nil
 }
@@ -112,12 +112,12 @@ func (c *partReader) fill(p Part) error {
 // next advances to the next part. It returns io.EOF at the end of the object.
 func (c *partReader) next() error {
 	if c.index+1 < len(c.parts) {
-		c.index, c.got, c.verified = c.index+1, 0, false
+		c.index, c.bytesRead, c.verified = c.index+1, 0, false
 		c.sum.Reset()
 		return nil
 	}
 	if _, err := io.ReadFull(c.r, make([]byte, 1)); err != nil {
 		return err
 	}
-	return damaged("it is longer than the data that was written")
+	return damagedError("it is longer than the data that was written")
 }

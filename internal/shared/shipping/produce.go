@@ -26,9 +26,10 @@ type job struct {
 // reading.
 type producer struct {
 	src *Source
-	// from is the position at which to resume. skipped is called with the sizes of the data before it.
-	from    position
-	skipped func(int64)
+	// from is the position at which to resume. onSkipped is called with the size of each frame before that
+	// position.
+	from      position
+	onSkipped func(int64)
 
 	jobs, ordered chan job
 	buffers       freeList
@@ -61,7 +62,7 @@ func (p *producer) planExtents(ctx context.Context) error {
 	for i := int64(0); ; i++ {
 		ranges := c.next()
 		if i < p.from.frames {
-			p.skipped(total(ranges))
+			p.onSkipped(totalBytes(ranges))
 			continue
 		}
 		if len(ranges) == 0 && i > 0 {

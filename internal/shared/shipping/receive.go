@@ -40,10 +40,13 @@ type Checkpoint struct {
 	Count recordCounts `json:"count"`
 }
 
-// Receive writes the content of an object to a volume of size bytes. fresh means that the volume reads as
-// zeros, so empty blocks need not be written. parts lists the parts of the object and is used to verify them;
-// it is empty for backups that other software created. If to is nil, the object is only verified.
-func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Target, size int64, fresh bool) error {
+// Receive writes the content of an object to a volume of size bytes. targetIsZeroed means that the volume
+// reads as zeros, so empty blocks need not be written. parts lists the parts of the object and is used to
+// verify them; it is empty for backups that other software created. If to is nil, the object is only
+// verified.
+func (r *Receiver) Receive(
+	ctx context.Context, key string, parts []Part, to Target, size int64, targetIsZeroed bool,
+) error {
 	if r.From.Parts < 0 || r.From.Parts > max(len(parts)-1, 0) {
 		return fmt.Errorf("read object %s: it has no part after part %d", key, r.From.Parts)
 	}
@@ -64,7 +67,7 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 		from: &partReader{r: in, parts: parts, index: r.From.Parts, sum: sha256.New()},
 	}
 	if err = z.Reset(plain.from); err == nil {
-		err = r.unpack(plain, to, size, fresh)
+		err = r.unpack(plain, to, size, targetIsZeroed)
 	}
 	if err != nil {
 		return fmt.Errorf("read object %s: %w", key, err)
@@ -73,7 +76,7 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 }
 
 // unpack detects the format of a stream and writes the stream to a volume.
-func (r *Receiver) unpack(plain *decompressor, to Target, size int64, fresh bool) error {
+func (r *Receiver) unpack(plain *decompressor, to Target, size int64, targetIsZeroed bool) error {
 	stream := bufio.NewReader(plain)
 	s := &recordReader{r: stream, seen: r.From.Count}
 	if r.From.Parts > 0 {
@@ -82,7 +85,7 @@ func (r *Receiver) unpack(plain *decompressor, to Target, size int64, fresh bool
 		prefix, err := stream.Peek(zfsstream.MagicBytes)
 		switch {
 		case errors.Is(err, io.EOF):
-			return damaged("it ends before its first record")
+			return damagedError("it ends before its first record")
 		case zfsstream.HasMagic(prefix):
 			return applyZFS(stream, to, size)
 		case err != nil:
@@ -93,11 +96,11 @@ func (r *Receiver) unpack(plain *decompressor, to Target, size int64, fresh bool
 		// A part ends at a record boundary, and nothing is read ahead of the record that is being written.
 		plain.onPartDone = func(parts int) error { return r.OnCheckpoint(Checkpoint{parts, s.seen}) }
 	}
-	return apply(s, to, size, fresh)
+	return apply(s, to, size, targetIsZeroed)
 }
 
 // apply writes the records of a stream to a volume.
-func apply(s *recordReader, to Target, size int64, fresh bool) error {
+func apply(s *recordReader, to Target, size int64, targetIsZeroed bool) error {
 	buf := make([]byte, 1<<20)
 	for {
 		h, err := s.next()
@@ -108,18 +111,18 @@ func apply(s *recordReader, to Target, size int64, fresh bool) error {
 			return err
 		}
 		if h.kind <= kindUnmap && to != nil && h.offset+h.length > size {
-			return tooSmall(h.offset+h.length, size)
+			return tooSmallError(h.offset+h.length, size)
 		}
 		switch {
 		case h.kind == kindData:
-			err = writeRecord(s.r, to, h, buf, fresh)
-		case h.kind == kindUnmap && to != nil && !fresh:
+			err = writeRecord(s.r, to, h, buf, targetIsZeroed)
+		case h.kind == kindUnmap && to != nil && !targetIsZeroed:
 			err = to.ZeroRange(h.offset, h.length)
 		case h.kind&kindOptional != 0:
 			_, err = io.CopyN(io.Discard, s.r, h.length)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return damaged("it ends in the middle of a record")
+			return damagedError("it ends in the middle of a record")
 		}
 		if err != nil {
 			return err
@@ -130,19 +133,19 @@ func apply(s *recordReader, to Target, size int64, fresh bool) error {
 // ErrTooSmall is returned if the content does not fit into the volume.
 var ErrTooSmall = errors.New("the volume is too small for the backup")
 
-func tooSmall(end, size int64) error {
+func tooSmallError(end, size int64) error {
 	return fmt.Errorf("%w: it writes at byte %d, and the volume has %d bytes", ErrTooSmall, end, size)
 }
 
 // writeRecord writes the data of a record, treating all-zero blocks as holes.
-func writeRecord(r io.Reader, to Target, h header, buf []byte, fresh bool) error {
+func writeRecord(r io.Reader, to Target, h header, buf []byte, targetIsZeroed bool) error {
 	for h.length > 0 {
 		b := buf[:min(int64(len(buf)), h.length)]
 		if _, err := io.ReadFull(r, b); err != nil {
 			return err
 		}
 		if to != nil {
-			if err := writeSparse(to, b, h.offset, fresh); err != nil {
+			if err := writeSparse(to, b, h.offset, targetIsZeroed); err != nil {
 				return err
 			}
 		}
@@ -151,14 +154,14 @@ func writeRecord(r io.Reader, to Target, h header, buf []byte, fresh bool) error
 	return nil
 }
 
-func writeSparse(to Target, b []byte, offset int64, fresh bool) error {
+func writeSparse(to Target, b []byte, offset int64, targetIsZeroed bool) error {
 	for len(b) > 0 {
 		n, empty := uniformPrefix(b)
 		var err error
 		switch {
 		case !empty:
 			_, err = to.WriteAt(b[:n], offset)
-		case !fresh:
+		case !targetIsZeroed:
 			err = to.ZeroRange(offset, int64(n))
 		}
 		if err != nil {
@@ -172,9 +175,9 @@ func writeSparse(to Target, b []byte, offset int64, fresh bool) error {
 // uniformPrefix returns the length of the longest prefix of b whose blocks are either all zero or all
 // nonzero.
 func uniformPrefix(b []byte) (n int, empty bool) {
-	empty = isZero(b[:min(block, len(b))])
+	empty = isZero(b[:min(blockBytes, len(b))])
 	for n < len(b) {
-		end := min(n+block, len(b))
+		end := min(n+blockBytes, len(b))
 		if isZero(b[n:end]) != empty {
 			break
 		}

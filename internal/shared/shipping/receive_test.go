@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
-// noise returns a volume with incompressible data.
-func noise(length int) volume {
+// randomVolume returns a volume with incompressible data.
+func randomVolume(length int) volume {
 	v := make(volume, length)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(v) // never fails
 	return v
@@ -23,7 +23,7 @@ func noise(length int) volume {
 // TestReceiveResumes checks that a download that was interrupted at a checkpoint fetches only the remaining
 // parts.
 func TestReceiveResumes(t *testing.T) {
-	b, want := shippingtest.New(), noise(16<<20)
+	b, want := shippingtest.New(), randomVolume(16<<20)
 	sent := send(t, b, "k", want.source())
 	got, crash := make(volume, len(want)), errors.New("crash")
 	var checkpoint shipping.Checkpoint
@@ -49,26 +49,26 @@ func TestReceiveResumes(t *testing.T) {
 	}
 }
 
-// watched is a volume that calls onWrite for each write.
-type watched struct {
+// watchedVolume is a volume that calls onWrite for each write.
+type watchedVolume struct {
 	volume
 	onWrite func()
 }
 
-func (w watched) WriteAt(b []byte, at int64) (int, error) {
+func (w watchedVolume) WriteAt(b []byte, at int64) (int, error) {
 	w.onWrite()
 	return w.volume.WriteAt(b, at)
 }
 
 // TestHugePart checks that a very large part is verified without being buffered entirely in memory.
 func TestHugePart(t *testing.T) {
-	b, want := shippingtest.New(), noise(34<<20)
+	b, want := shippingtest.New(), randomVolume(34<<20)
 	sent := send(t, b, "k", want.source())
 	sum := sha256.Sum256(b.Object("k"))
 	for validSum, sum := range map[bool][]byte{true: sum[:], false: make([]byte, 32)} {
 		var fetched, buffered int64
 		r := shipping.Receiver{Store: b, OnReceived: func(n int64) { fetched += n }}
-		to := watched{make(volume, len(want)), func() { buffered = cmp.Or(buffered, fetched) }}
+		to := watchedVolume{make(volume, len(want)), func() { buffered = cmp.Or(buffered, fetched) }}
 		err := r.Receive(t.Context(), "k", []shipping.Part{{Bytes: sent.Bytes, Sum: sum}}, to, int64(len(want)), true)
 		ok := errors.Is(err, shipping.ErrDamaged)
 		if validSum {
@@ -87,23 +87,23 @@ func TestReceiveCancelsWithinPart(t *testing.T) {
 	sent := send(t, b, "k", want.source())
 	ctx, abort := context.WithCancel(t.Context())
 	defer abort()
-	r, to := shipping.Receiver{Store: b}, watched{make(volume, len(want)), abort}
+	r, to := shipping.Receiver{Store: b}, watchedVolume{make(volume, len(want)), abort}
 	if err := r.Receive(ctx, "k", sent.Parts, to, int64(len(want)), true); !errors.Is(err, context.Canceled) ||
 		bytes.Equal(to.volume, want) {
 		t.Errorf("after cancellation: got error %v, want context.Canceled and an incomplete volume", err)
 	}
 }
 
-// unzeroed is a thin volume whose chunks expose stale data once they are written to.
-type unzeroed struct {
+// unzeroedVolume is a thin volume whose chunks expose stale data once they are written to.
+type unzeroedVolume struct {
 	volume
 	chunk int64
 	used  map[int64]bool
 }
 
-func (u unzeroed) ReadAt(b []byte, at int64) (int, error) { return copy(b, u.volume[at:]), nil }
+func (u unzeroedVolume) ReadAt(b []byte, at int64) (int, error) { return copy(b, u.volume[at:]), nil }
 
-func (u unzeroed) WriteAt(b []byte, at int64) (int, error) {
+func (u unzeroedVolume) WriteAt(b []byte, at int64) (int, error) {
 	for c := at / u.chunk; c*u.chunk < at+int64(len(b)); c++ {
 		if !u.used[c] {
 			u.used[c] = true
@@ -130,7 +130,7 @@ func TestZeroingTarget(t *testing.T) {
 		"inc":  send(t, b, "inc", inc).Parts,
 	}
 	for chunk, chunks := range map[int64]int{512 << 10: 6, 2 << 20: 4} {
-		disk := unzeroed{make(volume, size), chunk, map[int64]bool{}}
+		disk := unzeroedVolume{make(volume, size), chunk, map[int64]bool{}}
 		r, to := shipping.Receiver{Store: b}, shipping.ZeroingTarget(disk, chunk, size)
 		for _, key := range []string{"full", "inc"} {
 			if err := r.Receive(t.Context(), key, parts[key], to, size, false); err != nil {

@@ -21,7 +21,7 @@ func applyZFS(in io.Reader, to Target, size int64) error {
 	case err == io.EOF: //nolint:errorlint // a wrapped EOF is a broken connection, not the end of the stream
 		return nil
 	case errors.Is(err, zfsstream.ErrDamaged):
-		return damaged("%v", err)
+		return damagedError("%v", err)
 	case errors.Is(err, zfsstream.ErrUnsupported):
 		return fmt.Errorf("%w: %w", ErrUnsupportedFormat, err)
 	}
@@ -37,7 +37,7 @@ func applyChange(c zfsstream.Change, to Target, size int64, full bool) error {
 	case c.Data == nil:
 		return to.ZeroRange(c.Offset, min(c.Length, size-c.Offset))
 	case c.Offset+c.Length > size:
-		return tooSmall(c.Offset+c.Length, size)
+		return tooSmallError(c.Offset+c.Length, size)
 	}
 	return writeSparse(to, c.Data, c.Offset, full)
 }

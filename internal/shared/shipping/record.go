@@ -12,7 +12,7 @@ import (
 // https://github.com/LINBIT/thin-send-recv.
 const (
 	magic      = 0x24C4F02AAE2E4FA9
-	magic10    = 0xCA7F00D5DE7EC7ED // version 1.0, which has no begin and end records
+	magicV10   = 0xCA7F00D5DE7EC7ED // version 1.0, which has no begin and end records
 	headerSize = 28
 	endSize    = 24
 )
@@ -77,7 +77,7 @@ var (
 	ErrUnsupportedFormat = errors.New("the backup has an unsupported format")
 )
 
-func damaged(format string, args ...any) error {
+func damagedError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
@@ -94,16 +94,16 @@ type recordReader struct {
 func (s *recordReader) next() (header, error) {
 	var raw [headerSize]byte
 	n, err := io.ReadFull(s.r, raw[:])
-	mayEnd := s.ended || s.magic == magic10
+	mayEnd := s.ended || s.magic == magicV10
 	switch {
 	case errors.Is(err, io.EOF) && n == 0 && mayEnd:
 		return header{}, io.EOF
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return header{}, damaged("it is truncated")
+		return header{}, damagedError("it is truncated")
 	case err != nil:
 		return header{}, err
 	case s.ended:
-		return header{}, damaged("it has data after its end record")
+		return header{}, damagedError("it has data after its end record")
 	}
 	h := header{
 		offset: int64(binary.BigEndian.Uint64(raw[8:])),
@@ -115,7 +115,7 @@ func (s *recordReader) next() (header, error) {
 	}
 	s.seen.count(h.kind)
 	if h.kind == kindEnd {
-		return h, s.end(h)
+		return h, s.readEndRecord(h)
 	}
 	return h, nil
 }
@@ -124,37 +124,38 @@ func (s *recordReader) check(got uint64, h header) error {
 	if s.magic == 0 {
 		switch {
 		case got == magic && h.kind != kindBegin:
-			return damaged("it has no begin record")
-		case got != magic && got != magic10:
+			return damagedError("it has no begin record")
+		case got != magic && got != magicV10:
 			return fmt.Errorf("%w: it does not start like a volume backup", ErrUnsupportedFormat)
 		}
 		s.magic = got
 	} else if got != s.magic || h.kind == kindBegin {
-		return damaged("a record has an invalid header")
+		return damagedError("a record has an invalid header")
 	}
 	known := h.kind <= kindEnd || h.kind&kindOptional != 0
-	tooNew := s.magic == magic10 && h.kind > kindUnmap
+	tooNew := s.magic == magicV10 && h.kind > kindUnmap
 	badRange := h.offset < 0 || h.length < 0 || h.offset+h.length < 0
 	if !known || tooNew || badRange {
-		return damaged("it has an invalid record of kind %d at offset %d with %d bytes", h.kind, h.offset, h.length)
+		return damagedError("it has an invalid record of kind %d at offset %d with %d bytes",
+			h.kind, h.offset, h.length)
 	}
 	return nil
 }
 
-// end reads the end record and compares its counts with the records that were read.
-func (s *recordReader) end(h header) error {
+// readEndRecord reads the end record and compares its counts with the records that were read.
+func (s *recordReader) readEndRecord(h header) error {
 	var raw [endSize]byte
 	if h.length != endSize {
-		return damaged("its end record has %d bytes", h.length)
+		return damagedError("its end record has %d bytes", h.length)
 	}
 	if _, err := io.ReadFull(s.r, raw[:]); err != nil {
-		return damaged("its end record is truncated")
+		return damagedError("its end record is truncated")
 	}
 	s.ended = true
 	declared := recordCounts{int64(binary.BigEndian.Uint64(raw[:])), int64(binary.BigEndian.Uint64(raw[8:])),
 		int64(binary.BigEndian.Uint64(raw[16:]))}
 	if declared != s.seen {
-		return damaged("it has %d records, but its end record says %d", s.seen.Records, declared.Records)
+		return damagedError("it has %d records, but its end record says %d", s.seen.Records, declared.Records)
 	}
 	return nil
 }

@@ -39,9 +39,9 @@ type Part struct {
 // crash.
 type Progress struct {
 	ID string `json:"id"`
-	// Source is a checksum of the source's ranges. The parts are valid only for these ranges.
-	Source string `json:"source"`
-	Parts  []Part `json:"parts,omitempty"`
+	// SourceHash is a checksum of the source's ranges. The parts are valid only for these ranges.
+	SourceHash string `json:"source"`
+	Parts      []Part `json:"parts,omitempty"`
 }
 
 // Sender uploads volumes to a store.
@@ -55,8 +55,8 @@ type Sender struct {
 	OnRead, OnSent func(n int64)
 }
 
-// Sent describes a completely uploaded object.
-type Sent struct {
+// SentObject describes a completely uploaded object.
+type SentObject struct {
 	Bytes int64
 	Parts []Part
 }
@@ -64,30 +64,30 @@ type Sent struct {
 // Send uploads a volume as an object. done is the progress of an earlier call. The upload starts from the
 // beginning if done is the zero value or if the store no longer has the upload. The object exists only if
 // Send returns no error.
-func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress) (Sent, error) {
-	ranges := fingerprint(src)
-	if done.ID != "" && done.Source == ranges {
+func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress) (SentObject, error) {
+	hash := sourceHash(src)
+	if done.ID != "" && done.SourceHash == hash {
 		out, err := s.send(ctx, key, src, done)
 		if !errors.Is(err, ErrNotFound) && !errors.Is(err, errStreamChanged) {
 			return out, err
 		}
 	}
-	done = Progress{Source: ranges}
-	if err := s.begin(ctx, key, &done); err != nil {
-		return Sent{}, err
+	done = Progress{SourceHash: hash}
+	if err := s.startUpload(ctx, key, &done); err != nil {
+		return SentObject{}, err
 	}
 	return s.send(ctx, key, src, done)
 }
 
-// fingerprint returns a hash that changes if a source would be split into different frames.
-func fingerprint(src Source) string {
+// sourceHash returns a hash that changes if a source would be split into different frames.
+func sourceHash(src Source) string {
 	h := sha256.New()
 	fmt.Fprint(h, frameBytes, src.Base != nil, src.Native != nil, src.Extents)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// begin starts a multipart upload after aborting any orphaned uploads of the same object.
-func (s *Sender) begin(ctx context.Context, key string, done *Progress) error {
+// startUpload starts a multipart upload after aborting any orphaned uploads of the same object.
+func (s *Sender) startUpload(ctx context.Context, key string, done *Progress) error {
 	if err := AbortUploads(ctx, s.Store, s.Retry, key); err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func AbortUploads(ctx context.Context, store Store, p RetryPolicy, key string) e
 	return nil
 }
 
-func (s *Sender) send(ctx context.Context, key string, src Source, done Progress) (Sent, error) {
-	var out Sent
+func (s *Sender) send(ctx context.Context, key string, src Source, done Progress) (SentObject, error) {
+	var out SentObject
 	run := sendState{Sender: s, key: key, src: &src, progress: done, partBytes: partSize(src.Bytes())}
 	if err := run.sendRemaining(ctx); err != nil {
 		return out, err
@@ -183,7 +183,7 @@ func (s *sendState) sendRemaining(ctx context.Context) error {
 	return g.Wait()
 }
 
-func total(ranges []Extent) (n int64) {
+func totalBytes(ranges []Extent) (n int64) {
 	for _, r := range ranges {
 		n += r.Length
 	}
@@ -198,9 +198,9 @@ func (s *sendState) notify(callback func(int64), n int64) {
 
 // assemble combines the frames that follow part into new parts and uploads them in g.
 func (s *sendState) assemble(ctx context.Context, g *errgroup.Group, part Part) error {
-	up := &uploader{sendState: s, next: len(s.progress.Parts)}
+	up := &uploader{sendState: s, recordedParts: len(s.progress.Parts)}
 	buffers := newFreeList(maxUploads+1, s.partBytes+maxFrameBytes)
-	number := up.next
+	number := up.recordedParts
 	data := make([]byte, 0, min(s.src.Bytes(), int64(buffers.bytes)))
 	send := func() {
 		number++
@@ -211,9 +211,9 @@ func (s *sendState) assemble(ctx context.Context, g *errgroup.Group, part Part) 
 		})
 	}
 	frames := producer{
-		src:     s.src,
-		from:    position{part.Frames, part.CRC},
-		skipped: func(n int64) { s.notify(s.OnRead, n) },
+		src:       s.src,
+		from:      position{part.Frames, part.CRC},
+		onSkipped: func(n int64) { s.notify(s.OnRead, n) },
 	}
 	err := frames.run(ctx, func(f frame) error {
 		// A full part is sent only when the next frame arrives, so that the last part is never empty.
@@ -223,7 +223,7 @@ func (s *sendState) assemble(ctx context.Context, g *errgroup.Group, part Part) 
 		}
 		data, part.Frames, part.CRC = append(data, f.data...), f.end.frames, f.end.crc
 		part.Count.add(f.count)
-		s.notify(s.OnRead, f.read)
+		s.notify(s.OnRead, f.bytesRead)
 		return nil
 	})
 	if err != nil {

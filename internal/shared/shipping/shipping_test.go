@@ -38,8 +38,8 @@ func (v volume) source() shipping.Source {
 	return shipping.Source{Data: bytes.NewReader(v), Extents: []shipping.Extent{{Offset: 0, Length: int64(len(v))}}}
 }
 
-// filled returns a volume with a mix of incompressible data, text and holes.
-func filled(seed uint64) volume {
+// mixedVolume returns a volume with a mix of incompressible data, text and holes.
+func mixedVolume(seed uint64) volume {
 	v, r := make(volume, size), rand.New(rand.NewPCG(seed, 0))
 	for at := 0; at < size; at += 1 << 20 {
 		switch r.IntN(4) {
@@ -57,7 +57,7 @@ func filled(seed uint64) volume {
 	return v
 }
 
-func send(t *testing.T, b *shippingtest.Bucket, key string, src shipping.Source) shipping.Sent {
+func send(t *testing.T, b *shippingtest.Bucket, key string, src shipping.Source) shipping.SentObject {
 	t.Helper()
 	s := shipping.Sender{Store: b, Retry: quickRetry()}
 	sent, err := s.Send(t.Context(), key, src, shipping.Progress{})
@@ -75,7 +75,7 @@ func receive(b *shippingtest.Bucket, key string, parts []shipping.Part, to volum
 // TestFullAndIncremental checks that restored data equals the data that was sent, even if connections to the
 // store break.
 func TestFullAndIncremental(t *testing.T) {
-	b, first := shippingtest.New(), filled(1)
+	b, first := shippingtest.New(), mixedVolume(1)
 	var tries atomic.Int64
 	b.Fail(func(op, _ string) error {
 		if tries.Add(1)%3 == 0 {
@@ -112,13 +112,17 @@ func TestFullAndIncremental(t *testing.T) {
 // TestResume interrupts the sender after each of the first parts, and checks that it resumes without
 // uploading a recorded part again.
 func TestResume(t *testing.T) {
-	b, v := shippingtest.New(), filled(2)
-	for kill := range 4 {
+	b, v := shippingtest.New(), mixedVolume(2)
+	for stopAfterParts := range 4 {
 		ctx, cancel := context.WithCancel(t.Context())
 		var saved shipping.Progress
 		s := shipping.Sender{Store: b, Retry: quickRetry(), Save: func(p shipping.Progress) error {
-			saved = shipping.Progress{ID: p.ID, Source: p.Source, Parts: append([]shipping.Part(nil), p.Parts...)}
-			if len(p.Parts) >= kill {
+			saved = shipping.Progress{
+				ID:         p.ID,
+				SourceHash: p.SourceHash,
+				Parts:      append([]shipping.Part(nil), p.Parts...),
+			}
+			if len(p.Parts) >= stopAfterParts {
 				cancel()
 				return context.Canceled
 			}
@@ -145,9 +149,9 @@ func TestResume(t *testing.T) {
 		}
 		got := make(volume, size)
 		if err := receive(b, "v", sent.Parts, got, true); err != nil || !bytes.Equal(got, v) {
-			t.Errorf("interrupted after %d parts: %v", kill, err)
+			t.Errorf("interrupted after %d parts: %v", stopAfterParts, err)
 		}
-		if n := b.Uploads(); n != 0 {
+		if n := b.UploadCount(); n != 0 {
 			t.Errorf("%d uploads are left", n)
 		}
 	}
@@ -164,7 +168,7 @@ func TestResume(t *testing.T) {
 // TestDamage checks that all damage is detected, with and without the checksums of the parts.
 func TestDamage(t *testing.T) {
 	b := shippingtest.New()
-	sent := send(t, b, "good", filled(3).source())
+	sent := send(t, b, "good", mixedVolume(3).source())
 	intact := b.Object("good")
 	r := rand.New(rand.NewPCG(3, 3))
 	for i := range 20 {
@@ -190,7 +194,7 @@ func TestDamage(t *testing.T) {
 // TestTooSmall checks that nothing is written beyond the end of the volume.
 func TestTooSmall(t *testing.T) {
 	b := shippingtest.New()
-	send(t, b, "v", filled(4).source())
+	send(t, b, "v", mixedVolume(4).source())
 	if err := receive(b, "v", nil, make(volume, size/2), true); !errors.Is(err, shipping.ErrTooSmall) {
 		t.Errorf("error = %v", err)
 	}
@@ -201,7 +205,7 @@ func TestZstdCompatibility(t *testing.T) {
 	if _, err := exec.LookPath("zstd"); err != nil {
 		t.Skip("zstd is not installed")
 	}
-	b, v := shippingtest.New(), filled(5)
+	b, v := shippingtest.New(), mixedVolume(5)
 	send(t, b, "v", v.source())
 	cmd := exec.Command("zstd", "-d")
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(b.Object("v")), os.Stderr

@@ -34,8 +34,8 @@ func NewStream(src Source) *Stream { return &Stream{src: src} }
 // WriteFrom writes the object to w, starting at byte offset from.
 func (s *Stream) WriteFrom(ctx context.Context, w io.Writer, from int64) error {
 	cur := s.boundaryBefore(from)
-	out := &skipWriter{w: w, skip: from - cur.offset, sent: s.OnSent}
-	frames := producer{src: &s.src, from: cur.position, skipped: func(int64) {}}
+	out := &skipWriter{w: w, skip: from - cur.offset, onSent: s.OnSent}
+	frames := producer{src: &s.src, from: cur.position, onSkipped: func(int64) {}}
 	err := frames.run(ctx, func(f frame) error {
 		if err := out.write(f.data); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (s *Stream) WriteFrom(ctx context.Context, w io.Writer, from int64) error {
 		cur.offset, cur.position = cur.offset+int64(len(f.data)), f.end
 		cur.count.add(f.count)
 		if s.addBoundary(cur) && s.OnRead != nil {
-			s.OnRead(f.read)
+			s.OnRead(f.bytesRead)
 		}
 		return nil
 	})
@@ -86,9 +86,9 @@ func (s *Stream) addBoundary(m boundary) bool {
 
 // skipWriter discards the first skip bytes that are written to it.
 type skipWriter struct {
-	w    io.Writer
-	skip int64
-	sent func(int64)
+	w      io.Writer
+	skip   int64
+	onSent func(int64)
 }
 
 func (t *skipWriter) write(b []byte) error {
@@ -98,8 +98,8 @@ func (t *skipWriter) write(b []byte) error {
 		return nil
 	}
 	_, err := t.w.Write(b)
-	if err == nil && t.sent != nil {
-		t.sent(int64(len(b)))
+	if err == nil && t.onSent != nil {
+		t.onSent(int64(len(b)))
 	}
 	return err
 }

@@ -12,10 +12,10 @@ type uploader struct {
 	*sendState
 
 	mu sync.Mutex
-	// next is the number of recorded parts. outOfOrder holds, by number, the parts that finished before an
-	// earlier part.
-	next       int
-	outOfOrder map[int]Part
+	// recordedParts is the number of recorded parts. outOfOrder holds, by number, the parts that finished
+	// before an earlier part.
+	recordedParts int
+	outOfOrder    map[int]Part
 }
 
 func (u *uploader) put(ctx context.Context, number int, p Part, data []byte) error {
@@ -39,17 +39,17 @@ func (u *uploader) record(number int, p Part) error {
 		u.outOfOrder = map[int]Part{}
 	}
 	u.outOfOrder[number] = p
-	before := u.next
+	before := u.recordedParts
 	for {
-		p, arrived := u.outOfOrder[u.next+1]
+		p, arrived := u.outOfOrder[u.recordedParts+1]
 		if !arrived {
 			break
 		}
-		delete(u.outOfOrder, u.next+1)
-		u.next++
+		delete(u.outOfOrder, u.recordedParts+1)
+		u.recordedParts++
 		u.progress.Parts = append(u.progress.Parts, p)
 	}
-	if u.next == before {
+	if u.recordedParts == before {
 		return nil
 	}
 	return u.save(u.progress)

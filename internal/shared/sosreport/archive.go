@@ -23,17 +23,22 @@ func Name(at time.Time) string {
 
 // Archive streams files into a compressed tar archive.
 type Archive struct {
-	zip *gzip.Writer
-	tar *tar.Writer
-	at  time.Time
-	top string
-	err error
+	zip     *gzip.Writer
+	tar     *tar.Writer
+	created time.Time
+	rootDir string
+	err     error
 }
 
 // NewArchive starts an archive with the given creation time.
 func NewArchive(w io.Writer, at time.Time) *Archive {
 	zip := gzip.NewWriter(w)
-	return &Archive{zip: zip, tar: tar.NewWriter(zip), at: at, top: "sos_" + at.UTC().Format("2006-01-02_15-04-05")}
+	return &Archive{
+		zip:     zip,
+		tar:     tar.NewWriter(zip),
+		created: at,
+		rootDir: "sos_" + at.UTC().Format("2006-01-02_15-04-05"),
+	}
 }
 
 // Add writes files to a directory of the archive. Any error is returned by Close.
@@ -43,12 +48,12 @@ func (a *Archive) Add(dir string, files ...link.CollectedFile) {
 			return
 		}
 		// A node's response must not be able to name a file outside its own directory.
-		name := path.Join(a.top, dir, path.Clean("/"+f.Name))
+		name := path.Join(a.rootDir, dir, path.Clean("/"+f.Name))
 		a.err = a.tar.WriteHeader(&tar.Header{
 			Name:    name,
 			Mode:    0o600,
 			Size:    int64(len(f.Data)),
-			ModTime: a.at,
+			ModTime: a.created,
 			Format:  tar.FormatPAX,
 		})
 		if a.err == nil {

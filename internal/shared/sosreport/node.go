@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxFile is the maximum number of bytes collected from one file or command output. The end is kept.
-	maxFile = 4 << 20
+	// maxFileBytes is the maximum number of bytes collected from one file or command output. The end is kept.
+	maxFileBytes = 4 << 20
 	// commandTimeout is how long a command may make no progress.
 	commandTimeout = 20 * time.Second
 )
@@ -33,7 +33,7 @@ func commands(since time.Time) []command {
 		return command{name, append([]string{"journalctl", "--no-pager", "-n", "20000", from}, args...)}
 	}
 	tail := func(name, file string) command {
-		return command{name, []string{"tail", "-c", strconv.Itoa(maxFile), file}}
+		return command{name, []string{"tail", "-c", strconv.Itoa(maxFileBytes), file}}
 	}
 	return []command{
 		journal("journalctl", "-u", "holdfast-satellite", "-u", "holdfast-controller", "-u", "linstor-satellite", "-u",
@@ -64,12 +64,13 @@ func files() map[string]string {
 	}
 }
 
-// Node collects the logs, configuration and state of a node.
-func Node(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedFile {
+// CollectNode collects the logs, configuration and state of a node. If a command or a file cannot be read,
+// the error is stored under the same name with the suffix ".io_exc".
+func CollectNode(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedFile {
 	var out []link.CollectedFile
 	add := func(name string, data []byte) {
 		if len(data) > 0 {
-			out = append(out, link.CollectedFile{Name: name, Data: redact.Text(data[max(0, len(data)-maxFile):])})
+			out = append(out, link.CollectedFile{Name: name, Data: redact.Text(data[max(0, len(data)-maxFileBytes):])})
 		}
 	}
 	for _, c := range commands(since) {

@@ -27,8 +27,8 @@ func main() {
 	)
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	flag.StringVar(&cfg.Namespace, "property-namespace", "Aux/topology",
-		"namespace of the node properties that are topology keys; must match the CSI driver")
+	flag.StringVar(&cfg.TopologyPrefix, "property-namespace", "Aux/topology",
+		"key prefix of the storage node properties that form the Kubernetes topology; must match the CSI driver's")
 	flag.DurationVar(&cfg.Interval, "reconcile-rate", 15*time.Second, "interval between polls of the storage cluster")
 	flag.DurationVar(&cfg.Resync, "resync-rate", 15*time.Minute,
 		"interval at which volumes are checked even if no replica has moved")

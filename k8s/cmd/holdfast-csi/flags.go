@@ -15,20 +15,20 @@ import (
 const nfsNamespaceEnv = "NFS_SERVICE_NAMESPACE"
 
 type settings struct {
-	endpoint, node, namespace      string
-	registrationDir, kubeletSocket string
-	poolLabels, sharedBlocks       bool
-	enableRWX                      bool
-	nfsNamespace                   string
-	consistencyGroups              bool
-	snapshotClasses                bool
-	showVersion                    bool
-	level                          slog.Level
-	connect                        connect.Settings
-	access                         accessFlag
+	endpoint, node, topologyPrefix     string
+	registrationDir, kubeletSocket     string
+	poolLabels, skipRWXBlockValidation bool
+	enableRWX                          bool
+	nfsNamespace                       string
+	consistencyGroups                  bool
+	snapshotClasses                    bool
+	showVersion                        bool
+	level                              slog.Level
+	connect                            connect.Settings
+	access                             accessFlag
 }
 
-func parse(args []string, out *os.File) (settings, error) {
+func parseFlags(args []string, out *os.File) (settings, error) {
 	host, _ := os.Hostname()
 	s := settings{connect: connect.Settings{UserAgent: "holdfast-csi/" + version}}
 	f := flag.NewFlagSet("holdfast-csi", flag.ContinueOnError)
@@ -37,14 +37,15 @@ func parse(args []string, out *os.File) (settings, error) {
 	f.StringVar(&s.node, "node", host, "name of this node in the storage cluster")
 	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	f.StringVar(&s.connect.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	f.Float64Var(&s.connect.PerSecond, "linstor-api-requests-per-second", 0,
+	f.Float64Var(&s.connect.RequestsPerSecond, "linstor-api-requests-per-second", 0,
 		"maximum rate of requests to the controller; 0 means no limit")
 	f.IntVar(&s.connect.Burst, "linstor-api-burst", 1, "number of requests that may exceed the rate limit in a burst")
-	f.StringVar(&s.namespace, "property-namespace", "Aux", "namespace of the node properties that are topology keys")
+	f.StringVar(&s.topologyPrefix, "property-namespace", "Aux",
+		"key prefix of the storage node properties that form the Kubernetes topology")
 	f.BoolVar(&s.poolLabels, "label-by-storage-pool", true, "add a topology key for every storage pool")
 	f.Var(&s.access, "default-remote-access-policy",
 		"which nodes without a replica may access a volume: true, false, or a list of rules")
-	f.BoolVar(&s.sharedBlocks, "disable-rwx-block-validation", false,
+	f.BoolVar(&s.skipRWXBlockValidation, "disable-rwx-block-validation", false,
 		"allow any pods on two nodes to write to a raw block volume, not only the pods of one virtual machine")
 	f.BoolVar(&s.enableRWX, "enable-rwx", os.Getenv(nfsNamespaceEnv) != "",
 		"allow ReadWriteMany file systems; each is mounted and exported by an NFS server pod")
@@ -57,9 +58,10 @@ func parse(args []string, out *os.File) (settings, error) {
 		"/var/lib/kubelet/plugins/linstor.csi.linbit.com/csi.sock",
 		"path of the driver's socket as seen by the kubelet")
 	f.BoolVar(&s.consistencyGroups, "enable-consistency-groups", false,
-		"provision claims with the same label linstor.csi.linbit.com/consistency-group as volumes of one resource")
+		"provision claims that have the same value of the label linstor.csi.linbit.com/consistency-group as volumes "+
+			"of one resource")
 	f.BoolVar(&s.snapshotClasses, "enable-volume-snapshot-classes", true,
-		"create the remotes of volume snapshot classes before their first snapshot")
+		"create the backup remotes that volume snapshot classes describe, without waiting for their first snapshot")
 	f.Func("log-level", "debug, info, warn or error", func(level string) error {
 		aliases := map[string]string{"trace": "debug", "warning": "warn", "fatal": "error", "panic": "error"}
 		return s.level.UnmarshalText([]byte(cmp.Or(aliases[level], level)))
@@ -89,9 +91,9 @@ func (s settings) activeNFSNamespace() string {
 // ignoredFlags returns the flags of existing manifests that have no effect, each with the reason.
 func ignoredFlags() map[string]string {
 	return map[string]string{
-		"resync-after":                "the driver has no cache",
-		"node-cache-timeout":          "the driver has no cache",
-		"resource-cache-timeout":      "the driver has no cache",
+		"resync-after":                "this driver does not cache the controller's responses",
+		"node-cache-timeout":          "this driver does not cache the controller's responses",
+		"resource-cache-timeout":      "this driver does not cache the controller's responses",
 		"nfs-reactor-config-map-name": "the operator runs the NFS servers",
 	}
 }

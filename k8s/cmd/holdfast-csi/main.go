@@ -36,7 +36,7 @@ const (
 )
 
 func main() {
-	s, err := parse(os.Args[1:], os.Stderr)
+	s, err := parseFlags(os.Args[1:], os.Stderr)
 	if err != nil {
 		os.Exit(2) // parse has printed the error
 	}
@@ -68,26 +68,26 @@ func run(ctx context.Context, s settings, log *slog.Logger) error {
 		return err
 	}
 	if api == nil && s.consistencyGroups {
-		return errors.New("--enable-consistency-groups must read the labels of claims; " +
+		return errors.New("--enable-consistency-groups needs access to the labels of claims; " +
 			"run the driver in a pod with a service account")
 	}
 	ctl := controller.New(controller.Config{
-		Client:            c,
-		Kube:              api,
-		ConsistencyGroups: s.consistencyGroups,
-		Class:             class.Config{Namespace: s.namespace, Access: access.Policy(s.access)},
-		PoolLabels:        s.poolLabels,
-		SharedBlocks:      s.sharedBlocks,
-		NFSNamespace:      s.activeNFSNamespace(),
-		Version:           version,
-		Log:               log,
+		Client:                 c,
+		Kube:                   api,
+		ConsistencyGroups:      s.consistencyGroups,
+		Class:                  class.Config{TopologyPrefix: s.topologyPrefix, Access: access.Policy(s.access)},
+		PoolLabels:             s.poolLabels,
+		SkipRWXBlockValidation: s.skipRWXBlockValidation,
+		NFSNamespace:           s.activeNFSNamespace(),
+		Version:                version,
+		Log:                    log,
 	})
 	nodeServer := node.New(node.Config{
-		Client:     c,
-		Mounter:    mount.Host{},
-		Node:       s.node,
-		Namespace:  s.namespace,
-		PoolLabels: s.poolLabels,
+		Client:         c,
+		Mounter:        mount.Host{},
+		Node:           s.node,
+		TopologyPrefix: s.topologyPrefix,
+		PoolLabels:     s.poolLabels,
 	})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
@@ -134,14 +134,14 @@ func runPeriodically(ctx context.Context, interval time.Duration, fn func()) {
 // again if the kubelet rejects the driver or if the node's topology keys change, because the kubelet reads
 // them only once.
 func register(ctx context.Context, s settings, nodeServer *node.Server, log *slog.Logger) error {
-	keys := func(ctx context.Context) ([]string, error) {
+	topologyKeys := func(ctx context.Context) ([]string, error) {
 		info, err := nodeServer.NodeGetInfo(ctx, nil)
 		return slices.Sorted(maps.Keys(info.GetAccessibleTopology().GetSegments())), err
 	}
 	for ctx.Err() == nil {
 		var registeredKeys []string
 		err := connect.Retry(ctx, retryInterval, func(ctx context.Context) (err error) {
-			registeredKeys, err = keys(ctx)
+			registeredKeys, err = topologyKeys(ctx)
 			return err
 		},
 			func(err error) {
@@ -152,17 +152,17 @@ func register(ctx context.Context, s settings, nodeServer *node.Server, log *slo
 		}
 		runCtx, cancel := context.WithCancel(ctx)
 		go runPeriodically(runCtx, resyncInterval, func() {
-			if current, err := keys(runCtx); err == nil && !slices.Equal(current, registeredKeys) {
+			if current, err := topologyKeys(runCtx); err == nil && !slices.Equal(current, registeredKeys) {
 				cancel()
 			}
 		})
-		k := &serve.Registrar{
+		registrar := &serve.Registrar{
 			Dir:        s.registrationDir,
 			Socket:     s.kubeletSocket,
 			Log:        log,
 			OnRejected: func() { time.AfterFunc(retryInterval, cancel) },
 		}
-		err = k.Run(runCtx)
+		err = registrar.Run(runCtx)
 		cancel()
 		if err != nil {
 			return err

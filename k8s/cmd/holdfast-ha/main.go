@@ -22,16 +22,16 @@ import (
 var version = "dev"
 
 type settings struct {
-	connect         connect.Settings
-	agent           agent.Config
-	grace           int64
-	health, explain string
-	level           slog.Level
-	showVersion     bool
+	connect                 connect.Settings
+	agent                   agent.Config
+	graceSeconds            int64
+	healthAddr, explainNode string
+	level                   slog.Level
+	showVersion             bool
 }
 
 func main() {
-	s, err := parse(os.Args[1:])
+	s, err := parseFlags(os.Args[1:])
 	if err != nil {
 		os.Exit(2) // parse has printed the error
 	}
@@ -57,38 +57,38 @@ func run(ctx context.Context, s settings) error {
 	if s.agent.Storage, err = connect.Client(s.connect, os.Getenv); err != nil {
 		return err
 	}
-	if s.explain != "" {
-		return agent.New(s.agent).Explain(ctx, s.explain, os.Stdout)
+	if s.explainNode != "" {
+		return agent.New(s.agent).Explain(ctx, s.explainNode, os.Stdout)
 	}
 	if s.agent.Kube, err = kube.Client(s.connect.UserAgent); err != nil {
 		return err
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
-	srv := &http.Server{Addr: s.health, Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	failed := make(chan error, 1)
-	go func() { failed <- srv.ListenAndServe() }()
+	srv := &http.Server{Addr: s.healthAddr, Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	serveErr := make(chan error, 1)
+	go func() { serveErr <- srv.ListenAndServe() }()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
 		agent.New(s.agent).Run(ctx)
 		_ = srv.Close()
 	}()
-	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
+	if err := <-serveErr; !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("cannot serve /healthz: %w", err)
 	}
 	return nil
 }
 
-func parse(args []string) (settings, error) {
+func parseFlags(args []string) (settings, error) {
 	s := settings{connect: connect.Settings{UserAgent: "holdfast-ha/" + version}}
 	f := flag.NewFlagSet("holdfast-ha", flag.ContinueOnError)
 	f.StringVar(&s.agent.Node, "node-name", os.Getenv("NODE_NAME"), "name of this node")
 	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	f.StringVar(&s.connect.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	f.DurationVar(&s.agent.Timeout, "fail-over-timeout", 5*time.Second,
+	f.DurationVar(&s.agent.FailoverTimeout, "fail-over-timeout", 5*time.Second,
 		"how long a node must be unreachable before its pods are evicted")
-	f.Int64Var(&s.grace, "grace-period-seconds", 10,
+	f.Int64Var(&s.graceSeconds, "grace-period-seconds", 10,
 		"termination grace period for pods on a node that is still reachable")
 	f.DurationVar(&s.agent.Resync, "resync-interval", 15*time.Second,
 		"interval between checks when there are no events")
@@ -96,8 +96,9 @@ func parse(args []string) (settings, error) {
 		"do not taint nodes; detaching volumes then takes up to a minute longer")
 	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false,
 		"also evict pods that have no owner or that use other storage")
-	f.StringVar(&s.health, "health-bind-address", ":8000", "listen address for /healthz")
-	f.StringVar(&s.explain, "explain", "", "print which volumes would fail over from this `node`, or why not, and exit")
+	f.StringVar(&s.healthAddr, "health-bind-address", ":8000", "listen address for /healthz")
+	f.StringVar(&s.explainNode, "explain", "",
+		"print which volumes would fail over from this `node`, or why not, and exit")
 	f.TextVar(&s.level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	f.BoolVar(&s.showVersion, "version", false, "print the version")
 	for _, name := range []string{"drbd-status-interval", "operations-timeout", "reconcile-interval", "request-timeout",
@@ -105,6 +106,6 @@ func parse(args []string) (settings, error) {
 		f.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error { return nil })
 	}
 	err := f.Parse(args)
-	s.agent.Pods = evict.Options{Unsafe: s.agent.Pods.Unsafe, Grace: time.Duration(s.grace) * time.Second}
+	s.agent.Pods = evict.Options{Unsafe: s.agent.Pods.Unsafe, Grace: time.Duration(s.graceSeconds) * time.Second}
 	return s, err
 }

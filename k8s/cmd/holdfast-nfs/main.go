@@ -1,5 +1,5 @@
-// Command holdfast-nfs exports one shared volume over NFS. It writes the configuration and then executes
-// NFS-Ganesha.
+// Command holdfast-nfs exports one shared volume over NFS. It writes the configuration and then replaces
+// itself with NFS-Ganesha.
 package main
 
 import (
@@ -19,9 +19,9 @@ const configPath = "/run/ganesha/ganesha.conf"
 func main() {
 	volume := flag.String("volume", "", "volume to export")
 	squash := flag.String("squash", "no_root_squash", "which client users are mapped to the anonymous user")
-	file := flag.String("config-template", "", "configuration template to use instead of the default")
+	templateFile := flag.String("config-template", "", "configuration template to use instead of the default")
 	flag.Parse()
-	if err := run(*volume, *squash, *file); err != nil {
+	if err := run(*volume, *squash, *templateFile); err != nil {
 		fmt.Fprintln(os.Stderr, "holdfast-nfs:", err)
 		os.Exit(1)
 	}
@@ -48,7 +48,7 @@ func checkFileHandles(dir string) error {
 	return unix.Close(fd)
 }
 
-func run(volume, squash, file string) error {
+func run(volume, squash, templateFile string) error {
 	e, err := nfs.New(volume, squash)
 	if err != nil {
 		return err
@@ -57,15 +57,15 @@ func run(volume, squash, file string) error {
 		return err
 	}
 	text := nfs.DefaultTemplate
-	if file != "" {
-		data, err := os.ReadFile(file)
+	if templateFile != "" {
+		data, err := os.ReadFile(templateFile)
 		if err != nil {
 			return fmt.Errorf("nfsConfigTemplate: %w; mount the file into the servers with nfsServer.podTemplate of "+
 				"the LinstorCluster", err)
 		}
 		text = string(data)
 	}
-	conf, err := nfs.Config(text, e)
+	conf, err := nfs.RenderConfig(text, e)
 	if err == nil {
 		err = os.MkdirAll("/run/ganesha", 0o755)
 	}

@@ -88,9 +88,9 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 			DefaultNamespaces: map[string]cache.Config{namespace: {}},
 			DefaultTransform:  cache.TransformStripManagedFields(),
 			ByObject: map[client.Object]cache.ByObject{
-				&corev1.Node{}:             {Transform: reconcile.SlimNode},
-				&corev1.PersistentVolume{}: {Transform: reconcile.SlimVolume},
-				&corev1.Pod{}:              {Label: reconcile.ComponentPods(), Transform: reconcile.SlimPod},
+				&corev1.Node{}:             {Transform: reconcile.TrimNode},
+				&corev1.PersistentVolume{}: {Transform: reconcile.TrimVolume},
+				&corev1.Pod{}:              {Label: reconcile.ComponentPodSelector(), Transform: reconcile.TrimPod},
 			},
 		},
 		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
@@ -107,12 +107,12 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 		return err
 	}
 	err = reconcile.Setup(m, reconcile.Common{
-		Client:    m.GetClient(),
-		Namespace: namespace,
-		Images:    images,
-		Operator:  self,
-		Rendered:  &manifest.Cache{},
-		Storage:   newStorageClient,
+		Client:           m.GetClient(),
+		Namespace:        namespace,
+		Images:           images,
+		Operator:         self,
+		RenderCache:      &manifest.Cache{},
+		NewStorageClient: newStorageClient,
 	})
 	if err != nil {
 		return err
@@ -126,7 +126,8 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 	return m.Start(ctx)
 }
 
-// inspectOperatorPod returns the operator's image and the pull secrets of its pod that exist.
+// inspectOperatorPod returns the operator's image and its pod's pull secrets. Secrets that do not exist are
+// left out.
 func inspectOperatorPod(
 	ctx context.Context, c client.Reader, key client.ObjectKey,
 ) (self manifest.Operator, err error) {

@@ -28,14 +28,14 @@ func main() {
 	conn := connect.Settings{UserAgent: "holdfast-scheduler/" + version}
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	flag.StringVar(&s.Namespace, "property-namespace", "Aux/topology",
-		"namespace of the node properties that are topology keys; must match the CSI driver")
+	flag.StringVar(&s.TopologyPrefix, "property-namespace", "Aux/topology",
+		"key prefix of the storage node properties that form the Kubernetes topology; must match the CSI driver's")
 	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region",
 		"topology keys that define the distance between nodes, narrowest first")
 	address := flag.String("address", ":8099", "listen address for /filter, /prioritize and /healthz")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	flag.Parse()
-	s.Keys = strings.Split(*keys, ",")
+	s.DistanceKeys = strings.Split(*keys, ",")
 	s.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()

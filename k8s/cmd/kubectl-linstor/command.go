@@ -40,7 +40,8 @@ func execArgs(run kubectlFunc, line []string, tty bool) ([]string, error) {
 	return out, nil
 }
 
-// expandArg resolves a pvc: or pod: argument to resource names. It returns other arguments unchanged.
+// expandArg resolves an argument that starts with "pvc:" or "pod:" to resource names. It returns other
+// arguments unchanged.
 func expandArg(run kubectlFunc, arg string) ([]string, error) {
 	kind, name, ok := strings.Cut(arg, ":")
 	knownKind := kind == "pvc" || kind == "pod"

@@ -16,11 +16,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// exitConnection is the exit code of the linstor client if it cannot reach the controller.
+const exitConnection = 20
+
 func main() {
 	args, err := execArgs(kubectl, os.Args[1:], isTerminal())
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "kubectl linstor:", err)
-		os.Exit(20)
+		os.Exit(exitConnection)
 	}
 	c := exec.Command("kubectl", args...)
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -30,7 +33,7 @@ func main() {
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "kubectl linstor:", err)
-		os.Exit(20)
+		os.Exit(exitConnection)
 	}
 }
 

@@ -36,7 +36,7 @@ func Policy(pv *corev1.PersistentVolume, fallback func() (access.Policy, error))
 			return access.Anywhere(), nil
 		}
 	}
-	if pv.Spec.CSI.VolumeAttributes[share.Export] != "" {
+	if pv.Spec.CSI.VolumeAttributes[share.ExportAttribute] != "" {
 		return access.Anywhere(), nil // exported over NFS; only the server's volume has an affinity
 	}
 	if text := pv.Spec.CSI.VolumeAttributes[PolicyAttribute]; text != "" {
@@ -52,7 +52,7 @@ func Policy(pv *corev1.PersistentVolume, fallback func() (access.Policy, error))
 // Desired returns the node affinity for a volume with the given replicas. A nil result means all nodes.
 func Desired(p access.Policy, replicas []access.Segments) *corev1.VolumeNodeAffinity {
 	var terms []corev1.NodeSelectorTerm
-	for _, s := range p.Accessible(replicas) {
+	for _, s := range p.VolumeTopologies(replicas) {
 		var term corev1.NodeSelectorTerm
 		for k, v := range s {
 			term.MatchExpressions = append(term.MatchExpressions, corev1.NodeSelectorRequirement{
@@ -97,8 +97,9 @@ func canonicalTerms(a *corev1.VolumeNodeAffinity) []string {
 	return slices.Compact(out)
 }
 
-// Replacement returns a copy of a persistent volume with a new affinity. The copy keeps the old UID, which
-// identifies the old object until it is deleted.
+// Replacement returns a copy of a persistent volume with a new affinity. The copy keeps the old UID, so that
+// the caller can tell whether the old object still exists. The UID must be cleared before the copy is
+// created.
 func Replacement(old *corev1.PersistentVolume, a *corev1.VolumeNodeAffinity) *corev1.PersistentVolume {
 	out := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{
 		Name:        old.Name,

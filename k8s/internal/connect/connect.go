@@ -25,11 +25,11 @@ type Settings struct {
 	Controllers string
 	// TokenFile is the path of a file with a bearer token. It defaults to LS_BEARER_TOKEN_FILE.
 	TokenFile string
-	// PerSecond limits the request rate; 0 means no limit. Burst is the number of requests that may be sent
-	// at once.
-	PerSecond float64
-	Burst     int
-	UserAgent string
+	// RequestsPerSecond limits the request rate; 0 means no limit. Burst is the number of requests that may
+	// be sent at once.
+	RequestsPerSecond float64
+	Burst             int
+	UserAgent         string
 }
 
 // Client returns a client for the storage controller. It does not connect yet.
@@ -52,13 +52,16 @@ func Client(s Settings, getenv func(string) string) (*client.Client, error) {
 		Password:    getenv("LS_PASSWORD"),
 	}
 	base := http.DefaultTransport.(*http.Transport).Clone()
-	base.TLSClientConfig, base.MaxIdleConnsPerHost, base.DialContext = conf, 8, dial
+	base.TLSClientConfig = conf
+	base.MaxIdleConnsPerHost = 8
+	base.DialContext = dial
 	cfg.Transport = base
 	if tokenFile != "" {
 		cfg.Transport = tokenTransport{base, tokenFile}
 	}
-	if s.PerSecond > 0 {
-		cfg.Transport = rateLimitedTransport{cfg.Transport, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
+	if s.RequestsPerSecond > 0 {
+		cfg.Transport = rateLimitedTransport{cfg.Transport,
+			rate.NewLimiter(rate.Limit(s.RequestsPerSecond), max(s.Burst, 1))}
 	}
 	return client.New(cfg)
 }
@@ -115,18 +118,19 @@ func tlsConfig(getenv func(string) string) (*tls.Config, error) {
 			pem[i] = data
 		}
 	}
-	if len(pem[0])+len(pem[1])+len(pem[2]) == 0 {
+	ca, cert, key := pem[0], pem[1], pem[2]
+	if len(ca)+len(cert)+len(key) == 0 {
 		return nil, nil
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if len(pem[0]) > 0 {
+	if len(ca) > 0 {
 		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem[0]) {
+		if !conf.RootCAs.AppendCertsFromPEM(ca) {
 			return nil, errors.New("LS_ROOT_CA contains no PEM certificate")
 		}
 	}
-	if len(pem[1])+len(pem[2]) > 0 {
-		pair, err := tls.X509KeyPair(pem[1], pem[2])
+	if len(cert)+len(key) > 0 {
+		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("LS_USER_CERTIFICATE and LS_USER_KEY: %w", err)
 		}

@@ -18,8 +18,8 @@ const (
 )
 
 // dial connects with timeouts that detect the failure of the controller's node within seconds. A Service
-// keeps routing to the dead pod until Kubernetes notices the failure too, so several short attempts work
-// better than one long attempt.
+// keeps routing to the dead pod until Kubernetes notices the failure too. An attempt made before then hangs,
+// so several short attempts connect sooner than one long attempt.
 func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	d := net.Dialer{
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: ackTimeout / 2, Interval: time.Second, Count: 3},

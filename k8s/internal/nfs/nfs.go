@@ -79,8 +79,8 @@ EXPORT {
 }
 `
 
-// Config renders a configuration template.
-func Config(text string, e Export) (string, error) {
+// RenderConfig renders a configuration template.
+func RenderConfig(text string, e Export) (string, error) {
 	t, err := template.New("configuration").Option("missingkey=error").Parse(text)
 	if err != nil {
 		return "", fmt.Errorf("cannot parse the template: %w", err)

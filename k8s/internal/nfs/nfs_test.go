@@ -19,7 +19,7 @@ func TestConfig(t *testing.T) {
 		`{{.Volume}}`:         "",
 		`{{`:                  "",
 	} {
-		got, err := Config(text, e)
+		got, err := RenderConfig(text, e)
 		if (err == nil) != (want != "") || !strings.Contains(got, want) {
 			t.Errorf("%s\nis rendered as %s, %v; want %q", text, got, err, want)
 		}

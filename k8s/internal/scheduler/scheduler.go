@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
@@ -21,10 +21,10 @@ type Cluster struct {
 	Nodes []v1.Node
 	// Volumes holds the replicas of each of the pod's volumes.
 	Volumes [][]v1.ResourceWithVolumes
-	// Namespace is the namespace of the node properties that are topology keys. Keys are the topology keys
-	// that define the distance between nodes, narrowest first.
-	Namespace string
-	Keys      []string
+	// TopologyPrefix is the key prefix of the storage node properties that form the topology. DistanceKeys
+	// are the topology keys that define the distance between nodes, narrowest first.
+	TopologyPrefix string
+	DistanceKeys   []string
 }
 
 // UnfitReason returns why the volumes cannot currently be used on a node, or "" if they can.
@@ -37,8 +37,9 @@ func (c Cluster) UnfitReason(node string) string {
 		return strings.TrimSpace(fmt.Sprintf("the node's satellite is %s: %s", n.ConnectionStatus, n.ConnectionReason))
 	}
 	for _, replicas := range c.Volumes {
-		if disks := diskful(replicas); len(disks) > 0 && !supportsRemoteAccess(replicas) && !slices.ContainsFunc(disks,
-			func(r v1.ResourceWithVolumes) bool { return strings.EqualFold(r.NodeName, node) }) {
+		if disks := diskfulReplicas(replicas); len(disks) > 0 && !supportsRemoteAccess(replicas) &&
+			!slices.ContainsFunc(disks,
+				func(r v1.ResourceWithVolumes) bool { return strings.EqualFold(r.NodeName, node) }) {
 			return fmt.Sprintf("volume %s is not replicated and its data is on node %s",
 				disks[0].Name, disks[0].NodeName)
 		}
@@ -52,10 +53,10 @@ func (c Cluster) Score(node string) int64 {
 	if n == nil || len(c.Volumes) == 0 {
 		return 0
 	}
-	segments, sum := topology.Of(*n, c.Namespace, nil), 0
+	segments, sum := topology.Of(*n, c.TopologyPrefix, nil), 0
 	for _, replicas := range c.Volumes {
 		best := 0
-		for _, r := range diskful(replicas) {
+		for _, r := range diskfulReplicas(replicas) {
 			if hasCurrentData(r) {
 				best = max(best, c.proximity(segments, r.NodeName))
 			}
@@ -66,15 +67,15 @@ func (c Cluster) Score(node string) int64 {
 }
 
 // proximity scores how close a topology is to the node of a replica.
-func (c Cluster) proximity(segments access.Segments, replica string) int {
-	n := c.node(replica)
+func (c Cluster) proximity(segments access.Segments, replicaNode string) int {
+	n := c.node(replicaNode)
 	if n == nil {
 		return 0
 	}
-	replicaSegments := topology.Of(*n, c.Namespace, nil)
-	for i, key := range append([]string{access.HostnameKey}, c.Keys...) {
+	replicaSegments := topology.Of(*n, c.TopologyPrefix, nil)
+	for i, key := range append([]string{access.HostnameKey}, c.DistanceKeys...) {
 		if v, ok := replicaSegments[key]; ok && segments[key] == v {
-			return MaxScore - i*MaxScore/(len(c.Keys)+1)
+			return MaxScore - i*MaxScore/(len(c.DistanceKeys)+1)
 		}
 	}
 	return 0
@@ -88,7 +89,7 @@ func (c Cluster) node(name string) *v1.Node {
 	return &c.Nodes[i]
 }
 
-func diskful(replicas []v1.ResourceWithVolumes) []v1.ResourceWithVolumes {
+func diskfulReplicas(replicas []v1.ResourceWithVolumes) []v1.ResourceWithVolumes {
 	var out []v1.ResourceWithVolumes
 	for _, r := range replicas {
 		if topology.HasDisk(r.Resource) {

@@ -5,7 +5,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func parseYAML[T any](t *testing.T, text string) T {
@@ -19,7 +19,7 @@ func parseYAML[T any](t *testing.T, text string) T {
 
 // TestFilterAndScore uses a replicated volume that is UpToDate on n1 and Inconsistent on n2.
 func TestFilterAndScore(t *testing.T) {
-	c := Cluster{Namespace: "Aux/topology", Keys: []string{"zone"}, Nodes: parseYAML[[]v1.Node](t, `
+	c := Cluster{TopologyPrefix: "Aux/topology", DistanceKeys: []string{"zone"}, Nodes: parseYAML[[]v1.Node](t, `
 - {name: n1, connection_status: ONLINE, props: {Aux/topology/zone: a}}
 - {name: n2, connection_status: ONLINE, props: {Aux/topology/zone: b}}
 - {name: n3, connection_status: ONLINE, props: {Aux/topology/zone: a}}

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-const prefix = "linstor-"
+const tagPrefix = "linstor-"
 
 var validPoolName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`)
 
@@ -48,10 +48,8 @@ type report struct {
 // Find extracts the tagged pools from the JSON reports of vgs and lvs.
 func Find(vgs, lvs []byte) ([]Pool, []Skipped, error) {
 	var groups, volumes report
-	for data, into := range map[*[]byte]*report{&vgs: &groups, &lvs: &volumes} {
-		if err := json.Unmarshal(*data, into); err != nil {
-			return nil, nil, fmt.Errorf("cannot parse the LVM report: %w", err)
-		}
+	if err := cmp.Or(json.Unmarshal(vgs, &groups), json.Unmarshal(lvs, &volumes)); err != nil {
+		return nil, nil, fmt.Errorf("cannot parse the LVM report: %w", err)
 	}
 	var f finder
 	for _, r := range groups.Report {
@@ -68,7 +66,7 @@ func Find(vgs, lvs []byte) ([]Pool, []Skipped, error) {
 			f.add(v.VG+"/"+v.Name, v.Tags, v1.ProviderKindLvmThin, reason)
 		}
 	}
-	pools, skipped := f.unique()
+	pools, skipped := f.skipDuplicates()
 	return pools, skipped, nil
 }
 
@@ -77,30 +75,31 @@ type finder struct {
 	skipped []Skipped
 }
 
-func (f *finder) add(backing, tags string, kind v1.ProviderKind, reason string) {
+func (f *finder) add(backing, tags string, kind v1.ProviderKind, skipReason string) {
 	var names []string
 	for t := range strings.SplitSeq(tags, ",") {
-		if name, ok := strings.CutPrefix(strings.TrimSpace(t), prefix); ok {
+		if name, ok := strings.CutPrefix(strings.TrimSpace(t), tagPrefix); ok {
 			names = append(names, name)
 		}
 	}
 	switch {
 	case len(names) == 0:
 		return
-	case reason != "":
+	case skipReason != "":
 	case len(names) > 1:
-		reason = "it has several tags: " + prefix + strings.Join(names, ", "+prefix)
+		skipReason = "it has several tags: " + tagPrefix + strings.Join(names, ", "+tagPrefix)
 	case !validPoolName.MatchString(names[0]):
-		reason = fmt.Sprintf("%q is not a valid storage pool name", names[0])
+		skipReason = fmt.Sprintf("%q is not a valid storage pool name", names[0])
 	default:
 		f.pools = append(f.pools, Pool{names[0], kind, backing})
 		return
 	}
-	f.skipped = append(f.skipped, Skipped{backing, reason})
+	f.skipped = append(f.skipped, Skipped{backing, skipReason})
 }
 
-// unique skips pools that share a name, because such a name is ambiguous.
-func (f *finder) unique() ([]Pool, []Skipped) {
+// skipDuplicates returns the pools and the skipped objects. It skips pools that share a name, because such a
+// name is ambiguous.
+func (f *finder) skipDuplicates() ([]Pool, []Skipped) {
 	var out []Pool
 	for _, p := range f.pools {
 		i := slices.IndexFunc(f.pools, func(o Pool) bool {
@@ -111,18 +110,19 @@ func (f *finder) unique() ([]Pool, []Skipped) {
 			continue
 		}
 		f.skipped = append(f.skipped,
-			Skipped{p.Backing, "the tag " + prefix + p.Name + " is on " + f.pools[i].Backing + " too"})
+			Skipped{p.Backing, "the tag " + tagPrefix + p.Name + " is on " + f.pools[i].Backing + " too"})
 	}
 	slices.SortFunc(out, func(a, b Pool) int { return cmp.Compare(a.Name, b.Name) })
 	return out, f.skipped
 }
 
-// Classes returns the replica count by storage class name for a pool that exists on the given number of
-// nodes. There are classes for one, two and three replicas, up to the number of nodes.
-func Classes(pool string, nodes int) map[string]int {
+// StorageClasses returns the storage classes for a pool that exists on the given number of nodes, as a map
+// from class name to replica count. There are classes for one, two and three replicas, up to the number of
+// nodes.
+func StorageClasses(pool string, nodes int) map[string]int {
 	out := map[string]int{}
 	for n := 1; n <= min(nodes, 3); n++ {
-		out[fmt.Sprintf("%s%s-r%d", prefix, strings.ToLower(strings.ReplaceAll(pool, "_", "-")), n)] = n
+		out[fmt.Sprintf("%s%s-r%d", tagPrefix, strings.ToLower(strings.ReplaceAll(pool, "_", "-")), n)] = n
 	}
 	return out
 }

@@ -36,7 +36,7 @@ func TestClasses(t *testing.T) {
 		2: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2"},
 		9: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2", "linstor-fast-ssd-r3"},
 	} {
-		if got := slices.Sorted(maps.Keys(Classes("Fast_ssd", nodes))); !reflect.DeepEqual(got, want) {
+		if got := slices.Sorted(maps.Keys(StorageClasses("Fast_ssd", nodes))); !reflect.DeepEqual(got, want) {
 			t.Errorf("on %d nodes: %v, want %v", nodes, got, want)
 		}
 	}

@@ -1,11 +1,11 @@
-// Command ledger is the workload of the Kubernetes lab. It verifies the records in a file, and then
-// appends more until it is stopped.
+// Command ledger is the workload of the Kubernetes lab. It verifies the records in a file, and then appends
+// more until it is stopped.
 //
 //	ledger FILE NAME [ADDRESS]
 //
-// The content of a record follows from NAME and the record's number, so no checksum on the volume has to be trusted.
-// After each fsync, ledger sends "NAME COUNT" to the UDP ADDRESS, where the count survives a power failure.
-// Without an ADDRESS, it only verifies.
+// The content of a record follows from NAME and the record's number, so no checksum on the volume has to be
+// trusted. After each fsync, ledger sends "NAME COUNT" over UDP to a witness at ADDRESS, so that the count
+// survives a power failure of this node. Without an ADDRESS, it only verifies.
 package main
 
 import (

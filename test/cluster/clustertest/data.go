@@ -16,7 +16,7 @@ const WebLUKSDevice = "/dev/mapper/Linstor-Crypt-web_00000"
 // WriteData writes value to DRBDDevice on a node.
 func (c *Cluster) WriteData(node, value string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.SetMark(DRBDDevice, simhost.MarkData, value); err != nil {
+	if err := c.Node(node).Machine.WriteContent(DRBDDevice, simhost.KeyUserData, value); err != nil {
 		c.t.Fatalf("cannot write on %s: %v", node, err)
 	}
 }
@@ -25,7 +25,7 @@ func (c *Cluster) WriteData(node, value string) {
 func (c *Cluster) ExpectReads(want string, nodes ...string) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if got := c.Node(n).Machine.Mark(DRBDDevice, simhost.MarkData); got != want {
+		if got := c.Node(n).Machine.ReadContent(DRBDDevice, simhost.KeyUserData); got != want {
 			c.t.Errorf("%s reads %q, want %q", n, got, want)
 		}
 	}
@@ -35,7 +35,7 @@ func (c *Cluster) ExpectReads(want string, nodes ...string) {
 func (c *Cluster) ExpectData(resource, want string, nodes ...string) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if got := c.Node(n).Machine.Mark(c.DevicePath(resource, n), simhost.MarkData); got != want {
+		if got := c.Node(n).Machine.ReadContent(c.DevicePath(resource, n), simhost.KeyUserData); got != want {
 			c.t.Errorf("%s on %s holds %q, want %q", resource, n, got, want)
 		}
 	}
@@ -44,21 +44,20 @@ func (c *Cluster) ExpectData(resource, want string, nodes ...string) {
 // HoldOpen opens DRBDDevice on a node and waits until the controller knows that it is in use.
 func (c *Cluster) HoldOpen(node string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.Hold(DRBDDevice); err != nil {
+	if err := c.Node(node).Machine.HoldOpen(DRBDDevice); err != nil {
 		c.t.Fatal(err)
 	}
 	time.Sleep(time.Minute) // simulated time
 }
 
-// AwaitDevice waits until a device exists (if open is true) or no longer exists. DeviceSize returns -1 for a
-// missing device.
-func AwaitDevice(t *testing.T, m *simhost.Machine, device string, open bool) {
+// AwaitDevice waits until a device exists if wantExists is true, and until it no longer exists otherwise.
+func AwaitDevice(t *testing.T, m *simhost.Machine, device string, wantExists bool) {
 	t.Helper()
 	for range 600 {
-		if (m.DeviceSize(device) >= 0) == open {
+		if (m.DeviceSize(device) >= 0) == wantExists {
 			return
 		}
 		time.Sleep(100 * time.Millisecond) // simulated time
 	}
-	t.Fatalf("timed out waiting for %s to have open = %v", device, open)
+	t.Fatalf("timed out waiting for %s to have exists = %v", device, wantExists)
 }

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
-// CreateGroupOne creates the resource group "one", which places a single DRBD replica on one of the given
-// nodes, or on any node if none are given.
-func (c *Cluster) CreateGroupOne(nodes ...string) {
+// CreateSingleReplicaGroup creates the resource group "one", which places a single DRBD replica on one of the
+// given nodes, or on any node if none are given.
+func (c *Cluster) CreateSingleReplicaGroup(nodes ...string) {
 	c.t.Helper()
 	one := v1.FlexInt(1)
 	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
@@ -40,8 +40,8 @@ func (c *Cluster) DefineResource(name string, props map[string]string) {
 		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65537}})
 }
 
-// OnPool returns the request body that creates a replica in a storage pool of a node.
-func OnPool(node, pool string) v1.ResourceCreate {
+// ReplicaRequest returns the request body that creates a replica in a storage pool of a node.
+func ReplicaRequest(node, pool string) v1.ResourceCreate {
 	return v1.ResourceCreate{Resource: &v1.Resource{NodeName: node, Props: map[string]string{"StorPoolName": pool}}}
 }
 

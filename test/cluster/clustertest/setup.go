@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
@@ -102,7 +102,8 @@ func WithUnreplicatedDisks(t *testing.T) *Cluster {
 		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: []string{"storage"},
 			NodeNameList: []string{"n1", "n2"}}})
 	ExpectWarning(t, c.Spawn("plain", "data"), "is not replicated")
-	if err := c.Node("n2").Machine.SetMark(c.DevicePath("data", "n2"), simhost.MarkData, "precious"); err != nil {
+	if err := c.Node("n2").Machine.WriteContent(c.DevicePath("data", "n2"), simhost.KeyUserData,
+		"precious"); err != nil {
 		t.Fatal(err)
 	}
 	return c

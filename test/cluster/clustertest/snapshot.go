@@ -6,7 +6,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -18,12 +18,13 @@ import (
 func ForSnapshots(t *testing.T, wrap func(*cluster.Node, link.Peer) link.Peer) *Cluster {
 	t.Helper()
 	c := New(t)
-	c.Wire, c.Rescan = wrap, time.Minute
+	c.WrapLink, c.RescanInterval = wrap, time.Minute
 	c.StartWithDRBD(3)
 	for _, name := range []string{"aa", "bb"} {
 		c.DefineResource(name, nil)
 		for _, n := range []string{"n1", "n2"} {
-			c.Must("POST", "/v1/resource-definitions/"+name+"/resources", []v1.ResourceCreate{OnPool(n, "pool")})
+			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
+				[]v1.ResourceCreate{ReplicaRequest(n, "pool")})
 		}
 		c.AwaitDisks(name, map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 	}
@@ -33,7 +34,7 @@ func ForSnapshots(t *testing.T, wrap func(*cluster.Node, link.Peer) link.Peer) *
 
 // SnapshotData returns the data in a snapshot in a node's file pool, or "" if there is no such snapshot.
 func (c *Cluster) SnapshotData(node, resource, snapshot string) string {
-	return c.Node(node).Machine.FileMark("/pool/"+resource+"_00000_"+snapshot+".img", simhost.MarkData)
+	return c.Node(node).Machine.ReadFileContent("/pool/"+resource+"_00000_"+snapshot+".img", simhost.KeyUserData)
 }
 
 // NewRestoreTarget creates an empty resource definition and returns a request that restores a snapshot into
@@ -62,7 +63,8 @@ func (p SnapshotHookPeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) 
 	return p.Peer.Snapshot(ctx, c)
 }
 
-// FailSnapshotOn returns a Wire function that makes the take phase fail on a node while *fail is set.
+// FailSnapshotOn returns a function for Cluster.WrapLink that makes the phase SnapshotTake fail on a node
+// while *fail is set.
 func FailSnapshotOn(node string, fail *bool) func(*cluster.Node, link.Peer) link.Peer {
 	return func(n *cluster.Node, p link.Peer) link.Peer {
 		return SnapshotHookPeer{

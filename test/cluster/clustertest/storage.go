@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -13,8 +13,9 @@ import (
 const PairPool = "store"
 
 // CreatePair creates a storage pool of the given kind on n1 and n2, and resource "data" with the given
-// properties and a replica in each of these pools. Whatever the kind, both hosts get the directory /pool/in,
-// the volume group "vg" and the ZFS pool "tank". CreatePair returns the simulated LVM and ZFS of each node.
+// properties and a replica in each of these pools. Regardless of the kind, both hosts get the directory
+// /pool/in, the volume group "vg" and the ZFS pool "tank". CreatePair returns the simulated LVM and ZFS of
+// each node.
 func (c *Cluster) CreatePair(
 	kind v1.ProviderKind, props map[string]string,
 ) (lvm map[string]*simhost.LVM, zfs map[string]*simhost.ZFS) {
@@ -48,7 +49,7 @@ func (c *Cluster) CreatePair(
 	}
 	c.DefineResource("data", props)
 	for _, n := range []string{"n1", "n2"} {
-		c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{OnPool(n, PairPool)})
+		c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{ReplicaRequest(n, PairPool)})
 	}
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	return lvm, zfs

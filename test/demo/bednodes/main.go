@@ -104,7 +104,7 @@ func (n node) mirrorMounts(ctx context.Context) error {
 			switch {
 			case err != nil, mounted == held[device]:
 			case mounted:
-				err = n.machine.Hold(device)
+				err = n.machine.HoldOpen(device)
 			default:
 				err = n.machine.Release(device)
 			}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -35,8 +35,8 @@ func TestDeferredDeletionEndsWithDefinition(t *testing.T) {
 }
 
 // TestDeferredDeletionSurvivesReboot checks that the deletion of the only UpToDate replica keeps waiting for
-// a peer after its node reboots and loses the DRBD kernel state, whether it was requested before or during
-// the outage. The replica cannot be deactivated in the meantime.
+// a peer after the replica's node reboots and loses the DRBD kernel state. The deletion is requested either
+// before or during the outage. The replica cannot be deactivated in the meantime.
 func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 	const before, whileDown, deactivated = "requested before the outage", "requested during the outage",
 		"deactivated during the outage"
@@ -47,7 +47,7 @@ func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 				defer c.Close()
 				c.WriteData("n1", "old")
 				c.Network.Isolate("n2")
-				c.Node("n2").Cut(true)
+				c.Node("n2").Disconnect()
 				time.Sleep(time.Minute) // simulated time
 				c.WriteData("n1", "newest")
 				requestDeletion := func() {
@@ -75,12 +75,13 @@ func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 					t.Fatalf("the only UpToDate replica has %q", got)
 				}
 				c.Network.HealAll()
-				c.Node("n2").Cut(false)
+				c.Node("n2").AllowConnections()
 				time.Sleep(5 * time.Minute) // simulated time
 				if _, exists := c.World().Resources.Get("data", "n1"); exists {
 					t.Errorf("the replica still exists: %v", c.DiskStates("data"))
 				}
-				if got := c.Node("n2").Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "newest" {
+				if got := c.Node("n2").Machine.ReadContent(clustertest.DRBDDevice,
+					simhost.KeyUserData); got != "newest" {
 					t.Errorf("the remaining replica has %q", got)
 				}
 			})
@@ -129,7 +130,8 @@ func TestIsolatedWriterSurvivesDeletion(t *testing.T) {
 				if _, exists := c.World().Resources.Get("data", "n1"); exists {
 					t.Errorf("the replica still exists: %v", c.DiskStates("data"))
 				}
-				if got := c.Node("n2").Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "newest" {
+				if got := c.Node("n2").Machine.ReadContent(clustertest.DRBDDevice,
+					simhost.KeyUserData); got != "newest" {
 					t.Errorf("the remaining replica has %q", got)
 				}
 			})

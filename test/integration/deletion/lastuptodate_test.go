@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-// newestDataOnOneNode returns a cluster with diskful replicas on n1 and n3 and a diskless replica on n2. Only
-// n1 has the latest write, because n3 has lost power.
-func newestDataOnOneNode(t *testing.T) *clustertest.Cluster {
+// clusterWithOneUpToDateReplica returns a cluster with diskful replicas on n1 and n3 and a diskless replica
+// on n2. Only n1 has the latest write, because n3 has lost power.
+func clusterWithOneUpToDateReplica(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.WithDisklessReplica(t, "n2")
 	c.WriteData("n1", "old")
@@ -40,7 +40,7 @@ func expectEntry(t *testing.T, resp []v1.ApiCallRc, message, cause string) {
 // once the peer has the data.
 func TestLastUpToDateReplicaDeletionIsDeferred(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newestDataOnOneNode(t)
+		c := clusterWithOneUpToDateReplica(t)
 		defer c.Close()
 		start := time.Now()
 		resp := c.Must("DELETE", "/v1/resource-definitions/data/resources/n1?wait=5m", nil)
@@ -67,7 +67,7 @@ func TestLastUpToDateReplicaDeletionIsDeferred(t *testing.T) {
 // returns a warning.
 func TestDeactivateLastUpToDateReplicaWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newestDataOnOneNode(t)
+		c := clusterWithOneUpToDateReplica(t)
 		defer c.Close()
 		expectEntry(t, c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=1s", nil),
 			"is being deactivated", "'n3'")
@@ -78,7 +78,7 @@ func TestDeactivateLastUpToDateReplicaWarns(t *testing.T) {
 // deleted too.
 func TestAllReplicasDeletedOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newestDataOnOneNode(t)
+		c := clusterWithOneUpToDateReplica(t)
 		defer c.Close()
 		for _, n := range []string{"n1", "n2", "n3"} {
 			c.Must("DELETE", "/v1/resource-definitions/data/resources/"+n+"?wait=1m", nil)
@@ -91,11 +91,11 @@ func TestAllReplicasDeletedOneByOne(t *testing.T) {
 }
 
 // TestNewestReplicaLostWhileOlderIsOffline loses the node with the latest data while the only other diskful
-// replica, which is older, is offline. The diskless node has seen the newer data, so DRBD there rejects the
-// older replica until the resource is restarted on that node.
+// replica, which is older, is offline. The diskless node has seen the newer data, so it rejects the older
+// replica until DRBD is taken down and up again on the diskless node.
 func TestNewestReplicaLostWhileOlderIsOffline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newestDataOnOneNode(t)
+		c := clusterWithOneUpToDateReplica(t)
 		defer c.Close()
 		n1 := c.Node("n1")
 		n1.Stop()
@@ -105,8 +105,8 @@ func TestNewestReplicaLostWhileOlderIsOffline(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		c.Node("n3").Start(c.Logger())
 		time.Sleep(10 * time.Minute) // simulated time
-		if found := c.Diagnosis("data"); !found.Healthy {
-			t.Errorf("doctor findings = %+v", found.Findings)
+		if diagnosis := c.Diagnosis("data"); !diagnosis.Healthy {
+			t.Errorf("doctor findings = %+v", diagnosis.Findings)
 		}
 		c.ExpectReads("old", "n2", "n3")
 		if r, _ := c.World().Resources.Get("data", "n2"); r.DRBD.Restart || r.DRBD.RepairRequested != nil {

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -14,7 +14,7 @@ import (
 func singleReplicaCluster(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.WithDRBD(t, 2)
-	c.CreateGroupOne()
+	c.CreateSingleReplicaGroup()
 	c.Spawn("one", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate"})
 	return c
@@ -42,9 +42,10 @@ func TestOnlyUpToDateReplicaIsNotDeleted(t *testing.T) {
 	})
 }
 
-// TestReplicaBlockingReattachCanBeDeleted covers a volume whose disk stays detached because of a peer that
-// never had its data. That peer can be deleted, as the message advises. The replica's other volume must count
-// as UpToDate, although the replica as a whole has not been ready since the failure.
+// TestReplicaBlockingReattachCanBeDeleted covers a volume whose disk on n1 stays detached because of a peer,
+// n2, that never had its data. The replica on n2 can be deleted, as the status message advises. For that, the
+// second volume on n1 must count as UpToDate, although n1's replica as a whole has not been ready since the
+// disk failure.
 func TestReplicaBlockingReattachCanBeDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := singleReplicaCluster(t)

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -25,7 +25,7 @@ func TestRepeatedDeleteReportsSameResult(t *testing.T) {
 			c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 			c.Node("n3").Stop()
 			time.Sleep(time.Minute) // simulated time
-			codes := func() (out []string) {
+			deleteAndGetEntries := func() (out []string) {
 				_, body := c.Call("DELETE", path+"?wait=5s", nil)
 				var rcs []v1.ApiCallRc
 				if err := json.Unmarshal(body, &rcs); err != nil {
@@ -38,19 +38,19 @@ func TestRepeatedDeleteReportsSameResult(t *testing.T) {
 				}
 				return out
 			}
-			first := codes()
+			first := deleteAndGetEntries()
 			time.Sleep(time.Minute) // simulated time
-			if again := codes(); len(first) == 0 || fmt.Sprint(again) != fmt.Sprint(first) {
+			if again := deleteAndGetEntries(); len(first) == 0 || fmt.Sprint(again) != fmt.Sprint(first) {
 				t.Errorf("%s returned %q, then %q", path, first, again)
 			}
 		})
 	}
 }
 
-// noRemoval makes every file removal fail.
-type noRemoval struct{}
+// failRemovals is a simhost.Faults that makes every file removal fail.
+type failRemovals struct{}
 
-func (noRemoval) At(p simhost.Point) simhost.Fault {
+func (failRemovals) At(p simhost.Point) simhost.Fault {
 	if p.Op == simhost.OpRemove && !p.After {
 		return simhost.Fault{Kind: simhost.Fail, Stderr: "read-only file system"}
 	}
@@ -71,7 +71,7 @@ func TestDeleteRetrySucceedsAfterRepair(t *testing.T) {
 			t.Fatalf("%d %s", status, body)
 		}
 		m := c.Node("n1").Machine
-		m.SetFaults(noRemoval{})
+		m.SetFaults(failRemovals{})
 		time.Sleep(time.Hour) // simulated time
 		const path, failed = "/v1/resource-definitions/data", "On node 'n1'"
 		if _, body := c.Call("DELETE", path, nil); !strings.Contains(string(body), failed) {

@@ -5,20 +5,20 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-var diskless = v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}}
+var disklessRequest = v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}}
 
 // quorumCluster is a cluster in which resource "data" has two diskful replicas, one of them in use, and a
 // tiebreaker.
 type quorumCluster struct {
 	*testing.T
 	*clustertest.Cluster
-	// primary is the diskful node in use, secondary is the other diskful node, and spare has no replica.
-	primary, secondary, tiebreaker, spare string
+	// primary is the diskful node in use, secondary is the other diskful node, and emptyNode has no replica.
+	primary, secondary, tiebreaker, emptyNode string
 }
 
 func newQuorumCluster(t *testing.T) quorumCluster {
@@ -29,7 +29,7 @@ func newQuorumCluster(t *testing.T) quorumCluster {
 	for _, n := range []string{"n1", "n2", "n3", "n4"} {
 		switch r, exists := v.World().Resources.Get("data", n); {
 		case !exists:
-			v.spare = n
+			v.emptyNode = n
 		case r.Diskless == model.Tiebreaker:
 			v.tiebreaker = n
 		case v.primary == "":
@@ -38,10 +38,10 @@ func newQuorumCluster(t *testing.T) quorumCluster {
 			v.secondary = n
 		}
 	}
-	if v.tiebreaker == "" || v.spare == "" || v.secondary == "" {
-		t.Fatalf("want two diskful replicas, a tiebreaker and a spare node, got %v", v.DiskStates("data"))
+	if v.tiebreaker == "" || v.emptyNode == "" || v.secondary == "" {
+		t.Fatalf("want two diskful replicas, a tiebreaker and a node without a replica, got %v", v.DiskStates("data"))
 	}
-	if err := v.Node(v.primary).Machine.Hold(clustertest.DRBDDevice); err != nil {
+	if err := v.Node(v.primary).Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 		t.Fatal(err)
 	}
 	return v
@@ -58,28 +58,31 @@ func (v quorumCluster) powerOn(node string) {
 	time.Sleep(5 * time.Minute) // simulated time
 }
 
-// cut isolates a node from its peers and from the controller, or reconnects it.
-func (v quorumCluster) cut(node string, cut bool) {
-	if cut {
-		v.Network.Isolate(node)
-	} else {
-		v.Network.HealAll()
-	}
-	v.Node(node).Cut(cut)
+// isolate disconnects a node from its peers and from the controller.
+func (v quorumCluster) isolate(node string) {
+	v.Network.Isolate(node)
+	v.Node(node).Disconnect()
+	time.Sleep(5 * time.Minute) // simulated time
+}
+
+// reconnect undoes isolate.
+func (v quorumCluster) reconnect(node string) {
+	v.Network.HealAll()
+	v.Node(node).AllowConnections()
 	time.Sleep(5 * time.Minute) // simulated time
 }
 
 // expectQuorum checks that the primary has quorum and can therefore still write.
 func (v quorumCluster) expectQuorum(when string) {
 	v.Helper()
-	if !v.Node(v.primary).DRBD.Inspect("data", 0).Quorum {
+	if !v.Node(v.primary).DRBD.Inspect("data", 0).HasQuorum {
 		v.Errorf("%s: %s has no quorum and its I/O is suspended; replicas: %v", when, v.primary, v.DiskStates("data"))
 	}
 }
 
-// TestDeletedDisklessReplicaHasNoVote checks that a deleted diskless peer stops counting toward quorum.
-// DRBD's metadata counts it as a missing voter until all diskful nodes have forgotten it, and a node that was
-// offline at the time brings the record back.
+// TestDeletedDisklessReplicaHasNoVote checks that a deleted diskless peer stops counting toward quorum. DRBD
+// counts the peer as a missing voter as long as it is in the metadata. All diskful nodes must forget it,
+// because a node that was offline at the time would otherwise add it to the others' metadata again.
 func TestDeletedDisklessReplicaHasNoVote(t *testing.T) {
 	for name, outage := range map[string]struct{ start, end func(v quorumCluster) }{
 		"all online": {func(quorumCluster) {}, func(quorumCluster) {}},
@@ -87,19 +90,19 @@ func TestDeletedDisklessReplicaHasNoVote(t *testing.T) {
 			v.powerOff(v.secondary)
 		}, func(v quorumCluster) { v.powerOn(v.secondary) }},
 		"secondary isolated": {func(v quorumCluster) {
-			v.cut(v.secondary, true)
-		}, func(v quorumCluster) { v.cut(v.secondary, false) }},
+			v.isolate(v.secondary)
+		}, func(v quorumCluster) { v.reconnect(v.secondary) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				v := newQuorumCluster(t)
 				defer v.Close()
-				v.Must("POST", "/v1/resource-definitions/data/resources/"+v.spare, diskless)
+				v.Must("POST", "/v1/resource-definitions/data/resources/"+v.emptyNode, disklessRequest)
 				time.Sleep(time.Minute) // simulated time
 				outage.start(v)
-				v.Call("DELETE", "/v1/resource-definitions/data/resources/"+v.spare+"?wait=5s", nil)
+				v.Call("DELETE", "/v1/resource-definitions/data/resources/"+v.emptyNode+"?wait=5s", nil)
 				time.Sleep(time.Minute) // simulated time
-				v.expectQuorum("deleted")
+				v.expectQuorum("after the deletion")
 				outage.end(v)
 				if d, _ := v.World().Definitions.Get("data"); len(d.DRBD.FormerPeers) > 0 {
 					t.Errorf("former peers were never forgotten: %+v", d.DRBD.FormerPeers)
@@ -111,15 +114,15 @@ func TestDeletedDisklessReplicaHasNoVote(t *testing.T) {
 	}
 }
 
-// TestVoteIsExchangedWithoutLosingQuorum checks that a tiebreaker that is being replaced stays while the
+// TestTiebreakerIsReplacedWithoutLosingQuorum checks that a tiebreaker that is being replaced stays while the
 // secondary is offline, because it provides quorum. It is removed only after the secondary returns.
-func TestVoteIsExchangedWithoutLosingQuorum(t *testing.T) {
-	for name, exchange := range map[string]func(v quorumCluster){
+func TestTiebreakerIsReplacedWithoutLosingQuorum(t *testing.T) {
+	for name, replace := range map[string]func(v quorumCluster){
 		"diskless": func(v quorumCluster) {
-			v.Call("POST", "/v1/resource-definitions/data/resources/"+v.spare, diskless)
+			v.Call("POST", "/v1/resource-definitions/data/resources/"+v.emptyNode, disklessRequest)
 		},
 		"make available": func(v quorumCluster) {
-			v.Call("POST", "/v1/resource-definitions/data/resources/"+v.spare+"/make-available", nil)
+			v.Call("POST", "/v1/resource-definitions/data/resources/"+v.emptyNode+"/make-available", nil)
 		},
 		"evacuate": func(v quorumCluster) { v.Call("PUT", "/v1/nodes/"+v.tiebreaker+"/evacuate", nil) },
 	} {
@@ -129,9 +132,9 @@ func TestVoteIsExchangedWithoutLosingQuorum(t *testing.T) {
 				defer v.Close()
 				v.powerOff(v.secondary)
 				v.expectQuorum("with the secondary offline")
-				exchange(v)
+				replace(v)
 				time.Sleep(5 * time.Minute) // simulated time
-				v.expectQuorum("exchanged")
+				v.expectQuorum("after requesting the replacement")
 				v.powerOn(v.secondary)
 				v.expectQuorum("with the secondary online")
 				if r, exists := v.World().Resources.Get("data", v.tiebreaker); exists {
@@ -144,8 +147,9 @@ func TestVoteIsExchangedWithoutLosingQuorum(t *testing.T) {
 	}
 }
 
-// TestVoteStaysWhileDiskfulNodeIsOffline covers the seconds after a power failure in which the node
-// is offline while DRBD on its peers still reports it as connected.
+// TestVoteStaysWhileDiskfulNodeIsOffline covers the seconds after a power failure in which the controller
+// sees the node as offline, while DRBD on its peers still reports it as connected. The deletion of the third
+// voter must wait.
 func TestVoteStaysWhileDiskfulNodeIsOffline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newQuorumCluster(t)

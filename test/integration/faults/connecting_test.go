@@ -10,7 +10,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -31,7 +31,7 @@ func TestSpawnWaitsForConnectingSatellites(t *testing.T) {
 		defer c.Close()
 		c.StartWithDRBD(3)
 		c.StopController()
-		c.Wire = func(_ *cluster.Node, p link.Peer) link.Peer { return lateReporter{p} }
+		c.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return lateReporter{p} }
 		c.StartController()
 		synctest.Wait()
 		if cluster.Get[[]v1.Node](c, "/v1/nodes")[0].ConnectionStatus != "CONNECTED" {
@@ -73,8 +73,8 @@ func TestSpawnWaitsForSatellitesAfterLeaseExpiry(t *testing.T) {
 			time.Sleep(10 * time.Millisecond) // simulated time
 		}
 		for _, n := range []string{"n1", "n2", "n3"} {
-			c.Node(n).Cut(true)
-			c.Node(n).Cut(false)
+			c.Node(n).Disconnect()
+			c.Node(n).AllowConnections()
 		}
 		synctest.Wait()
 		if reason := cluster.Get[[]v1.Node](c, "/v1/nodes")[0].ConnectionReason; !strings.Contains(reason, "lease") {

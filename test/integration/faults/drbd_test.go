@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -31,7 +31,7 @@ func TestRejectedPathIsNotSplitBrain(t *testing.T) {
 		c.Call("POST", "/v1/resource-groups/two/spawn",
 			v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
 		time.Sleep(time.Minute) // simulated time
-		if got := c.AlertsOfKind(v1.AlertSplit); len(got) > 0 {
+		if got := c.AlertsOfKind(v1.AlertStandAlone); len(got) > 0 {
 			t.Errorf("a split brain is reported: %+v", got)
 		}
 		if got := c.AlertsOfKind(v1.AlertFailed); len(got) != 1 || !strings.Contains(got[0].Message, "already in use") {
@@ -55,13 +55,14 @@ func (e editingHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, erro
 func clusterWithEditedResults(t *testing.T, nodes int, edit func(hostio.Cmd, *hostio.Result)) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.New(t)
-	c.Host, c.Rescan = func(_ *cluster.Node, h hostio.Host) hostio.Host { return editingHost{h, edit} }, time.Minute
+	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return editingHost{h, edit} }
+	c.RescanInterval = time.Minute
 	c.StartWithDRBD(nodes)
 	return c
 }
 
-// TestBadDRBDOutput checks that a wrapped counter has no effect and that a malformed line affects only its
-// own resource.
+// TestBadDRBDOutput checks that a counter that has wrapped around to a huge value has no effect, and that a
+// malformed line affects only its own resource.
 func TestBadDRBDOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var damaged atomic.Bool
@@ -91,7 +92,7 @@ func TestBadDRBDOutput(t *testing.T) {
 	})
 }
 
-// TestTransientErrorIsRetried checks that blkid is retried, because it cannot open a DRBD device during a
+// TestTransientErrorIsRetried checks that a failed blkid is retried. blkid cannot open a DRBD device during a
 // cluster-wide state change.
 func TestTransientErrorIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -64,7 +64,7 @@ func TestErrorReportsOfSatellites(t *testing.T) {
 func TestErrorReportsOfPools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		c.Rescan = time.Minute
+		c.RescanInterval = time.Minute
 		c.StartWithDRBD(1)
 		defer c.Close()
 		m := c.Node("n1").Machine

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -31,7 +31,7 @@ func TestReportIsNotLost(t *testing.T) {
 				ResourceDefinitionName: "data",
 				VolumeSizes:            []int64{1 << 20},
 			})
-			c.Disk().Inject(mem.Fault{}, fault) // the request is stored; the report fails
+			c.Disk().Inject(mem.Fault{}, fault) // the first write (the request) succeeds; the second (the report) fails
 			c.Must("DELETE", "/v1/resource-definitions/data", nil)
 			time.Sleep(10 * time.Second)
 			if n := c.World().Definitions.Len(); n != 0 {
@@ -76,7 +76,7 @@ func TestRestartedSatelliteIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
-		c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowHost{h} }
+		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowHost{h} }
 		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
 			ResourceDefinitionName: "data",
 			VolumeSizes:            []int64{1 << 20},
@@ -90,7 +90,7 @@ func TestRestartedSatelliteIsNotReady(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		n.Machine.PowerLoss(-1)
 		n.Start(c.Logger())
-		ready, wrong := false, 0
+		ready, readyWithoutDevice := false, 0
 		for range 3000 {
 			time.Sleep(10 * time.Millisecond)
 			synctest.Wait()
@@ -99,11 +99,11 @@ func TestRestartedSatelliteIsNotReady(t *testing.T) {
 			conn, _ := w.NodeStatus.Get(node)
 			ready = conn.State == model.ConnOnline && st.Progress == model.ProgressReady
 			if vs, _ := st.Volume(0); ready && n.Machine.DeviceSize(vs.DevicePath) < 1<<30 {
-				wrong++
+				readyWithoutDevice++
 			}
 		}
-		if !ready || wrong > 0 {
-			t.Errorf("ready at the end: %v; shown as ready without a device: %d times", ready, wrong)
+		if !ready || readyWithoutDevice > 0 {
+			t.Errorf("ready at the end: %v; shown as ready without a device: %d times", ready, readyWithoutDevice)
 		}
 	})
 }

@@ -6,13 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-// TestFailedDisk fails a disk, which DRBD reports only briefly. The replica must get SkipDisk, explain why,
-// and keep working over the network. It must reattach the disk when the user clears the property.
+// TestFailedDisk makes a disk fail. DRBD reports the state Failed only briefly. The replica must get the
+// property SkipDisk, explain why, and keep working over the network. It must reattach the disk when the user
+// clears the property.
 func TestFailedDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 3)

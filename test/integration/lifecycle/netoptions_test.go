@@ -4,18 +4,20 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
 // TestExclusiveNetOptions checks that options that DRBD does not accept together are rejected before anything
-// is stored, whichever levels they are set on, and that the error names both levels.
+// is stored, even if they are set on different objects. The error must name both objects.
 func TestExclusiveNetOptions(t *testing.T) {
 	const net = "DrbdOptions/Net/"
-	controller, group, definition := [2]string{"POST", "/v1/controller/properties"}, [2]string{"PUT",
-		"/v1/resource-groups/two"}, [2]string{"PUT", "/v1/resource-definitions/data"}
-	nodes, replicas := [2]string{"PUT", "/v1/node-connections/n1/n2"}, [2]string{"PUT",
-		"/v1/resource-definitions/data/resource-connections/n1/n2"}
+	// The method and path that set the properties of each object.
+	controller := [2]string{"POST", "/v1/controller/properties"}
+	group := [2]string{"PUT", "/v1/resource-groups/two"}
+	definition := [2]string{"PUT", "/v1/resource-definitions/data"}
+	nodeConn := [2]string{"PUT", "/v1/node-connections/n1/n2"}
+	resourceConn := [2]string{"PUT", "/v1/resource-definitions/data/resource-connections/n1/n2"}
 	type setting struct {
 		endpoint   [2]string
 		key, value string
@@ -35,11 +37,11 @@ func TestExclusiveNetOptions(t *testing.T) {
 			setting{controller, "protocol", "A"}, []string{"resource group 'two'", "the controller"}},
 		"default protocol": {setting{definition, "max-buffers", "8000"},
 			setting{definition, "on-congestion", "pull-ahead"}, []string{"protocol C", "default"}},
-		"node connection": {setting{group, "allow-two-primaries", "yes"}, setting{nodes, "protocol", "A"},
+		"node connection": {setting{group, "allow-two-primaries", "yes"}, setting{nodeConn, "protocol", "A"},
 			[]string{"resource group 'two'", "node connection"}},
 		"resource connection": {setting{definition, "allow-two-primaries", "yes"},
-			setting{replicas, "protocol", "A"}, []string{"resource definition 'data'", "resource connection"}},
-		"both on the same level": {setting{controller, "protocol", "B"},
+			setting{resourceConn, "protocol", "A"}, []string{"resource definition 'data'", "resource connection"}},
+		"both on the same object": {setting{controller, "protocol", "B"},
 			setting{controller, "allow-two-primaries", "yes"}, []string{"the controller"}},
 	} {
 		t.Run(name, func(t *testing.T) {

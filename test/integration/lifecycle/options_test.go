@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/tools"
@@ -39,8 +39,8 @@ var optionValues = map[string]string{"on-congestion": "block", "tls-certificate"
 	"quorum":                    "majority",
 	"quorum-minimum-redundancy": "majority", "block-size": "4096", "auto-promote": "yes"}
 
-// optionsOf returns a test value for every DRBD option that a class of object accepts.
-func optionsOf(class prop.Class) map[string]string {
+// testValuesFor returns a test value for every DRBD option that a class of object accepts.
+func testValuesFor(class prop.Class) map[string]string {
 	out := map[string]string{}
 	for _, p := range prop.List(class) {
 		parts := strings.Split(p.Key, "/")
@@ -52,7 +52,7 @@ func optionsOf(class prop.Class) map[string]string {
 			continue // resync-after names another volume; quorum is set for all nodes at once
 		}
 		value, preset := optionValues[parts[2]]
-		switch r := p.Rule; {
+		switch r := p.Constraint; {
 		case preset:
 		case len(r.Symbols) > 0:
 			value = r.Symbols[len(r.Symbols)-1]
@@ -72,7 +72,8 @@ func optionsOf(class prop.Class) map[string]string {
 	return out
 }
 
-func resFile(t *testing.T, c *clustertest.Cluster, node string) string {
+// readResourceFile returns the DRBD resource file of "data" on a node, starting at the resource's name.
+func readResourceFile(t *testing.T, c *clustertest.Cluster, node string) string {
 	t.Helper()
 	text, err := c.Node(node).Machine.ReadFile(context.Background(), "/var/lib/linstor.d/data.res")
 	if err != nil {
@@ -86,19 +87,19 @@ func resFile(t *testing.T, c *clustertest.Cluster, node string) string {
 // appear in the DRBD resource file or cause a warning, and unsetting it must restore the file.
 func TestEveryOptionOnEveryObject(t *testing.T) {
 	for _, class := range prop.Classes() {
-		values := optionsOf(class)
+		values := testValuesFor(class)
 		if len(values) == 0 {
 			continue
 		}
 		t.Run(string(class), func(t *testing.T) {
 			var text string
-			synctest.Test(t, func(t *testing.T) { text = setOptions(t, class, values) })
+			synctest.Test(t, func(t *testing.T) { text = setAndUnsetOptions(t, class, values) })
 			parseWithDrbdadm(t, text)
 		})
 	}
 }
 
-func setOptions(t *testing.T, class prop.Class, values map[string]string) string {
+func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string) string {
 	endpoint, ok := optionEndpoints[class]
 	if !ok {
 		t.Fatalf("%s accepts DRBD options but is missing from optionEndpoints", class)
@@ -114,10 +115,10 @@ func setOptions(t *testing.T, class prop.Class, values map[string]string) string
 	c.Spawn("opts", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	time.Sleep(time.Minute) // simulated time
-	before := resFile(t, c, "n1")
+	before := readResourceFile(t, c, "n1")
 	c.Must(endpoint[0], endpoint[1], v1.VolumeModify{OverrideProps: values})
 	time.Sleep(time.Minute) // simulated time
-	text := resFile(t, c, "n1")
+	text := readResourceFile(t, c, "n1")
 	st, _ := c.World().ResourceStatus.Get("data", "n1")
 	for key, value := range values {
 		name := key[strings.LastIndexByte(key, '/')+1:]
@@ -138,7 +139,7 @@ func setOptions(t *testing.T, class prop.Class, values map[string]string) string
 	}
 	c.Must(endpoint[0], endpoint[1], v1.VolumeModify{DeleteProps: keys})
 	time.Sleep(time.Minute) // simulated time
-	if after := resFile(t, c, "n1"); after != before {
+	if after := readResourceFile(t, c, "n1"); after != before {
 		t.Errorf("file after unsetting all options:\n%s\nwant:\n%s", after, before)
 	}
 	return "resource \"" + text

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -16,7 +16,7 @@ import (
 )
 
 // TestEBSInitiatorPool checks that an EBS_INIT pool creates its volumes through an EBS remote, that the
-// remote cannot be deleted while the pool exists, and that its keys never appear on a command line.
+// remote cannot be deleted while it has volumes, and that its secret key never appears on a command line.
 func TestEBSInitiatorPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
@@ -70,53 +70,54 @@ func TestEBSInitiatorPool(t *testing.T) {
 	})
 }
 
-// fakeEBS simulates a single EBS volume as seen by the target node and by the instances.
+// fakeEBS simulates a single EBS volume as seen by the EBS target node, "zone", and by the EC2 instances that
+// attach the volume.
 type fakeEBS struct {
-	mu             sync.Mutex
-	uuid, attached string
-	changes        []string
+	mu               sync.Mutex
+	uuid, attachedTo string
+	changes          []string
 }
 
-func (z *fakeEBS) command(node string, c hostio.Cmd) hostio.Result {
-	z.mu.Lock()
-	defer z.mu.Unlock()
+func (ebs *fakeEBS) command(node string, c hostio.Cmd) hostio.Result {
+	ebs.mu.Lock()
+	defer ebs.mu.Unlock()
 	switch verb := c.Argv[2]; verb {
 	case "version":
 		return hostio.Result{Stdout: []byte("EC2 i-0")}
 	case "list":
-		if z.uuid == "" {
+		if ebs.uuid == "" {
 			return hostio.Result{Stdout: []byte("[]")}
 		}
-		location := `"elsewhere":"` + z.attached + `"`
-		if z.attached == node {
+		location := `"elsewhere":"` + ebs.attachedTo + `"`
+		if ebs.attachedTo == node {
 			location = `"path":"/dev/nvme1n1"`
 		}
 		return hostio.Result{
 			Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`,
-				z.uuid, node != "zone", location),
+				ebs.uuid, node != "zone", location),
 		}
 	case "create":
-		z.uuid = c.Argv[slices.Index(c.Argv, "--uuid")+1]
+		ebs.uuid = c.Argv[slices.Index(c.Argv, "--uuid")+1]
 	case "attach":
-		z.attached = node
+		ebs.attachedTo = node
 	case "detach":
-		z.attached = ""
+		ebs.attachedTo = ""
 	case "delete":
-		z.uuid = ""
+		ebs.uuid = ""
 	}
-	z.changes = append(z.changes, node+" "+c.Argv[2])
+	ebs.changes = append(ebs.changes, node+" "+c.Argv[2])
 	return hostio.Result{}
 }
 
-// TestEBSTarget checks that a target's volume can be moved from one instance to another and that only the
-// target deletes it.
+// TestEBSTarget checks that the volume of an EBS target node can be moved from one EC2 instance to another,
+// and that only the target node deletes it.
 func TestEBSTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, z := clustertest.New(t), &fakeEBS{}
+		c, ebs := clustertest.New(t), &fakeEBS{}
 		defer c.Close()
 		for _, name := range []string{"zone", "n1", "n2"} {
 			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite",
-				func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result { return z.command(name, cmd) })
+				func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result { return ebs.command(name, cmd) })
 		}
 		c.StartController()
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
@@ -135,17 +136,17 @@ func TestEBSTarget(t *testing.T) {
 				Props:           map[string]string{"StorDriver/EBS/Remote": "aws"},
 			})
 		}
-		defineData(c)
+		defineDataResource(c)
 		initiator := v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"EBS_INITIATOR"}}}
-		c.Must("POST", dataReplicas+"zone", v1.ResourceCreate{})
-		c.Must("POST", dataReplicas+"n1", initiator)
-		expectError(t, c, "POST", dataReplicas+"n2", initiator, "attached to node 'n1'")
-		expectError(t, c, "DELETE", dataReplicas+"zone", nil, "initiators on 'n1'")
-		c.Must("DELETE", dataReplicas+"n1", nil)
-		c.Must("POST", dataReplicas+"n2", initiator)
+		c.Must("POST", dataReplicasPath+"zone", v1.ResourceCreate{})
+		c.Must("POST", dataReplicasPath+"n1", initiator)
+		expectError(t, c, "POST", dataReplicasPath+"n2", initiator, "attached to node 'n1'")
+		expectError(t, c, "DELETE", dataReplicasPath+"zone", nil, "initiators on 'n1'")
+		c.Must("DELETE", dataReplicasPath+"n1", nil)
+		c.Must("POST", dataReplicasPath+"n2", initiator)
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
 		synctest.Wait()
-		if got, want := strings.Join(z.changes, ", "), "zone create, n1 attach, n1 detach, n2 attach, n2 detach, "+
+		if got, want := strings.Join(ebs.changes, ", "), "zone create, n1 attach, n1 detach, n2 attach, n2 detach, "+
 			"zone delete"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}

@@ -7,14 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestCreateGrantIsRevoked checks, for every layer stack, that the grant to create a volume is revoked once
-// the volume has been observed. Otherwise an empty volume could silently replace a lost volume.
+// the satellite has reported the volume. Otherwise an empty volume could silently replace a lost volume.
 func TestCreateGrantIsRevoked(t *testing.T) {
 	for i, stack := range [][]string{{"storage"}, {"cache", "storage"}, {"writecache", "storage"},
 		{"bcache", "storage"}, {"luks", "storage"},

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -32,21 +32,21 @@ func TestEncryptedVolume(t *testing.T) {
 				LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeLuks}, {Type: v1.LayerTypeStorage}}}})
 		c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
 			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-		add := []v1.ResourceCreate{{Resource: &v1.Resource{
+		replicas := []v1.ResourceCreate{{Resource: &v1.Resource{
 			NodeName: "n1",
 			Props:    map[string]string{"StorPoolName": "pool"},
 		}}}
-		if status, body := c.Call("POST", "/v1/resource-definitions/web/resources", add); status < 400 ||
+		if status, body := c.Call("POST", "/v1/resource-definitions/web/resources", replicas); status < 400 ||
 			!strings.Contains(string(body), "create-passphrase") {
 			t.Errorf("without a master passphrase: %d %s", status, body)
 		}
 		c.Must("POST", path, v1.PassPhraseCreate{NewPassphrase: "hush"})
-		c.Must("POST", "/v1/resource-definitions/web/resources", add)
+		c.Must("POST", "/v1/resource-definitions/web/resources", replicas)
 		clustertest.AwaitDevice(t, n.Machine, clustertest.WebLUKSDevice, true)
 		if got := n.Machine.DeviceSize(clustertest.WebLUKSDevice) >> 10; got < 65536 {
 			t.Errorf("usable size = %d KiB", got)
 		}
-		if err := n.Machine.SetMark(clustertest.WebLUKSDevice, simhost.MarkData, "precious"); err != nil {
+		if err := n.Machine.WriteContent(clustertest.WebLUKSDevice, simhost.KeyUserData, "precious"); err != nil {
 			t.Fatal(err)
 		}
 
@@ -64,7 +64,7 @@ func TestEncryptedVolume(t *testing.T) {
 		}
 		c.Must("PATCH", path, "hush")
 		clustertest.AwaitDevice(t, n.Machine, clustertest.WebLUKSDevice, true)
-		if got := n.Machine.Mark(clustertest.WebLUKSDevice, simhost.MarkData); got != "precious" {
+		if got := n.Machine.ReadContent(clustertest.WebLUKSDevice, simhost.KeyUserData); got != "precious" {
 			t.Errorf("data after a reboot: %q", got)
 		}
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -65,7 +65,7 @@ func forEachCachedStack(t *testing.T, test func(t *testing.T, c nvmeCluster)) {
 						NodeName: "n1",
 						Props:    map[string]string{"StorPoolName": "pool"},
 					}}})
-				c.settle()
+				c.waitUntilIdle()
 				c.addInitiator("n2")
 				test(t, c)
 			})
@@ -95,7 +95,7 @@ func newNVMeCluster(t *testing.T) *clustertest.Cluster {
 	return c
 }
 
-func (c nvmeCluster) settle() {
+func (c nvmeCluster) waitUntilIdle() {
 	time.Sleep(20 * time.Minute) // simulated time, longer than the maximum retry backoff
 	synctest.Wait()
 }
@@ -109,7 +109,7 @@ func initiatorOn(node string) []v1.ResourceCreate {
 func (c nvmeCluster) addInitiator(node string) {
 	c.t.Helper()
 	c.Must("POST", "/v1/resource-definitions/vol/resources", initiatorOn(node))
-	c.settle()
+	c.waitUntilIdle()
 	if st := c.status(node); st.Progress != model.ProgressReady ||
 		!strings.Contains(c.device(node), "cache_vol_00000") {
 		c.t.Fatalf("the initiator on %s: %+v, %v", node, st, st.Problem)
@@ -134,9 +134,9 @@ func (c nvmeCluster) device(node string) string {
 	return st.Volumes[0].DevicePath
 }
 
-func (c nvmeCluster) write(node, value string) {
+func (c nvmeCluster) writeToCache(node, value string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.SetMark(c.device(node), simhost.MarkData, value); err != nil {
+	if err := c.Node(node).Machine.WriteContent(c.device(node), simhost.KeyUserData, value); err != nil {
 		c.t.Fatal(err)
 	}
 	if got := c.targetData(); got == value {
@@ -145,12 +145,12 @@ func (c nvmeCluster) write(node, value string) {
 }
 
 func (c nvmeCluster) targetData() string {
-	return c.Node("n1").Machine.Mark(c.device("n1"), simhost.MarkData)
+	return c.Node("n1").Machine.ReadContent(c.device("n1"), simhost.KeyUserData)
 }
 
 func (c nvmeCluster) expectData(node, want string) {
 	c.t.Helper()
-	if got := c.Node(node).Machine.Mark(c.device(node), simhost.MarkData); got != want {
+	if got := c.Node(node).Machine.ReadContent(c.device(node), simhost.KeyUserData); got != want {
 		c.t.Errorf("the device on %s has %q, want %q", node, got, want)
 	}
 }
@@ -179,12 +179,12 @@ func (c nvmeCluster) reboot(node string) {
 	n.Machine.PowerLoss(0)
 	n.Machine.Restart()
 	n.Start(slog.New(slog.DiscardHandler))
-	c.settle()
+	c.waitUntilIdle()
 }
 
-func (c nvmeCluster) remove(node string) {
+func (c nvmeCluster) requestDeletion(node string) {
 	c.Call("DELETE", "/v1/resource-definitions/vol/resources/"+node, nil)
-	c.settle()
+	c.waitUntilIdle()
 }
 
 // TestRemoteCache checks a cache on the initiator in front of a volume on another node. Removing the
@@ -198,7 +198,7 @@ func TestRemoteCache(t *testing.T) {
 		if st := c.status("n2"); len(st.Volumes[0].Layers) < 3 || st.Volumes[0].UsableKiB < 65536 {
 			t.Errorf("volume status of the initiator = %+v", st.Volumes[0])
 		}
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		for _, call := range []struct{ method, path, want string }{
 			{"DELETE", "/v1/nodes/n2/storage-pools/pool", "in use"},
 			{"DELETE", "/v1/resource-definitions/vol/resources/n1", "n2"},
@@ -212,23 +212,23 @@ func TestRemoteCache(t *testing.T) {
 			!strings.Contains(string(body), "n2") {
 			t.Errorf("creating a second initiator returned %d %s", status, body)
 		}
-		c.remove("n2")
+		c.requestDeletion("n2")
 		c.expectRemoved("n2", "precious")
 		c.addInitiator("n3")
 		c.expectData("n3", "precious")
 		c.Must("DELETE", "/v1/resource-definitions/vol", nil)
-		c.settle()
+		c.waitUntilIdle()
 		if _, exists := c.World().Definitions.Get("vol"); exists {
 			t.Error("the definition was not deleted")
 		}
 	})
 }
 
-// TestRemoteCacheAfterReboot checks that a rebooted initiator first connects and then restarts the existing
-// cache with its dirty data. Rebooting the target must change nothing.
+// TestRemoteCacheAfterReboot checks that a rebooted initiator first connects to the target and then restarts
+// the existing cache with its dirty data. Rebooting the target must change nothing.
 func TestRemoteCacheAfterReboot(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		c.Node("n2").Machine.ForgetCommands()
 		c.reboot("n2")
 		c.expectData("n2", "precious")
@@ -240,7 +240,7 @@ func TestRemoteCacheAfterReboot(t *testing.T) {
 		c.Must("PATCH", "/v1/encryption/passphrase", "hush")
 		c.reboot("n1")
 		c.expectData("n2", "precious")
-		c.remove("n2")
+		c.requestDeletion("n2")
 		c.expectRemoved("n2", "precious")
 	})
 }
@@ -249,18 +249,18 @@ func TestRemoteCacheAfterReboot(t *testing.T) {
 // cache must reach the target before the initiator is removed.
 func TestRemoteCacheDeletedWhileDown(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		n := c.Node("n2")
 		n.Stop()
 		n.Machine.PowerLoss(0)
-		c.settle()
-		c.remove("n2")
+		c.waitUntilIdle()
+		c.requestDeletion("n2")
 		if _, exists := c.World().Resources.Get("vol", "n2"); !exists {
 			t.Fatal("the initiator was removed while its satellite was offline")
 		}
 		n.Machine.Restart()
 		n.Start(slog.New(slog.DiscardHandler))
-		c.settle()
+		c.waitUntilIdle()
 		c.expectRemoved("n2", "precious")
 	})
 }
@@ -270,10 +270,10 @@ func TestRemoteCacheDeletedWhileDown(t *testing.T) {
 func TestRemoteCacheCrashes(t *testing.T) {
 	for n := range 12 {
 		forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-			c.write("n2", "precious")
+			c.writeToCache("n2", "precious")
 			m := c.Node("n2").Machine
-			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.Power, Lost: -1}))
-			c.remove("n2")
+			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.PowerLoss, LostChanges: -1}))
+			c.requestDeletion("n2")
 			m.SetFaults(nil)
 			c.reboot("n2")
 			c.expectRemoved("n2", "precious")
@@ -284,15 +284,15 @@ func TestRemoteCacheCrashes(t *testing.T) {
 // TestRemoteCacheGrows checks that the cached device grows together with the target.
 func TestRemoteCacheGrows(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		size := int64(131072)
 		c.Must("PUT", "/v1/resource-definitions/vol/volume-definitions/0", v1.VolumeDefinitionModify{SizeKiB: &size})
-		c.settle()
+		c.waitUntilIdle()
 		if got := c.status("n2"); got.Progress != model.ProgressReady || got.Volumes[0].UsableKiB < size {
 			t.Errorf("after the resize: %+v, %v", got.Volumes, got.Problem)
 		}
 		c.expectData("n2", "precious")
-		c.remove("n2")
+		c.requestDeletion("n2")
 		c.expectRemoved("n2", "precious")
 	})
 }
@@ -301,25 +301,25 @@ func TestRemoteCacheGrows(t *testing.T) {
 // replica is deactivated and reactivated.
 func TestRemoteCacheDeletionCanceled(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		n := c.Node("n2")
 		n.Stop()
-		c.remove("n2")
+		c.requestDeletion("n2")
 		c.Must("POST", "/v1/resource-definitions/vol/resources", initiatorOn("n2"))
 		n.Start(slog.New(slog.DiscardHandler))
-		c.settle()
+		c.waitUntilIdle()
 		c.expectData("n2", "precious")
 		c.Must("POST", "/v1/resource-definitions/vol/resources/n2/deactivate", nil)
-		c.settle()
+		c.waitUntilIdle()
 		if got := c.targetData(); got != "precious" {
 			t.Errorf("after the deactivation the target has %q", got)
 		}
 		c.Must("POST", "/v1/resource-definitions/vol/resources/n2/activate", nil)
-		c.settle()
+		c.waitUntilIdle()
 		c.expectData("n2", "precious")
 		c.Must("POST", "/v1/resource-definitions/vol/resources/n2/deactivate", nil)
-		c.settle()
-		c.remove("n2")
+		c.waitUntilIdle()
+		c.requestDeletion("n2")
 		c.expectRemoved("n2", "precious")
 	})
 }
@@ -329,15 +329,15 @@ func TestRemoteCacheDeletionCanceled(t *testing.T) {
 func TestRemoteCacheDeletionCanceledAfterCrash(t *testing.T) {
 	for n := range 8 {
 		forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-			c.write("n2", "precious")
+			c.writeToCache("n2", "precious")
 			m := c.Node("n2").Machine
-			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.Power, Lost: -1}))
-			c.remove("n2")
+			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.PowerLoss, LostChanges: -1}))
+			c.requestDeletion("n2")
 			m.SetFaults(nil)
 			c.Must("POST", "/v1/resource-definitions/vol/resources", initiatorOn("n2"))
 			c.reboot("n2")
 			c.expectData("n2", "precious")
-			c.remove("n2")
+			c.requestDeletion("n2")
 			c.expectRemoved("n2", "precious")
 		})
 	}
@@ -347,25 +347,25 @@ func TestRemoteCacheDeletionCanceledAfterCrash(t *testing.T) {
 // volume.
 func TestRemoteCacheVolumes(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
-		c.write("n2", "precious")
+		c.writeToCache("n2", "precious")
 		c.Must("POST", "/v1/resource-definitions/vol/volume-definitions",
 			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-		c.settle()
+		c.waitUntilIdle()
 		if st := c.status("n2"); st.Progress != model.ProgressReady || len(st.Volumes) != 2 ||
 			!strings.Contains(st.Volumes[1].DevicePath, "cache_vol_00001") {
 			t.Fatalf("with a second volume: %+v, %v", st, st.Problem)
 		}
-		if err := c.Node("n2").Machine.SetMark(c.status("n2").Volumes[1].DevicePath, simhost.MarkData,
+		if err := c.Node("n2").Machine.WriteContent(c.status("n2").Volumes[1].DevicePath, simhost.KeyUserData,
 			"disposable"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/vol/volume-definitions/1", nil)
-		c.settle()
+		c.waitUntilIdle()
 		if d, _ := c.World().Definitions.Get("vol"); len(d.Volumes) != 1 {
 			t.Fatalf("the volume was not deleted: %+v, %v", c.status("n2"), c.status("n2").Problem)
 		}
 		c.expectData("n2", "precious")
-		c.remove("n2")
+		c.requestDeletion("n2")
 		c.expectRemoved("n2", "precious")
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -34,19 +34,20 @@ func expectError(t *testing.T, c *clustertest.Cluster, method, path string, body
 	}
 }
 
-func defineData(c *clustertest.Cluster) {
+func defineDataResource(c *clustertest.Cluster) {
 	c.Must("POST", "/v1/resource-definitions",
 		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}})
 	c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
 		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8 << 10}})
 }
 
-const dataReplicas = "/v1/resource-definitions/data/resources/"
+const dataReplicasPath = "/v1/resource-definitions/data/resources/"
 
 // sharedCluster returns a cluster with resource "data" active on n1, in a pool that three nodes share.
-// Simulated hosts cannot share a disk, so the other nodes get a logical volume with the same identity.
+// Simulated hosts cannot share a disk, so the other nodes get a logical volume with the same name and
+// ownership tag.
 func sharedCluster(t *testing.T) *clustertest.Cluster {
-	c, groups := clustertest.New(t), map[string]*simhost.LVM{}
+	c, lvms := clustertest.New(t), map[string]*simhost.LVM{}
 	c.StartController()
 	pool := v1.StoragePool{
 		StoragePoolName: "san",
@@ -56,38 +57,39 @@ func sharedCluster(t *testing.T) *clustertest.Cluster {
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		m := c.AddNode(name, 1<<20).Machine
-		groups[name] = simhost.NewLVM(m)
+		lvms[name] = simhost.NewLVM(m)
 		m.AddDisk("/dev/vdb", "lun", 1<<30)
 		if _, err := hostio.RunChecked(t.Context(), m, hostio.Command("vgcreate", "--config",
 			`devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
 			t.Fatal(err)
 		}
 		c.Register(name)
-		if pool.ExternalLocking = false; name != "n1" {
+		pool.ExternalLocking = false
+		if name != "n1" {
 			expectError(t, c, "POST", "/v1/nodes/"+name+"/storage-pools", pool, "external_locking")
 		}
 		pool.ExternalLocking = true
 		c.Must("POST", "/v1/nodes/"+name+"/storage-pools", pool)
 	}
-	defineData(c)
+	defineDataResource(c)
 	in := v1.ResourceCreate{
 		LayerList: []v1.LayerType{v1.LayerTypeStorage},
 		Resource:  &v1.Resource{Props: map[string]string{model.KeyPool: "san"}},
 	}
-	c.Must("POST", dataReplicas+"n1", in)
+	c.Must("POST", dataReplicasPath+"n1", in)
 	owner, _ := c.World().Resources.Get("data", "n1")
 	for _, name := range []string{"n2", "n3"} {
-		if err := groups[name].PlantLV("san", "", "data_00000", 8<<20,
+		if err := lvms[name].AddForeignLV("san", "", "data_00000", 8<<20,
 			"holdfast.uuid."+owner.Volumes[0].UUID); err != nil {
 			t.Fatal(err)
 		}
-		c.Must("POST", dataReplicas+name, in)
+		c.Must("POST", dataReplicasPath+name, in)
 	}
 	return c
 }
 
-// TestSharedPool checks that a shared volume is active on only one node, survives the deletion or loss of
-// that node's replica, and is destroyed with the last replica.
+// TestSharedPool checks that a shared volume is active on only one node. It must survive the deletion or loss
+// of that node's replica, and be destroyed with the last replica.
 func TestSharedPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := sharedCluster(t)
@@ -104,16 +106,16 @@ func TestSharedPool(t *testing.T) {
 			}
 		}
 		expectActiveOn("n1", "n1", "n2", "n3")
-		expectError(t, c, "POST", dataReplicas+"n2/activate", nil, "same volumes are active")
-		c.Must("POST", dataReplicas+"n2/make-available", v1.ResourceMakeAvailable{})
+		expectError(t, c, "POST", dataReplicasPath+"n2/activate", nil, "same volumes are active")
+		c.Must("POST", dataReplicasPath+"n2/make-available", v1.ResourceMakeAvailable{})
 		expectActiveOn("n2", "n1", "n2", "n3")
-		c.Must("DELETE", dataReplicas+"n2", nil)
-		c.Must("POST", dataReplicas+"n3/activate", nil)
+		c.Must("DELETE", dataReplicasPath+"n2", nil)
+		c.Must("POST", dataReplicasPath+"n3/activate", nil)
 		expectActiveOn("n3", "n1", "n2", "n3")
 		c.Node("n3").Stop()
 		time.Sleep(time.Minute) // simulated time
 		c.Must("DELETE", "/v1/nodes/n3/lost", nil)
-		c.Must("POST", dataReplicas+"n1/activate", nil)
+		c.Must("POST", dataReplicasPath+"n1/activate", nil)
 		expectActiveOn("n1", "n1", "n2")
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
 		if countCommands(c.Node("n1"), "lvremove") != 1 || countCommands(c.Node("n1"), "lvcreate") != 1 ||

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	linstorSecret = "W0nNVEEbzto10boAMeUe"
-	linstorFile   = "/var/lib/linstor.d/web.res"
+	linstorSecret  = "W0nNVEEbzto10boAMeUe"
+	linstorResPath = "/var/lib/linstor.d/web.res"
 	// linstorNetKiB is the usable size of the volume, and linstorGrossKiB is the size of the backing devices
 	// that LINSTOR creates for it.
 	linstorNetKiB, linstorGrossKiB = 65536, 65588
@@ -133,7 +133,7 @@ func clusterUnderLinstor(t *testing.T, p linstorPool) *clustertest.Cluster {
 				})
 			}
 		}
-		for _, path := range []string{linstorFile, "/var/lib/linstor.d/.backup/web.res"} {
+		for _, path := range []string{linstorResPath, "/var/lib/linstor.d/.backup/web.res"} {
 			if err := m.WriteFile(t.Context(), hostio.File{
 				Path: path,
 				Data: []byte(linstorResFile(c, name, device)),
@@ -147,10 +147,10 @@ func clusterUnderLinstor(t *testing.T, p linstorPool) *clustertest.Cluster {
 		mustRun(m, "drbdadm", "up", "web")
 	}
 	mustRun(c.Node("n1").Machine, "drbdadm", "primary", "--force", "web")
-	if err := c.Node("n1").Machine.SetMark("/dev/drbd1000", simhost.MarkData, "precious"); err != nil {
+	if err := c.Node("n1").Machine.WriteContent("/dev/drbd1000", simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
-	reconnect(c)
+	reconnectAll(c)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Node(name).Machine.ForgetCommands()
 		c.Node(name).DRBD.Events()
@@ -158,8 +158,8 @@ func clusterUnderLinstor(t *testing.T, p linstorPool) *clustertest.Cluster {
 	return c
 }
 
-// reconnect resends the instructions to all nodes, as a controller does after it starts.
-func reconnect(c *clustertest.Cluster) {
+// reconnectAll resends the instructions to all nodes, as a controller does after it starts.
+func reconnectAll(c *clustertest.Cluster) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Must("PUT", "/v1/nodes/"+name+"/reconnect", nil)
 	}
@@ -213,7 +213,7 @@ func importResource(t *testing.T, c *clustertest.Cluster, pool string, takeOver 
 	if err != nil {
 		t.Fatal(err)
 	}
-	reconnect(c)
+	reconnectAll(c)
 }
 
 // mutatingCommands returns the commands that have modified a node's host.
@@ -243,14 +243,14 @@ func TestTakeOver(t *testing.T) {
 					}
 				}
 
-				checkShadowMode(t, c)
+				checkDifferences(t, c)
 				importResource(t, c, p.name, true)
 				c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 				for _, name := range []string{"n1", "n2", "n3"} {
 					n := c.Node(name)
 					for _, cmd := range mutatingCommands(n) {
 						if !strings.HasPrefix(cmd, "lvchange") &&
-							!strings.HasPrefix(cmd, "drbdadm -c "+linstorFile+" adjust web") {
+							!strings.HasPrefix(cmd, "drbdadm -c "+linstorResPath+" adjust web") {
 							t.Errorf("%s ran an unexpected command: %s", name, cmd)
 						}
 					}
@@ -263,7 +263,7 @@ func TestTakeOver(t *testing.T) {
 					if r, _ := c.World().Resources.Get("web", name); r.Volumes[0].TakeOver {
 						t.Errorf("%s: the grant was not revoked", name)
 					}
-					text, err := n.Machine.ReadFile(t.Context(), linstorFile)
+					text, err := n.Machine.ReadFile(t.Context(), linstorResPath)
 					if err != nil || !strings.Contains(string(text), "Holdfast") {
 						t.Errorf("%s: resource file = %s, %v", name, text, err)
 					}
@@ -279,9 +279,10 @@ func TestTakeOver(t *testing.T) {
 	}
 }
 
-// checkShadowMode checks the comparison that runs alongside LINSTOR. It must report nothing for matching
-// storage, report a device that is too small, reveal no secret and change nothing.
-func checkShadowMode(t *testing.T, c *clustertest.Cluster) {
+// checkDifferences checks the comparison of the desired state with a host that LINSTOR still manages. For
+// matching storage, it may report only differences in DRBD options. It must report a device that is too
+// small, reveal no secret and change nothing.
+func checkDifferences(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	n, set := c.Node("n1"), desired.Node(c.World(), "n1", link.Fence{})
 	set.Resources[0].Volumes[0].TakeOver = true
@@ -340,16 +341,16 @@ func TestTakeOverEncrypted(t *testing.T) {
 			}
 			device = strings.TrimSpace(string(r.Stdout))
 		}
-		if err := n.LUKS.PlantLUKS(device, strings.TrimPrefix(clustertest.WebLUKSDevice, "/dev/mapper/"),
+		if err := n.LUKS.AddForeignContainer(device, strings.TrimPrefix(clustertest.WebLUKSDevice, "/dev/mapper/"),
 			"secret"); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Machine.SetMark(clustertest.WebLUKSDevice, simhost.MarkData, "precious"); err != nil {
+		if err := n.Machine.WriteContent(clustertest.WebLUKSDevice, simhost.KeyUserData, "precious"); err != nil {
 			t.Fatal(err)
 		}
 		n.Machine.ForgetCommands()
 		_, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
-			key, err := volumekey.Seal(tx, "key", "secret")
+			key, err := volumekey.EncryptPassphrase(tx, "key", "secret")
 			if err != nil {
 				return err
 			}
@@ -385,7 +386,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 			})
 			for _, s := range satserver.Differences(t.Context(), n.Machine, nil,
 				desired.Node(tx.World, "n1", link.Fence{})) {
-				t.Errorf("the comparison alongside LINSTOR found %+v %+v", s, s.Problem)
+				t.Errorf("the comparison with the host found %+v %+v", s, s.Problem)
 			}
 			return nil
 		})
@@ -401,14 +402,14 @@ func TestTakeOverEncrypted(t *testing.T) {
 		if got := mutatingCommands(n); len(got) > 0 {
 			t.Errorf("the takeover modified the host: %q", got)
 		}
-		if d := n.Machine.Disturbed(); len(d) > 0 {
+		if d := n.Machine.ModifiedForeignObjects(); len(d) > 0 {
 			t.Error(d)
 		}
 		n.Stop()
 		n.Machine.PowerLoss(0)
 		n.Start(c.Logger())
 		clustertest.AwaitDevice(t, n.Machine, clustertest.WebLUKSDevice, true)
-		if got := n.Machine.Mark(clustertest.WebLUKSDevice, simhost.MarkData); got != "precious" {
+		if got := n.Machine.ReadContent(clustertest.WebLUKSDevice, simhost.KeyUserData); got != "precious" {
 			t.Errorf("data after the reboot = %q", got)
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -47,7 +47,7 @@ func TestUnreplicatedCloneAndRestoreNeedNode(t *testing.T) {
 			t.Fatalf("the clone request returned %d %s", status, body)
 		}
 		c.Must("POST", "/v1/resource-definitions/clone/resources",
-			[]v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		time.Sleep(2 * time.Minute) // simulated time
 		c.ExpectData("clone", "precious", "n1", "n2")
 
@@ -75,7 +75,7 @@ func TestUnreplicatedDisksSurviveRejectedDeletion(t *testing.T) {
 	})
 }
 
-func TestUnreplicatedDiskOfNode(t *testing.T) {
+func TestUnreplicatedDiskWhenNodeIsEvacuatedOrLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithUnreplicatedDisks(t)
 		defer c.Close()
@@ -89,8 +89,8 @@ func TestUnreplicatedDiskOfNode(t *testing.T) {
 }
 
 // TestUnreplicatedInUse checks that without DRBD, the satellite itself detects whether a volume is in use. A
-// volume in use cannot be rolled back, and a snapshot of several such volumes warns that they are not from
-// the same point in time.
+// volume in use cannot be rolled back. A snapshot of several such volumes returns a warning that they are not
+// from the same point in time.
 func TestUnreplicatedInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 1)
@@ -104,7 +104,8 @@ func TestUnreplicatedInUse(t *testing.T) {
 			c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
 				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
 		}
-		c.Must("POST", "/v1/resource-definitions/web/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+		c.Must("POST", "/v1/resource-definitions/web/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		const snapshots = "/v1/resource-definitions/web/snapshots"
 		if rcs := c.Must("POST", snapshots, v1.Snapshot{Name: "s1"}); hasWarning(rcs) {
 			t.Errorf("unexpected warning for unused volumes: %+v", rcs)

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// report returns the output of a command whose exit code reflects the health of the cluster, ignoring that
+// outputOf returns the output of a command whose exit code reflects the health of the cluster, ignoring that
 // code.
-func (c cluster) report(ctx context.Context, args ...string) string {
+func (c cluster) outputOf(ctx context.Context, args ...string) string {
 	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient, "--no-color"}, args...)...)
 	if err != nil && out == "" {
 		return err.Error()
@@ -23,7 +23,7 @@ func (c cluster) report(ctx context.Context, args ...string) string {
 func (c cluster) awaitOutput(ctx context.Context, t *testing.T, text string, args ...string) {
 	t.Helper()
 	c.await(ctx, t, "the output '"+text+"'", func() (bool, string) {
-		out := c.report(ctx, args...)
+		out := c.outputOf(ctx, args...)
 		return strings.Contains(strings.Join(strings.Fields(out), " "), text), out
 	})
 }
@@ -34,7 +34,7 @@ type advice struct{ Text, Node, Command string }
 func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []advice {
 	t.Helper()
 	var diagnosis struct{ Findings []struct{ Advice []advice } }
-	noError(t, json.Unmarshal([]byte(c.client(ctx, t, "-m", "doctor", resource)), &diagnosis))
+	noError(t, json.Unmarshal([]byte(c.runCLI(ctx, t, "-m", "doctor", resource)), &diagnosis))
 	var out []advice
 	for _, f := range diagnosis.Findings {
 		out = append(out, f.Advice...)

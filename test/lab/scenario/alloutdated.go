@@ -13,9 +13,9 @@ import (
 // out-of-sync marks between two of three nodes.
 func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "three", "40M")
-	c.client(ctx, t, "resource-group", "spawn-resources", pair, "two", "40M")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "marked", "40M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "three", "40M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "two", "40M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "marked", "40M")
 	c.awaitDisks(ctx, t, "three", upToDate, upToDate, upToDate)
 	c.awaitDisks(ctx, t, "marked", upToDate, upToDate, upToDate)
 	c.awaitListed(ctx, t, "two", 2)
@@ -31,15 +31,15 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for name, nodes := range diskful {
 		for _, n := range nodes {
 			minor := strings.TrimPrefix(c.device(ctx, t, n, name), "/dev/drbd")
-			must(ctx, t, n, "drbdsetup", "down", name)
-			must(ctx, t, n, "drbdmeta", "--force", minor, "v09", "/dev/vg/"+name+"_00000", "internal", "outdate")
+			mustRun(ctx, t, n, "drbdsetup", "down", name)
+			mustRun(ctx, t, n, "drbdmeta", "--force", minor, "v09", "/dev/vg/"+name+"_00000", "internal", "outdate")
 		}
 	}
 	// The handshake of a new connection clears the marks; the handshake for a disk that is attached later
 	// does not.
-	must(ctx, t, l.Node(1), "drbdadm", "up", "marked")
-	must(ctx, t, l.Node(2), "drbdadm", "up", "marked")
-	script(ctx, t, l.Node(3), "drbdadm adjust --skip-disk marked; drbdsetup wait-connect-resource marked")
+	mustRun(ctx, t, l.Node(1), "drbdadm", "up", "marked")
+	mustRun(ctx, t, l.Node(2), "drbdadm", "up", "marked")
+	mustShell(ctx, t, l.Node(3), "drbdadm adjust --skip-disk marked; drbdsetup wait-connect-resource marked")
 	noError(t, l.StartSatellites(ctx))
 	for name, nodes := range diskful {
 		for _, n := range nodes {
@@ -49,7 +49,7 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 			})
 		}
 		for _, n := range diskful["three"] {
-			if got := sum(ctx, t, n, c.device(ctx, t, n, name)); got != want[name] {
+			if got := deviceChecksum(ctx, t, n, c.device(ctx, t, n, name)); got != want[name] {
 				t.Errorf("%s reads %s of %s, want %s", n.Name(), got, name, want[name])
 			}
 		}
@@ -66,10 +66,10 @@ func (c cluster) markStale(ctx context.Context, t *testing.T, n *vm.Node, resour
 	t.Helper()
 	disk := "/dev/vg/" + resource + "_00000"
 	const block = " bs=4k count=1 status=none"
-	script(ctx, t, n, "dd iflag=direct if="+disk+" of=/run/block"+block+
+	mustShell(ctx, t, n, "dd iflag=direct if="+disk+" of=/run/block"+block+
 		"; dd oflag=direct if=/dev/urandom of="+disk+block)
 	c.verifyWith(ctx, t, n, resource, peer)
-	script(ctx, t, n, "dd oflag=direct if=/run/block of="+disk+block)
+	mustShell(ctx, t, n, "dd oflag=direct if=/run/block of="+disk+block)
 	if markedKiB(ctx, t, c.lab, resource) == 0 {
 		t.Fatal("the verification marked nothing")
 	}
@@ -80,7 +80,7 @@ func (c cluster) diskfulNodes(ctx context.Context, t *testing.T, resource string
 	t.Helper()
 	var out []*vm.Node
 	for i := 1; i <= 3; i++ {
-		if lvs := script(ctx, t, c.lab.Node(i), "lvs --noheadings -o lv_name vg"); strings.Contains(lvs,
+		if lvs := mustShell(ctx, t, c.lab.Node(i), "lvs --noheadings -o lv_name vg"); strings.Contains(lvs,
 			resource+"_00000") {
 			out = append(out, c.lab.Node(i))
 		}

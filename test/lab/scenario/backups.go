@@ -18,7 +18,7 @@ const s3Endpoint = "http://10.77.0.1:7070"
 func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.startS3(ctx, t)
-	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
+	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
 	c.createRemote(ctx, t, "store")
 }
 
@@ -31,17 +31,17 @@ func (c cluster) startS3(ctx context.Context, t *testing.T) {
 	defer f.Close() // read-only
 	n := c.lab.Node(1)
 	noError(t, n.Put(ctx, "/usr/local/bin/versitygw", 0o755, f))
-	script(ctx, t, n, "mkdir -p /srv/s3/backups")
+	mustShell(ctx, t, n, "mkdir -p /srv/s3/backups")
 	_, err = n.Daemon(ctx, "versitygw", []string{"ROOT_ACCESS_KEY=access", "ROOT_SECRET_KEY=secret-key"},
 		"/usr/local/bin/versitygw", "--port", strings.TrimPrefix(s3Endpoint, "http://"), "posix", "/srv/s3")
 	noError(t, err)
-	script(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; `+
+	mustShell(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; `+
 		`cat /var/log/lab/versitygw.log >&2; exit 1`)
 }
 
 func (c cluster) createRemote(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
-	c.client(ctx, t, "remote", "create", "s3", name, s3Endpoint, "backups", "us-east-1", "access", "secret-key",
+	c.runCLI(ctx, t, "remote", "create", "s3", name, s3Endpoint, "backups", "us-east-1", "access", "secret-key",
 		"--use-path-style")
 }
 
@@ -49,7 +49,7 @@ func (c cluster) createRemote(ctx context.Context, t *testing.T, name string) {
 func (c cluster) awaitBackups(ctx context.Context, t *testing.T, want int) {
 	t.Helper()
 	c.awaitProgress(ctx, t, "complete backups", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "backup", "list", "store")
+		out := c.runCLI(ctx, t, "--no-color", "backup", "list", "store")
 		if strings.Contains(out, "Not restorable") {
 			t.Fatalf("a backup has failed:\n%s", out)
 		}
@@ -68,21 +68,21 @@ const dirtyPool = `vgcreate -qq used /dev/disk/by-id/virtio-n1-data2; lvcreate -
 func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.startBucket(ctx, t)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	want := script(ctx, t, l.Node(2),
+	want := mustShell(ctx, t, l.Node(2),
 		"dd if=/dev/urandom of=/mnt/before bs=1M count=40 conv=fsync status=none; sync; sha256sum </mnt/before")
 
-	c.client(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "1024")
-	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
+	c.runCLI(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "1024")
+	c.runCLI(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
 	c.await(ctx, t, "an uploaded part in the bucket", func() (bool, string) {
-		out := script(ctx, t, l.Node(1), "find /srv/s3 -type f -size +4M")
-		return out != "", out + c.client(ctx, t, "--no-color", "backup", "list", "store")
+		out := mustShell(ctx, t, l.Node(1), "find /srv/s3 -type f -size +4M")
+		return out != "", out + c.runCLI(ctx, t, "--no-color", "backup", "list", "store")
 	})
 	l.Node(3).PowerOff()
 	c.awaitWrites(ctx, t, l.Node(2))
-	c.client(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "0")
+	c.runCLI(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "0")
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
@@ -95,12 +95,12 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	c.awaitBackups(ctx, t, 2)
 
-	script(ctx, t, l.Node(1), dirtyPool)
-	c.client(ctx, t, "storage-pool", "create", "lvmthin", "n1", "used", "used/pool")
-	c.client(ctx, t, "backup", "restore", "store", "n1", "copy", "--resource", "vol", "--storpool-rename", pool+"=used")
+	mustShell(ctx, t, l.Node(1), dirtyPool)
+	c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", "n1", "used", "used/pool")
+	c.runCLI(ctx, t, "backup", "restore", "store", "n1", "copy", "--resource", "vol", "--storpool-rename", pool+"=used")
 	c.awaitListed(ctx, t, "copy", 1)
-	script(ctx, t, l.Node(1), "! grep -aq LEFT-BEHIND "+c.device(ctx, t, l.Node(1), "copy"))
-	got := script(ctx, t, l.Node(1), "mkdir -p /run/copy && mount "+c.device(ctx, t, l.Node(1), "copy")+` /run/copy
+	mustShell(ctx, t, l.Node(1), "! grep -aq LEFT-BEHIND "+c.device(ctx, t, l.Node(1), "copy"))
+	got := mustShell(ctx, t, l.Node(1), "mkdir -p /run/copy && mount "+c.device(ctx, t, l.Node(1), "copy")+` /run/copy
 sha256sum </run/copy/before
 umount /run/copy
 e2fsck -fn `+c.device(ctx, t, l.Node(1), "copy")+" >&2")
@@ -109,16 +109,16 @@ e2fsck -fn `+c.device(ctx, t, l.Node(1), "copy")+" >&2")
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	c.testRestore(ctx, t, "vol")
-	c.verify(ctx, t, l.Node(2), "vol")
+	c.verifyLoad(ctx, t, l.Node(2), "vol")
 }
 
 // testRestore runs a restore test of the newest backup of a resource that contains an ext4 file system.
 func (c cluster) testRestore(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
-	c.client(ctx, t, "backup", "verify", "store", "--resource", resource, "--restore")
+	c.runCLI(ctx, t, "backup", "verify", "store", "--resource", resource, "--restore")
 	var out string
 	c.await(ctx, t, "the end of the restore test", func() (bool, string) {
-		out = c.client(ctx, t, "--no-color", "backup", "list", "store")
+		out = c.runCLI(ctx, t, "--no-color", "backup", "list", "store")
 		return strings.Contains(out, "restore-tested") || strings.Contains(out, "Verification failed"), out
 	})
 	if !strings.Contains(out, "ext4 checked") {
@@ -130,14 +130,14 @@ func (c cluster) testRestore(ctx context.Context, t *testing.T, resource string)
 func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.startBucket(ctx, t)
-	c.client(ctx, t, "resource-group", "create", "single", "--place-count", "1", "--storage-pool", pool,
+	c.runCLI(ctx, t, "resource-group", "create", "single", "--place-count", "1", "--storage-pool", pool,
 		"--layer-list", "storage")
-	c.client(ctx, t, "volume-group", "create", "single")
+	c.runCLI(ctx, t, "volume-group", "create", "single")
 	for i := range 50 {
-		c.client(ctx, t, "resource-group", "spawn-resources", "single", fmt.Sprint("vol", i), "8M")
+		c.runCLI(ctx, t, "resource-group", "spawn-resources", "single", fmt.Sprint("vol", i), "8M")
 	}
-	c.client(ctx, t, "schedule", "create", "daily",
-		strings.TrimSpace(script(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
-	c.client(ctx, t, "backup", "schedule", "enable", "store", "daily")
+	c.runCLI(ctx, t, "schedule", "create", "daily",
+		strings.TrimSpace(mustShell(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
+	c.runCLI(ctx, t, "backup", "schedule", "enable", "store", "daily")
 	c.awaitBackups(ctx, t, 50)
 }

@@ -28,7 +28,7 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		for i, n := range l.Nodes() {
 			from[i] = len(commandLines(ctx, n))
 		}
-		took := timeScript(ctx, t, l.Node(1), post("/v1/resource-groups/"+replicas+"/spawn",
+		took := timeScript(ctx, t, l.Node(1), post("/v1/resource-groups/"+threeReplicaGroup+"/spawn",
 			fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[65536]}`, name)))
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
 		scripts := make(map[string]string, len(l.Nodes()))
@@ -36,9 +36,9 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		for i, n := range l.Nodes() {
 			lines := commandLines(ctx, n)[from[i]:]
 			count = max(count, len(lines))
-			scripts[n.Name()] = bareScript(name, script(ctx, t, n, "cat /var/lib/linstor.d/"+name+".res"), lines)
+			scripts[n.Name()] = bareScript(name, mustShell(ctx, t, n, "cat /var/lib/linstor.d/"+name+".res"), lines)
 		}
-		c.client(ctx, t, "resource-definition", "delete", name)
+		c.runCLI(ctx, t, "resource-definition", "delete", name)
 		c.awaitDisks(ctx, t, name, "", "", "")
 		start := time.Now()
 		noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
@@ -47,7 +47,7 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}))
 		scriptTook := time.Since(start)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
-		everywhere(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+
+		shellOnAll(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+
 			name+"_00000")
 		if run == 0 {
 			continue // caches are cold
@@ -82,7 +82,7 @@ func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''
 func timeScript(ctx context.Context, t *testing.T, n *vm.Node, text string) time.Duration {
 	t.Helper()
 	start := time.Now()
-	script(ctx, t, n, text)
+	mustShell(ctx, t, n, text)
 	return time.Since(start)
 }
 

@@ -71,7 +71,7 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p replicaPair) {
 	t.Helper()
 	begin := fmt.Sprintf("lab: comparing %s/%d with node %d", p.resource, p.volume, p.peer)
-	script(ctx, t, n, fmt.Sprintf("echo '%s' >/dev/kmsg; drbdsetup verify %s %d %d",
+	mustShell(ctx, t, n, fmt.Sprintf("echo '%s' >/dev/kmsg; drbdsetup verify %s %d %d",
 		begin, p.resource, p.peer, p.volume))
 	marked := p.outOfSyncKiB
 	c.await(ctx, t, "the end of the comparison of "+p.String(), func() (bool, string) {
@@ -82,7 +82,7 @@ func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p replic
 		}
 		return p.repl == "Established", p.String()
 	})
-	found := script(ctx, t, n,
+	found := mustShell(ctx, t, n,
 		fmt.Sprintf("dmesg | sed -n '\\|%s|,$p' | grep -a 'Out of sync: start=' | head -20 || true", begin))
 	if found != "" || p.outOfSyncKiB > marked {
 		t.Errorf("%s: the replicas differ: %s; %d KiB were marked before\n%s", n.Name(), p, marked, found)

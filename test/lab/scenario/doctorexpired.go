@@ -15,19 +15,19 @@ func expiredDiscard(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	one, two := l.Node(1), l.Node(2)
 	for _, n := range []*vm.Node{one, two} {
-		c.client(ctx, t, "node", "interface", "create", n.Name(), "repl", n.Addr(vm.NetB))
-		c.client(ctx, t, "node", "set-property", n.Name(), "PrefNic", "repl")
+		c.runCLI(ctx, t, "node", "interface", "create", n.Name(), "repl", n.Addr(vm.NetB))
+		c.runCLI(ctx, t, "node", "set-property", n.Name(), "PrefNic", "repl")
 	}
-	c.define(ctx, t, "vol", "64M", "drbd,storage")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-quorum", "disabled")
-	c.place(ctx, t, "vol", one)
-	c.place(ctx, t, "vol", two)
+	c.defineResource(ctx, t, "vol", "64M", "drbd,storage")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-quorum", "disabled")
+	c.placeReplica(ctx, t, "vol", one)
+	c.placeReplica(ctx, t, "vol", two)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	dev := c.device(ctx, t, one, "vol")
-	script(ctx, t, one, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt && echo before >/mnt/data && umount /mnt")
+	mustShell(ctx, t, one, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt && echo before >/mnt/data && umount /mnt")
 	setReplicationLink := func(state string) {
-		script(ctx, t, one,
+		mustShell(ctx, t, one,
 			"ip link set dev $(ip -o address | grep -F '"+one.Addr(vm.NetB)+"/' | cut -d' ' -f2) "+state)
 	}
 	state := func(n *vm.Node) string {
@@ -40,25 +40,25 @@ func expiredDiscard(ctx context.Context, t *testing.T, l *vm.Lab) {
 	setReplicationLink("down")
 	for _, n := range []*vm.Node{one, two} {
 		awaitState(n, "Connecting")
-		script(ctx, t, n, "mount "+dev+" /mnt && echo from-"+n.Name()+" >/mnt/data && umount /mnt")
+		mustShell(ctx, t, n, "mount "+dev+" /mnt && echo from-"+n.Name()+" >/mnt/data && umount /mnt")
 	}
 	setReplicationLink("up")
 	c.await(ctx, t, "the doctor to offer both survivors", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "doctor", "vol")
+		out := c.runCLI(ctx, t, "--no-color", "doctor", "vol")
 		return strings.Contains(out, "--survivor n1") && strings.Contains(out, "--survivor n2"), out
 	})
 	awaitState(one, "StandAlone")
 	setReplicationLink("down")
-	t.Log(c.client(ctx, t, "--no-color", "doctor", "vol", "--survivor", "n2"))
+	t.Log(c.runCLI(ctx, t, "--no-color", "doctor", "vol", "--survivor", "n2"))
 	awaitState(one, "Connecting")
-	script(ctx, t, one, "sleep 280") // the request expires after five minutes
+	mustShell(ctx, t, one, "sleep 280") // the request expires after five minutes
 	c.await(ctx, t, "the request to expire", func() (bool, string) {
 		log := one.DaemonLog(ctx, vm.BinarySatellite, 100)
 		return strings.Contains(log, "cancel discarding local data"), log
 	})
 	setReplicationLink("up")
 	c.await(ctx, t, "the doctor to offer both survivors again", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "doctor", "vol")
+		out := c.runCLI(ctx, t, "--no-color", "doctor", "vol")
 		return strings.Contains(out, "--survivor n1") && strings.Contains(out, "--survivor n2"), out
 	})
 	// Canceling the request reconnects the nodes. During that handshake the doctor briefly sees no split
@@ -69,7 +69,7 @@ func expiredDiscard(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	for _, n := range []*vm.Node{one, two} {
-		if got := script(ctx, t, n, "mount -o ro "+dev+" /mnt && cat /mnt/data; umount /mnt"); got != "from-n1" {
+		if got := mustShell(ctx, t, n, "mount -o ro "+dev+" /mnt && cat /mnt/data; umount /mnt"); got != "from-n1" {
 			t.Errorf("%s reads %q, want the survivor's data", n.Name(), got)
 		}
 	}

@@ -22,7 +22,7 @@ resource vol {
 // drbdReplicates checks DRBD without Holdfast: three replicas connect, and data written on one node can be
 // read on another after the first is powered off.
 func drbdReplicates(ctx context.Context, t *testing.T, l *vm.Lab) {
-	everywhere(ctx, t, l, `
+	shellOnAll(ctx, t, l, `
 vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq -y -L 64M -n vol vg
 udevadm settle
@@ -30,7 +30,7 @@ cat >/etc/drbd.conf <<'END'`+drbdResource+`END
 drbdadm create-md --force --max-peers=7 vol
 drbdadm up vol`)
 	first, second := l.Node(1), l.Node(2)
-	script(ctx, t, first, `
+	mustShell(ctx, t, first, `
 drbdsetup wait-connect-resource vol --wfc-timeout=60
 drbdadm new-current-uuid --clear-bitmap vol/0
 drbdadm primary vol
@@ -39,7 +39,7 @@ mount /dev/drbd1000 /mnt
 echo replicated >/mnt/file
 sync`)
 	first.PowerOff()
-	got := script(ctx, t, second, `
+	got := mustShell(ctx, t, second, `
 for i in $(seq 300); do drbdadm primary vol 2>/run/why && break; sleep 0.1; done
 mount /dev/drbd1000 /mnt || { cat /run/why; drbdadm status vol; exit 1; } >&2
 cat /mnt/file`)

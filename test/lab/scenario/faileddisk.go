@@ -15,18 +15,18 @@ func failedDisk(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeReplicas(ctx, t, l)
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	l.Node(3).PowerOff()
-	script(ctx, t, l.Node(1), breakDisk)
+	mustShell(ctx, t, l.Node(1), breakDisk)
 	want := overwrite(ctx, t, l.Node(2), dev)
 	c.awaitExplained(ctx, t, "is isolated from node 'n3'")
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Partition(ctx, 2, 3))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.await(ctx, t, "the stale disk to be attached", func() (bool, string) {
-		r := c.kernel(ctx, t, l.Node(3))["vol"]
+		r := c.drbdStatus(ctx, t, l.Node(3))["vol"]
 		return len(r.Devices) == 1 && r.Devices[0].Disk != diskless, fmt.Sprint(r)
 	})
 	c.awaitOnline(ctx, t)
-	cannotWrite(ctx, t, l.Node(3), dev)
+	checkWriteFails(ctx, t, l.Node(3), dev)
 	noError(t, l.Heal(ctx))
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.checkData(ctx, t, want, 1, 3)

@@ -12,7 +12,7 @@ import (
 // fails with ErrPowerOff.
 func powerOffWhileWriting(ctx context.Context, t *testing.T, l *vm.Lab) {
 	n := l.Node(2)
-	script(ctx, t, n, thinPool+`
+	mustShell(ctx, t, n, thinPool+`
 lvcreate -qq -V 500M --thinpool pool -n vol vg
 udevadm settle
 mkfs.ext4 -q /dev/vg/vol
@@ -26,7 +26,7 @@ sync`)
 				"status=none; done")
 		busy <- err
 	}()
-	script(ctx, t, n, "until [[ -s /mnt/noise ]]; do sleep 0.1; done")
+	mustShell(ctx, t, n, "until [[ -s /mnt/noise ]]; do sleep 0.1; done")
 	n.PowerOff()
 	if err := <-busy; !errors.Is(err, vm.ErrPowerOff) {
 		t.Errorf("the interrupted command returned %v, want %v", err, vm.ErrPowerOff)
@@ -35,7 +35,7 @@ sync`)
 		t.Errorf("a command on a VM that is off returned %v, want %v", err, vm.ErrPowerOff)
 	}
 	noError(t, n.PowerOn(ctx))
-	got := script(ctx, t, n, "vgchange -qq -ay vg; udevadm settle; mount /dev/vg/vol /mnt; cat /mnt/synced")
+	got := mustShell(ctx, t, n, "vgchange -qq -ay vg; udevadm settle; mount /dev/vg/vol /mnt; cat /mnt/synced")
 	if got != "precious" {
 		t.Errorf("after the power failure the file holds %q", got)
 	}

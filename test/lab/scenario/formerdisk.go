@@ -16,21 +16,21 @@ func formerDisk(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	l.Node(3).PowerOff()
 	want := overwrite(ctx, t, l.Node(2), dev)
-	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
-	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "toggle-disk", "n1", "vol", "--diskless")
+	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
+	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "toggle-disk", "n1", "vol", "--diskless")
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Partition(ctx, 2, 3))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.await(ctx, t, "the stale disk to be attached and connected to the diskless node", func() (bool, string) {
-		r := c.kernel(ctx, t, l.Node(3))["vol"]
+		r := c.drbdStatus(ctx, t, l.Node(3))["vol"]
 		connected := false
 		for _, conn := range r.Connections {
 			connected = connected || conn.State == "Connected"
 		}
 		return connected && len(r.Devices) == 1 && r.Devices[0].Disk != diskless, fmt.Sprint(r)
 	})
-	cannotWrite(ctx, t, l.Node(3), dev)
+	checkWriteFails(ctx, t, l.Node(3), dev)
 	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)

@@ -14,34 +14,34 @@ import (
 // deferred until the diskful node returns.
 func formerDiskless(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.client(ctx, t, "resource", "delete", "n1", "vol")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "resource", "delete", "n1", "vol")
 	c.await(ctx, t, "the removal of the diskless replica", func() (bool, string) {
-		r, exists := c.kernel(ctx, t, l.Node(1))["vol"]
+		r, exists := c.drbdStatus(ctx, t, l.Node(1))["vol"]
 		return !exists, fmt.Sprint(r)
 	})
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless", "--node-id", "9")
-	c.client(ctx, t, "resource-definition", "drbd-options", "--on-no-quorum", "io-error", "vol")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless", "--node-id", "9")
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", "--on-no-quorum", "io-error", "vol")
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	l.Node(3).PowerOff()
 	c.await(ctx, t, "n3 to be offline", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "node", "list")
+		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
 	c.awaitWrites(ctx, t, l.Node(2))
 
-	c.client(ctx, t, "resource", "delete", "n1", "vol", "--async")
+	c.runCLI(ctx, t, "resource", "delete", "n1", "vol", "--async")
 	c.awaitExplained(ctx, t, "quorum depends on this replica's vote")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.powerOnThird(ctx, t)
 	c.awaitOnline(ctx, t)
 	c.await(ctx, t, "the removal of the third replica", func() (bool, string) {
-		r, exists := c.kernel(ctx, t, l.Node(1))["vol"]
+		r, exists := c.drbdStatus(ctx, t, l.Node(1))["vol"]
 		return !exists, fmt.Sprint(r)
 	})
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.stopLoad(ctx, t, l.Node(2))
 	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
-	c.verify(ctx, t, l.Node(2), "vol")
+	c.verifyLoad(ctx, t, l.Node(2), "vol")
 }

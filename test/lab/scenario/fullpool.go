@@ -14,15 +14,15 @@ import (
 // queues writes to a full pool for 15 seconds instead of 60 before it fails them.
 func smallPools(ctx context.Context, t *testing.T, l *vm.Lab, options string) cluster {
 	t.Helper()
-	everywhere(ctx, t, l, `vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
+	shellOnAll(ctx, t, l, `vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq --type thin-pool --zero n --chunksize 64k -n pool vg `+options+`
 udevadm settle
 echo 15 >/sys/module/dm_thin_pool/parameters/no_space_timeout`)
 	c := cluster{lab: l}
 	c.startDaemons(ctx, t)
 	c.register(ctx, t)
-	c.client(ctx, t, "resource-group", "create", replicas, "--place-count", "3", "--storage-pool", pool)
-	c.client(ctx, t, "volume-group", "create", replicas)
+	c.runCLI(ctx, t, "resource-group", "create", threeReplicaGroup, "--place-count", "3", "--storage-pool", pool)
+	c.runCLI(ctx, t, "volume-group", "create", threeReplicaGroup)
 	c.allowSlowSnapshots(ctx, t)
 	return c
 }
@@ -33,26 +33,26 @@ echo 15 >/sys/module/dm_thin_pool/parameters/no_space_timeout`)
 func fullData(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := smallPools(ctx, t, l, "-L 96M")
 	one, three := l.Node(1), l.Node(3)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "120M")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "spare", "8M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "120M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "spare", "8M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	dev := c.device(ctx, t, one, "vol")
 	want := overwrite(ctx, t, one, dev)
-	c.client(ctx, t, "snapshot", "create", "vol", "old")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "old")
 
-	script(ctx, t, three, `lvcreate -qq -V 200M -T vg/pool -n filler
+	mustShell(ctx, t, three, `lvcreate -qq -V 200M -T vg/pool -n filler
 dd if=/dev/zero of=/dev/vg/filler bs=1M oflag=direct status=none 2>/dev/null || true`)
 	c.awaitOutput(ctx, t, "Storage pool thin on n3 is full", "status")
-	c.client(ctx, t, "snapshot", "create", "vol", "new")
-	c.client(ctx, t, "snapshot", "delete", "vol", "old")
-	c.client(ctx, t, "resource-definition", "delete", "spare")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "new")
+	c.runCLI(ctx, t, "snapshot", "delete", "vol", "old")
+	c.runCLI(ctx, t, "resource-definition", "delete", "spare")
 	c.await(ctx, t, "deletions in the full pool", func() (bool, string) {
 		left := strings.Join(c.volumes(ctx, t, three), ", ")
 		return !strings.Contains(left, "spare") && !strings.Contains(left, "_old"), left
 	})
-	must(ctx, t, one, "lvs", "vg/vol_00000_new")
-	must(ctx, t, three, "lvremove", "-y", "vg/filler")
-	c.client(ctx, t, "snapshot", "delete", "vol", "new")
+	mustRun(ctx, t, one, "lvs", "vg/vol_00000_new")
+	mustRun(ctx, t, three, "lvremove", "-y", "vg/filler")
+	c.runCLI(ctx, t, "snapshot", "delete", "vol", "new")
 
 	holdOpen(ctx, t, one, dev, "dd if=/dev/zero of="+dev+" bs=1M seek=16 oflag=direct")
 	c.awaitOutput(ctx, t, "of storage pool thin is full", "doctor", "vol")
@@ -67,13 +67,13 @@ dd if=/dev/zero of=/dev/vg/filler bs=1M oflag=direct status=none 2>/dev/null || 
 func fullMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := smallPools(ctx, t, l, "-L 512M --poolmetadatasize 4M")
 	one, three := l.Node(1), l.Node(3)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "40M")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "spare", "8M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "40M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "spare", "8M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	dev := c.device(ctx, t, one, "vol")
 
 	// Every thin device takes a block of metadata, even if it is empty.
-	t.Log(script(ctx, t, three, `for i in $(seq 1000 3000); do
+	t.Log(mustShell(ctx, t, three, `for i in $(seq 1000 3000); do
 dmsetup message vg-pool-tpool 0 "create_thin $i" 2>/dev/null || break; done
 echo $i; dmsetup status vg-pool-tpool; dmesg | tail -5`))
 	want := overwrite(ctx, t, one, dev)
@@ -84,20 +84,20 @@ echo $i; dmsetup status vg-pool-tpool; dmesg | tail -5`))
 	if a, b := backingSum(ctx, t, one, "vol"), backingSum(ctx, t, three, "vol"); a != b {
 		t.Errorf("the disks differ: %s and %s", a, b)
 	}
-	c.client(ctx, t, "resource-definition", "delete", "spare")
+	c.runCLI(ctx, t, "resource-definition", "delete", "spare")
 }
 
 // holdOpen starts a process that runs a command and then keeps the device open.
 func holdOpen(ctx context.Context, t *testing.T, n *vm.Node, dev, command string) {
 	t.Helper()
-	script(ctx, t, n, "setsid bash -c '"+command+"; exec sleep infinity' <>"+dev+
+	mustShell(ctx, t, n, "setsid bash -c '"+command+"; exec sleep infinity' <>"+dev+
 		" >/dev/null 2>&1 & echo $! >/run/holder")
 }
 
 // followAdvice carries out the doctor's advice, and nothing else, until all replicas are UpToDate.
 func (c cluster) followAdvice(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
-	t.Logf("%s\n%s", c.report(ctx, "status"), c.report(ctx, "doctor", resource))
+	t.Logf("%s\n%s", c.outputOf(ctx, "status"), c.outputOf(ctx, "doctor", resource))
 	var done []advice
 	c.await(ctx, t, "recovery by the doctor's advice", func() (bool, string) {
 		for _, a := range c.advice(ctx, t, resource) {
@@ -106,7 +106,7 @@ func (c cluster) followAdvice(ctx context.Context, t *testing.T, resource string
 				done = append(done, a)
 			}
 		}
-		out := c.report(ctx, "doctor", resource)
+		out := c.outputOf(ctx, "doctor", resource)
 		return strings.Contains(out, "no problems found"), out
 	})
 	c.awaitDisks(ctx, t, resource, upToDate, upToDate, upToDate)
@@ -118,23 +118,23 @@ func (c cluster) follow(ctx context.Context, t *testing.T, a advice) {
 	t.Helper()
 	t.Logf("following advice on %q: %s %s", a.Node, a.Text, a.Command)
 	if a.Node == "" {
-		c.client(ctx, t, strings.Fields(a.Command)[1:]...)
+		c.runCLI(ctx, t, strings.Fields(a.Command)[1:]...)
 		return
 	}
 	n := c.lab.Nodes()[slices.IndexFunc(c.lab.Nodes(), func(n *vm.Node) bool { return n.Name() == a.Node })]
 	if strings.HasPrefix(a.Text, "Close the device") {
-		script(ctx, t, n, "kill -- -$(cat /run/holder); while kill -0 $(cat /run/holder) 2>/dev/null; "+
+		mustShell(ctx, t, n, "kill -- -$(cat /run/holder); while kill -0 $(cat /run/holder) 2>/dev/null; "+
 			"do sleep 0.1; done")
 	}
 	offline := strings.HasPrefix(a.Text, "Stop the satellite")
 	if offline {
 		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
-		must(ctx, t, n, "drbdadm", "down", "all")
+		mustRun(ctx, t, n, "drbdadm", "down", "all")
 	}
 	for _, m := range quotedLVMCommand.FindAllStringSubmatch(a.Text, -1) {
-		script(ctx, t, n, m[1])
+		mustShell(ctx, t, n, m[1])
 	}
-	script(ctx, t, n, a.Command)
+	mustShell(ctx, t, n, a.Command)
 	if offline {
 		noError(t, n.StartSatellite(ctx))
 		c.awaitOnline(ctx, t)

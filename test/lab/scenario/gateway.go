@@ -36,24 +36,25 @@ type targetAccess struct {
 	size string
 }
 
-// serveFrom creates a target with diskful replicas on n1 and n2 and makes n2 serve it. The client, n3, has no
+// startTarget creates a target with diskful replicas on n1 and n2 and makes n2 serve it. The client, n3, has no
 // diskful replica.
-func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) cluster {
+func startTarget(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
-	everywhere(ctx, t, l, a.servers)
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
-	args := append([]string{"gateway", a.protocol, "create", "--resource-group", pair, "--resource-timeout", "180s"},
+	shellOnAll(ctx, t, l, a.servers)
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
+	args := append([]string{"gateway", a.protocol, "create", "--resource-group", twoReplicaGroup,
+		"--resource-timeout", "180s"},
 		a.options...)
 	start := time.Now()
-	c.client(ctx, t, append(args, a.id, serviceIP+"/24", "64M")...)
+	c.runCLI(ctx, t, append(args, a.id, serviceIP+"/24", "64M")...)
 	t.Logf("target created and served after %s", time.Since(start).Round(100*time.Millisecond))
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
 	c.awaitDisks(ctx, t, a.resource, upToDate, upToDate, diskless)
-	if c.active(ctx, t, a.resource) != 2 {
+	if c.primaryNode(ctx, t, a.resource) != 2 {
 		c.evict(ctx, t, a.resource)
 	}
-	script(ctx, t, l.Node(3), awaitPort(serviceIP, a.port))
+	mustShell(ctx, t, l.Node(3), awaitPort(serviceIP, a.port))
 	return c
 }
 
@@ -66,8 +67,8 @@ func awaitPort(ip string, port int) string {
 // verifySums checks the files that the load has written against their checksums.
 const verifySums = "echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --quiet -c sums)\n"
 
-// active returns the number of the node on which a resource is Primary, or 0.
-func (c cluster) active(ctx context.Context, t *testing.T, resource string) int {
+// primaryNode returns the number of the node on which a resource is Primary, or 0.
+func (c cluster) primaryNode(ctx context.Context, t *testing.T, resource string) int {
 	t.Helper()
 	for i := range c.lab.Nodes() {
 		if out, err := c.lab.Node(i+1).Run(ctx, "drbdsetup", "role", resource); err == nil &&
@@ -81,13 +82,13 @@ func (c cluster) active(ctx context.Context, t *testing.T, resource string) int 
 // evict moves a target to another node and waits until that node serves it.
 func (c cluster) evict(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
-	from := c.active(ctx, t, resource)
+	from := c.primaryNode(ctx, t, resource)
 	if from == 0 {
 		t.Fatalf("no node serves %s", resource)
 	}
-	t.Log(must(ctx, t, c.lab.Node(from), vm.BinaryClient, "reactor", "evict"))
+	t.Log(mustRun(ctx, t, c.lab.Node(from), vm.BinaryClient, "reactor", "evict"))
 	c.await(ctx, t, resource+" on another node", func() (bool, string) {
-		now := c.active(ctx, t, resource)
+		now := c.primaryNode(ctx, t, resource)
 		return now != 0 && now != from, strconv.Itoa(now)
 	})
 }
@@ -97,11 +98,11 @@ func (c cluster) measureStall(
 	ctx context.Context, t *testing.T, client *vm.Node, what string, do func(),
 ) time.Duration {
 	t.Helper()
-	script(ctx, t, client, "touch /run/load-reset")
+	mustShell(ctx, t, client, "touch /run/load-reset")
 	c.awaitWrites(ctx, t, client)
 	do()
 	c.awaitWrites(ctx, t, client)
-	ms, err := strconv.Atoi(script(ctx, t, client, "read i pause </run/load-count; echo $pause"))
+	ms, err := strconv.Atoi(mustShell(ctx, t, client, "read i pause </run/load-count; echo $pause"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,11 +115,11 @@ func (c cluster) measureStall(
 // node. The client must see no I/O error, the same volume identity and all of its data, and must see the
 // volume grow. Deleting the target must leave nothing behind.
 func testFailover(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) {
-	c := serveFrom(ctx, t, l, a)
+	c := startTarget(ctx, t, l, a)
 	client := l.Node(3)
-	script(ctx, t, client, a.attach)
-	before := script(ctx, t, client, a.identity)
-	script(ctx, t, client, load)
+	mustShell(ctx, t, client, a.attach)
+	before := mustShell(ctx, t, client, a.identity)
+	mustShell(ctx, t, client, loadScript)
 	c.awaitWrites(ctx, t, client)
 	for range 2 {
 		c.measureStall(ctx, t, client, "planned move", func() { c.evict(ctx, t, a.resource) })
@@ -127,10 +128,10 @@ func testFailover(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) 
 	if pause > failoverLimit {
 		t.Errorf("the client's I/O stalled for %s, more than %s", pause, failoverLimit)
 	}
-	if now := c.active(ctx, t, a.resource); now != 1 {
+	if now := c.primaryNode(ctx, t, a.resource); now != 1 {
 		t.Errorf("node %d serves the target", now)
 	}
-	if after := script(ctx, t, client, a.identity); after != before {
+	if after := mustShell(ctx, t, client, a.identity); after != before {
 		t.Errorf("the identity of the volume changed from\n%s\nto\n%s", before, after)
 	}
 	noError(t, l.Node(2).PowerOn(ctx))
@@ -144,17 +145,17 @@ func testFailover(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) 
 		return err == nil, fmt.Sprint(out, err)
 	})
 	c.await(ctx, t, "the larger volume on the client", func() (bool, string) {
-		out := script(ctx, t, client, a.size)
+		out := mustShell(ctx, t, client, a.size)
 		mib, err := strconv.Atoi(out)
 		return err == nil && mib > 80, out
 	})
 	c.awaitWrites(ctx, t, client)
 	c.measureStall(ctx, t, client, "target edited", func() {
-		c.client(ctx, t, append([]string{"gateway", a.protocol, "modify", a.id}, a.edit...)...)
-		script(ctx, t, client, awaitPort("10.77.1.99", a.port))
+		c.runCLI(ctx, t, append([]string{"gateway", a.protocol, "modify", a.id}, a.edit...)...)
+		mustShell(ctx, t, client, awaitPort("10.77.1.99", a.port))
 	})
-	t.Log(script(ctx, t, client, endLoad+verifySums+a.detach))
-	c.client(ctx, t, "gateway", a.protocol, "delete", "--force", "--disconnect", a.id)
+	t.Log(mustShell(ctx, t, client, stopLoadScript+verifySums+a.detach))
+	c.runCLI(ctx, t, "gateway", a.protocol, "delete", "--force", "--disconnect", a.id)
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoLeftovers(ctx, t)
 }

@@ -33,7 +33,7 @@ func bringUpWithSystemd(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 			}
 		}
 	})
-	everywhere(ctx, t, l, thinPool+`
+	shellOnAll(ctx, t, l, thinPool+`
 ln -s /usr/local/bin/holdfast-* /usr/sbin
 mkdir -p /etc/linstor /etc/drbd-reactor.d /var/lib/linstor
 printf '[files]\nallowExtFiles = ["/etc/drbd-reactor.d"]\n' >/etc/linstor/linstor_satellite.toml
@@ -50,8 +50,8 @@ systemctl enable --now linstor-satellite
 // power failure of all nodes.
 func controllerOnDRBD(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpWithSystemd(ctx, t, l)
-	everywhere(ctx, t, l, `printf '[Mount]\nWhat=/dev/drbd/by-res/linstor_db/0\nWhere=/var/lib/linstor\n' >/run/unit`)
-	script(ctx, t, l.Node(1), `
+	shellOnAll(ctx, t, l, `printf '[Mount]\nWhat=/dev/drbd/by-res/linstor_db/0\nWhere=/var/lib/linstor\n' >/run/unit`)
+	mustShell(ctx, t, l.Node(1), `
 holdfast resource-group create --storage-pool `+pool+` --place-count 3 --diskless-on-remaining true db-group
 holdfast resource-group drbd-options --auto-promote=no --quorum=majority --on-suspended-primary-outdated=force-secondary \
 	--on-no-quorum=io-error --on-no-data-accessible=io-error --rr-conflict=retry-connect db-group
@@ -66,7 +66,7 @@ systemctl start var-lib-linstor.mount
 cp -r /var/lib/linstor.orig/* /var/lib/linstor
 systemctl start linstor-controller
 holdfast controller set-property Aux/written before-the-failure`)
-	everywhere(ctx, t, l, `
+	shellOnAll(ctx, t, l, `
 [[ $HOSTNAME == n1 ]] || { cp /run/unit /etc/systemd/system/var-lib-linstor.mount; systemctl daemon-reload; chattr +i /var/lib/linstor; }
 printf '[[promoter]]\nid = "linstor_db"\n[promoter.resources.linstor_db]\nstart = ["var-lib-linstor.mount", "linstor-controller.service"]\n' >/etc/drbd-reactor.d/linstor_db.toml
 sync`)
@@ -77,10 +77,10 @@ sync`)
 	c.awaitController(ctx, t, "all nodes were rebooted", 1, 2, 3)
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "linstor_db", upToDate, upToDate, upToDate)
-	t.Log(c.client(ctx, t, "reactor", "--nodes", "n1,n2,n3", "status"))
+	t.Log(c.runCLI(ctx, t, "reactor", "--nodes", "n1,n2,n3", "status"))
 	if archive := os.Getenv(upstreamVariable); archive != "" {
 		noError(t, l.Unpack(ctx, archive))
-		everywhere(ctx, t, l, startReactor)
+		shellOnAll(ctx, t, l, startReactor)
 		c.awaitReactor(ctx, t, "linstor_db")
 		c.awaitController(ctx, t, "drbd-reactor took over", 1, 2, 3)
 	}

@@ -68,7 +68,7 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	evicted := " /run/holdfast-evicted.{" + strings.Join(names, ",") + "}"
 	each := func(text string) {
 		for _, name := range names {
-			if out := script(ctx, t, client, "name="+name+text); out != "" {
+			if out := mustShell(ctx, t, client, "name="+name+text); out != "" {
 				t.Log(out)
 			}
 		}
@@ -76,25 +76,25 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	servedBy := func(node int) {
 		for _, name := range names {
 			c.await(ctx, t, fmt.Sprintf("%s on node %d", name, node), func() (bool, string) {
-				now := c.active(ctx, t, name)
+				now := c.primaryNode(ctx, t, name)
 				return now == node, fmt.Sprint(now)
 			})
 		}
 	}
 	heal := func(node int) {
-		t.Log(script(ctx, t, l.Node(node), awaitStopped))
-		script(ctx, t, l.Node(node), strings.ReplaceAll(dropReplication, " -A ", " -D "))
+		t.Log(mustShell(ctx, t, l.Node(node), awaitStopped))
+		mustShell(ctx, t, l.Node(node), strings.ReplaceAll(dropReplication, " -A ", " -D "))
 		for _, name := range names {
 			c.awaitDisks(ctx, t, name, upToDate, upToDate, diskless)
 		}
 		each(awaitRecords)
 	}
-	script(ctx, t, l.Node(1), "touch"+evicted)
-	script(ctx, t, client, "touch"+evicted)
-	script(ctx, t, l.Node(1), watchStatus)
+	mustShell(ctx, t, l.Node(1), "touch"+evicted)
+	mustShell(ctx, t, client, "touch"+evicted)
+	mustShell(ctx, t, l.Node(1), watchStatus)
 	c.mountTargets(ctx, t, names, []targetAccess{iscsiAccess(), nvmeAccess(), nfsAccess()})
 	// A new target is unserved until its services have started; nothing else may be critical.
-	if got := script(ctx, t, l.Node(1),
+	if got := mustShell(ctx, t, l.Node(1),
 		"rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'not running on any node' || true"); got != "" {
 		t.Errorf("creating the targets raised critical alerts:\n%s", got)
 	}
@@ -103,23 +103,23 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	servedBy(2)
 
 	t.Log("another node takes over")
-	script(ctx, t, l.Node(1), "rm"+evicted)
-	script(ctx, t, l.Node(2), dropReplication)
+	mustShell(ctx, t, l.Node(1), "rm"+evicted)
+	mustShell(ctx, t, l.Node(2), dropReplication)
 	servedBy(1)
 	each(awaitRecords)
-	script(ctx, t, l.Node(2), "touch"+evicted)
+	mustShell(ctx, t, l.Node(2), "touch"+evicted)
 	heal(2)
 
 	t.Log("the same node serves again")
-	script(ctx, t, l.Node(1), dropReplication)
+	mustShell(ctx, t, l.Node(1), dropReplication)
 	servedBy(0)
 	heal(1)
 	servedBy(1)
 
-	script(ctx, t, client, "rm /run/append")
+	mustShell(ctx, t, client, "rm /run/append")
 	each(verifyRecords)
 	const ioErrors = `error,? (on )?dev (sd|nvme)|EXT4-fs error|Remounting filesystem read-only`
-	script(ctx, t, client, "if dmesg | grep -aE '"+ioErrors+"'; then exit 1; fi")
+	mustShell(ctx, t, client, "if dmesg | grep -aE '"+ioErrors+"'; then exit 1; fi")
 	t.Log(c.onEach(ctx, t, "dmesg | grep -aE 'Failing IOs|quorum\\( yes|-> Primary' || true"))
 }
 
@@ -127,24 +127,25 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string, targets []targetAccess) {
 	t.Helper()
 	address := func(i int) string { return fmt.Sprintf("10.77.0.%d", 99-i) }
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
 	// Emulated VMs with three targets can exceed DRBD's default ping timeout of half a second.
-	c.client(ctx, t, "resource-group", "drbd-options", "--ping-timeout", "40", pair)
+	c.runCLI(ctx, t, "resource-group", "drbd-options", "--ping-timeout", "40", twoReplicaGroup)
 	create := ""
 	for i, a := range targets {
-		everywhere(ctx, t, c.lab, a.servers)
+		shellOnAll(ctx, t, c.lab, a.servers)
 		create += fmt.Sprintf("holdfast gateway %s create -r %s --resource-timeout 600s %s %s %s/24 64M &\n"+
 			"pids+=($!)\n",
-			a.protocol, pair, strings.Join(a.options, " "), strings.Replace(a.id, a.resource, names[i], 1), address(i))
+			a.protocol, twoReplicaGroup, strings.Join(a.options, " "),
+			strings.Replace(a.id, a.resource, names[i], 1), address(i))
 	}
-	script(ctx, t, c.lab.Node(1), create+`for pid in "${pids[@]}"; do wait $pid; done`)
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
+	mustShell(ctx, t, c.lab.Node(1), create+`for pid in "${pids[@]}"; do wait $pid; done`)
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
 	// The initiator's timeout must be longer than a failover between emulated VMs.
-	script(ctx, t, c.lab.Node(3), "echo 'node.session.timeo.replacement_timeout = 600' >>/etc/iscsi/iscsid.conf")
+	mustShell(ctx, t, c.lab.Node(3), "echo 'node.session.timeo.replacement_timeout = 600' >>/etc/iscsi/iscsid.conf")
 	for i, a := range targets {
 		c.awaitDisks(ctx, t, names[i], upToDate, upToDate, diskless)
 		dir := "/mnt/" + names[i]
 		substitute := strings.NewReplacer(serviceIP, address(i), "/mnt", dir, ":"+a.resource, ":"+names[i])
-		script(ctx, t, c.lab.Node(3), awaitPort(address(i), a.port)+"mkdir "+dir+"\n"+substitute.Replace(a.attach))
+		mustShell(ctx, t, c.lab.Node(3), awaitPort(address(i), a.port)+"mkdir "+dir+"\n"+substitute.Replace(a.attach))
 	}
 }

@@ -31,45 +31,45 @@ func linstorGatewayInterop(ctx context.Context, t *testing.T, l *vm.Lab) {
 			upstreamVariable)
 	}
 	noError(t, l.Unpack(ctx, archive))
-	script(ctx, t, l.Node(1), `mkdir -p /etc/linstor; printf '[access]\nmode = "open"\n' >/etc/linstor/linstor.toml`)
+	mustShell(ctx, t, l.Node(1), `mkdir -p /etc/linstor; printf '[access]\nmode = "open"\n' >/etc/linstor/linstor.toml`)
 	c, a, first, initiator := bringUpWithSystemd(ctx, t, l), nvmeAccess(), l.Node(1), l.Node(3)
-	everywhere(ctx, t, l, `modprobe nvmet-tcp; printf '[[prometheus]]\nenums = true\n' >/run/metrics.toml; `+
+	shellOnAll(ctx, t, l, `modprobe nvmet-tcp; printf '[[prometheus]]\nenums = true\n' >/run/metrics.toml; `+
 		// The portblock agent of this Debian cannot read the numeric protocols that its iptables prints.
 		`sed -i 's/^\(.*echo "^DROP${w}\)${1}/\1[0-9a-z]*/' /usr/lib/ocf/resource.d/heartbeat/portblock`)
-	c.client(ctx, t, "resource-group", "create", pair, "--place-count", "2", "--storage-pool", pool)
-	c.client(ctx, t, "storage-pool", "delete", "n3", pool)
-	everywhere(ctx, t, l, startReactor)
+	c.runCLI(ctx, t, "resource-group", "create", twoReplicaGroup, "--place-count", "2", "--storage-pool", pool)
+	c.runCLI(ctx, t, "storage-pool", "delete", "n3", pool)
+	shellOnAll(ctx, t, l, startReactor)
 	_, err := first.Daemon(ctx, "linstor-gateway", nil, "/usr/sbin/linstor-gateway", "server")
 	noError(t, err)
-	t.Log(script(ctx, t, first,
+	t.Log(mustShell(ctx, t, first,
 		"for i in $(seq 100); do (: >/dev/tcp/127.0.0.1/8337) 2>/dev/null && break; sleep 0.3; done\n"+
-			"linstor-gateway nvme create -r "+pair+" --resource-timeout 120s "+a.id+" "+serviceIP+"/24 64M"))
-	script(ctx, t, first, "cp /run/metrics.toml /etc/drbd-reactor.d")
-	reactorMetrics := script(ctx, t, first, metricNames)
-	script(ctx, t, initiator, awaitPort(serviceIP, a.port)+a.attach+load)
-	before := script(ctx, t, initiator, a.identity)
+			"linstor-gateway nvme create -r "+twoReplicaGroup+" --resource-timeout 120s "+a.id+" "+serviceIP+"/24 64M"))
+	mustShell(ctx, t, first, "cp /run/metrics.toml /etc/drbd-reactor.d")
+	reactorMetrics := mustShell(ctx, t, first, metricNames)
+	mustShell(ctx, t, initiator, awaitPort(serviceIP, a.port)+a.attach+loadScript)
+	before := mustShell(ctx, t, initiator, a.identity)
 	// The LINSTOR Gateway client works against Holdfast's API.
-	t.Log(script(ctx, t, first, "linstor-gateway -c http://localhost:3370 nvme list | grep "+a.id))
+	t.Log(mustShell(ctx, t, first, "linstor-gateway -c http://localhost:3370 nvme list | grep "+a.id))
 	c.measureStall(ctx, t, initiator, "drbd-reactor stopped", func() {
-		everywhere(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor")
+		shellOnAll(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor")
 	})
-	if satelliteMetrics := script(ctx, t, first, metricNames); satelliteMetrics != reactorMetrics {
+	if satelliteMetrics := mustShell(ctx, t, first, metricNames); satelliteMetrics != reactorMetrics {
 		t.Errorf("drbd-reactor serves the metrics\n%s\nand the satellite\n%s", reactorMetrics, satelliteMetrics)
 	}
-	script(ctx, t, first, "rm /etc/drbd-reactor.d/metrics.toml")
+	mustShell(ctx, t, first, "rm /etc/drbd-reactor.d/metrics.toml")
 	c.measureStall(ctx, t, initiator, "target taken over", func() {
-		c.client(ctx, t, "gateway", "nvme", "upgrade", a.id)
+		c.runCLI(ctx, t, "gateway", "nvme", "upgrade", a.id)
 	})
 	c.measureStall(ctx, t, initiator, "target reverted", func() {
-		c.client(ctx, t, "gateway", "nvme", "revert", a.id)
-		everywhere(ctx, t, l, startReactor)
+		c.runCLI(ctx, t, "gateway", "nvme", "revert", a.id)
+		shellOnAll(ctx, t, l, startReactor)
 		c.awaitReactor(ctx, t, a.resource)
 	})
-	if after := script(ctx, t, initiator, a.identity); after != before {
+	if after := mustShell(ctx, t, initiator, a.identity); after != before {
 		t.Errorf("the identity of the volume changed from\n%s\nto\n%s", before, after)
 	}
-	t.Log(script(ctx, t, initiator, endLoad+verifySums+a.detach))
-	t.Log(script(ctx, t, first,
+	t.Log(mustShell(ctx, t, initiator, stopLoadScript+verifySums+a.detach))
+	t.Log(mustShell(ctx, t, first,
 		"linstor-gateway nvme list | grep Started; linstor-gateway nvme delete -f --resource-timeout 120s "+a.id))
 	c.awaitVolumes(ctx, t, nil)
 }

@@ -26,7 +26,7 @@ func haAgentDecides(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
 	user, dev := l.Node(3), c.device(ctx, t, l.Node(3), "vol")
 	want := overwrite(ctx, t, user, dev)
-	script(ctx, t, user, "setsid sleep infinity <>"+dev+" >/dev/null 2>&1 &")
+	mustShell(ctx, t, user, "setsid sleep infinity <>"+dev+" >/dev/null 2>&1 &")
 	c.awaitDecision(ctx, t, "vol does not fail over: node n3 is online")
 
 	noError(t, user.KillDaemon(ctx, vm.BinarySatellite))

@@ -28,7 +28,7 @@ type cluster struct {
 func bringUp(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := cluster{lab: l}
-	everywhere(ctx, t, l, thinPool)
+	shellOnAll(ctx, t, l, thinPool)
 	c.startDaemons(ctx, t)
 	c.register(ctx, t)
 	return c
@@ -39,15 +39,15 @@ func (c cluster) register(ctx context.Context, t *testing.T) {
 	t.Helper()
 	l := c.lab
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), pool, "vg/pool")
+		c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), pool, "vg/pool")
 	}
-	c.client(ctx, t, "resource-group", "create", group, "--place-count", "3", "--storage-pool", pool,
+	c.runCLI(ctx, t, "resource-group", "create", group, "--place-count", "3", "--storage-pool", pool,
 		"--layer-list", "storage")
-	c.client(ctx, t, "volume-group", "create", group)
+	c.runCLI(ctx, t, "volume-group", "create", group)
 }
 
 func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
@@ -56,8 +56,8 @@ func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
 	noError(t, c.lab.StartController(ctx))
 }
 
-// client runs the CLI on node 1 and fails the test if the command fails.
-func (c cluster) client(ctx context.Context, t *testing.T, args ...string) string {
+// runCLI runs the CLI on node 1 and fails the test if the command fails.
+func (c cluster) runCLI(ctx context.Context, t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient}, args...)...)
 	if err != nil {
@@ -68,14 +68,14 @@ func (c cluster) client(ctx context.Context, t *testing.T, args ...string) strin
 
 func (c cluster) spawn(ctx context.Context, t *testing.T, name, size string) {
 	t.Helper()
-	c.client(ctx, t, "resource-group", "spawn-resources", group, name, size)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", group, name, size)
 }
 
 // awaitOnline waits until all satellites are online.
 func (c cluster) awaitOnline(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.await(ctx, t, "all nodes online", func() (bool, string) {
-		out := c.client(ctx, t, "-m", "--output-version", "v1", "node", "list")
+		out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "node", "list")
 		var nodes []nodeState
 		if err := decodeList(out, &nodes); err != nil {
 			return false, err.Error()
@@ -103,7 +103,7 @@ func decodeList(out string, into any) error {
 // does not depend on what Holdfast reports.
 func (c cluster) volumes(ctx context.Context, t *testing.T, n *vm.Node) []string {
 	t.Helper()
-	out := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", " ", "-o",
+	out := mustRun(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", " ", "-o",
 		"lv_name,lv_size", "-S", "pool_lv=pool", "vg")
 	var volumes []string
 	for line := range strings.Lines(out) {

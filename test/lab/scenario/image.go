@@ -33,10 +33,10 @@ mke2fs -q -t ext4 -O ^has_journal -d root image.ext4 "$(($(du -sm root | cut -f1
 func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpFromImage(ctx, t, l)
 	spawn := func(name, layers, count string) {
-		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool,
+		c.runCLI(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool,
 			"--layer-list", layers)
-		c.client(ctx, t, "resource-group", "set-property", name, "FileSystem/Type", "ext4")
-		c.client(ctx, t, "resource-group", "spawn-resources", name, name, "32M")
+		c.runCLI(ctx, t, "resource-group", "set-property", name, "FileSystem/Type", "ext4")
+		c.runCLI(ctx, t, "resource-group", "spawn-resources", name, name, "32M")
 		c.awaitCreated(ctx, t, name, count)
 	}
 	const fill = "dd if=/dev/urandom of=/mnt/data bs=1M count=16 status=none; "
@@ -53,13 +53,13 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		spawn(name, layers, "2")
 		want := checksum(ctx, t, l.Node(1), c.device(ctx, t, l.Node(1), name), fill)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate)
-		c.client(ctx, t, "volume-definition", "set-size", name, "0", "64M")
-		script(ctx, t, l.Node(2), fmt.Sprintf("[ $(blockdev --getsize64 %s) -ge %d ]",
+		c.runCLI(ctx, t, "volume-definition", "set-size", name, "0", "64M")
+		mustShell(ctx, t, l.Node(2), fmt.Sprintf("[ $(blockdev --getsize64 %s) -ge %d ]",
 			c.device(ctx, t, l.Node(2), name), 64<<20))
 		replicated(name, want)
 	}
 
-	metrics := script(ctx, t, l.Node(2),
+	metrics := mustShell(ctx, t, l.Node(2),
 		`exec 3<>/dev/tcp/127.0.0.1/9942; printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3; cat <&3`)
 	if !strings.Contains(metrics, "drbd_device_quorum{") {
 		t.Errorf("the satellite's metrics are:\n%s", metrics)
@@ -72,19 +72,19 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		owner = l.Node(2)
 	}
 	want := checksum(ctx, t, owner, "/dev/vg/single_00000", fill)
-	c.client(ctx, t, "snapshot", "create", "single", "snap")
-	c.client(ctx, t, "resource-definition", "create", "restored", "--resource-group", "clear", "--layer-list",
+	c.runCLI(ctx, t, "snapshot", "create", "single", "snap")
+	c.runCLI(ctx, t, "resource-definition", "create", "restored", "--resource-group", "clear", "--layer-list",
 		"drbd,storage")
 	for _, object := range []string{"volume-definition", "resource"} {
-		c.client(ctx, t, "snapshot", object, "restore", "--from-resource", "single", "--from-snapshot", "snap",
+		c.runCLI(ctx, t, "snapshot", object, "restore", "--from-resource", "single", "--from-snapshot", "snap",
 			"--to-resource", "restored")
 	}
-	c.client(ctx, t, "resource-definition", "auto-place", "restored")
+	c.runCLI(ctx, t, "resource-definition", "auto-place", "restored")
 	replicated("restored", want)
 
-	c.client(ctx, t, "snapshot", "delete", "single", "snap")
+	c.runCLI(ctx, t, "snapshot", "delete", "single", "snap")
 	for _, name := range []string{"clear", "secret", "single", "restored"} {
-		c.client(ctx, t, "resource-definition", "delete", name)
+		c.runCLI(ctx, t, "resource-definition", "delete", name)
 	}
 	for i, left := range c.onEach(ctx, t, "lvs --noheadings -o lv_name; dmsetup ls; find /dev/mapper /dev/vg || true") {
 		if strings.Contains(left, "_00000") {
@@ -98,7 +98,7 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) awaitCreated(ctx context.Context, t *testing.T, resource, count string) {
 	t.Helper()
 	c.await(ctx, t, "the creation of "+resource, func() (bool, string) {
-		out := c.client(ctx, t, "-m", "explain", "resource", resource)
+		out := c.runCLI(ctx, t, "-m", "explain", "resource", resource)
 		return strconv.Itoa(strings.Count(out, `"observed": "ready`)) == count, out
 	})
 }
@@ -106,7 +106,7 @@ func (c cluster) awaitCreated(ctx context.Context, t *testing.T, resource, count
 // checksum mounts a device, runs commands, and returns the checksum of the file "data".
 func checksum(ctx context.Context, t *testing.T, n *vm.Node, device, commands string) string {
 	t.Helper()
-	return script(ctx, t, n, "mount "+device+" /mnt; "+commands+"sha256sum </mnt/data; umount /mnt")
+	return mustShell(ctx, t, n, "mount "+device+" /mnt; "+commands+"sha256sum </mnt/data; umount /mnt")
 }
 
 func startFromImage(ctx context.Context, t *testing.T, l *vm.Lab) {
@@ -186,14 +186,14 @@ func bringUpFromImage(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	startFromImage(ctx, t, l)
 	noError(t, l.StartController(ctx))
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
-		disk := strings.TrimSpace(must(ctx, t, n, "readlink", "-f", n.Disk(1)))
-		c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool",
+		disk := strings.TrimSpace(mustRun(ctx, t, n, "readlink", "-f", n.Disk(1)))
+		c.runCLI(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool",
 			"--storage-pool", pool)
 	}
-	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
+	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
 	return c
 }

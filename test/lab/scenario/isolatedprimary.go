@@ -15,7 +15,7 @@ import (
 func isolatedPrimary(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
 	dev := c.device(ctx, t, l.Node(3), "vol")
-	script(ctx, t, l.Node(3), "setsid sleep infinity <>"+dev+" >/dev/null 2>&1 & echo $! >/run/holder")
+	mustShell(ctx, t, l.Node(3), "setsid sleep infinity <>"+dev+" >/dev/null 2>&1 & echo $! >/run/holder")
 	noError(t, l.Partition(ctx, 2, 3))
 	setRoute(ctx, t, l.Node(1), l.Node(3), false)
 	c.await(ctx, t, "the isolated node to lose quorum", func() (bool, string) {
@@ -30,7 +30,7 @@ func isolatedPrimary(ctx context.Context, t *testing.T, l *vm.Lab) {
 	want := overwrite(ctx, t, l.Node(1), dev)
 	setRoute(ctx, t, l.Node(1), l.Node(3), true)
 	c.await(ctx, t, "the isolated node to reconnect to the diskless node", func() (bool, string) {
-		r := c.kernel(ctx, t, l.Node(1))["vol"]
+		r := c.drbdStatus(ctx, t, l.Node(1))["vol"]
 		for _, conn := range r.Connections {
 			if conn.State != "Connected" {
 				return false, fmt.Sprint(r)
@@ -39,7 +39,7 @@ func isolatedPrimary(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return len(r.Connections) == 2, fmt.Sprint(r)
 	})
 	noError(t, l.Heal(ctx))
-	script(ctx, t, l.Node(3), "kill $(cat /run/holder)")
+	mustShell(ctx, t, l.Node(3), "kill $(cat /run/holder)")
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.checkData(ctx, t, want, 1, 2, 3)

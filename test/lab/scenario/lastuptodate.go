@@ -16,14 +16,14 @@ func lastUpToDateDeleted(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
 	l.Node(3).PowerOff()
 	want := overwrite(ctx, t, l.Node(2), c.device(ctx, t, l.Node(2), "vol"))
-	c.client(ctx, t, "resource", "delete", "n2", "vol")
+	c.runCLI(ctx, t, "resource", "delete", "n2", "vol")
 	const waits = "deletion is waiting for another replica to have the data"
 	c.awaitExplained(ctx, t, waits)
 	l.Node(2).PowerOff()
 	noError(t, l.Node(2).PowerOn(ctx))
 	noError(t, l.Node(2).StartSatellite(ctx))
 	c.await(ctx, t, "n2 online", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "node", "list")
+		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Count(out, "Online") == 2, out
 	})
 	c.awaitExplained(ctx, t, waits)
@@ -41,10 +41,10 @@ func lastUpToDateLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	overwrite(ctx, t, l.Node(2), dev)
 	l.Node(2).PowerOff()
 	c.await(ctx, t, "n2 to be offline", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "node", "list")
+		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Count(out, "OFFLINE") == 2, out
 	})
-	c.client(ctx, t, "node", "lost", "n2")
+	c.runCLI(ctx, t, "node", "lost", "n2")
 	c.powerOnThird(ctx, t)
 	c.awaitThird(ctx, t, old)
 }
@@ -61,7 +61,7 @@ func (c cluster) powerOnThird(ctx context.Context, t *testing.T) {
 func (c cluster) awaitThird(ctx context.Context, t *testing.T, want string) {
 	t.Helper()
 	c.await(ctx, t, "n3 to be the only diskful replica, connected to n1", func() (bool, string) {
-		one, three := c.kernel(ctx, t, c.lab.Node(1))["vol"], c.kernel(ctx, t, c.lab.Node(3))["vol"]
+		one, three := c.drbdStatus(ctx, t, c.lab.Node(1))["vol"], c.drbdStatus(ctx, t, c.lab.Node(3))["vol"]
 		synced := len(three.Devices) == 1 && three.Devices[0].Disk == upToDate
 		connected := len(one.Connections) == 1 && one.Connections[0].State == "Connected"
 		return synced && connected, fmt.Sprint(one, three)

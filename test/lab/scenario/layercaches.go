@@ -16,40 +16,43 @@ func caches(ctx context.Context, t *testing.T, l *vm.Lab) {
 		"Writecache/PoolName": fastPool, "Writecache/Size": "32768", "Writecache/Options/HighWatermark": "90",
 		"Cache/CachePool": fastPool, "Cache/Cachesize": "32768", "Cache/OpMode": "writeback", "Cache/Blocksize": "128",
 	} {
-		c.client(ctx, t, "controller", "set-property", key, value)
+		c.runCLI(ctx, t, "controller", "set-property", key, value)
 	}
 	n := l.Node(2)
 	stacks := map[string]string{"wc": "writecache,storage", "ca": "cache,storage", "rep": "drbd,writecache,storage"}
 	targets := map[string]string{"wc": "writecache", "ca": "cache", "rep": "writecache"}
 	sums := map[string]string{}
 	for name, layers := range stacks {
-		c.define(ctx, t, name, "64M", layers)
-		c.place(ctx, t, name, n)
+		c.defineResource(ctx, t, name, "64M", layers)
+		c.placeReplica(ctx, t, name, n)
 		if name == "rep" {
-			c.place(ctx, t, name, l.Node(1))
+			c.placeReplica(ctx, t, name, l.Node(1))
 			c.await(ctx, t, "both replicas of rep", func() (bool, string) {
 				out, _ := n.Shell(ctx, "drbdsetup status rep --verbose")
 				return strings.Count(out, "UpToDate") >= 2, out
 			})
 		}
-		sums[name] = fill(ctx, t, n, c.awaitDevice(ctx, t, n, name), "/run/"+name, 8)
-		table := script(ctx, t, n, "dmsetup table linstor_"+targets[name]+"_"+name+"_00000")
+		sums[name] = createTestFile(ctx, t, n, c.awaitDevice(ctx, t, n, name), "/run/"+name, 8)
+		table := mustShell(ctx, t, n, "dmsetup table linstor_"+targets[name]+"_"+name+"_00000")
 		if !strings.Contains(table, " "+targets[name]+" ") {
 			t.Errorf("the table of %s is %s", name, table)
 		}
-		t.Logf("%s: %s; %s", name, table, script(ctx, t, n, "dmsetup status linstor_"+targets[name]+"_"+name+"_00000"))
+		t.Logf("%s: %s; %s",
+			name, table, mustShell(ctx, t, n, "dmsetup status linstor_"+targets[name]+"_"+name+"_00000"))
 	}
 	c.restartSatellite(ctx, t, n)
 	for name := range stacks {
-		checkSum(t, name+": after a satellite restart", script(ctx, t, n, "sha256sum </run/"+name+"/data"), sums[name])
+		checkSum(t, name+": after a satellite restart", mustShell(ctx, t, n, "sha256sum </run/"+name+"/data"),
+			sums[name])
 	}
 	c.reboot(ctx, t)
 	for name := range stacks {
-		checkSum(t, name+": after the power cut", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
+		checkSum(t, name+": after the power cut", mountAndChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name)),
+			sums[name])
 	}
 	c.checkFlushed(ctx, t, n, sums)
 	for name := range stacks {
-		c.client(ctx, t, "resource-definition", "delete", name)
+		c.runCLI(ctx, t, "resource-definition", "delete", name)
 	}
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoDevices(ctx, t, "wc_00000", "ca_00000", "rep_00000")
@@ -59,18 +62,20 @@ func caches(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) checkFlushed(ctx context.Context, t *testing.T, n *vm.Node, sums map[string]string) {
 	t.Helper()
 	for _, name := range []string{"wc", "ca"} {
-		c.client(ctx, t, "resource", "deactivate", n.Name(), name)
+		c.runCLI(ctx, t, "resource", "deactivate", n.Name(), name)
 		c.await(ctx, t, name+" without its cache", func() (bool, string) {
 			out, _ := n.Shell(ctx, "dmsetup ls")
 			return !strings.Contains(out, "cache_"+name+"_00000"), out
 		})
-		got := script(ctx, t, n, "lvchange -qq -K -ay vg/"+name+"_00000; udevadm settle; dmsetup ls >/dev/null")
-		checkSum(t, name+": on the backing device", sumOf(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"),
+		got := mustShell(ctx, t, n, "lvchange -qq -K -ay vg/"+name+"_00000; udevadm settle; dmsetup ls >/dev/null")
+		checkSum(t, name+": on the backing device",
+			mountAndChecksum(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"),
 			sums[name])
 		if got != "" {
 			t.Logf("%s: %s", name, got)
 		}
-		c.client(ctx, t, "resource", "activate", n.Name(), name)
-		checkSum(t, name+": after reactivation", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
+		c.runCLI(ctx, t, "resource", "activate", n.Name(), name)
+		checkSum(t, name+": after reactivation", mountAndChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, name)),
+			sums[name])
 	}
 }

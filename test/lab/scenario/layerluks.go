@@ -47,42 +47,42 @@ true`
 func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const passphrase = "correct horse battery"
 	c := bringUpReplicated(ctx, t, l)
-	everywhere(ctx, t, l, recordCryptsetup)
-	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", passphrase)
-	c.define(ctx, t, "vol", "64M", "drbd,luks,storage")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.place(ctx, t, "vol", l.Node(1))
-	c.place(ctx, t, "vol", l.Node(2))
+	shellOnAll(ctx, t, l, recordCryptsetup)
+	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", passphrase)
+	c.defineResource(ctx, t, "vol", "64M", "drbd,luks,storage")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.placeReplica(ctx, t, "vol", l.Node(1))
+	c.placeReplica(ctx, t, "vol", l.Node(2))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	n := l.Node(2)
 	dev := c.device(ctx, t, n, "vol")
-	sum := fill(ctx, t, n, dev, "/mnt", 16)
+	sum := createTestFile(ctx, t, n, dev, "/mnt", 16)
 	c.restartSatellite(ctx, t, n)
-	checkSum(t, "after a satellite restart", script(ctx, t, n, "sha256sum </mnt/data"), sum)
+	checkSum(t, "after a satellite restart", mustShell(ctx, t, n, "sha256sum </mnt/data"), sum)
 	c.checkCiphertext(ctx, t, n)
 	c.reboot(ctx, t)
 	c.checkLocked(ctx, t)
 	c.spawn(ctx, t, "other", "20M")
-	c.client(ctx, t, "resource-definition", "delete", "other")
+	c.runCLI(ctx, t, "resource-definition", "delete", "other")
 	if out, err := l.Node(1).Run(ctx, vm.BinaryClient, "encryption", "enter-passphrase", "--passphrase",
 		"wrong"); err == nil {
 		t.Errorf("a wrong passphrase was accepted:\n%s", out)
 	}
-	c.client(ctx, t, "encryption", "enter-passphrase", "--passphrase", passphrase)
+	c.runCLI(ctx, t, "encryption", "enter-passphrase", "--passphrase", passphrase)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
-	checkSum(t, "after the reboot", sumOf(ctx, t, n, dev), sum)
+	checkSum(t, "after the reboot", mountAndChecksum(ctx, t, n, dev), sum)
 	// After the power failure, the replicas resync once both are connected.
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	c.awaitListed(ctx, t, "vol", 2)
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
 	c.awaitSize(ctx, t, n, dev, 96)
-	checkSum(t, "after the resize", sumOf(ctx, t, n, dev), sum)
+	checkSum(t, "after the resize", mountAndChecksum(ctx, t, n, dev), sum)
 	for _, m := range l.Nodes()[:2] {
-		if found := script(ctx, t, m, findKey); found != "" {
+		if found := mustShell(ctx, t, m, findKey); found != "" {
 			t.Errorf("%s: %s", m.Name(), found)
 		}
 	}
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoDevices(ctx, t, "vol_00000")
 }
@@ -90,7 +90,7 @@ func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 // checkCiphertext checks that the backing device shows a LUKS container and no file system.
 func (c cluster) checkCiphertext(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
-	got := script(ctx, t, n, "blkid -p -o value -s TYPE /dev/vg/vol_00000; dmsetup table --target crypt | wc -l")
+	got := mustShell(ctx, t, n, "blkid -p -o value -s TYPE /dev/vg/vol_00000; dmsetup table --target crypt | wc -l")
 	if got != "crypto_LUKS\n1" {
 		t.Errorf("the backing device is %q, want crypto_LUKS and one open container", got)
 	}
@@ -100,11 +100,11 @@ func (c cluster) checkCiphertext(ctx context.Context, t *testing.T, n *vm.Node) 
 func (c cluster) checkLocked(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.await(ctx, t, "the volume to be reported as locked", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "explain", "resource", "vol")
+		out := c.runCLI(ctx, t, "--no-color", "explain", "resource", "vol")
 		return strings.Contains(strings.Join(strings.Fields(out), " "), "enter-passphrase"), out
 	})
 	for _, n := range c.lab.Nodes()[:2] {
-		if open := script(ctx, t, n, "dmsetup ls --target crypt"); open != "" && open != "No devices found" {
+		if open := mustShell(ctx, t, n, "dmsetup ls --target crypt"); open != "" && open != "No devices found" {
 			t.Errorf("%s: %s is open without the passphrase", n.Name(), open)
 		}
 	}

@@ -15,25 +15,25 @@ import (
 func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpLayers(ctx, t, l)
 	target, initiator := l.Node(1), l.Node(2)
-	c.client(ctx, t, "controller", "set-property", "NVMe/TRType", "tcp")
-	c.define(ctx, t, "vol", "64M", "nvme,storage")
-	c.place(ctx, t, "vol", target)
-	c.client(ctx, t, "resource", "create", initiator.Name(), "vol", "--nvme-initiator")
+	c.runCLI(ctx, t, "controller", "set-property", "NVMe/TRType", "tcp")
+	c.defineResource(ctx, t, "vol", "64M", "nvme,storage")
+	c.placeReplica(ctx, t, "vol", target)
+	c.runCLI(ctx, t, "resource", "create", initiator.Name(), "vol", "--nvme-initiator")
 	dev := c.awaitDevice(ctx, t, initiator, "vol")
 	if !strings.HasPrefix(dev, "/dev/nvme") {
 		t.Errorf("the initiator's device is %s", dev)
 	}
-	sum := fill(ctx, t, initiator, dev, "/mnt", 16)
+	sum := createTestFile(ctx, t, initiator, dev, "/mnt", 16)
 	c.restartSatellite(ctx, t, target)
 	c.restartSatellite(ctx, t, initiator)
 	checkSum(t, "after restarting the satellites",
-		script(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
+		mustShell(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
 	c.await(ctx, t, "the larger device on the initiator", func() (bool, string) {
 		out, _ := initiator.Shell(ctx, "blockdev --getsize64 "+dev)
 		return strings.TrimSpace(out) == "100663296", out
 	})
-	script(ctx, t, initiator, "resize2fs "+dev+" 2>/dev/null; umount /mnt")
+	mustShell(ctx, t, initiator, "resize2fs "+dev+" 2>/dev/null; umount /mnt")
 	target.PowerOff()
 	noError(t, target.PowerOn(ctx))
 	noError(t, target.StartSatellite(ctx))
@@ -44,15 +44,15 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return strings.TrimSpace(out) == "live", out
 	})
 	dev = c.awaitDevice(ctx, t, initiator, "vol")
-	checkSum(t, "after the target's power cut", sumOf(ctx, t, initiator, dev), sum)
+	checkSum(t, "after the target's power cut", mountAndChecksum(ctx, t, initiator, dev), sum)
 	c.disconnectByHand(ctx, t, initiator, sum)
-	c.client(ctx, t, "resource", "delete", initiator.Name(), "vol")
-	if left := script(ctx, t, initiator, "ls /sys/class/nvme 2>/dev/null || true"); left != "" {
+	c.runCLI(ctx, t, "resource", "delete", initiator.Name(), "vol")
+	if left := mustShell(ctx, t, initiator, "ls /sys/class/nvme 2>/dev/null || true"); left != "" {
 		t.Errorf("the initiator is still connected: %s", left)
 	}
-	c.client(ctx, t, "resource", "create", initiator.Name(), "vol", "--nvme-initiator")
+	c.runCLI(ctx, t, "resource", "create", initiator.Name(), "vol", "--nvme-initiator")
 	dev = c.awaitDevice(ctx, t, initiator, "vol")
-	checkSum(t, "after reconnecting", sumOf(ctx, t, initiator, dev), sum)
+	checkSum(t, "after reconnecting", mountAndChecksum(ctx, t, initiator, dev), sum)
 	c.deleteInUse(ctx, t, target, initiator, dev)
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoDevices(ctx, t, "vol_00000", "LS-NVMe_vol", "nvme")
@@ -70,47 +70,48 @@ func (c cluster) remoteWriteCache(ctx context.Context, t *testing.T) {
 		"Writecache/Size":                  "32768",
 		"Writecache/Options/HighWatermark": "90",
 	} {
-		c.client(ctx, t, "controller", "set-property", key, value)
+		c.runCLI(ctx, t, "controller", "set-property", key, value)
 	}
-	c.define(ctx, t, "far", "64M", "writecache,nvme,storage")
-	c.place(ctx, t, "far", target)
-	c.client(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
+	c.defineResource(ctx, t, "far", "64M", "writecache,nvme,storage")
+	c.placeReplica(ctx, t, "far", target)
+	c.runCLI(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
 	dev := c.awaitDevice(ctx, t, initiator, "far")
 	if !strings.HasSuffix(dev, "/linstor_writecache_far_00000") {
 		t.Errorf("the initiator's device is %s", dev)
 	}
-	if out := script(ctx, t, target, "dmsetup ls; lvs --noheadings -o lv_name"); strings.Contains(out, "far.cache") ||
+	if out := mustShell(ctx, t, target, "dmsetup ls; lvs --noheadings -o lv_name"); strings.Contains(out,
+		"far.cache") ||
 		strings.Contains(out, "writecache_far") {
 		t.Errorf("the target has a cache device:\n%s", out)
 	}
-	sum := fill(ctx, t, initiator, dev, "/mnt", 8)
-	script(ctx, t, initiator, "umount /mnt; sync")
-	t.Logf("the cache after writing: %s", script(ctx, t, initiator, "dmsetup status linstor_writecache_far_00000"))
+	sum := createTestFile(ctx, t, initiator, dev, "/mnt", 8)
+	mustShell(ctx, t, initiator, "umount /mnt; sync")
+	t.Logf("the cache after writing: %s", mustShell(ctx, t, initiator, "dmsetup status linstor_writecache_far_00000"))
 	c.powerCut(ctx, t, initiator, nil)
 	checkSum(t, "behind the write cache after its power cut",
-		sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
-	c.client(ctx, t, "resource", "delete", initiator.Name(), "far")
+		mountAndChecksum(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	c.runCLI(ctx, t, "resource", "delete", initiator.Name(), "far")
 	c.awaitRemoved(ctx, t, initiator, "far")
-	c.client(ctx, t, "resource", "create", third.Name(), "far", "--nvme-initiator")
+	c.runCLI(ctx, t, "resource", "create", third.Name(), "far", "--nvme-initiator")
 	dev = c.awaitDevice(ctx, t, third, "far")
-	checkSum(t, "on another initiator", sumOf(ctx, t, third, dev), sum)
-	sum = script(ctx, t, third, "mount "+dev+` /mnt
+	checkSum(t, "on another initiator", mountAndChecksum(ctx, t, third, dev), sum)
+	sum = mustShell(ctx, t, third, "mount "+dev+` /mnt
 dd if=/dev/urandom of=/mnt/data bs=1M count=8 conv=fsync,notrunc status=none
 sha256sum </mnt/data; umount /mnt; sync`)
-	t.Logf("the cache after writing: %s", script(ctx, t, third, "dmsetup status linstor_writecache_far_00000"))
+	t.Logf("the cache after writing: %s", mustShell(ctx, t, third, "dmsetup status linstor_writecache_far_00000"))
 	c.powerCut(ctx, t, third, func() {
 		// Until the node is reported offline, its device keeps its last known state.
 		c.await(ctx, t, "the deletion of 'far' to start on "+third.Name(), func() (bool, string) {
 			output, err := target.Run(ctx, vm.BinaryClient, "--no-color", "resource", "delete", third.Name(), "far")
-			out := c.client(ctx, t, "--no-color", "resource", "list", "--nodes", third.Name())
+			out := c.runCLI(ctx, t, "--no-color", "resource", "list", "--nodes", third.Name())
 			return strings.Contains(out, "DELETING"), fmt.Sprintf("%v %s\n%s", err, output, out)
 		})
 	})
 	c.awaitRemoved(ctx, t, third, "far")
-	c.client(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
+	c.runCLI(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
 	checkSum(t, "after a deletion while the node was off",
-		sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
-	c.client(ctx, t, "resource-definition", "delete", "far")
+		mountAndChecksum(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	c.runCLI(ctx, t, "resource-definition", "delete", "far")
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoDevices(ctx, t, "far_00000", "far.cache_00000", "LS-NVMe_far", "nvme")
 }
@@ -131,10 +132,10 @@ func (c cluster) powerCut(ctx context.Context, t *testing.T, n *vm.Node, meanwhi
 func (c cluster) awaitRemoved(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	c.await(ctx, t, resource+" to be removed from "+n.Name(), func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "resource", "list", "--nodes", n.Name(), "--resources", resource)
+		out := c.runCLI(ctx, t, "--no-color", "resource", "list", "--nodes", n.Name(), "--resources", resource)
 		return !strings.Contains(out, resource), out
 	})
-	left := script(ctx, t, n, "dmsetup ls; lvs --noheadings -o lv_name; ls /sys/class/nvme 2>/dev/null || true")
+	left := mustShell(ctx, t, n, "dmsetup ls; lvs --noheadings -o lv_name; ls /sys/class/nvme 2>/dev/null || true")
 	for _, name := range []string{resource + ".cache", "cache_" + resource, "nvme"} {
 		if strings.Contains(left, name) {
 			t.Errorf("%s has leftover devices of %s:\n%s", n.Name(), resource, left)
@@ -145,25 +146,25 @@ func (c cluster) awaitRemoved(ctx context.Context, t *testing.T, n *vm.Node, res
 // disconnectByHand disconnects the volume with nvme-cli and checks that the satellite reconnects it.
 func (c cluster) disconnectByHand(ctx context.Context, t *testing.T, n *vm.Node, sum string) {
 	t.Helper()
-	script(ctx, t, n, "nvme disconnect-all")
+	mustShell(ctx, t, n, "nvme disconnect-all")
 	c.restartSatellite(ctx, t, n)
-	checkSum(t, "after it was disconnected by hand", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, "vol")), sum)
+	checkSum(t, "after it was disconnected by hand", mountAndChecksum(ctx, t, n, c.awaitDevice(ctx, t, n, "vol")), sum)
 }
 
 // deleteInUse deletes the resource definition while the initiator has the volume mounted. The target must
 // remain until it is unmounted.
 func (c cluster) deleteInUse(ctx context.Context, t *testing.T, target, initiator *vm.Node, dev string) {
 	t.Helper()
-	script(ctx, t, initiator, "mount "+dev+" /mnt")
+	mustShell(ctx, t, initiator, "mount "+dev+" /mnt")
 	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-definition", "delete", "vol")
 	t.Logf("deleting a mounted volume returned %v\n%s", err, out)
-	script(ctx, t, initiator, "echo still >/mnt/here && sync && umount /mnt")
+	mustShell(ctx, t, initiator, "echo still >/mnt/here && sync && umount /mnt")
 	if len(c.volumes(ctx, t, target)) == 0 {
 		t.Error("the target's volume was removed while the initiator had it mounted")
 	}
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.await(ctx, t, "the removal of the volume", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "resource", "list")
+		out := c.runCLI(ctx, t, "--no-color", "resource", "list")
 		return !strings.Contains(out, "vol"), out
 	})
 }

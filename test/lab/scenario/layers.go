@@ -17,24 +17,24 @@ const fastPool = "fast"
 func bringUpLayers(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUp(ctx, t, l)
-	everywhere(ctx, t, l, "vgcreate -qq fastvg /dev/disk/by-id/virtio-$(hostname)-data2")
+	shellOnAll(ctx, t, l, "vgcreate -qq fastvg /dev/disk/by-id/virtio-$(hostname)-data2")
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "storage-pool", "create", "lvm", n.Name(), fastPool, "fastvg")
+		c.runCLI(ctx, t, "storage-pool", "create", "lvm", n.Name(), fastPool, "fastvg")
 	}
 	return c
 }
 
-// define creates a resource definition with the given layers and one volume.
-func (c cluster) define(ctx context.Context, t *testing.T, name, size, layers string) {
+// defineResource creates a resource definition with the given layers and one volume.
+func (c cluster) defineResource(ctx context.Context, t *testing.T, name, size, layers string) {
 	t.Helper()
-	c.client(ctx, t, "resource-definition", "create", name, "--layer-list", layers)
-	c.client(ctx, t, "volume-definition", "create", name, size)
+	c.runCLI(ctx, t, "resource-definition", "create", name, "--layer-list", layers)
+	c.runCLI(ctx, t, "volume-definition", "create", name, size)
 }
 
-// place creates a diskful replica on a node.
-func (c cluster) place(ctx context.Context, t *testing.T, name string, n *vm.Node) {
+// placeReplica creates a diskful replica on a node.
+func (c cluster) placeReplica(ctx context.Context, t *testing.T, name string, n *vm.Node) {
 	t.Helper()
-	c.client(ctx, t, "resource", "create", n.Name(), name, "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", n.Name(), name, "--storage-pool", pool)
 }
 
 // devicePath returns the device path that the CLI lists for a resource's first volume on a node, or "" if
@@ -48,7 +48,7 @@ func (c cluster) devicePath(ctx context.Context, t *testing.T, n *vm.Node, resou
 			Path string `json:"device_path"`
 		} `json:"volumes"`
 	}
-	out := c.client(ctx, t, "-m", "--output-version", "v1", "volume", "list", "--resources", resource)
+	out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "volume", "list", "--resources", resource)
 	if err := decodeList(out, &all); err != nil {
 		t.Fatalf("read the volumes: %v in %s", err, out)
 	}
@@ -74,21 +74,21 @@ func (c cluster) awaitDevice(ctx context.Context, t *testing.T, n *vm.Node, reso
 	return path
 }
 
-// fill creates and mounts a file system on a device, writes a file and returns the file's checksum.
-func fill(ctx context.Context, t *testing.T, n *vm.Node, device, dir string, mib int) string {
+// createTestFile creates and mounts a file system on a device, writes a file and returns the file's checksum.
+func createTestFile(ctx context.Context, t *testing.T, n *vm.Node, device, dir string, mib int) string {
 	t.Helper()
-	return script(ctx, t, n, fmt.Sprintf(`
+	return mustShell(ctx, t, n, fmt.Sprintf(`
 mkdir -p %[2]s
 mkfs.ext4 -q %[1]s && mount %[1]s %[2]s
 dd if=/dev/urandom of=%[2]s/data bs=1M count=%[3]d conv=fsync status=none
 sha256sum <%[2]s/data`, device, dir, mib))
 }
 
-// sumOf returns the checksum of the file that fill wrote. It mounts the device temporarily and bypasses the
+// mountAndChecksum returns the checksum of the file that fill wrote. It mounts the device temporarily and bypasses the
 // page cache.
-func sumOf(ctx context.Context, t *testing.T, n *vm.Node, device string, options ...string) string {
+func mountAndChecksum(ctx context.Context, t *testing.T, n *vm.Node, device string, options ...string) string {
 	t.Helper()
-	return script(ctx, t, n, fmt.Sprintf(`
+	return mustShell(ctx, t, n, fmt.Sprintf(`
 mkdir -p /run/look
 mount %s %s /run/look
 echo 3 >/proc/sys/vm/drop_caches
@@ -125,7 +125,7 @@ func checkSum(t *testing.T, when, got, want string) {
 func (c cluster) checkNoDevices(ctx context.Context, t *testing.T, names ...string) {
 	t.Helper()
 	for _, n := range c.lab.Nodes() {
-		left := script(ctx, t, n,
+		left := mustShell(ctx, t, n,
 			"lvs --noheadings -o lv_name; dmsetup ls; ls /sys/block; "+
 				"ls /sys/kernel/config/nvmet/subsystems 2>/dev/null || true")
 		for _, name := range names {
@@ -141,7 +141,7 @@ func (c cluster) checkNoDevices(ctx context.Context, t *testing.T, names ...stri
 func (c cluster) awaitSize(ctx context.Context, t *testing.T, n *vm.Node, device string, mib int64) {
 	t.Helper()
 	c.await(ctx, t, fmt.Sprintf("%d MiB of %s on %s", mib, device, n.Name()), func() (bool, string) {
-		text := script(ctx, t, n, "blockdev --getsize64 "+device)
+		text := mustShell(ctx, t, n, "blockdev --getsize64 "+device)
 		got, err := strconv.ParseInt(text, 10, 64)
 		want := mib << 20
 		return err == nil && got >= want && got < want+8<<20, text

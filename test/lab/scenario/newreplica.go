@@ -14,19 +14,19 @@ import (
 // has been reconfigured.
 func replicaAddedSatelliteDown(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, "")
 	c.awaitListed(ctx, t, "vol", 2)
 	c.await(ctx, t, "the controller to report the connection", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "resource", "list", "-r", "vol")
+		out := c.runCLI(ctx, t, "--no-color", "resource", "list", "-r", "vol")
 		return strings.Count(out, " Ok ") == 2, out
 	})
 
 	noError(t, l.Node(2).KillDaemon(ctx, vm.BinarySatellite))
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool, "--async")
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool, "--async")
 	c.awaitExplained(ctx, t, "the replica is waiting for node 'n2'")
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	want := overwrite(ctx, t, l.Node(2), dev)
@@ -42,9 +42,9 @@ func replicaAddedSatelliteDown(ctx context.Context, t *testing.T, l *vm.Lab) {
 // keeps it unusable, until its satellite has reconfigured it.
 func replicaAddedNodeIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
 	c.awaitListed(ctx, t, "vol", 2)
 	dev := c.device(ctx, t, l.Node(1), "vol")
@@ -52,19 +52,19 @@ func replicaAddedNodeIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.Isolate(ctx, 2))
 	noError(t, l.Node(2).KillDaemon(ctx, vm.BinarySatellite))
 	c.await(ctx, t, "n2 to be offline", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "node", "list")
+		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
-	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool, "--async")
+	c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool, "--async")
 	c.awaitExplained(ctx, t, "is isolated from node 'n2'")
 	c.await(ctx, t, "the new replica", func() (bool, string) {
-		r := c.kernel(ctx, t, l.Node(3))["vol"]
+		r := c.drbdStatus(ctx, t, l.Node(3))["vol"]
 		return len(r.Devices) == 1 && r.Devices[0].Disk == upToDate, fmt.Sprint(r)
 	})
 	want := overwrite(ctx, t, l.Node(1), dev)
 	noError(t, l.Heal(ctx))
-	script(ctx, t, l.Node(2), "ping -c 1 -W 20 "+l.Node(1).Addr(vm.NetA))
-	cannotWrite(ctx, t, l.Node(2), dev)
+	mustShell(ctx, t, l.Node(2), "ping -c 1 -W 20 "+l.Node(1).Addr(vm.NetA))
+	checkWriteFails(ctx, t, l.Node(2), dev)
 
 	noError(t, l.Node(2).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
@@ -76,7 +76,7 @@ func replicaAddedNodeIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) awaitExplained(ctx context.Context, t *testing.T, text string) {
 	t.Helper()
 	c.await(ctx, t, "the explanation '"+text+"'", func() (bool, string) {
-		out := c.client(ctx, t, "-m", "explain", "resource", "vol")
+		out := c.runCLI(ctx, t, "-m", "explain", "resource", "vol")
 		return strings.Contains(out, text), out
 	})
 }
@@ -85,24 +85,24 @@ func (c cluster) awaitExplained(ctx context.Context, t *testing.T, text string) 
 // replica that does not exist yet must not count toward quorum and stop the writer.
 func replicasAddedUnderQuorum(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "100M")
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "100M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, "", "")
 	c.awaitListed(ctx, t, "vol", 1)
-	c.client(ctx, t, "resource-definition", "drbd-options", "--quorum", "majority", "--on-no-quorum", "io-error", "vol")
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", "--quorum", "majority", "--on-no-quorum", "io-error", "vol")
 	c.startLoad(ctx, t, l.Node(1), "vol")
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
 	c.awaitWrites(ctx, t, l.Node(1))
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.awaitWrites(ctx, t, l.Node(1))
 	c.stopLoad(ctx, t, l.Node(1))
-	if out := script(ctx, t, l.Node(1), "dmesg | grep 'quorum( yes -> no )' || true"); out != "" {
+	if out := mustShell(ctx, t, l.Node(1), "dmesg | grep 'quorum( yes -> no )' || true"); out != "" {
 		t.Errorf("quorum was lost while replicas were added:\n%s", out)
 	}
 	for _, n := range l.Nodes() {
-		c.verify(ctx, t, n, "vol")
+		c.verifyLoad(ctx, t, n, "vol")
 	}
 }

@@ -16,24 +16,24 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.allowSlowSnapshots(ctx, t)
 	one, want := l.Node(1), map[string]string{}
 	for _, name := range []string{"stale", "rotten"} {
-		c.client(ctx, t, "resource-group", "spawn-resources", replicas, name, "40M")
+		c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, name, "40M")
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
 		overwrite(ctx, t, one, c.device(ctx, t, one, name))
 		want[name] = backingSum(ctx, t, one, name)
 	}
 	// A second verification finds no difference and leaves the marks of the first, like a paused resync.
 	const blocks = " bs=4k count=12 status=none "
-	script(ctx, t, one, "dd if=/dev/vg/stale_00000 of=/run/saved iflag=direct"+blocks+
+	mustShell(ctx, t, one, "dd if=/dev/vg/stale_00000 of=/run/saved iflag=direct"+blocks+
 		"\ndd if=/dev/urandom of=/dev/vg/stale_00000 oflag=direct"+blocks)
 	c.verifyWith(ctx, t, one, "stale", "n2")
-	script(ctx, t, one, "dd if=/run/saved of=/dev/vg/stale_00000 oflag=direct"+blocks)
+	mustShell(ctx, t, one, "dd if=/run/saved of=/dev/vg/stale_00000 oflag=direct"+blocks)
 	c.verifyWith(ctx, t, one, "stale", "n2")
 	if kib := markedKiB(ctx, t, l, "stale"); kib == 0 {
 		t.Fatal("the scenario has produced no stale marks")
 	}
-	c.client(ctx, t, "snapshot", "create", "stale", "snap")
+	c.runCLI(ctx, t, "snapshot", "create", "stale", "snap")
 
-	script(ctx, t, one, "dd if=/dev/urandom of=/dev/vg/rotten_00000 oflag=direct bs=4k count=512 status=none")
+	mustShell(ctx, t, one, "dd if=/dev/urandom of=/dev/vg/rotten_00000 oflag=direct bs=4k count=512 status=none")
 	rotten := backingSum(ctx, t, one, "rotten")
 	c.verifyWith(ctx, t, one, "rotten", "n2")
 	c.verifyWith(ctx, t, one, "rotten", "n3")
@@ -47,11 +47,11 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if a != rotten || b != want["rotten"] {
 		t.Fatal("a real difference was resolved automatically")
 	}
-	t.Logf("%s\n%s", c.report(ctx, "status"), c.report(ctx, "doctor", "rotten"))
+	t.Logf("%s\n%s", c.outputOf(ctx, "status"), c.outputOf(ctx, "doctor", "rotten"))
 	for _, good := range l.Nodes()[1:] {
 		for _, a := range c.advice(ctx, t, "rotten") {
 			if strings.HasSuffix(a.Text, "on n1 and run on "+good.Name()+":") {
-				script(ctx, t, good, a.Command)
+				mustShell(ctx, t, good, a.Command)
 			}
 		}
 		c.awaitDisks(ctx, t, "rotten", upToDate, upToDate, upToDate)
@@ -65,21 +65,21 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 	}
 	c.awaitOutput(ctx, t, "No problems found in", "doctor")
-	c.client(ctx, t, "snapshot", "create", "rotten", "snap")
+	c.runCLI(ctx, t, "snapshot", "create", "rotten", "snap")
 }
 
 // backingSum is the checksum of the data of a 40 MiB volume on one node's own disk.
 func backingSum(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
-	return script(ctx, t, n, "dd if=/dev/vg/"+resource+"_00000 bs=1M count=40 iflag=direct status=none | sha256sum")
+	return mustShell(ctx, t, n, "dd if=/dev/vg/"+resource+"_00000 bs=1M count=40 iflag=direct status=none | sha256sum")
 }
 
 // verifyWith runs an online verification with one peer to its end.
 func (c cluster) verifyWith(ctx context.Context, t *testing.T, n *vm.Node, resource, peer string) {
 	t.Helper()
-	must(ctx, t, n, "drbdadm", "verify", resource+":"+peer+"/0")
+	mustRun(ctx, t, n, "drbdadm", "verify", resource+":"+peer+"/0")
 	c.await(ctx, t, "the end of the verification", func() (bool, string) {
-		out := must(ctx, t, n, "drbdsetup", "status", resource, "--verbose")
+		out := mustRun(ctx, t, n, "drbdsetup", "status", resource, "--verbose")
 		return !strings.Contains(out, "Verify"), out
 	})
 }

@@ -14,18 +14,18 @@ import (
 
 // The resource groups for DRBD volumes: replicas has three replicas and pair has two.
 const (
-	replicas = "replicas"
-	pair     = "pair"
+	threeReplicaGroup = "replicas"
+	twoReplicaGroup   = "pair"
 )
 
 // bringUpReplicated starts Holdfast and creates the resource groups for DRBD volumes.
 func bringUpReplicated(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUp(ctx, t, l)
-	c.client(ctx, t, "resource-group", "create", replicas, "--place-count", "3", "--storage-pool", pool)
-	c.client(ctx, t, "volume-group", "create", replicas)
-	c.client(ctx, t, "resource-group", "create", pair, "--place-count", "2", "--storage-pool", pool)
-	c.client(ctx, t, "volume-group", "create", pair)
+	c.runCLI(ctx, t, "resource-group", "create", threeReplicaGroup, "--place-count", "3", "--storage-pool", pool)
+	c.runCLI(ctx, t, "volume-group", "create", threeReplicaGroup)
+	c.runCLI(ctx, t, "resource-group", "create", twoReplicaGroup, "--place-count", "2", "--storage-pool", pool)
+	c.runCLI(ctx, t, "volume-group", "create", twoReplicaGroup)
 	return c
 }
 
@@ -33,8 +33,8 @@ func bringUpReplicated(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 // reveal interference between resources. Compare verifies them at the end.
 func (c cluster) addNeighbors(ctx context.Context, t *testing.T) {
 	t.Helper()
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbor1", "8M")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbor2", "8M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "neighbor1", "8M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "neighbor2", "8M")
 }
 
 // threeReplicas creates the resource "vol" with a diskful replica on each node, and its neighbors.
@@ -49,7 +49,7 @@ func threeReplicas(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 func threeReplicasAlone(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "40M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "40M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	return c
 }
@@ -58,18 +58,18 @@ func threeReplicasAlone(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 func (c cluster) checkData(ctx context.Context, t *testing.T, want string, nodes ...int) {
 	t.Helper()
 	for _, n := range nodes {
-		if got := sum(ctx, t, c.lab.Node(n), c.device(ctx, t, c.lab.Node(n), "vol")); got != want {
+		if got := deviceChecksum(ctx, t, c.lab.Node(n), c.device(ctx, t, c.lab.Node(n), "vol")); got != want {
 			t.Errorf("node %d reads %s, want %s", n, got, want)
 		}
 	}
 }
 
-// cannotWrite checks that a node with stale data cannot write.
-func cannotWrite(ctx context.Context, t *testing.T, n *vm.Node, dev string) {
+// checkWriteFails checks that a node with stale data cannot write.
+func checkWriteFails(ctx context.Context, t *testing.T, n *vm.Node, dev string) {
 	t.Helper()
 	if out, err := n.Shell(ctx, "dd if=/dev/zero of="+dev+" bs=64k count=1 oflag=direct status=none"); err == nil {
 		t.Errorf("a node with stale data could write: %s\n%s",
-			out, must(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
+			out, mustRun(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
 	}
 }
 
@@ -78,11 +78,11 @@ func cannotWrite(ctx context.Context, t *testing.T, n *vm.Node, dev string) {
 func twoReplicasAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless")
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.awaitListed(ctx, t, "vol", 2)
 	c.addNeighbors(ctx, t)
@@ -93,7 +93,7 @@ func twoReplicasAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster 
 func (c cluster) awaitListed(ctx context.Context, t *testing.T, resource string, count int) {
 	t.Helper()
 	c.await(ctx, t, "the replicas to be listed as UpToDate", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "resource", "list", "-r", resource)
+		out := c.runCLI(ctx, t, "--no-color", "resource", "list", "-r", resource)
 		return strings.Count(out, upToDate) == count, out
 	})
 }
@@ -105,7 +105,7 @@ func setRoute(ctx context.Context, t *testing.T, from, to *vm.Node, on bool) {
 	if on {
 		verb = "del"
 	}
-	must(ctx, t, from, "ip", "route", verb, "blackhole", to.Addr(vm.NetA)+"/32")
+	mustRun(ctx, t, from, "ip", "route", verb, "blackhole", to.Addr(vm.NetA)+"/32")
 }
 
 // kernelResource is a resource as reported by drbdsetup, independently of Holdfast.
@@ -121,10 +121,10 @@ type kernelResource struct {
 	} `json:"connections"`
 }
 
-func (c cluster) kernel(ctx context.Context, t *testing.T, n *vm.Node) map[string]kernelResource {
+func (c cluster) drbdStatus(ctx context.Context, t *testing.T, n *vm.Node) map[string]kernelResource {
 	t.Helper()
 	var list []kernelResource
-	out := must(ctx, t, n, "drbdsetup", "status", "--json")
+	out := mustRun(ctx, t, n, "drbdsetup", "status", "--json")
 	if err := json.Unmarshal([]byte(out), &list); err != nil {
 		t.Fatalf("drbdsetup status on %s: %v: %s", n.Name(), err, out)
 	}
@@ -142,7 +142,7 @@ func (c cluster) awaitDisks(ctx context.Context, t *testing.T, resource string, 
 	c.await(ctx, t, fmt.Sprintf("%s with the disks %q", resource, want), func() (bool, string) {
 		var got []string
 		for _, n := range c.lab.Nodes()[:len(want)] {
-			got = append(got, c.kernel(ctx, t, n)[resource].disk())
+			got = append(got, c.drbdStatus(ctx, t, n)[resource].disk())
 		}
 		return slices.Equal(got, want), fmt.Sprintf("%q", got)
 	})
@@ -169,7 +169,7 @@ func (r kernelResource) disk() string {
 // device returns the device path of a resource's first volume.
 func (c cluster) device(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
-	r, ok := c.kernel(ctx, t, n)[resource]
+	r, ok := c.drbdStatus(ctx, t, n)[resource]
 	if !ok || len(r.Devices) == 0 {
 		t.Fatalf("%s has no device of %s", n.Name(), resource)
 	}
@@ -185,14 +185,14 @@ const (
 // the first resyncs when it returns.
 func failover(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	dev := c.device(ctx, t, l.Node(2), "vol")
-	sum := script(ctx, t, l.Node(2), "mkfs.ext4 -q "+dev+" && mount "+dev+` /mnt
+	sum := mustShell(ctx, t, l.Node(2), "mkfs.ext4 -q "+dev+" && mount "+dev+` /mnt
 dd if=/dev/urandom of=/mnt/data bs=1M count=20 conv=fsync status=none
 sha256sum </mnt/data`)
 	l.Node(2).PowerOff()
-	got := script(ctx, t, l.Node(3), `
+	got := mustShell(ctx, t, l.Node(3), `
 for i in $(seq 600); do mount `+c.device(ctx, t, l.Node(3), "vol")+` /mnt 2>/run/why && break; sleep 0.1; done
 mountpoint -q /mnt || { cat /run/why; drbdadm status vol; exit 1; } >&2
 sha256sum </mnt/data
@@ -204,12 +204,12 @@ dd if=/dev/urandom of=/mnt/more bs=1M count=20 conv=fsync status=none`)
 	noError(t, l.Node(2).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	more := script(ctx, t, l.Node(3), "sha256sum </mnt/more; umount /mnt")
-	if got := script(ctx, t, l.Node(2), "mount "+dev+" /mnt; sha256sum </mnt/more; umount /mnt"); got != more {
+	more := mustShell(ctx, t, l.Node(3), "sha256sum </mnt/more; umount /mnt")
+	if got := mustShell(ctx, t, l.Node(2), "mount "+dev+" /mnt; sha256sum </mnt/more; umount /mnt"); got != more {
 		t.Errorf("after the resync node 2 reads %s, node 3 wrote %s", got, more)
 	}
 	c.awaitUnused(ctx, t, "vol")
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitDisks(ctx, t, "vol", "", "", "")
 	c.awaitVolumes(ctx, t, nil)
 }
@@ -218,7 +218,7 @@ dd if=/dev/urandom of=/mnt/more bs=1M count=20 conv=fsync status=none`)
 func (c cluster) awaitUnused(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	c.await(ctx, t, resource+" unused", func() (bool, string) {
-		out := c.client(ctx, t, "-m", "--output-version", "v1", "resource", "list", "-r", resource)
+		out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "resource", "list", "-r", resource)
 		var replicas []struct {
 			State struct {
 				InUse *bool `json:"in_use"`
@@ -239,12 +239,13 @@ func (c cluster) awaitUnused(ctx context.Context, t *testing.T, resource string)
 // quorumLost checks that an isolated Primary cannot write, and can write again after it reconnects.
 func quorumLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "set-property", replicas, "DrbdOptions/Resource/on-no-quorum", "io-error")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "64M")
+	c.runCLI(ctx, t, "resource-group", "set-property", threeReplicaGroup,
+		"DrbdOptions/Resource/on-no-quorum", "io-error")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "64M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	dev := c.device(ctx, t, l.Node(3), "vol")
 	write := "dd if=/dev/zero of=" + dev + " bs=64k count=1 oflag=direct status=none"
-	script(ctx, t, l.Node(3), write)
+	mustShell(ctx, t, l.Node(3), write)
 	noError(t, l.Isolate(ctx, 3))
 	c.await(ctx, t, "the isolated node to lose quorum", func() (bool, string) {
 		out, _ := l.Node(3).Shell(ctx, "drbdsetup status vol --verbose")
@@ -253,16 +254,16 @@ func quorumLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if out, err := l.Node(3).Shell(ctx, write); err == nil {
 		t.Errorf("a node without quorum could write: %s", out)
 	}
-	script(ctx, t, l.Node(2), write)
+	mustShell(ctx, t, l.Node(2), write)
 	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	script(ctx, t, l.Node(3), write)
+	mustShell(ctx, t, l.Node(3), write)
 }
 
-// load writes files to a mounted volume until /run/load is removed. It records the longest pause between two
+// loadScript writes files to a mounted volume until /run/load is removed. It records the longest pause between two
 // writes since /run/load-reset was created.
-const load = `
+const loadScript = `
 cat >/run/load.sh <<'END'
 i=0; last=$(date +%s%N); longest=0
 while [ -e /run/load ]; do
@@ -279,8 +280,8 @@ rm -f /run/load-failed; touch /run/load; echo 0 0 >/run/load-count
 setsid bash /run/load.sh >/run/load.log 2>&1 </dev/null &
 echo $! >/run/load.pid`
 
-// endLoad stops the load and fails if any write has failed.
-const endLoad = `
+// stopLoadScript stops the load and fails if any write has failed.
+const stopLoadScript = `
 rm -f /run/load
 while kill -0 $(cat /run/load.pid) 2>/dev/null; do sleep 0.1; done
 [ ! -e /run/load-failed ] || { cat /run/load.log >&2; exit 1; }
@@ -291,14 +292,14 @@ read writes pause </run/load-count; echo "$writes writes, longest pause $pause m
 func (c cluster) startLoad(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	dev := c.device(ctx, t, n, resource)
-	script(ctx, t, n, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt"+load)
+	mustShell(ctx, t, n, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt"+loadScript)
 	c.awaitWrites(ctx, t, n)
 }
 
 // awaitWrites waits for new writes to complete, which shows that I/O is not blocked.
 func (c cluster) awaitWrites(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
-	script(ctx, t, n, `
+	mustShell(ctx, t, n, `
 read from pause </run/load-count
 for i in $(seq 600); do
 	read now pause </run/load-count || continue
@@ -312,30 +313,31 @@ echo "no more writes: $(cat /run/load-count /run/load.log); $(drbdsetup status -
 // stopLoad stops the load and unmounts the file system.
 func (c cluster) stopLoad(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
-	out := script(ctx, t, n, endLoad+"umount /mnt")
+	out := mustShell(ctx, t, n, stopLoadScript+"umount /mnt")
 	t.Logf("load on %s: %s", n.Name(), out)
 }
 
-// verify checks the files that the load has written against their checksums.
-func (c cluster) verify(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
+// verifyLoad checks the files that the load has written against their checksums.
+func (c cluster) verifyLoad(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	dev := c.device(ctx, t, n, resource)
-	script(ctx, t, n, "mount -o ro "+dev+" /mnt && (cd /mnt && sha256sum --quiet -c sums); r=$?; umount /mnt; exit $r")
+	mustShell(ctx, t, n,
+		"mount -o ro "+dev+" /mnt && (cd /mnt && sha256sum --quiet -c sums); r=$?; umount /mnt; exit $r")
 }
 
 // toggleMigrate adds, removes, toggles and migrates replicas during writes, and checks the data afterward.
 func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.client(ctx, t, "volume-definition", "create", "vol", "100M")
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "100M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, "")
 	c.startLoad(ctx, t, l.Node(1), "vol")
 	step := func(what string, want ...string) {
 		t.Helper()
-		c.client(ctx, t, strings.Fields(what)...)
+		c.runCLI(ctx, t, strings.Fields(what)...)
 		c.awaitDisks(ctx, t, "vol", want...)
 		c.awaitWrites(ctx, t, l.Node(1))
 	}
@@ -346,10 +348,10 @@ func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 	step("resource create n2 vol --drbd-diskless", upToDate, diskless, upToDate)
 	step("resource toggle-disk n2 vol --storage-pool "+pool+" --migrate-from n3", upToDate, upToDate, "")
 	c.stopLoad(ctx, t, l.Node(1))
-	c.verify(ctx, t, l.Node(1), "vol")
-	c.verify(ctx, t, l.Node(2), "vol")
+	c.verifyLoad(ctx, t, l.Node(1), "vol")
+	c.verifyLoad(ctx, t, l.Node(2), "vol")
 	c.awaitUnused(ctx, t, "vol")
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
 }
 
@@ -358,23 +360,23 @@ func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 // demotion during such a stall blocks all cluster-wide state changes.
 func toggleRepeatedly(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
-	c.client(ctx, t, "resource-group", "spawn-resources", pair, "vol", "40M")
-	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
-	c.client(ctx, t, "resource", "make-available", "n3", "vol", "--diskful")
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "40M")
+	c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
+	c.runCLI(ctx, t, "resource", "make-available", "n3", "vol", "--diskful")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	script(ctx, t, l.Node(1), "touch /run/open; setsid bash -c 'while [ -e /run/open ]; do sleep 0.1 3<>"+
+	mustShell(ctx, t, l.Node(1), "touch /run/open; setsid bash -c 'while [ -e /run/open ]; do sleep 0.1 3<>"+
 		c.device(ctx, t, l.Node(1), "vol")+"; sleep 0.1; done' >/dev/null 2>&1 &")
 	var longest time.Duration
 	for range 20 {
-		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
+		c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
 		start := time.Now()
-		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
+		c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 		longest = max(longest, time.Since(start))
 	}
-	must(ctx, t, l.Node(1), "rm", "/run/open")
+	mustRun(ctx, t, l.Node(1), "rm", "/run/open")
 	stalls := strings.Count(l.Node(3).DaemonLog(ctx, vm.BinarySatellite, 10000), "drbdsetup disconnect")
 	t.Logf("%d stalls; the slowest disk was up to date after %s", stalls, longest.Round(100*time.Millisecond))
 }
@@ -383,44 +385,44 @@ func toggleRepeatedly(ctx context.Context, t *testing.T, l *vm.Lab) {
 // write may fail, even if DRBD loses that peer's reply.
 func toggleInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "false")
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--diskless")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "false")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--diskless")
 	c.awaitDisks(ctx, t, "vol", upToDate, "", diskless)
 	c.startLoad(ctx, t, l.Node(3), "vol")
 	for range 12 {
-		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
+		c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
 		c.awaitDisks(ctx, t, "vol", upToDate, "", upToDate)
 		c.awaitWrites(ctx, t, l.Node(3))
-		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
+		c.runCLI(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
 		c.awaitDisks(ctx, t, "vol", upToDate, "", diskless)
 	}
 	c.stopLoad(ctx, t, l.Node(3))
-	c.verify(ctx, t, l.Node(1), "vol")
+	c.verifyLoad(ctx, t, l.Node(1), "vol")
 }
 
 // growUnderLoad resizes a volume during writes.
 func growUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	// The request only waits for a limited time, and emulated VMs are slow.
 	c.awaitProgress(ctx, t, "the new size", func() (bool, string) {
-		got := script(ctx, t, l.Node(2), "blockdev --getsize64 "+dev)
+		got := mustShell(ctx, t, l.Node(2), "blockdev --getsize64 "+dev)
 		return len(got) == len("209715200") && got >= "209715200", got
 	})
 	c.awaitWrites(ctx, t, l.Node(2))
-	script(ctx, t, l.Node(2), "resize2fs "+dev+" 2>/dev/null")
+	mustShell(ctx, t, l.Node(2), "resize2fs "+dev+" 2>/dev/null")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.stopLoad(ctx, t, l.Node(2))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	for _, n := range l.Nodes() {
-		c.verify(ctx, t, n, "vol")
+		c.verifyLoad(ctx, t, n, "vol")
 	}
 }
 
@@ -432,7 +434,7 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	start := time.Now()
 	for i := range count {
 		go func() {
-			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", replicas,
+			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", threeReplicaGroup,
 				fmt.Sprintf("vol%d", i), "20M")
 			errs <- err
 		}()
@@ -445,7 +447,7 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitProgress(ctx, t, "all volumes UpToDate on all nodes", func() (bool, string) {
 		ready, pending := 0, ""
 		for _, n := range l.Nodes() {
-			kernel := c.kernel(ctx, t, n)
+			kernel := c.drbdStatus(ctx, t, n)
 			for i := range count {
 				name := fmt.Sprintf("vol%d", i)
 				disk := kernel[name].disk()
@@ -460,7 +462,7 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	t.Logf("%d volumes are UpToDate on all nodes after %s", count, time.Since(start).Round(time.Second))
 	minors := map[int]bool{}
-	for _, r := range c.kernel(ctx, t, l.Node(2)) {
+	for _, r := range c.drbdStatus(ctx, t, l.Node(2)) {
 		minors[r.Devices[0].Minor] = true
 	}
 	if len(minors) != count {
@@ -472,7 +474,7 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 // cluster works after they restart.
 func daemonsKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
@@ -484,10 +486,10 @@ func daemonsKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.startDaemons(ctx, t)
 	c.awaitOnline(ctx, t)
 	c.awaitWrites(ctx, t, l.Node(2))
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "120M")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "120M")
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
-		c.verify(ctx, t, n, "vol")
+		c.verifyLoad(ctx, t, n, "vol")
 	}
 }
 
@@ -499,7 +501,7 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 		args []string
 		want []string
 	}{
-		{[]string{"resource-group", "spawn-resources", pair, "vol", "40M"}, nil},
+		{[]string{"resource-group", "spawn-resources", twoReplicaGroup, "vol", "40M"}, nil},
 		{[]string{"volume-definition", "set-size", "vol", "0", "60M"}, nil},
 		{[]string{"resource", "make-available", "n3", "vol", "--diskful"}, []string{upToDate, upToDate, upToDate}},
 		{[]string{"resource", "toggle-disk", "n3", "vol", "--diskless"}, []string{upToDate, upToDate, diskless}},
@@ -509,7 +511,7 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for round := range rounds {
 		for i, f := range workflows {
 			// The first two replicas are those of n1 and n2.
-			c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget",
+			c.runCLI(ctx, t, "node", "set-property", "n3", "AutoplaceTarget",
 				map[bool]string{true: "false", false: "true"}[i == 0])
 			ended := make(chan struct{})
 			go func() {
@@ -517,7 +519,7 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 				_, _ = l.Node(1).Run(ctx, append([]string{vm.BinaryClient}, f.args...)...)
 			}()
 			// Each round interrupts each workflow at a different point.
-			script(ctx, t, l.Node(1), fmt.Sprintf("sleep %.1f", float64(1+(3*i+4*round)%10)/10))
+			mustShell(ctx, t, l.Node(1), fmt.Sprintf("sleep %.1f", float64(1+(3*i+4*round)%10)/10))
 			noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
 			<-ended
 			noError(t, l.StartController(ctx))

@@ -96,7 +96,7 @@ func All() []Scenario {
 
 func labScenarios(drbd []string) []Scenario {
 	return []Scenario{
-		{Name: "lab/tools-and-modules", Run: tools},
+		{Name: "lab/tools-and-modules", Run: toolsAndModules},
 		{Name: "lab/lvm-thin-on-all-nodes", Run: lvmThin},
 		{Name: "lab/luks-key-on-stdin", Run: luks},
 		{Name: "lab/nvme-over-tcp", Run: nvme},

@@ -23,11 +23,11 @@ func sharedPool(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, first, second := cluster{lab: l}, l.Node(1), l.Node(2)
 	noError(t, l.AddPackages(ctx, "lvm2-lockd", "sanlock"))
 	exportDisk(ctx, t, l.Node(3))
-	everywhere(ctx, t, l, joinArray)
-	script(ctx, t, first, "vgcreate --config global/sanlock_lv_extend=128 --shared san /dev/nvme0n1")
-	script(ctx, t, second, "vgchange --lockstart san")
+	shellOnAll(ctx, t, l, joinArray)
+	mustShell(ctx, t, first, "vgcreate --config global/sanlock_lv_extend=128 --shared san /dev/nvme0n1")
+	mustShell(ctx, t, second, "vgchange --lockstart san")
 	c.startDaemons(ctx, t)
-	script(ctx, t, first, `
+	mustShell(ctx, t, first, `
 for i in 1 2; do
 	holdfast node create n$i 10.77.0.$i
 	holdfast storage-pool create lvm --external-locking --shared-space array n$i san san
@@ -39,28 +39,28 @@ holdfast resource create n1 vol --storage-pool san`)
 		device = "/dev/san/vol_00000"
 		read   = "dd if=" + device + " bs=1M count=4 iflag=direct status=none | sha256sum"
 	)
-	want := script(ctx, t, first, "dd if=/dev/urandom of="+device+" bs=1M count=4 oflag=direct status=none; "+read)
+	want := mustShell(ctx, t, first, "dd if=/dev/urandom of="+device+" bs=1M count=4 oflag=direct status=none; "+read)
 	checkExclusive := func(active, idle *vm.Node) {
 		t.Helper()
-		if got := script(ctx, t, active, read); got != want {
+		if got := mustShell(ctx, t, active, read); got != want {
 			t.Errorf("%s reads %s, want %s", active.Name(), got, want)
 		}
 		if _, err := idle.Shell(ctx, "test -e "+device+" || lvchange -ay san/vol_00000"); err == nil {
 			t.Fatalf("%s can use the volume too", idle.Name())
 		}
 	}
-	c.client(ctx, t, "resource", "make-available", "n2", "vol")
+	c.runCLI(ctx, t, "resource", "make-available", "n2", "vol")
 	checkExclusive(second, first)
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "32M")
-	c.client(ctx, t, "resource", "delete", "n2", "vol")
-	c.client(ctx, t, "resource", "activate", "n1", "vol")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "32M")
+	c.runCLI(ctx, t, "resource", "delete", "n2", "vol")
+	c.runCLI(ctx, t, "resource", "activate", "n1", "vol")
 	checkExclusive(first, second)
-	if size := must(ctx, t, first, "blockdev", "--getsize64", device); size != strconv.Itoa(32<<20) {
+	if size := mustRun(ctx, t, first, "blockdev", "--getsize64", device); size != strconv.Itoa(32<<20) {
 		t.Errorf("the volume has %s bytes", size)
 	}
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", "san")
-	c.client(ctx, t, "resource-definition", "delete", "vol")
-	if left := must(ctx, t, second, "lvs", "--noheadings", "san"); left != "" {
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", "san")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
+	if left := mustRun(ctx, t, second, "lvs", "--noheadings", "san"); left != "" {
 		t.Errorf("the volume group still has %s", left)
 	}
 }

@@ -14,9 +14,9 @@ import (
 // snapshotLimit is the longest time for which a snapshot may suspend writes, even after a failure.
 const snapshotLimit = 10 * time.Second
 
-// rounds writes a round counter and random data to each device in turn, until /run/rounds is removed. The
+// writeRoundsScript writes a round counter and random data to each device in turn, until /run/rounds is removed. The
 // counter of a later device is therefore never ahead of that of an earlier one.
-const rounds = `
+const writeRoundsScript = `
 cat >/run/rounds.sh <<'END'
 i=0
 while [ -e /run/rounds ]; do
@@ -37,29 +37,29 @@ until [ "$(cat /run/rounds-count)" -ge 3 ] 2>/dev/null; do sleep 0.1; done`
 // restored data must be identical on all nodes, and all volumes must be from the same point in time.
 func snapshotUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
 	for range 3 {
-		c.client(ctx, t, "volume-definition", "create", "vol", "24M")
+		c.runCLI(ctx, t, "volume-definition", "create", "vol", "24M")
 	}
 	for _, n := range l.Nodes() {
-		c.place(ctx, t, "vol", n)
+		c.placeReplica(ctx, t, "vol", n)
 	}
 	c.awaitAllDisks(ctx, t, "vol", 3, upToDate, upToDate, upToDate)
 	c.allowSlowSnapshots(ctx, t)
-	script(ctx, t, l.Node(2), fmt.Sprintf(rounds, strings.Join(c.devices(ctx, t, l.Node(2), "vol"), " ")))
-	t.Logf("snapshot create:\n%s", c.client(ctx, t, "--no-color", "snapshot", "create", "vol", "busy"))
-	written := script(ctx, t, l.Node(2), `rm /run/rounds
+	mustShell(ctx, t, l.Node(2), fmt.Sprintf(writeRoundsScript, strings.Join(c.devices(ctx, t, l.Node(2), "vol"), " ")))
+	t.Logf("snapshot create:\n%s", c.runCLI(ctx, t, "--no-color", "snapshot", "create", "vol", "busy"))
+	written := mustShell(ctx, t, l.Node(2), `rm /run/rounds
 while kill -0 $(cat /run/rounds.pid) 2>/dev/null; do sleep 0.1; done
 cat /run/rounds.log >&2; cat /run/rounds-count`)
-	c.client(ctx, t, "resource-definition", "create", "copy")
-	c.client(ctx, t, "snapshot", "volume-definition", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
+	c.runCLI(ctx, t, "resource-definition", "create", "copy")
+	c.runCLI(ctx, t, "snapshot", "volume-definition", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
 		"--to-resource", "copy")
-	c.client(ctx, t, "snapshot", "resource", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
+	c.runCLI(ctx, t, "snapshot", "resource", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
 		"--to-resource", "copy")
 	c.awaitAllDisks(ctx, t, "copy", 3, upToDate, upToDate, upToDate)
 	var first string
 	for i, n := range l.Nodes() {
-		got := script(ctx, t, n, "cat "+strings.Join(c.devices(ctx, t, n, "copy"), " ")+" | sha256sum")
+		got := mustShell(ctx, t, n, "cat "+strings.Join(c.devices(ctx, t, n, "copy"), " ")+" | sha256sum")
 		if i == 0 {
 			first = got
 		}
@@ -69,9 +69,9 @@ cat /run/rounds.log >&2; cat /run/rounds-count`)
 	}
 	var at []int
 	for _, dev := range c.devices(ctx, t, l.Node(1), "copy") {
-		at = append(at, number(t, script(ctx, t, l.Node(1), "head -c 12 "+dev)))
+		at = append(at, parseInt(t, mustShell(ctx, t, l.Node(1), "head -c 12 "+dev)))
 	}
-	duringLoad := at[0] >= 1 && at[0] <= number(t, written)
+	duringLoad := at[0] >= 1 && at[0] <= parseInt(t, written)
 	consistent := at[0] >= at[1] && at[1] >= at[2] && at[2] >= at[0]-1
 	if !duringLoad || !consistent {
 		t.Errorf("the volumes are from rounds %v of %s", at, written)
@@ -82,7 +82,7 @@ cat /run/rounds.log >&2; cat /run/rounds-count`)
 func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
 	t.Helper()
 	if c.lab.Emulated() {
-		c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
+		c.runCLI(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
 	}
 }
 
@@ -90,13 +90,13 @@ func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
 func (c cluster) devices(ctx context.Context, t *testing.T, n *vm.Node, resource string) []string {
 	t.Helper()
 	var out []string
-	for _, d := range c.kernel(ctx, t, n)[resource].Devices {
+	for _, d := range c.drbdStatus(ctx, t, n)[resource].Devices {
 		out = append(out, fmt.Sprintf("/dev/drbd%d", d.Minor))
 	}
 	return out
 }
 
-func number(t *testing.T, text string) int {
+func parseInt(t *testing.T, text string) int {
 	t.Helper()
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	if err != nil {
@@ -112,15 +112,15 @@ func rollbackWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, l.Node(1), "vol")
 	want := overwrite(ctx, t, l.Node(1), dev)
 	c.allowSlowSnapshots(ctx, t)
-	c.client(ctx, t, "snapshot", "create", "vol", "good")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "good")
 	overwrite(ctx, t, l.Node(1), dev)
 	c.awaitUnused(ctx, t, "vol")
 	l.Node(3).PowerOff()
 	c.await(ctx, t, "n3 to be offline", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "node", "list")
+		out := c.runCLI(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
-	c.client(ctx, t, "snapshot", "rollback", "vol", "good")
+	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "good")
 	c.awaitListed(ctx, t, "vol", 2)
 	c.checkData(ctx, t, want, 1, 2)
 	noError(t, l.Node(3).PowerOn(ctx))
@@ -134,16 +134,16 @@ func rollbackWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 // consistent file system, and writes to the source must continue.
 func cloneInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	want := script(ctx, t, l.Node(2),
+	want := mustShell(ctx, t, l.Node(2),
 		"dd if=/dev/urandom of=/mnt/before bs=1M count=8 conv=fsync status=none; sync; sha256sum </mnt/before")
 	c.allowSlowSnapshots(ctx, t)
-	c.client(ctx, t, "resource-definition", "clone", "vol", "copy")
+	c.runCLI(ctx, t, "resource-definition", "clone", "vol", "copy")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.awaitDisks(ctx, t, "copy", upToDate, upToDate, upToDate)
-	got := script(ctx, t, l.Node(3), "mkdir -p /run/copy && mount "+c.device(ctx, t, l.Node(3), "copy")+` /run/copy
+	got := mustShell(ctx, t, l.Node(3), "mkdir -p /run/copy && mount "+c.device(ctx, t, l.Node(3), "copy")+` /run/copy
 sha256sum </run/copy/before
 umount /run/copy
 e2fsck -fn `+c.device(ctx, t, l.Node(3), "copy")+" >&2")
@@ -151,17 +151,17 @@ e2fsck -fn `+c.device(ctx, t, l.Node(3), "copy")+" >&2")
 		t.Errorf("the clone has %s, want %s", got, want)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
-	c.verify(ctx, t, l.Node(2), "vol")
+	c.verifyLoad(ctx, t, l.Node(2), "vol")
 }
 
 // controllerKilledInSnapshot kills the controller while I/O is suspended for a snapshot. I/O must resume
 // within the limit, and the restarted controller must remove the incomplete snapshot.
 func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	// A slow node keeps the others suspended long enough to kill the controller.
-	script(ctx, t, l.Node(3), `lvcreate=$(command -v lvcreate); rm $lvcreate
+	mustShell(ctx, t, l.Node(3), `lvcreate=$(command -v lvcreate); rm $lvcreate
 printf '#!/bin/sh\nsleep 4\nexec lvm lvcreate "$@"\n' >$lvcreate; chmod +x $lvcreate`)
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	ended := make(chan error, 1)
@@ -169,7 +169,7 @@ printf '#!/bin/sh\nsleep 4\nexec lvm lvcreate "$@"\n' >$lvcreate; chmod +x $lvcr
 		_, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut")
 		ended <- err
 	}()
-	script(ctx, t, l.Node(2), `
+	mustShell(ctx, t, l.Node(2), `
 for i in $(seq 600); do drbdsetup status vol --verbose | grep -q suspended:.*user && exit 0; sleep 0.05; done
 echo "writes were never suspended" >&2; exit 1`)
 	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
@@ -177,22 +177,22 @@ echo "writes were never suspended" >&2; exit 1`)
 		t.Error("snapshot create succeeded although the controller was killed")
 	}
 	c.awaitWrites(ctx, t, l.Node(2))
-	pause := number(t, script(ctx, t, l.Node(2), "cut -d' ' -f2 /run/load-count"))
+	pause := parseInt(t, mustShell(ctx, t, l.Node(2), "cut -d' ' -f2 /run/load-count"))
 	t.Logf("the longest pause between two writes was %d ms", pause)
 	if time.Duration(pause)*time.Millisecond >= snapshotLimit {
 		t.Errorf("writes stalled for %d ms", pause)
 	}
-	script(ctx, t, l.Node(3), "ln -sf $(command -v lvm) $(command -v lvcreate)")
+	mustShell(ctx, t, l.Node(3), "ln -sf $(command -v lvm) $(command -v lvcreate)")
 	noError(t, l.StartController(ctx))
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
 		c.await(ctx, t, "the removal of the snapshot on "+n.Name(), func() (bool, string) {
-			out := must(ctx, t, n, "lvs", "--noheadings", "-o", "lv_name", "vg")
+			out := mustRun(ctx, t, n, "lvs", "--noheadings", "-o", "lv_name", "vg")
 			return !strings.Contains(out, "cut"), out
 		})
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
-		c.verify(ctx, t, n, "vol")
+		c.verifyLoad(ctx, t, n, "vol")
 	}
 }

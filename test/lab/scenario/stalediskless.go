@@ -14,7 +14,7 @@ import (
 // without manual intervention.
 func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/Resource/quorum", "off")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/Resource/quorum", "off")
 	dev := c.device(ctx, t, l.Node(1), "vol")
 	overwrite(ctx, t, l.Node(1), dev)
 	for _, n := range []int{2, 3} {
@@ -31,13 +31,13 @@ func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	for _, n := range []int{3, 2} {
 		noError(t, l.Node(n).KillDaemon(ctx, vm.BinarySatellite))
-		script(ctx, t, l.Node(n), "drbdsetup detach "+strings.TrimPrefix(dev, "/dev/drbd"))
+		mustShell(ctx, t, l.Node(n), "drbdsetup detach "+strings.TrimPrefix(dev, "/dev/drbd"))
 	}
 	for _, n := range []int{2, 3} {
 		setRoute(ctx, t, l.Node(1), l.Node(n), true)
 	}
 	c.await(ctx, t, "the nodes to reconnect with their disks detached", func() (bool, string) {
-		r := c.kernel(ctx, t, l.Node(1))["vol"]
+		r := c.drbdStatus(ctx, t, l.Node(1))["vol"]
 		connected := len(r.Connections) == 2
 		for _, conn := range r.Connections {
 			connected = connected && conn.State == "Connected"

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// must runs a command and returns its trimmed output. It fails the test if the command fails.
-func must(ctx context.Context, t *testing.T, n *vm.Node, argv ...string) string {
+// mustRun runs a command and returns its trimmed output. It fails the test if the command fails.
+func mustRun(ctx context.Context, t *testing.T, n *vm.Node, argv ...string) string {
 	t.Helper()
 	out, err := n.Run(ctx, argv...)
 	if err != nil {
@@ -18,8 +18,8 @@ func must(ctx context.Context, t *testing.T, n *vm.Node, argv ...string) string 
 	return strings.TrimSpace(out)
 }
 
-// script runs a shell script and returns its trimmed output. It fails the test if the script fails.
-func script(ctx context.Context, t *testing.T, n *vm.Node, text string) string {
+// mustShell runs a shell script and returns its trimmed output. It fails the test if the script fails.
+func mustShell(ctx context.Context, t *testing.T, n *vm.Node, text string) string {
 	t.Helper()
 	out, err := n.Shell(ctx, text)
 	if err != nil {
@@ -28,8 +28,8 @@ func script(ctx context.Context, t *testing.T, n *vm.Node, text string) string {
 	return strings.TrimSpace(out)
 }
 
-// everywhere runs a script on all VMs in parallel. The script can use $HOSTNAME to identify the VM.
-func everywhere(ctx context.Context, t *testing.T, l *vm.Lab, text string) {
+// shellOnAll runs a script on all VMs in parallel. The script can use $HOSTNAME to identify the VM.
+func shellOnAll(ctx context.Context, t *testing.T, l *vm.Lab, text string) {
 	t.Helper()
 	err := l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
 		_, err := n.Shell(ctx, text)

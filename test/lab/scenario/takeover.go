@@ -38,26 +38,26 @@ const connectionCounts = `drbdsetup status vol --verbose | grep -c connection:Co
 func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeReplicasAlone(ctx, t, l)
 	c.underLinstor(ctx, t)
-	script(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+load)
+	mustShell(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+loadScript)
 	before := c.onEach(ctx, t, connectionCounts)
 
 	// A change that was made outside LINSTOR is reported and aborts the switch.
-	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
-	out := script(ctx, t, l.Node(1),
+	mustShell(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
+	out := mustShell(ctx, t, l.Node(1),
 		"! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
 	if !strings.Contains(out, "n2: no difference") || !strings.Contains(out, "drbdsetup disk-options 1000") {
 		t.Errorf("a switch with a difference on n3:\n%s", out)
 	}
 	t.Log(out)
-	script(ctx, t, l.Node(3), "drbdadm adjust vol")
+	mustShell(ctx, t, l.Node(3), "drbdadm adjust vol")
 
 	c.switchOver(ctx, t)
-	c.client(ctx, t, "resource-definition", "create", "meanwhile")
-	t.Log(c.client(ctx, t, "adopt", "revert", "--ssh", "labsh"))
-	everywhere(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
+	c.runCLI(ctx, t, "resource-definition", "create", "meanwhile")
+	t.Log(c.runCLI(ctx, t, "adopt", "revert", "--ssh", "labsh"))
+	shellOnAll(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.switchOver(ctx, t)
-	if out := c.client(ctx, t, "resource-definition", "list"); !strings.Contains(out, "meanwhile") {
+	if out := c.runCLI(ctx, t, "resource-definition", "list"); !strings.Contains(out, "meanwhile") {
 		t.Errorf("a resource definition was lost between revert and switch:\n%s", out)
 	}
 	if after := c.onEach(ctx, t, connectionCounts); !slices.Equal(before, after) {
@@ -65,12 +65,12 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
-		c.verify(ctx, t, n, "vol")
+		c.verifyLoad(ctx, t, n, "vol")
 	}
 
 	// The adopted volume can be deleted like any other.
 	c.awaitUnused(ctx, t, "vol")
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
 }
 
@@ -87,19 +87,20 @@ func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 	for _, n := range c.lab.Nodes() {
 		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
-	everywhere(ctx, t, c.lab, stubs+imitateLinstor)
-	script(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
+	shellOnAll(ctx, t, c.lab, stubs+imitateLinstor)
+	mustShell(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
 rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
 systemctl enable -q --now linstor-controller`)
 }
 
 func (c cluster) switchOver(ctx context.Context, t *testing.T) {
 	t.Helper()
-	t.Log(c.client(ctx, t, "adopt", "switch", "--ssh", "labsh"))
+	t.Log(c.runCLI(ctx, t, "adopt", "switch", "--ssh", "labsh"))
 	c.awaitOnline(ctx, t)
 	for _, n := range c.lab.Nodes() {
 		c.await(ctx, t, "the ownership tag on "+n.Name(), func() (bool, string) {
-			out := script(ctx, t, n, "lvs --noheadings -o lv_tags vg/vol_00000; head -n 2 /var/lib/linstor.d/vol.res")
+			out := mustShell(ctx, t, n,
+				"lvs --noheadings -o lv_tags vg/vol_00000; head -n 2 /var/lib/linstor.d/vol.res")
 			return strings.Contains(out, "holdfast.uuid.") && strings.Contains(out, "Holdfast"), out
 		})
 	}

@@ -39,9 +39,9 @@ read -r _ _ _ _ _ chunks _ < <(dmsetup status vg-pool-tpool)
 dd if=/dev/zero of=/dev/vg/filler bs=64k count=$(( ${chunks#*/} - ${chunks%/*} )) oflag=direct status=none &>/dev/null &
 while kill -0 $! 2>/dev/null && ! dmsetup status vg-pool-tpool | grep -q out_of_data_space; do sleep 0.5; done`
 
-// emptyPool ends fillPool. The filler's last write may be waiting for space, which only an extension
-// of the pool can provide while the volume is open.
-const emptyPool = `pkill -KILL -f '^dd if=/dev/zero of=/dev/vg/filler' || true
+// removeFiller undoes fillPool. dd may be blocked on the full pool and then keeps its LV open, so the script
+// extends the pool first.
+const removeFiller = `pkill -KILL -f '^dd if=/dev/zero of=/dev/vg/filler' || true
 lvextend -qq -L +16M vg/pool
 for i in $(seq 30); do lvremove -qqy vg/filler && exit 0; sleep 1; done; exit 1`
 
@@ -52,21 +52,21 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	seed, badSeed := strconv.ParseUint(cmp.Or(os.Getenv("HOLDFAST_TORTURE_SEED"), "1"), 10, 64)
 	noError(t, errors.Join(badDuration, badSeed))
 	c := cluster{lab: l}
-	everywhere(ctx, t, l, torturePool)
-	script(ctx, t, l.Node(1), databaseDisk)
+	shellOnAll(ctx, t, l, torturePool)
+	mustShell(ctx, t, l.Node(1), databaseDisk)
 	c.startDaemons(ctx, t)
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
-		c.client(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.Pool, "vg/pool")
+		c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.Pool, "vg/pool")
 	}
 	c.allowSlowSnapshots(ctx, t)
 	if l.Emulated() {
-		// Busy emulated VMs exceed DRBD's default ping timeout of half a second, which would be a second
+		// Busy emulated VMs exceed DRBD's default ping timeout of half a second, which would add an unintended
 		// fault.
-		c.client(ctx, t, "controller", "drbd-options", "--ping-timeout", "50")
+		c.runCLI(ctx, t, "controller", "drbd-options", "--ping-timeout", "50")
 	}
 	c.startS3(ctx, t)
 	c.createRemote(ctx, t, torture.Remote)
@@ -128,7 +128,7 @@ find /var/lib/linstor.d -name '*.res'
 type heal = func(context.Context) error
 
 // tortureFaults lists the faults. Node 1 runs the controller and the S3 server, so its power and
-// its network stay on: anything else would be several faults at once.
+// its network stay on: losing that node would inject several faults at once.
 func (c cluster) tortureFaults(nodes []string) []torture.Fault {
 	fault := func(name string, effect torture.Effect, on []string,
 		inject func(context.Context, *vm.Node) (heal, error)) torture.Fault {
@@ -142,15 +142,15 @@ func (c cluster) tortureFaults(nodes []string) []torture.Fault {
 		}
 	}
 	return []torture.Fault{
-		fault("kill controller", torture.Unnoticed, nil, func(ctx context.Context, n *vm.Node) (heal, error) {
+		fault("kill controller", torture.NoAlert, nil, func(ctx context.Context, n *vm.Node) (heal, error) {
 			return c.lab.StartController, n.KillDaemon(ctx, vm.BinaryController)
 		}),
-		fault("freeze controller", torture.Unnoticed, nil, freezing(vm.BinaryController)),
-		fault("stalled database", torture.Unnoticed, nil, scripted("fsfreeze -f /srv/db", "fsfreeze -u /srv/db")),
+		fault("freeze controller", torture.NoAlert, nil, freezeFault(vm.BinaryController)),
+		fault("stalled database", torture.NoAlert, nil, scriptFault("fsfreeze -f /srv/db", "fsfreeze -u /srv/db")),
 		fault("kill satellite", torture.SatelliteOffline, nodes, func(ctx context.Context, n *vm.Node) (heal, error) {
 			return n.StartSatellite, n.KillDaemon(ctx, vm.BinarySatellite)
 		}),
-		fault("freeze satellite", torture.SatelliteOffline, nodes, freezing(vm.BinarySatellite)),
+		fault("freeze satellite", torture.SatelliteOffline, nodes, freezeFault(vm.BinarySatellite)),
 		fault("partition", torture.NodeOffline, nodes[1:], func(ctx context.Context, n *vm.Node) (heal, error) {
 			return c.lab.Heal, c.lab.Isolate(ctx, slices.Index(nodes, n.Name())+1)
 		}),
@@ -163,22 +163,22 @@ func (c cluster) tortureFaults(nodes []string) []torture.Fault {
 				return n.StartSatellite(ctx)
 			}, nil
 		}),
-		fault("full pool", torture.PoolFull, nodes, scripted(fillPool, emptyPool)),
-		fault("slow disk", torture.Unnoticed, nodes, func(ctx context.Context, n *vm.Node) (heal, error) {
+		fault("full pool", torture.PoolFull, nodes, scriptFault(fillPool, removeFiller)),
+		fault("slow disk", torture.NoAlert, nodes, func(ctx context.Context, n *vm.Node) (heal, error) {
 			return func(ctx context.Context) error { return n.ThrottleDisk(ctx, 1, 0) }, n.ThrottleDisk(ctx, 1, 20)
 		}),
 	}
 }
 
-// scripted returns a fault that one script starts and another one ends.
-func scripted(start, end string) func(context.Context, *vm.Node) (heal, error) {
+// scriptFault returns a fault that one script starts and another one ends.
+func scriptFault(start, end string) func(context.Context, *vm.Node) (heal, error) {
 	return func(ctx context.Context, n *vm.Node) (heal, error) {
 		_, err := n.Shell(ctx, start)
 		return func(ctx context.Context) error { _, err := n.Shell(ctx, end); return err }, err
 	}
 }
 
-func freezing(daemon string) func(context.Context, *vm.Node) (heal, error) {
+func freezeFault(daemon string) func(context.Context, *vm.Node) (heal, error) {
 	const signal = "pkill -%s -f '^/usr/local/bin/%s'"
-	return scripted(fmt.Sprintf(signal, "STOP", daemon), fmt.Sprintf(signal, "CONT", daemon))
+	return scriptFault(fmt.Sprintf(signal, "STOP", daemon), fmt.Sprintf(signal, "CONT", daemon))
 }

@@ -14,22 +14,22 @@ import (
 // replicas and usable immediately, even if the resource is used on a diskless node.
 func volumeAddedInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
 	for number, user := range []int{3, 2} {
 		c.awaitAllDisks(ctx, t, "vol", number+1, upToDate, upToDate, diskless)
 		c.startLoad(ctx, t, l.Node(user), "vol")
-		c.client(ctx, t, "volume-definition", "create", "vol", "20M")
+		c.runCLI(ctx, t, "volume-definition", "create", "vol", "20M")
 		c.awaitAllDisks(ctx, t, "vol", number+2, upToDate, upToDate, diskless)
 		dev := c.lastDevice(ctx, t, l.Node(user), "vol")
 		want := overwrite(ctx, t, l.Node(user), dev)
 		c.stopLoad(ctx, t, l.Node(user))
 		c.awaitUnused(ctx, t, "vol")
-		c.verify(ctx, t, l.Node(1), "vol")
-		if got := sum(ctx, t, l.Node(1), c.lastDevice(ctx, t, l.Node(1), "vol")); got != want {
+		c.verifyLoad(ctx, t, l.Node(1), "vol")
+		if got := deviceChecksum(ctx, t, l.Node(1), c.lastDevice(ctx, t, l.Node(1), "vol")); got != want {
 			t.Errorf("node 1 reads %s, node %d wrote %s", got, user, want)
 		}
 	}
@@ -40,17 +40,17 @@ func volumeAddedInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 // volume can be added and used there.
 func volumeAddedWhileIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
 	c.awaitDisks(ctx, t, "vol", "", upToDate, diskless)
 	user := l.Node(3)
-	script(ctx, t, user,
+	mustShell(ctx, t, user,
 		"setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
 	noError(t, l.Partition(ctx, 2, 3))
 	c.await(ctx, t, "the connection reported as lost by both nodes", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "volume", "list")
+		out := c.runCLI(ctx, t, "--no-color", "volume", "list")
 		return strings.Contains(out, "n2: Off") && strings.Contains(out, "n3: Off"), out
 	})
 	add := func() (string, error) {
@@ -70,9 +70,9 @@ func volumeAddedWhileIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return strings.Count(out, "peer-disk:"+upToDate) == 2, out
 	})
 	want := overwrite(ctx, t, user, c.lastDevice(ctx, t, user, "vol"))
-	script(ctx, t, user, "kill $(cat /run/holder)")
+	mustShell(ctx, t, user, "kill $(cat /run/holder)")
 	c.awaitUnused(ctx, t, "vol")
-	if got := sum(ctx, t, l.Node(2), c.lastDevice(ctx, t, l.Node(2), "vol")); got != want {
+	if got := deviceChecksum(ctx, t, l.Node(2), c.lastDevice(ctx, t, l.Node(2), "vol")); got != want {
 		t.Errorf("node 2 reads %s, node 3 wrote %s", got, want)
 	}
 }
@@ -84,7 +84,7 @@ func (c cluster) awaitAllDisks(ctx context.Context, t *testing.T, resource strin
 	c.await(ctx, t, fmt.Sprintf("%d volumes of %s with the disks %q", volumes, resource, want), func() (bool, string) {
 		got := make([]string, len(want))
 		for i, n := range c.lab.Nodes()[:len(want)] {
-			r := c.kernel(ctx, t, n)[resource]
+			r := c.drbdStatus(ctx, t, n)[resource]
 			for _, d := range r.Devices {
 				matchesSoFar := got[i] == "" || got[i] == want[i]
 				if len(r.Devices) == volumes && d.Disk == want[i] && matchesSoFar {
@@ -101,7 +101,7 @@ func (c cluster) awaitAllDisks(ctx context.Context, t *testing.T, resource strin
 // lastDevice returns the device path of the most recently added volume of a resource.
 func (c cluster) lastDevice(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
-	r := c.kernel(ctx, t, n)[resource]
+	r := c.drbdStatus(ctx, t, n)[resource]
 	if len(r.Devices) == 0 {
 		t.Fatalf("%s has no device of %s", n.Name(), resource)
 	}
@@ -112,11 +112,11 @@ func (c cluster) lastDevice(ctx context.Context, t *testing.T, n *vm.Node, resou
 // as UpToDate. As long as it is not written to, both must have the newer data after they reconnect.
 func staleReplicaAlone(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.client(ctx, t, "resource-definition", "create", "vol")
-	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
-	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
-	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
-	c.client(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
 	l.Node(3).PowerOff()
 	dev := c.device(ctx, t, l.Node(2), "vol")
@@ -125,7 +125,7 @@ func staleReplicaAlone(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.await(ctx, t, "the stale replica to be UpToDate", func() (bool, string) {
-		r, ok := c.kernel(ctx, t, l.Node(3))["vol"]
+		r, ok := c.drbdStatus(ctx, t, l.Node(3))["vol"]
 		return ok && len(r.Devices) == 1 && r.Devices[0].Disk == upToDate, fmt.Sprint(r)
 	})
 	noError(t, l.Node(2).PowerOn(ctx))
@@ -137,11 +137,11 @@ func staleReplicaAlone(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 // overwrite fills the first 16 MiB of a device with random data and returns their checksum.
 func overwrite(ctx context.Context, t *testing.T, n *vm.Node, dev string) string {
-	script(ctx, t, n, "dd if=/dev/urandom of="+dev+" bs=1M count=16 oflag=direct conv=fsync status=none")
-	return sum(ctx, t, n, dev)
+	mustShell(ctx, t, n, "dd if=/dev/urandom of="+dev+" bs=1M count=16 oflag=direct conv=fsync status=none")
+	return deviceChecksum(ctx, t, n, dev)
 }
 
-// sum returns the checksum of the first 16 MiB of a device.
-func sum(ctx context.Context, t *testing.T, n *vm.Node, dev string) string {
-	return script(ctx, t, n, "head -c 16M "+dev+" | sha256sum")
+// deviceChecksum returns the checksum of the first 16 MiB of a device.
+func deviceChecksum(ctx context.Context, t *testing.T, n *vm.Node, dev string) string {
+	return mustShell(ctx, t, n, "head -c 16M "+dev+" | sha256sum")
 }

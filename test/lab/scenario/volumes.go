@@ -14,9 +14,9 @@ func spawnGrowDelete(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.spawn(ctx, t, "vol", "100M")
 	c.awaitVolumes(ctx, t, map[string]int{"vol": 100})
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
 	c.awaitVolumes(ctx, t, map[string]int{"vol": 200})
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
 }
 
@@ -57,7 +57,7 @@ func (c cluster) spawnUntilCut(ctx context.Context, t *testing.T, name string, c
 		_, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", group, name, "100M")
 		ended <- err
 	}()
-	script(ctx, t, c.lab.Node(2), "for i in $(seq 600); do pgrep -x lvcreate >/dev/null && exit; lvs vg/"+name+
+	mustShell(ctx, t, c.lab.Node(2), "for i in $(seq 600); do pgrep -x lvcreate >/dev/null && exit; lvs vg/"+name+
 		"_00000 >/dev/null 2>&1 && exit; done; exit 1")
 	cut()
 	t.Logf("the interrupted spawn returned: %v", <-ended)
@@ -69,7 +69,7 @@ func (c cluster) spawnMissing(ctx context.Context, t *testing.T, name string) {
 	var lists []struct {
 		Name string `json:"name"`
 	}
-	out := c.client(ctx, t, "-m", "--output-version", "v1", "resource-definition", "list")
+	out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "resource-definition", "list")
 	if err := decodeList(out, &lists); err != nil {
 		t.Fatalf("read the resource definitions: %v in %s", err, out)
 	}
@@ -100,7 +100,7 @@ cd /dev
 sha256sum other/vol_00000 vg/foreign_00000 vg/taken_00000 /var/lib/foreign/vol_00000.img
 lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/taken_00000`
 	c := bringUp(ctx, t, l)
-	everywhere(ctx, t, l, foreign)
+	shellOnAll(ctx, t, l, foreign)
 	before := c.onEach(ctx, t, fingerprint)
 	c.spawn(ctx, t, "vol", "100M")
 	// On every node, a foreign volume has the name that Holdfast wants. Holdfast must report an error, in the
@@ -110,10 +110,10 @@ lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/
 	if !strings.Contains(fmt.Sprint(err, out), "vg/taken_00000") {
 		t.Errorf("spawning over a foreign volume returned %v %s; want the name of the volume", err, out)
 	}
-	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
 	// The failed resource can be deleted without affecting the foreign volume.
-	c.client(ctx, t, "resource-definition", "delete", "taken")
-	c.client(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "delete", "taken")
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.await(ctx, t, "the removal of volume vol", func() (bool, string) {
 		got := c.volumes(ctx, t, l.Node(2))
 		return len(got) == 2, fmt.Sprint(got)
@@ -131,7 +131,7 @@ func (c cluster) onEach(ctx context.Context, t *testing.T, text string) []string
 	t.Helper()
 	var out []string
 	for _, n := range c.lab.Nodes() {
-		out = append(out, script(ctx, t, n, text))
+		out = append(out, mustShell(ctx, t, n, text))
 	}
 	return out
 }

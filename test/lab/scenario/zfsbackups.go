@@ -18,18 +18,18 @@ func zfsBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.startBucket(ctx, t)
 	c.spawnIn(ctx, t, "thick", "data", "64M")
 	const device = "/dev/zvol/tank/data_00000"
-	script(ctx, t, l.Node(1), awaitLink("tank/data_00000")+"\nmkfs.ext4 -q "+device+" 16M\ndd if=/dev/urandom of="+
+	mustShell(ctx, t, l.Node(1), awaitLink("tank/data_00000")+"\nmkfs.ext4 -q "+device+" 16M\ndd if=/dev/urandom of="+
 		device+" bs=1M count=20 seek=20 oflag=direct status=none")
-	c.client(ctx, t, "backup", "create", "store", "data")
+	c.runCLI(ctx, t, "backup", "create", "store", "data")
 	c.awaitBackups(ctx, t, 1)
-	script(ctx, t, l.Node(1), "blkdiscard -f -o 24M -l 4M "+device+"\ndd if=/dev/urandom of="+device+
+	mustShell(ctx, t, l.Node(1), "blkdiscard -f -o 24M -l 4M "+device+"\ndd if=/dev/urandom of="+device+
 		" bs=1M count=1 seek=50 oflag=direct status=none")
 	want := zvolSum(ctx, t, l.Node(1), "tank/data_00000")
-	c.client(ctx, t, "backup", "create", "store", "data")
+	c.runCLI(ctx, t, "backup", "create", "store", "data")
 	c.awaitBackups(ctx, t, 2)
 	c.testRestore(ctx, t, "data")
 
-	script(ctx, t, l.Node(1), `cd /srv/s3/backups
+	mustShell(ctx, t, l.Node(1), `cd /srv/s3/backups
 objects=(data_00000_*)
 test $(stat -c %s ${objects[1]}) -lt 1200000
 zstd -d <${objects[0]} | zfs receive -F tank/theirs@full
@@ -41,10 +41,10 @@ for meta in data_*.meta; do sed 's/,"holdfast":.*/}/; s/"data/"them/g' $meta >${
 		t.Errorf("the received volume has checksum %s, want %s", got, want)
 	}
 	for _, from := range []string{"data", "them"} {
-		c.client(ctx, t, "backup", "restore", "store", l.Node(2).Name(), "of"+from, "--resource", from,
+		c.runCLI(ctx, t, "backup", "restore", "store", l.Node(2).Name(), "of"+from, "--resource", from,
 			"--storpool-rename", "thick=thin")
 		c.await(ctx, t, "the restored volume", func() (bool, string) {
-			out := c.client(ctx, t, "--no-color", "volume", "list", "-r", "of"+from)
+			out := c.runCLI(ctx, t, "--no-color", "volume", "list", "-r", "of"+from)
 			return strings.Contains(out, "/dev/zvol"), out
 		})
 		if got := zvolSum(ctx, t, l.Node(2), "slim/of"+from+"_00000"); got != want {
@@ -55,6 +55,6 @@ for meta in data_*.meta; do sed 's/,"holdfast":.*/}/; s/"data/"them/g' $meta >${
 
 func zvolSum(ctx context.Context, t *testing.T, n *vm.Node, dataset string) string {
 	t.Helper()
-	return script(ctx, t, n,
+	return mustShell(ctx, t, n,
 		awaitLink(dataset)+"\ndd if=/dev/zvol/"+dataset+" bs=1M count=64 iflag=direct status=none | sha256sum")
 }

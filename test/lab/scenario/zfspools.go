@@ -30,7 +30,7 @@ func zfsPools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	foreign := c.foreignZvols(ctx, t, setups)
 	for _, p := range setups {
 		c.spawnIn(ctx, t, p.storage, "on-"+p.storage, "64M")
-		script(ctx, t, p.node, awaitLink(p.volume())+`
+		mustShell(ctx, t, p.node, awaitLink(p.volume())+`
 mkfs.ext4 -q /dev/zvol/`+p.volume()+`
 mount /dev/zvol/`+p.volume()+` /mnt
 dd if=/dev/urandom of=/mnt/file bs=1M count=32 status=none
@@ -45,7 +45,7 @@ umount /mnt`)
 	}
 	c.growWithDeadSatellites(ctx, t, setups)
 	for _, p := range setups {
-		got := script(ctx, t, p.node, `
+		got := mustShell(ctx, t, p.node, `
 e2fsck -fp /dev/zvol/`+p.volume()+` >/run/fsck || { cat /run/fsck >&2; exit 1; }
 resize2fs /dev/zvol/`+p.volume()+` >/run/resize 2>&1 || { cat /run/resize >&2; exit 1; }
 mount /dev/zvol/`+p.volume()+` /mnt
@@ -61,8 +61,8 @@ umount /mnt`)
 	c.checkZpoolFaults(ctx, t, setups)
 	c.checkDeferredDestroy(ctx, t, setups)
 	for _, p := range setups {
-		c.client(ctx, t, "resource-definition", "delete", "on-"+p.storage)
-		left := must(ctx, t, p.node, "zfs", "list", "-H", "-r", "-o", "name", p.zpool)
+		c.runCLI(ctx, t, "resource-definition", "delete", "on-"+p.storage)
+		left := mustRun(ctx, t, p.node, "zfs", "list", "-H", "-r", "-o", "name", p.zpool)
 		if strings.Contains(left, "/on-") || strings.Contains(left, "/brief") {
 			t.Errorf("volumes were not removed:\n%s", left)
 		}
@@ -76,18 +76,18 @@ umount /mnt`)
 func (c cluster) createZpools(ctx context.Context, t *testing.T, setups []zfsSetup) {
 	t.Helper()
 	for _, p := range setups {
-		c.client(ctx, t, "node", "create", p.node.Name(), p.node.Addr(vm.NetA))
+		c.runCLI(ctx, t, "node", "create", p.node.Name(), p.node.Addr(vm.NetA))
 	}
 	disk := func(n *vm.Node, nr string) string {
-		return script(ctx, t, n, "readlink -f /dev/disk/by-id/virtio-$(hostname)-data"+nr)
+		return mustShell(ctx, t, n, "readlink -f /dev/disk/by-id/virtio-$(hostname)-data"+nr)
 	}
 	thick, thin := setups[0], setups[1]
 	one, two := disk(thick.node, "1"), disk(thick.node, "2")
-	c.client(ctx, t, "physical-storage", "create-device-pool", "zfs", thick.node.Name(), one, two,
+	c.runCLI(ctx, t, "physical-storage", "create-device-pool", "zfs", thick.node.Name(), one, two,
 		"--pool-name", thick.zpool, "--storage-pool", thick.storage, "--zpool-create-arguments", "mirror -o ashift=12")
-	c.client(ctx, t, "physical-storage", "create-device-pool", "zfsthin", thin.node.Name(), disk(thin.node, "1"),
+	c.runCLI(ctx, t, "physical-storage", "create-device-pool", "zfsthin", thin.node.Name(), disk(thin.node, "1"),
 		"--pool-name", thin.zpool, "--storage-pool", thin.storage)
-	layout := must(ctx, t, thick.node, "zpool", "list", "-H", "-v", "-P", "-L", "-o", "name", thick.zpool)
+	layout := mustRun(ctx, t, thick.node, "zpool", "list", "-H", "-v", "-P", "-L", "-o", "name", thick.zpool)
 	for _, want := range []string{"mirror-0", one + "1", two + "1"} {
 		if !strings.Contains(layout, want) {
 			t.Errorf("the pool does not contain %s:\n%s", want, layout)
@@ -99,15 +99,15 @@ func (c cluster) createZpools(ctx context.Context, t *testing.T, setups []zfsSet
 		t.Errorf("a disk in use was accepted for a second pool:\n%s", out)
 	}
 	for _, p := range setups {
-		c.client(ctx, t, "resource-group", "create", "in-"+p.storage, "--place-count", "1", "--storage-pool", p.storage,
+		c.runCLI(ctx, t, "resource-group", "create", "in-"+p.storage, "--place-count", "1", "--storage-pool", p.storage,
 			"--layer-list", "storage")
-		c.client(ctx, t, "volume-group", "create", "in-"+p.storage)
+		c.runCLI(ctx, t, "volume-group", "create", "in-"+p.storage)
 	}
 }
 
 func (c cluster) spawnIn(ctx context.Context, t *testing.T, storage, name, size string) {
 	t.Helper()
-	c.client(ctx, t, "resource-group", "spawn-resources", "in-"+storage, name, size)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", "in-"+storage, name, size)
 }
 
 // plantForeignZvols creates two volumes with Holdfast-style names in each pool: one without an ownership tag
@@ -123,7 +123,7 @@ func (c cluster) plantForeignZvols(ctx context.Context, t *testing.T, setups []z
 				"\ndd if=/dev/urandom of=/dev/zvol/" + p.zpool + "/" + name +
 				"_00000 bs=1M count=16 oflag=direct status=none\n")
 		}
-		script(ctx, t, p.node, text.String())
+		mustShell(ctx, t, p.node, text.String())
 	}
 }
 
@@ -132,7 +132,7 @@ func (c cluster) foreignZvols(ctx context.Context, t *testing.T, setups []zfsSet
 	t.Helper()
 	var all []string
 	for _, p := range setups {
-		all = append(all, script(ctx, t, p.node, `
+		all = append(all, mustShell(ctx, t, p.node, `
 for v in `+p.zpool+`/taken_00000 `+p.zpool+`/other_00000; do
 	sha256sum /dev/zvol/$v
 	zfs get -H -p -o name,property,value guid,creation,volsize,refreservation,holdfast:uuid $v
@@ -152,7 +152,7 @@ func (c cluster) refuseForeignZvols(ctx context.Context, t *testing.T, setups []
 			if !strings.Contains(fmt.Sprint(err, out), p.zpool+"/"+name+"_00000") {
 				t.Errorf("spawning over a foreign volume returned %v %s; want the name of the volume", err, out)
 			}
-			c.client(ctx, t, "resource-definition", "delete", name)
+			c.runCLI(ctx, t, "resource-definition", "delete", name)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func (c cluster) growWithDeadSatellites(ctx context.Context, t *testing.T, setup
 func (c cluster) checkCapacityLimits(ctx context.Context, t *testing.T, setups []zfsSetup) {
 	t.Helper()
 	thick, thin := setups[0], setups[1]
-	c.client(ctx, t, "storage-pool", "set-property", thin.node.Name(), thin.storage, "MaxOversubscriptionRatio", "2")
+	c.runCLI(ctx, t, "storage-pool", "set-property", thin.node.Name(), thin.storage, "MaxOversubscriptionRatio", "2")
 	refused := func(p zfsSetup, size, why string) {
 		t.Helper()
 		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
@@ -202,10 +202,10 @@ func (c cluster) checkCapacityLimits(ctx context.Context, t *testing.T, setups [
 	c.spawnIn(ctx, t, thin.storage, "first", "2500M")
 	refused(thin, "2500M", "ratio 2")
 	// Delete immediately, while udev may still be probing the new device.
-	c.client(ctx, t, "resource-definition", "delete", "first")
+	c.runCLI(ctx, t, "resource-definition", "delete", "first")
 	for range 3 {
 		c.spawnIn(ctx, t, thin.storage, "brief", "32M")
-		c.client(ctx, t, "resource-definition", "delete", "brief")
+		c.runCLI(ctx, t, "resource-definition", "delete", "brief")
 	}
 }
 
@@ -214,26 +214,26 @@ func (c cluster) checkCapacityLimits(ctx context.Context, t *testing.T, setups [
 func (c cluster) checkZpoolFaults(ctx context.Context, t *testing.T, setups []zfsSetup) {
 	t.Helper()
 	mirror, single := setups[0], setups[1]
-	lost := script(ctx, t, mirror.node,
+	lost := mustShell(ctx, t, mirror.node,
 		"zpool list -H -v -P -o name "+mirror.zpool+" | awk '/data2|vdc/ {print $1; exit}'")
-	script(ctx, t, mirror.node, "zpool offline "+mirror.zpool+" "+lost)
+	mustShell(ctx, t, mirror.node, "zpool offline "+mirror.zpool+" "+lost)
 	c.spawnIn(ctx, t, mirror.storage, "degraded", "32M")
-	script(ctx, t, mirror.node, "zpool online "+mirror.zpool+" "+lost)
-	c.client(ctx, t, "resource-definition", "delete", "degraded")
+	mustShell(ctx, t, mirror.node, "zpool online "+mirror.zpool+" "+lost)
+	c.runCLI(ctx, t, "resource-definition", "delete", "degraded")
 
-	script(ctx, t, single.node, "udevadm settle; zpool export "+single.zpool)
+	mustShell(ctx, t, single.node, "udevadm settle; zpool export "+single.zpool)
 	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
 		"in-"+single.storage, "away", "32M")
 	if !strings.Contains(fmt.Sprint(err, out), "zpool import") ||
 		!strings.Contains(fmt.Sprint(err, out), "'"+single.zpool+"'") {
 		t.Errorf("with the pool exported, spawn returned %v %s; want the pool's name and 'zpool import'", err, out)
 	}
-	script(ctx, t, single.node, "zpool import "+single.zpool+"; "+awaitLink(single.volume()))
+	mustShell(ctx, t, single.node, "zpool import "+single.zpool+"; "+awaitLink(single.volume()))
 	c.await(ctx, t, "the volume that was requested while the pool was exported", func() (bool, string) {
 		out, err := single.node.Run(ctx, "zfs", "list", "-H", "-o", "name", single.zpool+"/away_00000")
 		return err == nil, out
 	})
-	c.client(ctx, t, "resource-definition", "delete", "away")
+	c.runCLI(ctx, t, "resource-definition", "delete", "away")
 }
 
 // checkDeferredDestroy deletes volumes that have snapshots which were taken outside Holdfast. The snapshots
@@ -243,22 +243,22 @@ func (c cluster) checkDeferredDestroy(ctx context.Context, t *testing.T, setups 
 	for _, p := range setups {
 		c.spawnIn(ctx, t, p.storage, "kept", "32M")
 		kept := p.zpool + "/kept_00000"
-		want := script(ctx, t, p.node, awaitLink(kept)+`
+		want := mustShell(ctx, t, p.node, awaitLink(kept)+`
 dd if=/dev/urandom of=/dev/zvol/`+kept+` bs=1M count=16 oflag=direct conv=fsync status=none
 zfs snapshot `+kept+`@mine
 head -c 16M /dev/zvol/`+kept+` | sha256sum`)
-		c.client(ctx, t, "resource-definition", "delete", "kept")
-		snapshot := script(ctx, t, p.node,
+		c.runCLI(ctx, t, "resource-definition", "delete", "kept")
+		snapshot := mustShell(ctx, t, p.node,
 			"zfs list -H -t snapshot -o name -r "+p.zpool+" | grep /_deleted_kept_00000_")
-		got := script(ctx, t, p.node, "zfs clone "+snapshot+" "+p.zpool+"/look\n"+awaitLink(p.zpool+"/look")+`
+		got := mustShell(ctx, t, p.node, "zfs clone "+snapshot+" "+p.zpool+"/look\n"+awaitLink(p.zpool+"/look")+`
 head -c 16M /dev/zvol/`+p.zpool+`/look | sha256sum
 zfs destroy `+p.zpool+`/look`)
 		if got != want {
 			t.Errorf("the snapshot of a deleted volume reads %s, the volume had %s", got, want)
 		}
-		script(ctx, t, p.node, "zfs destroy "+snapshot)
+		mustShell(ctx, t, p.node, "zfs destroy "+snapshot)
 		c.await(ctx, t, "the removal of the renamed volume", func() (bool, string) {
-			out := must(ctx, t, p.node, "zfs", "list", "-H", "-r", "-o", "name", p.zpool)
+			out := mustRun(ctx, t, p.node, "zfs", "list", "-H", "-r", "-o", "name", p.zpool)
 			return !strings.Contains(out, "_deleted_"), out
 		})
 	}
@@ -267,7 +267,7 @@ zfs destroy `+p.zpool+`/look`)
 // zfsGet returns a ZFS property of the setup's volume.
 func zfsGet(ctx context.Context, t *testing.T, p zfsSetup, property string) string {
 	t.Helper()
-	return must(ctx, t, p.node, "zfs", "get", "-H", "-p", "-o", "value", property, p.volume())
+	return mustRun(ctx, t, p.node, "zfs", "get", "-H", "-p", "-o", "value", property, p.volume())
 }
 
 // awaitLink returns a script that waits for the device link of a volume, which udev creates after zfs has

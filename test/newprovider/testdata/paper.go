@@ -24,20 +24,20 @@ func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: "PAPER"}
 
 // Scan reads the volume files.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
-	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
+	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.ObservedDevice{}}
 	for _, p := range pools {
 		notes, err := h.Glob(ctx, p.Backing+"/*"+ending)
 		if err != nil {
 			return obs, err
 		}
 		obs.Pools[p.Name] = provider.PoolState{Space: provider.Space{TotalKiB: 1 << 30, FreeKiB: 1 << 30, DataPercent: -1, MetaPercent: -1, GranularityKiB: 1}}
-		obs.Devices[p.Name] = map[string]provider.Observed{}
+		obs.Devices[p.Name] = map[string]provider.ObservedDevice{}
 		for _, note := range notes {
 			text, err := h.ReadFile(ctx, note)
 			if err != nil {
 				return obs, err
 			}
-			d := provider.Observed{Pool: p.Name, Name: strings.TrimSuffix(path.Base(note), ending), Path: note}
+			d := provider.ObservedDevice{Pool: p.Name, Name: strings.TrimSuffix(path.Base(note), ending), Path: note}
 			if _, err := fmt.Sscan(string(text), &d.UUID, &d.SizeKiB); err != nil {
 				return obs, err
 			}
@@ -48,7 +48,7 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 }
 
 // Plan writes the volume file.
-func (Provider) Plan(pool provider.Pool, _ provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) Plan(pool provider.Pool, _ provider.PoolState, want provider.Volume, have *provider.ObservedDevice) ([]provider.Step, error) {
 	if have != nil && have.SizeKiB >= want.SizeKiB {
 		return nil, nil
 	}
@@ -57,7 +57,7 @@ func (Provider) Plan(pool provider.Pool, _ provider.PoolState, want provider.Vol
 }
 
 // PlanDelete removes the volume file.
-func (Provider) PlanDelete(_ provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanDelete(_ provider.Pool, want provider.Volume, have *provider.ObservedDevice) ([]provider.Step, error) {
 	if have == nil || have.UUID != want.UUID {
 		return nil, nil
 	}

@@ -34,7 +34,7 @@ type simModule struct {
 type result struct {
 	Totals  map[string]int64 `json:"totals"`
 	Digest  string           `json:"digest"`
-	Reports []string         `json:"stories"`
+	Reports []string         `json:"reports"`
 }
 
 // build compiles test/sim. The native code is cached between runs.
@@ -52,7 +52,7 @@ func build(ctx context.Context, dir string) (*simModule, error) {
 	cfg := wazero.NewRuntimeConfig()
 	if home, err := os.UserCacheDir(); err == nil {
 		dir := filepath.Join(home, "holdfast-sim")
-		prune(dir)
+		pruneCache(dir)
 		if cache, err := wazero.NewCompilationCacheWithDir(dir); err == nil {
 			cfg = cfg.WithCompilationCache(cache)
 		}
@@ -71,8 +71,8 @@ func build(ctx context.Context, dir string) (*simModule, error) {
 // 120 MB.
 const maxCachedModules = 4
 
-// prune removes all but the most recently compiled simulations.
-func prune(dir string) {
+// pruneCache removes all but the most recently compiled simulations.
+func pruneCache(dir string) {
 	modTimes := map[string]time.Time{}
 	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -97,8 +97,8 @@ func (p *simModule) run(ctx context.Context, entropy uint64, args ...string) (re
 	var out bytes.Buffer
 	cfg := wazero.NewModuleConfig().WithName("").WithStdout(&out).WithStderr(&out).
 		WithArgs(append([]string{"sim", "-test.run=^TestSim$", "-test.timeout=0", "-result"}, args...)...).
-		WithRandSource(randomness(entropy)).WithEnv("GOGC", "off")
-	ctx = experimental.WithMemoryAllocator(ctx, experimental.MemoryAllocatorFunc(reserve))
+		WithRandSource(newRandomSource(entropy)).WithEnv("GOGC", "off")
+	ctx = experimental.WithMemoryAllocator(ctx, experimental.MemoryAllocatorFunc(reserveMemory))
 	m, err := p.runtime.InstantiateModule(ctx, p.module, cfg)
 	if m != nil {
 		defer m.Close(ctx)
@@ -116,7 +116,7 @@ func (p *simModule) run(ctx context.Context, entropy uint64, args ...string) (re
 	return result{}, text, fmt.Errorf("the simulation ended without a result: %w", err)
 }
 
-func randomness(entropy uint64) io.Reader {
+func newRandomSource(entropy uint64) io.Reader {
 	var key [32]byte
 	for i := range 8 {
 		key[i] = byte(entropy >> (8 * i))

@@ -14,7 +14,7 @@ type memory struct{ all []byte }
 // maxMemory is more than any run needs.
 const maxMemory = 1 << 30
 
-func reserve(_, max uint64) experimental.LinearMemory {
+func reserveMemory(_, max uint64) experimental.LinearMemory {
 	all, err := unix.Mmap(-1, 0, int(min(max, maxMemory)), unix.PROT_READ|unix.PROT_WRITE,
 		unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {

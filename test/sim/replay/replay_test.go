@@ -16,20 +16,20 @@ import (
 )
 
 var (
-	runs   = flag.Int("runs", 300, "number of runs")
-	seed   = flag.Uint64("seed", 1, "seed of the first run")
-	chance = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
-	every  = flag.Uint64("every", 1,
+	runs         = flag.Int("runs", 300, "number of runs")
+	seed         = flag.Uint64("seed", 1, "seed of the first run")
+	interleaving = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
+	seedStep     = flag.Uint64("every", 1,
 		"run only every n-th seed; 2 selects only the replicated or only the unreplicated seeds")
-	replicated = flag.Bool("replicated", true, "use DRBD for every second seed, and LUKS below it for every sixth")
-	printLogs  = flag.Bool("log", false, "print the controller and satellite logs")
-	failures   = flag.Int("failures", 3, "stop after this many failures")
+	replicated  = flag.Bool("replicated", true, "use DRBD for every second seed, and LUKS below it for every sixth")
+	printLogs   = flag.Bool("log", false, "print the controller and satellite logs")
+	maxFailures = flag.Int("failures", 3, "stop after this many failures")
 )
 
 // runSeed runs one seed in a fresh instance.
 func (p *simModule) runSeed(t *testing.T, seed uint64) (result, error) {
 	t.Helper()
-	r, text, err := p.run(context.Background(), seed+*chance<<32, "-runs=1", fmt.Sprintf("-seed=%d", seed),
+	r, text, err := p.run(context.Background(), seed+*interleaving<<32, "-runs=1", fmt.Sprintf("-seed=%d", seed),
 		fmt.Sprintf("-replicated=%t", *replicated), fmt.Sprintf("-log=%t", *printLogs))
 	if *printLogs {
 		fmt.Print(text)
@@ -42,7 +42,7 @@ func (p *simModule) runSeed(t *testing.T, seed uint64) (result, error) {
 
 // TestSeeds runs the simulation for a range of seeds and stops early after too many failures.
 func TestSeeds(t *testing.T) {
-	p := load(t)
+	p := loadModule(t)
 	n := *runs
 	if testing.Short() {
 		n = min(n, 20)
@@ -55,17 +55,17 @@ func TestSeeds(t *testing.T) {
 	)
 	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
-			for failed.Load() < int64(*failures) {
+			for failed.Load() < int64(*maxFailures) {
 				i := next.Add(1) - 1
 				if i >= int64(n) {
 					return
 				}
-				s := *seed + uint64(i)**every
+				s := *seed + uint64(i)**seedStep
 				r, err := p.runSeed(t, s)
 				if err != nil || len(r.Reports) > 0 {
 					failed.Add(1)
 					t.Errorf("seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
-						s, err, strings.Join(r.Reports, "\n"), s, *chance, *replicated)
+						s, err, strings.Join(r.Reports, "\n"), s, *interleaving, *replicated)
 				}
 				mu.Lock()
 				for k, v := range r.Totals {
@@ -79,10 +79,10 @@ func TestSeeds(t *testing.T) {
 	t.Log(formatTotals(totals))
 }
 
-// TestSeedIsDeterministic checks that the same seed produces the same run, which reproducing a failure
-// depends on.
+// TestSeedIsDeterministic checks that the same seed produces the same run. Otherwise, failures could not be
+// reproduced.
 func TestSeedIsDeterministic(t *testing.T) {
-	p := load(t)
+	p := loadModule(t)
 	for s := *seed; s < *seed+6; s++ {
 		a, err := p.runSeed(t, s)
 		if err != nil {
@@ -106,18 +106,18 @@ func formatTotals(totals map[string]int64) string {
 	return strings.Join(parts, ", ")
 }
 
-var once struct {
+var cachedModule struct {
 	sync.Once
 	p   *simModule
 	err error
 }
 
-// load builds the simulation module once.
-func load(t *testing.T) *simModule {
+// loadModule builds the simulation module once.
+func loadModule(t *testing.T) *simModule {
 	t.Helper()
-	once.Do(func() { once.p, once.err = build(context.Background(), t.TempDir()) })
-	if once.err != nil {
-		t.Fatal(once.err)
+	cachedModule.Do(func() { cachedModule.p, cachedModule.err = build(context.Background(), t.TempDir()) })
+	if cachedModule.err != nil {
+		t.Fatal(cachedModule.err)
 	}
-	return once.p
+	return cachedModule.p
 }

@@ -15,15 +15,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Converted is a LINSTOR database converted to Holdfast's format.
-type Converted struct {
+// Conversion is the result of converting a LINSTOR database to Holdfast's format.
+type Conversion struct {
 	switchover.Cluster
 	version string
 	// Document is the export document that dbadmin imports.
 	Document bytes.Buffer
 }
 
-func (conv *Converted) summary() string {
+func (conv *Conversion) summary() string {
 	w := conv.World
 	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, "+
 		"%d resources, %d snapshots, %d remotes, %d schedules",
@@ -32,7 +32,7 @@ func (conv *Converted) summary() string {
 }
 
 // Print prints the object counts and the findings.
-func (conv *Converted) Print(out io.Writer) {
+func (conv *Conversion) Print(out io.Writer) {
 	fmt.Fprintln(out, conv.summary())
 	for _, f := range conv.Findings {
 		fmt.Fprintf(out, "note: %s\n", f)
@@ -51,7 +51,7 @@ func isJSON(content []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(conten
 
 // Convert converts a LINSTOR JSON export or an H2 SQL script. If the master passphrase is given, encrypted
 // volumes are unlocked in the returned World. The document does not depend on the passphrase.
-func Convert(content []byte, passphrase string) (_ *Converted, err error) {
+func Convert(content []byte, passphrase string) (_ *Conversion, err error) {
 	var dump *adopt.Dump
 	if isJSON(content) {
 		dump, err = adopt.Read(bytes.NewReader(content))
@@ -61,7 +61,7 @@ func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 	if err != nil {
 		return nil, err
 	}
-	conv, exported := &Converted{version: dump.Version}, time.UnixMilli(dump.Exported)
+	conv, exported := &Conversion{version: dump.Version}, time.UnixMilli(dump.Exported)
 	tx := model.NewWorld().Begin(model.Env{Now: exported, NewUUID: uuid.NewString, Actor: "import"})
 	if conv.Findings, err = adopt.Convert(dump, tx); err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 	for _, c := range changes {
 		records = append(records, store.Record{Kind: c.Kind, Key: c.Key, Data: c.Data})
 	}
-	if r := tx.Crypt(); r != nil && passphrase != "" {
+	if r := tx.WrappedKey(); r != nil && passphrase != "" {
 		key, err := unlockMasterKey(*r, passphrase)
 		if err != nil {
 			return nil, err

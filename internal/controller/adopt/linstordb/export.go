@@ -66,7 +66,7 @@ func LoadWorld(ctx context.Context, db dbadmin.Database, notes io.Writer) (*mode
 		}
 		bad = append(bad, p.String())
 	}
-	for _, b := range l.Bad {
+	for _, b := range l.BadRecords {
 		bad = append(bad, b.Kind+" "+b.Key+": "+b.Reason)
 	}
 	if len(bad) > 0 {
@@ -80,7 +80,7 @@ func LoadWorld(ctx context.Context, db dbadmin.Database, notes io.Writer) (*mode
 // linstorKeyRecord returns the master key wrapped in LINSTOR's format. It returns nil if there is no master
 // key, or if rewrapping needs a passphrase and none is given.
 func linstorKeyRecord(w *model.World, passphrase string) (*masterkey.Record, error) {
-	r := w.Crypt()
+	r := w.WrappedKey()
 	if r == nil || r.Derivation == "" {
 		return r, nil
 	}

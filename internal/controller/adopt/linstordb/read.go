@@ -31,7 +31,7 @@ const (
 
 // Read converts the LINSTOR database in file. If file is empty, it exports the database with LINSTOR's own
 // tool, which supports every backend.
-func Read(ctx context.Context, file, passphrase string) (_ *Converted, err error) {
+func Read(ctx context.Context, file, passphrase string) (_ *Conversion, err error) {
 	var content []byte
 	if file == "" {
 		content, err = exportLinstor(ctx)

@@ -8,12 +8,12 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-// Stage is the progress of a migration. The row shows which database is authoritative:
+// Stage is the progress of a migration. The label at the left names the authoritative database:
 //
 //	LINSTOR:   Linstor → Switching → Restoring → Linstor
 //	                         ↓           ↑

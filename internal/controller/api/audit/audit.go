@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // File names in the log directory. Rotated files have a numeric suffix. Unauthenticated requests are logged
@@ -22,16 +22,16 @@ const (
 	UnauthenticatedFileName = "audit-unauthenticated.log"
 )
 
-// Each log is rotated at maxSize bytes, and maxRotated rotated files are kept.
+// Each log is rotated at maxFileBytes, and maxRotatedFiles rotated files are kept.
 const (
-	maxSize    = 32 << 20
-	maxRotated = 9
+	maxFileBytes    = 32 << 20
+	maxRotatedFiles = 9
 )
 
 // Log is an audit log file. It is safe for concurrent use.
 type Log struct {
-	path string
-	max  int64
+	path     string
+	maxBytes int64
 
 	mu   sync.Mutex
 	file *os.File
@@ -40,7 +40,7 @@ type Log struct {
 
 // Open opens the named log in dir for appending.
 func Open(dir, name string) (*Log, error) {
-	l := &Log{path: filepath.Join(dir, name), max: maxSize}
+	l := &Log{path: filepath.Join(dir, name), maxBytes: maxFileBytes}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the audit log directory: %w", err)
 	}
@@ -69,7 +69,7 @@ func (l *Log) Write(e v1.AuditEntry) error {
 	line = append(line, '\n')
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.size > 0 && l.size+int64(len(line)) > l.max {
+	if l.size > 0 && l.size+int64(len(line)) > l.maxBytes {
 		if err := l.rotate(); err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (l *Log) Write(e v1.AuditEntry) error {
 // rotate starts a new file and increments the suffix of each older file.
 func (l *Log) rotate() error {
 	name := func(n int) string { return fmt.Sprintf("%s.%d", l.path, n) }
-	for n := maxRotated - 1; n > 0; n-- {
+	for n := maxRotatedFiles - 1; n > 0; n-- {
 		if err := os.Rename(name(n), name(n+1)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("rotate an older audit log: %w", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestSecretsAreMasked(t *testing.T) {
@@ -40,14 +40,14 @@ func TestRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	l.max = 300
-	for range 20 * maxRotated {
+	l.maxBytes = 300
+	for range 20 * maxRotatedFiles {
 		if err := l.Write(v1.AuditEntry{User: "alice", Method: "PUT", Path: "/v1/nodes/alpha"}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(files) != maxRotated+1 {
+	if err != nil || len(files) != maxRotatedFiles+1 {
 		t.Fatalf("unexpected log files %v, err = %v", files, err)
 	}
 	for _, f := range files {

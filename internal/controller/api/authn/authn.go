@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Directory verifies user passwords, for example against an LDAP server.
+// Directory is a user directory, such as an LDAP server, that verifies passwords.
 type Directory interface {
 	// Authenticate returns the groups of a user. It returns ErrInvalidCredentials if the name or the password
-	// is wrong. Any other error means that the directory could not verify them.
+	// is wrong. Any other error means that the credentials could not be checked.
 	Authenticate(ctx context.Context, user, password string) (groups []string, err error)
 }
 
@@ -30,7 +30,7 @@ type Config struct {
 	// Origins are the origins of other web pages that may use the API. Hosts are the host names under which
 	// browsers may reach this controller.
 	Origins, Hosts []string
-	// Grants assign roles to users that authenticate with a certificate or against the directory.
+	// Grants assign roles to users that authenticate with a client certificate or an LDAP password.
 	Grants []authz.Grant
 	// Directory is nil if password authentication is disabled.
 	Directory Directory
@@ -46,14 +46,14 @@ type Authenticator struct {
 
 // New returns an Authenticator. The world function returns the state that contains the valid tokens.
 func New(cfg Config, world func() *model.World, now func() time.Time) (*Authenticator, error) {
-	p, err := newOriginGuard(cfg.Origins, cfg.Hosts)
+	guard, err := newOriginGuard(cfg.Origins, cfg.Hosts)
 	if err != nil {
 		return nil, fmt.Errorf("access.origins: %w", err)
 	}
 	if cfg.Directory != nil {
 		cfg.Directory = newCachingDirectory(cfg.Directory, now)
 	}
-	return &Authenticator{cfg: cfg, origins: p, world: world, now: now}, nil
+	return &Authenticator{cfg: cfg, origins: guard, world: world, now: now}, nil
 }
 
 // HandleCORS sets the CORS response headers and reports whether the request is a preflight request, which
@@ -170,7 +170,7 @@ func certificateName(r *http.Request) (string, bool) {
 }
 
 func (a *Authenticator) verifyToken(text, from string) (authz.Principal, error) {
-	t, ok := a.world().TokenOf(authz.HashToken(text))
+	t, ok := a.world().TokenByHash(authz.HashToken(text))
 	if !ok || !t.Valid(a.now()) {
 		return authz.Principal{}, authz.Unauthenticated("the token is not valid: it was revoked, has expired, " +
 			"or belongs to another cluster")
@@ -185,7 +185,7 @@ func (a *Authenticator) verifyToken(text, from string) (authz.Principal, error) 
 	return authz.Principal{Name: fmt.Sprintf("token %d (%s)", t.ID, t.Description), Role: role, Groups: t.Groups}, nil
 }
 
-// sameAddress reports whether the remote address of a connection has the wanted IP address.
+// sameAddress reports whether from, the remote "IP:port" of a connection, has the IP address want.
 func sameAddress(want, from string) bool {
 	wantAddr, err := netip.ParseAddr(want)
 	remoteAddr, err2 := netip.ParseAddrPort(from)

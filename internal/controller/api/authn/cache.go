@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// cacheTTL is how long a verified password is accepted without querying the directory again. Clients send the
-// password with every request.
+// cacheTTL is how long a verified password is accepted without querying the LDAP server again. The cache is
+// needed because clients send the password with every request.
 const cacheTTL = time.Minute
 
 // maxCacheEntries limits the number of cached logins.
 const maxCacheEntries = 1000
 
-// cachingDirectory caches successful logins to reduce the number of directory queries.
+// cachingDirectory caches successful logins to reduce the number of LDAP queries.
 type cachingDirectory struct {
 	Directory
 	now func() time.Time

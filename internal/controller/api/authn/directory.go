@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -17,8 +17,8 @@ func directoryError(err error) error {
 		return authz.Unauthenticated(ErrInvalidCredentials.Error())
 	}
 	return apierror.New(v1.FailAccessDeniedCommand, "Cannot verify your credentials.").
-		Because("the user directory returned an error: %v", err).
+		Because("the LDAP server returned an error: %v", err).
 		Fix("Try again, and check the [ldap] section of the controller's linstor.toml. " +
-			"Tokens work without the directory.").
+			"Tokens work without the LDAP server.").
 		WithStatus(http.StatusServiceUnavailable).Wrap(err)
 }

@@ -9,15 +9,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // originGuard protects against cross-site request forgery: it prevents other web pages from using the API
-// through the browser of an authorized user. A browser attaches certificates and passwords automatically, and
-// if no credentials are required, it can reach hosts that the author of the page cannot.
+// through the browser of an authorized user. A browser attaches certificates and passwords automatically.
+// Even if no credentials are required, the browser can reach controllers that the attacker cannot reach
+// directly.
 type originGuard struct {
-	cross http.CrossOriginProtection
+	protection http.CrossOriginProtection
 	// origins are the origins of other web pages that may use the API. hosts are the host names under which
 	// browsers may reach this controller.
 	origins, hosts []string
@@ -26,7 +27,7 @@ type originGuard struct {
 func newOriginGuard(origins, hosts []string) (*originGuard, error) {
 	g := &originGuard{origins: origins}
 	for _, o := range origins {
-		if err := g.cross.AddTrustedOrigin(o); err != nil {
+		if err := g.protection.AddTrustedOrigin(o); err != nil {
 			return nil, fmt.Errorf("invalid origin %q; use SCHEME://HOST:PORT: %w", o, err)
 		}
 	}
@@ -56,7 +57,7 @@ func (g *originGuard) checkOrigin(r *http.Request) error {
 }
 
 func (g *originGuard) checkCrossOrigin(r *http.Request) error {
-	err := g.cross.Check(r)
+	err := g.protection.Check(r)
 	if err == nil {
 		return nil
 	}
@@ -68,15 +69,16 @@ func (g *originGuard) checkCrossOrigin(r *http.Request) error {
 // checkContentType accepts only bodies that a cross-origin page cannot send without a preflight request. Some
 // clients omit the content type, and curl sends the form type by default.
 func checkContentType(r *http.Request) error {
-	given := r.Header.Get("Content-Type")
-	media, _, err := mime.ParseMediaType(given)
+	contentType := r.Header.Get("Content-Type")
+	media, _, err := mime.ParseMediaType(contentType)
 	switch {
-	case given == "", err == nil && (media == "application/json" || strings.HasSuffix(media, "+json")):
+	case contentType == "", err == nil && (media == "application/json" || strings.HasSuffix(media, "+json")):
 		return nil
 	case err == nil && media == "application/x-www-form-urlencoded" && !isBrowser(r):
 		return nil
 	}
-	return apierror.New(v1.APICallParseError, "The request body is not JSON.").Because("its Content-Type is %q", given).
+	return apierror.New(v1.APICallParseError, "The request body is not JSON.").
+		Because("its Content-Type is %q", contentType).
 		Fix("Send JSON with 'Content-Type: application/json'.").WithStatus(http.StatusUnsupportedMediaType)
 }
 

@@ -6,9 +6,9 @@ import (
 )
 
 // Grant assigns a role to users that the controller does not store itself: those that authenticate with a
-// client certificate or against an LDAP directory.
+// client certificate or an LDAP password. It is unrelated to the destructive-action grants of instructions.
 type Grant struct {
-	// Name is a user name, "@" followed by the name of a directory group, or "*" for all users.
+	// Name is a user name, "@" followed by the name of an LDAP group, or "*" for all users.
 	Name   string
 	Role   Role
 	Groups []string
@@ -55,9 +55,9 @@ func Resolve(grants []Grant, name string, groups []string) Principal {
 	for _, g := range groups {
 		candidates = append(candidates, "@"+g)
 	}
-	for _, w := range append(candidates, "*") {
+	for _, candidate := range append(candidates, "*") {
 		for _, g := range grants {
-			if strings.EqualFold(g.Name, w) {
+			if strings.EqualFold(g.Name, candidate) {
 				return Principal{Name: name, Role: g.Role, Groups: g.Groups}
 			}
 		}

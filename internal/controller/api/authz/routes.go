@@ -13,10 +13,11 @@ const (
 	administrator accessLevel = iota
 	provisioner
 	poolCreator
-	// operator is for objects that belong to no resource group. Operators that are limited to resource groups
-	// are denied.
+	// operator is for objects that belong to no resource group. It excludes operators that are limited to
+	// resource groups.
 	operator
-	// tenant is for objects in resource groups. An operator of those groups is allowed.
+	// tenant is for objects in resource groups. It also admits operators that are limited to the group of the
+	// object.
 	tenant
 	reader
 	public

@@ -13,8 +13,10 @@ const TokenBytes = 32
 // tokenPrefix makes a token recognizable, for example when it has leaked.
 const tokenPrefix = "hft_"
 
-// Token encodes random bytes as a token.
-func Token(random []byte) string { return tokenPrefix + base64.RawURLEncoding.EncodeToString(random) }
+// EncodeToken encodes random bytes as a token.
+func EncodeToken(random []byte) string {
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString(random)
+}
 
 // IsToken reports whether text looks like a Holdfast token.
 func IsToken(text string) bool { return strings.HasPrefix(text, tokenPrefix) }

@@ -4,17 +4,17 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 )
 
-// maxAuditBody is the number of request body bytes that are captured for the audit log. A longer body is
-// omitted, because a truncated body cannot be parsed to find its secrets.
-const maxAuditBody = 16 << 10
+// maxAuditBodyBytes is how much of a request body is captured for the audit log. A longer body is omitted,
+// because a truncated body cannot be parsed to find its secrets.
+const maxAuditBodyBytes = 16 << 10
 
-// maxAuditPath is the number of bytes of the request URI that are logged.
-const maxAuditPath = 2 << 10
+// maxAuditPathBytes is how much of the request URI is logged.
+const maxAuditPathBytes = 2 << 10
 
 // bodyRecorder captures the start of a request body while the handler reads it.
 type bodyRecorder struct {
@@ -24,7 +24,7 @@ type bodyRecorder struct {
 
 func (b *bodyRecorder) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.text = append(b.text, p[:min(n, maxAuditBody-len(b.text))]...)
+	b.text = append(b.text, p[:min(n, maxAuditBodyBytes-len(b.text))]...)
 	return n, err
 }
 
@@ -37,7 +37,7 @@ func (s *Server) startAudit(r *http.Request, pattern string) (end func(r *http.R
 	body := &bodyRecorder{ReadCloser: r.Body}
 	r.Body = body
 	path := r.URL.RequestURI()
-	path = path[:min(len(path), maxAuditPath)]
+	path = path[:min(len(path), maxAuditPathBytes)]
 	return func(r *http.Request, status int) {
 		who := caller(r)
 		e := v1.AuditEntry{Time: s.cfg.Now().UTC(), User: who.String(), Role: who.Role.String(), Address: r.RemoteAddr,

@@ -15,7 +15,8 @@ import (
 func (s *Server) handle(pattern string, h http.HandlerFunc) {
 	s.endpoints = append(s.endpoints, pattern)
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		if err := authz.Authorize(caller(r), authz.EffectiveRoute(pattern, r.URL.Query()), s.groups(r)...); err != nil {
+		if err := authz.Authorize(caller(r), authz.EffectiveRoute(pattern, r.URL.Query()),
+			s.groupsInPath(r)...); err != nil {
 			s.fail(w, r, err, 0)
 			return
 		}
@@ -44,8 +45,8 @@ func (s *Server) authenticate(r *http.Request, pattern string) (*http.Request, e
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, who)), nil
 }
 
-// groups returns the resource groups of the objects in the request path.
-func (s *Server) groups(r *http.Request) []string {
+// groupsInPath returns the resource groups of the objects in the request path.
+func (s *Server) groupsInPath(r *http.Request) []string {
 	if g := r.PathValue("resource_group"); g != "" {
 		return []string{g}
 	}
@@ -70,12 +71,12 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 	if err := authz.Authorize(caller(r), r.Pattern, groups...); err != nil {
 		return err
 	}
-	if addsFile(r, tx) {
+	if addsExternalFile(r, tx) {
 		if err := authz.Authorize(caller(r), deployFileRoute); err != nil {
 			return err
 		}
 	}
-	if err := gateway.Guard(tx); err != nil {
+	if err := gateway.CheckChange(tx); err != nil {
 		return err
 	}
 	return quota.Check(tx)
@@ -83,9 +84,9 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 
 const deployFileRoute = "POST /v1/resource-definitions/{resource}/files/{file}"
 
-// addsFile reports whether a change deploys an external file through a resource definition property.
+// addsExternalFile reports whether a change deploys an external file through a resource definition property.
 // Properties inherited from a snapshot or a clone source do not count, nor does the file of a gateway target.
-func addsFile(r *http.Request, tx *model.Tx) bool {
+func addsExternalFile(r *http.Request, tx *model.Tx) bool {
 	if r.PathValue("snapshot") != "" || strings.HasPrefix(r.URL.Path, "/api/v2/") {
 		return false
 	}

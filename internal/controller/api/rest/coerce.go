@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
+var unmarshalerType = reflect.TypeFor[json.Unmarshaler]()
 
 // coerce re-encodes a JSON document with each scalar converted to the form that type t expects. Clients send
 // 8192 as "8192" or 8192.0, true as "true", and strings as numbers. A value that cannot be converted is left
@@ -26,7 +26,7 @@ func coerceValue(v any, t reflect.Type) any {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if reflect.PointerTo(t).Implements(unmarshaler) {
+	if reflect.PointerTo(t).Implements(unmarshalerType) {
 		return v
 	}
 	switch v := v.(type) {

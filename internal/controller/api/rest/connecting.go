@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -42,6 +42,6 @@ func anyConnecting(w *model.World) bool {
 func (s *Server) awaitConnected(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	// the retry reports any missing nodes
+	// A timeout is ignored here; the retried change reports the nodes that are still offline.
 	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !anyConnecting(w) })
 }

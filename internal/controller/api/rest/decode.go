@@ -16,14 +16,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// maxBody limits the size of a request body. The largest bodies are key-value store values.
-const maxBody = 8 << 20
+// maxBodyBytes limits the size of a request body. The largest bodies are key-value store values.
+const maxBodyBytes = 8 << 20
 
-var wildcard = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
+var wildcardPattern = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
 
 func newRequest(r *http.Request, pattern string) *routes.Request {
 	out := &routes.Request{Path: map[string]string{}, Query: r.URL.Query()}
-	for _, m := range wildcard.FindAllStringSubmatch(pattern, -1) {
+	for _, m := range wildcardPattern.FindAllStringSubmatch(pattern, -1) {
 		out.Path[m[1]] = r.PathValue(m[1])
 	}
 	return out
@@ -32,7 +32,7 @@ func newRequest(r *http.Request, pattern string) *routes.Request {
 // decode parses a request body strictly: an unknown or mistyped field is a client error. As in LINSTOR,
 // numbers, booleans and strings are accepted both quoted and unquoted; see coerce.
 func decode(r *http.Request, into any, optional bool) error {
-	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
+	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	if err != nil {
 		return parseError("Cannot read the request body.", err, "")
 	}

@@ -19,28 +19,28 @@ import (
 func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Definition) v1.Diagnosis {
 	inspections := map[string]repair.Inspection{}
 	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, repair.NodesToInspect(w, d.Name)) {
-		t := repair.Inspection{Response: in.Response}
+		inspection := repair.Inspection{Response: in.Response}
 		if in.Err != nil {
-			t.Failure = in.Err.Error()
+			inspection.Failure = in.Err.Error()
 		}
 		if _, online := s.Peer(node); in.Err != nil && !online {
-			t.Failure = describe.OfflineReason(w, node)
+			inspection.Failure = describe.OfflineReason(w, node)
 		}
-		inspections[node] = t
+		inspections[node] = inspection
 	}
 	return repair.Diagnose(w, d, inspections)
 }
 
-// isDiagnosable reports whether the doctor can examine a resource definition. A definition that has never
-// been placed has no layers and is only a name.
+// isDiagnosable reports whether the doctor can examine a resource definition. A definition that has never had
+// a replica has no layers, so there is nothing to examine.
 func isDiagnosable(d *model.Definition) bool {
 	exists := d.Deleting == nil || d.Rollback != nil
 	return exists && len(d.Stack) > 0
 }
 
-// doctorAll diagnoses all resources. It inspects the nodes only for resources with a reported problem,
+// diagnoseAll diagnoses all resources. It inspects the nodes only for resources with a reported problem,
 // because inspecting every resource would be slow in a large cluster.
-func (s *Server) doctorAll(r *http.Request) (any, error) {
+func (s *Server) diagnoseAll(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
 	filter := routes.NameFilter(&routes.Request{Query: r.URL.Query()}, "resources")
 	out := []v1.Diagnosis{}
@@ -57,8 +57,8 @@ func (s *Server) doctorAll(r *http.Request) (any, error) {
 	return out, nil
 }
 
-// definition returns the resource definition named in the request path.
-func (s *Server) definition(r *http.Request) (*model.Definition, error) {
+// findDefinition returns the resource definition named in the request path.
+func (s *Server) findDefinition(r *http.Request) (*model.Definition, error) {
 	n := r.PathValue("resource")
 	if d, ok := s.cfg.Engine.World().Definitions.Get(n); ok {
 		return d, nil
@@ -66,9 +66,9 @@ func (s *Server) definition(r *http.Request) (*model.Definition, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
-// replicatedDefinition is like definition but rejects a resource that is not replicated.
-func (s *Server) replicatedDefinition(r *http.Request) (*model.Definition, error) {
-	d, err := s.definition(r)
+// findReplicatedDefinition is like findDefinition but rejects a resource that is not replicated.
+func (s *Server) findReplicatedDefinition(r *http.Request) (*model.Definition, error) {
+	d, err := s.findDefinition(r)
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +80,8 @@ func (s *Server) replicatedDefinition(r *http.Request) (*model.Definition, error
 	return d, nil
 }
 
-func (s *Server) doctorOne(r *http.Request) (any, error) {
-	d, err := s.definition(r)
+func (s *Server) diagnoseResource(r *http.Request) (any, error) {
+	d, err := s.findDefinition(r)
 	if err != nil {
 		return nil, err
 	}
@@ -90,13 +90,13 @@ func (s *Server) doctorOne(r *http.Request) (any, error) {
 
 const doctorMask = v1.MaskResourceDefinition | v1.MaskModify
 
-func (s *Server) doctorRepair(w http.ResponseWriter, r *http.Request) {
+func (s *Server) repairResource(w http.ResponseWriter, r *http.Request) {
 	var in v1.DoctorRequest
 	if err := decode(r, &in, false); err != nil {
 		s.fail(w, r, err, doctorMask)
 		return
 	}
-	d, err := s.replicatedDefinition(r)
+	d, err := s.findReplicatedDefinition(r)
 	if err != nil {
 		s.fail(w, r, err, doctorMask)
 		return

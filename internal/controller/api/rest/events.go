@@ -21,15 +21,15 @@ type event struct {
 	data any
 }
 
-// stream queues the events for one client. The engine's writer appends to it and must never block on a slow
-// client.
-type stream struct {
+// subscriber queues the events for one client. The engine's writer adds to the queue and must never block on
+// a slow client.
+type subscriber struct {
 	mu      sync.Mutex
 	pending []event
 	wake    chan struct{}
 }
 
-func (s *stream) add(events []event) {
+func (s *subscriber) add(events []event) {
 	if len(events) == 0 {
 		return
 	}
@@ -53,7 +53,7 @@ func (s *stream) add(events []event) {
 	}
 }
 
-func (s *stream) take() []event {
+func (s *subscriber) take() []event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := s.pending
@@ -61,38 +61,38 @@ func (s *stream) take() []event {
 	return out
 }
 
-// streams holds the clients that are subscribed to events.
-type streams struct {
-	mu        sync.Mutex
-	promotion map[*stream]bool
-	nodes     map[*stream]bool
-	audit     map[*stream]bool
-	targets   map[*stream]bool
-	ended     chan struct{}
-	end       sync.Once
+// eventStreams holds the subscribers of each event stream.
+type eventStreams struct {
+	mu         sync.Mutex
+	mayPromote map[*subscriber]bool
+	nodes      map[*subscriber]bool
+	audit      map[*subscriber]bool
+	targets    map[*subscriber]bool
+	closed     chan struct{}
+	closeOnce  sync.Once
 }
 
-func newStreams() *streams {
-	return &streams{
-		promotion: map[*stream]bool{},
-		nodes:     map[*stream]bool{},
-		audit:     map[*stream]bool{},
-		targets:   map[*stream]bool{},
-		ended:     make(chan struct{}),
+func newEventStreams() *eventStreams {
+	return &eventStreams{
+		mayPromote: map[*subscriber]bool{},
+		nodes:      map[*subscriber]bool{},
+		audit:      map[*subscriber]bool{},
+		targets:    map[*subscriber]bool{},
+		closed:     make(chan struct{}),
 	}
 }
 
-// EndStreams closes all event streams so that the server can shut down.
-func (s *Server) EndStreams() { s.streams.end.Do(func() { close(s.streams.ended) }) }
+// CloseEventStreams closes all event streams so that the server can shut down.
+func (s *Server) CloseEventStreams() { s.streams.closeOnce.Do(func() { close(s.streams.closed) }) }
 
 // onChange converts a state change to events. It runs in the engine's writer and does nothing if there are no
 // subscribers.
-func (h *streams) onChange(old, now *model.World, t model.Touched) {
+func (h *eventStreams) onChange(old, now *model.World, t model.Touched) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.promotion) > 0 {
-		events := promotions(old, now, t)
-		for s := range h.promotion {
+	if len(h.mayPromote) > 0 {
+		events := mayPromoteEvents(old, now, t)
+		for s := range h.mayPromote {
 			s.add(events)
 		}
 	}
@@ -111,7 +111,7 @@ func (h *streams) onChange(old, now *model.World, t model.Touched) {
 }
 
 // publishAudit sends an audit log entry to its subscribers.
-func (h *streams) publishAudit(e v1.AuditEntry) {
+func (h *eventStreams) publishAudit(e v1.AuditEntry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for s := range h.audit {
@@ -127,8 +127,8 @@ func mayPromote(w *model.World, definition, node string) bool {
 	return *st.DRBD.MayPromote && w.Online(node)
 }
 
-// promotions returns the events for replicas that have become promotable or are no longer promotable.
-func promotions(old, now *model.World, t model.Touched) []event {
+// mayPromoteEvents returns an event for each replica that has become promotable or is no longer promotable.
+func mayPromoteEvents(old, now *model.World, t model.Touched) []event {
 	var out []event
 	seen := map[string]bool{}
 	compare := func(r *model.Resource) {
@@ -145,22 +145,26 @@ func promotions(old, now *model.World, t model.Touched) []event {
 			return
 		}
 		seen[key] = true
-		out = append(out, promotion(r, promotable))
+		out = append(out, mayPromoteEvent(r, promotable))
 	}
 	for _, w := range []*model.World{old, now} {
 		for _, name := range t.Definitions {
-			w.Resources.Under(name)(func(r *model.Resource) bool { compare(r); return true })
+			for r := range w.Resources.Under(name) {
+				compare(r)
+			}
 		}
 		for _, name := range t.Nodes {
 			if old.Online(name) != now.Online(name) {
-				w.ResourcesOn(name)(func(r *model.Resource) bool { compare(r); return true })
+				for r := range w.ResourcesOn(name) {
+					compare(r)
+				}
 			}
 		}
 	}
 	return out
 }
 
-func promotion(r *model.Resource, promotable bool) event {
+func mayPromoteEvent(r *model.Resource, promotable bool) event {
 	return event{key: model.Key(r.Definition, r.Node), name: "may-promote-change",
 		data: v1.EventMayPromoteChange{ResourceName: r.Definition, NodeName: r.Node, MayPromote: promotable}}
 }
@@ -177,27 +181,28 @@ func nodeEvents(old, now *model.World, t model.Touched) []event {
 		case !existed && exists:
 			out = append(out, event{name: "node-create", data: v1.EventNode{Node: renderNode(now, after)}})
 		case existed && exists && before != after:
-			out = append(out, event{name: nodeChange(before, after), data: nodeData(old, now, before, after)})
+			out = append(out, event{name: nodeEventName(before, after), data: nodeEventData(old, now, before, after)})
 		}
 	}
 	return out
 }
 
-func nodeChange(before, after *model.Node) string {
-	wasOut, isOut := before.Evacuating || before.Evicted, after.Evacuating || after.Evicted
+func nodeEventName(before, after *model.Node) string {
+	wasEvacuatingOrEvicted := before.Evacuating || before.Evicted
+	isEvacuatingOrEvicted := after.Evacuating || after.Evicted
 	switch {
 	case !before.Evacuating && after.Evacuating:
 		return "node-evacuate"
 	case !before.Evicted && after.Evicted:
 		return "node-evicted"
-	case wasOut && !isOut:
+	case wasEvacuatingOrEvicted && !isEvacuatingOrEvicted:
 		return "node-restored"
 	}
 	return "node-modified"
 }
 
-func nodeData(old, now *model.World, before, after *model.Node) any {
-	if nodeChange(before, after) == "node-modified" {
+func nodeEventData(old, now *model.World, before, after *model.Node) any {
+	if nodeEventName(before, after) == "node-modified" {
 		return v1.EventNodeModified{OldNode: renderNode(old, before), NewNode: renderNode(now, after)}
 	}
 	return v1.EventNode{Node: renderNode(now, after)}
@@ -208,45 +213,46 @@ func renderNode(w *model.World, n *model.Node) *v1.Node {
 	return &out
 }
 
-// promotionEvents streams changes in which replicas can be promoted. With the header "Last-Event-ID:
-// current", the stream starts with the current state of all replicas.
-func (s *Server) promotionEvents(w http.ResponseWriter, r *http.Request) {
+// serveMayPromoteEvents sends an event whenever a replica becomes promotable or is no longer promotable. With
+// the header "Last-Event-ID: current", the stream starts with the current state of all replicas.
+func (s *Server) serveMayPromoteEvents(w http.ResponseWriter, r *http.Request) {
 	var initial func(*model.World) []event
 	if strings.EqualFold(r.Header.Get("Last-Event-ID"), "current") {
-		initial = allPromotions
+		initial = initialMayPromoteEvents
 	}
-	s.stream(w, r, s.streams.promotion, initial)
+	s.serveEvents(w, r, s.streams.mayPromote, initial)
 }
 
-func allPromotions(w *model.World) []event {
+func initialMayPromoteEvents(w *model.World) []event {
 	var out []event
 	for r := range w.Resources.All {
 		if model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
-			out = append(out, promotion(r, mayPromote(w, r.Definition, r.Node)))
+			out = append(out, mayPromoteEvent(r, mayPromote(w, r.Definition, r.Node)))
 		}
 	}
 	return out
 }
 
-func (s *Server) nodeEvents(w http.ResponseWriter, r *http.Request) {
-	s.stream(w, r, s.streams.nodes, nil)
+func (s *Server) serveNodeEvents(w http.ResponseWriter, r *http.Request) {
+	s.serveEvents(w, r, s.streams.nodes, nil)
 }
 
-func (s *Server) auditEvents(w http.ResponseWriter, r *http.Request) {
-	s.stream(w, r, s.streams.audit, nil)
+func (s *Server) serveAuditEvents(w http.ResponseWriter, r *http.Request) {
+	s.serveEvents(w, r, s.streams.audit, nil)
 }
 
-// stream sends events until the client disconnects or the server stops.
-func (s *Server) stream(
-	w http.ResponseWriter, r *http.Request, group map[*stream]bool, initial func(*model.World) []event,
+// serveEvents adds the client to a set of subscribers and sends it events until it disconnects or the server
+// stops.
+func (s *Server) serveEvents(
+	w http.ResponseWriter, r *http.Request, subscribers map[*subscriber]bool, initial func(*model.World) []event,
 ) {
-	sub := &stream{wake: make(chan struct{}, 1)}
+	sub := &subscriber{wake: make(chan struct{}, 1)}
 	s.streams.mu.Lock()
-	group[sub] = true
+	subscribers[sub] = true
 	s.streams.mu.Unlock()
 	defer func() {
 		s.streams.mu.Lock()
-		delete(group, sub)
+		delete(subscribers, sub)
 		s.streams.mu.Unlock()
 	}()
 	out := http.NewResponseController(w)
@@ -272,18 +278,18 @@ func (s *Server) stream(
 			}
 		case <-r.Context().Done():
 			return
-		case <-s.streams.ended:
+		case <-s.streams.closed:
 			return
 		}
 	}
 }
 
 // isStillAuthenticated reports whether the credentials of a subscriber are still valid, since its token may
-// have been revoked. Passwords are not verified against the directory again.
+// have been revoked. LDAP passwords are not verified again.
 func (s *Server) isStillAuthenticated(r *http.Request) bool {
 	_, password, basic := r.BasicAuth()
-	isDirectoryUser := basic && !authz.IsToken(password)
-	if isDirectoryUser || s.cfg.Authenticator == nil {
+	isLDAPUser := basic && !authz.IsToken(password)
+	if isLDAPUser || s.cfg.Authenticator == nil {
 		return true
 	}
 	_, err := s.cfg.Authenticator.AuthenticateRoute(r, r.Pattern)

@@ -7,25 +7,26 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// applyChange commits a change and returns the new World with the resulting promotion and node events.
+// applyChange commits a change and returns the new World with the resulting may-promote events and node
+// events.
 func applyChange(w *model.World, change func(tx *model.Tx)) (*model.World, []event, []event) {
 	tx := w.Begin(model.Env{})
 	change(tx)
 	touched := tx.Touched()
 	now := tx.Commit(w.Rev + 1)
-	return now, promotions(w, now, touched), nodeEvents(w, now, touched)
+	return now, mayPromoteEvents(w, now, touched), nodeEvents(w, now, touched)
 }
 
-func status(may bool) *model.ResourceStatus {
+func mayPromoteStatus(may bool) *model.ResourceStatus {
 	return &model.ResourceStatus{Definition: "d", Node: "n", DRBD: &link.DRBDReport{MayPromote: &may}}
 }
 
-// TestPromotionEvents expects one event for each change and one when the replica is deleted.
-func TestPromotionEvents(t *testing.T) {
+// TestMayPromoteEvents expects one event for each change and one when the replica is deleted.
+func TestMayPromoteEvents(t *testing.T) {
 	w, _, nodes := applyChange(model.NewWorld(), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "n", Type: model.NodeSatellite})
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline})
@@ -44,10 +45,10 @@ func TestPromotionEvents(t *testing.T) {
 		change func(tx *model.Tx)
 		want   []bool
 	}{
-		{"becomes promotable", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
-		{"unchanged", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, nil},
-		{"no longer promotable", func(tx *model.Tx) { tx.SetResourceStatus(status(false)) }, []bool{false}},
-		{"promotable again", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
+		{"becomes promotable", func(tx *model.Tx) { tx.SetResourceStatus(mayPromoteStatus(true)) }, []bool{true}},
+		{"unchanged", func(tx *model.Tx) { tx.SetResourceStatus(mayPromoteStatus(true)) }, nil},
+		{"no longer promotable", func(tx *model.Tx) { tx.SetResourceStatus(mayPromoteStatus(false)) }, []bool{false}},
+		{"promotable again", func(tx *model.Tx) { tx.SetResourceStatus(mayPromoteStatus(true)) }, []bool{true}},
 		{"node goes offline", func(tx *model.Tx) {
 			tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOffline})
 		}, []bool{false}},
@@ -91,12 +92,12 @@ func TestNodeEvents(t *testing.T) {
 	}
 }
 
-// TestStreamKeepsNewest checks that a slow client receives only the newest event for each replica.
-func TestStreamKeepsNewest(t *testing.T) {
-	s := &stream{wake: make(chan struct{}, 1)}
+// TestSubscriberKeepsNewestEvent checks that a slow client receives only the newest event for each replica.
+func TestSubscriberKeepsNewestEvent(t *testing.T) {
+	s := &subscriber{wake: make(chan struct{}, 1)}
 	r := &model.Resource{Definition: "d", Node: "n"}
-	s.add([]event{promotion(r, true)})
-	s.add([]event{promotion(r, false)})
+	s.add([]event{mayPromoteEvent(r, true)})
+	s.add([]event{mayPromoteEvent(r, false)})
 	out := httptest.NewRecorder()
 	if err := sendEvents(out, s.take()); err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ func (s *Server) explainResource(r *http.Request) (any, error) {
 }
 
 func (s *Server) explainNode(r *http.Request) (any, error) {
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 		}
 	}
 	for res := range w.ResourcesOn(n.Name) {
-		if p := render.Pending(w, res); p != "" {
+		if p := render.WaitReason(w, res); p != "" {
 			out = append(out, v1.Explanation{
 				Object:  describe.ResourceName(res.Definition, res.Node),
 				Desired: explanation.DesiredState(res),

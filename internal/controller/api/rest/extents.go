@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -28,7 +28,7 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 		}
 	}
 	err = apierror.New(v1.FailNotEnoughNodes, "Cannot read snapshot '%s'.", snap.Name).
-		Because("no online node has a complete snapshot and, if specified, its base").
+		Because("no online node has the complete snapshot together with the base snapshot, if one was specified").
 		Fix("See 'snapshot list' and 'node list', or omit the base.")
 	for _, n := range snap.Nodes {
 		peer, online := s.cfg.Satellites.Peer(n.Node)
@@ -37,8 +37,8 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 			Volume: wire.ShipVolume{Number: volume.Number, UUID: device.UUID, Pool: device.Pool}}
 		if base != nil {
 			baseDevice, ok := snapshotDevice(base, n.Node, volume.Number)
-			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, baseDevice.UUID, complete && ok &&
-				baseDevice.Pool == device.Pool
+			req.Volume.BaseSnapshot, req.Volume.BaseUUID = base.Name, baseDevice.UUID
+			complete = complete && ok && baseDevice.Pool == device.Pool
 		}
 		if !online || !complete {
 			continue
@@ -69,7 +69,7 @@ func snapshotVolume(
 }
 
 func snapshotDevice(snap *model.SnapshotDefinition, node string, number int) (model.SnapshotDevice, bool) {
-	n, ok := snap.On(node)
+	n, ok := snap.OnNode(node)
 	i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == number })
 	complete := n.Created != nil && !n.Incoming && n.Deleting == nil
 	if !ok || i < 0 || !complete {
@@ -81,20 +81,21 @@ func snapshotDevice(snap *model.SnapshotDefinition, node string, number int) (mo
 // deviceBytes returns the size of the user-visible device, or slightly more. Storage pools round sizes up,
 // and users may have written beyond the size of the volume definition.
 func deviceBytes(
-	w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume, backing int64,
+	w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume,
+	backingBytes int64,
 ) int64 {
 	if !slices.Contains(n.Stack, v1.LayerTypeDrbd) {
-		return backing
+		return backingBytes
 	}
 	if d, ok := w.Definitions.Get(snap.Definition); ok && desired.HasExactSize(w, d) {
 		return volume.SizeKiB * 1024
 	}
 	device, _ := snapshotDevice(snap, n.Node, volume.Number)
-	net, err := drbd.NetKiB(backing/1024, drbd.MetaLayout{Peers: n.PeerSlots})
+	netKiB, err := drbd.NetKiB(backingBytes/1024, drbd.MetaLayout{Peers: n.PeerSlots})
 	if err != nil || len(device.Parts) > 0 { // the metadata may be external
-		return backing
+		return backingBytes
 	}
-	return max(net, volume.SizeKiB) * 1024
+	return max(netKiB, volume.SizeKiB) * 1024
 }
 
 // userExtents converts extents of the backing device to extents of the user-visible device, which has the

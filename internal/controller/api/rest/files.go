@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -35,7 +35,7 @@ func (s *Server) deployFileChange(r *http.Request) []v1.ApiCallRc {
 
 // inspectFile returns the state of a file on the node named in the request.
 func (s *Server) inspectFile(r *http.Request, f wire.ExternalFile) (wire.FileState, error) {
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		return wire.FileState{}, err
 	}
@@ -50,8 +50,8 @@ func (s *Server) inspectFile(r *http.Request, f wire.ExternalFile) (wire.FileSta
 	return state, nil
 }
 
-// fileCheck reports whether a node would accept a file. The file does not have to exist yet.
-func (s *Server) fileCheck(r *http.Request) (any, error) {
+// checkFile reports whether a node would accept a file. The file does not have to exist yet.
+func (s *Server) checkFile(r *http.Request) (any, error) {
 	path := filePath(r)
 	if f := name.CheckExternalFile(path); f != nil {
 		return nil, f
@@ -68,9 +68,9 @@ func (s *Server) fileStatus(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.inspectFile(r, extfile.Wire(f))
+	state, err := s.inspectFile(r, extfile.ToLinkFile(f))
 	if err != nil {
 		return nil, err
 	}
-	return v1.ExtFileStatusResult{ActualPath: state.Actual, ContentMatch: state.Same}, nil
+	return v1.ExtFileStatusResult{ActualPath: state.ActualPath, ContentMatch: state.ContentMatches}, nil
 }

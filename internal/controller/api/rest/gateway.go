@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -18,7 +18,7 @@ import (
 // gatewayPath is the path prefix of LINSTOR Gateway's API.
 const gatewayPath = "/api/v2"
 
-// Targets is the part of the gateway reconciler that the server uses.
+// Targets is the part of the gateway target reconciler that the server uses.
 type Targets interface {
 	// Settle waits until a target has reached its desired state. The error describes what prevents that.
 	Settle(ctx context.Context, kind model.TargetKind, id string) error
@@ -51,7 +51,7 @@ func (s *Server) registerGatewayRoutes() {
 		s.write(w, http.StatusOK, s.cfg.Targets.Health(r.Context()))
 	})
 	s.handle("GET "+gatewayPath+"/events", func(w http.ResponseWriter, r *http.Request) {
-		s.stream(w, r, s.streams.targets, allTargets)
+		s.serveEvents(w, r, s.streams.targets, initialTargetEvents)
 	})
 	s.handle("GET "+gatewayPath+"/status", func(w http.ResponseWriter, _ *http.Request) {
 		s.write(w, http.StatusOK, map[string]string{"status": "ok"})
@@ -68,22 +68,23 @@ func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.R
 	switch b := body.(type) {
 	case []v1.GatewayTarget:
 		for i := range b {
-			s.explainTarget(kind, &b[i])
+			s.addTargetProblems(kind, &b[i])
 		}
 	case v1.GatewayTarget:
-		s.explainTarget(kind, &b)
+		s.addTargetProblems(kind, &b)
 	}
 	s.write(w, rt.Success, body)
 }
 
-// explainTarget adds the problems that nodes report for a target. The status is a pointer that is shared with
-// the response body.
-func (s *Server) explainTarget(kind model.TargetKind, target *v1.GatewayTarget) {
+// addTargetProblems adds the problems that nodes report for a target. The status is a pointer that is shared
+// with the response body, so target may be a shallow copy.
+func (s *Server) addTargetProblems(kind model.TargetKind, target *v1.GatewayTarget) {
 	if t, ok := s.cfg.Engine.World().Targets.Get(string(kind), idOf(target)); ok {
 		target.Status.Problems = s.cfg.Targets.Problems(t)
 	}
 }
 
+// idOf returns the identifier of a target. Each kind of target sets only one of the three fields.
 func idOf(t *v1.GatewayTarget) string { return t.IQN + t.NQN + t.Name }
 
 func kindOf(rt routes.Route) model.TargetKind {
@@ -95,7 +96,9 @@ func kindOf(rt routes.Route) model.TargetKind {
 // cannot be served is deleted again.
 func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.Route) {
 	req := newRequest(r, rt.Path)
-	creates, id, wait := false, req.Param("target"), time.Duration(0)
+	id := req.Param("target")
+	var creates bool
+	var wait time.Duration
 	if rt.Body != nil {
 		req.Body = rt.Body()
 		if err := decode(r, req.Body, false); err != nil {
@@ -202,7 +205,7 @@ func (s *Server) respondTarget(w http.ResponseWriter, rt routes.Route, req *rout
 		}
 		if body, err := get.Read(s.cfg.Engine.World(), req); err == nil {
 			if target, ok := body.(v1.GatewayTarget); ok {
-				s.explainTarget(kindOf(rt), &target)
+				s.addTargetProblems(kindOf(rt), &target)
 			}
 			s.write(w, rt.Success, body)
 			return

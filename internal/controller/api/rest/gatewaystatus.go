@@ -13,11 +13,11 @@ import (
 )
 
 func targetEvent(name string, w *model.World, t *model.Target) event {
-	return event{key: model.Key(string(t.Kind), t.ID), name: name, data: gateway.Show(w, t)}
+	return event{key: model.Key(string(t.Kind), t.ID), name: name, data: gateway.Render(w, t)}
 }
 
-// allTargets returns the initial events of a target event stream.
-func allTargets(w *model.World) (out []event) {
+// initialTargetEvents returns the first events of a target event stream, one for each existing target.
+func initialTargetEvents(w *model.World) (out []event) {
 	for t := range w.Targets.All {
 		out = append(out, targetEvent("target-change", w, t))
 	}
@@ -29,7 +29,7 @@ func targetEvents(old, now *model.World) (out []event) {
 	for t := range now.Targets.All {
 		e := targetEvent("target-change", now, t)
 		if before, existed := old.Targets.Get(string(t.Kind), t.ID); !existed ||
-			!reflect.DeepEqual(gateway.Show(old, before), e.data) {
+			!reflect.DeepEqual(gateway.Render(old, before), e.data) {
 			out = append(out, e)
 		}
 	}

@@ -5,9 +5,10 @@ import (
 	"net/http"
 )
 
-// health reports whether this controller is operational. With the verbose parameter, it also lists warnings.
-func (s *Server) health(w http.ResponseWriter, r *http.Request) {
-	if err := s.cfg.Engine.Writable(); err != nil {
+// serveHealth reports whether this controller is operational. With the verbose parameter, it also lists
+// warnings.
+func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	if err := s.cfg.Engine.CheckWritable(); err != nil {
 		http.Error(w, "Services not running: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
@@ -26,14 +27,14 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, "warning: authentication is disabled; any client that reaches this controller's API can "+
 			"change everything (access.mode is open)")
 	}
-	plain := 0
+	withoutTLS := 0
 	for st := range world.NodeStatus.All {
 		if st.Host != nil && st.Host.Plaintext {
-			plain++
+			withoutTLS++
 		}
 	}
-	if plain > 0 {
+	if withoutTLS > 0 {
 		fmt.Fprintf(w, "warning: satellites without TLS: %d; any client that reaches them can control their disks\n",
-			plain)
+			withoutTLS)
 	}
 }

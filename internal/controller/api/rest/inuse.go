@@ -5,13 +5,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// closeTimeout is how long a change that was rejected because a device is open waits for the device to be
-// reported closed. A client that unmounts and immediately deletes is faster than the satellite's report.
+// closeTimeout is how long a change that was rejected because of an open device waits for the device to be
+// closed. A client that unmounts and immediately deletes is faster than the satellite's report of the
+// unmount.
 const closeTimeout = time.Second
 
 // awaitDeviceClosed reports whether the open device that caused err is reported closed within closeTimeout.

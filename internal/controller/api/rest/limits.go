@@ -10,19 +10,19 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // Limits, in bytes, on the memory that concurrent requests can make the controller hold. Requests that would
 // exceed a limit wait; small requests never do.
 const (
-	smallBytes    = 64 << 10
-	bodiesBytes   = maxBody
-	listingsBytes = 192 << 20
-	// unknownBytes is the assumed size of a list response that has not been measured yet. Such a request does
-	// not wait, because most lists are small and long lists are streamed.
-	unknownBytes = smallBytes
+	smallMessageBytes = 64 << 10
+	bodyBudgetBytes   = maxBodyBytes
+	listBudgetBytes   = 192 << 20
+	// unknownListBytes is the assumed size of a list response that has not been measured yet. Such a request
+	// does not wait, because most lists are small and long lists are streamed.
+	unknownListBytes = smallMessageBytes
 	// overheadFactor is the ratio of the memory needed to build a list to its encoded size.
 	overheadFactor = 2
 )
@@ -37,15 +37,15 @@ const (
 )
 
 // memoryLimits limits the memory used by large requests and responses.
-type memoryLimits struct{ bodies, listings *semaphore.Weighted }
+type memoryLimits struct{ bodies, lists *semaphore.Weighted }
 
 func newMemoryLimits() memoryLimits {
-	return memoryLimits{bodies: semaphore.NewWeighted(bodiesBytes), listings: semaphore.NewWeighted(listingsBytes)}
+	return memoryLimits{bodies: semaphore.NewWeighted(bodyBudgetBytes), lists: semaphore.NewWeighted(listBudgetBytes)}
 }
 
 // reserve waits until the given number of bytes is available and returns a function that releases them.
 func reserve(ctx context.Context, s *semaphore.Weighted, bytes, capacity int64) (func(), error) {
-	if bytes <= smallBytes {
+	if bytes <= smallMessageBytes {
 		return func() {}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reserveTimeout)
@@ -63,11 +63,11 @@ func reserve(ctx context.Context, s *semaphore.Weighted, bytes, capacity int64) 
 // sizeEstimate tracks the size of the recent responses of a route.
 type sizeEstimate struct{ bytes atomic.Int64 }
 
-func (l *sizeEstimate) weight() int64 {
+func (l *sizeEstimate) neededBytes() int64 {
 	if n := l.bytes.Load(); n > 0 {
 		return overheadFactor * n
 	}
-	return unknownBytes
+	return unknownListBytes
 }
 
 // observe records the size of a response. The estimate decays slowly, so a single small response does not
@@ -82,26 +82,27 @@ func (b memoryLimits) reserveBody(w http.ResponseWriter, r *http.Request) (func(
 	if r.Body == nil || r.Body == http.NoBody {
 		return func() {}, nil
 	}
-	done, err := reserve(r.Context(), b.bodies, bodyBytes(r), bodiesBytes)
+	done, err := reserve(r.Context(), b.bodies, expectedBodyBytes(r), bodyBudgetBytes)
 	if err == nil {
 		r.Body = deadlineReader{r.Body, http.NewResponseController(w), done}
 	}
 	return done, err
 }
 
-// bodyBytes returns the maximum size of a request body.
-func bodyBytes(r *http.Request) int64 {
+// expectedBodyBytes returns the size of a request body, or the maximum size if the client did not specify it.
+func expectedBodyBytes(r *http.Request) int64 {
 	if r.ContentLength >= 0 {
 		return r.ContentLength
 	}
-	return bodiesBytes
+	return bodyBudgetBytes
 }
 
-// deadlineReader is a request body that times out if the client stalls. It calls done at the end of the body.
+// deadlineReader is a request body that times out if the client stalls. It calls release at the end of the
+// body.
 type deadlineReader struct {
 	io.ReadCloser
-	conn *http.ResponseController
-	done func()
+	conn    *http.ResponseController
+	release func()
 }
 
 func (t deadlineReader) Read(p []byte) (int, error) {
@@ -110,7 +111,7 @@ func (t deadlineReader) Read(p []byte) (int, error) {
 	n, err := t.ReadCloser.Read(p)
 	_ = t.conn.SetReadDeadline(time.Time{})
 	if err != nil {
-		t.done()
+		t.release()
 	}
 	return n, err
 }
@@ -119,19 +120,19 @@ func (t deadlineReader) Read(p []byte) (int, error) {
 type BodyBuffer struct{ bodies *semaphore.Weighted }
 
 // NewBodyBuffer returns a BodyBuffer.
-func NewBodyBuffer() BodyBuffer { return BodyBuffer{semaphore.NewWeighted(bodiesBytes)} }
+func NewBodyBuffer() BodyBuffer { return BodyBuffer{semaphore.NewWeighted(bodyBudgetBytes)} }
 
 // Read reads the entire body of a request, which may be unauthenticated. The caller must call free to release
 // the reserved memory.
 func (i BodyBuffer) Read(w http.ResponseWriter, r *http.Request) (body []byte, free func(), err error) {
-	free, err = reserve(r.Context(), i.bodies, bodyBytes(r), bodiesBytes)
+	free, err = reserve(r.Context(), i.bodies, expectedBodyBytes(r), bodyBudgetBytes)
 	if err != nil {
 		return nil, nil, err
 	}
 	conn := http.NewResponseController(w)
 	// Ignore the error, because not every connection supports deadlines.
 	_ = conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	_ = conn.SetReadDeadline(time.Time{})
 	if err != nil {
 		free()
@@ -142,7 +143,7 @@ func (i BodyBuffer) Read(w http.ResponseWriter, r *http.Request) (body []byte, f
 
 // send writes a response body in chunks and times out if the client stalls.
 func send(w http.ResponseWriter, data []byte) error {
-	if len(data) <= smallBytes {
+	if len(data) <= smallMessageBytes {
 		_, err := w.Write(data)
 		return err
 	}

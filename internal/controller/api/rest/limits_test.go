@@ -10,34 +10,34 @@ import (
 // TestLargeMessagesWaitForMemory also checks that small messages never wait.
 func TestLargeMessagesWaitForMemory(t *testing.T) {
 	b := newMemoryLimits()
-	done, err := reserve(t.Context(), b.listings, 2*listingsBytes, listingsBytes)
+	done, err := reserve(t.Context(), b.lists, 2*listBudgetBytes, listBudgetBytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := reserve(canceled, b.listings, smallBytes+1, listingsBytes); err == nil {
+	if _, err := reserve(canceled, b.lists, smallMessageBytes+1, listBudgetBytes); err == nil {
 		t.Error("a large response did not wait")
 	}
-	if _, err := reserve(canceled, b.listings, smallBytes, listingsBytes); err != nil {
+	if _, err := reserve(canceled, b.lists, smallMessageBytes, listBudgetBytes); err != nil {
 		t.Errorf("a small response waited: %v", err)
 	}
 	done()
 	done() // releasing twice is harmless
-	if _, err := reserve(t.Context(), b.listings, listingsBytes, listingsBytes); err != nil {
+	if _, err := reserve(t.Context(), b.lists, listBudgetBytes, listBudgetBytes); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestSizeEstimateDecaysSlowly(t *testing.T) {
 	var l sizeEstimate
-	if l.weight() != unknownBytes {
-		t.Errorf("initial weight = %d, want unknownBytes", l.weight())
+	if l.neededBytes() != unknownListBytes {
+		t.Errorf("initial estimate = %d, want unknownListBytes", l.neededBytes())
 	}
 	l.observe(1 << 20)
 	l.observe(10)
-	if got := l.weight(); got < 1<<20 {
-		t.Errorf("weight dropped to %d after one small response", got)
+	if got := l.neededBytes(); got < 1<<20 {
+		t.Errorf("the estimate dropped to %d after one small response", got)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestBodyBuffer(t *testing.T) {
 		}
 		return free, err
 	}
-	if _, err := read(t.Context(), strings.Repeat("a", maxBody+1)); err == nil {
+	if _, err := read(t.Context(), strings.Repeat("a", maxBodyBytes+1)); err == nil {
 		t.Error("an oversized body was accepted")
 	}
 	free, err := read(t.Context(), "a")

@@ -44,22 +44,22 @@ func (s *Server) registerLiveRoutes() {
 	handle("GET /stats/error-reports", func(*http.Request) (any, error) {
 		return v1.ErrorReportStats{Count: int64(len(s.cfg.Reports.List()))}, nil
 	})
-	handle("GET /physical-storage", s.physicalAll)
-	handle("GET /physical-storage/{node}", s.physicalNode)
+	handle("GET /physical-storage", s.listAllDevices)
+	handle("GET /physical-storage/{node}", s.listNodeDevices)
 	handle("GET /nodes/{node}/config", s.nodeConfig)
 	handle("GET /explain/resources/{resource}", s.explainResource)
 	handle("GET /explain/nodes/{node}", s.explainNode)
 	handle("GET /status", func(*http.Request) (any, error) { return alerts.Status(s.cfg.Engine.World()), nil })
 	handle("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
-	handle("GET /doctor", s.doctorAll)
-	handle("GET /resource-definitions/{resource}/doctor", s.doctorOne)
-	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.doctorRepair)
-	handle("GET /files/{file}/check/{node}", s.fileCheck)
+	handle("GET /doctor", s.diagnoseAll)
+	handle("GET /resource-definitions/{resource}/doctor", s.diagnoseResource)
+	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.repairResource)
+	handle("GET /files/{file}/check/{node}", s.checkFile)
 	handle("GET /files/{file}/status/{node}", s.fileStatus)
 	handle("GET /space-report", func(*http.Request) (any, error) {
 		return map[string]string{"reportText": space.Report(s.cfg.Engine.World(), s.cfg.Now())}, nil
 	})
-	handle("POST /nodes/exec/drbd-reactorctl/{verb}", s.reactor)
+	handle("POST /nodes/exec/drbd-reactorctl/{verb}", s.runReactorCommand)
 	s.handle("GET /v1/sos-report", s.createSOS)
 	s.handle("GET /v1/sos-report/download", s.downloadSOS)
 	s.handle("POST /v1/controller/backup/db", s.backupDatabase)
@@ -69,10 +69,10 @@ func (s *Server) registerLiveRoutes() {
 	s.handle("DELETE /v1/error-reports/{reportid}", s.deleteReport)
 	s.handle("PUT /v1/nodes/{node}/reconnect", s.reconnect)
 	s.handle("PUT /v1/nodes/{node}/leave", s.leaveCluster)
-	s.handle("POST /v1/nodes/{node}/join-token", s.joinToken)
+	s.handle("POST /v1/nodes/{node}/join-token", s.createJoinToken)
 	s.handle("PUT /v1/nodes/{node}/config", s.putNodeConfig)
-	s.handle("POST /v1/physical-storage/{node}", s.createDevicePool)
-	s.handle("GET /metrics/scrape-target", s.scrapeTarget)
+	s.handle("POST /v1/physical-storage/{node}", s.serveCreateDevicePool)
+	s.handle("GET /metrics/scrape-target", s.serveScrapeTargets)
 }
 
 // respondDone writes the response to a request that affects only this process. For a dry run, it writes a
@@ -86,8 +86,9 @@ func (s *Server) respondDone(w http.ResponseWriter, r *http.Request, mask v1.Cod
 	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
 }
 
-// dropReports deletes the matching error reports and returns their number. A dry run only counts them.
-func (s *Server) dropReports(r *http.Request, match func(v1.ErrorReport) bool) int {
+// deleteMatchingReports deletes the matching error reports and returns their number. A dry run only counts
+// them.
+func (s *Server) deleteMatchingReports(r *http.Request, match func(v1.ErrorReport) bool) int {
 	if !isDryRun(r) {
 		return s.cfg.Reports.Delete(match)
 	}
@@ -125,13 +126,13 @@ func (s *Server) listReports(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	node, content := r.URL.Query().Get("node"), strings.EqualFold(r.URL.Query().Get("withContent"), "true")
+	node, withContent := r.URL.Query().Get("node"), strings.EqualFold(r.URL.Query().Get("withContent"), "true")
 	out := []v1.ErrorReport{}
 	for _, e := range s.cfg.Reports.List() {
 		if !within(e) || (node != "" && !strings.EqualFold(node, e.NodeName)) {
 			continue
 		}
-		if !content {
+		if !withContent {
 			e.Text = ""
 		}
 		out = append(out, e)
@@ -139,7 +140,7 @@ func (s *Server) listReports(r *http.Request) (any, error) {
 	return routes.Page(&routes.Request{Query: r.URL.Query()}, out), nil
 }
 
-func sameReport(e v1.ErrorReport, id string) bool {
+func reportHasID(e v1.ErrorReport, id string) bool {
 	trim := func(n string) string {
 		return strings.ToUpper(strings.TrimSuffix(strings.TrimPrefix(n, "ErrorReport-"), ".log"))
 	}
@@ -151,7 +152,7 @@ func sameReport(e v1.ErrorReport, id string) bool {
 func (s *Server) getReport(r *http.Request) (any, error) {
 	id := r.PathValue("reportid")
 	for _, e := range s.cfg.Reports.List() {
-		if sameReport(e, id) {
+		if reportHasID(e, id) {
 			return []v1.ErrorReport{e}, nil
 		}
 	}
@@ -164,7 +165,7 @@ func (s *Server) deleteReports(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, v1.MaskDelete)
 		return
 	}
-	n := s.dropReports(r, func(e v1.ErrorReport) bool { return matchesDeleteRequest(e, in) })
+	n := s.deleteMatchingReports(r, func(e v1.ErrorReport) bool { return matchesDeleteRequest(e, in) })
 	s.respondDone(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
 }
 
@@ -172,7 +173,7 @@ func matchesDeleteRequest(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
 	anyOf := func(list []string, is func(string) bool) bool {
 		return len(list) == 0 || slices.ContainsFunc(list, is)
 	}
-	idMatches := anyOf(in.IDs, func(id string) bool { return sameReport(e, id) })
+	idMatches := anyOf(in.IDs, func(id string) bool { return reportHasID(e, id) })
 	nodeMatches := anyOf(in.Nodes, func(n string) bool { return strings.EqualFold(n, e.NodeName) })
 	afterStart := in.Since == 0 || e.ErrorTime >= in.Since
 	beforeEnd := in.To == 0 || e.ErrorTime <= in.To
@@ -187,7 +188,7 @@ func matchesDeleteRequest(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
 
 func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("reportid")
-	n := s.dropReports(r, func(e v1.ErrorReport) bool { return sameReport(e, id) })
+	n := s.deleteMatchingReports(r, func(e v1.ErrorReport) bool { return reportHasID(e, id) })
 	rc := apicall.Info(v1.Deleted, "Error report deleted.")
 	if n == 0 {
 		rc = apicall.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
@@ -195,7 +196,7 @@ func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	s.respondDone(w, r, v1.MaskDelete, rc)
 }
 
-func (s *Server) node(r *http.Request) (*model.Node, error) {
+func (s *Server) findNode(r *http.Request) (*model.Node, error) {
 	n := r.PathValue("node")
 	if got, ok := s.cfg.Engine.World().Nodes.Get(n); ok {
 		return got, nil
@@ -205,7 +206,7 @@ func (s *Server) node(r *http.Request) (*model.Node, error) {
 
 func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskNode | v1.MaskModify
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		s.fail(w, r, err, mask)
 		return
@@ -230,19 +231,20 @@ func offlineError(w *model.World, n string) error {
 		Ref("Node", n)
 }
 
-func (s *Server) scrapeTarget(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) serveScrapeTargets(w http.ResponseWriter, _ *http.Request) {
+	const reactorMetricsPort = "9942" // default port of drbd-reactor's Prometheus plugin
 	targets := []string{}
 	for n := range s.cfg.Engine.World().Nodes.All {
-		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() && !n.Type.Special() {
-			targets = append(targets, i.Address+":9942")
+		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() && !n.Type.IsSpecial() {
+			targets = append(targets, i.Address+":"+reactorMetricsPort)
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode([]map[string][]string{{"targets": targets}})
 }
 
-// physicalTimeout limits how long listing devices may take.
-const physicalTimeout = 30 * time.Second
+// listDevicesTimeout limits how long listing devices may take.
+const listDevicesTimeout = 30 * time.Second
 
 func (s *Server) version(*http.Request) (any, error) {
 	out := s.cfg.Version

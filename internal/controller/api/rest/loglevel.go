@@ -100,7 +100,7 @@ func (s *Server) setSatelliteLevels(ctx context.Context, level v1.LogLevel) []v1
 				Message: "Log level of satellite '" + n + "' set to " + string(level) + ".",
 				ObjRefs: refs,
 			}
-			if _, err := s.satelliteLevel(ctx, n, level); err != nil {
+			if _, err := s.setSatelliteLevel(ctx, n, level); err != nil {
 				rc := v1.ApiCallRc{Message: err.Error()}
 				if f := (&apierror.Error{}); errors.As(err, &f) {
 					rc = f.RC()
@@ -115,9 +115,9 @@ func (s *Server) setSatelliteLevels(ctx context.Context, level v1.LogLevel) []v1
 	return out
 }
 
-// satelliteLevel sets the log level of a satellite and returns the resulting level. An empty level only
-// queries it.
-func (s *Server) satelliteLevel(ctx context.Context, node string, level v1.LogLevel) (v1.LogLevel, error) {
+// setSatelliteLevel sets the log level of a satellite and returns the resulting level. If level is empty, it
+// only returns the current level.
+func (s *Server) setSatelliteLevel(ctx context.Context, node string, level v1.LogLevel) (v1.LogLevel, error) {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
 		return "", offlineError(s.cfg.Engine.World(), node)
@@ -132,7 +132,7 @@ func (s *Server) satelliteLevel(ctx context.Context, node string, level v1.LogLe
 }
 
 func (s *Server) nodeConfig(r *http.Request) (any, error) {
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 		},
 	}
 	// A satellite of the previous version does not report its level; return the other settings anyway.
-	if level, err := s.satelliteLevel(r.Context(), n.Name, ""); err == nil {
+	if level, err := s.setSatelliteLevel(r.Context(), n.Name, ""); err == nil {
 		out.Log = &v1.SatelliteConfigLog{Level: level, LevelLinstor: level}
 	}
 	return out, nil
@@ -166,7 +166,7 @@ func (s *Server) putNodeConfig(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		return v1.ApiCallRc{}, err
 	}
@@ -190,6 +190,6 @@ func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {
 	if isDryRun(r) {
 		return rc, nil
 	}
-	_, err = s.satelliteLevel(r.Context(), n.Name, level)
+	_, err = s.setSatelliteLevel(r.Context(), n.Name, level)
 	return rc, err
 }

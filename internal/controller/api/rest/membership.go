@@ -4,26 +4,26 @@ import (
 	"net/http"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// issueJoinTokens returns a join token message for each new node that needs one. The request does not wait
-// for those nodes; the remaining nodes are returned in nodes.
-func (s *Server) issueJoinTokens(all []string) (out []v1.ApiCallRc, nodes []string) {
+// issueJoinTokens returns a join token message for each new node that needs one. It also returns the nodes
+// that need no token; the request waits only for those to connect.
+func (s *Server) issueJoinTokens(all []string) (out []v1.ApiCallRc, withoutToken []string) {
 	if !s.cfg.RequireJoinToken {
 		return nil, all
 	}
 	for _, name := range all {
 		n, ok := s.cfg.Engine.World().Nodes.Get(name)
 		if !ok || n.Identity != "" {
-			nodes = append(nodes, name)
+			withoutToken = append(withoutToken, name)
 			continue
 		}
 		out = append(out, s.joinTokenRC(name))
 	}
-	return out, nodes
+	return out, withoutToken
 }
 
 // joinTokenRC creates a join token and returns the message that contains it. The token is not shown anywhere
@@ -44,9 +44,9 @@ func (s *Server) joinTokenRC(name string) v1.ApiCallRc {
 	}
 }
 
-func (s *Server) joinToken(w http.ResponseWriter, r *http.Request) {
+func (s *Server) createJoinToken(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskNode | v1.MaskModify
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		s.fail(w, r, err, mask)
 		return
@@ -64,7 +64,7 @@ func (s *Server) joinToken(w http.ResponseWriter, r *http.Request) {
 // leaveCluster releases a node's satellite from the cluster and deletes the node.
 func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskNode | v1.MaskDelete
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		s.fail(w, r, err, mask)
 		return

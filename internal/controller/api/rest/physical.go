@@ -20,12 +20,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func (s *Server) devices(ctx context.Context, node string) ([]wire.PhysicalDevice, error) {
+func (s *Server) unusedDevices(ctx context.Context, node string) ([]wire.PhysicalDevice, error) {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
 		return nil, offlineError(s.cfg.Engine.World(), node)
 	}
-	ctx, cancel := context.WithTimeout(ctx, physicalTimeout)
+	ctx, cancel := context.WithTimeout(ctx, listDevicesTimeout)
 	defer cancel()
 	a, err := peer.Physical(ctx, wire.PhysicalRequest{Fence: s.cfg.Satellites.Fence()})
 	if err != nil {
@@ -36,7 +36,7 @@ func (s *Server) devices(ctx context.Context, node string) ([]wire.PhysicalDevic
 
 // satelliteError passes on an error that a satellite reported and wraps any other error.
 func satelliteError(node string, err error) error {
-	if r, ok := errors.AsType[*link.Refused](err); ok {
+	if r, ok := errors.AsType[*link.RefusedError](err); ok {
 		p := r.Problem
 		return &apierror.Error{
 			Code:       p.RetCode,
@@ -51,12 +51,12 @@ func satelliteError(node string, err error) error {
 		Fix("Check the node's state with 'node list' and try again.").Ref("Node", node).Wrap(err)
 }
 
-func (s *Server) physicalNode(r *http.Request) (any, error) {
-	n, err := s.node(r)
+func (s *Server) listNodeDevices(r *http.Request) (any, error) {
+	n, err := s.findNode(r)
 	if err != nil {
 		return nil, err
 	}
-	devs, err := s.devices(r.Context(), n.Name)
+	devs, err := s.unusedDevices(r.Context(), n.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +74,8 @@ func (s *Server) physicalNode(r *http.Request) (any, error) {
 	return out, nil
 }
 
-// physicalAll queries all online nodes concurrently and groups their devices by size and type.
-func (s *Server) physicalAll(r *http.Request) (any, error) {
+// listAllDevices queries all online nodes concurrently and groups their unused devices by size and type.
+func (s *Server) listAllDevices(r *http.Request) (any, error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	groups := map[string]*v1.PhysicalStorage{}
@@ -84,7 +84,7 @@ func (s *Server) physicalAll(r *http.Request) (any, error) {
 			continue
 		}
 		wg.Go(func() {
-			devs, err := s.devices(r.Context(), n.Name)
+			devs, err := s.unusedDevices(r.Context(), n.Name)
 			if err != nil {
 				s.cfg.Log.Warn("cannot list unused devices", "node", n.Name, "err", err)
 				return
@@ -131,8 +131,8 @@ func addDevice(groups map[string]*v1.PhysicalStorage, node string, d wire.Physic
 
 const physicalMask = v1.MaskPhysicalDevice | v1.MaskCreate
 
-func (s *Server) createDevicePool(w http.ResponseWriter, r *http.Request) {
-	rcs, err := s.devicePool(w, r)
+func (s *Server) serveCreateDevicePool(w http.ResponseWriter, r *http.Request) {
+	rcs, err := s.createDevicePool(w, r)
 	switch {
 	case err != nil:
 		s.fail(w, r, err, physicalMask)
@@ -141,12 +141,14 @@ func (s *Server) createDevicePool(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCallRc, error) {
+// createDevicePool creates a volume group or ZFS pool on unused devices. For a dry run, it writes the plan as the
+// response and returns no messages.
+func (s *Server) createDevicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCallRc, error) {
 	var in v1.PhysicalStorageCreate
 	if err := decode(r, &in, false); err != nil {
 		return nil, err
 	}
-	n, err := s.node(r)
+	n, err := s.findNode(r)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +166,7 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 	a, err := peer.Physical(r.Context(), wire.PhysicalRequest{
 		Fence:  s.cfg.Satellites.Fence(),
 		Create: &in,
-		Plan:   isDryRun(r),
+		DryRun: isDryRun(r),
 	})
 	if err != nil {
 		return nil, satelliteError(n.Name, err)
@@ -190,7 +192,7 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 			plan.Messages = append(plan.Messages, rc)
 		}
 		if preview != nil {
-			plan.Changes = append(plan.Changes, diff(preview)...)
+			plan.Changes = append(plan.Changes, planChanges(preview)...)
 		}
 		s.write(w, http.StatusOK, plan)
 		return nil, nil
@@ -203,10 +205,10 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 }
 
 func checkDevicePool(in *v1.PhysicalStorageCreate) error {
-	if !capability.Of(in.ProviderKind).Has(capability.Implemented | capability.OnDevices) {
+	if !capability.Of(in.ProviderKind).Has(capability.Implemented | capability.CreatableOnDevices) {
 		return apierror.New(v1.FailInvalidProvider, "Cannot create device pools of kind '%s'.", in.ProviderKind).
 			Because("field 'provider_kind' must be one of %s",
-				capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these kinds.")
+				capability.Names(capability.Implemented|capability.CreatableOnDevices)).Fix("Use one of these kinds.")
 	}
 	if len(in.DevicePaths) == 0 {
 		return apierror.New(v1.FailInvalidRequest, "No device was specified.").
@@ -245,13 +247,13 @@ func (s *Server) previewPool(
 	var rcs []v1.ApiCallRc
 	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
 		var err error
-		rcs, err = s.writePool(tx, &routes.Request{}, node, in, "preview/preview")
+		rcs, err = s.addStoragePool(tx, &routes.Request{}, node, in, "preview/preview")
 		return err
 	})
 	return tx, rcs, err
 }
 
-func (s *Server) writePool(
+func (s *Server) addStoragePool(
 	tx *model.Tx, req *routes.Request, node string, in v1.PhysicalStorageCreate, backing string,
 ) ([]v1.ApiCallRc, error) {
 	sp := in.WithStoragePool
@@ -273,7 +275,7 @@ func (s *Server) writePool(
 			return rt.Write(tx, req)
 		}
 	}
-	return nil, apierror.New(v1.FailImplError, "cannot create storage pools")
+	return nil, apierror.New(v1.FailImplementationError, "cannot create storage pools")
 }
 
 func (s *Server) createStoragePool(
@@ -284,7 +286,7 @@ func (s *Server) createStoragePool(
 	_, err := s.cfg.Engine.Do(r.Context(), actor(r), func(tx *model.Tx) error {
 		req := &routes.Request{}
 		var err error
-		if rcs, err = s.writePool(tx, req, node, in, backing); err == nil {
+		if rcs, err = s.addStoragePool(tx, req, node, in, backing); err == nil {
 			pending = pendingWorkOf(tx.Base(), tx.World, tx.Touched(), req)
 		}
 		return err

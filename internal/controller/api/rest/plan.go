@@ -21,9 +21,9 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 		if rcs, err = rt.Write(tx, req); err != nil {
 			return err
 		}
-		if req.TakeSnapshots != "" && req.Then != nil {
-			snapshots = snapshotting.InGroup(tx.World, req.TakeSnapshots)
-			more, err := afterSnapshots(tx, req, snapshots)
+		if req.SnapshotGroup != "" && req.AfterSnapshots != nil {
+			snapshots = snapshotting.InGroup(tx.World, req.SnapshotGroup)
+			more, err := simulateAfterSnapshots(tx, req, snapshots)
 			if err != nil {
 				return err
 			}
@@ -46,19 +46,21 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 		s.write(w, http.StatusOK, plan)
 		return
 	}
-	plan.Changes = diff(tx)
-	plan.Redundancy = redundancy(tx)
+	plan.Changes = planChanges(tx)
+	plan.Redundancy = redundancyChanges(tx)
 	plan.Nodes = s.nodePlans(r.Context(), tx, snapshots...)
 	s.write(w, http.StatusOK, plan)
 }
 
-// afterSnapshots runs the second half of a change as if its snapshots had been taken. It then resets the
-// snapshots to pending, so that the node plans include taking them.
-func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotDefinition) ([]v1.ApiCallRc, error) {
+// simulateAfterSnapshots runs the part of a change that follows its snapshots (Request.AfterSnapshots) as if they had
+// been taken. It then resets the snapshots to pending, so that the node plans include taking them.
+func simulateAfterSnapshots(
+	tx *model.Tx, req *routes.Request, wanted []*model.SnapshotDefinition,
+) ([]v1.ApiCallRc, error) {
 	for _, s := range wanted {
 		snapshotting.MarkComplete(tx, s)
 	}
-	rcs, err := req.Then(tx, req)
+	rcs, err := req.AfterSnapshots(tx, req)
 	for _, s := range wanted {
 		tx.PutSnapshot(s)
 	}
@@ -83,8 +85,8 @@ func placementDecisions(in []placer.Row) []v1.PlacementDecision {
 	return out
 }
 
-// diff lists the changes of the desired state.
-func diff(tx *model.Tx) []v1.PlanChange {
+// planChanges lists the changes of the desired state.
+func planChanges(tx *model.Tx) []v1.PlanChange {
 	base := tx.Base()
 	var out []v1.PlanChange
 	add := func(object, name, node string, existed, exists bool, changed bool, details string) {
@@ -144,18 +146,18 @@ func diff(tx *model.Tx) []v1.PlanChange {
 	return out
 }
 
-func describeVolumes(a, b *model.Definition) string {
-	if a == nil || b == nil {
-		if b != nil {
-			if len(b.Volumes) == 1 {
+func describeVolumes(before, after *model.Definition) string {
+	if before == nil || after == nil {
+		if after != nil {
+			if len(after.Volumes) == 1 {
 				return "1 volume"
 			}
-			return fmt.Sprintf("%d volumes", len(b.Volumes))
+			return fmt.Sprintf("%d volumes", len(after.Volumes))
 		}
 		return ""
 	}
-	for _, v := range b.Volumes {
-		if old, ok := a.Volume(v.Number); ok && old.SizeKiB != v.SizeKiB {
+	for _, v := range after.Volumes {
+		if old, ok := before.Volume(v.Number); ok && old.SizeKiB != v.SizeKiB {
 			return fmt.Sprintf("volume %d: %d KiB → %d KiB", v.Number, old.SizeKiB, v.SizeKiB)
 		}
 	}

@@ -31,12 +31,12 @@ const laterPhasePrefix = "after the other nodes have completed their steps: "
 func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*model.SnapshotDefinition) []v1.NodePlan {
 	touched := tx.Touched()
 	out := map[string]v1.NodePlan{}
-	later := false
+	isLaterPhase := false
 	add := func(base, now *model.World) {
-		for node, p := range s.planPhase(ctx, s.planSets(base, now, touched)) {
-			out[node] = mergePlans(out[node], p, later)
+		for node, p := range s.planPhase(ctx, s.changedInstructions(base, now, touched)) {
+			out[node] = mergePlans(out[node], p, isLaterPhase)
 		}
-		later = true
+		isLaterPhase = true
 	}
 	if len(snapshots) > 0 {
 		first := tx.Base().Begin(model.Env{})
@@ -58,8 +58,8 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 	return plans
 }
 
-// planSets returns, for each node, the instructions that differ between two Worlds.
-func (s *Server) planSets(base, now *model.World, touched model.Touched) map[string]*wire.Set {
+// changedInstructions returns, for each node, the instructions that differ between two Worlds.
+func (s *Server) changedInstructions(base, now *model.World, touched model.Touched) map[string]*wire.Set {
 	sets := map[string]*wire.Set{}
 	for _, ref := range pendingWorkOf(base, now, touched, &routes.Request{}).replicas {
 		set := sets[ref.node]
@@ -70,7 +70,7 @@ func (s *Server) planSets(base, now *model.World, touched model.Touched) map[str
 			}
 			sets[ref.node] = set
 		}
-		if in, ok := desired.Instruction(now, ref.instruction(), ref.node); ok {
+		if in, ok := desired.Instruction(now, ref.instructionName(), ref.node); ok {
 			set.Resources = append(set.Resources, in)
 		}
 	}
@@ -95,14 +95,15 @@ func (s *Server) planPhase(ctx context.Context, sets map[string]*wire.Set) map[s
 
 // mergePlans appends the steps of a later phase that are not planned yet. Duplicates occur because each phase
 // is planned against the current state of the node.
-func mergePlans(merged, next v1.NodePlan, later bool) v1.NodePlan {
+func mergePlans(merged, next v1.NodePlan, isLaterPhase bool) v1.NodePlan {
 	if merged.Node == "" {
 		merged = next
 		merged.Steps = nil
 	}
 	for _, st := range next.Steps {
-		if later && st.Command == "" {
-			// What blocks a later phase now may be resolved by the time that the phase runs.
+		if isLaterPhase && st.Command == "" {
+			// A step without a command reports a problem. Omit it, because the problem may be resolved by the
+			// time that the later phase runs.
 			continue
 		}
 		if slices.ContainsFunc(merged.Steps, func(o v1.PlanStep) bool {
@@ -110,7 +111,7 @@ func mergePlans(merged, next v1.NodePlan, later bool) v1.NodePlan {
 		}) {
 			continue
 		}
-		if later {
+		if isLaterPhase {
 			st.Reason = laterPhasePrefix + st.Reason
 		}
 		merged.Steps = append(merged.Steps, st)

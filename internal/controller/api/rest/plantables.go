@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// addChange records one change in a plan.
-type addChange func(object, name, node string, existed, exists bool, changed bool, details string)
+// addChangeFunc records one change in a plan.
+type addChangeFunc func(object, name, node string, existed, exists bool, changed bool, details string)
 
 // diffTables lists the changes to objects that do not directly cause work on any node.
-func diffTables(base, now *model.World, add addChange) {
+func diffTables(base, now *model.World, add addChangeFunc) {
 	diffTable(base.Controllers, now.Controllers, "controller", func(*model.Controller) []string {
 		return []string{"controller"}
 	}, add)
@@ -30,7 +30,7 @@ func diffTables(base, now *model.World, add addChange) {
 }
 
 // diffFiles is diffTable for external files, whose paths are case-sensitive.
-func diffFiles(base, now *model.World, add addChange) {
+func diffFiles(base, now *model.World, add addChangeFunc) {
 	for f := range now.Files.All {
 		old, existed := base.File(f.Path)
 		add("external-file", f.Path, "", existed, true, existed && old != f, "")
@@ -42,14 +42,14 @@ func diffFiles(base, now *model.World, add addChange) {
 	}
 }
 
-func diffTable[T any](base, now model.Table[T], object string, parts func(*T) []string, add addChange) {
+func diffTable[T any](base, now model.Table[T], objectType string, keyOf func(*T) []string, add addChangeFunc) {
 	for x := range now.All {
-		old, existed := base.Get(parts(x)...)
-		add(object, strings.Join(parts(x), "/"), "", existed, true, existed && old != x, "")
+		old, existed := base.Get(keyOf(x)...)
+		add(objectType, strings.Join(keyOf(x), "/"), "", existed, true, existed && old != x, "")
 	}
 	for x := range base.All {
-		if _, exists := now.Get(parts(x)...); !exists {
-			add(object, strings.Join(parts(x), "/"), "", true, false, false, "")
+		if _, exists := now.Get(keyOf(x)...); !exists {
+			add(objectType, strings.Join(keyOf(x), "/"), "", true, false, false, "")
 		}
 	}
 }

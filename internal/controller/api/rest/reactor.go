@@ -17,8 +17,9 @@ import (
 // reactorTimeout limits how long a promoter command may take. Services can be slow to stop.
 const reactorTimeout = 6 * time.Minute
 
-// reactorCommand parses a request to run a promoter command on nodes.
-func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, err error) {
+// parseReactorCommand parses a request to run a promoter command on nodes. The API names these commands after
+// drbd-reactorctl.
+func parseReactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, err error) {
 	cmd.Verb = r.PathValue("verb")
 	switch cmd.Verb {
 	case "status", "evict":
@@ -50,10 +51,10 @@ func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, e
 	return nodes, cmd, err
 }
 
-// reactor runs a promoter command on nodes and returns the result from each node. A failure on one node is
-// reported in that node's result.
-func (s *Server) reactor(r *http.Request) (any, error) {
-	nodes, cmd, err := reactorCommand(r)
+// runReactorCommand runs a promoter command on nodes and returns the result from each node. A failure on one
+// node is reported in that node's result.
+func (s *Server) runReactorCommand(r *http.Request) (any, error) {
+	nodes, cmd, err := parseReactorCommand(r)
 	if err != nil {
 		return nil, err
 	}
@@ -77,13 +78,13 @@ func (s *Server) reactor(r *http.Request) (any, error) {
 	out := make([]v1.ReactorExecResponse, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
-		wg.Go(func() { out[i] = s.reactorOn(ctx, n, cmd) })
+		wg.Go(func() { out[i] = s.runReactorCommandOn(ctx, n, cmd) })
 	}
 	wg.Wait()
 	return out, nil
 }
 
-func (s *Server) reactorOn(ctx context.Context, node string, cmd wire.ReactorRequest) v1.ReactorExecResponse {
+func (s *Server) runReactorCommandOn(ctx context.Context, node string, cmd wire.ReactorRequest) v1.ReactorExecResponse {
 	out := v1.ReactorExecResponse{Node: node}
 	peer, ok := s.cfg.Satellites.Peer(node)
 	var err error
@@ -97,6 +98,6 @@ func (s *Server) reactorOn(ctx context.Context, node string, cmd wire.ReactorReq
 		out.ExitCode, out.StderrUtf8 = -1, err.Error()
 		return out
 	}
-	out.ExitCode, out.StdoutUtf8, out.StderrUtf8, out.ActiveNode = int64(a.ExitCode), a.Stdout, a.Stderr, a.Active
+	out.ExitCode, out.StdoutUtf8, out.StderrUtf8, out.ActiveNode = int64(a.ExitCode), a.Stdout, a.Stderr, a.ActiveNode
 	return out
 }

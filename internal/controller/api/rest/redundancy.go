@@ -5,22 +5,22 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // replicaCounts counts the replicas of a resource definition.
 type replicaCounts struct {
-	// diskful replicas have the data or will receive it. syncing is the subset that still has to receive it.
-	// leaving replicas have the data and are deleted once their replacements have it.
+	// The diskful replicas have the data or will receive it; syncing counts those of them that still have to
+	// receive it. The leaving replicas have the data and are deleted once their replacements have it.
 	diskful, syncing, leaving, diskless int
 	// unreplicated is true if each disk holds its own independent data.
 	unreplicated bool
 }
 
-// redundancy compares the number of replicas before and after a transaction.
-func redundancy(tx *model.Tx) []v1.RedundancyChange {
+// redundancyChanges compares the number of replicas before and after a transaction.
+func redundancyChanges(tx *model.Tx) []v1.RedundancyChange {
 	var out []v1.RedundancyChange
 	for _, d := range tx.Touched().Definitions {
 		before, after := countReplicas(tx.Base(), d), countReplicas(tx.World, d)
@@ -48,7 +48,7 @@ func redundancy(tx *model.Tx) []v1.RedundancyChange {
 }
 
 func countReplicas(w *model.World, d string) replicaCounts {
-	n := replicaCounts{unreplicated: replica.Unreplicated(w, d) != nil}
+	n := replicaCounts{unreplicated: replica.UnreplicatedNodes(w, d) != nil}
 	leaving := map[string]bool{}
 	for r := range w.Resources.Under(d) {
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" && r.Deleting == nil {

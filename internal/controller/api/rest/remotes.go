@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -43,10 +43,10 @@ func (s *Server) prepareRemote(r *http.Request, rt routes.Route, req *routes.Req
 		}
 	}
 	if rt.ProbeCluster != nil {
-		if req.Other, err = rt.ProbeCluster(s.cfg.Engine.World(), req); err != nil {
+		if req.OtherCluster, err = rt.ProbeCluster(s.cfg.Engine.World(), req); err != nil {
 			return err
 		}
-		s.probeCluster(r.Context(), req.Other)
+		s.probeCluster(r.Context(), req.OtherCluster)
 	}
 	if rt.ProbeRemote == nil {
 		return nil
@@ -82,8 +82,8 @@ func checkSource(r *http.Request, address string) error {
 		}
 	}
 	return apierror.New(v1.FailAccessDeniedCommand, "Requests from %s are not accepted.", caller.Addr().Unmap()).
-		Because("the remote for that cluster has the address %s", u.Hostname()).
-		Fix("Correct its address on this cluster with 'remote modify linstor'.")
+		Because("this cluster's remote for the sending cluster has the address %s", u.Hostname()).
+		Fix("Correct the address of that remote on this cluster with 'remote modify linstor'.")
 }
 
 // probeCluster queries the identity of another cluster. A failure is recorded but is not fatal, because the

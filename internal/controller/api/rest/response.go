@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -23,7 +23,7 @@ func (s *Server) write(w http.ResponseWriter, status int, body any) int {
 		return s.sendList(w, status, list)
 	}
 	if v := reflect.ValueOf(body); v.Kind() == reflect.Slice && v.Len() > maxBufferedElements {
-		return s.sendList(w, status, elements(v)) + v.Len()*elementBytes
+		return s.sendList(w, status, streamOf(v)) + v.Len()*elementBytes
 	}
 	data, err := json.Marshal(body)
 	if err != nil {
@@ -45,11 +45,11 @@ func (s *Server) respondRCs(w http.ResponseWriter, success int, mask v1.Code, rc
 	if i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }); i >= 0 {
 		status = apierror.StatusOf(rcs[i].RetCode)
 	}
-	s.write(w, status, s.stamp(mask, rcs))
+	s.write(w, status, s.completeRCs(mask, rcs))
 }
 
-// stamp adds the current time and the operation and object bits of mask to each entry.
-func (s *Server) stamp(mask v1.Code, rcs []v1.ApiCallRc) []v1.ApiCallRc {
+// completeRCs adds the current time and the operation and object bits of mask to each entry.
+func (s *Server) completeRCs(mask v1.Code, rcs []v1.ApiCallRc) []v1.ApiCallRc {
 	now := s.cfg.Now().UTC()
 	for i := range rcs {
 		rcs[i].RetCode = applyMask(rcs[i].RetCode, mask)
@@ -64,7 +64,7 @@ func (s *Server) stamp(mask v1.Code, rcs []v1.ApiCallRc) []v1.ApiCallRc {
 }
 
 func applyMask(c, mask v1.Code) v1.Code {
-	if c == v1.UnknownAPICall || c == v1.APICallParseError || c == v1.APICallAuthRequest {
+	if c == v1.UnknownAPICall || c == v1.APICallParseError || c == v1.APICallAuthRequired {
 		return c
 	}
 	return c.With(mask&v1.MaskBitsOp, mask&v1.MaskBitsObj)
@@ -130,16 +130,16 @@ func (r *statusRecorder) WriteHeader(status int) {
 
 func (r *statusRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// minCompress is the smallest response that is worth compressing.
-const minCompress = 1000
+// minCompressBytes is the size of the smallest response that is worth compressing.
+const minCompressBytes = 1000
 
 // gzipWriter compresses a response if its first write is large enough.
 type gzipWriter struct {
 	http.ResponseWriter
-	status int
-	zip    *gzip.Writer
-	pool   *sync.Pool
-	plain  bool
+	status       int
+	zip          *gzip.Writer
+	pool         *sync.Pool
+	uncompressed bool
 }
 
 func (s *Server) compress(w http.ResponseWriter, r *http.Request) (http.ResponseWriter, func()) {
@@ -155,7 +155,7 @@ func (s *Server) compress(w http.ResponseWriter, r *http.Request) (http.Response
 		case z.zip != nil:
 			_ = z.zip.Close()
 			s.gzipPool.Put(z.zip)
-		case z.status != 0 && !z.plain:
+		case z.status != 0 && !z.uncompressed:
 			// The response has no body.
 			w.WriteHeader(z.status)
 		}
@@ -168,7 +168,7 @@ func (z *gzipWriter) WriteHeader(status int) { z.status = status }
 func (z *gzipWriter) Unwrap() http.ResponseWriter { return z.ResponseWriter }
 
 func (z *gzipWriter) Write(p []byte) (int, error) {
-	if z.zip == nil && !z.plain {
+	if z.zip == nil && !z.uncompressed {
 		z.start(len(p))
 	}
 	if z.zip != nil {
@@ -179,7 +179,7 @@ func (z *gzipWriter) Write(p []byte) (int, error) {
 
 func (z *gzipWriter) start(firstWrite int) {
 	h := z.Header()
-	if firstWrite >= minCompress && h.Get("Content-Encoding") == "" {
+	if firstWrite >= minCompressBytes && h.Get("Content-Encoding") == "" {
 		h.Set("Content-Encoding", "gzip")
 		h.Del("Content-Length")
 		h.Add("Vary", "Accept-Encoding")
@@ -189,7 +189,7 @@ func (z *gzipWriter) start(firstWrite int) {
 		}
 		z.zip.Reset(z.ResponseWriter)
 	} else {
-		z.plain = true
+		z.uncompressed = true
 	}
 	if z.status != 0 {
 		z.ResponseWriter.WriteHeader(z.status)

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
@@ -50,15 +50,15 @@ type Config struct {
 	SetLogLevel func(v1.LogLevel)
 	// LogLevel returns the current log level. If it is nil, the configured level is reported.
 	LogLevel func() v1.LogLevel
-	// Wait is the default time that a request waits for satellites.
-	Wait time.Duration
+	// DefaultWait is how long a request waits for satellites unless it specifies a time.
+	DefaultWait time.Duration
 	// CreateJoinToken creates a join token for a node. RequireJoinToken means that new satellites need a
 	// token.
 	CreateJoinToken  func(node string) (string, error)
 	RequireJoinToken bool
 	// Snapshots takes the snapshots that requests ask for.
 	Snapshots routes.Snapshotter
-	// Compare asks all satellites which steps they would perform to apply the current definitions.
+	// Compare asks all satellites which steps they would perform to reach the desired state.
 	Compare func(ctx context.Context) []satlink.Comparison
 	// ProbeRemote checks that a remote is reachable and writable.
 	ProbeRemote func(ctx context.Context, r wire.Remote) error
@@ -94,7 +94,7 @@ type Server struct {
 	cfg       Config
 	mux       *http.ServeMux
 	endpoints []string
-	streams   *streams
+	streams   *eventStreams
 	limits    memoryLimits
 	// gzipPool holds *gzip.Writer values. A new writer allocates a megabyte, which takes longer than sending
 	// a small response.
@@ -103,17 +103,17 @@ type Server struct {
 
 // New returns a Server. It registers a listener with the engine, so the engine must not be running yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), streams: newStreams(), limits: newMemoryLimits()}
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), streams: newEventStreams(), limits: newMemoryLimits()}
 	cfg.Engine.Listen(s.streams.onChange)
 	for _, r := range cfg.Routes {
-		s.handle(r.Method+" /v1"+r.Path, s.route(r))
+		s.handle(r.Method+" /v1"+r.Path, s.handlerFor(r))
 	}
 	s.registerLiveRoutes()
 	s.registerGatewayRoutes()
-	s.handle("GET /v1/events/drbd/promotion", s.promotionEvents)
-	s.handle("GET /v1/events/nodes", s.nodeEvents)
-	s.handle("GET /v1/events/audit", s.auditEvents)
-	s.handle("GET /health", s.health)
+	s.handle("GET /v1/events/drbd/promotion", s.serveMayPromoteEvents)
+	s.handle("GET /v1/events/nodes", s.serveNodeEvents)
+	s.handle("GET /v1/events/audit", s.serveAuditEvents)
+	s.handle("GET /health", s.serveHealth)
 	if cfg.Metrics != nil {
 		s.handle("GET /metrics", cfg.Metrics.ServeHTTP)
 	}
@@ -188,13 +188,13 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 // recoverPanic converts a panic in a handler to an error report.
 func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	if p := recover(); p != nil {
-		s.fail(w, r, engine.Panicked(p), 0)
+		s.fail(w, r, engine.NewPanicError(p), 0)
 	}
 }
 
 // waitContext returns a context that limits how long a request waits for satellites.
 func (s *Server) waitContext(r *http.Request) (context.Context, context.CancelFunc, error) {
-	wait := s.cfg.Wait
+	wait := s.cfg.DefaultWait
 	switch q := strings.ToLower(r.URL.Query().Get("wait")); q {
 	case "", "true":
 	case "false":

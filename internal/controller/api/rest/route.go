@@ -6,19 +6,19 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// route returns the HTTP handler for a route.
-func (s *Server) route(rt routes.Route) http.HandlerFunc {
+// handlerFor returns the HTTP handler for a route.
+func (s *Server) handlerFor(rt routes.Route) http.HandlerFunc {
 	if rt.Success == 0 {
 		rt.Success = http.StatusOK
 	}
 	// Clients send an empty body for a modification without changes.
-	rt.Optional = rt.Optional || rt.Method == http.MethodPut
+	rt.BodyOptional = rt.BodyOptional || rt.Method == http.MethodPut
 	if rt.Read != nil {
 		estimate := &sizeEstimate{}
 		return func(w http.ResponseWriter, r *http.Request) { s.read(w, r, rt, estimate) }
@@ -31,7 +31,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, e
 	req.Now = s.cfg.Now()
 	if rt.Body != nil {
 		req.Body = rt.Body()
-		if err := decode(r, req.Body, rt.Optional); err != nil {
+		if err := decode(r, req.Body, rt.BodyOptional); err != nil {
 			s.failRoute(w, r, rt, err)
 			return
 		}
@@ -40,7 +40,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, e
 		s.failRoute(w, r, rt, err)
 		return
 	}
-	done, err := reserve(r.Context(), s.limits.listings, estimate.weight(), listingsBytes)
+	done, err := reserve(r.Context(), s.limits.lists, estimate.neededBytes(), listBudgetBytes)
 	if err != nil {
 		s.failRoute(w, r, rt, err)
 		return
@@ -59,7 +59,7 @@ func withUnsupportedWarnings(rt routes.Route) routes.Route {
 	write := rt.Write
 	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
 		rcs, err := write(tx, req)
-		return append(rcs, routes.Unsupported(req.Body)...), err
+		return append(rcs, routes.UnsupportedFieldWarnings(req.Body)...), err
 	}
 	return rt
 }
@@ -68,7 +68,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 	req := newRequest(r, rt.Path)
 	if rt.Body != nil {
 		req.Body = rt.Body()
-		if err := decode(r, req.Body, rt.Optional); err != nil {
+		if err := decode(r, req.Body, rt.BodyOptional); err != nil {
 			s.failRoute(w, r, rt, err)
 			return
 		}
@@ -92,7 +92,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 		return
 	}
 	if rt.WrapSuccess != nil && !v1.HasError(rcs) {
-		s.write(w, rt.Success, rt.WrapSuccess(req, s.stamp(rt.Mask, rcs)))
+		s.write(w, rt.Success, rt.WrapSuccess(req, s.completeRCs(rt.Mask, rcs)))
 		return
 	}
 	s.respondRCs(w, rt.Success, rt.Mask, rcs)
@@ -127,21 +127,21 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	defer cancel()
 	var rcs []v1.ApiCallRc
 	var applied routes.Request
-	var tooEarly atomic.Bool
+	var satellitesConnecting atomic.Bool
 	change := func(tx *model.Tx) error {
 		if err := r.Context().Err(); err != nil {
 			return err
 		}
-		fresh := *req
-		fresh.Placements, fresh.AwaitNodes, fresh.AwaitPools, fresh.AwaitReplicas = nil, nil, nil, nil
-		fresh.Then, fresh.Undo, fresh.When, fresh.Finish = nil, nil, nil, nil
+		attempt := *req
+		attempt.Placements, attempt.AwaitNodes, attempt.AwaitPools, attempt.AwaitReplicas = nil, nil, nil, nil
+		attempt.AfterSnapshots, attempt.Undo, attempt.CanFinish, attempt.Finish = nil, nil, nil, nil
 		var err error
-		rcs, err = rt.Write(tx, &fresh)
+		rcs, err = rt.Write(tx, &attempt)
 		// Free the placer's trace, which is not used here, because the wait may be long.
-		fresh.Placements = nil
-		applied = fresh
+		attempt.Placements = nil
+		applied = attempt
 		if err != nil {
-			tooEarly.Store(failedWhileConnecting(tx.Base(), err))
+			satellitesConnecting.Store(failedWhileConnecting(tx.Base(), err))
 			return err
 		}
 		return authorizeChange(r, tx)
@@ -150,23 +150,23 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	// requested must be taken or aborted.
 	detached := context.WithoutCancel(r.Context())
 	out, err := s.cfg.Engine.Do(detached, actor(r), change)
-	if err != nil && tooEarly.Load() {
+	if err != nil && satellitesConnecting.Load() {
 		s.awaitConnected(ctx)
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
 	if err != nil && s.awaitDeviceClosed(r, err) {
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
-	if engine.MayBeStored(err) && applied.TakeSnapshots != "" {
-		s.cfg.Snapshots.Abort(detached, applied.TakeSnapshots, applied.Undo)
+	if engine.MayBeStored(err) && applied.SnapshotGroup != "" {
+		s.cfg.Snapshots.Abort(detached, applied.SnapshotGroup, applied.Undo)
 	}
 	if err != nil {
 		return nil, err
 	}
 	rcs = append(rcs, out.Notes...)
-	if applied.TakeSnapshots != "" {
+	if applied.SnapshotGroup != "" {
 		more, next, err := s.takeSnapshots(r, &applied)
-		if err != nil || applied.Then == nil {
+		if err != nil || applied.AfterSnapshots == nil {
 			return append(rcs, more...), err
 		}
 		rcs, out = append(rcs, more...), next

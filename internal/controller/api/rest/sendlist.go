@@ -16,8 +16,8 @@ const (
 	elementBytes = 1 << 10
 )
 
-// elements returns the elements of a fully rendered list as a stream.
-func elements(list reflect.Value) routes.Stream {
+// streamOf returns the elements of a fully rendered list as a stream.
+func streamOf(list reflect.Value) routes.Stream {
 	return func(yield func(any) bool) {
 		for i := range list.Len() {
 			if !yield(list.Index(i).Interface()) {

@@ -36,15 +36,19 @@ const (
 
 // sosRequest selects the contents of an SOS report.
 type sosRequest struct {
-	nodes      []string
-	since      time.Time
-	controller bool
-	query      url.Values
+	nodes             []string
+	since             time.Time
+	includeController bool
+	query             url.Values
 }
 
-func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
+func (s *Server) parseSOSRequest(r *http.Request) (sosRequest, error) {
 	q := &routes.Request{Query: r.URL.Query()}
-	out := sosRequest{since: s.cfg.Now().Add(-sosDefaultSpan), controller: q.Bool("include-ctrl", true), query: q.Query}
+	out := sosRequest{
+		since:             s.cfg.Now().Add(-sosDefaultSpan),
+		includeController: q.Bool("include-ctrl", true),
+		query:             q.Query,
+	}
 	if text := q.Query.Get("since"); text != "" {
 		ms, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
@@ -89,7 +93,7 @@ func sosNodes(w *model.World, q *routes.Request) (out []string) {
 // createSOS writes an SOS report to the controller's log directory.
 func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskCreate
-	req, err := s.sosRequest(r)
+	req, err := s.parseSOSRequest(r)
 	if err == nil && s.cfg.LogDir == "" {
 		err = apierror.New(v1.FailUnknownError, "Cannot write the report to a file.").
 			Because("this controller stores no logs on disk").
@@ -121,7 +125,7 @@ func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 
 // downloadSOS streams an SOS report while it is generated.
 func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
-	req, err := s.sosRequest(r)
+	req, err := s.parseSOSRequest(r)
 	if err != nil {
 		s.fail(w, r, err, 0)
 		return
@@ -137,13 +141,13 @@ func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) writeSOS(ctx context.Context, to io.Writer, req sosRequest, now time.Time) error {
-	a := sosreport.NewArchive(to, now)
-	a.Add("", wire.CollectedFile{
+	archive := sosreport.NewArchive(to, now)
+	archive.Add("", wire.CollectedFile{
 		Name: "query-params",
 		Data: []byte(strings.ReplaceAll(req.query.Encode(), "&", "\n") + "\n"),
 	})
-	if req.controller {
-		a.Add("_Controller", s.controllerFiles(ctx, req)...)
+	if req.includeController {
+		archive.Add("_Controller", s.controllerFiles(ctx, req)...)
 	}
 	type result struct {
 		node  string
@@ -158,10 +162,10 @@ func (s *Server) writeSOS(ctx context.Context, to io.Writer, req sosRequest, now
 	}
 	for range req.nodes {
 		got := <-results
-		a.Add(got.node, got.files...)
+		archive.Add(got.node, got.files...)
 		<-slots
 	}
-	return a.Close()
+	return archive.Close()
 }
 
 // nodeFiles collects the files of a node. A failure is recorded in a separate file.
@@ -198,8 +202,8 @@ func (s *Server) reportFiles(node string, since time.Time) (out []wire.Collected
 	return out
 }
 
-// sosLists maps file names in an SOS report to the endpoints whose responses they contain.
-func sosLists() map[string]string {
+// sosEndpoints maps file names in an SOS report to the endpoints whose responses they contain.
+func sosEndpoints() map[string]string {
 	return map[string]string{
 		"node-list.json": "/nodes", "stor-pool-list.json": "/view/storage-pools",
 		"resource-group-list.json":      "/resource-groups",
@@ -224,8 +228,10 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 		out = append(out, wire.CollectedFile{Name: name, Data: data})
 	}
 	w := s.cfg.Engine.World()
-	for name, path := range sosLists() {
-		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool { return rt.Method == http.MethodGet && rt.Path == path })
+	for name, path := range sosEndpoints() {
+		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool {
+			return rt.Method == http.MethodGet && rt.Path == path
+		})
 		if i < 0 {
 			add(name, nil, fmt.Errorf("no such endpoint: GET %s", path))
 			continue

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -15,12 +15,12 @@ import (
 )
 
 // checkUnused rejects the deletion of an unreplicated resource or one of its volumes if a device is open on
-// any node. Without DRBD, the controller learns of an open device only at the next scan, so the disks on
-// other nodes would be destroyed before the node that uses its disk rejects the deletion.
+// any node. Without DRBD, the controller learns of an open device only at the next scan. Without this check,
+// the other nodes would destroy their disks before the node with the open device rejects the deletion.
 func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Request) error {
 	name := req.Param("resource")
 	allNodes := rt.Method == http.MethodDelete && name != "" && req.Param("node") == ""
-	if !allNodes || replica.Unreplicated(s.cfg.Engine.World(), name) == nil {
+	if !allNodes || replica.UnreplicatedNodes(s.cfg.Engine.World(), name) == nil {
 		return nil
 	}
 	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
@@ -33,7 +33,7 @@ func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Reques
 		return nil //nolint:nilerr // the change itself fails in the same way
 	}
 	var nodes errgroup.Group
-	for node, set := range s.planSets(tx.Base(), tx.World, tx.Touched()) {
+	for node, set := range s.changedInstructions(tx.Base(), tx.World, tx.Touched()) {
 		nodes.Go(func() error { return s.checkUnusedOn(r.Context(), node, name, *set) })
 	}
 	return nodes.Wait()

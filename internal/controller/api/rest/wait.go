@@ -26,17 +26,17 @@ import (
 type pendingWork struct {
 	replicas []replicaRef
 	nodes    []string
-	pools    [][2]string
+	pools    [][2]string // node and pool name
 }
 
 type replicaRef struct {
 	definition, node string
-	// snapshots means that the reference is to the node's snapshots of the resource, not to its replica.
+	// snapshots means that this refers to the node's snapshots of the resource, not to its replica.
 	snapshots bool
 }
 
-// instruction returns the name of the node's instruction for the reference.
-func (r replicaRef) instruction() string {
+// instructionName returns the name of the instruction for the replica or the snapshots.
+func (r replicaRef) instructionName() string {
 	if r.snapshots {
 		return wire.SnapshotsOf(r.definition)
 	}
@@ -79,8 +79,8 @@ func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 				continue
 			}
 			old, _ := desired.Snapshots(base, definition, n.Node)
-			if instruction, _ := desired.Snapshots(now, definition,
-				n.Node); instruction.Fingerprint != old.Fingerprint {
+			instruction, _ := desired.Snapshots(now, definition, n.Node)
+			if instruction.Fingerprint != old.Fingerprint {
 				out = append(out, ref)
 			}
 		}
@@ -96,7 +96,7 @@ func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	}
 	out, nodes := s.issueJoinTokens(c.nodes)
 	s.awaitHandshakes(ctx, nodes)
-	err := s.cfg.Engine.Await(ctx, func(w *model.World) bool { return c.done(w) })
+	err := s.cfg.Engine.Await(ctx, func(w *model.World) bool { return c.isDone(w) })
 	w := s.cfg.Engine.World()
 	for _, n := range nodes {
 		out = append(out, nodeOutcome(w, n))
@@ -110,16 +110,16 @@ func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	return out
 }
 
-// handshakeWait is how long a request waits for new satellites. An unresponsive host is detected only after a
-// long timeout, and the controller keeps trying to connect anyway.
-const handshakeWait = 5 * time.Second
+// handshakeTimeout is how long a request waits for new satellites. An unresponsive host is detected only
+// after a long timeout, and the controller keeps trying to connect anyway.
+const handshakeTimeout = 5 * time.Second
 
-// awaitHandshakes waits until the satellites have responded, for at most handshakeWait.
+// awaitHandshakes waits until the satellites have responded, for at most handshakeTimeout.
 func (s *Server) awaitHandshakes(ctx context.Context, nodes []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	// nodeOutcome reports the satellites that have not responded in time.
 	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
@@ -132,7 +132,7 @@ func (s *Server) awaitHandshakes(ctx context.Context, nodes []string) {
 	})
 }
 
-func (c pendingWork) done(w *model.World) bool {
+func (c pendingWork) isDone(w *model.World) bool {
 	for _, p := range c.pools {
 		if _, known := w.PoolStatus.Get(p[0], p[1]); !known && w.Online(p[0]) && exists(w.Pools.Get(p[0], p[1])) {
 			if pool, _ := w.Pools.Get(p[0], p[1]); !pool.Diskless() {
@@ -147,7 +147,7 @@ func (c pendingWork) done(w *model.World) bool {
 		}
 	}
 	for _, r := range c.replicas {
-		if progress(w, r) == model.ProgressWorking {
+		if progressOf(w, r) == model.ProgressWorking {
 			return false
 		}
 	}
@@ -155,7 +155,7 @@ func (c pendingWork) done(w *model.World) bool {
 }
 
 // isWorking is a cheap test for whether a replica is still being worked on, without computing its current
-// instruction. If it returns true, progress returns ProgressWorking.
+// instruction. If it returns true, progressOf returns ProgressWorking.
 func isWorking(w *model.World, r replicaRef) bool {
 	if r.snapshots {
 		return false
@@ -176,9 +176,9 @@ func isDeletionBlocked(w *model.World, r replicaRef) bool {
 
 func exists[T any](_ *T, ok bool) bool { return ok }
 
-// progress returns the progress of a replica. ProgressWorking includes the case that the satellite has not
-// yet reported on the latest instruction. Offline satellites are not waited for.
-func progress(w *model.World, r replicaRef) model.Progress {
+// progressOf returns the progress of a replica. ProgressWorking includes the case that the satellite has not
+// yet reported on the latest instruction. An offline satellite counts as failed, so it is not waited for.
+func progressOf(w *model.World, r replicaRef) model.Progress {
 	if r.snapshots {
 		return snapshotProgress(w, r)
 	}
@@ -209,7 +209,7 @@ func progress(w *model.World, r replicaRef) model.Progress {
 func hasImminentPhase(w *model.World, res *model.Resource) bool {
 	d, ok := w.Definitions.Get(res.Definition)
 	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f workflow.Wait) bool {
-		return f.Soon && f.Concerns(res.Node)
+		return f.EndsSoon && f.Concerns(res.Node)
 	})
 }
 
@@ -233,18 +233,18 @@ func snapshotProgress(w *model.World, r replicaRef) model.Progress {
 	return st.Progress
 }
 
-// nvmeTargetProgress returns the progress of an NVMe target that cannot be deleted until its initiators are.
-// The target is working as long as any initiator is.
+// nvmeTargetProgress returns the progress of an NVMe target that cannot be deleted until its initiators have
+// been deleted. It is ProgressWorking as long as that is the progress of any initiator.
 func nvmeTargetProgress(w *model.World, target *model.Resource) model.Progress {
 	for _, node := range desired.Initiators(w, target) {
-		if progress(w, replicaRef{definition: target.Definition, node: node}) == model.ProgressWorking {
+		if progressOf(w, replicaRef{definition: target.Definition, node: node}) == model.ProgressWorking {
 			return model.ProgressWorking
 		}
 	}
 	return model.ProgressFailed
 }
 
-func refs(r replicaRef) map[string]string {
+func objRefsOf(r replicaRef) map[string]string {
 	return map[string]string{"RscDfn": r.definition, "Node": r.node}
 }
 
@@ -255,23 +255,23 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 	name := describe.ResourceName(r.definition, r.node)
 	res, ok := w.Resources.Get(r.definition, r.node)
 	if !ok {
-		return v1.ApiCallRc{RetCode: v1.Deleted, Message: "Removed " + name + ".", ObjRefs: refs(r)}
+		return v1.ApiCallRc{RetCode: v1.Deleted, Message: "Removed " + name + ".", ObjRefs: objRefsOf(r)}
 	}
 	if !w.Online(r.node) {
 		return offlineOutcome(w, r, res)
 	}
 	st, _ := w.ResourceStatus.Get(r.definition, r.node)
-	switch p := progress(w, r); {
+	switch p := progressOf(w, r); {
 	case p == model.ProgressFailed && st != nil && st.Problem != nil:
 		rc := *st.Problem
 		rc.Message = "On node '" + r.node + "': " + rc.Message
-		rc.ObjRefs = refs(r)
+		rc.ObjRefs = objRefsOf(r)
 		return rc
 	case p == model.ProgressReady:
 		return v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "Node '" + r.node + "' has applied the change to resource '" + r.definition + "'.",
-			ObjRefs: refs(r),
+			ObjRefs: objRefsOf(r),
 		}
 	}
 	cause := "waiting for the report of the last step"
@@ -285,10 +285,10 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		Message:    "The change to " + name + " is still in progress.",
 		Cause:      cause,
 		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.",
-		ObjRefs:    refs(r),
+		ObjRefs:    objRefsOf(r),
 	}
-	waits := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
-	if !timedOut && !waits {
+	deletionBlocked := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
+	if !timedOut && !deletionBlocked {
 		rc.Message = "The change to " + name + " was interrupted."
 	}
 	return rc
@@ -300,18 +300,18 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		return offlineOutcome(w, r, nil)
 	}
 	st, _ := w.SnapshotStatus.Get(r.definition, r.node)
-	switch p := progress(w, r); {
+	switch p := progressOf(w, r); {
 	case p == model.ProgressFailed && st != nil && st.Problem != nil:
 		rc := *st.Problem
 		rc.Message = "On node '" + r.node + "': " + rc.Message
-		rc.ObjRefs = refs(r)
+		rc.ObjRefs = objRefsOf(r)
 		return rc
 	case p == model.ProgressReady, p == model.ProgressDeleted:
 		return v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "Node '" + r.node + "' has applied the change to the snapshots of resource '" +
 				r.definition + "'.",
-			ObjRefs: refs(r),
+			ObjRefs: objRefsOf(r),
 		}
 	}
 	return v1.ApiCallRc{
@@ -319,7 +319,7 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		Message: "The change to the snapshots of resource '" + r.definition + "' on node '" + r.node +
 			"' is still in progress.",
 		Correction: "It continues in the background; see 'explain resource " + r.definition + "'.",
-		ObjRefs:    refs(r),
+		ObjRefs:    objRefsOf(r),
 	}
 }
 
@@ -333,7 +333,7 @@ func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCal
 		Cause:      describe.OfflineReason(w, r.node),
 		Details:    "The change to " + name + " is saved and will be applied when the satellite reconnects.",
 		Correction: "See 'node list'; if the node is permanently lost, use 'node lost " + r.node + "'.",
-		ObjRefs:    refs(r),
+		ObjRefs:    objRefsOf(r),
 	}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {
 		e := explanation.Replica(w, d, res)
@@ -351,7 +351,7 @@ func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
 			ObjRefs: map[string]string{"Node": n},
 		}
 		if st, ok := w.NodeStatus.Get(n); ok && st.Host != nil {
-			rc.Details = render.Leftovers(st.Host.Leftovers)
+			rc.Details = render.LeftoversWarning(st.Host.Leftovers)
 		}
 		return rc
 	}

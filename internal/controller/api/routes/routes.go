@@ -30,8 +30,8 @@ type Route struct {
 	Success int
 	// Body allocates the value that the request body is decoded into. It is nil if the route takes no body.
 	Body func() any
-	// Optional means that the body may be omitted.
-	Optional bool
+	// BodyOptional means that the body may be omitted.
+	BodyOptional bool
 	// Mask contains the operation and object bits of the return codes in the response.
 	Mask v1.Code
 	// Read handles a read-only request. Exactly one of Read and Write is set.
@@ -72,19 +72,19 @@ type OtherCluster struct {
 	// ID is the identity that the cluster reported. Err is the reason why it did not report one.
 	ID  string
 	Err error
-	// Holdfast means that the response identified the other controller as Holdfast.
-	Holdfast bool
+	// IsHoldfast means that the response identified the other controller as Holdfast.
+	IsHoldfast bool
 }
 
 // SnapshotResult describes how a group of snapshots was taken.
 type SnapshotResult struct {
-	// Suspended is how long writes were suspended.
-	Suspended time.Duration
+	// SuspendedFor is how long writes were suspended.
+	SuspendedFor time.Duration
 	// InUse maps the key of a resource to the nodes on which its device was open.
 	InUse map[string][]string
-	// Torn lists the resources that consist of several parts and were written to while the snapshots were
-	// taken. Their parts reflect different points in time.
-	Torn []string
+	// NotAtomic lists the resources that consist of several volumes or devices and remained writable while
+	// these were snapshotted one after another. Their snapshots may reflect different points in time.
+	NotAtomic []string
 	// FreezeError is the reason why a mounted file system could not be frozen. It is empty if no freeze
 	// failed.
 	FreezeError string
@@ -99,30 +99,30 @@ type Request struct {
 	Now time.Time
 	// Catalog lists the backups on the remote. It is set for routes with NeedsCatalog.
 	Catalog *backupmanifest.Catalog
-	// Other is the cluster that ProbeCluster returned, including its response, or nil.
-	Other *OtherCluster
+	// OtherCluster is the cluster that ProbeCluster returned, including its response, or nil.
+	OtherCluster *OtherCluster
 	// Placements collects the decisions of the placer for plans and explanations.
 	Placements placer.Trace
-	// AwaitNodes and AwaitPools are waited for in addition to the changed resources.
+	// AwaitNodes and AwaitPools (by node and pool name) are waited for in addition to the changed resources.
 	AwaitNodes []string
 	AwaitPools [][2]string
 	// AwaitReplicas lists replicas, by resource definition and node, to wait for although the request did not
 	// change them, because the requested operation is already in progress.
 	AwaitReplicas [][2]string
-	// SnapshotResult is set once the snapshots of TakeSnapshots have been taken.
+	// SnapshotResult is set once the snapshots of SnapshotGroup have been taken.
 	SnapshotResult SnapshotResult
-	// TakeSnapshots names the group of snapshots to take after the change is committed; see package
+	// SnapshotGroup names the group of snapshots to take after the change is committed; see package
 	// snapshotrunner.
-	TakeSnapshots string
-	// Then, if set, is the second half of the change and runs after the snapshots have been taken. Undo rolls
-	// back the first half if the second half fails. Undo may run late and must do nothing if the second half
-	// was committed after all.
-	Then func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
-	Undo func(tx *model.Tx) error
-	// Finish is the final step and runs once When reports true. If the request does not wait that long, the
-	// controller performs the step in the background.
-	When   func(w *model.World) bool
-	Finish func(tx *model.Tx) ([]v1.ApiCallRc, error)
+	SnapshotGroup string
+	// AfterSnapshots, if set, completes the change after the snapshots have been taken. If it fails, Undo
+	// rolls back what Write changed. Undo may run late and must do nothing if AfterSnapshots was committed
+	// after all.
+	AfterSnapshots func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
+	Undo           func(tx *model.Tx) error
+	// Finish is the final step and runs once CanFinish reports true. If the request does not wait that long,
+	// the controller performs the step in the background.
+	CanFinish func(w *model.World) bool
+	Finish    func(tx *model.Tx) ([]v1.ApiCallRc, error)
 }
 
 // Param returns the value of a path wildcard.
@@ -176,6 +176,7 @@ func Page[T any](r *Request, all []T) []T {
 	return all[offset:min(len(all), offset+limit)]
 }
 
+// atoi parses a non-negative decimal number. It returns 0 if s is invalid or very large.
 func atoi(s string) int {
 	n := 0
 	for _, c := range s {

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 )
 
@@ -45,8 +45,8 @@ func bufferBody(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// action serves the form of an action, shows its plan, and executes it.
-func (s *Site) action(w http.ResponseWriter, r *http.Request) {
+// serveAction serves the form of an action, shows its plan, and executes it.
+func (s *Site) serveAction(w http.ResponseWriter, r *http.Request) {
 	a, ok := page.FindAction(r.PathValue("action"))
 	if !ok {
 		s.notFound(w, r, "/", r.PathValue("action"))
@@ -72,10 +72,10 @@ func (s *Site) action(w http.ResponseWriter, r *http.Request) {
 	if len(p.Errors) > 0 && len(p.Results) == 0 {
 		status = http.StatusConflict
 	}
-	s.render(w, r, status, "action", page.Frame{Title: p.Title, Section: section(p.Back.Href), Body: p})
+	s.render(w, r, status, "action", page.Frame{Title: p.Title, Section: sectionOf(p.Back.Href), Body: p})
 }
 
-func section(href string) string {
+func sectionOf(href string) string {
 	for _, l := range page.Nav() {
 		if l.Href != "/" && len(href) >= len(l.Href) && href[:len(l.Href)] == l.Href {
 			return l.Href
@@ -91,13 +91,13 @@ func (s *Site) planAndExecute(r *http.Request, a page.Action, p *page.ActionPage
 		p.SetFieldErrors(invalid)
 		return
 	}
-	feasible, plan, errs := s.plan(r, calls)
+	feasible, plan, errs := s.planAll(r, calls)
 	if len(feasible) == 0 {
-		p.Command, p.Errors = commands(calls), errs
-		p.AttributeErrors(errs)
+		p.Command, p.Errors = commandLines(calls), errs
+		p.AssignErrorsToFields(errs)
 		return
 	}
-	calls, p.Command = feasible, commands(feasible)
+	calls, p.Command = feasible, commandLines(feasible)
 	p.Plan, p.Skipped = page.ShowPlan(plan), errs
 	if !a.SkipPlan {
 		// Actions with secrets get no hash, so that no page contains anything derived from a secret.
@@ -114,13 +114,13 @@ func (s *Site) planAndExecute(r *http.Request, a page.Action, p *page.ActionPage
 	default:
 		p.Plan, p.PlanHash = nil, ""
 		p.Results, p.Errors = s.execute(r, calls)
-		p.AttributeErrors(p.Errors)
+		p.AssignErrorsToFields(p.Errors)
 	}
 }
 
-// commands returns the equivalent command lines for all calls. It returns "" if any call has none, because a
+// commandLines returns the equivalent command lines for all calls. It returns "" if any call has none, because a
 // partial list would not be equivalent.
-func commands(calls []page.Call) string {
+func commandLines(calls []page.Call) string {
 	lines := make([]string, len(calls))
 	for i, c := range calls {
 		if c.Command == "" {
@@ -141,9 +141,11 @@ func planHash(calls []page.Call, p v1.Plan) string {
 // planConcurrency limits the number of concurrent plan requests, to limit the load on the satellites.
 const planConcurrency = 8
 
-// plan performs a dry run of each call. It returns the calls that would succeed, their combined plan, and the
+// planAll performs a dry run of each call. It returns the calls that would succeed, their combined plan, and the
 // errors of the other calls.
-func (s *Site) plan(r *http.Request, calls []page.Call) (feasible []page.Call, combined v1.Plan, errs []v1.ApiCallRc) {
+func (s *Site) planAll(
+	r *http.Request, calls []page.Call,
+) (feasible []page.Call, combined v1.Plan, errs []v1.ApiCallRc) {
 	plans, callErrs := make([]v1.Plan, len(calls)), make([][]v1.ApiCallRc, len(calls))
 	var group errgroup.Group
 	group.SetLimit(planConcurrency)
@@ -165,7 +167,7 @@ func (s *Site) plan(r *http.Request, calls []page.Call) (feasible []page.Call, c
 }
 
 func (s *Site) planOne(r *http.Request, call page.Call) (v1.Plan, []v1.ApiCallRc) {
-	status, data := s.call(r, call, url.Values{"dry_run": {"true"}})
+	status, data := s.callAPI(r, call, url.Values{"dry_run": {"true"}})
 	var plan v1.Plan
 	if status < http.StatusBadRequest && json.Unmarshal(data, &plan) == nil {
 		for _, msg := range plan.Messages {
@@ -180,7 +182,7 @@ func (s *Site) planOne(r *http.Request, call page.Call) (v1.Plan, []v1.ApiCallRc
 			{Message: fmt.Sprintf("The API returned %d %s without a plan.", status, http.StatusText(status))},
 		}
 	}
-	return plan, messages(status, data)
+	return plan, parseMessages(status, data)
 }
 
 // execute performs the calls and returns their success and error messages. With more than one call it does
@@ -191,8 +193,8 @@ func (s *Site) execute(r *http.Request, calls []page.Call) (done, errs []v1.ApiC
 		wait = "false"
 	}
 	for _, c := range calls {
-		status, data := s.call(r, c, url.Values{"wait": {wait}})
-		all := messages(status, data)
+		status, data := s.callAPI(r, c, url.Values{"wait": {wait}})
+		all := parseMessages(status, data)
 		failed := slices.ContainsFunc(all, isError)
 		for _, msg := range all {
 			// A change that was committed and then failed on a node has both kinds of messages.
@@ -208,9 +210,9 @@ func (s *Site) execute(r *http.Request, calls []page.Call) (done, errs []v1.ApiC
 
 func isError(msg v1.ApiCallRc) bool { return msg.RetCode.IsError() }
 
-// messages extracts the messages from an API response. Most endpoints return a list, the clone endpoint
+// parseMessages extracts the messages from an API response. Most endpoints return a list, the clone endpoint
 // returns the list inside an object, and gateway endpoints return a single message or the target.
-func messages(status int, data []byte) []v1.ApiCallRc {
+func parseMessages(status int, data []byte) []v1.ApiCallRc {
 	var list []v1.ApiCallRc
 	if json.Unmarshal(data, &list) == nil && len(list) > 0 {
 		return list
@@ -242,9 +244,9 @@ func (s *Site) proxy(path string) http.HandlerFunc {
 	}
 }
 
-// call sends a request to the API on behalf of the user, with the user's permissions and under the user's
+// callAPI sends a request to the API on behalf of the user, with the user's permissions and under the user's
 // name in the journal.
-func (s *Site) call(r *http.Request, call page.Call, query url.Values) (int, []byte) {
+func (s *Site) callAPI(r *http.Request, call page.Call, query url.Values) (int, []byte) {
 	var body []byte
 	if call.Body != nil {
 		var err error
@@ -277,6 +279,6 @@ type responseBuffer struct {
 	body   bytes.Buffer
 }
 
-func (msg *responseBuffer) Header() http.Header         { return msg.header }
-func (msg *responseBuffer) WriteHeader(status int)      { msg.status = status }
-func (msg *responseBuffer) Write(p []byte) (int, error) { return msg.body.Write(p) }
+func (b *responseBuffer) Header() http.Header         { return b.header }
+func (b *responseBuffer) WriteHeader(status int)      { b.status = status }
+func (b *responseBuffer) Write(p []byte) (int, error) { return b.body.Write(p) }

@@ -16,10 +16,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// scriptedSite returns a web UI whose API returns the same plan and the same response for every call.
-func scriptedSite(t *testing.T, plan v1.Plan, status int, response any) http.Handler {
+// siteWithFakeAPI returns a web UI whose API returns the same plan and the same response for every call.
+func siteWithFakeAPI(t *testing.T, plan v1.Plan, status int, response any) http.Handler {
 	t.Helper()
-	h, err := webui.New(webui.Config{State: state{model.NewWorld()}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+	h, err := webui.New(webui.Config{
+		State: fixedState{model.NewWorld()},
+		Log:   slog.New(slog.DiscardHandler),
+		Now:   time.Now,
 		API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodGet || r.URL.Query().Has("dry_run") {
 				_ = json.NewEncoder(w).Encode(plan)
@@ -27,7 +30,8 @@ func scriptedSite(t *testing.T, plan v1.Plan, status int, response any) http.Han
 			}
 			w.WriteHeader(status)
 			_ = json.NewEncoder(w).Encode(response)
-		})})
+		}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,10 +41,8 @@ func scriptedSite(t *testing.T, plan v1.Plan, status int, response any) http.Han
 // TestActionResults checks that the page reports the result of an action, which may fail even though its plan
 // succeeded.
 func TestActionResults(t *testing.T) {
-	stored, failed := v1.ApiCallRc{
-		RetCode: v1.Modified,
-		Message: "It was stored.",
-	}, v1.ApiCallRc{RetCode: v1.FailInvalidRequest, Message: "The disk is full."}
+	stored := v1.ApiCallRc{RetCode: v1.Modified, Message: "It was stored."}
+	failed := v1.ApiCallRc{RetCode: v1.FailInvalidRequest, Message: "The disk is full."}
 	cases := map[string]struct {
 		status   int
 		response any
@@ -58,11 +60,12 @@ func TestActionResults(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			h := scriptedSite(t, v1.Plan{}, c.status, c.response)
+			h := siteWithFakeAPI(t, v1.Plan{}, c.status, c.response)
 			hash := regexp.MustCompile(`name="plan_hash" value="(\w+)"`).
 				FindStringSubmatch(get(h, "/do/evacuate?node=n1").Body.String())
-			r, w := httptest.NewRequest(http.MethodPost, "/do/evacuate",
-				strings.NewReader("node=n1&step=do&plan_hash="+hash[1])), httptest.NewRecorder()
+			form := "node=n1&step=do&plan_hash=" + hash[1]
+			r := httptest.NewRequest(http.MethodPost, "/do/evacuate", strings.NewReader(form))
+			w := httptest.NewRecorder()
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			h.ServeHTTP(w, r)
 			for _, want := range c.want {
@@ -91,7 +94,7 @@ func TestPlanWarningsComeFirst(t *testing.T) {
 		})
 	}
 	plan.Redundancy[99].Warning = "only one replica would remain"
-	expanded, _, _ := strings.Cut(get(scriptedSite(t, plan, 200, nil), "/do/evacuate?node=n1").
+	expanded, _, _ := strings.Cut(get(siteWithFakeAPI(t, plan, 200, nil), "/do/evacuate?node=n1").
 		Body.String(), "<details")
 	for _, want := range []string{"No node has enough space.", "<b>vm99</b>: 2 diskful, 1 diskless → 1 diskful",
 		"only one replica would remain"} {

@@ -26,8 +26,8 @@ type notifier struct {
 	mu        sync.Mutex
 	sequence  uint64
 	listeners map[*listener]bool
-	ended     chan struct{}
-	end       sync.Once
+	closed    chan struct{}
+	closeOnce sync.Once
 }
 
 // listener represents an open page.
@@ -38,10 +38,10 @@ type listener struct {
 }
 
 func newNotifier() *notifier {
-	return &notifier{listeners: map[*listener]bool{}, ended: make(chan struct{})}
+	return &notifier{listeners: map[*listener]bool{}, closed: make(chan struct{})}
 }
 
-func (c *notifier) last() uint64 {
+func (c *notifier) lastSequence() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.sequence
@@ -98,8 +98,8 @@ func (l *listener) isAffected(old, now *model.World, t model.Touched) bool {
 	return true
 }
 
-// affectsVolume also considers the nodes of a volume, because a node that fails sends no report about its
-// volumes.
+// affectsVolume reports whether a change affects the page of a volume. It also considers the nodes of the
+// volume, because a node that fails sends no report about its volumes.
 func affectsVolume(old, now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Definitions[key]; ok {
 		return true
@@ -112,8 +112,8 @@ func affectsVolume(old, now *model.World, t model.Touched, key string) bool {
 	return false
 }
 
-// affectsNode also considers the volumes of a node, because the node's page shows how its failure would
-// affect them.
+// affectsNode reports whether a change affects the page of a node. It also considers the volumes of the node,
+// because the page shows how a failure of the node would affect them.
 func affectsNode(now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Nodes[key]; ok {
 		return true
@@ -131,16 +131,16 @@ func affectsNode(now *model.World, t model.Touched, key string) bool {
 	return false
 }
 
-// EndStreams closes all event streams, including those of the API, so that the server can shut down.
-func (s *Site) EndStreams() {
-	s.notifier.end.Do(func() { close(s.notifier.ended) })
-	if e, ok := s.cfg.API.(interface{ EndStreams() }); ok {
-		e.EndStreams()
+// CloseEventStreams closes all event streams, including those of the API, so that the server can shut down.
+func (s *Site) CloseEventStreams() {
+	s.notifier.closeOnce.Do(func() { close(s.notifier.closed) })
+	if e, ok := s.cfg.API.(interface{ CloseEventStreams() }); ok {
+		e.CloseEventStreams()
 	}
 }
 
-// events streams change events for the subject of one page.
-func (s *Site) events(w http.ResponseWriter, r *http.Request) {
+// serveEvents streams change events for the subject of one page.
+func (s *Site) serveEvents(w http.ResponseWriter, r *http.Request) {
 	kind, name, _ := strings.Cut(r.URL.Query().Get("about"), "/")
 	l := &listener{kind: kind, key: model.Key(name), wake: make(chan struct{}, 1)}
 	c := s.notifier
@@ -164,10 +164,10 @@ func (s *Site) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-cache")
 	w.WriteHeader(http.StatusOK)
-	s.stream(w, r, l)
+	s.streamEvents(w, r, l)
 }
 
-func (s *Site) stream(w http.ResponseWriter, r *http.Request, l *listener) {
+func (s *Site) streamEvents(w http.ResponseWriter, r *http.Request, l *listener) {
 	keepAlive := time.NewTicker(keepAliveInterval)
 	defer keepAlive.Stop()
 	text := ": connected\n\n"
@@ -186,7 +186,7 @@ func (s *Site) stream(w http.ResponseWriter, r *http.Request, l *listener) {
 			text = ": keep-alive\n\n"
 		case <-r.Context().Done():
 			return
-		case <-s.notifier.ended:
+		case <-s.notifier.closed:
 			return
 		}
 	}
@@ -200,7 +200,7 @@ func (s *Site) throttle(r *http.Request) bool {
 	case <-t.C:
 		return true
 	case <-r.Context().Done():
-	case <-s.notifier.ended:
+	case <-s.notifier.closed:
 	}
 	return false
 }

@@ -51,8 +51,9 @@ func TestReconnectAttemptsSendNoEvents(t *testing.T) {
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Reason: c.reason, Attempts: attempt})
 		old, touched := w, tx.Touched()
 		w = tx.Commit(old.Rev)
-		if s.OnChange(old, w, touched); s.notifier.last() != c.events {
-			t.Errorf("after attempt %d, pages were notified %d times, want %d", attempt, s.notifier.last(), c.events)
+		if s.OnChange(old, w, touched); s.notifier.lastSequence() != c.events {
+			t.Errorf("after attempt %d, pages were notified %d times, want %d",
+				attempt, s.notifier.lastSequence(), c.events)
 		}
 	}
 }
@@ -62,9 +63,10 @@ func TestTooManyStreams(t *testing.T) {
 	for range maxStreams {
 		s.notifier.listeners[&listener{}] = true
 	}
-	s.EndStreams() // An accepted stream would then end immediately.
+	s.CloseEventStreams() // If the stream were accepted, it would end immediately instead of blocking the test.
 	w := httptest.NewRecorder()
-	if s.events(w, httptest.NewRequest(http.MethodGet, "/web/events", nil)); w.Code != http.StatusServiceUnavailable {
+	if s.serveEvents(w,
+		httptest.NewRequest(http.MethodGet, "/web/events", nil)); w.Code != http.StatusServiceUnavailable {
 		t.Errorf("stream beyond the limit: status = %d", w.Code)
 	}
 }

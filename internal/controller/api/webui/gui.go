@@ -18,17 +18,17 @@ func (s *Site) hasGUI() bool {
 	return err == nil
 }
 
-// gui serves the static files of LINBIT's GUI without authentication. Its API requests are authorized like
+// serveGUI serves the static files of LINBIT's GUI without authentication. Its API requests are authorized like
 // those of any other client.
-func (s *Site) gui(w http.ResponseWriter, r *http.Request) {
+func (s *Site) serveGUI(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "SAMEORIGIN")
 	h.Set("Referrer-Policy", "same-origin")
 	switch {
 	case !s.hasGUI():
-		http.Error(w, "LINBIT's GUI is not installed: there is no index.html in the directory set in [webUi] "+
-			"directory. Holdfast's own web UI is at / on this address.", http.StatusNotFound)
+		http.Error(w, "LINBIT's GUI is not installed: there is no index.html in the path set by 'directory' in the "+
+			"[webUi] section of linstor.toml. Holdfast's own web UI is at / on this address.", http.StatusNotFound)
 	case r.URL.Path == "/ui":
 		http.Redirect(w, r, guiPath, http.StatusMovedPermanently)
 	case r.URL.Path != guiPath && strings.HasSuffix(r.URL.Path, "/"):

@@ -16,7 +16,7 @@ func TestGUI(t *testing.T) {
 	files := fstest.MapFS{}
 	api := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	h, err := webui.New(webui.Config{
-		State: state{model.NewWorld()},
+		State: fixedState{model.NewWorld()},
 		GUI:   files,
 		API:   api,
 		Log:   slog.New(slog.DiscardHandler),

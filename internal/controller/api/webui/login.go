@@ -17,14 +17,14 @@ const tokenCookie = "holdfast-token"
 // one place. If access is denied, it writes a page with the reason and, if credentials would help, a login
 // form.
 func (s *Site) authorize(w http.ResponseWriter, r *http.Request) bool {
-	status, data := s.call(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
+	status, data := s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
 	if status < http.StatusBadRequest {
 		return true
 	}
 	body := page.LoginPage{
-		Errors:    messages(status, data),
+		Errors:    parseMessages(status, data),
 		Login:     status == http.StatusUnauthorized,
-		Passwords: s.cfg.Passwords,
+		Passwords: s.cfg.PasswordLogin,
 		Next:      s.returnURL(r),
 	}
 	s.render(w, r, status, "login", page.Frame{Title: "Access denied", Body: body})
@@ -45,7 +45,7 @@ func (s *Site) isReadOnly(r *http.Request) bool {
 func (s *Site) showLogin(w http.ResponseWriter, r *http.Request) {
 	s.render(w, r, http.StatusOK, "login", page.Frame{
 		Title: "Log in",
-		Body:  page.LoginPage{Login: true, Passwords: s.cfg.Passwords, Next: "/"},
+		Body:  page.LoginPage{Login: true, Passwords: s.cfg.PasswordLogin, Next: "/"},
 	})
 }
 
@@ -60,7 +60,7 @@ func (s *Site) returnURL(r *http.Request) string {
 		values.Del(k)
 	}
 	if a, ok := page.FindAction(strings.TrimPrefix(r.URL.Path, "/do/")); ok {
-		for _, k := range a.Secrets(s.facts(), values) {
+		for _, k := range a.SecretFields(s.facts(), values) {
 			values.Del(k)
 		}
 	}
@@ -70,21 +70,27 @@ func (s *Site) returnURL(r *http.Request) string {
 // login verifies a token, or a user name and password, against the API and stores the credentials in a
 // cookie.
 func (s *Site) login(w http.ResponseWriter, r *http.Request) {
-	name, token, next := strings.TrimSpace(r.PostFormValue("name")), strings.TrimSpace(r.PostFormValue("token")),
-		r.PostFormValue("next")
+	name := strings.TrimSpace(r.PostFormValue("name"))
+	token := strings.TrimSpace(r.PostFormValue("token"))
+	next := r.PostFormValue("next")
 	if !isLocalPath(next) {
 		next = "/"
 	}
 	r.Header.Set("Authorization", "Bearer "+token)
 	if name != "" {
 		r.SetBasicAuth(name, r.PostFormValue("token"))
-		token = s.vault.seal(r.Header.Get("Authorization"), s.cfg.Now())
+		token = s.sealer.seal(r.Header.Get("Authorization"), s.cfg.Now())
 	}
-	status, data := s.call(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
+	status, data := s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
 	if status >= http.StatusBadRequest {
 		s.render(w, r, status, "login", page.Frame{
 			Title: "Access denied",
-			Body:  page.LoginPage{Errors: messages(status, data), Login: true, Passwords: s.cfg.Passwords, Next: next},
+			Body: page.LoginPage{
+				Errors:    parseMessages(status, data),
+				Login:     true,
+				Passwords: s.cfg.PasswordLogin,
+				Next:      next,
+			},
 		})
 		return
 	}
@@ -120,7 +126,7 @@ func (s *Site) addCredentials(h http.Header, r *http.Request) {
 	}
 	if !strings.HasPrefix(c.Value, sealedPrefix) {
 		h.Set("Authorization", "Bearer "+c.Value)
-	} else if text, ok := s.vault.open(c.Value, s.cfg.Now()); ok {
+	} else if text, ok := s.sealer.open(c.Value, s.cfg.Now()); ok {
 		h.Set("Authorization", text)
 	}
 }

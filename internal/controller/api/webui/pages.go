@@ -7,14 +7,14 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 )
 
 // registerForms registers the handlers for actions, settings and login.
 func (s *Site) registerForms() {
-	s.mux.HandleFunc("GET /do/{action}", s.action)
-	s.mux.HandleFunc("POST /do/{action}", s.action)
+	s.mux.HandleFunc("GET /do/{action}", s.serveAction)
+	s.mux.HandleFunc("POST /do/{action}", s.serveAction)
 	s.mux.HandleFunc("POST /web/scheme", s.setScheme)
 	s.mux.HandleFunc("GET /web/login", s.showLogin)
 	s.mux.HandleFunc("POST /web/login", s.login)
@@ -119,7 +119,7 @@ func (s *Site) registerAdminPages() {
 		return page.Frame{Title: "Search", Body: page.ShowSearch(f, r.URL.Query().Get("q"))}, true
 	})
 	s.handlePage("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		body := page.ShowSettings(f, s.cfg.Version, scheme(r))
+		body := page.ShowSettings(f, s.cfg.Version, colorScheme(r))
 		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
 		tokens, errs := getJSON[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
 		config, _ := getJSON[v1.ControllerConfig](s, r, "/v1/controller/config")
@@ -136,11 +136,11 @@ func getJSON[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
 	var out T
 	ctx, cancel := context.WithTimeout(r.Context(), apiTimeout)
 	defer cancel()
-	status, data := s.call(r.WithContext(ctx), page.Call{Method: http.MethodGet, Path: path}, nil)
+	status, data := s.callAPI(r.WithContext(ctx), page.Call{Method: http.MethodGet, Path: path}, nil)
 	if status == http.StatusOK && json.Unmarshal(data, &out) == nil {
 		return out, nil
 	}
-	return out, messages(status, data)
+	return out, parseMessages(status, data)
 }
 
 // diagnosis returns the doctor's diagnosis of a volume, or nil if the request fails.
@@ -156,7 +156,7 @@ func (s *Site) diagnosis(r *http.Request, volume string) *v1.Diagnosis {
 func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Request) (page.Frame, bool)) {
 	s.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		// Read the sequence number first, so that a change during rendering is not missed.
-		seen := s.notifier.last()
+		seen := s.notifier.lastSequence()
 		facts := s.facts()
 		f, ok := build(facts, r)
 		f.Seen, f.AlertCount = seen, len(facts.Status.Alerts)

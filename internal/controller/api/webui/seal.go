@@ -17,28 +17,28 @@ const sealedPrefix = "sealed."
 // sessionLifetime is how long a password login remains valid.
 const sessionLifetime = 12 * time.Hour
 
-// vault encrypts passwords for storage in a browser cookie, so that the controller stores no sessions. The
-// cookie cannot be decrypted by any other process, or after a restart.
-type vault struct{ cipher cipher.AEAD }
+// cookieSealer encrypts passwords for storage in a browser cookie, so that the controller stores no sessions.
+// The cookie cannot be decrypted by any other process, or after a restart.
+type cookieSealer struct{ cipher cipher.AEAD }
 
-func newVault() vault {
+func newCookieSealer() cookieSealer {
 	key := make([]byte, 32)
 	// crypto/rand never fails on Linux, and AES always accepts keys of this length.
 	_, _ = rand.Read(key)
 	block, _ := aes.NewCipher(key)
 	c, _ := cipher.NewGCMWithRandomNonce(block)
-	return vault{c}
+	return cookieSealer{c}
 }
 
 // seal encrypts the value of an Authorization header together with an expiry time.
-func (v vault) seal(authorization string, now time.Time) string {
+func (v cookieSealer) seal(authorization string, now time.Time) string {
 	text := binary.BigEndian.AppendUint64(nil, uint64(now.Add(sessionLifetime).Unix()))
 	return sealedPrefix +
 		base64.RawURLEncoding.EncodeToString(v.cipher.Seal(nil, nil, append(text, authorization...), nil))
 }
 
-// open decrypts a cookie. It returns false if the cookie was not sealed by this vault or has expired.
-func (v vault) open(cookie string, now time.Time) (authorization string, ok bool) {
+// open decrypts a cookie. It returns false if the cookie was not sealed by this process or has expired.
+func (v cookieSealer) open(cookie string, now time.Time) (authorization string, ok bool) {
 	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(cookie, sealedPrefix))
 	if err != nil {
 		return "", false

@@ -5,7 +5,7 @@ import "net/http"
 // schemeCookie stores the color scheme that the user has selected.
 const schemeCookie = "holdfast-scheme"
 
-func scheme(r *http.Request) string {
+func colorScheme(r *http.Request) string {
 	c, err := r.Cookie(schemeCookie)
 	if err != nil || (c.Value != "light" && c.Value != "dark") {
 		return ""
@@ -19,7 +19,7 @@ func (s *Site) setScheme(w http.ResponseWriter, r *http.Request) {
 		Name:     schemeCookie,
 		Value:    r.FormValue("scheme"),
 		Path:     "/",
-		MaxAge:   1 << 28,
+		MaxAge:   1 << 28, // in seconds; more than eight years
 		HttpOnly: true,
 		SameSite: http.SameSiteStrictMode,
 	})

@@ -1,6 +1,7 @@
 // Package webui serves the web UI, which shows the health of the cluster, running operations, and the plan of
 // a change before it is applied. Pages are rendered from the in-memory state. All changes go through the API,
-// so permissions, plans and messages are the same as for any other client.
+// so permissions, plans and messages are the same as for any other client. The web UI calls a resource
+// definition a volume.
 //
 // Invariants: this package never changes the state directly, and no page contains a secret.
 package webui
@@ -20,7 +21,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/view"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
@@ -41,8 +42,8 @@ type Config struct {
 	Version v1.ControllerVersion
 	// Progress, if set, returns the progress of backups and restores by transfer ID.
 	Progress func() map[string]v1.BackupProgress
-	// Passwords means that users can log in with their directory password.
-	Passwords bool
+	// PasswordLogin means that users can log in with their LDAP password.
+	PasswordLogin bool
 	// IsReadOnly reports whether the sender of a request has read-only access. If it is nil, no user is
 	// read-only.
 	IsReadOnly func(*http.Request) bool
@@ -61,16 +62,16 @@ type Site struct {
 	templates *view.Templates
 	files     map[string][]byte
 	notifier  *notifier
-	vault     vault
+	sealer    cookieSealer
 	// origin rejects cross-origin requests that would make changes.
 	origin *http.CrossOriginProtection
 
-	mu        sync.Mutex
-	evaluated *model.World
-	status    v1.ClusterStatus
-	health    map[*model.Definition]alerts.Health
-	meter     page.RateMeter
-	syncs     []page.Sync
+	mu             sync.Mutex
+	evaluatedWorld *model.World
+	status         v1.ClusterStatus
+	health         map[*model.Definition]alerts.Health
+	meter          page.RateMeter
+	syncs          []page.Sync
 }
 
 // New returns a Site.
@@ -80,7 +81,7 @@ func New(cfg Config) (*Site, error) {
 		mux:      http.NewServeMux(),
 		files:    map[string][]byte{},
 		notifier: newNotifier(),
-		vault:    newVault(),
+		sealer:   newCookieSealer(),
 		origin:   http.NewCrossOriginProtection(),
 	}
 	if cfg.Files == nil {
@@ -99,8 +100,8 @@ func New(cfg Config) (*Site, error) {
 	if s.templates, err = view.New(s.cfg.Files, hex.EncodeToString(sum.Sum(nil))[:12]); err != nil {
 		return nil, err
 	}
-	s.mux.HandleFunc("GET /web/events", s.events)
-	s.mux.HandleFunc("GET /web/{file}", s.file)
+	s.mux.HandleFunc("GET /web/events", s.serveEvents)
+	s.mux.HandleFunc("GET /web/{file}", s.serveStaticFile)
 	s.registerForms()
 	s.registerPages()
 	return s, nil
@@ -109,7 +110,7 @@ func New(cfg Config) (*Site, error) {
 // ServeHTTP serves the web UI and passes all other requests to the API.
 func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/ui" || strings.HasPrefix(r.URL.Path, guiPath) {
-		s.gui(w, r)
+		s.serveGUI(w, r)
 		return
 	}
 	if _, pattern := s.mux.Handler(r); pattern == "" {
@@ -125,8 +126,9 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Cannot read the form: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	if _, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]; !static && r.URL.Path != "/web/login" &&
-		!s.authorize(w, r) {
+	_, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]
+	isPublic := static || r.URL.Path == "/web/login"
+	if !isPublic && !s.authorize(w, r) {
 		return
 	}
 	s.mux.ServeHTTP(w, r)
@@ -142,7 +144,7 @@ func setSecurityHeaders(h http.Header) {
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 }
 
-func (s *Site) file(w http.ResponseWriter, r *http.Request) {
+func (s *Site) serveStaticFile(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("file")
 	data, ok := s.files[name]
 	if !ok {
@@ -161,8 +163,8 @@ func (s *Site) facts() page.Facts {
 	w := s.cfg.State.World()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.evaluated != w {
-		s.evaluated = w
+	if s.evaluatedWorld != w {
+		s.evaluatedWorld = w
 		s.status, s.health = alerts.Evaluate(w)
 		s.syncs = s.meter.Update(s.cfg.Now(), page.Syncs(w))
 	}
@@ -175,7 +177,7 @@ func (s *Site) facts() page.Facts {
 
 // render renders a page and writes the response.
 func (s *Site) render(w http.ResponseWriter, r *http.Request, status int, name string, f page.Frame) {
-	f.Now, f.Scheme, f.ReadOnly = s.cfg.Now(), scheme(r), s.isReadOnly(r)
+	f.Now, f.Scheme, f.ReadOnly = s.cfg.Now(), colorScheme(r), s.isReadOnly(r)
 	data, err := s.templates.Render(name, f)
 	if err != nil {
 		s.cfg.Log.Error("cannot render a page", "page", r.URL.Path, "err", err)

@@ -19,17 +19,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// state is a fixed cluster state.
-type state struct{ world *model.World }
+// fixedState is a fixed cluster state.
+type fixedState struct{ world *model.World }
 
-func (s state) World() *model.World        { return s.world }
-func (s state) Journal() []v1.JournalEntry { return nil }
+func (s fixedState) World() *model.World        { return s.world }
+func (s fixedState) Journal() []v1.JournalEntry { return nil }
 
 // newSite returns a web UI for a cluster. If token is not empty, the API requires it.
 func newSite(t testing.TB, w *model.World, token string) http.Handler {
 	t.Helper()
 	s, err := webui.New(webui.Config{
-		State: state{w},
+		State: fixedState{w},
 		Log:   slog.New(slog.DiscardHandler),
 		Now:   func() time.Time { return time.Unix(0, 0) },
 		API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -150,7 +150,7 @@ func TestLargeLoginFormIsRejected(t *testing.T) {
 func TestReadOnlyUser(t *testing.T) {
 	api := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	h, err := webui.New(webui.Config{
-		State:      state{model.NewWorld()},
+		State:      fixedState{model.NewWorld()},
 		API:        api,
 		Log:        slog.New(slog.DiscardHandler),
 		Now:        time.Now,
@@ -184,7 +184,7 @@ func TestConcurrentPlansKeepOrder(t *testing.T) {
 			}}})
 	})
 	h, err := webui.New(webui.Config{
-		State: state{model.NewWorld()},
+		State: fixedState{model.NewWorld()},
 		API:   api,
 		Log:   slog.New(slog.DiscardHandler),
 		Now:   time.Now,
@@ -217,8 +217,9 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	h := newSite(t, tx.Commit(1), "")
 	for _, path := range []string{"/groups", "/search?q=" + url.QueryEscape(hostile),
 		"/volumes/" + url.PathEscape(hostile), "/do/grow?volume=" + url.QueryEscape(hostile)} {
-		if body := get(h, path).Body.String(); strings.Contains(body, "<img") || strings.ContainsAny(body,
-			"\x1b\u202e") || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
+		body := get(h, path).Body.String()
+		unescaped := strings.Contains(body, "<img") || strings.ContainsAny(body, "\x1b\u202e")
+		if unescaped || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}

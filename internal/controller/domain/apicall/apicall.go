@@ -19,8 +19,8 @@ func NotFound(code v1.Code, object string, refs ...string) *apierror.Error {
 	return f
 }
 
-// Exists returns the error for an object that already exists.
-func Exists(code v1.Code, object string) *apierror.Error {
+// AlreadyExists returns the error for an object that already exists.
+func AlreadyExists(code v1.Code, object string) *apierror.Error {
 	return apierror.New(code, "%s already exists.", describe.Capitalize(object)).
 		Because("an object with that name was created earlier").
 		Fix("Use another name, or modify the existing object.")
@@ -44,8 +44,8 @@ func Deleted(object, uuid string, refs ...string) v1.ApiCallRc {
 		Details: describe.Capitalize(object) + " UUID was: " + uuid, ObjRefs: refMap(uuid, refs)}
 }
 
-// Missing returns the warning for deleting an object that does not exist.
-func Missing(object string, refs ...string) v1.ApiCallRc {
+// NothingToDelete returns the warning for deleting an object that does not exist.
+func NothingToDelete(object string, refs ...string) v1.ApiCallRc {
 	return v1.ApiCallRc{
 		RetCode: v1.WarnNotFound,
 		Message: "The specified " + object + " does not exist; nothing was deleted.",

@@ -9,12 +9,12 @@ import (
 // ModifyProps atomically applies a modification to an object's properties. It returns the new properties and
 // one response entry per changed key.
 func ModifyProps(
-	class prop.Class, current, override map[string]string, remove, namespaces []string,
+	class prop.Class, current, override map[string]string, deleteKeys, deleteNamespaces []string,
 ) (map[string]string, []v1.ApiCallRc, error) {
 	if err := volumekey.CheckProps(override); err != nil {
 		return nil, nil, err
 	}
-	next, changes, f := prop.Modify(class, current, override, remove, namespaces)
+	next, changes, f := prop.Modify(class, current, override, deleteKeys, deleteNamespaces)
 	if f != nil {
 		return nil, nil, f
 	}
@@ -22,5 +22,5 @@ func ModifyProps(
 	for _, c := range changes {
 		out = append(out, c.RC())
 	}
-	return markQuorum(class, current, override, next, remove), out, nil
+	return recordQuorumSetBy(class, current, override, next, deleteKeys), out, nil
 }

@@ -14,10 +14,10 @@ const (
 	byUser         = "user"
 )
 
-// markQuorum records that a user has set the DRBD quorum option, so that the rules do not change it, or
-// clears that record if the option was removed. A client that writes back an unchanged value along with other
-// properties does not count as setting it.
-func markQuorum(class prop.Class, current, override, next map[string]string, remove []string) map[string]string {
+// recordQuorumSetBy records that a user has set the DRBD quorum option, so that the rules do not change it,
+// or clears that record if the option was removed. A client that writes back an unchanged value along with
+// other properties does not count as setting it.
+func recordQuorumSetBy(class prop.Class, current, override, next map[string]string, remove []string) map[string]string {
 	switch class {
 	case prop.Controller, prop.ResourceGroup, prop.ResourceDefinition:
 	default:

@@ -9,27 +9,27 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Catalog is the content of a bucket.
 type Catalog struct {
 	// Backups is sorted by the time of the data, oldest first.
 	Backups []Backup
-	// Others lists the keys of the objects that belong to no backup.
-	Others []string
+	// OtherKeys lists the keys of the objects that belong to no backup.
+	OtherKeys []string
 	// Progress holds the progress of running transfers by backup ID.
 	Progress map[string]v1.BackupProgress
-	// Listed is when the listing of the bucket started. Later backups may be missing.
-	Listed time.Time
+	// ListedAt is when the listing of the bucket started. Later backups may be missing.
+	ListedAt time.Time
 }
 
 // Backup is a backup and the objects that exist for it.
 type Backup struct {
 	Name
 	Manifest Manifest
-	// Bytes holds the sizes of the backup's objects. Missing objects have no entry.
-	Bytes map[string]int64
+	// ObjectBytes holds the sizes of the backup's objects by key. Missing objects have no entry.
+	ObjectBytes map[string]int64
 }
 
 // New builds a catalog from the sizes of all objects and the manifests that could be read, both indexed by
@@ -42,11 +42,11 @@ func New(objects map[string]int64, manifests map[string]Manifest) Catalog {
 		if !ok {
 			continue
 		}
-		b := Backup{Name: n, Manifest: m, Bytes: map[string]int64{}}
+		b := Backup{Name: n, Manifest: m, ObjectBytes: map[string]int64{}}
 		used[key] = true
 		for _, o := range b.Objects() {
 			if size, exists := objects[o]; exists {
-				b.Bytes[o], used[o] = size, true
+				b.ObjectBytes[o], used[o] = size, true
 			}
 		}
 		out.Backups = append(out.Backups, b)
@@ -58,7 +58,7 @@ func New(objects map[string]int64, manifests map[string]Manifest) Catalog {
 	})
 	for _, key := range slices.Sorted(maps.Keys(objects)) {
 		if !used[key] {
-			out.Others = append(out.Others, key)
+			out.OtherKeys = append(out.OtherKeys, key)
 		}
 	}
 	return out
@@ -67,7 +67,7 @@ func New(objects map[string]int64, manifests map[string]Manifest) Catalog {
 // Objects returns the keys of the data objects, sorted by volume.
 func (b *Backup) Objects() []string {
 	var out []string
-	for _, nr := range b.Numbers() {
+	for _, nr := range b.VolumeNumbers() {
 		for _, d := range b.Manifest.Volumes[strconv.Itoa(nr)] {
 			out = append(out, d.Name)
 		}
@@ -75,8 +75,8 @@ func (b *Backup) Objects() []string {
 	return out
 }
 
-// Numbers returns the volume numbers in ascending order.
-func (b *Backup) Numbers() []int {
+// VolumeNumbers returns the volume numbers in ascending order.
+func (b *Backup) VolumeNumbers() []int {
 	var out []int
 	for nr := range b.Manifest.Definition.Volumes {
 		if n, err := strconv.Atoi(nr); err == nil {
@@ -96,11 +96,11 @@ func (b *Backup) OwnObjects() []string {
 	})
 }
 
-// Data returns the key of the object that holds the content of a volume, as opposed to the metadata of its
+// DataKey returns the key of the object that holds the content of a volume, as opposed to the metadata of its
 // layers.
-func (b *Backup) Data(number int) (key string, ok bool) {
+func (b *Backup) DataKey(number int) (key string, ok bool) {
 	for _, d := range b.Manifest.Volumes[strconv.Itoa(number)] {
-		if _, layer, _, ok := ParseVolume(d.Name); ok && layer == "" {
+		if _, layer, _, ok := ParseVolumeKey(d.Name); ok && layer == "" {
 			return d.Name, true
 		}
 	}
@@ -117,13 +117,13 @@ func (b *Backup) Parts(key string) []Part {
 
 // missingData describes what is missing from the backup's own data. It returns "" if the data is complete.
 func (b *Backup) missingData() string {
-	for _, nr := range b.Numbers() {
-		if _, ok := b.Data(nr); !ok {
+	for _, nr := range b.VolumeNumbers() {
+		if _, ok := b.DataKey(nr); !ok {
 			return fmt.Sprintf("the manifest of backup '%s' lists no object for volume %d", b.ID(), nr)
 		}
 	}
 	for _, key := range b.Objects() {
-		size, exists := b.Bytes[key]
+		size, exists := b.ObjectBytes[key]
 		if !exists {
 			return "object '" + key + "' is missing"
 		}

@@ -33,19 +33,19 @@ func TestNames(t *testing.T) {
 			Time:     "back_20261218_160639",
 		}, "my_back_20200101_000000_back_20261218_160639.meta", "my_back_20200101_000000_00000_back_20261218_160639"},
 	} {
-		if c.name.ManifestKey() != c.meta || c.name.Volume("", 0) != c.volume {
-			t.Errorf("%+v is formatted as %s and %s", c.name, c.name.ManifestKey(), c.name.Volume("", 0))
+		if c.name.ManifestKey() != c.meta || c.name.VolumeKey("", 0) != c.volume {
+			t.Errorf("%+v is formatted as %s and %s", c.name, c.name.ManifestKey(), c.name.VolumeKey("", 0))
 		}
 		if got, ok := backupmanifest.ParseManifestKey(c.meta); !ok || got != c.name {
 			t.Errorf("%s is parsed as %+v", c.meta, got)
 		}
-		got, layer, nr, ok := backupmanifest.ParseVolume(c.volume)
+		got, layer, nr, ok := backupmanifest.ParseVolumeKey(c.volume)
 		firstDataVolume := layer == "" && nr == 0
 		if !ok || got != c.name || !firstDataVolume {
 			t.Errorf("%s is parsed as %+v %q %d", c.volume, got, layer, nr)
 		}
 	}
-	if _, layer, nr, ok := backupmanifest.ParseVolume("db.meta_00003_back_20261218_160639"); !ok ||
+	if _, layer, nr, ok := backupmanifest.ParseVolumeKey("db.meta_00003_back_20261218_160639"); !ok ||
 		layer != ".meta" || nr != 3 {
 		t.Errorf("an auxiliary device is parsed as %q %d", layer, nr)
 	}
@@ -75,12 +75,12 @@ func TestChain(t *testing.T) {
 	}, backupmanifest.Name{Resource: "db", Time: "back_20261218_160700"}
 	objects, manifests := map[string]int64{"photo.jpg": 5}, map[string]backupmanifest.Manifest{}
 	for n, base := range map[backupmanifest.Name]string{full: "", inc: full.ManifestKey()} {
-		m, err := backupmanifest.Parse([]byte(linstorManifest("db", base, n.Volume("", 0))))
+		m, err := backupmanifest.Parse([]byte(linstorManifest("db", base, n.VolumeKey("", 0))))
 		if err != nil {
 			t.Fatal(err)
 		}
-		objects[n.ManifestKey()], objects[n.Volume("", 0)], manifests[n.ManifestKey()] = 1, 100, m
-		v, _ := m.Storage(0)
+		objects[n.ManifestKey()], objects[n.VolumeKey("", 0)], manifests[n.ManifestKey()] = 1, 100, m
+		v, _ := m.StorageVolume(0)
 		if !slices.Equal(m.Stack(), []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}) || v.Usable != 69632 ||
 			v.Pool.Name != "thin" {
 			t.Errorf("parsed as %v, %+v", m.Stack(), v)
@@ -91,13 +91,13 @@ func TestChain(t *testing.T) {
 	}
 	c := backupmanifest.New(objects, manifests)
 	b, ok := c.Find(inc.ID())
-	if !ok || !slices.Equal(c.Others, []string{"photo.jpg"}) {
+	if !ok || !slices.Equal(c.OtherKeys, []string{"photo.jpg"}) {
 		t.Fatalf("catalog = %+v", c)
 	}
 	if chain, missing := c.Chain(b); missing != "" || len(chain) != 2 || chain[0].ID() != full.ID() {
 		t.Errorf("chain = %v, missing %q", chain, missing)
 	}
-	delete(objects, full.Volume("", 0))
+	delete(objects, full.VolumeKey("", 0))
 	c = backupmanifest.New(objects, manifests)
 	if b, _ = c.Find(inc.ID()); c.RestoreProblem(b) == "" {
 		t.Error("a backup whose base has lost its data is reported as restorable")

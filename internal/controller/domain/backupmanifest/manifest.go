@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Manifest describes a backup. Its fields match LINSTOR's format. Times are in Unix milliseconds.
@@ -16,20 +16,20 @@ type Manifest struct {
 	Started  int64  `json:"startTimestamp"`
 	Finished int64  `json:"finishTimestamp,omitempty"`
 	// BasedOn is the manifest key of the base backup, if this backup is incremental.
-	BasedOn      string            `json:"basedOn,omitempty"`
-	Layers       Layer             `json:"layerData"`
-	Definition   Definition        `json:"rscDfn"`
-	Replica      Replica           `json:"rsc"`
-	LUKS         *LUKS             `json:"luksInfo,omitempty"`
-	Volumes      map[string][]Data `json:"backups"`
-	Cluster      string            `json:"clusterId"`
-	SnapshotUUID string            `json:"snapDfnUuid"`
+	BasedOn      string                  `json:"basedOn,omitempty"`
+	Layers       Layer                   `json:"layerData"`
+	Definition   Definition              `json:"rscDfn"`
+	Replica      Replica                 `json:"rsc"`
+	LUKS         *LUKS                   `json:"luksInfo,omitempty"`
+	Volumes      map[string][]DataObject `json:"backups"`
+	Cluster      string                  `json:"clusterId"`
+	SnapshotUUID string                  `json:"snapDfnUuid"`
 	// Holdfast holds Holdfast's extensions, which LINSTOR ignores.
-	Holdfast *Extra `json:"holdfast,omitempty"`
+	Holdfast *Extensions `json:"holdfast,omitempty"`
 }
 
-// Data is an object that holds the data of a volume or of one of its auxiliary devices.
-type Data struct {
+// DataObject is an object that holds the data of a volume or of one of its auxiliary devices.
+type DataObject struct {
 	Name     string `json:"name"`
 	Finished int64  `json:"finishedTimestamp"`
 	Node     string `json:"node"`
@@ -66,12 +66,12 @@ type LayerVolume struct {
 	Kind   string `json:"kind"`
 	Number int    `json:"vlmNr"`
 	// Pool, Usable and Allocated are set for the storage layer.
-	Pool              *Pool  `json:"storPoolApi,omitempty"`
-	Usable            int64  `json:"usableSize,omitempty"`
-	Allocated         int64  `json:"allocatedSize,omitempty"`
-	SnapshotUsable    int64  `json:"snapshotUsableSize,omitempty"`
-	SnapshotAllocated int64  `json:"snapshotAllocatedSize,omitempty"`
-	DRBD              *Minor `json:"drbdVlmDfn,omitempty"`
+	Pool              *Pool                 `json:"storPoolApi,omitempty"`
+	Usable            int64                 `json:"usableSize,omitempty"`
+	Allocated         int64                 `json:"allocatedSize,omitempty"`
+	SnapshotUsable    int64                 `json:"snapshotUsableSize,omitempty"`
+	SnapshotAllocated int64                 `json:"snapshotAllocatedSize,omitempty"`
+	DRBD              *DRBDVolumeDefinition `json:"drbdVlmDfn,omitempty"`
 	// Password is the LUKS passphrase, encrypted with the master key.
 	Password string `json:"encryptedPassword,omitempty"`
 }
@@ -83,8 +83,8 @@ type Pool struct {
 	Provider v1.ProviderKind `json:"deviceProviderKind"`
 }
 
-// Minor holds the DRBD settings of a volume definition.
-type Minor struct {
+// DRBDVolumeDefinition holds the DRBD settings of a volume definition.
+type DRBDVolumeDefinition struct {
 	Suffix string `json:"rscNameSuffix"`
 	Number int    `json:"vlmNr"`
 }
@@ -138,15 +138,16 @@ type LUKS struct {
 	Derivation string `json:"holdfastDerivation,omitempty"`
 }
 
-// Extra holds the information that only Holdfast records.
-type Extra struct {
-	// Sources holds the identities of the source volumes by volume number. Encrypted volumes carry this
-	// identity.
+// Extensions holds the information that only Holdfast records.
+type Extensions struct {
+	// Sources holds the UUIDs of the source volumes by volume number. An encrypted volume stores this UUID on
+	// its device, so the UUID is part of the backed-up data.
 	Sources map[string]string `json:"sources,omitempty"`
 	// Schedule is the name of the schedule that created the backup.
 	Schedule string `json:"schedule,omitempty"`
-	// Taken is the time of the data in milliseconds, if the snapshot existed before the backup started.
-	Taken int64 `json:"taken,omitempty"`
+	// TakenAt is when the snapshot was taken, in Unix milliseconds. It is set if the snapshot existed before
+	// the backup started.
+	TakenAt int64 `json:"taken,omitempty"`
 	// Parts holds the parts of each object and their checksums.
 	Parts map[string][]Part `json:"parts,omitempty"`
 }
@@ -176,8 +177,8 @@ func Parse(data []byte) (Manifest, error) {
 
 // DataTime returns the point in time whose data the backup contains, in milliseconds.
 func (m *Manifest) DataTime() int64 {
-	if m.Holdfast != nil && m.Holdfast.Taken != 0 {
-		return m.Holdfast.Taken
+	if m.Holdfast != nil && m.Holdfast.TakenAt != 0 {
+		return m.Holdfast.TakenAt
 	}
 	return m.Started
 }
@@ -185,23 +186,24 @@ func (m *Manifest) DataTime() int64 {
 // Stack returns the layers of the replica from top to bottom.
 func (m *Manifest) Stack() []v1.LayerType {
 	var out []v1.LayerType
-	for l := &m.Layers; l != nil; l = l.below() {
+	for l := &m.Layers; l != nil; l = l.dataChild() {
 		out = append(out, v1.LayerType(strings.ToUpper(l.Kind)))
 	}
 	return out
 }
 
-// below returns the child layer that holds the data. Children for auxiliary devices follow it in the list.
-func (l *Layer) below() *Layer {
+// dataChild returns the child layer that holds the data. Children for auxiliary devices follow it in the
+// list.
+func (l *Layer) dataChild() *Layer {
 	if len(l.Children) == 0 {
 		return nil
 	}
 	return &l.Children[0]
 }
 
-// Find returns the layer of the given kind, or nil.
-func (m *Manifest) Find(kind v1.LayerType) *Layer {
-	for l := &m.Layers; l != nil; l = l.below() {
+// FindLayer returns the layer of the given kind, or nil.
+func (m *Manifest) FindLayer(kind v1.LayerType) *Layer {
+	for l := &m.Layers; l != nil; l = l.dataChild() {
 		if strings.EqualFold(l.Kind, string(kind)) {
 			return l
 		}
@@ -209,8 +211,8 @@ func (m *Manifest) Find(kind v1.LayerType) *Layer {
 	return nil
 }
 
-// Storage returns the storage-layer device that holds the data of a volume.
-func (m *Manifest) Storage(number int) (LayerVolume, bool) {
+// StorageVolume returns the storage-layer device that holds the data of a volume.
+func (m *Manifest) StorageVolume(number int) (LayerVolume, bool) {
 	return m.volume(v1.LayerTypeStorage, number)
 }
 
@@ -221,7 +223,7 @@ func (m *Manifest) Password(number int) string {
 }
 
 func (m *Manifest) volume(kind v1.LayerType, number int) (LayerVolume, bool) {
-	if l := m.Find(kind); l != nil {
+	if l := m.FindLayer(kind); l != nil {
 		for _, v := range l.Volumes {
 			if v.Number == number {
 				return v, true

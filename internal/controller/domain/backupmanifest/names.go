@@ -36,8 +36,8 @@ func (n Name) ID() string { return n.Resource + "_" + n.tail() }
 // ManifestKey returns the object key of the backup's manifest.
 func (n Name) ManifestKey() string { return n.ID() + manifestSuffix }
 
-// Volume returns the key of the object that holds the data of a volume or of one of its auxiliary devices.
-func (n Name) Volume(layer string, number int) string {
+// VolumeKey returns the key of the object that holds the data of a volume or of one of its auxiliary devices.
+func (n Name) VolumeKey(layer string, number int) string {
 	return fmt.Sprintf("%s%s_%05d_%s", n.Resource, layer, number, n.tail())
 }
 
@@ -73,8 +73,9 @@ func ParseManifestKey(key string) (Name, bool) {
 	return Name{Resource: m[1], Time: m[2], Suffix: m[3], Snapshot: m[4]}, true
 }
 
-// ParseVolume parses the key of a data object into the backup name, the layer suffix and the volume number.
-func ParseVolume(key string) (n Name, layer string, number int, ok bool) {
+// ParseVolumeKey parses the key of a data object into the backup name, the layer suffix and the volume
+// number.
+func ParseVolumeKey(key string) (n Name, layer string, number int, ok bool) {
 	m := volumeKeyPattern.FindStringSubmatch(key)
 	if m == nil || strings.HasSuffix(key, manifestSuffix) {
 		return Name{}, "", 0, false

@@ -25,7 +25,7 @@ import (
 
 // Spec describes a resource definition to be created.
 type Spec struct {
-	Name, External string
+	Name, ExternalName string
 	// Group is the resource group. Empty means the default group.
 	Group string
 	Props map[string]string
@@ -57,7 +57,7 @@ func Create(tx *model.Tx, in Spec) (*model.Definition, []v1.ApiCallRc, error) {
 	}
 	d := &model.Definition{
 		Name:         n,
-		ExternalName: in.External,
+		ExternalName: in.ExternalName,
 		UUID:         tx.NewUUID(),
 		Group:        group,
 		Props:        props,
@@ -92,19 +92,19 @@ func CheckStack(in []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, error) {
 }
 
 func chooseName(tx *model.Tx, in Spec) (string, error) {
-	if in.External != "" {
+	if in.ExternalName != "" {
 		for d := range tx.Definitions.All {
-			if d.ExternalName == in.External {
+			if d.ExternalName == in.ExternalName {
 				return "", apierror.New(v1.FailExistsExternalName,
-					"A resource definition with the external name '%s' already exists.", in.External).
+					"A resource definition with the external name '%s' already exists.", in.ExternalName).
 					Because("it belongs to resource definition '%s'", d.Name).
 					Fix("Use another external name.").Ref("RscDfn", d.Name)
 			}
 		}
 	}
 	n := in.Name
-	if n == "" && in.External != "" {
-		n = name.FromExternal(in.External, func(s string) bool { _, ok := tx.Definitions.Get(s); return ok })
+	if n == "" && in.ExternalName != "" {
+		n = name.FromExternal(in.ExternalName, func(s string) bool { _, ok := tx.Definitions.Get(s); return ok })
 	}
 	if f := name.CheckResource(n); f != nil {
 		return "", f
@@ -113,7 +113,8 @@ func chooseName(tx *model.Tx, in Spec) (string, error) {
 	if !ok {
 		return n, nil
 	}
-	f := apicall.Exists(v1.FailExistsResourceDefinition, describe.DefinitionName(old.Name)).Ref("RscDfn", old.Name)
+	f := apicall.AlreadyExists(v1.FailExistsResourceDefinition, describe.DefinitionName(old.Name)).
+		Ref("RscDfn", old.Name)
 	if old.Deleting != nil {
 		f.Because("it is still being deleted").
 			Fix("Wait until the deletion has completed; 'resource list -r %s -a' shows the remaining replicas.",
@@ -158,8 +159,8 @@ type VolumeSpec struct {
 	// Minor is nil to allocate a minor number automatically.
 	Minor      *int
 	Passphrase string
-	// Sealed is the encrypted passphrase of the volume definition from which this one is copied.
-	Sealed string
+	// EncryptedPassphrase is the encrypted passphrase of the volume definition from which this one is copied.
+	EncryptedPassphrase string
 	// PoolOn returns the storage pool for a replica that has no volumes yet, if no property selects a pool.
 	// If it is nil or returns "", the default pool is used.
 	PoolOn func(node string) string
@@ -221,7 +222,8 @@ func CreateVolume(tx *model.Tx, definition string, in VolumeSpec) (*model.Volume
 // replicas. The tests of LINSTOR clients expect it to be the only property of a new volume definition.
 const KeyCurrentGI = "DrbdCurrentGi"
 
-// NewCurrentGI returns a new generation identifier. It is even and is not one of DRBD's reserved values.
+// NewCurrentGI returns a new generation identifier. Its lowest bit, which encodes the role, is clear, and it
+// is neither 0 nor 4 (UUID_JUST_CREATED), which DRBD reserves.
 func NewCurrentGI(tx *model.Tx) string {
 	for {
 		sum := sha256.Sum256([]byte(tx.NewUUID()))
@@ -235,12 +237,12 @@ func NewCurrentGI(tx *model.Tx) string {
 // encrypted, in props.
 func prepareEncryption(tx *model.Tx, in VolumeSpec, props map[string]string) (err error) {
 	switch {
-	case in.Sealed != "":
-		props[volumekey.PropPassphrase] = in.Sealed
+	case in.EncryptedPassphrase != "":
+		props[volumekey.PropPassphrase] = in.EncryptedPassphrase
 	case in.Passphrase != "":
-		props[volumekey.PropPassphrase], err = volumekey.Seal(tx, "passphrase", in.Passphrase)
+		props[volumekey.PropPassphrase], err = volumekey.EncryptPassphrase(tx, "passphrase", in.Passphrase)
 	case in.Encrypted:
-		_, err = volumekey.Master(tx.World)
+		_, err = volumekey.MasterKey(tx.World)
 	}
 	return err
 }
@@ -297,7 +299,8 @@ func chooseNumber(d *model.Definition, requested *int) (int, error) {
 		return 0, f
 	}
 	if _, used := d.Volume(*requested); used {
-		return 0, apicall.Exists(v1.FailExistsVolumeDefinition, describe.VolumeDefinitionName(d.Name, *requested)).
+		return 0, apicall.AlreadyExists(v1.FailExistsVolumeDefinition,
+			describe.VolumeDefinitionName(d.Name, *requested)).
 			Ref("RscDfn", d.Name)
 	}
 	return *requested, nil

@@ -36,7 +36,7 @@ func OfflineCorrection(w *model.World, node string) string {
 	switch st.State {
 	case model.ConnVersionMismatch:
 		return "Upgrade the controller or the satellite, whichever is older; " +
-			"their versions may differ by at most one. The controller retries automatically."
+			"their protocol versions may differ by at most one. The controller retries automatically."
 	case model.ConnOtherController:
 		return "Stop the other controller, or remove the node from its cluster."
 	case model.ConnHostname:

@@ -10,7 +10,7 @@ import (
 // BenchmarkReplicated measures building one instruction for a resource with three replicas. The instruction
 // is rebuilt for every report.
 func BenchmarkReplicated(b *testing.B) {
-	w := add(b, cluster(b), "thin", model.Diskful, "alpha", "bravo", "charlie")
+	w := addReplicas(b, newCluster(b), "thin", model.Diskful, "alpha", "bravo", "charlie")
 	r, _ := w.Resources.Get("web", "alpha")
 	for b.Loop() {
 		desired.Resource(w, r)

@@ -142,8 +142,9 @@ func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 	return out
 }
 
-// isolatedConnection returns c with a single path that leads nowhere. The peer remains configured, so that
-// DRBD keeps tracking the blocks that it misses; on a new disk, DRBD does that only for configured peers.
+// isolatedConnection returns c with a single path to an unreachable address. The peer remains configured, so
+// that DRBD keeps tracking the blocks that the peer misses; on a new disk, DRBD does that only for configured
+// peers.
 func isolatedConnection(c link.DRBDConnection, local, peer *replica) link.DRBDConnection {
 	p := link.DRBDPath{Name: drbd.PlaceholderPath, AddressA: drbd.PlaceholderLocalAddress, PortA: local.port(),
 		AddressB: drbd.PlaceholderPeerAddress(peer.r.DRBD.NodeID, local.port()), PortB: drbd.PlaceholderPort}

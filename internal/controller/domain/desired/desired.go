@@ -22,7 +22,7 @@ import (
 func Resource(w *model.World, r *model.Resource) link.Resource {
 	out := link.Resource{
 		Name: r.Definition, UUID: r.UUID, Stack: r.Stack, Diskless: membership.IsDiskless(r),
-		Inactive: r.Inactive || r.Standby != "" || membership.IsJoining(r), Delete: shouldDelete(w, r),
+		Inactive: r.Inactive || r.NonOwnerSpace != "" || membership.IsJoining(r), Delete: shouldDelete(w, r),
 	}
 	d, ok := w.Definitions.Get(r.Definition)
 	if !ok {
@@ -34,42 +34,42 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 	out.Name = d.Name
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(w, d, vd, r, v) {
-			out.Volumes = append(out.Volumes, volume(w, d, vd, r, v))
+			out.Volumes = append(out.Volumes, volumeInstruction(w, d, vd, r, v))
 		}
 	}
 	if r.EBSInitiator {
 		out.Volumes = ebsInitiatorVolumes(w, r, out.Volumes)
 	}
 	out.DRBD = drbdOf(w, d, r)
-	out.NVMe = nvme(w, d, r)
+	out.NVMe = nvmeInstruction(w, d, r)
 	out.Fingerprint = fingerprint(out, r)
 	return out
 }
 
-func volume(
+func volumeInstruction(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) link.Volume {
-	pending := !v.Created && !v.TakeOver && MayCreateVolumes(r)
+	notCreatedYet := !v.Created && !v.TakeOver && MayCreateVolumes(r)
 	out := link.Volume{
 		Number:        v.Number,
 		UUID:          v.UUID,
 		Pool:          v.Pool,
 		SizeKiB:       vd.SizeKiB,
 		Gross:         vd.Gross,
-		Create:        pending && (r.Deleting == nil || shouldDelete(w, r)),
+		Create:        notCreatedYet && (r.Deleting == nil || shouldDelete(w, r)),
 		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
 		DataElsewhere: shouldDelete(w, r) && vd.Deleting == nil && dataOutlivesInitiator(w, d, r, v),
 		Drop:          r.Toggle == model.ToggleRemoving,
 		Props:         withInheritedProps(w, r, v, volumeProps(w, d, vd, r, v)),
-		Parts:         parts(v),
+		Parts:         auxiliaryParts(v),
 		Format:        v.Format && r.Deleting == nil && vd.Deleting == nil,
 		TakeOver:      v.TakeOver,
 	}
 	owned := v.Created && !v.TakeOver
 	inactivePlainVolume := r.Inactive && owned && len(r.Stack) == 1
-	if r.Standby != "" || inactivePlainVolume {
+	if r.NonOwnerSpace != "" || inactivePlainVolume {
 		p, ok := w.Pools.Get(r.Node, v.Pool)
-		out.Release, out.Create = ok && p.Locked(), false
+		out.Release, out.Create = ok && p.UsesLvmlockd(), false
 	}
 	if v.From != nil && out.Create {
 		out.From = &link.Origin{
@@ -109,8 +109,8 @@ func NeedsFormat(w *model.World, r *model.Resource) bool {
 	})
 }
 
-// parts returns the auxiliary devices of a volume.
-func parts(v model.Volume) []link.Part {
+// auxiliaryParts returns the auxiliary devices of a volume.
+func auxiliaryParts(v model.Volume) []link.Part {
 	var out []link.Part
 	for _, p := range v.Parts {
 		out = append(out, link.Part{Suffix: p.Suffix, UUID: v.UUID + p.Suffix, Pool: p.Pool, SizeKiB: p.SizeKiB})
@@ -134,12 +134,13 @@ var volumeNamespaces = []string{"StorDriver/", "Writecache/", "Cache/", "BCache/
 // its definition, its node and the controller.
 func Pool(w *model.World, p *model.Pool) link.Pool {
 	levels := w.PoolScope(p).PoolOptions()
-	if p.Locked() {
+	if p.UsesLvmlockd() {
 		levels = append(levels, prop.Level{Props: map[string]string{link.KeyExternalLocking: "true"}})
 	}
 	props := mergeNamespaces([]string{"StorDriver/", "EBS/"}, levels...)
 	if p.Kind != v1.ProviderKindRemoteSpdk {
-		// Other satellites would store the password on their disks.
+		// Only the remote SPDK satellite needs these credentials. Other satellites would store them on their
+		// disks.
 		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/RemoteSpdk/") })
 	}
 	return link.Pool{
@@ -166,7 +167,8 @@ func mergeNamespaces(prefixes []string, levels ...prop.Level) map[string]string 
 // fingerprint.
 func fingerprint(r link.Resource, source *model.Resource) string {
 	r.Fingerprint = ""
-	// Once a satellite has created a volume, withdrawing the grant changes nothing for it.
+	// Grants are not part of the fingerprint: once a satellite has created a volume, withdrawing the grant
+	// changes nothing for it.
 	r.Volumes = slices.Clone(r.Volumes)
 	for i := range r.Volumes {
 		r.Volumes[i].Create, r.Volumes[i].Format, r.Volumes[i].From, r.Volumes[i].TakeOver = false, false, nil, false
@@ -187,7 +189,7 @@ func fingerprint(r link.Resource, source *model.Resource) string {
 	}
 	// Marshaling plain data cannot fail, and is deterministic because map keys are sorted.
 	data, _ := json.Marshal(r)
-	if n := source.Deletions + source.Removals; n > 0 {
+	if n := source.DeletionCount + source.DiskRemovalCount; n > 0 {
 		data = strconv.AppendInt(data, int64(n), 10)
 	}
 	sum := sha256.Sum256(data)

@@ -34,7 +34,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	s := newScope(w, d)
 	self := s.replica(r)
 	out := &link.DRBD{Secret: d.DRBD.Secret, Forget: peersToForget(d, r)}
-	local := s.member(self, membership.IsDiskless(r))
+	local := s.nodeEntry(self, membership.IsDiskless(r))
 	local.VolumeOptions = s.volumeOptions(self)
 	out.Nodes = append(out.Nodes, local)
 	down := membership.IsLeaving(r) || r.Inactive || membership.IsJoining(r)
@@ -48,18 +48,18 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		}
 	}
 	if down {
-		// A resource that is being taken down does not need its peers, and changes among them must not delay
-		// it.
+		// A resource that is being taken down does not need its peers. Omitting them ensures that a change to
+		// a peer does not change this instruction and delay it.
 		return out
 	}
 	s.setSections(out, self)
 	proxied := false
 	for o := range w.Resources.Under(d.Name) {
-		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsMember(o) {
+		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsInPeerConfig(o) {
 			continue
 		}
 		peer := s.replica(o)
-		out.Nodes = append(out.Nodes, s.member(peer, membership.IsDisklessForPeer(r, o)))
+		out.Nodes = append(out.Nodes, s.nodeEntry(peer, membership.IsDisklessForPeer(r, o)))
 		reason := membership.IsolationReason(r, o)
 		if reason == membership.NoDisks {
 			continue
@@ -100,9 +100,10 @@ func peersToForget(d *model.Definition, r *model.Resource) map[int]int64 {
 	return out
 }
 
-// isVolumeWithheld reports whether a newly added volume must be withheld from a diskless replica for now. If
-// that replica is Primary, DRBD would not let the volume's first disk become UpToDate next to a diskless
-// Primary that has not seen its data. The same applies to a replica whose disk has failed.
+// isVolumeWithheld reports whether a newly added volume must be left out of the instruction of a diskless
+// replica for now. DRBD does not let the volume's first disk become UpToDate while it is connected to a
+// diskless Primary that has the volume but has not seen its data. The same applies to a replica whose disk
+// has failed.
 func isVolumeWithheld(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) bool {
@@ -128,8 +129,8 @@ func HasWithheldVolume(w *model.World, r *model.Resource) bool {
 	})
 }
 
-// member returns the DRBD node entry for a replica.
-func (s *scope) member(m *replica, diskless bool) link.DRBDNode {
+// nodeEntry returns the DRBD node entry for a replica.
+func (s *scope) nodeEntry(m *replica, diskless bool) link.DRBDNode {
 	n := link.DRBDNode{Name: m.r.Node, Uname: m.r.Node, NodeID: m.r.DRBD.NodeID, Diskless: diskless,
 		Client: diskless && m.r.DRBD.Client}
 	if len(m.r.DRBD.Ports) > 0 {
@@ -143,7 +144,7 @@ func (s *scope) member(m *replica, diskless bool) link.DRBDNode {
 	if u := m.node.Props[keyUname]; u != "" {
 		n.Uname = u
 	}
-	n.Address, n.Outside = m.address()
+	n.Address, n.OutsideAddress = m.address()
 	return n
 }
 
@@ -158,17 +159,18 @@ func drbdVolume(
 	if membership.IsFullyDiskless(r) {
 		return out
 	}
-	out = layout(r, v, vd)
+	out = metadataLayout(r, v, vd)
 	if HasExactSize(w, d) {
 		out.ExactKiB = NetKiB(vd, out)
 	}
 	if membership.IsDiskless(r) {
 		return out
 	}
-	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.Deletions)
+	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
 	out.KeepsData = v.From != nil
-	// It is unknown how far the earlier removal got, and the peers have all the data.
-	out.Reinitialize = r.Toggle == model.ToggleAdding && r.Removals > 0 && out.Start == string(drbd.StartFull)
+	// An earlier removal of this disk was canceled, and it is unknown how much it destroyed. The peers have
+	// all the data, so the metadata is created again.
+	out.Reinitialize = r.Toggle == model.ToggleAdding && r.DiskRemovalCount > 0 && out.Start == string(drbd.StartFull)
 	out.Grow = resizeStep(w, d, vd, r, v)
 	return out
 }
@@ -182,9 +184,9 @@ func resizeStep(
 		return nil
 	}
 	out := &link.DRBDGrow{Step: resize.Step, FromKiB: resize.NetKiB, ToKiB: DeviceKiB(w, d, vd),
-		IsLeader: resize.Node != "" && model.Key(resize.Node) == model.Key(r.Node)}
+		IsLeader: resize.Coordinator != "" && model.Key(resize.Coordinator) == model.Key(r.Node)}
 	if IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
-		out.ZeroToKiB = resize.EndKiB
+		out.ZeroToKiB = resize.PreviousEndKiB
 	}
 	return out
 }
@@ -199,7 +201,7 @@ func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) i
 		if !has || !diskful || r.Deleting != nil {
 			continue
 		}
-		if n := NetKiB(vd, layout(r, v, vd)); out == 0 || n < out {
+		if n := NetKiB(vd, metadataLayout(r, v, vd)); out == 0 || n < out {
 			out = n
 		}
 	}
@@ -209,11 +211,11 @@ func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) i
 	return out
 }
 
-// layout returns the part of the instruction that describes the metadata layout of a volume.
-func layout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.DRBDVolume {
-	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor, Peers: r.DRBD.PeerSlots}
+// metadataLayout returns the part of the instruction that describes the metadata layout of a volume.
+func metadataLayout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.DRBDVolume {
+	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor, PeerSlots: r.DRBD.PeerSlots}
 	for _, p := range v.Parts {
-		out.ExternalMeta = out.ExternalMeta || p.Suffix == capability.DRBDMeta
+		out.ExternalMeta = out.ExternalMeta || p.Suffix == capability.DRBDMetaSuffix
 	}
 	return out
 }
@@ -222,7 +224,7 @@ func layout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.D
 // netKiB.
 func BackingKiB(vd model.VolumeDefinition, r *model.Resource, netKiB int64) int64 {
 	v, _ := r.Volume(vd.Number)
-	gross, err := drbd.GrossKiB(netKiB, drbd.LayoutOf(layout(r, v, vd)))
+	gross, err := drbd.GrossKiB(netKiB, drbd.LayoutOf(metadataLayout(r, v, vd)))
 	if err != nil {
 		return netKiB
 	}
@@ -242,30 +244,35 @@ func NetKiB(vd model.VolumeDefinition, v link.DRBDVolume) int64 {
 	return net
 }
 
-// HasExactSize reports whether the HasExactSize property is in effect for a definition.
+// HasExactSize reports whether the property DrbdOptions/ExactSize is in effect for a definition.
 func HasExactSize(w *model.World, d *model.Definition) bool {
 	s := w.Scope(d)
 	v, _ := prop.Get(KeyExactSize, s.ResourceDefinition, s.ResourceGroup)
 	return prop.IsTrue(v)
 }
 
-// ExactKiB returns the size of a replica's DRBD device while the HasExactSize property is in effect.
+// ExactKiB returns the size of a replica's DRBD device while the property DrbdOptions/ExactSize is in effect.
 func ExactKiB(vd model.VolumeDefinition, r *model.Resource, v model.Volume) int64 {
-	return NetKiB(vd, layout(r, v, vd))
+	return NetKiB(vd, metadataLayout(r, v, vd))
 }
 
-// startMode returns how new metadata is initialized. The first UpToDate replica (the winner) is initialized
-// like the replicas that are known to be identical to it: if it is created late, its peers may already be in
-// use, and a generation of its own would cause a split brain. The exception is a winner that is recreated
-// after a deletion, which peers must not mistake for its former self. If the volume has had data, the
-// recreated winner resyncs from its peers, because its disk is empty.
+// startMode returns how new metadata is initialized. The winner is the replica whose initial content is
+// declared UpToDate.
+//
+// The winner normally starts with the same generation identifier as the replicas that skip the initial sync.
+// If it were created late with a generation of its own while its peers are already in use, the result would
+// be a split brain.
+//
+// The exception is a winner that is recreated after a canceled deletion, because the peers must not mistake
+// its empty disk for the previous disk. It gets a full resync if the volume has had data, and a generation of
+// its own otherwise.
 func startMode(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string {
 	switch {
 	case vd.Initialized && r.Toggle == model.ToggleAdding:
 		return string(drbd.StartFull)
 	case v.Start != string(drbd.StartWinner):
 		return v.Start
-	case r.Deletions == 0:
+	case r.DeletionCount == 0:
 		return string(drbd.StartSkip)
 	case vd.Initialized:
 		return string(drbd.StartFull)

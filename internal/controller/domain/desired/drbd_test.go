@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
@@ -25,7 +25,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 var drbdStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 
-func golden(t *testing.T, name string, got any) {
+func checkGolden(t *testing.T, name string, got any) {
 	t.Helper()
 	data, err := json.MarshalIndent(got, "", "  ")
 	if err != nil {
@@ -47,8 +47,8 @@ func golden(t *testing.T, name string, got any) {
 	}
 }
 
-// step applies a change to a World in one transaction.
-func step(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model.World, model.Touched) {
+// applyChange applies a change to a World in one transaction.
+func applyChange(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model.World, model.Touched) {
 	t.Helper()
 	n := 0
 	tx := w.Begin(model.Env{Now: time.Unix(1000, 0), Secret: func() string { return "c2VjcmV0IG9mIDE1IGI=" },
@@ -60,9 +60,9 @@ func step(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model
 	return tx.Commit(w.Rev + 1), touched
 }
 
-// cluster returns a World with four nodes, each with a thin, a thick and a diskless pool.
-func cluster(t testing.TB) *model.World {
-	w, _ := step(t, model.NewWorld(), func(tx *model.Tx) error {
+// newCluster returns a World with four nodes, each with a thin, a thick and a diskless pool.
+func newCluster(t testing.TB) *model.World {
+	w, _ := applyChange(t, model.NewWorld(), func(tx *model.Tx) error {
 		for i, n := range []string{"alpha", "bravo", "charlie", "delta"} {
 			tx.PutNode(&model.Node{
 				Name:  n,
@@ -92,9 +92,9 @@ func cluster(t testing.TB) *model.World {
 	return w
 }
 
-func add(t testing.TB, w *model.World, pool string, diskless model.DisklessKind, nodes ...string) *model.World {
+func addReplicas(t testing.TB, w *model.World, pool string, diskless model.DisklessKind, nodes ...string) *model.World {
 	t.Helper()
-	w, _ = step(t, w, func(tx *model.Tx) error {
+	w, _ = applyChange(t, w, func(tx *model.Tx) error {
 		for _, n := range nodes {
 			if _, err := replica.Add(tx, replica.Spec{
 				Definition: "web",
@@ -123,8 +123,8 @@ func instruction(t *testing.T, w *model.World, node string) link.Resource {
 
 // TestThreeReplicas checks the instructions for the nodes of a newly spawned resource.
 func TestThreeReplicas(t *testing.T) {
-	w := add(t, cluster(t), "thin", model.Diskful, "alpha", "bravo", "charlie")
-	golden(t, "three.json", []link.Resource{instruction(t, w, "alpha"), instruction(t, w, "bravo"),
+	w := addReplicas(t, newCluster(t), "thin", model.Diskful, "alpha", "bravo", "charlie")
+	checkGolden(t, "three.json", []link.Resource{instruction(t, w, "alpha"), instruction(t, w, "bravo"),
 		instruction(t, w, "charlie")})
 }
 
@@ -143,7 +143,7 @@ func startModes(t *testing.T, w *model.World) map[string]string {
 // allowMixing allows replicas on different kinds of storage.
 func allowMixing(t *testing.T, w *model.World) *model.World {
 	t.Helper()
-	w, _ = step(t, w, func(tx *model.Tx) error {
+	w, _ = applyChange(t, w, func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("web")
 		next := *d
 		next.Props = map[string]string{"AllowMixingStoragePoolDriver": "True", desired.KeyExactSize: "True"}
@@ -165,7 +165,7 @@ func allowMixing(t *testing.T, w *model.World) *model.World {
 
 func TestStartMode(t *testing.T) {
 	markInitialized := func(w *model.World) *model.World {
-		out, _ := step(t, w, func(tx *model.Tx) error {
+		out, _ := applyChange(t, w, func(tx *model.Tx) error {
 			d, _ := tx.Definitions.Get("web")
 			next := *d
 			next.Volumes = slices.Clone(d.Volumes)
@@ -179,33 +179,35 @@ func TestStartMode(t *testing.T) {
 		make func() *model.World
 		want map[string]string
 	}{
-		"thin": {func() *model.World { return add(t, cluster(t), "thin", "", "alpha", "bravo") },
+		"thin": {func() *model.World { return addReplicas(t, newCluster(t), "thin", "", "alpha", "bravo") },
 			map[string]string{"alpha": "skip", "bravo": "skip"}},
-		"thick": {func() *model.World { return add(t, cluster(t), "thick", "", "alpha", "bravo") },
+		"thick": {func() *model.World { return addReplicas(t, newCluster(t), "thick", "", "alpha", "bravo") },
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"thick joins thin": {func() *model.World {
-			return add(t, add(t, allowMixing(t, cluster(t)), "thin", "", "alpha"), "thick", "", "bravo")
+			return addReplicas(t, addReplicas(t, allowMixing(t, newCluster(t)), "thin", "", "alpha"), "thick",
+				"", "bravo")
 		}, map[string]string{"alpha": "skip", "bravo": "full"}},
 		"later": {func() *model.World {
-			return add(t, markInitialized(add(t, cluster(t), "thin", "", "alpha")), "thin", "", "bravo")
+			return addReplicas(t, markInitialized(addReplicas(t, newCluster(t), "thin", "", "alpha")), "thin",
+				"", "bravo")
 		},
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"later, before a report": {func() *model.World {
-			return add(t, add(t, cluster(t), "thin", "", "alpha"), "thin", "", "bravo")
+			return addReplicas(t, addReplicas(t, newCluster(t), "thin", "", "alpha"), "thin", "", "bravo")
 		},
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"diskless first": {func() *model.World {
-			return add(t, add(t, cluster(t), "", model.DRBDDiskless, "alpha"), "thin", "", "bravo")
+			return addReplicas(t, addReplicas(t, newCluster(t), "", model.DRBDDiskless, "alpha"), "thin", "", "bravo")
 		}, map[string]string{"alpha": "", "bravo": "skip"}},
 		"forced": {func() *model.World {
-			w, _ := step(t, cluster(t), func(tx *model.Tx) error {
+			w, _ := applyChange(t, newCluster(t), func(tx *model.Tx) error {
 				tx.SetController(&model.Controller{Props: map[string]string{"DrbdOptions/ForceInitialSync": "true"}})
 				return nil
 			})
-			return add(t, w, "thin", "", "alpha", "bravo")
+			return addReplicas(t, w, "thin", "", "alpha", "bravo")
 		}, map[string]string{"alpha": "skip", "bravo": "full"}},
 		"named": {func() *model.World {
-			w, _ := step(t, cluster(t), func(tx *model.Tx) error {
+			w, _ := applyChange(t, newCluster(t), func(tx *model.Tx) error {
 				d, _ := tx.Definitions.Get("web")
 				next := *d
 				next.Volumes = slices.Clone(d.Volumes)
@@ -213,7 +215,7 @@ func TestStartMode(t *testing.T) {
 				tx.PutDefinition(&next)
 				return nil
 			})
-			return add(t, w, "thick", "", "alpha", "bravo")
+			return addReplicas(t, w, "thick", "", "alpha", "bravo")
 		}, map[string]string{"alpha": "full", "bravo": "skip"}},
 	} {
 		if diff := cmp.Diff(c.want, startModes(t, c.make())); diff != "" {
@@ -225,15 +227,15 @@ func TestStartMode(t *testing.T) {
 // If the winner of a new volume was deleted and the deletion was canceled, it starts with a generation of its
 // own, and the other replicas wait for its data.
 func TestNewVolumeWithRecreatedWinner(t *testing.T) {
-	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
+	w := addReplicas(t, newCluster(t), "thin", "", "alpha", "bravo")
 	for deletions, want := range []map[string]string{{
 		"alpha": "skip",
 		"bravo": "skip",
 	}, {"alpha": "winner", "bravo": "full"}} {
-		out, _ := step(t, w, func(tx *model.Tx) error {
+		out, _ := applyChange(t, w, func(tx *model.Tx) error {
 			r, _ := tx.Resources.Get("web", "alpha")
 			recreated := *r
-			recreated.Deletions = deletions
+			recreated.DeletionCount = deletions
 			tx.PutResource(&recreated)
 			_, err := definition.CreateVolume(tx, "web", definition.VolumeSpec{SizeKiB: 1 << 20})
 			return err
@@ -253,9 +255,9 @@ func TestNewVolumeWithRecreatedWinner(t *testing.T) {
 // of its own. If it is recreated after a deletion, it either starts with a new generation or resyncs the
 // existing data.
 func TestLateWinner(t *testing.T) {
-	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
-	change := func(initialized bool, deletions int) string {
-		out, _ := step(t, w, func(tx *model.Tx) error {
+	w := addReplicas(t, newCluster(t), "thin", "", "alpha", "bravo")
+	winnerStartMode := func(initialized bool, deletions int) string {
+		out, _ := applyChange(t, w, func(tx *model.Tx) error {
 			d, _ := tx.Definitions.Get("web")
 			next := *d
 			next.Volumes = slices.Clone(d.Volumes)
@@ -263,7 +265,7 @@ func TestLateWinner(t *testing.T) {
 			tx.PutDefinition(&next)
 			r, _ := tx.Resources.Get("web", "alpha")
 			recreated := *r
-			recreated.Deletions = deletions
+			recreated.DeletionCount = deletions
 			tx.PutResource(&recreated)
 			return nil
 		})
@@ -274,7 +276,7 @@ func TestLateWinner(t *testing.T) {
 		deletions   int
 		want        string
 	}{{false, 0, "skip"}, {true, 0, "skip"}, {false, 1, "winner"}, {true, 1, "full"}} {
-		if got := change(c.initialized, c.deletions); got != c.want {
+		if got := winnerStartMode(c.initialized, c.deletions); got != c.want {
 			t.Errorf("initialized %v, %d deletions: start mode is %q, want %q", c.initialized, c.deletions, got, c.want)
 		}
 	}

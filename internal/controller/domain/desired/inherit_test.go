@@ -13,9 +13,9 @@ import (
 
 // The most specific object wins, and each overridden value is listed with its origin.
 func TestInheritance(t *testing.T) {
-	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
+	w := addReplicas(t, newCluster(t), "thin", "", "alpha", "bravo")
 	const disk, net, opt = "DrbdOptions/Disk/al-extents", "DrbdOptions/Net/max-buffers", "DrbdOptions/Resource/quorum"
-	w, _ = step(t, w, func(tx *model.Tx) error {
+	w, _ = applyChange(t, w, func(tx *model.Tx) error {
 		tx.SetController(&model.Controller{Props: map[string]string{disk: "1", net: "1", opt: "off"}})
 		g, _ := tx.Groups.Get("grp")
 		ng := *g
@@ -46,14 +46,14 @@ func TestInheritance(t *testing.T) {
 		return nil
 	})
 	got := instruction(t, w, "alpha").DRBD
-	over := func(value, from string) link.DRBDOverride { return link.DRBDOverride{Value: value, From: from} }
+	override := func(value, from string) link.DRBDOverride { return link.DRBDOverride{Value: value, From: from} }
 	want := link.DRBD{
-		Disk: []link.DRBDOption{{Name: "al-extents", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
-		Net:  []link.DRBDOption{{Name: "max-buffers", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
+		Disk: []link.DRBDOption{{Name: "al-extents", Value: "2", Overrides: []link.DRBDOverride{override("1", "C")}}},
+		Net:  []link.DRBDOption{{Name: "max-buffers", Value: "2", Overrides: []link.DRBDOverride{override("1", "C")}}},
 		Options: []link.DRBDOption{{
 			Name:      "quorum",
 			Value:     "majority",
-			Overrides: []link.DRBDOverride{over("off", "C")},
+			Overrides: []link.DRBDOverride{override("off", "C")},
 		}},
 		Connections: []link.DRBDConnection{{
 			A: "alpha",
@@ -61,7 +61,7 @@ func TestInheritance(t *testing.T) {
 			Net: []link.DRBDOption{{
 				Name:      "max-buffers",
 				Value:     "4",
-				Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")},
+				Overrides: []link.DRBDOverride{override("2", "RG (grp)"), override("1", "C")},
 			}},
 			PeerDevice: []link.DRBDOption{{Name: "c-max-rate", Value: "5"}},
 			Paths: []link.DRBDPath{{
@@ -80,7 +80,7 @@ func TestInheritance(t *testing.T) {
 	wantVolumeOptions := map[int][]link.DRBDOption{0: {{
 		Name:      "al-extents",
 		Value:     "3",
-		Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")},
+		Overrides: []link.DRBDOverride{override("2", "RG (grp)"), override("1", "C")},
 	}}}
 	if diff := cmp.Diff(wantVolumeOptions, got.Nodes[0].VolumeOptions); diff != "" {
 		t.Errorf("volume options (-want +got):\n%s", diff)
@@ -93,8 +93,8 @@ func TestInheritance(t *testing.T) {
 // An instruction changes exactly when its node is affected by a change. The definition must then be marked as
 // touched, so that the new instruction is sent.
 func TestAffectedInstructions(t *testing.T) {
-	base := add(t, cluster(t), "thin", "", "alpha", "bravo", "charlie")
-	resource := func(tx *model.Tx, node string, change func(*model.Resource)) error {
+	base := addReplicas(t, newCluster(t), "thin", "", "alpha", "bravo", "charlie")
+	modifyReplica := func(tx *model.Tx, node string, change func(*model.Resource)) error {
 		r, _ := tx.Resources.Get("web", node)
 		next := *r
 		change(&next)
@@ -116,31 +116,31 @@ func TestAffectedInstructions(t *testing.T) {
 		wantChanged string
 	}{
 		"peer is deleted": {func(tx *model.Tx) error {
-			return resource(tx, "charlie", func(r *model.Resource) { at := time.Unix(5, 0); r.Deleting = &at })
+			return modifyReplica(tx, "charlie", func(r *model.Resource) { at := time.Unix(5, 0); r.Deleting = &at })
 		}, "charlie "},
 		"peer inactive": {func(tx *model.Tx) error {
-			return resource(tx, "charlie", func(r *model.Resource) { r.Inactive = true })
+			return modifyReplica(tx, "charlie", func(r *model.Resource) { r.Inactive = true })
 		}, "charlie "},
 		"inactive peer is down": {func(tx *model.Tx) error {
-			return resource(tx, "charlie", func(r *model.Resource) {
+			return modifyReplica(tx, "charlie", func(r *model.Resource) {
 				drbdState := *r.DRBD
 				drbdState.Membership.Stage = model.StageExcluded
 				r.Inactive, r.DRBD = true, &drbdState
 			})
 		}, all},
 		"removal requested": {func(tx *model.Tx) error {
-			return resource(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoveRequested })
+			return modifyReplica(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoveRequested })
 		}, ""},
 		"disk removed": {func(tx *model.Tx) error {
-			return resource(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoving })
+			return modifyReplica(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoving })
 		}, "bravo "},
 		"disk option on the replica": {func(tx *model.Tx) error {
-			return resource(tx, "bravo", func(r *model.Resource) {
+			return modifyReplica(tx, "bravo", func(r *model.Resource) {
 				r.Props = map[string]string{"DrbdOptions/Disk/al-updates": "no"}
 			})
 		}, "bravo "},
 		"auxiliary property on the replica": {func(tx *model.Tx) error {
-			return resource(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"Aux/a": "b"} })
+			return modifyReplica(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"Aux/a": "b"} })
 		}, ""},
 		"address": {func(tx *model.Tx) error {
 			return node(tx, "bravo", func(n *model.Node) { n.Interfaces[0].Address = "10.9.9.9" })
@@ -189,7 +189,7 @@ func TestAffectedInstructions(t *testing.T) {
 			return nil
 		}, all},
 	} {
-		w, touched := step(t, base, c.change)
+		w, touched := applyChange(t, base, c.change)
 		got := ""
 		for _, n := range []string{"alpha", "bravo", "charlie"} {
 			if instruction(t, base, n).Fingerprint != instruction(t, w, n).Fingerprint {

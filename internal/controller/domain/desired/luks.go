@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -30,7 +30,7 @@ func addLUKS(w *model.World, r *model.Resource, v model.Volume, out *link.Volume
 			l.Passphrase, l.Corrupt = "", true
 		}
 		if v.FormerKey != "" && !l.Corrupt {
-			// A key that cannot be decrypted is useless, so the error is ignored.
+			// A former key that cannot be decrypted is useless, so the error is ignored.
 			l.Previous, _ = key.Decrypt(v.FormerKey)
 		}
 	}

@@ -24,8 +24,8 @@ const spdkPrefix = "nqn.2018-02.linbit.linstor:"
 // allocated.
 const defaultNVMePort = 4420
 
-// nvme returns the NVMe over Fabrics settings of a replica, or nil if it does not use NVMe.
-func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
+// nvmeInstruction returns the NVMe over Fabrics settings of a replica, or nil if it does not use NVMe.
+func nvmeInstruction(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	initiator := r.Diskless == model.NVMeInitiator
 	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || (membership.IsDiskless(r) && !initiator) {
 		return nil
@@ -38,10 +38,10 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 		Port:      defaultNVMePort,
 		Identity:  d.UUID,
 	}
-	if t := prop.NonEmpty("NVMe/TRType", levels...); t != "" {
+	if t := prop.FirstNonEmpty("NVMe/TRType", levels...); t != "" {
 		out.Transport = strings.ToLower(t)
 	}
-	if n, err := strconv.Atoi(prop.NonEmpty("NVMe/Port", levels...)); err == nil {
+	if n, err := strconv.Atoi(prop.FirstNonEmpty("NVMe/Port", levels...)); err == nil {
 		out.Port = n
 	}
 	target := r
@@ -90,7 +90,7 @@ func nvmeAddress(w *model.World, d *model.Definition, target *model.Resource) st
 	}
 	levels := w.ReplicaScope(d, target).NVMeInterfaceOptions()
 	for _, key := range []string{"NVMe/PrefNic", keyNic} {
-		if nic, ok := n.Interface(prop.NonEmpty(key, levels...)); ok {
+		if nic, ok := n.Interface(prop.FirstNonEmpty(key, levels...)); ok {
 			return nic.Address
 		}
 	}
@@ -116,8 +116,8 @@ func withInheritedProps(w *model.World, r *model.Resource, v model.Volume, props
 	}
 	prefixes := append(make([]string, 0, 4), limitsNamespace)
 	for _, layer := range r.Stack {
-		if l, _ := capability.LayerOf(layer); l.Settings != "" {
-			prefixes = append(prefixes, l.Settings)
+		if l, _ := capability.LayerOf(layer); l.SettingsNamespace != "" {
+			prefixes = append(prefixes, l.SettingsNamespace)
 		}
 	}
 	merged := mergeNamespaces(prefixes, levels...)

@@ -14,7 +14,7 @@ func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
 	ids := func(names []string) []int {
 		var list []int
 		for _, n := range names {
-			if o, ok := w.Resources.Get(r.Definition, n); ok && membership.IsMember(o) {
+			if o, ok := w.Resources.Get(r.Definition, n); ok && membership.IsInPeerConfig(o) {
 				list = append(list, o.DRBD.NodeID)
 			}
 		}
@@ -25,5 +25,6 @@ func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
 		out.Restart = r.DRBD.RepairRequested.UnixNano()
 	}
 	out.MarkUpToDate = r.DRBD.MarkUpToDate
-	out.Reconnect, out.Discard, out.Retract = ids(r.DRBD.Reconnect), ids(r.DRBD.Discard), ids(r.DRBD.RetractDiscard)
+	out.Reconnect, out.Discard, out.CancelDiscard = ids(r.DRBD.Reconnect), ids(r.DRBD.Discard),
+		ids(r.DRBD.RetractDiscard)
 }

@@ -25,7 +25,7 @@ func Snapshots(w *model.World, definition, node string) (out link.Resource, ok b
 	if defined {
 		definition = d.Name
 	}
-	parts := snapshots(w, d, definition, node)
+	parts := snapshotInstructions(w, d, definition, node)
 	if len(parts) == 0 {
 		return link.Resource{}, false
 	}
@@ -39,7 +39,7 @@ func SnapshotsOn(w *model.World, node string) []link.Resource {
 	var out []link.Resource
 	last := ""
 	for s := range w.Snapshots.All {
-		if _, has := s.On(node); !has || model.Key(s.Definition) == last {
+		if _, has := s.OnNode(node); !has || model.Key(s.Definition) == last {
 			continue
 		}
 		last = model.Key(s.Definition)
@@ -50,11 +50,11 @@ func SnapshotsOn(w *model.World, node string) []link.Resource {
 	return out
 }
 
-// snapshots returns the snapshots of a definition that a node holds.
-func snapshots(w *model.World, d *model.Definition, definition, node string) []link.Snapshot {
+// snapshotInstructions returns the snapshots of a definition that a node holds.
+func snapshotInstructions(w *model.World, d *model.Definition, definition, node string) []link.Snapshot {
 	var out []link.Snapshot
 	for s := range w.Snapshots.Under(definition) {
-		n, has := s.On(node)
+		n, has := s.OnNode(node)
 		if !has || (n.Incoming && n.Deleting == nil) {
 			continue
 		}
@@ -67,15 +67,15 @@ func snapshots(w *model.World, d *model.Definition, definition, node string) []l
 			Group:    s.Group,
 		}
 		for _, dev := range n.Devices {
-			snapshot.Volumes = append(snapshot.Volumes, devices(w, d, node, dev, snapshot.Create)...)
+			snapshot.Volumes = append(snapshot.Volumes, snapshotDevices(w, d, node, dev, snapshot.Create)...)
 		}
 		out = append(out, snapshot)
 	}
 	return out
 }
 
-// devices returns the data device and the auxiliary devices of one snapshot volume.
-func devices(
+// snapshotDevices returns the data device and the auxiliary devices of one snapshot volume.
+func snapshotDevices(
 	w *model.World, d *model.Definition, node string, dev model.SnapshotDevice, create bool,
 ) []link.SnapshotVolume {
 	data := link.SnapshotVolume{Number: dev.Number, UUID: dev.UUID, Source: dev.Source, Pool: dev.Pool}

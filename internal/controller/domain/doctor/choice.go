@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// offerSurvivors offers the user a choice of survivor if the data has diverged.
+// offerSurvivors lets the user choose the split-brain survivor, whose data is kept, if the data has diverged.
 func (d *doctor) offerSurvivors() {
 	if !slices.ContainsFunc(d.pairs, func(p *pair) bool { return p.hasConflict() }) {
 		return
@@ -49,7 +49,7 @@ func survivorPriority(n *NodeFacts) int {
 // data on one side would let them connect.
 func (p *pair) hasConflict() bool {
 	bothRunning := p.a.Running && p.b.Running
-	diverged := p.relation == relationSplitBrain || p.relation == relationPossibleSplit
+	diverged := p.relation == relationSplitBrain || p.relation == relationPossibleSplitBrain
 	return p.isStandAlone() && bothRunning && diverged
 }
 
@@ -79,7 +79,7 @@ func (d *doctor) canSurvive(n *NodeFacts) bool {
 		if !p.includes(n) {
 			continue
 		}
-		if p.behind[n.Node] && p.relation != relationSplitBrain {
+		if p.isBehind[n.Node] && p.relation != relationSplitBrain {
 			return false
 		}
 		inConflict = inConflict || p.hasConflict()

@@ -135,8 +135,8 @@ func (d *doctor) checkReplicas() {
 				Nodes: diskfulNodes,
 				Message: fmt.Sprintf(
 					"All diskful replicas of volume %d are connected and identical, but all are Outdated, "+
-						"so the volume cannot be used. This can happen when a disconnected Primary reconnects to its "+
-						"peers in an unfavorable order.", nr),
+						"so the volume cannot be used. This can happen after a Primary was disconnected from its "+
+						"peers, depending on the order in which they reconnect.", nr),
 			})
 			continue
 		}
@@ -199,10 +199,10 @@ func (d *doctor) explainSuspension(reason string) string {
 	return reason
 }
 
-// explainDiskState explains what a disk is waiting for. After losing the Primary, DRBD normally makes a
-// Consistent disk usable again if the node has quorum. DRBD 9.3.3 fails to do so if a diskless node is
-// promoted at that very moment, and then serves no I/O from the disk. Promoting the node, without --force,
-// makes DRBD evaluate the state again.
+// explainDiskState explains what a disk is waiting for. After the connection to the Primary is lost, DRBD
+// normally makes a Consistent disk UpToDate again if the node has quorum. DRBD 9.3.3 fails to do so if a
+// diskless node is promoted at that very moment, and then serves no I/O from the disk. Promoting the node
+// with the Consistent disk, without --force, makes DRBD evaluate the state again.
 func explainDiskState(v VolumeFacts) string {
 	switch v.Disk {
 	case drbd.DiskOutdated:

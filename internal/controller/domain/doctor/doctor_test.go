@@ -17,188 +17,188 @@ func TestDiagnose(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		w    *scenario
-		// kinds lists the findings with their nodes, safe the pairs that may be reconnected, and choices the
-		// survivors with their victims.
-		kinds, safe, choices []string
-		message              string
+		// findings lists the expected findings with their nodes, and safe the pairs that may be reconnected,
+		// as "NODE-PEER". choices lists the survivors and their victims as "SURVIVOR=SAME_DATA>VICTIMS".
+		findings, safe, choices []string
+		message                 string
 	}{
 		{name: "healthy", w: newScenario("n1", "n2", "n3")},
 		{
-			name:    "both nodes have written",
-			w:       splitBrain(),
-			kinds:   []string{"split-brain n1 n2"},
-			choices: []string{"n1>n2", "n2>n1"},
-			message: "Split brain",
+			name:     "both nodes have written",
+			w:        splitBrain(),
+			findings: []string{"split-brain n1 n2"},
+			choices:  []string{"n1>n2", "n2>n1"},
+			message:  "Split brain",
 		},
 		{
-			name:    "both nodes have written, one is in use",
-			w:       splitBrain().change("n2", promote),
-			kinds:   []string{"split-brain n1 n2"},
-			choices: []string{"n1>n2 in use n2", "n2>n1"},
+			name:     "both nodes have written, one is in use",
+			w:        splitBrain().change("n2", promote),
+			findings: []string{"split-brain n1 n2"},
+			choices:  []string{"n1>n2 in use n2", "n2>n1"},
 		},
 		{
 			name: "diverged several generations ago",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 8).
 				gi("n1", "n2", genA, genOther, genBase).gi("n2", "n1", genB, genUnrelated, genBase),
-			kinds:   []string{"split-brain n1 n2"},
-			choices: []string{"n1>n2", "n2>n1"},
+			findings: []string{"split-brain n1 n2"},
+			choices:  []string{"n1>n2", "n2>n1"},
 		},
 		{
-			name:    "disconnected by an administrator",
-			w:       newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "same data",
+			name:     "disconnected by an administrator",
+			w:        newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "same data",
 		},
 		{
 			name: "StandAlone at one end",
 			w: newScenario("n1", "n2").link("n1", "n2", "Connecting", 0, 0).change("n2", func(n *doctor.NodeFacts) {
 				n.Links["n1"] = doctor.LinkFacts{State: "StandAlone"}
 			}),
-			kinds: []string{"stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
-			name:    "one node has written",
-			w:       newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 0).gi("n1", "n2", genA, genBase),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "n1 has newer data than n2",
+			name:     "one node has written",
+			w:        newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 0).gi("n1", "n2", genA, genBase),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "n1 has newer data than n2",
 		},
 		{
 			name: "one node wrote several generations ago",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 0).
 				gi("n2", "n1", genB, genOther, genBase),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "full resync",
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "full resync",
 		},
 		{
 			name: "interrupted resync, confirmed by a third replica",
 			w: newScenario("n1", "n2", "n3").link("n2", "n3", "StandAlone", 0, 64).
 				gi("n1", "n2", genA, genBase).gi("n3", "n2", genA, genOther, genBase).
 				gi("n2", "n3", genB, genUnrelated, genOther).disk("n2", "Inconsistent"),
-			kinds:   []string{"disk n2", "stand-alone n2 n3"},
-			safe:    []string{"n2-n3"},
-			message: "interrupted; n3 has the missing data",
+			findings: []string{"disk n2", "stand-alone n2 n3"},
+			safe:     []string{"n2-n3"},
+			message:  "interrupted; n3 has the missing data",
 		},
 		{name: "interrupted resync, no third replica", w: newScenario("n2", "n3").link("n2", "n3", "StandAlone", 0, 64).
 			gi("n3", "n2", genA, genOther, genBase).gi("n2", "n3", genB, genUnrelated, genOther).
 			disk("n2", "Inconsistent"),
-			kinds: []string{"disk n2", "split-brain n2 n3"}, choices: []string{"n3>n2"}},
+			findings: []string{"disk n2", "split-brain n2 n3"}, choices: []string{"n3>n2"}},
 		{
 			name: "interrupted resync, the UpToDate replicas differ",
 			w: newScenario("n1", "n2", "n3").link("n2", "n3", "StandAlone", 0, 64).
 				gi("n1", "n2", genUnrelated, genBase).gi("n3", "n2", genA, genOther, genBase).
 				gi("n2", "n3", genB, genUnrelated, genOther).disk("n2", "Inconsistent"),
-			kinds:   []string{"disk n2", "split-brain n2 n3"},
-			choices: []string{"n3>n2"},
+			findings: []string{"disk n2", "split-brain n2 n3"},
+			choices:  []string{"n3>n2"},
 		},
 		{
 			name: "one node has written, the other is in use",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 0).gi("n1", "n2", genA, genBase).
 				change("n2", promote),
-			kinds:   []string{"stand-alone n1 n2"},
-			message: "n2 is in use with older data",
+			findings: []string{"stand-alone n1 n2"},
+			message:  "n2 is in use with older data",
 		},
 		{
 			name: "the older node has its own bitmap UUID",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 64, 8).gi("n1", "n2", genA, genBase).
 				gi("n2", "n1", genBase, genOther),
-			kinds:   []string{"possible-split-brain n1 n2"},
-			choices: []string{"n1>n2"},
+			findings: []string{"possible-split-brain n1 n2"},
+			choices:  []string{"n1>n2"},
 		},
 		{
-			name:    "a third node has all data of the older node",
-			w:       afterPrimaryDiskFailure(0),
-			kinds:   []string{"disk n1", "stand-alone n1 n3"},
-			safe:    []string{"n1-n3"},
-			message: "n3 has newer data than n1",
+			name:     "a third node has all data of the older node",
+			w:        afterPrimaryDiskFailure(0),
+			findings: []string{"disk n1", "stand-alone n1 n3"},
+			safe:     []string{"n1-n3"},
+			message:  "n3 has newer data than n1",
 		},
 		{
-			name:    "the third node may be missing data of the older node",
-			w:       afterPrimaryDiskFailure(genOther),
-			kinds:   []string{"disk n1", "possible-split-brain n1 n3"},
-			choices: []string{"n3=n2>n1"},
+			name:     "the third node may be missing data of the older node",
+			w:        afterPrimaryDiskFailure(genOther),
+			findings: []string{"disk n1", "possible-split-brain n1 n3"},
+			choices:  []string{"n3=n2>n1"},
 		},
 		{
-			name:    "the third node has different data",
-			w:       afterPrimaryDiskFailure(0).gi("n2", "n1", genB, genBase),
-			kinds:   []string{"disk n1", "possible-split-brain n1 n3"},
-			choices: []string{"n3>n1"},
+			name:     "the third node has different data",
+			w:        afterPrimaryDiskFailure(0).gi("n2", "n1", genB, genBase),
+			findings: []string{"disk n1", "possible-split-brain n1 n3"},
+			choices:  []string{"n3>n1"},
 		},
 		{
 			name: "both in use with the same data",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).change("n1", promote).
 				change("n2", promote),
-			kinds:   []string{"stand-alone n1 n2"},
-			message: "Both are in use",
+			findings: []string{"stand-alone n1 n2"},
+			message:  "Both are in use",
 		},
 		{
 			name: "one node was just created",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n2", "n1", drbd.JustCreated, 0).
 				disk("n2", "Inconsistent"),
-			kinds:   []string{"disk n2", "stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "never had data",
+			findings: []string{"disk n2", "stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "never had data",
 		},
 		{
-			name:    "unrelated",
-			w:       newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n2", "n1", genUnrelated, 0),
-			kinds:   []string{"unrelated n1 n2"},
-			message: "no data generation in common",
+			name:     "unrelated",
+			w:        newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n2", "n1", genUnrelated, 0),
+			findings: []string{"unrelated n1 n2"},
+			message:  "no data generation in common",
 		},
 		{
 			name: "new volume used only by a diskless node",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n1", "n2", 0, 0).
 				gi("n2", "n1", 0, 0),
-			kinds: []string{"stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "new volume, Outdated on one node",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n1", "n2", 0, 0, genOther).
 				gi("n2", "n1", genA, 0, genOther).disk("n1", "Outdated"),
-			kinds: []string{"disk n1", "stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"disk n1", "stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "new volume, UpToDate on both nodes",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n1", "n2", 0, 0, genOther).
 				gi("n2", "n1", genA, 0, genOther),
-			kinds:   []string{"possible-split-brain n1 n2"},
-			choices: []string{"n2>n1"},
+			findings: []string{"possible-split-brain n1 n2"},
+			choices:  []string{"n2>n1"},
 		},
 		{
 			name: "a failed disk reports no identifiers",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).gi("n1", "n2", 0, 0).
 				disk("n1", "Failed"),
-			kinds:   []string{"disk n1", "stand-alone n1 n2"},
-			message: "could not be read",
+			findings: []string{"disk n1", "stand-alone n1 n2"},
+			message:  "could not be read",
 		},
 		{
 			name: "identifiers unknown",
 			w: newScenario("n1", "n2").link("n1", "n2", "StandAlone", 0, 0).
 				change("n2", func(n *doctor.NodeFacts) { clear(n.Volumes[0].GI) }),
-			kinds:   []string{"stand-alone n1 n2"},
-			message: "could not be read",
+			findings: []string{"stand-alone n1 n2"},
+			message:  "could not be read",
 		},
 		{
-			name:    "the peer is unreachable",
-			w:       splitBrain().change("n2", unreachable),
-			kinds:   []string{"unreachable n2"},
-			message: "switched off",
+			name:     "the peer is unreachable",
+			w:        splitBrain().change("n2", unreachable),
+			findings: []string{"unreachable n2"},
+			message:  "switched off",
 		},
 		{
-			name:    "network problem",
-			w:       newScenario("n1", "n2").link("n1", "n2", "Connecting", 0, 0),
-			kinds:   []string{"disconnected n1 n2"},
-			message: "check the network",
+			name:     "network problem",
+			w:        newScenario("n1", "n2").link("n1", "n2", "Connecting", 0, 0),
+			findings: []string{"disconnected n1 n2"},
+			message:  "check the network",
 		},
 		{
-			name:  "split brain that DRBD has not detected",
-			w:     splitBrain().link("n1", "n2", "Connecting", 64, 8),
-			kinds: []string{"split-brain n1 n2"},
+			name:     "split brain that DRBD has not detected",
+			w:        splitBrain().link("n1", "n2", "Connecting", 64, 8),
+			findings: []string{"split-brain n1 n2"},
 		},
 		{
 			name: "two nodes against one",
@@ -206,14 +206,14 @@ func TestDiagnose(t *testing.T) {
 				link("n2", "n3", "StandAlone", 8, 64).
 				gi("n1", "n2", genA, genBase).gi("n3", "n2", genA, genBase).gi("n2", "n1", genB, genBase).
 				gi("n2", "n3", genB, genBase),
-			kinds:   []string{"split-brain n1 n2", "split-brain n2 n3"},
-			choices: []string{"n1=n3>n2", "n2>n1 n3"},
+			findings: []string{"split-brain n1 n2", "split-brain n2 n3"},
+			choices:  []string{"n1=n3>n2", "n2>n1 n3"},
 		},
 		{
-			name:  "StandAlone pair and an unreachable third node",
-			w:     newScenario("n1", "n2", "n3").change("n3", unreachable).link("n1", "n2", "StandAlone", 0, 0),
-			kinds: []string{"unreachable n3", "stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			name:     "StandAlone pair and an unreachable third node",
+			w:        newScenario("n1", "n2", "n3").change("n3", unreachable).link("n1", "n2", "StandAlone", 0, 0),
+			findings: []string{"unreachable n3", "stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "three-way split brain",
@@ -221,105 +221,105 @@ func TestDiagnose(t *testing.T) {
 				link("n1", "n3", "StandAlone", 1, 1).
 				gi("n1", "n2", genA, genBase).gi("n1", "n3", genA, genBase).gi("n2", "n1", genB, genBase).gi("n2", "n3",
 				genB, genBase).gi("n3", "n1", genUnrelated, genBase).gi("n3", "n2", genUnrelated, genBase),
-			kinds:   []string{"split-brain n1 n2", "split-brain n1 n3", "split-brain n2 n3"},
-			choices: []string{"n1>n2 n3", "n2>n1 n3", "n3>n1 n2"},
+			findings: []string{"split-brain n1 n2", "split-brain n1 n3", "split-brain n2 n3"},
+			choices:  []string{"n1>n2 n3", "n2>n1 n3", "n3>n1 n2"},
 		},
 		{
 			name: "a generation recorded only toward a third node",
 			w: newScenario("n1", "n2", "n3").link("n1", "n2", "StandAlone", 64, 0).gi("n1", "n3", genA, genBase).
 				gi("n3", "n1", genA, 0),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "n1 has newer data",
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "n1 has newer data",
 		},
 		{
-			name:  "diskless",
-			w:     newScenario("n1", "n2").client("n2"),
-			kinds: []string{"stand-alone n1 n2"},
-			safe:  []string{"restart n2-n1"},
+			name:     "diskless",
+			w:        newScenario("n1", "n2").client("n2"),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"restart n2-n1"},
 		},
 		{
-			name:    "diskless and in use",
-			w:       newScenario("n1", "n2").client("n2").change("n2", promote),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "newer data than n1 has",
+			name:     "diskless and in use",
+			w:        newScenario("n1", "n2").client("n2").change("n2", promote),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "newer data than n1 has",
 		},
 		{
-			name:  "diskless, a third node is diskful",
-			w:     newScenario("n1", "n2", "n3").client("n2"),
-			kinds: []string{"stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			name:     "diskless, a third node is diskful",
+			w:        newScenario("n1", "n2", "n3").client("n2"),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
-			name:  "diskless, a third node may have newer data",
-			w:     newScenario("n1", "n2", "n3").client("n2").change("n3", unreachable),
-			kinds: []string{"unreachable n3", "stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			name:     "diskless, a third node may have newer data",
+			w:        newScenario("n1", "n2", "n3").client("n2").change("n3", unreachable),
+			findings: []string{"unreachable n3", "stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "diskless, a third node has a detached disk",
 			w: newScenario("n1", "n2", "n3").client("n2").disk("n3", "Diskless").
 				link("n2", "n3", "Connecting", 0, 0),
-			kinds: []string{"disk n3", "stand-alone n1 n2", "disconnected n2 n3"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"disk n3", "stand-alone n1 n2", "disconnected n2 n3"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "diskless, a third node has newer data",
 			w: newScenario("n1", "n2", "n3").client("n2").link("n2", "n3", "Connecting", 0, 0).
 				link("n1", "n3", "Connecting", 0, 8).gi("n3", "n1", genA, genBase),
-			kinds: []string{"stand-alone n1 n2", "disconnected n1 n3", "disconnected n2 n3"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"stand-alone n1 n2", "disconnected n1 n3", "disconnected n2 n3"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "diskless, a third node has older data",
 			w: newScenario("n1", "n2", "n3").client("n2").link("n2", "n3", "Connecting", 0, 0).
 				link("n1", "n3", "Connecting", 8, 0).gi("n1", "n3", genA, genBase),
-			kinds: []string{"stand-alone n1 n2", "disconnected n1 n3", "disconnected n2 n3"},
-			safe:  []string{"restart n2-n1"},
+			findings: []string{"stand-alone n1 n2", "disconnected n1 n3", "disconnected n2 n3"},
+			safe:     []string{"restart n2-n1"},
 		},
 		{
-			name:    "diskless, an inactive replica may have newer data",
-			w:       newScenario("n1", "n2").client("n2").uninspected("n3"),
-			kinds:   []string{"stand-alone n1 n2"},
-			safe:    []string{"n1-n2"},
-			message: "may be on n3",
+			name:     "diskless, an inactive replica may have newer data",
+			w:        newScenario("n1", "n2").client("n2").uninspected("n3"),
+			findings: []string{"stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
+			message:  "may be on n3",
 		},
 		{
 			name: "suspended by quorum loss",
 			w: newScenario("n1", "n2").change("n1", func(n *doctor.NodeFacts) {
 				n.Suspended = []string{"quorum"}
 			}),
-			kinds:   []string{"suspended n1"},
-			message: "quorum",
+			findings: []string{"suspended n1"},
+			message:  "quorum",
 		},
 		{
 			name: "without quorum",
 			w: newScenario("n1", "n2").change("n1", func(n *doctor.NodeFacts) {
 				n.Volumes[0] = doctor.VolumeFacts{Disk: "UpToDate", Quorum: drbd.No}
 			}),
-			kinds: []string{"suspended n1"},
+			findings: []string{"suspended n1"},
 		},
 		{
-			name:    "outdated",
-			w:       newScenario("n1", "n2").disk("n2", "Outdated"),
-			kinds:   []string{"disk n2"},
-			message: "other nodes have newer data",
+			name:     "outdated",
+			w:        newScenario("n1", "n2").disk("n2", "Outdated"),
+			findings: []string{"disk n2"},
+			message:  "other nodes have newer data",
 		},
 		{
 			name: "stuck in Consistent",
 			w: newScenario("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
 				n.Volumes[0] = doctor.VolumeFacts{Disk: "Consistent", Quorum: drbd.Yes}
 			}),
-			kinds:   []string{"disk n2"},
-			message: "drbdadm primary",
+			findings: []string{"disk n2"},
+			message:  "drbdadm primary",
 		},
 		{
-			name:    "a client accepts no replica as UpToDate",
-			w:       disklessMismatch(),
-			kinds:   []string{"diskless-mismatch n3"},
-			safe:    []string{"restart n3-n1"},
-			message: "has seen a different data generation",
+			name:     "a client accepts no replica as UpToDate",
+			w:        disklessMismatch(),
+			findings: []string{"diskless-mismatch n3"},
+			safe:     []string{"restart n3-n1"},
+			message:  "has seen a different data generation",
 		},
 		{
 			name: "a client accepts one replica as UpToDate",
@@ -328,121 +328,127 @@ func TestDiagnose(t *testing.T) {
 			}),
 		},
 		{
-			name:  "a client in use accepts no replica as UpToDate",
-			w:     disklessMismatch().change("n3", promote),
-			kinds: []string{"diskless-mismatch n3"},
+			name:     "a client in use accepts no replica as UpToDate",
+			w:        disklessMismatch().change("n3", promote),
+			findings: []string{"diskless-mismatch n3"},
 		},
 		{
-			name:  "a client accepts no replica as UpToDate, one node is unreachable",
-			w:     disklessMismatch().change("n2", unreachable),
-			kinds: []string{"unreachable n2", "diskless-mismatch n3"},
+			name:     "a client accepts no replica as UpToDate, one node is unreachable",
+			w:        disklessMismatch().change("n2", unreachable),
+			findings: []string{"unreachable n2", "diskless-mismatch n3"},
 		},
 		{
-			name:  "a client accepts no replica as UpToDate, and none is UpToDate",
-			w:     disklessMismatch().disk("n1", "Inconsistent").disk("n2", "Inconsistent"),
-			kinds: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
+			name:     "a client accepts no replica as UpToDate, and none is UpToDate",
+			w:        disklessMismatch().disk("n1", "Inconsistent").disk("n2", "Inconsistent"),
+			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
 		},
 		{
-			name:    "all outdated",
-			w:       outdated("n1", "n2", "n3"),
-			kinds:   []string{"no-up-to-date-replica n1 n2 n3"},
-			safe:    []string{"mark-up-to-date n1-n2"},
-			message: "connected and identical",
+			name:     "all outdated",
+			w:        allOutdated("n1", "n2", "n3"),
+			findings: []string{"no-up-to-date-replica n1 n2 n3"},
+			safe:     []string{"mark-up-to-date n1-n2"},
+			message:  "connected and identical",
 		},
 		{
-			name:    "all outdated, marks between two of three",
-			w:       outdated("n1", "n2", "n3").marks("n1", "n2"),
-			kinds:   []string{"no-up-to-date-replica n1 n2 n3"},
-			safe:    []string{"mark-up-to-date n3-n1"},
-			message: "connected and identical",
+			name:     "all outdated, out-of-sync blocks between two of three",
+			w:        allOutdated("n1", "n2", "n3").outOfSync("n1", "n2"),
+			findings: []string{"no-up-to-date-replica n1 n2 n3"},
+			safe:     []string{"mark-up-to-date n3-n1"},
+			message:  "connected and identical",
 		},
-		{name: "all outdated, marks at every node", w: outdated("n1", "n2", "n3").marks("n1", "n2").marks("n1", "n3"),
-			kinds: []string{"disk n1", "disk n2", "disk n3", "no-up-to-date-replica n1 n2 n3"}},
-		{name: "all outdated, marks between the only two", w: outdated("n1", "n2").marks("n2", "n1"),
-			kinds: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"}},
+		{
+			name:     "all outdated, out-of-sync blocks at every node",
+			w:        allOutdated("n1", "n2", "n3").outOfSync("n1", "n2").outOfSync("n1", "n3"),
+			findings: []string{"disk n1", "disk n2", "disk n3", "no-up-to-date-replica n1 n2 n3"},
+		},
+		{
+			name:     "all outdated, out-of-sync blocks between the only two",
+			w:        allOutdated("n1", "n2").outOfSync("n2", "n1"),
+			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
+		},
 		{
 			name: "all outdated, a client",
-			w: outdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) {
 				n.Diskless = true
 			}).disk("n3", "Diskless"),
-			kinds: []string{"no-up-to-date-replica n1 n2"},
-			safe:  []string{"mark-up-to-date n1-n2"},
+			findings: []string{"no-up-to-date-replica n1 n2"},
+			safe:     []string{"mark-up-to-date n1-n2"},
 		},
 		{
 			name: "all outdated, a client in use",
-			w: outdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) {
 				n.Diskless, n.Role = true, "Primary"
 			}).disk("n3", "Diskless"),
-			kinds: []string{"no-up-to-date-replica n1 n2"},
+			findings: []string{"no-up-to-date-replica n1 n2"},
 		},
 		{
-			name:    "all outdated, one diskful replica",
-			w:       outdated("n1"),
-			kinds:   []string{"no-up-to-date-replica n1"},
-			choices: []string{"n1>"},
-			message: "last diskful replica",
+			name:     "all outdated, one diskful replica",
+			w:        allOutdated("n1"),
+			findings: []string{"no-up-to-date-replica n1"},
+			choices:  []string{"n1>"},
+			message:  "last diskful replica",
 		},
 		{
 			name: "all outdated, one diskful replica and a client",
-			w: outdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
 				n.Diskless = true
 			}).disk("n2", "Diskless"),
-			kinds:   []string{"no-up-to-date-replica n1"},
-			choices: []string{"n1>"},
+			findings: []string{"no-up-to-date-replica n1"},
+			choices:  []string{"n1>"},
 		},
 		{
 			name: "all outdated, one diskful replica, a client in use",
-			w: outdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
 				n.Diskless, n.Role = true, "Primary"
 			}).disk("n2", "Diskless"),
-			kinds: []string{"disk n1", "no-up-to-date-replica n1"},
+			findings: []string{"disk n1", "no-up-to-date-replica n1"},
 		},
 		{
 			name: "all outdated, one diskful replica, a client is unreachable",
-			w: outdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) {
 				n.Diskless, n.Reachable = true, false
 			}),
-			kinds:   []string{"disk n1", "unreachable n2", "no-up-to-date-replica n1"},
-			message: "backup",
+			findings: []string{"disk n1", "unreachable n2", "no-up-to-date-replica n1"},
+			message:  "backup",
 		},
 		{
-			name:    "all outdated, one diskful replica, an inactive replica may have newer data",
-			w:       outdated("n1").uninspected("n3"),
-			kinds:   []string{"disk n1", "no-up-to-date-replica n1"},
-			message: "backup",
+			name:     "all outdated, one diskful replica, an inactive replica may have newer data",
+			w:        allOutdated("n1").uninspected("n3"),
+			findings: []string{"disk n1", "no-up-to-date-replica n1"},
+			message:  "backup",
 		},
 		{
-			name:  "all outdated, one node is unreachable",
-			w:     outdated("n1", "n2", "n3").change("n3", unreachable),
-			kinds: []string{"disk n1", "disk n2", "unreachable n3", "no-up-to-date-replica n1 n2"},
+			name:     "all outdated, one node is unreachable",
+			w:        allOutdated("n1", "n2", "n3").change("n3", unreachable),
+			findings: []string{"disk n1", "disk n2", "unreachable n3", "no-up-to-date-replica n1 n2"},
 		},
 		{
-			name:  "all outdated, one disk failed",
-			w:     outdated("n1", "n2", "n3").disk("n3", "Failed"),
-			kinds: []string{"disk n1", "disk n2", "disk n3", "no-up-to-date-replica n1 n2 n3"},
+			name:     "all outdated, one disk failed",
+			w:        allOutdated("n1", "n2", "n3").disk("n3", "Failed"),
+			findings: []string{"disk n1", "disk n2", "disk n3", "no-up-to-date-replica n1 n2 n3"},
 		},
 		{
-			name:  "all outdated, an inactive replica may have newer data",
-			w:     outdated("n1", "n2").uninspected("n3"),
-			kinds: []string{"no-up-to-date-replica n1 n2"},
+			name:     "all outdated, an inactive replica may have newer data",
+			w:        allOutdated("n1", "n2").uninspected("n3"),
+			findings: []string{"no-up-to-date-replica n1 n2"},
 		},
 		{
-			name:  "all outdated, different generations",
-			w:     outdated("n1", "n2").gi("n1", "n2", genA, genBase),
-			kinds: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
+			name:     "all outdated, different generations",
+			w:        allOutdated("n1", "n2").gi("n1", "n2", genA, genBase),
+			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
 		},
 		{
-			name:  "all outdated, not connected",
-			w:     outdated("n1", "n2").link("n1", "n2", "Connecting", 0, 0),
-			kinds: []string{"disk n1", "disk n2", "disconnected n1 n2", "no-up-to-date-replica n1 n2"},
+			name:     "all outdated, not connected",
+			w:        allOutdated("n1", "n2").link("n1", "n2", "Connecting", 0, 0),
+			findings: []string{"disk n1", "disk n2", "disconnected n1 n2", "no-up-to-date-replica n1 n2"},
 		},
 		{
 			name: "all outdated, disconnected in order to be marked UpToDate",
-			w: outdated("n1", "n2").link("n1", "n2", "Connecting", 0, 0).change("n1", func(n *doctor.NodeFacts) {
+			w: allOutdated("n1", "n2").link("n1", "n2", "Connecting", 0, 0).change("n1", func(n *doctor.NodeFacts) {
 				n.Links["n2"] = doctor.LinkFacts{State: "StandAlone"}
 			}),
-			kinds: []string{"disk n1", "disk n2", "stand-alone n1 n2", "no-up-to-date-replica n1 n2"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"disk n1", "disk n2", "stand-alone n1 n2", "no-up-to-date-replica n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
 			name: "one node is marked UpToDate and still disconnected",
@@ -450,48 +456,49 @@ func TestDiagnose(t *testing.T) {
 				gi("n1", "n2", genA, genBase).change("n1", func(n *doctor.NodeFacts) {
 				n.Links["n2"] = doctor.LinkFacts{State: "StandAlone"}
 			}),
-			kinds: []string{"disk n2", "stand-alone n1 n2"},
-			safe:  []string{"n1-n2"},
+			findings: []string{"disk n2", "stand-alone n1 n2"},
+			safe:     []string{"n1-n2"},
 		},
 		{
-			name:  "all outdated, identifiers unknown",
-			w:     outdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) { clear(n.Volumes[0].GI) }),
-			kinds: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
+			name:     "all outdated, identifiers unknown",
+			w:        allOutdated("n1", "n2").change("n2", func(n *doctor.NodeFacts) { clear(n.Volumes[0].GI) }),
+			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"},
 		},
 		{name: "no UpToDate replica", w: newScenario("n1", "n2").disk("n1", "Inconsistent").disk("n2", "Inconsistent"),
-			kinds: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"}, message: "backup"},
+			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"}, message: "backup"},
 		{name: "resync", w: newScenario("n1", "n2").disk("n2", "Inconsistent").change("n2", func(n *doctor.NodeFacts) {
 			n.Links["n1"] = doctor.LinkFacts{
 				State:   "Connected",
 				Volumes: map[int]doctor.LinkVolume{0: {Replication: "SyncTarget"}},
 			}
-		}), kinds: []string{"resync n2"}},
+		}), findings: []string{"resync n2"}},
 		{
-			name:  "down",
-			w:     newScenario("n1", "n2").change("n2", func(n *doctor.NodeFacts) { n.Running = false }),
-			kinds: []string{"down n2"},
+			name:     "down",
+			w:        newScenario("n1", "n2").change("n2", func(n *doctor.NodeFacts) { n.Running = false }),
+			findings: []string{"down n2"},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := doctor.Diagnose(c.w.f)
-			kinds, safe, choices, words := summary(got)
-			if diff := cmp.Diff([][]string{c.kinds, c.safe, c.choices}, [][]string{kinds, safe, choices}); diff != "" {
-				t.Errorf("(-want +got):\n%s%s", diff, words)
+			kinds, safe, choices, messages := summarize(got)
+			if diff := cmp.Diff([][]string{c.findings, c.safe, c.choices},
+				[][]string{kinds, safe, choices}); diff != "" {
+				t.Errorf("(-want +got):\n%s%s", diff, messages)
 			}
-			if !strings.Contains(words, c.message) {
-				t.Errorf("messages do not contain %q: %s", c.message, words)
+			if !strings.Contains(messages, c.message) {
+				t.Errorf("messages do not contain %q: %s", c.message, messages)
 			}
-			if got.Healthy != (len(c.kinds) == 0) {
+			if got.Healthy != (len(c.findings) == 0) {
 				t.Errorf("Healthy = %v", got.Healthy)
 			}
 		})
 	}
 }
 
-func summary(d v1.Diagnosis) (kinds, safe, choices []string, words string) {
+func summarize(d v1.Diagnosis) (kinds, safe, choices []string, messages string) {
 	for _, f := range d.Findings {
 		kinds = append(kinds, f.Kind+" "+strings.Join(f.Nodes, " "))
-		words += f.Message + "\n"
+		messages += f.Message + "\n"
 	}
 	for _, a := range d.SafeActions {
 		safe = append(safe, strings.TrimPrefix(a.Kind+" ", v1.DoctorReconnect+" ")+a.Node+"-"+a.Peer)
@@ -503,7 +510,7 @@ func summary(d v1.Diagnosis) (kinds, safe, choices []string, words string) {
 		}
 		choices = append(choices, text)
 	}
-	return kinds, safe, choices, words
+	return kinds, safe, choices, messages
 }
 
 // After several failed reconnects, the action is reported as ineffective, with advice for a manual repair,
@@ -517,7 +524,7 @@ func TestDiagnoseIneffectiveReconnect(t *testing.T) {
 	if len(first) != 1 || first[0].Ineffective {
 		t.Fatalf("initial actions: %+v", first)
 	}
-	tried := func(times int) *scenario {
+	afterAttempts := func(times int) *scenario {
 		return interruptedResync().change("n2", func(n *doctor.NodeFacts) {
 			l := n.Links["n3"]
 			l.Attempts, l.Situation = times, first[0].Situation
@@ -529,15 +536,15 @@ func TestDiagnoseIneffectiveReconnect(t *testing.T) {
 		w           *scenario
 		ineffective bool
 	}{
-		{"once", tried(1), false},
-		{"several times", tried(3), true},
-		{"state has changed", tried(3).gi("n3", "n2", genOther, 0), false},
+		{"once", afterAttempts(1), false},
+		{"several times", afterAttempts(3), true},
+		{"state has changed", afterAttempts(3).gi("n3", "n2", genOther, 0), false},
 	} {
 		got := doctor.Diagnose(c.w.f)
-		_, _, _, words := summary(got)
+		_, _, _, messages := summarize(got)
 		if len(got.SafeActions) != 1 || got.SafeActions[0].Ineffective != c.ineffective ||
-			strings.Contains(words, "Delete the replica on n3 and create it again") != c.ineffective {
-			t.Errorf("%s: %+v: %s", c.name, got.SafeActions, words)
+			strings.Contains(messages, "Delete the replica on n3 and create it again") != c.ineffective {
+			t.Errorf("%s: %+v: %s", c.name, got.SafeActions, messages)
 		}
 	}
 }

@@ -53,8 +53,8 @@ type LinkFacts struct {
 	// Isolation explains why Holdfast isolates the node from the peer. It is empty if the node is not
 	// isolated.
 	Isolation string
-	// Attempts is the number of times Holdfast has tried and failed to reconnect the two nodes in the state
-	// identified by Situation.
+	// Attempts is the number of times Holdfast has tried and failed to reconnect the two nodes. Situation is
+	// a hash of the state of both nodes during those attempts.
 	Attempts  int
 	Situation string
 }

@@ -66,8 +66,8 @@ func (w *scenario) link(a, b, state string, kibA, kibB int64) *scenario {
 	return w
 }
 
-// marks gives a node out-of-sync marks toward a connected peer.
-func (w *scenario) marks(node, peer string) *scenario {
+// outOfSync makes a node report out-of-sync blocks toward a connected peer.
+func (w *scenario) outOfSync(node, peer string) *scenario {
 	w.node(node).Links[peer].Volumes[0] = doctor.LinkVolume{Replication: "Established", OutOfSyncKiB: 4096}
 	return w
 }
@@ -135,7 +135,7 @@ func disklessMismatch() *scenario {
 	})
 }
 
-func outdated(nodes ...string) *scenario {
+func allOutdated(nodes ...string) *scenario {
 	w := newScenario(nodes...)
 	for _, n := range nodes {
 		w.disk(n, "Outdated")

@@ -17,7 +17,7 @@ func (d *doctor) resolveInterruptedResync(p *pair) (reason string) {
 	for _, ends := range [][2]*NodeFacts{{p.a, p.b}, {p.b, p.a}} {
 		if target, source := ends[0], ends[1]; d.isInterruptedResync(target, source) {
 			p.relation = relationBehind
-			p.behind[target.Node] = true
+			p.isBehind[target.Node] = true
 			p.details = []string{fmt.Sprintf("A resync of %s was interrupted; %s has the missing data.",
 				target.Node, source.Node)}
 			return fmt.Sprintf("the replica on %s is Inconsistent and has no writes of its own, "+
@@ -77,7 +77,7 @@ func (d *doctor) isConfirmedByPeers(nr int, target, source *NodeFacts) bool {
 // currentUUID returns the current UUID of a node's volume.
 func currentUUID(n *NodeFacts, nr int) (drbd.UUID, bool) {
 	for _, gi := range n.Volumes[nr].GI {
-		return gi.Current.Plain(), gi.Current != 0
+		return gi.Current.WithoutRoleBit(), gi.Current != 0
 	}
 	return 0, false
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
@@ -34,7 +34,7 @@ func (d *doctor) offerMarkUpToDate() {
 	if len(outdated) == 0 || len(d.facts.Uninspected) > 0 {
 		return
 	}
-	if source, peer := d.inSyncWithAll(outdated...); source != nil {
+	if source, peer := d.findNodeInSyncWithAll(outdated...); source != nil {
 		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{
 			Kind:   v1.DoctorMarkUpToDate,
 			Node:   source.Node,
@@ -65,23 +65,23 @@ func (d *doctor) allOutdatedAndIdentical(nr int) bool {
 			return false
 		}
 	}
-	source, _ := d.inSyncWithAll(nr)
+	source, _ := d.findNodeInSyncWithAll(nr)
 	return source != nil
 }
 
-// inSyncWithAll returns the first diskful node that has no out-of-sync marks with any diskful
-// peer in the given volumes, and its first such peer. It returns nil if there is no such node.
+// findNodeInSyncWithAll returns the first diskful node that has no blocks marked as out of sync with any
+// diskful peer in the given volumes, and its first such peer. It returns nil if there is no such node.
 //
-// Marks between the other nodes do not matter, because each of them has the data of this one.
-// DRBD 9.3 leaves such marks between Secondaries whose disks failed at the same time.
-func (d *doctor) inSyncWithAll(volumes ...int) (node, peer *NodeFacts) {
+// Out-of-sync blocks between the other nodes do not matter, because each of them has the same data as the
+// returned node. DRBD 9.3 leaves such blocks marked between Secondaries whose disks failed at the same time.
+func (d *doctor) findNodeInSyncWithAll(volumes ...int) (node, peer *NodeFacts) {
 	for i := range d.facts.Nodes {
 		n := &d.facts.Nodes[i]
 		pairs := slices.DeleteFunc(slices.Clone(d.pairs), func(p *pair) bool {
 			return !p.includes(n) || p.disklessNode() != nil
 		})
 		if len(pairs) > 0 && !slices.ContainsFunc(pairs, func(p *pair) bool {
-			return slices.ContainsFunc(volumes, p.hasMarks)
+			return slices.ContainsFunc(volumes, p.hasOutOfSyncBlocks)
 		}) {
 			return n, pairs[0].other(n)
 		}
@@ -95,8 +95,8 @@ func (p *pair) isEstablished(nr int) bool {
 	return a.Replication == drbd.Established && b.Replication == drbd.Established
 }
 
-// hasMarks reports whether either node has marked blocks of a volume as out of sync with the other.
-func (p *pair) hasMarks(nr int) bool {
+// hasOutOfSyncBlocks reports whether either node has marked blocks of a volume as out of sync with the other.
+func (p *pair) hasOutOfSyncBlocks(nr int) bool {
 	a, b := p.a.Links[p.b.Node].Volumes[nr], p.b.Links[p.a.Node].Volumes[nr]
 	return a.OutOfSyncKiB != 0 || b.OutOfSyncKiB != 0
 }

@@ -22,8 +22,9 @@ const (
 	// relationBehind means that wherever the nodes differ, one is strictly behind the other and has no writes
 	// of its own.
 	relationBehind
-	// relationPossibleSplit is like relationBehind, but the node that is behind may have writes of its own.
-	relationPossibleSplit
+	// relationPossibleSplitBrain is like relationBehind, but the node that is behind may have writes of its
+	// own.
+	relationPossibleSplitBrain
 	relationSplitBrain
 	relationUnrelated
 	// relationUnknown means that the generation identifiers of a node could not be read.
@@ -34,9 +35,9 @@ const (
 type pair struct {
 	a, b     *NodeFacts
 	relation relation
-	// behind is the set of nodes that would be the sync target.
-	behind  map[string]bool
-	details []string
+	// isBehind is the set of nodes that would be the sync target.
+	isBehind map[string]bool
+	details  []string
 	// evidence describes how a third node proves that the node that is behind has no writes of its own. See
 	// ruleOutSplitBrains.
 	evidence string
@@ -51,7 +52,7 @@ func newPair(a, b *NodeFacts) (*pair, bool) {
 	if !bothReachable || bothDiskless || bothDown {
 		return nil, false
 	}
-	p := &pair{a: a, b: b, behind: map[string]bool{}}
+	p := &pair{a: a, b: b, isBehind: map[string]bool{}}
 	if a.Diskless || b.Diskless {
 		return p, true
 	}
@@ -82,15 +83,15 @@ func (p *pair) compare(nr int) {
 		if c.Ahead == p.b.Node {
 			older, gi = p.a, x
 		}
-		neverHadData := gi.Current.Plain() == drbd.JustCreated && older.Volumes[nr].Disk != drbd.DiskUpToDate
+		neverHadData := gi.Current.WithoutRoleBit() == drbd.JustCreated && older.Volumes[nr].Disk != drbd.DiskUpToDate
 		if c.Ahead != "" {
-			p.behind[older.Node] = true
+			p.isBehind[older.Node] = true
 		}
 		// DRBD sets the bitmap UUID for a peer on the first write without that peer.
-		wroteAlone := gi.Bitmap.Plain() != 0
-		behindWithoutGeneration := c.Ahead != "" && gi.Current.Plain() == drbd.JustCreated
+		wroteAlone := gi.Bitmap.WithoutRoleBit() != 0
+		behindWithoutGeneration := c.Ahead != "" && gi.Current.WithoutRoleBit() == drbd.JustCreated
 		if !neverHadData && (wroteAlone || behindWithoutGeneration) {
-			result = relationPossibleSplit
+			result = relationPossibleSplitBrain
 		}
 	case drbd.RelationSplitBrain:
 		result = relationSplitBrain
@@ -100,19 +101,20 @@ func (p *pair) compare(nr int) {
 	p.relation = max(p.relation, result)
 	p.details = append(p.details, fmt.Sprintf("Volume %d: %s (generation on %s: %s; on %s: %s)",
 		nr, strings.TrimSuffix(c.Message, "."),
-		p.a.Node, x.Current.Plain(), p.b.Node, y.Current.Plain()))
+		p.a.Node, x.Current.WithoutRoleBit(), p.b.Node, y.Current.WithoutRoleBit()))
 }
 
-// effectiveGI returns the generation identifiers of n toward peer. It adds the bitmap UUIDs toward third
-// nodes to the history, because n has those generations too. An attached disk without a current UUID is
-// treated as just created, as DRBD does. A disk gets into that state when a diskless node uses a volume that
-// was just added.
+// effectiveGI returns the generation identifiers that n keeps for peer. It adds the bitmap UUIDs that n keeps
+// for other peers to the history, because the data on n includes those generations too. An attached disk
+// without a current UUID is treated as just created, as DRBD does. A disk gets into that state when a
+// diskless node uses a volume that was just added.
 func effectiveGI(n, peer *NodeFacts, nr int) (drbd.GI, bool) {
 	all := n.Volumes[nr].GI
 	gi, ok := all[peer.Node]
 	gi.History = slices.Clone(gi.History)
 	for _, other := range slices.Sorted(maps.Keys(all)) {
-		if u := all[other].Bitmap; other != peer.Node && u.Plain() != 0 && u.Plain() != drbd.JustCreated {
+		if u := all[other].Bitmap; other != peer.Node && u.WithoutRoleBit() != 0 &&
+			u.WithoutRoleBit() != drbd.JustCreated {
 			gi.History = append(gi.History, u)
 		}
 	}
@@ -134,8 +136,9 @@ func (p *pair) isConnected() bool {
 
 func (p *pair) names() []string { return []string{p.a.Node, p.b.Node} }
 
-// since returns when either end was first seen in StandAlone, in Unix milliseconds, or 0 if that is unknown.
-func (p *pair) since() int64 {
+// standAloneSince returns when either end was first seen in StandAlone, in Unix milliseconds, or 0 if that is
+// unknown.
+func (p *pair) standAloneSince() int64 {
 	first := time.Time{}
 	for _, t := range []time.Time{p.a.Links[p.b.Node].Since, p.b.Links[p.a.Node].Since} {
 		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
@@ -148,9 +151,9 @@ func (p *pair) since() int64 {
 	return first.UnixMilli()
 }
 
-// outOfSync returns the KiB that the two nodes have marked as out of sync. Each end marks its own writes, so
-// the sum is an upper bound of the difference.
-func (p *pair) outOfSync() *int64 {
+// outOfSyncKiB returns the amount of data that the two nodes have marked as out of sync. Each end marks its
+// own writes, so the sum is an upper bound of the difference.
+func (p *pair) outOfSyncKiB() *int64 {
 	a, b := markedKiB(p.a, p.b), markedKiB(p.b, p.a)
 	switch {
 	case a == nil:
@@ -194,13 +197,13 @@ func (d *doctor) checkPair(p *pair) {
 	if !standAlone && (p.isConnected() || !bothRunning) {
 		return
 	}
-	f := v1.DoctorFinding{Nodes: p.names(), Since: p.since(), OutOfSyncKiB: p.outOfSync()}
-	summary := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.states())
+	f := v1.DoctorFinding{Nodes: p.names(), Since: p.standAloneSince(), OutOfSyncKiB: p.outOfSyncKiB()}
+	summary := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.describeStates())
 	if standAlone {
 		summary = fmt.Sprintf("The connection between %s and %s was dropped and DRBD does not retry it (%s).",
-			p.a.Node, p.b.Node, p.states())
+			p.a.Node, p.b.Node, p.describeStates())
 	}
-	unfinished := d.resolveInterruptedResync(p)
+	interruptedResyncReason := d.resolveInterruptedResync(p)
 	switch p.relation {
 	case relationSplitBrain:
 		f.Kind = v1.DoctorSplitBrain
@@ -208,22 +211,22 @@ func (d *doctor) checkPair(p *pair) {
 		f.Kind = v1.DoctorUnrelated
 		summary += " Delete one of the two replicas and create it again; " +
 			"it then gets a full resync from the other replicas."
-	case relationPossibleSplit:
+	case relationPossibleSplitBrain:
 		f.Kind = v1.DoctorPossibleSplitBrain
 		summary += " The node with the older data may have writes of its own."
 	default:
 		f.Kind = v1.DoctorDisconnected
 		if standAlone {
 			f.Kind = v1.DoctorStandAlone
-		} else if kept := p.describeIsolation(); kept != "" {
-			summary += kept
+		} else if isolation := p.describeIsolation(); isolation != "" {
+			summary += isolation
 		} else {
 			summary += " DRBD keeps retrying; check the network between the nodes."
 		}
 	}
 	obstacle, reason := p.reconnectSafety()
-	if unfinished != "" {
-		obstacle, reason = "", unfinished
+	if interruptedResyncReason != "" {
+		obstacle, reason = "", interruptedResyncReason
 	}
 	if standAlone && obstacle != "" {
 		summary += " " + obstacle
@@ -245,10 +248,10 @@ func (d *doctor) checkPair(p *pair) {
 		Node:        p.a.Node,
 		Peer:        p.b.Node,
 		Reason:      reason,
-		Situation:   p.situation(),
+		Situation:   p.situationHash(),
 		Ineffective: ineffective,
 	}
-	if n := d.strandedDiskless(p); n != nil {
+	if n := d.disklessNodeToRestart(p); n != nil {
 		action.Kind, action.Node, action.Peer = v1.DoctorRestart, n.Node, p.other(n).Node
 		action.Reason = fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, "+
 			"so any newer data that it has seen no longer exists", n.Node)
@@ -256,11 +259,11 @@ func (d *doctor) checkPair(p *pair) {
 	d.out.SafeActions = append(d.out.SafeActions, action)
 }
 
-// strandedDiskless returns the diskless node of the pair if it is not connected to any diskful node and may
-// be rejecting its peer because it has seen newer data. It returns nil if there is no such node or if the
+// disklessNodeToRestart returns the diskless node of the pair if it is not connected to any diskful node and
+// may be rejecting its peer because it has seen newer data. It returns nil if there is no such node or if the
 // newer data may still exist somewhere. Restarting the resource on an unused node makes DRBD forget which
 // data it has seen.
-func (d *doctor) strandedDiskless(p *pair) *NodeFacts {
+func (d *doctor) disklessNodeToRestart(p *pair) *NodeFacts {
 	n := p.disklessNode()
 	if n == nil || n.inUse() || len(d.facts.Uninspected) > 0 {
 		return nil
@@ -306,7 +309,7 @@ func hasAllDataOf(n, other *NodeFacts) bool {
 	if !ok {
 		return false
 	}
-	return p.relation == relationSame || (p.relation == relationBehind && !p.behind[n.Node])
+	return p.relation == relationSame || (p.relation == relationBehind && !p.isBehind[n.Node])
 }
 
 // isAttached reports whether DRBD has attached all disks of the node.
@@ -319,7 +322,7 @@ func (n *NodeFacts) isAttached() bool {
 	return len(n.Volumes) > 0
 }
 
-func (p *pair) states() string {
+func (p *pair) describeStates() string {
 	end := func(n, peer *NodeFacts) string {
 		return n.Node + " reports " + cmp.Or(n.Links[peer.Node].State, "no connection state")
 	}
@@ -338,7 +341,7 @@ func (p *pair) reconnectSafety() (obstacle, reason string) {
 		return "Both are in use, so DRBD does not connect them. Stop using the resource on one of them.", ""
 	}
 	for _, n := range []*NodeFacts{p.a, p.b} {
-		if p.behind[n.Node] && n.inUse() {
+		if p.isBehind[n.Node] && n.inUse() {
 			return fmt.Sprintf("%s is in use with older data and cannot become a sync target until it is no "+
 				"longer in use.", n.Node), ""
 		}
@@ -348,10 +351,10 @@ func (p *pair) reconnectSafety() (obstacle, reason string) {
 		return "", "one of the nodes is diskless, so their data cannot have diverged"
 	case p.relation == relationSame && len(p.details) > 0:
 		return "", "both nodes have the same data generation, so neither has writes that the other is missing"
-	case p.relation == relationBehind && len(p.behind) == 0:
+	case p.relation == relationBehind && len(p.isBehind) == 0:
 		return "", "neither node has ever had data"
 	case p.relation == relationBehind:
-		target := describe.List(slices.Sorted(maps.Keys(p.behind)))
+		target := describe.List(slices.Sorted(maps.Keys(p.isBehind)))
 		return "", fmt.Sprintf("the data generation of %s is an ancestor of its peer's, and %s, "+
 			"so it has no writes of its own",
 			target, cmp.Or(p.evidence, target+" has not started a new generation since"))

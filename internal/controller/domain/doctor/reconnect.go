@@ -9,20 +9,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// maxAttempts is the number of reconnect attempts for a pair while nothing else changes. DRBD may reject a
-// connection once and accept it a moment later, but retrying does not overcome a permanent rejection.
-const maxAttempts = 3
+// maxReconnectAttempts is the number of reconnect attempts for a pair while nothing else changes. DRBD may
+// reject a connection once and accept it a moment later, but retrying does not overcome a permanent
+// rejection.
+const maxReconnectAttempts = 3
 
-// situation returns a hash of all the state that determines whether DRBD connects the two nodes. Changes in
-// the connection state alone do not affect it.
-func (p *pair) situation() string {
+// situationHash returns a hash of all the state that determines whether DRBD connects the two nodes. Changes
+// in the connection state alone do not affect it.
+func (p *pair) situationHash() string {
 	h := fnv.New64a()
 	for _, ends := range [][2]*NodeFacts{{p.a, p.b}, {p.b, p.a}} {
 		n, peer := ends[0], ends[1]
 		fmt.Fprintln(h, n.Node, n.Diskless, n.Running, n.inUse())
 		for _, nr := range slices.Sorted(maps.Keys(n.Volumes)) {
 			v := n.Volumes[nr]
-			fmt.Fprintln(h, nr, v.Disk, v.GI[peer.Node].Current.Plain(), v.GI[peer.Node].Bitmap.Plain())
+			fmt.Fprintln(h, nr, v.Disk, v.GI[peer.Node].Current.WithoutRoleBit(),
+				v.GI[peer.Node].Bitmap.WithoutRoleBit())
 		}
 	}
 	return fmt.Sprintf("%016x", h.Sum64())
@@ -30,9 +32,9 @@ func (p *pair) situation() string {
 
 // isReconnectIneffective reports whether reconnecting the two nodes has failed too often to try again.
 func (p *pair) isReconnectIneffective() bool {
-	current := p.situation()
+	current := p.situationHash()
 	return slices.ContainsFunc([]LinkFacts{p.a.Links[p.b.Node], p.b.Links[p.a.Node]}, func(l LinkFacts) bool {
-		return l.Attempts >= maxAttempts && l.Situation == current
+		return l.Attempts >= maxReconnectAttempts && l.Situation == current
 	})
 }
 
@@ -49,7 +51,7 @@ func (p *pair) manualRepairAdvice() string {
 	}
 	for _, ends := range [][2]*NodeFacts{{p.a, p.b}, {p.b, p.a}} {
 		target, source := ends[0], ends[1]
-		stale := !target.isUpToDate() || p.behind[target.Node]
+		stale := !target.isUpToDate() || p.isBehind[target.Node]
 		if !target.inUse() && source.isUpToDate() && stale {
 			return intro + fmt.Sprintf(" Delete the replica on %s and create it again ('resource delete', "+
 				"then 'resource create'); it then gets a full resync from %s.", target.Node, source.Node)

@@ -2,26 +2,28 @@ package doctor
 
 import "fmt"
 
-// ruleOutSplitBrains reclassifies possible split brains that a third node disproves. The node that is behind
-// has no writes of its own if a third node has the same data as the node that is ahead and is known to have
-// all the data of the node that is behind. This happens after the disk of a Primary fails: its peers mark the
-// blocks that the disk missed, and those marks look like their own writes.
+// ruleOutSplitBrains reclassifies possible split brains that a third node disproves. Suppose that A is behind
+// B but may have writes of its own. If a third node C has the same data as B and is known to have all the
+// data of A, then B has all the data of A as well.
+//
+// This happens after the disk of a Primary fails: its peers mark the blocks that the disk missed as out of
+// sync, which makes it look as if they had written those blocks themselves.
 func (d *doctor) ruleOutSplitBrains() {
 	for _, p := range d.pairs {
-		if p.relation != relationPossibleSplit || len(p.behind) != 1 {
+		if p.relation != relationPossibleSplitBrain || len(p.isBehind) != 1 {
 			continue
 		}
 		older, ahead := p.a, p.b
-		if !p.behind[older.Node] {
+		if !p.isBehind[older.Node] {
 			older, ahead = ahead, older
 		}
 		for _, q := range d.pairs {
 			third := q.other(older)
-			strictlyBehind := q.relation == relationBehind && q.behind[older.Node] && len(q.behind) == 1
+			strictlyBehind := q.relation == relationBehind && q.isBehind[older.Node] && len(q.isBehind) == 1
 			if third != ahead && strictlyBehind && d.haveSameData(third, ahead) {
-				p.relation, p.evidence = relationBehind,
-					fmt.Sprintf("%s, which has the same data as %s, has all the data of %s",
-						third.Node, ahead.Node, older.Node)
+				p.relation = relationBehind
+				p.evidence = fmt.Sprintf("%s, which has the same data as %s, has all the data of %s",
+					third.Node, ahead.Node, older.Node)
 			}
 		}
 	}

@@ -21,17 +21,17 @@ import (
 
 // Property keys that allocation reads and writes.
 const (
-	keyPorts           = "TcpPortAutoRange"
-	keyBlocked         = "TcpPortsBlocked"
-	keyMinors          = "MinorNrAutoRange"
-	keyPeerSlots       = "PeerSlotsNewResource"
-	keyOwnSlots        = "PeerSlots"
-	keyForced          = "DrbdOptions/ForceInitialSync"
-	keyForcedPermanent = "DrbdOptions/ForceInitialSyncPermanent"
-	keyMetaPool        = "StorPoolNameDrbdMeta"
-	metaIsInternal     = ".internal"
+	keyPortRange                 = "TcpPortAutoRange"
+	keyBlockedPorts              = "TcpPortsBlocked"
+	keyMinorRange                = "MinorNrAutoRange"
+	keyPeerSlots                 = "PeerSlotsNewResource"
+	keyReplicaPeerSlots          = "PeerSlots"
+	keyForceInitialSync          = "DrbdOptions/ForceInitialSync"
+	keyForceInitialSyncPermanent = "DrbdOptions/ForceInitialSyncPermanent"
+	keyMetaPool                  = "StorPoolNameDrbdMeta"
+	metaIsInternal               = ".internal"
 
-	// KeyWinner names the node whose replica starts with valid data.
+	// KeyWinner names the node of the winner: the replica whose initial content is declared UpToDate.
 	KeyWinner = "Linstor/Drbd/InitialUptoDateOn"
 )
 
@@ -75,7 +75,7 @@ func PrepareReplica(tx *model.Tx, d *model.Definition, r *model.Resource, in Req
 	if r.Diskless != model.Diskful {
 		return d, nil
 	}
-	return d, checkSlots(tx.World, d, r)
+	return d, checkPeerSlots(tx.World, d, r)
 }
 
 // prepareDefinition assigns the shared secret and the minor numbers of a definition if they are missing.
@@ -85,8 +85,8 @@ func prepareDefinition(tx *model.Tx, d *model.Definition) (*model.Definition, er
 	if next.DRBD.Secret == "" && tx.Secret != nil {
 		next.DRBD.Secret, changed = tx.Secret(), true
 	}
-	if isInitialSyncForced(tx.World, d) && d.Props[keyForcedPermanent] == "" {
-		next.Props, changed = withProp(d.Props, keyForcedPermanent, "true"), true
+	if isInitialSyncForced(tx.World, d) && d.Props[keyForceInitialSyncPermanent] == "" {
+		next.Props, changed = withProp(d.Props, keyForceInitialSyncPermanent, "true"), true
 	}
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 || d.Volumes[i].Deleting != nil {
@@ -110,9 +110,9 @@ func prepareDefinition(tx *model.Tx, d *model.Definition) (*model.Definition, er
 	return &next, nil
 }
 
-// Minor returns the minor number for a new volume: the requested number, a free number if the definition's
-// stack is known to have DRBD, or else -1.
-func Minor(w *model.World, d *model.Definition, requested *int) (int, error) {
+// ChooseMinor returns the minor number for a new volume: the requested number, a free number if the
+// definition's stack is known to have DRBD, or else -1.
+func ChooseMinor(w *model.World, d *model.Definition, requested *int) (int, error) {
 	switch {
 	case requested != nil:
 		if f := name.CheckMinor(*requested); f != nil {
@@ -132,12 +132,12 @@ func Minor(w *model.World, d *model.Definition, requested *int) (int, error) {
 }
 
 func freeMinor(w *model.World) (int, error) {
-	rs := rangesOf(w.Props()[keyMinors], name.DefaultMinors(), 0, name.MaxMinor)
+	rs := rangesOf(w.Props()[keyMinorRange], name.DefaultMinors(), 0, name.MaxMinor)
 	n, ok := lowestFree(rs, leftoverMinors(w), w.FreeMinor)
 	if !ok {
 		return 0, apierror.New(v1.FailPoolExhaustedMinorNumber, "There is no free DRBD minor number.").
 			Because("all numbers in the range %s are in use by volumes", rs).
-			Fix("Extend the range in controller property '%s', or delete volumes.", keyMinors)
+			Fix("Extend the range in controller property '%s', or delete volumes.", keyMinorRange)
 	}
 	return n, nil
 }
@@ -154,13 +154,13 @@ func rangesOf(text string, fallback name.Ranges, low, high int) name.Ranges {
 	return rs
 }
 
-// lowestFree returns the lowest number in rs that is free and not blocked. free returns the first free number
-// that is not less than its argument.
-func lowestFree(rs, blocked name.Ranges, free func(int) int) (int, bool) {
+// lowestFree returns the lowest number in rs that is free and not blocked. nextFree returns the first free
+// number that is not less than its argument.
+func lowestFree(rs, blocked name.Ranges, nextFree func(int) int) (int, bool) {
 	for _, r := range rs {
 		n := r.Min
 		for n <= r.Max {
-			next := free(n)
+			next := nextFree(n)
 			for _, b := range blocked {
 				if next >= b.Min && next <= b.Max {
 					next = b.Max + 1
@@ -178,7 +178,7 @@ func lowestFree(rs, blocked name.Ranges, free func(int) int) (int, bool) {
 // PeerSlots returns the number of peer slots for the metadata of a new replica. props are the replica's own
 // properties.
 func PeerSlots(w *model.World, d *model.Definition, props map[string]string) int {
-	if n := cmp.Or(parsePeerSlots(props[keyOwnSlots]), max(d.DRBD.PeerSlots, 0)); n > 0 {
+	if n := cmp.Or(parsePeerSlots(props[keyReplicaPeerSlots]), max(d.DRBD.PeerSlots, 0)); n > 0 {
 		return n
 	}
 	if g, ok := w.Groups.Get(d.Group); ok && g.PeerSlots > 0 {
@@ -201,8 +201,8 @@ func parsePeerSlots(text string) int {
 	return n
 }
 
-// checkSlots checks that the metadata of every disk has a slot for each of the other disks.
-func checkSlots(w *model.World, d *model.Definition, r *model.Resource) error {
+// checkPeerSlots checks that the metadata of every disk has a slot for each of the other disks.
+func checkPeerSlots(w *model.World, d *model.Definition, r *model.Resource) error {
 	disks := []*model.Resource{r}
 	for o := range w.Resources.Under(d.Name) {
 		diskful := o.Diskless == model.Diskful || o.Toggle != model.ToggleNone
@@ -227,27 +227,28 @@ func checkSlots(w *model.World, d *model.Definition, r *model.Resource) error {
 }
 
 func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error) {
-	taken := map[int]string{}
+	takenBecause := map[int]string{}
 	// The ID of a replica that is removed in this same transaction is not free either, because the peers are
 	// told to forget it only at the end of the transaction.
 	for r := range tx.Base().Resources.Under(d.Name) {
 		if r.DRBD != nil {
-			taken[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' had it until now"
+			takenBecause[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' was only just removed"
 		}
 	}
 	for r := range tx.Resources.Under(d.Name) {
 		if r.DRBD == nil {
 			continue
 		}
-		taken[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' has it"
+		takenBecause[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' has it"
 	}
 	former := map[int]bool{}
 	if current, ok := tx.Definitions.Get(d.Name); ok {
 		for _, f := range current.DRBD.FormerPeers {
 			former[f.NodeID] = true
 			if f.HadDisk {
-				taken[f.NodeID] = cmp.Or(taken[f.NodeID],
-					"the diskful nodes have yet to forget a former replica with that ID")
+				takenBecause[f.NodeID] = cmp.Or(takenBecause[f.NodeID],
+					"a deleted replica had that ID, and some diskful nodes have yet to forget it "+
+						"(drbdsetup forget-peer)")
 			}
 		}
 	}
@@ -255,7 +256,7 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 		if f := name.CheckNodeID(*requested); f != nil {
 			return 0, f
 		}
-		if reason := taken[*requested]; reason != "" {
+		if reason := takenBecause[*requested]; reason != "" {
 			return 0, apierror.New(v1.FailInvalidNodeID, "DRBD node ID %d of resource '%s' is in use.",
 				*requested, d.Name).
 				Because("field 'drbd_node_id': %s", reason).
@@ -263,11 +264,11 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 		}
 		return *requested, nil
 	}
-	// An offline node cannot forget former peers. The IDs of former replicas that never had a disk are safe
-	// to reuse, and are reused once no other ID is left.
+	// An offline node cannot run forget-peer, so former peers can accumulate. The IDs of former replicas that
+	// never had a disk are safe to reuse, and are reused once no other ID is left.
 	for _, reuse := range []bool{false, true} {
 		for id := range name.MaxNodeID + 1 {
-			if taken[id] == "" && former[id] == reuse {
+			if takenBecause[id] == "" && former[id] == reuse {
 				return id, nil
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -17,13 +17,16 @@ import (
 
 // world is a cluster under test.
 type world struct {
-	w *model.World
-	n int
+	w         *model.World
+	uuidCount int
 }
 
 func (c *world) do(change func(tx *model.Tx) error) error {
-	tx := c.w.Begin(model.Env{Now: time.Unix(1, 0), NewUUID: func() string { c.n++; return fmt.Sprint("u", c.n) },
-		Secret: func() string { return "secret" }})
+	tx := c.w.Begin(model.Env{
+		Now:     time.Unix(1, 0),
+		NewUUID: func() string { c.uuidCount++; return fmt.Sprint("u", c.uuidCount) },
+		Secret:  func() string { return "secret" },
+	})
 	if err := change(tx); err != nil {
 		return err
 	}
@@ -245,7 +248,7 @@ func TestNumbersAreUnique(t *testing.T) {
 
 func checkUnique(t *rapid.T, w *model.World) {
 	used := map[string]bool{}
-	take := func(kind string, n int) {
+	markUsed := func(kind string, n int) {
 		key := fmt.Sprint(kind, n)
 		if used[key] {
 			t.Fatalf("%s %d is allocated twice", kind, n)
@@ -255,13 +258,13 @@ func checkUnique(t *rapid.T, w *model.World) {
 	for d := range w.Definitions.All {
 		for _, v := range d.Volumes {
 			if v.Minor >= 0 {
-				take("minor ", v.Minor)
+				markUsed("minor ", v.Minor)
 			}
 		}
 		for r := range w.Resources.Under(d.Name) {
-			take("node id of "+d.Name+" ", r.DRBD.NodeID)
+			markUsed("node id of "+d.Name+" ", r.DRBD.NodeID)
 			for _, p := range r.DRBD.Ports {
-				take("port of "+r.Node+" ", p)
+				markUsed("port of "+r.Node+" ", p)
 			}
 		}
 	}

@@ -21,8 +21,9 @@ func leftoverMinors(w *model.World) name.Ranges {
 	return out
 }
 
-// leftoverPorts returns the TCP ports that such resources use on any node, locally or for a peer. The kernel
-// also rejects a peer address that another resource uses.
+// leftoverPorts returns the TCP ports of DRBD resources, on any node, for which the cluster has no replica.
+// It includes the ports of their peers, because the kernel also rejects a peer address that another resource
+// uses.
 func leftoverPorts(w *model.World) name.Ranges {
 	var out name.Ranges
 	for st := range w.NodeStatus.All {

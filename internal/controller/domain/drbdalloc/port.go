@@ -3,7 +3,7 @@ package drbdalloc
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -63,7 +63,7 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 		}
 	}
 	ranges := portRanges(w, node)
-	free := func(n int) int {
+	nextFree := func(n int) int {
 		for {
 			next := w.FreePort(node, n)
 			for slices.Contains(assigned, next) {
@@ -75,24 +75,24 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 			n = next
 		}
 	}
-	if p, ok := lowestFree(ranges, blocked, commonFree(w, node, addedNodes, free)); ok {
+	if p, ok := lowestFree(ranges, blocked, nextFreeOnAllNodes(w, node, addedNodes, nextFree)); ok {
 		return p, nil
 	}
-	if p, ok := lowestFree(ranges, blocked, free); ok {
+	if p, ok := lowestFree(ranges, blocked, nextFree); ok {
 		return p, nil
 	}
 	return 0, apierror.New(v1.FailPoolExhaustedTCPPort, "Node '%s' has no free TCP port for resource '%s'.",
 		node, d.Name).
 		Because("all ports in the range %s are in use by DRBD resources or are blocked", ranges).
 		Fix("Extend the range in property '%s' of the node or the controller, or delete resources.",
-			keyPorts).Ref("Node", node).Ref("RscDfn", d.Name)
+			keyPortRange).Ref("Node", node).Ref("RscDfn", d.Name)
 }
 
-// commonFree wraps free so that it returns only ports that are free on all of addedNodes.
-func commonFree(w *model.World, node string, addedNodes []string, free func(int) int) func(int) int {
+// nextFreeOnAllNodes wraps nextFree so that it returns only ports that are free on all of addedNodes.
+func nextFreeOnAllNodes(w *model.World, node string, addedNodes []string, nextFree func(int) int) func(int) int {
 	return func(n int) int {
 		for {
-			next := free(n)
+			next := nextFree(n)
 			for _, o := range addedNodes {
 				if model.Key(o) != model.Key(node) {
 					next = max(next, w.FreePort(o, next))
@@ -107,9 +107,9 @@ func commonFree(w *model.World, node string, addedNodes []string, free func(int)
 }
 
 func portRanges(w *model.World, node string) name.Ranges {
-	text := w.Props()[keyPorts]
-	if n, ok := w.Nodes.Get(node); ok && n.Props[keyPorts] != "" {
-		text = n.Props[keyPorts]
+	text := w.Props()[keyPortRange]
+	if n, ok := w.Nodes.Get(node); ok && n.Props[keyPortRange] != "" {
+		text = n.Props[keyPortRange]
 	}
 	return rangesOf(text, name.DefaultPorts(), 1, name.MaxPort)
 }
@@ -119,7 +119,7 @@ func blockedPorts(w *model.World, node string) name.Ranges {
 	if !ok {
 		return nil
 	}
-	return append(slices.Clone(rangesOf(n.Props[keyBlocked], nil, 1, name.MaxPort)), leftoverPorts(w)...)
+	return append(slices.Clone(rangesOf(n.Props[keyBlockedPorts], nil, 1, name.MaxPort)), leftoverPorts(w)...)
 }
 
 // SetPort changes the TCP port of all replicas of a definition. The caller must store the definition itself.

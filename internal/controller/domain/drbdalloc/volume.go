@@ -24,7 +24,7 @@ func PrepareVolume(
 	if !ok || r.DRBD == nil || !hasDisk(r) {
 		return d, nil
 	}
-	if err := checkSource(tx.World, d, vd, r); err != nil {
+	if err := checkSyncSource(tx.World, d, vd, r); err != nil {
 		return nil, err
 	}
 	if err := addMetaPart(tx.World, d, vd, r, v); err != nil {
@@ -87,7 +87,7 @@ func chooseStartMode(
 	}
 	winnerVolume, ok := winnerReplica.Volume(v.Number)
 	if v.From != nil || winnerVolume.From != nil {
-		if winnerReplica.Deletions == 0 && restoredDataID(winnerVolume) != "" &&
+		if winnerReplica.DeletionCount == 0 && restoredDataID(winnerVolume) != "" &&
 			restoredDataID(winnerVolume) == restoredDataID(v) {
 			return string(drbd.StartSkip)
 		}
@@ -98,7 +98,7 @@ func chooseStartMode(
 		winnerVolume, ok = winnerReplica.Volumes[0], true
 	}
 	// A winner whose deletion was canceled starts with a generation of its own.
-	if !ok || winnerReplica.Deletions > 0 {
+	if !ok || winnerReplica.DeletionCount > 0 {
 		return string(drbd.StartFull)
 	}
 	if !desired.IsZeroFilled(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
@@ -119,7 +119,7 @@ func restoredDataID(v model.Volume) string {
 }
 
 func hasMetaPart(v model.Volume) bool {
-	return slices.ContainsFunc(v.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMeta })
+	return slices.ContainsFunc(v.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMetaSuffix })
 }
 
 // existedBefore reports whether a replica's volume existed before this transaction.
@@ -146,9 +146,9 @@ func hasDisk(r *model.Resource) bool {
 	return r.Diskless == model.Diskful || r.Toggle == model.ToggleAdding
 }
 
-// RecreateStartMode returns the start mode of a volume that may have to be recreated under its old identity
-// after its deletion was canceled. The volume must never start with content that its peers have moved on
-// from, and peers must never mistake it for its former self.
+// RecreateStartMode returns the start mode of a volume that may have to be recreated under its old UUID after
+// its deletion was canceled. The recreated disk is empty, so it must not claim to be UpToDate once the peers
+// may have data, and the peers must not mistake it for the previous disk.
 func RecreateStartMode(vd model.VolumeDefinition, v model.Volume) string {
 	if v.Start == "" || (v.Start == string(drbd.StartWinner) && !vd.Initialized) {
 		return v.Start
@@ -156,10 +156,10 @@ func RecreateStartMode(vd model.VolumeDefinition, v model.Volume) string {
 	return string(drbd.StartFull)
 }
 
-// checkSource rejects a new disk while all diskful replicas of its volume are being deleted. The new disk
+// checkSyncSource rejects a new disk while all diskful replicas of its volume are being deleted. The new disk
 // would wait for their data forever and would prevent the volume from being reinitialized once they are gone.
-func checkSource(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource) error {
-	if !vd.Initialized || r.FormerDisk {
+func checkSyncSource(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource) error {
+	if !vd.Initialized || r.MayHaveFormerDisk {
 		return nil
 	}
 	deletingNode := ""
@@ -189,10 +189,10 @@ func checkSource(w *model.World, d *model.Definition, vd model.VolumeDefinition,
 
 // isInitialSyncForced reports whether replicas do a full initial sync regardless of their storage.
 func isInitialSyncForced(w *model.World, d *model.Definition) bool {
-	if prop.IsTrue(d.Props[keyForcedPermanent]) {
+	if prop.IsTrue(d.Props[keyForceInitialSyncPermanent]) {
 		return true
 	}
-	v, _ := w.Prop(d, keyForced)
+	v, _ := w.Prop(d, keyForceInitialSync)
 	return prop.IsTrue(v)
 }
 
@@ -200,7 +200,7 @@ func isInitialSyncForced(w *model.World, d *model.Definition) bool {
 // chooses the winner.
 func PrepareVolumeDefinition(w *model.World, d *model.Definition, vd *model.VolumeDefinition, minor *int) error {
 	var err error
-	if vd.Minor, err = Minor(w, d, minor); err != nil {
+	if vd.Minor, err = ChooseMinor(w, d, minor); err != nil {
 		return err
 	}
 	winner := ""
@@ -256,7 +256,7 @@ func addMetaPart(
 	if hasMetaPart(*v) {
 		return nil // added by an earlier request for this disk
 	}
-	v.Parts = append(slices.Clone(v.Parts), model.VolumePart{Suffix: capability.DRBDMeta, Pool: p.Name})
+	v.Parts = append(slices.Clone(v.Parts), model.VolumePart{Suffix: capability.DRBDMetaSuffix, Pool: p.Name})
 	return nil
 }
 

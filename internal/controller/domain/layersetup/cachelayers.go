@@ -3,7 +3,7 @@ package layersetup
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -86,12 +86,12 @@ func checkSingleCachedInitiator(w *model.World, r *model.Resource) error {
 // Warnings returns warnings about the layers of a new replica.
 func Warnings(r *model.Resource) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
-	if r.Standby != "" {
+	if r.NonOwnerSpace != "" {
 		out = append(out, v1.ApiCallRc{
 			RetCode:    v1.WarnResourceDeactivated,
 			Message:    "Resource '" + r.Definition + "' on node '" + r.Node + "' is inactive.",
-			Cause:      "a different node has the same volumes in the shared pool",
-			Correction: "Move them here with 'resource make-available'.",
+			Cause:      "the storage pool is shared, and another node is using these volumes",
+			Correction: "Activate it on this node with 'resource make-available'.",
 		})
 	}
 	for _, l := range cachesAbove(r.Stack, v1.LayerTypeLuks) {

@@ -1,12 +1,13 @@
-// Package layersetup prepares new volumes for the cache layers, NVMe and file systems. It adds auxiliary
-// devices with their pools, and the grant to create a file system. In a stack with NVMe, each node needs only
-// the layers on its side of the network. Missing prerequisites are rejected here, before anything is stored.
+// Package layersetup prepares new volumes for the cache layers, NVMe and file systems. It adds the auxiliary
+// devices of a volume, chooses their pools, and grants the creation of a file system. In a stack with NVMe,
+// each node needs only the layers on its side of the network. Missing prerequisites are rejected here, before
+// anything is stored.
 package layersetup
 
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -42,7 +43,7 @@ func PrepareVolume(
 		return nil
 	}
 	s := newScope(w, d, vd, r, v)
-	if err := checkService(w, r, v, s.get(keyFileSystem)); err != nil {
+	if err := checkStorageService(w, r, v, s.get(keyFileSystem)); err != nil {
 		return err
 	}
 	for _, l := range capability.Layers() {
@@ -53,7 +54,7 @@ func PrepareVolume(
 			if slices.ContainsFunc(v.Parts, func(x model.VolumePart) bool { return x.Suffix == p.Suffix }) {
 				continue
 			}
-			pool, err := s.pool(w, l, p)
+			pool, err := s.choosePartPool(w, l, p)
 			if err != nil {
 				return err
 			}
@@ -69,7 +70,7 @@ func PrepareVolume(
 func initializesContent(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
 ) bool {
-	if v.Created || v.From != nil || r.Standby != "" {
+	if v.Created || v.From != nil || r.NonOwnerSpace != "" {
 		return false
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -81,7 +82,7 @@ func initializesContent(
 	}
 	for other := range w.Resources.Under(d.Name) {
 		o, has := other.Volume(v.Number)
-		otherOwner := has && other.Standby == "" && model.Key(other.Node) != model.Key(r.Node)
+		otherOwner := has && other.NonOwnerSpace == "" && model.Key(other.Node) != model.Key(r.Node)
 		if otherOwner && sharedSpace(w, other.Node, o.Pool) == space {
 			return false
 		}
@@ -121,16 +122,16 @@ func (s *scope) get(key string) string {
 	return ""
 }
 
-// pool returns the storage pool for an auxiliary device on the replica's node.
-func (s *scope) pool(w *model.World, l capability.Layer, p capability.Part) (string, error) {
-	key, name := p.Pools[len(p.Pools)-1], ""
-	for _, k := range p.Pools {
+// choosePartPool returns the storage pool for an auxiliary device on the replica's node.
+func (s *scope) choosePartPool(w *model.World, l capability.Layer, p capability.Part) (string, error) {
+	key, name := p.PoolKeys[len(p.PoolKeys)-1], ""
+	for _, k := range p.PoolKeys {
 		if v := s.get(k); v != "" {
 			key, name = k, v
 			break
 		}
 	}
-	required := append([]string{key}, p.Requires...)
+	required := append([]string{key}, p.RequiredKeys...)
 	for _, k := range required {
 		if s.get(k) == "" {
 			return "", apierror.New(v1.FailMissingProps,

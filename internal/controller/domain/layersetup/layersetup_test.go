@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// world returns a World with nodes a, b and c, each with the pools slow, fast and san.
-func world(t *testing.T, props map[string]string, replicas ...*model.Resource) (*model.World, *model.Definition) {
+// newWorld returns a World with nodes a, b and c, each with the pools slow, fast and san.
+func newWorld(t *testing.T, props map[string]string, replicas ...*model.Resource) (*model.World, *model.Definition) {
 	t.Helper()
 	d := &model.Definition{
 		Name:    "r",
@@ -44,15 +44,19 @@ func replica(node string, kind model.DisklessKind, stack ...v1.LayerType) *model
 	}
 }
 
-func onPool(node, pool string) *model.Resource {
+func replicaInPool(node, pool string) *model.Resource {
 	r := replica(node, "")
 	r.Volumes[0].Pool = pool
 	return r
 }
 
 func TestPrepareVolume(t *testing.T) {
-	cached := map[string]string{"Writecache/PoolName": "fast", "Writecache/Size": "1%"}
-	both := map[string]string{"Writecache/PoolName": "fast", "Writecache/Size": "1%", "Cache/CachePool": "slow"}
+	writecacheProps := map[string]string{"Writecache/PoolName": "fast", "Writecache/Size": "1%"}
+	twoCacheProps := map[string]string{
+		"Writecache/PoolName": "fast",
+		"Writecache/Size":     "1%",
+		"Cache/CachePool":     "slow",
+	}
 	nvmeTarget := replica("b", model.Diskful, v1.LayerTypeNvme)
 	for name, c := range map[string]struct {
 		props  map[string]string
@@ -62,7 +66,7 @@ func TestPrepareVolume(t *testing.T) {
 		format bool
 	}{
 		"write cache": {
-			props: cached,
+			props: writecacheProps,
 			r:     replica("a", "", v1.LayerTypeWritecache),
 			want:  ".cache@fast",
 		},
@@ -91,11 +95,11 @@ func TestPrepareVolume(t *testing.T) {
 			want:  "'nvme'",
 		},
 		"target of a cache above NVMe": {
-			props: cached,
+			props: writecacheProps,
 			r:     replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme),
 		},
 		"initiator with a cache": {
-			props:  cached,
+			props:  writecacheProps,
 			others: []*model.Resource{nvmeTarget},
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme),
 			want:   ".cache@fast",
@@ -105,29 +109,29 @@ func TestPrepareVolume(t *testing.T) {
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme),
 			want:   "Cache/CachePool",
 		},
-		"initiator of a cache below": {
-			props:  cached,
+		"initiator, the cache is below NVMe": {
+			props:  writecacheProps,
 			others: []*model.Resource{nvmeTarget},
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme, v1.LayerTypeWritecache),
 		},
 		"caches on both sides, target": {
-			props: both,
+			props: twoCacheProps,
 			r:     replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache),
 			want:  ".dmcache_cache@slow .dmcache_meta@slow",
 		},
 		"caches on both sides, initiator": {
-			props:  both,
+			props:  twoCacheProps,
 			others: []*model.Resource{nvmeTarget},
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache),
 			want:   ".cache@fast",
 		},
 		"second cached initiator": {
-			props:  cached,
+			props:  writecacheProps,
 			others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)},
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme),
 			want:   "there is an initiator on node 'c'",
 		},
-		"beside a cached initiator": {
+		"second initiator next to a cached initiator": {
 			others: []*model.Resource{
 				nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme),
 			},
@@ -138,8 +142,8 @@ func TestPrepareVolume(t *testing.T) {
 			others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)},
 			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
 		},
-		"DRBD above it": {
-			props: cached,
+		"DRBD above a cache above NVMe": {
+			props: writecacheProps,
 			r:     replica("a", "", v1.LayerTypeDrbd, v1.LayerTypeWritecache, v1.LayerTypeNvme),
 			want:  "DRBD cannot be above the layer NVME",
 		},
@@ -157,7 +161,7 @@ func TestPrepareVolume(t *testing.T) {
 			format: true,
 		},
 		"cache below NVMe": {
-			props: cached,
+			props: writecacheProps,
 			r:     replica("a", "", v1.LayerTypeNvme, v1.LayerTypeWritecache),
 			want:  ".cache@fast",
 		},
@@ -169,7 +173,7 @@ func TestPrepareVolume(t *testing.T) {
 		"diskless": {
 			r: replica("a", model.DRBDDiskless, v1.LayerTypeDrbd, v1.LayerTypeWritecache),
 		},
-		"not in the stack": {props: cached, r: replica("a", "")},
+		"not in the stack": {props: writecacheProps, r: replica("a", "")},
 		"initiator first": {
 			r:    replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
 			want: "no NVMe target",
@@ -196,8 +200,8 @@ func TestPrepareVolume(t *testing.T) {
 		},
 		"second on the same storage": {
 			props:  map[string]string{"FileSystem/Type": "xfs"},
-			others: []*model.Resource{onPool("b", "san")},
-			r:      onPool("a", "san"),
+			others: []*model.Resource{replicaInPool("b", "san")},
+			r:      replicaInPool("a", "san"),
 		},
 		"DRBD replica that is not the winner": {
 			props: map[string]string{"FileSystem/Type": "xfs"},
@@ -211,7 +215,7 @@ func TestPrepareVolume(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, d := world(t, c.props, c.others...)
+			w, d := newWorld(t, c.props, c.others...)
 			r := *c.r
 			err := CheckStack(w, d, &r)
 			if err == nil {

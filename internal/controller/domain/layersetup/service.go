@@ -3,14 +3,15 @@ package layersetup
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkService rejects settings that need a local block device if the volume is hosted by a storage service.
-func checkService(w *model.World, r *model.Resource, v *model.Volume, fileSystem string) error {
+// checkStorageService rejects settings that need a local block device if the volume is hosted by a storage
+// service (Amazon EBS or remote SPDK).
+func checkStorageService(w *model.World, r *model.Resource, v *model.Volume, fileSystem string) error {
 	p, ok := w.Pools.Get(r.Node, v.Pool)
 	if !ok {
 		return nil

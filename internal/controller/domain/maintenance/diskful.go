@@ -98,7 +98,7 @@ func removeSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) []strin
 func removalCandidates(w *model.World, d *model.Definition, keep *model.Resource) []*model.Resource {
 	var out []*model.Resource
 	for _, o := range replica.Replicas(w, d.Name) {
-		automatic := o.Node != keep.Node && retentionRank(o) < 2
+		automatic := o.Node != keep.Node && retentionRank(o) < rankNeverRemove
 		idle := !replica.IsInUse(w, o) && o.Props[replica.KeyMigrateFrom] == ""
 		if automatic && replica.HasActiveDisk(o) && idle {
 			out = append(out, o)
@@ -108,14 +108,20 @@ func removalCandidates(w *model.World, d *model.Definition, keep *model.Resource
 	return out
 }
 
-// retentionRank ranks a replica by what made it diskful. Lower ranks are removed first, and rank 2
-// (created by a user) is never removed.
+// Retention ranks. Replicas with a lower rank are removed first.
+const (
+	rankRemoveFirst = iota
+	rankRemoveSecond
+	rankNeverRemove // created by a user
+)
+
+// retentionRank ranks a replica by what made it diskful.
 func retentionRank(r *model.Resource) int {
 	switch r.Props[replica.KeyDiskfulBy] {
 	case replica.ByAutoDiskful, replica.ByMakeAvailable:
-		return 0
+		return rankRemoveFirst
 	case replica.ByAutoPlacer:
-		return 1
+		return rankRemoveSecond
 	}
-	return 2
+	return rankNeverRemove
 }

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -131,9 +131,12 @@ func Restore(tx *model.Tx, n *model.Node) {
 		if n.Evicted {
 			r = reactivate(tx, r)
 		}
-		for t := replica.MigrationTarget(replica.Replicas(tx.World, r.Definition),
-			n.Name); t != nil; t = replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name) {
-			cancelMigration(tx, r, t)
+		for {
+			target := replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name)
+			if target == nil {
+				break
+			}
+			cancelMigration(tx, r, target)
 		}
 	}
 }

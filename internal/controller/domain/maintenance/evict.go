@@ -16,10 +16,10 @@ import (
 
 // Property keys and defaults of automatic eviction.
 const (
-	keyEvictMax      = "DrbdOptions/AutoEvictMaxDisconnectedNodes"
-	keyEvictReplicas = "DrbdOptions/AutoEvictMinReplicaCount"
-	evictMaxPercent  = 34
-	keyWasInactive   = replica.KeyWasInactive
+	keyEvictMaxOfflinePercent = "DrbdOptions/AutoEvictMaxDisconnectedNodes"
+	keyEvictMinReplicas       = "DrbdOptions/AutoEvictMinReplicaCount"
+	defaultMaxOfflinePercent  = 34
+	keyWasInactive            = replica.KeyWasInactive
 )
 
 // EvictOfflineNodes evicts the nodes that have been offline for too long and returns a log message for each.
@@ -42,7 +42,7 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 	}
 	all, offline := 0, 0
 	for o := range w.Nodes.All {
-		if !o.Type.HasSatellite() || o.Type.Special() || o.Evicted {
+		if !o.Type.HasSatellite() || o.Type.IsSpecial() || o.Evicted {
 			continue
 		}
 		all++
@@ -50,8 +50,8 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 			offline++
 		}
 	}
-	percent := evictMaxPercent
-	if v, err := strconv.Atoi(w.Props()[keyEvictMax]); err == nil {
+	percent := defaultMaxOfflinePercent
+	if v, err := strconv.Atoi(w.Props()[keyEvictMaxOfflinePercent]); err == nil {
 		percent = v
 	}
 	if limit := int(math.Round(float64(all) * float64(percent) / 100)); offline > limit {
@@ -96,7 +96,7 @@ func Evict(tx *model.Tx, n *model.Node) {
 		out.Inactive = true
 		tx.PutResource(&out)
 		if d, ok := tx.Definitions.Get(r.Definition); ok {
-			Replace(tx, d)
+			PlaceReplacements(tx, d)
 		}
 	}
 }
@@ -121,17 +121,17 @@ func ReplaceEvicted(tx *model.Tx) {
 		}
 		for _, r := range slices.Collect(tx.ResourcesOn(n.Name)) {
 			if d, ok := tx.Definitions.Get(r.Definition); ok && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
-				Replace(tx, d)
+				PlaceReplacements(tx, d)
 			}
 		}
 	}
 }
 
-// Replace places the replicas that a definition is missing, provided that an UpToDate replica exists to sync
-// from.
-func Replace(tx *model.Tx, d *model.Definition) {
+// PlaceReplacements places the replicas that a definition is missing, provided that an UpToDate replica
+// exists to sync from.
+func PlaceReplacements(tx *model.Tx, d *model.Definition) {
 	want := replica.DesiredCount(tx.World, d)
-	if v, ok := tx.Prop(d, keyEvictReplicas); ok {
+	if v, ok := tx.Prop(d, keyEvictMinReplicas); ok {
 		if n, err := strconv.Atoi(v); err == nil && n > 0 {
 			want = n
 		}

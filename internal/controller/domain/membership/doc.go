@@ -1,19 +1,30 @@
 // Package membership decides which replicas of a resource may connect to each other.
-// IsolationReason evaluates one side of a pair and determines that node's DRBD configuration. The
-// rules and 'explain resource' use the same predicates and reasons.
+//
+// IsolationReason answers that question for one replica and one of its peers. The controller uses
+// the answer to build the DRBD configuration of the replica's node. Package rules and the command
+// 'explain resource' call the same functions, so they always agree with that configuration.
 //
 // # Terminology
 //
-//   - A diskful replica has a local disk, and a diskless replica does not. A tiebreaker is a
-//     diskless replica that exists only for its quorum vote.
-//   - A member is a replica that the other nodes have in their DRBD configuration.
-//   - A joining replica is a diskful replica that is added to existing data or is reactivated. It
-//     is already a member, but stays down until every connected node has it in its configuration.
-//   - A replica is leaving when it is deleted or deactivated and its node may take it down.
-//   - The deletion of a replica is deferred while no other replica is known to have its data, or
-//     while another node would lose quorum without its vote.
-//   - A replica is excluded while the other nodes do not replicate with it.
-//   - Two replicas are isolated when the controller deliberately prevents them from connecting.
+// Each replica is in one of three stages (model.Stage):
+//
+//   - A member is a replica that the other nodes replicate with.
+//   - An excluded replica is one that no other node replicates with. Either it has not joined yet,
+//     or it has been deleted or deactivated and DRBD on its node has been taken down.
+//   - A replica whose deletion is deferred keeps running like a member, because no other replica is
+//     known to have its data, or because another node would lose quorum without its vote.
+//
+// The following terms describe a replica in more detail:
+//
+//   - A joining replica is a diskful replica that was added to existing data or was reactivated. It
+//     remains excluded until every connected node has added it to its DRBD configuration.
+//   - A leaving replica has been deleted, and its node is instructed to take it down.
+//   - A new empty disk is hidden from a node while that node's DRBD configuration must still list
+//     the replica as diskless, so that the node does not count the vote of the disk.
+//
+// Exclusion applies to a replica as a whole, whereas isolation applies to a pair. Two replicas are
+// isolated if the controller prevents them from connecting to each other. Each of them may still
+// replicate with the remaining peers.
 //
 // # Life cycle of a replica
 //
@@ -37,11 +48,12 @@
 // refer to version 9.3.
 //
 //   - Every peer that has a bitmap slot in the metadata has a vote, even if it has never connected
-//     (drbd_state.c, __calc_quorum_with_disk). Merely announcing an empty disk can therefore cost a
-//     node its quorum, and once connected, the empty disk can give quorum to stale data.
+//     (drbd_state.c, __calc_quorum_with_disk). A node can therefore lose quorum merely because an
+//     empty disk is added to its configuration. Once the empty disk is connected, its vote can give
+//     quorum to a node with stale data.
 //   - A partition with exactly half of the votes keeps quorum if it has a majority of the diskless
-//     peers. It never regains quorum that way, because the previous result is part of the
-//     calculation (drbd_state.c, calc_quorum).
+//     peers. This applies only if the partition had quorum before, so diskless peers can never
+//     restore quorum once it is lost (drbd_state.c, calc_quorum).
 //   - A diskless node has quorum if any UpToDate peer reports that it has quorum
 //     (drbd_state.c, __calc_quorum_no_disk).
 //   - DRBD sends local writes only to the peers in the local configuration, and peers do not

@@ -1,21 +1,24 @@
 package membership
 
 // Explain returns user-facing text that says why two replicas are isolated and what ends the isolation.
-// failedNodes names the nodes whose disks have failed and is used only for OldData. Both results are empty
-// for reasons that concern a single replica, which are explained together with that replica.
+// failedNodes names the nodes whose disks have failed and is used only for PeerMayBeStale. Both results are
+// empty for reasons that concern a single replica, such as Inactive, because those are explained together
+// with that replica.
 func (r Reason) Explain(failedNodes string) (cause, fix string) {
 	const afterUpdate = "It connects once the satellite on that node has received the new configuration."
 	switch r {
-	case NewReplica:
+	case PeerUnawareOfNewReplica:
 		return "a diskful replica was added while that node was unreachable, " +
 			"and writes on that node would not reach the new replica", afterUpdate
-	case LostDisk:
-		return "DRBD on that node would count a diskful vote for this replica, which no longer has a disk", afterUpdate
-	case NewDisk:
-		return "a disk is being added on that node, and its vote would count here before that node knows about " +
-			"the disk", afterUpdate
-	case OldData:
-		return "the data on that node may be stale, and DRBD would count the vote of the detached disk on " +
+	case PeerUnawareOfRemovedDisk:
+		return "this replica has become diskless, but DRBD on that node still has it configured as diskful and would " +
+			"count it toward quorum", afterUpdate
+	case PeerUnawareOfOwnDisk:
+		return "that node is getting a disk but has not received its new configuration yet, " +
+			"and the disk would already count toward quorum here", afterUpdate
+	case PeerMayBeStale:
+		return "the data on that node may be stale, and a connection could give it quorum because DRBD still counts " +
+				"the failed disk on " +
 				failedNodes,
 			"It connects once that node has connected to a replica with the latest data. " +
 				"The latest data may exist only on the detached disk on " + failedNodes +
@@ -26,10 +29,15 @@ func (r Reason) Explain(failedNodes string) (cause, fix string) {
 	return "", ""
 }
 
-// Label returns the name of the reason for display. It differs from the stored value where that is unclear.
+// Label returns the name of the reason for display. Some of the stored values use older wording.
 func (r Reason) Label() string {
-	if r == NewReplica {
+	switch r {
+	case PeerUnawareOfNewReplica:
 		return "new replica"
+	case PeerUnawareOfRemovedDisk:
+		return "removed disk"
+	case PeerMayBeStale:
+		return "stale data"
 	}
 	return string(r)
 }

@@ -22,18 +22,20 @@ const (
 	UnknownToPeers Reason = "unknown to peers"
 	// NoDisks means that both replicas are diskless, so they have nothing to exchange.
 	NoDisks Reason = "no disks"
-	// NewReplica means that a diskful replica was added while the peer's node was unreachable. Writes on the
-	// peer would not reach the new replica.
-	NewReplica = Reason(model.IsolationNewReplica)
-	// LostDisk means that the replica has become diskless and the peer's node does not know that yet. DRBD on
-	// the peer would count a diskful vote for the replica and could gain quorum for stale data.
-	LostDisk = Reason(model.IsolationLostDisk)
-	// NewDisk means that a disk is being added to the peer and the peer's node does not know that yet. The
-	// replica's node would count the vote of that disk and could gain quorum for stale data.
-	NewDisk = Reason(model.IsolationNewDisk)
-	// OldData means that the replica's disk has failed and the peer may have missed the writes since then.
-	// DRBD would count the vote of the failed disk toward quorum for the peer's data.
-	OldData = Reason(model.IsolationOldData)
+	// PeerUnawareOfNewReplica means that a diskful replica was added while the peer's node was unreachable.
+	// Writes on the peer would not reach the new replica.
+	PeerUnawareOfNewReplica = Reason(model.IsolationUnawareOfNewReplica)
+	// PeerUnawareOfRemovedDisk means that the replica has become diskless and the peer's node does not know
+	// that yet. DRBD on the peer would count a diskful vote for the replica and could gain quorum for stale
+	// data.
+	PeerUnawareOfRemovedDisk = Reason(model.IsolationUnawareOfRemovedDisk)
+	// PeerUnawareOfOwnDisk means that the peer is getting a disk, but the peer's own node has not received
+	// that instruction yet. The replica's node would count the vote of that disk and could gain quorum for
+	// stale data.
+	PeerUnawareOfOwnDisk = Reason(model.IsolationUnawareOfOwnDisk)
+	// PeerMayBeStale means that the replica's disk has failed and the peer may have missed writes. If the two
+	// connected, the vote of the failed disk could give the peer quorum for its stale data.
+	PeerMayBeStale = Reason(model.IsolationStaleData)
 )
 
 // IsolationReason returns the reason why the node of r must not connect to peer, or Connected if it should
@@ -51,9 +53,9 @@ func IsolationReason(r, peer *model.Resource) Reason {
 	case peer.DRBD != nil && IsFullyDiskless(r) && IsDisklessForPeer(r, peer):
 		return NoDisks
 	}
-	for _, a := range r.DRBD.Membership.Isolated {
-		if a.Node == peer.Node {
-			return Reason(a.Reason)
+	for _, isolation := range r.DRBD.Membership.Isolated {
+		if isolation.Node == peer.Node {
+			return Reason(isolation.Reason)
 		}
 	}
 	return Connected

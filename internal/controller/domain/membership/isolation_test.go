@@ -19,7 +19,7 @@ func diskfulOn(node string) *model.Resource {
 	}
 }
 
-// isolation is the first side of a pair that must not connect, together with its reason.
+// isolation names the node that must not connect to the other node of a pair, and the reason.
 type isolation struct {
 	reason membership.Reason
 	node   string
@@ -59,17 +59,17 @@ func TestIsolationReason(t *testing.T) {
 		"deletion of b is deferred": {func(_, b *model.Resource) {
 			b.Deleting, b.DRBD.Membership.Stage = &now, model.StageDeletionDeferred
 		}, isolation{}},
-		"b has lost a disk": {func(_, b *model.Resource) {
+		"the disk of b was removed": {func(_, b *model.Resource) {
 			b.Diskless, b.DRBD.Membership.Isolated = model.DRBDDiskless, []model.Isolation{{
 				Node:   "a",
-				Reason: model.IsolationLostDisk,
+				Reason: model.IsolationUnawareOfRemovedDisk,
 			}}
-		}, isolation{reason: membership.LostDisk, node: "b"}},
+		}, isolation{reason: membership.PeerUnawareOfRemovedDisk, node: "b"}},
 		"a does not know about a new replica": {func(_, b *model.Resource) {
-			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "a", Reason: model.IsolationNewReplica}}
-		}, isolation{reason: membership.NewReplica, node: "b"}},
+			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "a", Reason: model.IsolationUnawareOfNewReplica}}
+		}, isolation{reason: membership.PeerUnawareOfNewReplica, node: "b"}},
 		"a third node does not know about a new replica": {func(_, b *model.Resource) {
-			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "c", Reason: model.IsolationNewReplica}}
+			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "c", Reason: model.IsolationUnawareOfNewReplica}}
 		}, isolation{}},
 		"both are diskless": {func(a, b *model.Resource) {
 			a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless

@@ -3,7 +3,7 @@ package membership
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -13,8 +13,8 @@ func IsExcluded(r *model.Resource) bool {
 	return r.DRBD != nil && r.DRBD.Membership.Stage == model.StageExcluded
 }
 
-// IsJoining reports whether r is waiting to participate in replication until other nodes have it in their
-// configuration. A node that does not know about r would not replicate its writes to r.
+// IsJoining reports whether r must wait until the other nodes have it in their DRBD configuration before it
+// replicates. A node that does not know about r would not replicate its writes to r.
 func IsJoining(r *model.Resource) bool {
 	return IsExcluded(r) && r.Deleting == nil && !r.Inactive
 }
@@ -28,28 +28,29 @@ func IsLeaving(r *model.Resource) bool {
 // does so until another replica has its data, and a diskless replica while other nodes need its vote.
 func IsDeletionDeferred(r *model.Resource) bool { return r.Deleting != nil && !IsLeaving(r) }
 
-// IsMember reports whether the other nodes should have r in their DRBD configuration. A leaving replica
-// remains a member until it is down, because it may have been opened again and its writes must still reach
-// its peers.
-func IsMember(r *model.Resource) bool {
+// IsInPeerConfig reports whether the other nodes should have r in their DRBD configuration. A joining replica
+// is added before it comes up. A leaving replica is kept until it is down, because an application may have
+// opened it again and those writes must still reach the peers.
+func IsInPeerConfig(r *model.Resource) bool {
 	if r.DRBD == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return false
 	}
-	return !IsExcluded(r) || (IsJoining(r) && IsDiskAnnounced(r))
+	return !IsExcluded(r) || (IsJoining(r) && IsDiskVisible(r))
 }
 
 // HasDiskVote reports whether DRBD on the other nodes counts r as a diskful voter. An inactive replica keeps
 // its bitmap slot in their metadata, and with it its vote.
 func HasDiskVote(r *model.Resource) bool {
-	if IsMember(r) && !IsDisklessForAllPeers(r) {
+	if IsInPeerConfig(r) && !IsDisklessForAllPeers(r) {
 		return true
 	}
 	deactivated := r.DRBD != nil && r.Inactive && r.Deleting == nil
 	return deactivated && !IsDiskless(r)
 }
 
-// IsDiskless reports whether r is diskless from the point of view of its own node. A disk that is being added
-// counts once the peers know about it. A disk that is being removed no longer counts.
+// IsDiskless reports whether r is diskless from the point of view of its own node. A replica that is getting
+// a disk becomes diskful once the peers know about the disk. A replica that is losing its disk becomes
+// diskless when the removal starts.
 func IsDiskless(r *model.Resource) bool {
 	switch r.Toggle {
 	case model.ToggleAdding:
@@ -65,7 +66,7 @@ func IsDiskless(r *model.Resource) bool {
 // release until its peers have the data. Its instruction includes everything it needs to keep using that
 // disk.
 func MayRetainDisk(r *model.Resource) bool {
-	return r.Toggle == model.ToggleRemoving || (r.Toggle == model.ToggleAddRequested && r.Removals > 0)
+	return r.Toggle == model.ToggleRemoving || (r.Toggle == model.ToggleAddRequested && r.DiskRemovalCount > 0)
 }
 
 // IsFullyDiskless reports whether r is diskless and has no former disk that it may have to retain.
@@ -77,18 +78,18 @@ func IsDisklessForAllPeers(r *model.Resource) bool {
 	if r.Toggle == model.ToggleNone {
 		return r.Diskless != model.Diskful
 	}
-	return r.Toggle == model.ToggleAddRequested && !IsDiskAnnounced(r)
+	return r.Toggle == model.ToggleAddRequested && !IsDiskVisible(r)
 }
 
 // IsDisklessForPeer reports whether the given peer sees r as diskless.
 func IsDisklessForPeer(peer, r *model.Resource) bool {
-	return IsDisklessForAllPeers(r) || (r.Toggle == model.ToggleAddRequested && isUnannouncedTo(r, peer.Node))
+	return IsDisklessForAllPeers(r) || (r.Toggle == model.ToggleAddRequested && isDiskHiddenFrom(r, peer.Node))
 }
 
-// IsDiskAnnounced reports whether the disk that is being added to r has been announced to at least some
-// nodes.
-func IsDiskAnnounced(r *model.Resource) bool { return !isUnannouncedTo(r, model.AllNodes) }
+// IsDiskVisible reports whether the disk that is being added to r belongs in the DRBD configuration of its
+// peers. The disk may still be hidden from individual nodes.
+func IsDiskVisible(r *model.Resource) bool { return !isDiskHiddenFrom(r, model.AllNodes) }
 
-func isUnannouncedTo(r *model.Resource, node string) bool {
-	return r.DRBD != nil && slices.Contains(r.DRBD.Membership.Unannounced, node)
+func isDiskHiddenFrom(r *model.Resource, node string) bool {
+	return r.DRBD != nil && slices.Contains(r.DRBD.Membership.DiskHiddenFrom, node)
 }

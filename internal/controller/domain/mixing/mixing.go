@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -36,7 +36,7 @@ func Check(w *model.World, d *model.Definition, r *model.Resource, number int) e
 	if !ok {
 		return nil
 	}
-	if err := checkBlock(w, d, r, number, candidate); err != nil {
+	if err := checkBlockSize(w, d, r, number, candidate); err != nil {
 		return err
 	}
 	disks := append([]disk{candidate}, otherDisks(w, d.Name, r.Node, number)...)
@@ -86,11 +86,12 @@ func NodeSupports(w *model.World, node string) bool {
 
 // HostSupports is like NodeSupports, for a node status, which may be nil.
 func HostSupports(st *model.NodeStatus) bool {
-	return st != nil && st.Host != nil && drbd.ToolsOf(st.Host.Versions).Kernel.MixesStorage()
+	return st != nil && st.Host != nil && drbd.ToolsOf(st.Host.Versions).Kernel.SupportsMixedStorage()
 }
 
-// CheckExactSize rejects enabling the HasExactSize property for a definition whose devices are larger than the
-// exact size, because that would truncate a device that is in use. before is the World without the change.
+// CheckExactSize rejects enabling the property DrbdOptions/ExactSize for a definition whose devices are
+// larger than the exact size, because that would truncate a device that is in use. before is the World
+// without the change.
 func CheckExactSize(before, w *model.World, d *model.Definition) error {
 	if old, ok := before.Definitions.Get(d.Name); !ok || desired.HasExactSize(before, old) ||
 		!desired.HasExactSize(w, d) {
@@ -115,7 +116,7 @@ func checkVolumeExactSize(w *model.World, d *model.Definition, vd model.VolumeDe
 				"copy the data to a new resource definition that has the property.").
 			Ref("RscDfn", d.Name).Ref("VlmNr", strconv.Itoa(vd.Number))
 	}
-	unknown := ""
+	nodeWithUnknownSize := ""
 	for r := range w.Resources.Under(d.Name) {
 		v, has := r.Volume(vd.Number)
 		if _, stored := diskOf(w, r, vd.Number); !has || !stored || r.DRBD == nil {
@@ -126,15 +127,15 @@ func checkVolumeExactSize(w *model.World, d *model.Definition, vd model.VolumeDe
 		exact := desired.ExactKiB(vd, r, v)
 		switch {
 		case vs.UsableKiB == 0:
-			unknown = r.Node
+			nodeWithUnknownSize = r.Node
 		case vs.UsableKiB > exact:
 			return reject("volume %d has %d KiB on node '%s' and would be truncated to %d KiB",
 				vd.Number, vs.UsableKiB, r.Node, exact)
 		}
 	}
-	if unknown != "" {
+	if nodeWithUnknownSize != "" {
 		return reject("the size of volume %d on node '%s' is currently unknown; "+
-			"the volume would be truncated if it is larger than the exact size", vd.Number, unknown)
+			"the volume would be truncated if it is larger than the exact size", vd.Number, nodeWithUnknownSize)
 	}
 	return nil
 }
@@ -145,8 +146,8 @@ func isAllowedByProperty(w *model.World, d *model.Definition) bool {
 }
 
 // otherDisks returns the disks that other replicas have for a volume, including disks that are being added or
-// removed; a disk that is being removed has data until it is gone. Deleted replicas no longer participate in
-// replication and are omitted.
+// removed; a disk that is being removed has data until it is gone. Deleted replicas are omitted, because the
+// new disk will not replicate with them.
 func otherDisks(w *model.World, definition, node string, number int) []disk {
 	var out []disk
 	for r := range w.Resources.Under(definition) {
@@ -176,7 +177,9 @@ func diskOf(w *model.World, r *model.Resource, number int) (disk, bool) {
 // isMixed reports whether the candidate's kind differs from that of any other disk. The other disks have
 // already been checked against each other.
 func isMixed(candidate disk, disks []disk) bool {
-	return slices.ContainsFunc(disks, func(o disk) bool { return name.Mix(candidate.kind, o.kind) != name.MixFree })
+	return slices.ContainsFunc(disks, func(o disk) bool {
+		return name.MixingOf(candidate.kind, o.kind) != name.MixAlways
+	})
 }
 
 func allNodesSupport(w *model.World, disks []disk) bool {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -56,11 +56,12 @@ func TestMixedStorage(t *testing.T) {
 		c := mixedStorageCluster(t)
 		defer c.Close()
 		const allow, exact, rd = "AllowMixingStoragePoolDriver", "DrbdOptions/ExactSize", "/v1/resource-definitions/"
-		both := []v1.ResourceCreate{clustertest.OnPool("n1", "lvm"), clustertest.OnPool("n2", "zfs")}
+		both := []v1.ResourceCreate{clustertest.ReplicaRequest("n1", "lvm"), clustertest.ReplicaRequest("n2", "zfs")}
 		c.DefineResource("data", nil)
 		c.ExpectRejected("POST", rd+"data/resources", both, allow, "LVM_THIN", "ZFS_THIN")
 		c.ExpectRejected("POST", rd+"data/resources",
-			[]v1.ResourceCreate{clustertest.OnPool("n1", "lvm"), clustertest.OnPool("n2", "pool")}, "FILE_THIN")
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "lvm"), clustertest.ReplicaRequest("n2", "pool")},
+			"FILE_THIN")
 		c.Must("PUT", rd+"data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{allow: "true"}})
 		c.ExpectRejected("POST", rd+"data/resources", both, exact)
 		c.Must("PUT", rd+"data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{exact: "true"}})
@@ -78,10 +79,10 @@ func TestMixedStorage(t *testing.T) {
 		add := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65537}}
 		c.ExpectRejected("POST", rd+"data/volume-definitions", add, allow)
 
-		// A device that is already larger than its definition is not truncated, so its disks must stay of one
-		// kind.
+		// ExactSize cannot be enabled for a device that is already larger than its definition, because that
+		// would truncate it. The disks of such a resource must therefore all remain of one kind.
 		c.DefineResource("plain", map[string]string{allow: "true"})
-		c.Must("POST", rd+"plain/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "lvm")})
+		c.Must("POST", rd+"plain/resources", []v1.ResourceCreate{clustertest.ReplicaRequest("n1", "lvm")})
 		c.Must("POST", rd+"plain/resources/n2/make-available", v1.ResourceMakeAvailable{})
 		c.AwaitDisks("plain", map[string]string{"n1": "UpToDate", "n2": "Diskless"})
 		c.ExpectRejected("PUT", rd+"plain/resources/n2/toggle-disk/diskful/zfs", nil, exact)

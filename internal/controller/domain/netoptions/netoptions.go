@@ -21,7 +21,8 @@ const (
 	protocolDefault = "C"
 )
 
-// restriction is an option value that DRBD accepts only with certain protocols.
+// restriction is an option value that DRBD accepts only with certain protocols. protocols holds their
+// letters, such as "BC".
 type restriction struct{ key, value, protocols string }
 
 func restrictions() []restriction {
@@ -36,7 +37,7 @@ func restrictions() []restriction {
 // CheckController checks the effective options throughout the cluster. before is the World without the
 // change.
 func CheckController(before, w *model.World) error {
-	if err := check(levels(before, "", "", "", ""), levels(w, "", "", "", "")); err != nil {
+	if err := checkRestrictions(propLevels(before, "", "", "", ""), propLevels(w, "", "", "", "")); err != nil {
 		return err
 	}
 	for c := range w.NodeConns.All {
@@ -54,7 +55,7 @@ func CheckController(before, w *model.World) error {
 
 // CheckNodes checks the options of the connections between two nodes.
 func CheckNodes(before, w *model.World, a, b string) error {
-	if err := check(levels(before, "", "", a, b), levels(w, "", "", a, b)); err != nil {
+	if err := checkRestrictions(propLevels(before, "", "", a, b), propLevels(w, "", "", a, b)); err != nil {
 		return err
 	}
 	for r := range w.ResourcesOn(a) {
@@ -70,7 +71,7 @@ func CheckNodes(before, w *model.World, a, b string) error {
 
 // CheckGroup checks the options of a resource group and of its resource definitions.
 func CheckGroup(before, w *model.World, group string) error {
-	if err := check(levels(before, group, "", "", ""), levels(w, group, "", "", "")); err != nil {
+	if err := checkRestrictions(propLevels(before, group, "", "", ""), propLevels(w, group, "", "", "")); err != nil {
 		return err
 	}
 	for d := range w.DefinitionsOf(group) {
@@ -112,12 +113,13 @@ func checkPair(before, w *model.World, definition, a, b string) error {
 		}
 		return ""
 	}
-	return check(levels(before, group(before), definition, a, b), levels(w, group(w), definition, a, b))
+	return checkRestrictions(propLevels(before, group(before), definition, a, b),
+		propLevels(w, group(w), definition, a, b))
 }
 
-// levels returns the property levels that apply to a connection, most specific first. It omits objects that
-// are not specified or do not exist.
-func levels(w *model.World, group, definition, a, b string) []prop.Level {
+// propLevels returns the property levels that apply to a connection between nodes a and b, most specific
+// first. It omits objects whose name is empty or that do not exist.
+func propLevels(w *model.World, group, definition, a, b string) []prop.Level {
 	var s prop.Scope
 	s.Controller = prop.Level{Name: "the controller", Props: w.Props()}
 	if g, ok := w.Groups.Get(group); ok {
@@ -141,7 +143,7 @@ func levels(w *model.World, group, definition, a, b string) []prop.Level {
 	return s.ConnectionOptions()
 }
 
-func check(before, after []prop.Level) error {
+func checkRestrictions(before, after []prop.Level) error {
 	for _, n := range restrictions() {
 		if !n.isViolated(after) || n.isViolated(before) {
 			continue

@@ -26,7 +26,7 @@ func Query(w *model.World, f *v1.AutoSelectFilter, stack []v1.LayerType) (placer
 		ReplicasOnSame:      f.ReplicasOnSame,
 		ReplicasOnDifferent: f.ReplicasOnDifferent,
 		LayerStack:          stack,
-		Providers:           kinds(f.ProviderList),
+		Providers:           toProviderKinds(f.ProviderList),
 		Weights:             weights(w),
 		HasResource:         func(node, name string) bool { _, ok := w.Resources.Get(name, node); return ok },
 		Resources:           func(node string) iter.Seq[string] { return resourcesOn(w, node) },
@@ -102,18 +102,20 @@ func autoplace(
 		return nil, err
 	}
 	if len(requested) == 0 && override != nil && len(d.Stack) == 0 {
-		requested = layers(filter.LayerStack)
+		requested = toLayerTypes(filter.LayerStack)
 	}
 	stack := replica.Stack(tx.World, d, requested)
 	q, err := Query(tx.World, &filter, stack)
 	if err != nil {
 		return nil, err
 	}
-	if q.ExplicitNode = explicitNode; !explicitNode {
+	q.ExplicitNode = explicitNode
+	if !explicitNode {
 		q.Veto = nodesWithLeftovers(tx.World, d.Name)
 	}
-	q.Resource, q.AllowMixing, q.MinIOSizeBytes = d.Name, mixing.IsAllowed(tx.World, d),
-		mixing.FrozenBlockSize(tx.World, d)
+	q.Resource = d.Name
+	q.AllowMixing = mixing.IsAllowed(tx.World, d)
+	q.MinIOSizeBytes = mixing.FrozenBlockSize(tx.World, d)
 	if q.VolumeSizesKiB, err = volumeSizes(tx.World, d, stack); err != nil {
 		return nil, err
 	}
@@ -133,7 +135,7 @@ func placeAndAdd(
 	tx *model.Tx, trace *placer.Trace, d *model.Definition, q placer.Query, stack []v1.LayerType,
 ) ([]v1.ApiCallRc, error) {
 	nodes, pools, deployed := Nodes(tx.World), Pools(tx.World), Replicas(tx.World, d.Name)
-	res, err := placeOrAll(nodes, pools, deployed, q)
+	res, err := placeCountOrAll(nodes, pools, deployed, q)
 	trace.Add(res)
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
@@ -195,8 +197,9 @@ func Adjust(tx *model.Tx, trace *placer.Trace, definition string, override *v1.A
 	return []v1.ApiCallRc{rc}
 }
 
-// placeOrAll places the desired number of replicas, or as many as possible if the place count is negative.
-func placeOrAll(
+// placeCountOrAll places the desired number of replicas, or as many as possible if the place count is
+// negative.
+func placeCountOrAll(
 	nodes []*placer.Node, pools []*placer.Pool, deployed []placer.Replica, q placer.Query,
 ) (placer.Result, error) {
 	if q.PlaceCount >= 0 || q.Additional > 0 {

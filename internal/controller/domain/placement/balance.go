@@ -16,24 +16,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Property keys of balancing, and their defaults in seconds.
+// Property keys of balancing, and the default of both the interval and the grace period.
 const (
-	keyBalance         = "BalanceResourcesEnabled"
-	keyBalanceInterval = "BalanceResourcesInterval"
-	keyBalanceGrace    = "BalanceResourcesGracePeriod"
-	keyBalanceSkip     = "BalanceResourcesSkipDiskLimit"
-	balanceDefault     = 3600
+	keyBalance            = "BalanceResourcesEnabled"
+	keyBalanceInterval    = "BalanceResourcesInterval"
+	keyBalanceGrace       = "BalanceResourcesGracePeriod"
+	keySkipDiskLimit      = "BalanceResourcesSkipDiskLimit"
+	defaultBalanceSeconds = 3600
 )
 
 // BalanceInterval returns how often place counts are reconciled.
 func BalanceInterval(w *model.World) time.Duration {
-	return seconds(w.Props()[keyBalanceInterval])
+	return parseSecondsOrDefault(w.Props()[keyBalanceInterval])
 }
 
-func seconds(v string) time.Duration {
+func parseSecondsOrDefault(v string) time.Duration {
 	n, err := strconv.Atoi(v)
 	if err != nil || n < 1 {
-		n = balanceDefault
+		n = defaultBalanceSeconds
 	}
 	return time.Duration(n) * time.Second
 }
@@ -69,8 +69,8 @@ func Balance(tx *model.Tx) []BalanceAction {
 	return out
 }
 
-// IsBalanced reports whether balancing manages the replica count of a definition.
-func IsBalanced(w *model.World, d *model.Definition) bool {
+// IsBalancingActive reports whether balancing manages the replica count of a definition.
+func IsBalancingActive(w *model.World, d *model.Definition) bool {
 	_, ok := w.Groups.Get(d.Group)
 	return ok && isBalancingEnabled(w, d)
 }
@@ -95,11 +95,11 @@ func balanceState(tx *model.Tx, definition string) (have int, stable bool) {
 }
 
 // BalanceBlockers returns the reasons why the replica count of a definition is not adjusted for now: a
-// replica is being deleted or changed, a resync is running, too many disks are skipped, or no replica is
-// known to be UpToDate. notBefore is the end of the grace period of the newest replica.
+// replica is being deleted or changed, a resync is running, too many replicas have SkipDisk set, or no
+// replica is known to be UpToDate. notBefore is the end of the grace period of the newest replica.
 func BalanceBlockers(w *model.World, definition string) (blockers []string, notBefore time.Time) {
-	grace := seconds(w.Props()[keyBalanceGrace])
-	upToDate, skipped, limit := false, 0, skipLimit(w, definition)
+	grace := parseSecondsOrDefault(w.Props()[keyBalanceGrace])
+	upToDate, skipped, limit := false, 0, skipDiskLimit(w, definition)
 	for _, r := range replica.Replicas(w, definition) {
 		if change := pendingChange(w, r); change != "" {
 			blockers = append(blockers, change)
@@ -117,8 +117,9 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 		}
 	}
 	if skipped > limit {
-		blockers = append(blockers, fmt.Sprintf("the disks of %d replicas are skipped, but property %s allows only %d",
-			skipped, keyBalanceSkip, limit))
+		blockers = append(blockers,
+			fmt.Sprintf("%d replicas have a failed disk (DrbdOptions/SkipDisk is set), but property %s allows only %d",
+				skipped, keySkipDiskLimit, limit))
 	}
 	if !upToDate {
 		blockers = append(blockers, "no replica is known to be UpToDate and online")
@@ -144,13 +145,13 @@ func pendingChange(w *model.World, r *model.Resource) string {
 	return ""
 }
 
-// skipLimit returns the number of skipped disks up to which a definition is still balanced.
-func skipLimit(w *model.World, definition string) int {
+// skipDiskLimit returns the number of replicas with SkipDisk up to which a definition is still balanced.
+func skipDiskLimit(w *model.World, definition string) int {
 	d, ok := w.Definitions.Get(definition)
 	if !ok {
 		return 0
 	}
-	v, _ := w.Prop(d, keyBalanceSkip)
+	v, _ := w.Prop(d, keySkipDiskLimit)
 	if n, err := strconv.Atoi(v); err == nil && n >= 0 {
 		return n
 	}
@@ -186,12 +187,12 @@ func balanceOne(tx *model.Tx, d *model.Definition, g *model.Group, have int) str
 			return rcs[0].Message
 		}
 	case have > want:
-		return unplaceOne(tx, d, g)
+		return removeOneSurplus(tx, d, g)
 	}
 	return ""
 }
 
-func unplaceOne(tx *model.Tx, d *model.Definition, g *model.Group) string {
+func removeOneSurplus(tx *model.Tx, d *model.Definition, g *model.Group) string {
 	q, err := Query(tx.World, &g.Filter, d.Stack)
 	if err != nil {
 		return ""
@@ -226,7 +227,7 @@ func unplaceOne(tx *model.Tx, d *model.Definition, g *model.Group) string {
 // remove them. Otherwise it returns nil.
 func SurplusNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
 	d, ok := tx.Definitions.Get(definition)
-	if !ok || !replica.IsReplicated(d) || !IsBalanced(tx.World, d) {
+	if !ok || !replica.IsReplicated(d) || !IsBalancingActive(tx.World, d) {
 		return nil
 	}
 	g, _ := tx.Groups.Get(d.Group)
@@ -239,7 +240,7 @@ func SurplusNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
 	if g.PlaceCount() < 1 || have <= g.PlaceCount() {
 		return nil
 	}
-	grace := seconds(tx.Props()[keyBalanceGrace])
+	grace := parseSecondsOrDefault(tx.Props()[keyBalanceGrace])
 	rc := apicall.Info(v1.InfoNoop,
 		fmt.Sprintf("Resource '%s' now has %d diskful replicas, but resource group '%s' requests %d. "+
 			"Surplus replicas are removed after %s.",

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// replicated returns a transaction on four nodes with one DRBD definition whose group requests two replicas.
-// The definition has the given number of replicas, with the given age and disk state.
-func replicated(have int, age time.Duration, disk string, change func(*model.Tx)) *model.Tx {
+// txWithReplicas returns a transaction on four nodes with one DRBD definition whose group requests two
+// replicas. The definition has the given number of replicas, with the given age and disk state.
+func txWithReplicas(have int, age time.Duration, disk string, change func(*model.Tx)) *model.Tx {
 	now := time.Unix(1_000_000, 0)
 	n := 0
 	tx := model.NewWorld().Begin(model.Env{Now: now, NewUUID: func() string { n++; return fmt.Sprint("uuid", n) }})
@@ -87,18 +87,18 @@ func TestBalance(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			tx := replicated(c.have, c.age, c.disk, c.change)
+			tx := txWithReplicas(c.have, c.age, c.disk, c.change)
 			Balance(tx)
-			replicas, going := 0, 0
+			replicas, deleting := 0, 0
 			for r := range tx.Resources.Under("data") {
 				replicas++
 				if r.Deleting != nil {
-					going++
+					deleting++
 				}
 			}
-			if replicas != c.replicas || going != c.deleting {
+			if replicas != c.replicas || deleting != c.deleting {
 				t.Errorf("%d replicas, %d of them being deleted; want %d and %d",
-					replicas, going, c.replicas, c.deleting)
+					replicas, deleting, c.replicas, c.deleting)
 			}
 		})
 	}

@@ -19,20 +19,20 @@ type inputCache struct {
 type inputCacheKey struct{}
 
 func sharedInputCache(w *model.World) *inputCache {
-	return w.Shared(inputCacheKey{}, func() any { return &inputCache{} }).(*inputCache)
+	return w.SharedCache(inputCacheKey{}, func() any { return &inputCache{} }).(*inputCache)
 }
 
 // memo caches values by their inputs, in the order in which they are requested. Inputs consist of plain
 // values and pointers to immutable data, so equal inputs always produce equal values.
-type memo[Parts comparable, Made any] struct {
-	entries []memoEntry[Parts, Made]
+type memo[Inputs comparable, Value any] struct {
+	entries []memoEntry[Inputs, Value]
 	// next is the index of the next request.
 	next int
 }
 
-type memoEntry[Parts comparable, Made any] struct {
-	inputs Parts
-	value  *Made
+type memoEntry[Inputs comparable, Value any] struct {
+	inputs Inputs
+	value  *Value
 }
 
 // get returns the value for the given inputs, and builds it if the inputs at this position have changed.

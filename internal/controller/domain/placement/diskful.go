@@ -17,16 +17,17 @@ import (
 // addDiskful creates a diskful replica at the location that the placer chose, or adds a disk to the diskless
 // replica that is already there. addedNodes lists all nodes of the placement.
 func addDiskful(
-	tx *model.Tx, d *model.Definition, c placer.Decision, stack []v1.LayerType, from string, addedNodes ...string,
+	tx *model.Tx, d *model.Definition, c placer.Decision, stack []v1.LayerType, migrateFrom string,
+	addedNodes ...string,
 ) ([]v1.ApiCallRc, error) {
 	old, ok := tx.Resources.Get(d.Name, c.Node)
 	hasDiskless := ok && old.Deleting == nil && old.Diskless != model.Diskful
 	if hasDiskless && model.HasLayer(old.Stack, v1.LayerTypeDrbd) {
-		return AddDisk(tx, d, old, replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: from})
+		return AddDisk(tx, d, old, replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: migrateFrom})
 	}
 	props := map[string]string{replica.KeyPool: c.Name, replica.KeyDiskfulBy: replica.ByAutoPlacer}
-	if from != "" {
-		props[replica.KeyMigrateFrom] = from
+	if migrateFrom != "" {
+		props[replica.KeyMigrateFrom] = migrateFrom
 	}
 	return replica.Add(tx, replica.Spec{Definition: d.Name, Node: c.Node, Pool: c.Name, Stack: stack, Props: props,
 		DRBD: drbdalloc.Request{AddedNodes: addedNodes}})
@@ -37,7 +38,7 @@ func AddManually(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.Api
 	if spec.Diskless == model.Diskful && spec.Pool == "" {
 		spec.FallbackPool = FallbackPool(tx.World, d, spec.Node, spec.Stack)
 	}
-	if err := CheckSpace(tx.World, d, spec); err != nil {
+	if err := CheckReplicaSpace(tx.World, d, spec); err != nil {
 		return nil, err
 	}
 	return replica.Add(tx, spec)
@@ -56,7 +57,7 @@ func AddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica.
 		disk.FallbackPool = cmp.Or(formerPool(tx.World, r), FallbackPool(tx.World, d, r.Node, r.Stack))
 	}
 	if r.Toggle == model.ToggleNone || r.Toggle == model.ToggleAddRequested {
-		if err := CheckDisk(tx.World, d, r, disk); err != nil {
+		if err := CheckDiskSpace(tx.World, d, r, disk); err != nil {
 			return nil, err
 		}
 	}
@@ -106,7 +107,9 @@ func FindReplacement(
 	if err != nil {
 		return placer.Decision{}, err
 	}
-	q.Resource, q.Additional, q.PlaceCount, q.AllowMixing = d.Name, 1, 0, mixing.IsAllowed(w, d)
+	q.Resource = d.Name
+	q.PlaceCount, q.Additional = 0, 1
+	q.AllowMixing = mixing.IsAllowed(w, d)
 	q.MinIOSizeBytes = mixing.FrozenBlockSize(w, d)
 	if len(targets) > 0 {
 		q.NodeNames = slices.DeleteFunc(slices.Clone(targets), func(n string) bool {

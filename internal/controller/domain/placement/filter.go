@@ -48,7 +48,7 @@ func Overlay(base v1.AutoSelectFilter, override *v1.AutoSelectFilter) (v1.AutoSe
 			*l.to = nil
 		}
 	}
-	out.LayerStack, out.ProviderList = upper(out.LayerStack), upper(out.ProviderList)
+	out.LayerStack, out.ProviderList = toUpper(out.LayerStack), toUpper(out.ProviderList)
 	if override.StoragePool != "" && override.StoragePoolList == nil {
 		out.StoragePoolList = []string{override.StoragePool}
 	}
@@ -73,8 +73,8 @@ func Overlay(base v1.AutoSelectFilter, override *v1.AutoSelectFilter) (v1.AutoSe
 	return out, nil
 }
 
-// upper converts kind names to upper case, as the API returns them.
-func upper(list []string) []string {
+// toUpper converts layer and provider names to upper case, as the API returns them.
+func toUpper(list []string) []string {
 	var out []string
 	for _, s := range list {
 		out = append(out, strings.ToUpper(s))
@@ -89,7 +89,7 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 			Because("field 'place_count' must be at least 1, or 0 to clear it, or -1 for all nodes").
 			Fix("Specify the number of diskful replicas.")
 	}
-	if _, _, err := definition.CheckStack(layers(f.LayerStack)); err != nil {
+	if _, _, err := definition.CheckStack(toLayerTypes(f.LayerStack)); err != nil {
 		return err
 	}
 	for _, p := range slices.Concat(f.StoragePoolList, f.StoragePoolDisklessList) {
@@ -114,7 +114,7 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 		list []string
 	}{{"replicas_on_same", f.ReplicasOnSame}, {"replicas_on_different", f.ReplicasOnDifferent}} {
 		for _, e := range l.list {
-			if _, err := placer.ParseRule(l.name, e); err != nil {
+			if _, err := placer.ParseConstraint(l.name, e); err != nil {
 				if f, ok := apierror.As(err); ok && f.Cause == "" {
 					f.Because("field '%s' has an invalid entry: '%s'", l.name, e)
 				}
@@ -169,7 +169,7 @@ func CheckNodesExist(w *model.World, f *v1.AutoSelectFilter) error {
 	return nil
 }
 
-func layers(list []string) []v1.LayerType {
+func toLayerTypes(list []string) []v1.LayerType {
 	var out []v1.LayerType
 	for _, l := range list {
 		out = append(out, v1.LayerType(strings.ToUpper(l)))
@@ -177,7 +177,7 @@ func layers(list []string) []v1.LayerType {
 	return out
 }
 
-func kinds(list []string) []v1.ProviderKind {
+func toProviderKinds(list []string) []v1.ProviderKind {
 	var out []v1.ProviderKind
 	for _, p := range list {
 		out = append(out, v1.ProviderKind(strings.ToUpper(p)))

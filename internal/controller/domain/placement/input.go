@@ -13,19 +13,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const keyTarget = "AutoplaceTarget"
+const keyAutoplaceTarget = "AutoplaceTarget"
 
 // Nodes returns the placer's view of the nodes that have a satellite. The caller must not modify the nodes.
 func Nodes(w *model.World) []*placer.Node {
 	out := make([]*placer.Node, 0, w.Nodes.Len())
-	clusterDisabled := prop.IsFalse(w.Props()[keyTarget])
-	d := sharedInputCache(w)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	defer d.nodes.endRound()
+	clusterDisabled := prop.IsFalse(w.Props()[keyAutoplaceTarget])
+	cache := sharedInputCache(w)
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	defer cache.nodes.endRound()
 	for u := range w.NodeEntries {
-		if u.Node.Type.HasSatellite() && !u.Node.Type.Special() {
-			out = append(out, d.nodes.get(nodeInputs{u, clusterDisabled}, describeNode))
+		if u.Node.Type.HasSatellite() && !u.Node.Type.IsSpecial() {
+			out = append(out, cache.nodes.get(nodeInputs{u, clusterDisabled}, describeNode))
 		}
 	}
 	return out
@@ -47,9 +47,9 @@ func describeNode(u nodeInputs) *placer.Node {
 		Evicted:        n.Evicted,
 		Deleting:       n.Deleting != nil,
 		ResourceCount:  u.Resources,
-		NoAutoplace:    prop.IsFalse(n.Props[keyTarget]),
+		NoAutoplace:    prop.IsFalse(n.Props[keyAutoplaceTarget]),
 	}
-	if _, setOnNode := n.Props[keyTarget]; !setOnNode {
+	if _, setOnNode := n.Props[keyAutoplaceTarget]; !setOnNode {
 		p.NoAutoplace = u.clusterDisabled
 	}
 	if st := u.Status; st != nil {
@@ -69,12 +69,12 @@ func describeNode(u nodeInputs) *placer.Node {
 func Pools(w *model.World) []*placer.Pool {
 	out := make([]*placer.Pool, 0, w.Pools.Len())
 	v := poolResolver{World: w, cluster: w.Controller()}
-	d := sharedInputCache(w)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	defer d.pools.endRound()
+	cache := sharedInputCache(w)
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	defer cache.pools.endRound()
 	for u := range w.PoolEntries {
-		out = append(out, d.pools.get(v.inputs(u), describePool))
+		out = append(out, cache.pools.get(v.inputs(u), describePool))
 	}
 	return out
 }
@@ -142,16 +142,16 @@ func (w *poolResolver) nodeOf(node string) *model.Node {
 }
 
 func describePool(u poolInputs) *placer.Pool {
-	p, t := u.Pool, u.Reservation
+	p, reservation := u.Pool, u.Reservation
 	out := &placer.Pool{
 		Node:        p.Node,
 		Name:        p.Name,
 		Kind:        p.Kind,
 		Thin:        isThin(p),
 		Diskless:    p.Diskless(),
-		ReservedKiB: t.ReservedKiB,
+		ReservedKiB: reservation.ReservedKiB,
 		SharedSpace: p.SharedSpace,
-		NoAutoplace: prop.IsFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil,
+		NoAutoplace: prop.IsFalse(p.Props[keyAutoplaceTarget]) || capability.Of(p.Kind).Stack != nil,
 	}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
@@ -161,7 +161,7 @@ func describePool(u poolInputs) *placer.Pool {
 		u.setThinLimits(out)
 	} else {
 		// The free space of a thick pool does not reflect volumes that have not been created yet.
-		out.PendingKiB = max(0, t.ReservedKiB-t.PresentKiB)
+		out.PendingKiB = max(0, reservation.ReservedKiB-reservation.PresentKiB)
 	}
 	return out
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -69,7 +69,7 @@ func preferredPool(
 		ExplicitNode:   true,
 		NodeNames:      []string{node},
 		StoragePools:   among,
-		Providers:      kinds(filter.ProviderList),
+		Providers:      toProviderKinds(filter.ProviderList),
 		LayerStack:     stack,
 		VolumeSizesKiB: sizes,
 		AllowMixing:    mixing.IsAllowed(w, d),

@@ -51,15 +51,15 @@ func checkPoolUsable(w *model.World, p *model.Pool) error {
 		Ref("StorPoolDfn", p.Name)
 }
 
-// CheckSpace checks that the pools of a manually created replica have enough space.
-func CheckSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
+// CheckReplicaSpace checks that the pools of a manually created replica have enough space.
+func CheckReplicaSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
 	if spec.Diskless != model.Diskful {
 		return nil
 	}
 	if _, exists := w.Resources.Get(d.Name, spec.Node); exists {
 		return nil
 	}
-	sums := map[string]int64{}
+	neededKiB := map[string]int64{}
 	for _, vd := range d.Volumes {
 		if vd.Deleting != nil {
 			continue
@@ -69,10 +69,10 @@ func CheckSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
 			return err
 		}
 		if p, err := replica.PoolFor(w, d, vd, spec); err == nil && sharedpool.Owner(w, d.Name, p.SharedSpace) == nil {
-			sums[p.Name] += kib
+			neededKiB[p.Name] += kib
 		}
 	}
-	for name, kib := range sums {
+	for name, kib := range neededKiB {
 		p, _ := w.Pools.Get(spec.Node, name)
 		if err := checkPoolUsable(w, p); err != nil {
 			return err
@@ -84,9 +84,9 @@ func CheckSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
 	return nil
 }
 
-// CheckDisk checks that the pools have enough space to add a disk to a diskless replica.
-func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk replica.Disk) error {
-	sums := map[string]int64{}
+// CheckDiskSpace checks that the pools have enough space to add a disk to a diskless replica.
+func CheckDiskSpace(w *model.World, d *model.Definition, r *model.Resource, disk replica.Disk) error {
+	neededKiB := map[string]int64{}
 	for _, v := range r.Volumes {
 		vd, ok := d.Volume(v.Number)
 		if !ok {
@@ -106,15 +106,15 @@ func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk repl
 			if err != nil {
 				return err
 			}
-			sums[p.Name] += kib
+			neededKiB[p.Name] += kib
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(sums)) {
+	for _, name := range slices.Sorted(maps.Keys(neededKiB)) {
 		p, _ := w.Pools.Get(r.Node, name)
 		if err := checkPoolUsable(w, p); err != nil {
 			return err
 		}
-		if err := checkFreeSpace(w, p, sums[name]); err != nil {
+		if err := checkFreeSpace(w, p, neededKiB[name]); err != nil {
 			return err
 		}
 	}

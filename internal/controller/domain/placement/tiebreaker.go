@@ -1,7 +1,7 @@
 package placement
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -9,9 +9,9 @@ import (
 // Location is the node and pool that were chosen for a replica.
 type Location struct{ Node, Pool string }
 
-// Tiebreaker finds a location for a tiebreaker. It tries the group's filter, then the filter without its
+// PlaceTiebreaker finds a location for a tiebreaker. It tries the group's filter, then the filter without its
 // replica constraints, and then any node, because any third vote is better than none.
-func Tiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Location, bool) {
+func PlaceTiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Location, bool) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
@@ -24,7 +24,8 @@ func Tiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Loca
 		if err != nil {
 			continue
 		}
-		q.Resource, q.Diskless, q.Additional, q.PlaceCount = d.Name, true, 1, 0
+		q.Resource, q.Diskless = d.Name, true
+		q.PlaceCount, q.Additional = 0, 1
 		res, err := placer.Place(nodes, pools, deployed, q)
 		if err == nil && len(res.Chosen) == 1 {
 			return Location{Node: res.Chosen[0].Node, Pool: res.Chosen[0].Name}, true

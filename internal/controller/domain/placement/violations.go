@@ -54,7 +54,7 @@ func newViolationChecker(w *model.World, g *model.Group) (*violationChecker, err
 		compliant: map[string]bool{},
 	}
 	for _, text := range slices.Concat(q.ReplicasOnSame, q.ReplicasOnDifferent) {
-		rule, err := placer.ParseRule("select_filter", text)
+		rule, err := placer.ParseConstraint("select_filter", text)
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +96,8 @@ func (c *violationChecker) classesOf(d *model.Definition) (string, bool) {
 			class = c.classify(at[0], at[1])
 			c.classOf[at] = class
 		}
-		if class *= 2; r.Diskless != model.Diskful {
+		class *= 2 // the lowest bit is set for a diskless replica
+		if r.Diskless != model.Diskful {
 			class++
 		}
 		list = binary.BigEndian.AppendUint32(list, class)

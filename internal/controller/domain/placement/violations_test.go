@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Replicas are checked against the current filter of their group.
 func TestViolationChecker(t *testing.T) {
-	rack := func(tx *model.Tx, node, value string) {
+	setRack := func(tx *model.Tx, node, value string) {
 		n, _ := tx.Nodes.Get(node)
 		next := *n
 		next.Props = map[string]string{"Aux/rack": value}
@@ -34,17 +34,17 @@ func TestViolationChecker(t *testing.T) {
 			want:   []string{"n0: the node is not in the list: n1, n2"},
 		},
 		"in different racks": {filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
-			change: func(tx *model.Tx) { rack(tx, "n0", "a"); rack(tx, "n1", "b") }},
+			change: func(tx *model.Tx) { setRack(tx, "n0", "a"); setRack(tx, "n1", "b") }},
 		"in one rack": {
 			filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
-			change: func(tx *model.Tx) { rack(tx, "n0", "a"); rack(tx, "n1", "a") },
+			change: func(tx *model.Tx) { setRack(tx, "n0", "a"); setRack(tx, "n1", "a") },
 			want: []string{"n0: 2 replicas on nodes with Aux/rack=a, at most 1 allowed",
 				"n1: 2 replicas on nodes with Aux/rack=a, at most 1 allowed"},
 		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			tx := replicated(2, time.Hour, "UpToDate", c.change)
+			tx := txWithReplicas(2, time.Hour, "UpToDate", c.change)
 			d, _ := tx.Definitions.Get("data")
 			if got := ViolationChecker(tx.World, &model.Group{
 				Name:   "grp",
@@ -58,7 +58,7 @@ func TestViolationChecker(t *testing.T) {
 
 // A checker that has already seen other definitions returns the same result as a new checker.
 func TestViolationCheckerCache(t *testing.T) {
-	tx := replicated(0, time.Hour, "", func(tx *model.Tx) {
+	tx := txWithReplicas(0, time.Hour, "", func(tx *model.Tx) {
 		for i, rack := range []string{"a", "b", "a", ""} {
 			n := &model.Node{Name: fmt.Sprint("n", i), Type: model.NodeSatellite}
 			if rack != "" {

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
@@ -59,7 +59,7 @@ func drawInstance(t *rapid.T) instance {
 	if chance("same", 25) {
 		in.q.ReplicasOnSame = []string{pick("same rule", "site", "room", "room=1")}
 	}
-	// Rules that require filling values dominate all others, so half of the instances have none.
+	// Constraints that require filling values dominate all others, so half of the instances have none.
 	rules := []string{"", "", "different"}
 	if chance("filling", 50) {
 		rules = append(rules, "x2", "x3")
@@ -101,8 +101,8 @@ func (n *Node) value(key string) string {
 	return ""
 }
 
-// valid is an independent, deliberately naive implementation of the placement rules.
-func (in *instance) valid(set []*Pool) bool {
+// isValid is an independent, deliberately naive implementation of the placement constraints.
+func (in *instance) isValid(set []*Pool) bool {
 	seen := map[string]bool{}
 	for _, r := range in.deployed {
 		if !r.Diskless {
@@ -121,10 +121,10 @@ func (in *instance) valid(set []*Pool) bool {
 			return false
 		}
 	}
-	return in.validKinds(set) && in.validSame(set) && in.validDifferent(set)
+	return in.hasValidKinds(set) && in.satisfiesSame(set) && in.satisfiesDifferent(set)
 }
 
-func (in *instance) validKinds(set []*Pool) bool {
+func (in *instance) hasValidKinds(set []*Pool) bool {
 	common, all := capability.AllFamilies(), append([]*Pool(nil), set...)
 	mixed := in.q.AllowMixing
 	for _, r := range in.deployed {
@@ -154,9 +154,9 @@ func (in *instance) nodesOf(set []*Pool) []*Node {
 	return out
 }
 
-func (in *instance) validSame(set []*Pool) bool {
+func (in *instance) satisfiesSame(set []*Pool) bool {
 	for _, text := range in.q.ReplicasOnSame {
-		rule, _ := ParseRule("", text)
+		rule, _ := ParseConstraint("", text)
 		nodes := in.nodesOf(set)
 		for i, n := range nodes {
 			isNew := i >= len(nodes)-len(set)
@@ -182,7 +182,7 @@ func (in *instance) limits() map[string]int {
 	return out
 }
 
-func (in *instance) validDifferent(set []*Pool) bool {
+func (in *instance) satisfiesDifferent(set []*Pool) bool {
 	for key, limit := range in.limits() {
 		before, after := map[string]int{}, map[string]int{}
 		for _, n := range in.nodesOf(nil) {
@@ -200,9 +200,9 @@ func (in *instance) validDifferent(set []*Pool) bool {
 	return true
 }
 
-// unfilled reports whether a set leaves more than one value partly filled. worse reports whether it leaves
-// more partly filled values than before.
-func (in *instance) unfilled(set []*Pool) (unfilled, worse bool) {
+// checkFilling reports whether a set leaves more than one value partly filled. worse reports whether it
+// leaves more partly filled values than before.
+func (in *instance) checkFilling(set []*Pool) (unfilled, worse bool) {
 	partial := func(set []*Pool, key string, limit int) int {
 		count, n := map[string]int{}, 0
 		for _, node := range in.nodesOf(set) {
@@ -232,10 +232,10 @@ func (in *instance) bruteForce(score func(p *Pool) float64) float64 {
 	var walk func(from int, sum float64)
 	walk = func(from int, sum float64) {
 		if len(set) == in.q.Additional {
-			if !in.valid(set) {
+			if !in.isValid(set) {
 				return
 			}
-			unfilled, worse := in.unfilled(set)
+			unfilled, worse := in.checkFilling(set)
 			if !unfilled {
 				strict = max(strict, sum)
 			}

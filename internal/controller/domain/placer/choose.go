@@ -9,11 +9,11 @@ import (
 
 // choice is the best combination of candidates.
 type choice struct {
-	pick    []candidate
-	sum     float64
-	exact   bool
-	found   bool
-	decided bool // if !found: no solution exists
+	pick       []candidate
+	sum        float64
+	exact      bool
+	found      bool
+	conclusive bool // if !found: it is proved that no solution exists
 }
 
 // choose picks n candidates. The attributes that all replicas must share (storage family, minimum I/O size,
@@ -21,19 +21,19 @@ type choice struct {
 // best solution across all problems wins.
 func (w *solver) choose(cands []candidate, n int, budget int) choice {
 	strict := w.solveAll(cands, n, &budget, false)
-	if strict.found || !w.isUnderfilled() {
+	if strict.found || !w.hasTooManyPartialValues() {
 		return strict
 	}
-	// The deployed replicas already leave more values partly filled than allowed. A placement that does not
-	// increase that number is better than no placement.
+	// The deployed replicas already leave more values partly filled than allowed (see the package comment). A
+	// placement that does not increase that number is better than no placement.
 	relaxed := w.solveAll(cands, n, &budget, true)
-	relaxed.exact = relaxed.exact && strict.decided
-	relaxed.decided = relaxed.decided && strict.decided
+	relaxed.exact = relaxed.exact && strict.conclusive
+	relaxed.conclusive = relaxed.conclusive && strict.conclusive
 	return relaxed
 }
 
 func (w *solver) solveAll(cands []candidate, n int, budget *int, relaxed bool) choice {
-	out := choice{exact: true, decided: true}
+	out := choice{exact: true, conclusive: true}
 	for _, p := range w.problems(cands, n, relaxed) {
 		if out.found && p.upperBound() <= out.sum+epsilon {
 			continue
@@ -43,7 +43,7 @@ func (w *solver) solveAll(cands []candidate, n int, budget *int, relaxed bool) c
 			var result outcome
 			pick, sum, result = solveFallback(p, pick, sum)
 			out.exact = out.exact && (result == solved || result == impossible)
-			out.decided = out.decided && result != undecided
+			out.conclusive = out.conclusive && result != undecided
 		}
 		if pick == nil || (out.found && sum <= out.sum+epsilon) {
 			continue
@@ -95,7 +95,7 @@ func (w *solver) problems(cands []candidate, n int, relaxed bool) []*problem {
 	}
 	kept := all[:0]
 	for _, p := range all {
-		p.shared = sharedSpaceCount(p.cands)
+		p.sharedSpaceCount = sharedSpaceCount(p.cands)
 		p.reduce()
 		if len(p.cands) >= n {
 			kept = append(kept, p)
@@ -127,14 +127,14 @@ func sharedSpaceCount(cands []candidate) int {
 }
 
 func (w *solver) newProblem(n int, relaxed bool) *problem {
-	p := &problem{n: n, nodes: len(w.nodes), keys: make([]keyLimit, len(w.keys))}
+	p := &problem{n: n, nodeCount: len(w.nodes), keys: make([]keyLimit, len(w.keys))}
 	for k := range w.keys {
 		d := &w.keys[k]
-		p.keys[k] = keyLimit{limit: d.limit, used: d.used, partial: -1}
+		p.keys[k] = keyLimit{limit: d.limit, used: d.used, maxPartial: -1}
 		if d.limit > 1 {
-			p.keys[k].partial = 1
+			p.keys[k].maxPartial = 1
 			if relaxed {
-				p.keys[k].partial = max(1, d.partialCount())
+				p.keys[k].maxPartial = max(1, d.partialCount())
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func (w *solver) newProblem(n int, relaxed bool) *problem {
 }
 
 // partialCount returns the number of values that the deployed replicas fill partly.
-func (k *diffKey) partialCount() int {
+func (k *limitedKey) partialCount() int {
 	n := 0
 	for _, used := range k.used {
 		if used > 0 && used < k.limit {
@@ -152,7 +152,7 @@ func (k *diffKey) partialCount() int {
 	return n
 }
 
-func (w *solver) isUnderfilled() bool {
+func (w *solver) hasTooManyPartialValues() bool {
 	for k := range w.keys {
 		if w.keys[k].limit > 1 && w.keys[k].partialCount() > 1 {
 			return true

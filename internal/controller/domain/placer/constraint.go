@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -12,7 +12,7 @@ import (
 const noValue = "\x00"
 
 // valueOf returns the ID of the node's property value. All nodes without the property share one ID.
-func (k *diffKey) valueOf(n *Node) int32 {
+func (k *limitedKey) valueOf(n *Node) int32 {
 	value, ok := n.Props[k.key]
 	if !ok {
 		value = noValue
@@ -27,9 +27,9 @@ func (k *diffKey) valueOf(n *Node) int32 {
 	return id
 }
 
-// prepareDifferent collects the keys in which the nodes must differ, and their limits.
+// prepareDifferent collects the property keys in which the nodes must differ, and their limits.
 func (w *solver) prepareDifferent() error {
-	rules, err := parseRules("replicas_on_different", w.q.ReplicasOnDifferent)
+	rules, err := parseConstraints("replicas_on_different", w.q.ReplicasOnDifferent)
 	if err != nil {
 		return err
 	}
@@ -59,16 +59,16 @@ func (w *solver) addLimit(key string, x int) {
 			return
 		}
 	}
-	w.keys = append(w.keys, diffKey{key: key, limit: x, ids: map[string]int32{}})
+	w.keys = append(w.keys, limitedKey{key: key, limit: x, ids: map[string]int32{}})
 }
 
 // decideSame derives the required value of a replicas-on-same key from the deployed replicas. Without
 // deployed replicas, the value remains undecided.
-func (w *solver) decideSame(r Rule, deployed []Replica) error {
+func (w *solver) decideSame(r PropConstraint, deployed []Replica) error {
 	decided, decidedBy := "", ""
 	for i := range deployed {
 		d := &deployed[i]
-		n := w.find(d.Node)
+		n := w.nodeIndex(d.Node)
 		if n < 0 || !w.constrainsPlacement(d) {
 			continue
 		}
@@ -86,12 +86,12 @@ func (w *solver) decideSame(r Rule, deployed []Replica) error {
 		w.sameUndecided = append(w.sameUndecided, r.Key)
 		return nil
 	}
-	w.same = append(w.same, Rule{Key: r.Key, Value: decided, HasValue: true})
+	w.same = append(w.same, PropConstraint{Key: r.Key, Value: decided, HasValue: true})
 	return nil
 }
 
 func undecidableError(q *Query, key, format string, args ...any) *apierror.Error {
-	return apierror.New(v1.FailUndecidableAutoplacment,
+	return apierror.New(v1.FailUndecidableAutoplacement,
 		"Replicas of resource %s cannot be placed on nodes with the same %s", q.Resource, key).
 		Because(format, args...).
 		Fix("Set the property to the same value on all nodes with a replica, specify the value as %s=VALUE, "+

@@ -6,7 +6,7 @@ func (w *solver) isPermanent(r *Replica) bool {
 	if r.Deleting || r.SkipDisk {
 		return false
 	}
-	i := w.find(r.Node)
+	i := w.nodeIndex(r.Node)
 	return i < 0 || (!w.nodes[i].Evacuating && !w.nodes[i].Evicted)
 }
 
@@ -23,7 +23,7 @@ func (w *solver) constrainsPlacement(r *Replica) bool {
 	return w.q.Diskless && !r.Diskless && w.isPermanent(r)
 }
 
-func (w *solver) count(deployed []Replica) (int, []string) {
+func (w *solver) countDeployed(deployed []Replica) (int, []string) {
 	n := 0
 	var nodes []string
 	var shared map[string]bool

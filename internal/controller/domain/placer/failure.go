@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// failure returns the error for a placement that was not found.
-func (w *solver) failure(r *Result, cands []candidate, decided bool) *apierror.Error {
+// failureError returns the error for a placement that was not found.
+func (w *solver) failureError(r *Result, cands []candidate, decided bool) *apierror.Error {
 	reasons := r.groupRejections()
 	if !decided {
-		return apierror.New(v1.FailUndecidableAutoplacment,
+		return apierror.New(v1.FailUndecidableAutoplacement,
 			"No placement was found for %s of resource %s, but the search was inconclusive",
 			plural(int64(r.Needed), w.q.className()+" replica"), w.q.Resource).
 			Because("the constraints on several node properties have too many combinations to try").
@@ -66,11 +66,11 @@ func (w *solver) failure(r *Result, cands []candidate, decided bool) *apierror.E
 func (w *solver) maxPlaceable(cands []candidate, needed int) (n int, certain bool) {
 	certain = true
 	for n = min(needed-1, len(cands)); n > 0; n-- {
-		got := w.choose(cands, n, searchSteps/100)
+		got := w.choose(cands, n, maxSearchSteps/100)
 		if got.found {
 			break
 		}
-		certain = certain && got.decided
+		certain = certain && got.conclusive
 	}
 	return n, certain
 }

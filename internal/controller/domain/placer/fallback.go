@@ -7,8 +7,8 @@ import "slices"
 //
 //   - Nested limits (each node in one rack, each rack in one site) form a chain. Up to two chains form a flow
 //     problem, whose minimum-cost flow is the best placement.
-//   - With a single key whose values must be filled, dynamic programming over values and counts gives the
-//     exact solution.
+//   - With a single key whose values must be filled (see the package comment), dynamic programming over
+//     values and counts gives the exact solution.
 //   - With more limits, each pair of limits is a relaxation: if one pair alone allows fewer than n replicas,
 //     no placement exists.
 //
@@ -25,7 +25,8 @@ const (
 	undecided
 )
 
-// limitSet is one limit. It holds the group of each candidate and the capacity of each group.
+// limitSet is one limit, such as one replica per rack. It holds the group (the rack) of each candidate and
+// the capacity of each group.
 type limitSet struct {
 	group    []int32
 	capacity []int
@@ -33,7 +34,7 @@ type limitSet struct {
 
 // solveFallback solves a problem that the search did not finish.
 func solveFallback(p *problem, best []int32, sum float64) ([]int32, float64, outcome) {
-	if pick, total, ok := spreadTable(p); ok {
+	if pick, total, ok := solveSingleKey(p); ok {
 		if pick == nil {
 			return nil, 0, impossible
 		}
@@ -72,7 +73,7 @@ func anyPairInfeasible(p *problem, sets []limitSet) bool {
 // requiresFilling reports whether any key requires its values to be filled.
 func (p *problem) requiresFilling() bool {
 	for k := range p.keys {
-		if p.keys[k].partial >= 0 {
+		if p.keys[k].maxPartial >= 0 {
 			return true
 		}
 	}

@@ -5,15 +5,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// evaluate applies the filters to a pool of the requested class, in the order that users are familiar with.
-// It returns the node index and the first reason to reject the pool. An empty code means that the pool is a
-// candidate.
+// evaluate applies the filters to a pool of the requested class (diskful or diskless), in the order that
+// LINSTOR users are familiar with. It returns the node index and the first reason to reject the pool. An
+// empty code means that the pool is a candidate.
 func (w *solver) evaluate(p *Pool) (int32, cause) {
-	i := w.find(p.Node)
+	i := w.nodeIndex(p.Node)
 	if i < 0 {
 		return -1, cause{code: CodeUnknownNode}
 	}
@@ -91,7 +91,7 @@ func (w *solver) evaluateCapacity(p *Pool) cause {
 func (w *solver) familiesOf(p *Pool) capability.Families {
 	mixed := false
 	if w.q.AllowMixing {
-		i := w.find(p.Node)
+		i := w.nodeIndex(p.Node)
 		mixed = i >= 0 && w.nodes[i].SupportsMixing
 	}
 	return capability.FamiliesOf(p.Kind, mixed)
@@ -146,7 +146,7 @@ func (w *solver) evaluatePlacement(n *Node, s *nodeState) cause {
 		return cause{code: CodeEvacuating}
 	case n.Evicted:
 		return cause{code: CodeEvicted}
-	case w.listed != nil && !w.listed[fold(n.Name)]:
+	case w.allowedNodes != nil && !w.allowedNodes[fold(n.Name)]:
 		return cause{code: CodeNotListed, subject: strings.Join(w.q.NodeNames, ", ")}
 	}
 	for _, r := range w.same {

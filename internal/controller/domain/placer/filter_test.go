@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Each case makes node a or its pool p unsuitable in one way and checks the decision.
@@ -31,7 +31,8 @@ func TestFilters(t *testing.T) {
 		{"offline", func(x in) { x.n.Online, x.n.OfflineReason = false, "no answer for 5 s" },
 			CodeOffline, "the node is offline (no answer for 5 s)"},
 		{"min IO size", func(x in) { x.q.MinIOSizeBytes, x.p.MinIOSizeBytes = 512, 4096 },
-			CodeMinIOSize, "minimum IO size is 4096 bytes, the resource has been in use with 512"},
+			CodeMinIOSize, "the pool's minimum IO size is 4096 bytes, " +
+				"but the resource has been used with a block size of 512"},
 		{"deleting", func(x in) { x.n.Deleting = true }, CodeDeleting, "the node is being deleted"},
 		{"evacuating", func(x in) { x.n.Evacuating = true }, CodeEvacuating, "the node is being evacuated"},
 		{"evicted", func(x in) { x.n.Evicted = true }, CodeEvicted, "the node is evicted"},
@@ -50,13 +51,13 @@ func TestFilters(t *testing.T) {
 		{"forbidden value", func(x in) { x.q.ReplicasOnDifferent, x.n.Props["s"] = []string{"s=2"}, "2" },
 			CodeForbiddenValue, "replicas_on_different excludes nodes with s=2"},
 		{"value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"s"}; *x.d = []Replica{replica("b")} },
-			CodeDifferent, "nodes with s=1 hold 1 replica of at most 1"},
+			CodeDifferent, "nodes with s=1 already hold 1 replica, and the limit is 1"},
 		{"value full", func(x in) {
 			x.q.XReplicasOnDifferent = map[string]int{"s": 2}
 			*x.d = []Replica{replica("b"), replica("c")}
-		}, CodeDifferent, "nodes with s=1 hold 2 replicas of at most 2"},
+		}, CodeDifferent, "nodes with s=1 already hold 2 replicas, and the limit is 2"},
 		{"no value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"t"}; *x.d = []Replica{replica("b")} },
-			CodeDifferent, "nodes with no property t hold 1 replica of at most 1"},
+			CodeDifferent, "nodes with no property t already hold 1 replica, and the limit is 1"},
 		{"pool is not an autoplace target", func(x in) {
 			x.p.NoAutoplace = true
 		}, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
@@ -255,7 +256,7 @@ func TestUsableKiB(t *testing.T) {
 	}
 }
 
-func TestRuleErrors(t *testing.T) {
+func TestConstraintErrors(t *testing.T) {
 	nodes, pools := cluster(1)
 	for _, q := range []Query{
 		{ReplicasOnSame: []string{"=x"}}, {ReplicasOnDifferent: []string{""}},

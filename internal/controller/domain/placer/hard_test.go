@@ -3,7 +3,7 @@ package placer
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -73,8 +73,8 @@ func hardInstances() map[string]instance {
 	return out
 }
 
-// Every hard placement finishes within the budget, and its result satisfies the rules. The work is bounded in
-// steps rather than time, which would make the test flaky. BenchmarkHard measures the time.
+// Every hard placement finishes within the budget, and its result satisfies the constraints. The work is
+// bounded in steps rather than time, which would make the test flaky. BenchmarkHard measures the time.
 func TestHardPlacements(t *testing.T) {
 	for name, in := range hardInstances() {
 		t.Run(name, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestHardPlacements(t *testing.T) {
 			for _, v := range r.Chosen {
 				set = append(set, v.Pool)
 			}
-			if unfilled, _ := in.unfilled(set); len(set) != in.q.PlaceCount || !in.valid(set) || unfilled {
+			if unfilled, _ := in.checkFilling(set); len(set) != in.q.PlaceCount || !in.isValid(set) || unfilled {
 				t.Errorf("invalid placement: %s", chosenNames(r))
 			}
 		})
@@ -127,10 +127,10 @@ func TestUndecidedIsReported(t *testing.T) {
 	r := Result{Needed: 5, Wanted: 5}
 	cands := w.evaluateAll(pools, &r)
 	got := w.choose(cands, 5, 1)
-	if got.found || got.decided {
+	if got.found || got.conclusive {
 		t.Fatalf("decided without a search: %+v", got)
 	}
-	mustFail(t, w.failure(&r, cands, got.decided), v1.FailUndecidableAutoplacment)
+	mustFail(t, w.failureError(&r, cands, got.conclusive), v1.FailUndecidableAutoplacement)
 }
 
 func benchmarkPlace(b *testing.B, in instance) {

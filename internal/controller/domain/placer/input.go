@@ -1,6 +1,6 @@
 package placer
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // Pool is a storage pool as the placer sees it.
 type Pool struct {

@@ -3,7 +3,7 @@ package placer
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestParseMinThinFree(t *testing.T) {
@@ -61,12 +61,12 @@ func TestWeightsFrom(t *testing.T) {
 	mustFail(t, err, v1.FailInvalidProp)
 }
 
-func FuzzParseRule(f *testing.F) {
+func FuzzParseConstraint(f *testing.F) {
 	for _, s := range []string{"Aux/site", "Aux/site=a", "=", "a=b=c", " a = b ", "a="} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		r, err := ParseRule("replicas_on_same", s)
+		r, err := ParseConstraint("replicas_on_same", s)
 		if err != nil {
 			mustFail(t, err, v1.FailInvalidRequest)
 			return
@@ -74,7 +74,7 @@ func FuzzParseRule(f *testing.F) {
 		if r.Key == "" || (!r.HasValue && r.Value != "") {
 			t.Fatalf("%q parsed as %+v", s, r)
 		}
-		reparsed, err := ParseRule("replicas_on_same", r.String())
+		reparsed, err := ParseConstraint("replicas_on_same", r.String())
 		if err != nil || reparsed != r {
 			t.Fatalf("%q parsed as %+v, but the round trip returned %+v, %v", s, r, reparsed, err)
 		}

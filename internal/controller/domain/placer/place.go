@@ -8,7 +8,7 @@ import (
 
 // Place picks pools for the replicas that are still needed. The result has a decision for every pool, even if
 // placement fails or no replica is needed. The error is an *apierror.Error with code FailNotEnoughNodes if no
-// placement exists, or FailUndecidableAutoplacment if the constraints contradict the deployed replicas or are
+// placement exists, or FailUndecidableAutoplacement if the constraints contradict the deployed replicas or are
 // too complex to decide.
 func Place(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Result, error) {
 	a, err := tryPlace(nodes, pools, deployed, &q)
@@ -16,7 +16,7 @@ func Place(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Result, e
 		return a.Result, err
 	}
 	if a.Needed > 0 && !a.found {
-		return a.Result, a.w.failure(&a.Result, a.cands, a.decided)
+		return a.Result, a.w.failureError(&a.Result, a.cands, a.conclusive)
 	}
 	return a.Result, nil
 }
@@ -36,7 +36,7 @@ func tryPlace(nodes []*Node, pools []*Pool, deployed []Replica, q *Query) (attem
 		return a, err
 	}
 	r := &a.Result
-	r.Deployed, r.deployedOn = a.w.count(deployed)
+	r.Deployed, r.deployedOn = a.w.countDeployed(deployed)
 	r.Wanted, r.Needed = q.PlaceCount, q.PlaceCount-r.Deployed
 	if q.Additional > 0 {
 		r.Wanted, r.Needed = r.Deployed+q.Additional, q.Additional
@@ -46,7 +46,7 @@ func tryPlace(nodes []*Node, pools []*Pool, deployed []Replica, q *Query) (attem
 		r.setEligibleCode(CodeNotNeeded)
 		return a, nil
 	}
-	a.choice = a.w.choose(a.cands, r.Needed, searchSteps)
+	a.choice = a.w.choose(a.cands, r.Needed, maxSearchSteps)
 	r.Exact = a.exact
 	if a.found {
 		r.applyChoice(a.w, a.cands, a.choice)
@@ -102,7 +102,7 @@ func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 			}
 			c.shared = id
 		}
-		sc.observe(valuesOf(p, w.nodes[node]))
+		sc.observe(strategyValuesOf(p, w.nodes[node]))
 		cands = append(cands, c)
 	}
 	weights := DefaultWeights()
@@ -113,7 +113,7 @@ func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 	for i := range cands {
 		c := &cands[i]
 		v := &r.Decisions[c.index]
-		c.score = sc.score(valuesOf(v.Pool, w.nodes[c.node]))
+		c.score = sc.score(strategyValuesOf(v.Pool, w.nodes[c.node]))
 		v.Score = c.score
 	}
 	return cands

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func setSites(nodes []*Node, values ...string) {
@@ -32,14 +32,15 @@ func TestPlace(t *testing.T) {
 		{"deployed count", 3, func(_ []*Node, _ *[]*Pool, d *[]Replica, _ *Query) {
 			*d = []Replica{replica("a"), {Node: "b", Diskless: true}}
 		}, "b/p c/p"},
-		{"additional replaces the difference", 2, func(_ []*Node, _ *[]*Pool, d *[]Replica, q *Query) {
+		{"the additional count overrides the place count", 2, func(_ []*Node, _ *[]*Pool, d *[]Replica, q *Query) {
 			*d, q.Additional = []Replica{replica("a"), replica("b"), replica("c")}, 1
 		}, "d/p"},
-		{"skipped disk and evacuated do not count", 2, func(n []*Node, _ *[]*Pool, d *[]Replica, _ *Query) {
-			n[1].Evacuating = true
-			*d = []Replica{replica("a"), replica("b")}
-			(*d)[0].SkipDisk = true
-		}, "c/p d/p"},
+		{"replicas with SkipDisk or on evacuating nodes do not count", 2,
+			func(n []*Node, _ *[]*Pool, d *[]Replica, _ *Query) {
+				n[1].Evacuating = true
+				*d = []Replica{replica("a"), replica("b")}
+				(*d)[0].SkipDisk = true
+			}, "c/p d/p"},
 		{"same key", 3, func(n []*Node, _ *[]*Pool, _ *[]Replica, q *Query) {
 			setSites(n, "x", "y", "y", "x", "y", "")
 			q.ReplicasOnSame = []string{"site"}
@@ -229,15 +230,15 @@ func TestUndecidable(t *testing.T) {
 	setSites(nodes, "x", "y", "", "x")
 	q := Query{Resource: "r", PlaceCount: 3, ReplicasOnSame: []string{"site"}}
 	_, err := Place(nodes, pools, []Replica{replica("b"), replica("a")}, q)
-	f := mustFail(t, err, v1.FailUndecidableAutoplacment)
+	f := mustFail(t, err, v1.FailUndecidableAutoplacement)
 	if f.Cause != "nodes with replicas disagree: a has site=x, b has site=y" || f.Correction == "" {
 		t.Errorf("%+v", f)
 	}
 	_, err = Place(nodes, pools, []Replica{replica("c")}, q)
-	if f := mustFail(t, err, v1.FailUndecidableAutoplacment); !strings.Contains(f.Cause, "no property site") {
+	if f := mustFail(t, err, v1.FailUndecidableAutoplacement); !strings.Contains(f.Cause, "no property site") {
 		t.Errorf("%+v", f)
 	}
-	// An explicit value in the rule resolves the conflict.
+	// An explicit value in the constraint resolves the conflict.
 	q.PlaceCount, q.ReplicasOnSame = 3, []string{"site=x"}
 	if r := mustPlace(t, nodes, pools, []Replica{replica("a"), replica("b")}, q); chosenNames(r) != "d/p" {
 		t.Errorf("chose %q", chosenNames(r))

@@ -27,24 +27,24 @@ func compareCandidates(a, b *candidate) int {
 	return cmp.Compare(a.index, b.index)
 }
 
-// keyLimit is the form of a diffKey that the search uses.
+// keyLimit is the form of a limitedKey that the search uses.
 type keyLimit struct {
 	limit int
 	used  []int // deployed replicas per value
-	// partial is the number of values that may end up with at least one replica but fewer than limit. A
+	// maxPartial is the number of values that may end up with at least one replica but fewer than limit. A
 	// negative number means no restriction.
-	partial int
+	maxPartial int
 }
 
 // problem is the task of picking n candidates. All candidates are compatible in kind, minimum I/O size and
 // replicas-on-same properties. The remaining constraints are the limits of the keys and at most one replica
 // per node and per shared space.
 type problem struct {
-	n      int
-	cands  []candidate
-	keys   []keyLimit
-	nodes  int
-	shared int
+	n                int
+	cands            []candidate
+	keys             []keyLimit
+	nodeCount        int
+	sharedSpaceCount int
 	// last is the index of the most recently added candidate without a shared space. It is used by add.
 	last int
 }
@@ -78,9 +78,9 @@ func (k *keyLimit) remaining(value int32) int { return k.limit - k.used[value] }
 // solution that uses a later pool leaves one of the first n nodes free, and that node could replace it.
 func (p *problem) reduce() {
 	slices.SortFunc(p.cands, func(a, b candidate) int { return compareCandidates(&a, &b) })
-	closed := make([]bool, p.nodes)
+	closed := make([]bool, p.nodeCount)
 	var seen map[[2]int32]bool
-	if p.shared > 0 {
+	if p.sharedSpaceCount > 0 {
 		seen = map[[2]int32]bool{}
 	}
 	out := p.cands[:0]
@@ -100,7 +100,7 @@ func (p *problem) reduce() {
 		out = append(out, c)
 	}
 	p.cands = out
-	if len(p.keys) > 0 || p.shared > 0 {
+	if len(p.keys) > 0 || p.sharedSpaceCount > 0 {
 		p.reduceEquivalent()
 	} else if len(p.cands) > p.n {
 		p.cands = p.cands[:p.n]

@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"pgregory.net/rapid"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// check tests ten times as many instances as usual, because most instances differ only in irrelevant ways.
-func check(t *testing.T, prop func(t *rapid.T)) {
+// checkMany tests ten times as many instances as usual, because most instances differ only in irrelevant
+// ways.
+func checkMany(t *testing.T, prop func(t *rapid.T)) {
 	rapid.Check(t, func(t *rapid.T) {
 		for range 10 {
 			prop(t)
@@ -20,13 +22,13 @@ func check(t *testing.T, prop func(t *rapid.T)) {
 	})
 }
 
-// drawConsistent draws instances until it finds one whose deployed replicas do not contradict its rules. As a
-// last resort, it returns an instance without deployed replicas.
+// drawConsistent draws instances until it finds one whose deployed replicas do not contradict its
+// constraints. As a last resort, it returns an instance without deployed replicas.
 func drawConsistent(t *rapid.T) instance {
 	in := drawInstance(t)
 	for range 5 {
 		_, err := Place(in.nodes, in.pools, in.deployed, in.q)
-		if f, ok := apierror.As(err); !ok || f.Code != v1.FailUndecidableAutoplacment {
+		if f, ok := apierror.As(err); !ok || f.Code != v1.FailUndecidableAutoplacement {
 			return in
 		}
 		in = drawInstance(t)
@@ -51,10 +53,10 @@ func (in *instance) place(t *rapid.T) (Result, bool) {
 	return r, false
 }
 
-// A placement scores as high as the best brute-force solution and satisfies all rules. Place fails only if no
-// solution exists.
+// A placement scores as high as the best brute-force solution and satisfies all constraints. Place fails only
+// if no solution exists.
 func TestPlaceIsBest(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawConsistent(t)
 		r, ok := in.place(t)
 		score := map[[2]string]float64{}
@@ -72,7 +74,7 @@ func TestPlaceIsBest(t *testing.T) {
 		for _, v := range r.Chosen {
 			set = append(set, v.Pool)
 		}
-		if len(set) != in.q.Additional || !in.valid(set) {
+		if len(set) != in.q.Additional || !in.isValid(set) {
 			t.Fatalf("invalid placement: %s", chosenNames(r))
 		}
 		if math.Abs(r.ScoreSum-best) > 1e-9 || !r.Exact {
@@ -82,7 +84,7 @@ func TestPlaceIsBest(t *testing.T) {
 }
 
 func TestEveryPoolHasOneDecision(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawConsistent(t)
 		r, _ := in.place(t)
 		seen := map[*Pool]int{}
@@ -110,7 +112,7 @@ func TestEveryPoolHasOneDecision(t *testing.T) {
 }
 
 func TestOrderDoesNotMatter(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawConsistent(t)
 		r, ok := in.place(t)
 		other := instance{
@@ -129,7 +131,7 @@ func TestOrderDoesNotMatter(t *testing.T) {
 }
 
 func TestMorePoolsNeverHurt(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawConsistent(t)
 		if len(in.pools) == 0 {
 			return
@@ -148,7 +150,7 @@ func TestMorePoolsNeverHurt(t *testing.T) {
 
 // The fallback solver agrees with the exhaustive search.
 func TestFallbackAgreesWithSearch(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawConsistent(t)
 		w := newSolver(in.nodes, &in.q)
 		if err := w.prepare(sortedReplicas(in.deployed)); err != nil {
@@ -156,7 +158,7 @@ func TestFallbackAgreesWithSearch(t *testing.T) {
 		}
 		cands := w.evaluateAll(in.pools, &Result{})
 		for _, p := range w.problems(cands, in.q.Additional, false) {
-			budget := searchSteps
+			budget := maxSearchSteps
 			pick, sum, complete := runSearch(p, &budget, false, 0)
 			if !complete {
 				t.Fatal("the search did not finish a small problem")
@@ -174,7 +176,7 @@ func TestFallbackAgreesWithSearch(t *testing.T) {
 }
 
 func TestMaxVolumeSizeFits(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawInstance(t)
 		s, err := MaxVolumeSize(in.nodes, in.pools, in.deployed, in.q)
 		if err != nil {
@@ -193,7 +195,7 @@ func TestMaxVolumeSizeFits(t *testing.T) {
 }
 
 func TestUnplaceIsSafe(t *testing.T) {
-	check(t, func(t *rapid.T) {
+	checkMany(t, func(t *rapid.T) {
 		in := drawInstance(t)
 		for i := range in.deployed {
 			r := &in.deployed[i]

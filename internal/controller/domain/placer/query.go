@@ -4,7 +4,7 @@ import (
 	"iter"
 	"regexp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -76,7 +76,7 @@ func CompileNotWith(expr string) (*regexp.Regexp, error) {
 func (q *Query) requiredKiB() int64 {
 	var sum int64
 	for _, s := range q.VolumeSizesKiB {
-		sum = addSat(sum, max(s, 0))
+		sum = addSaturating(sum, max(s, 0))
 	}
 	return sum
 }

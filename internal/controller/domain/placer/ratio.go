@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -70,8 +70,8 @@ func UsableKiB(p *Pool) int64 {
 	return max(min(byFree, byTotal), 0)
 }
 
-// notOversubscribed returns the pool with its free-space ratio limited to 1.
-func notOversubscribed(p *Pool) *Pool {
+// withoutOversubscription returns the pool with its free-space ratio limited to 1.
+func withoutOversubscription(p *Pool) *Pool {
 	if !p.Thin || p.RatioFree <= 1 {
 		return p
 	}
@@ -81,11 +81,11 @@ func notOversubscribed(p *Pool) *Pool {
 }
 
 // freeKiB returns the space available to new volumes without oversubscription.
-func freeKiB(p *Pool) int64 { return UsableKiB(notOversubscribed(p)) }
+func freeKiB(p *Pool) int64 { return UsableKiB(withoutOversubscription(p)) }
 
 // committedKiB returns the space committed to volumes, snapshots and pending requests.
 func (p *Pool) committedKiB() int64 {
-	return addSat(max(p.ReservedKiB, 0), max(p.PendingKiB, 0))
+	return addSaturating(max(p.ReservedKiB, 0), max(p.PendingKiB, 0))
 }
 
 // scale multiplies kib by ratio, saturating on overflow.
@@ -100,8 +100,8 @@ func scale(kib int64, ratio float64) int64 {
 	return int64(f)
 }
 
-// addSat adds two non-negative numbers, saturating on overflow.
-func addSat(a, b int64) int64 {
+// addSaturating adds two non-negative numbers, saturating on overflow.
+func addSaturating(a, b int64) int64 {
 	if a > math.MaxInt64-b {
 		return math.MaxInt64
 	}

@@ -34,14 +34,15 @@ func (y *cause) text(p *Pool) string {
 	}
 	switch y.code {
 	case CodeMinIOSize:
-		return fmt.Sprintf("minimum IO size is %d bytes, the resource has been in use with %d", y.have, y.want)
+		return fmt.Sprintf("the pool's minimum IO size is %d bytes, but the resource has been used with a block "+
+			"size of %d", y.have, y.want)
 	case CodeNoCapacity:
 		return "the capacity of the pool is unknown"
 	case CodeSpace:
 		return "needs " + sizeText(y.want) + ", " + usableText(p)
 	case CodeThinFree:
 		return fmt.Sprintf("thin pool has %s free, %s requires %s",
-			sizeText(y.have), KeyMinThinFree, minText(p, y.want))
+			sizeText(y.have), KeyMinThinFree, minThinFreeText(p, y.want))
 	case CodePoolNotListed:
 		return "the pool is not in the list: " + y.subject
 	case CodeKindNotListed:
@@ -76,7 +77,8 @@ func (y *cause) nodeText() string {
 	case CodeForbiddenValue:
 		return "replicas_on_different excludes nodes with " + y.subject
 	case CodeDifferent:
-		return fmt.Sprintf("nodes with %s hold %s of at most %d", y.found, plural(y.have, "replica"), y.want)
+		return fmt.Sprintf("nodes with %s already hold %s, and the limit is %d",
+			y.found, plural(y.have, "replica"), y.want)
 	case CodeAutoplaceTarget:
 		return "AutoplaceTarget is false for the " + y.subject
 	case CodeLayer, CodeProvider:
@@ -110,7 +112,7 @@ func usableText(p *Pool) string {
 		" − committed " + sizeText(p.committedKiB())
 }
 
-func minText(p *Pool, floor int64) string {
+func minThinFreeText(p *Pool, floor int64) string {
 	if p.MinThinFree.Percent > 0 && p.MinThinFree.KiB < floor {
 		return sizeText(floor) + " (" + strconv.FormatFloat(p.MinThinFree.Percent, 'f', -1, 64) + "% of " +
 			sizeText(p.TotalKiB) + ")"

@@ -1,10 +1,10 @@
 package placer
 
-// values holds one pool's value for each strategy, in the order of the fields of Weights.
-type values [4]float64
+// strategyValues holds one pool's value for each strategy, in the order of the fields of Weights.
+type strategyValues [4]float64
 
-func valuesOf(p *Pool, n *Node) values {
-	return values{
+func strategyValuesOf(p *Pool, n *Node) strategyValues {
+	return strategyValues{
 		float64(UsableKiB(p)),
 		float64(p.committedKiB()),
 		float64(n.ResourceCount),
@@ -15,12 +15,12 @@ func valuesOf(p *Pool, n *Node) values {
 // scorer converts values to scores. Each value is divided by the maximum across all candidates, which makes
 // the strategies comparable regardless of their units.
 type scorer struct {
-	weight  values
-	highest values
-	lowest  values
+	weight  strategyValues
+	highest strategyValues
+	lowest  strategyValues
 }
 
-func (s *scorer) observe(v values) {
+func (s *scorer) observe(v strategyValues) {
 	for i, x := range v {
 		s.highest[i] = max(s.highest[i], x)
 		s.lowest[i] = min(s.lowest[i], x)
@@ -29,7 +29,7 @@ func (s *scorer) observe(v values) {
 
 // finish must be called after all candidates have been observed.
 func (s *scorer) finish(w Weights) {
-	s.weight = values{w.MaxFreeSpace, -w.MinReservedSpace, -w.MinRscCount, w.MaxThroughput}
+	s.weight = strategyValues{w.MaxFreeSpace, -w.MinReservedSpace, -w.MinRscCount, w.MaxThroughput}
 	for i := range s.highest {
 		switch {
 		case s.highest[i] > 0:
@@ -43,7 +43,7 @@ func (s *scorer) finish(w Weights) {
 	}
 }
 
-func (s *scorer) score(v values) float64 {
+func (s *scorer) score(v strategyValues) float64 {
 	var sum float64
 	for i, x := range v {
 		sum += s.weight[i] * (x / s.highest[i])

@@ -6,26 +6,27 @@ package placer
 // exact search exponential, so the number of steps is limited. Problems that the search does not finish are
 // passed to fallback.go.
 
-// searchSteps is the search budget for all problems of one placement together. A step examines one candidate
-// and takes a few nanoseconds.
-const searchSteps = 2_000_000
+// maxSearchSteps is the search budget for all problems of one placement together. A step examines one
+// candidate and takes a few nanoseconds.
+const maxSearchSteps = 2_000_000
 
 // epsilon is the difference in total score below which the earlier solution is kept. It prevents rounding
 // errors from deciding between equal solutions.
 const epsilon = 1e-12
 
 type search struct {
-	p      *problem
-	budget *int
-	nodes  []bool
-	shared []bool
-	count  [][]int // replicas per key and value, including deployed replicas
-	// tight is the key used in the bound, or -1. extra and stamp count the candidates that the bound has
-	// taken for each value of that key.
-	tight int
-	extra []int
-	stamp []int
-	round int
+	p               *problem
+	budget          *int
+	nodeUsed        []bool
+	sharedSpaceUsed []bool
+	count           [][]int // replicas per key and value, including deployed replicas
+	// tightestKey is the index of the key used in the bound, or -1. extra counts the candidates that the
+	// bound has taken for each value of that key. An entry of extra is valid only if its stamp equals round,
+	// which avoids clearing it for every call.
+	tightestKey int
+	extra       []int
+	stamp       []int
+	round       int
 
 	cur   []int32
 	best  []int32
@@ -37,14 +38,22 @@ type search struct {
 // runSearch solves a problem. If hasFloor is set, a solution must score higher than floor. complete is false
 // if the budget ran out.
 func runSearch(p *problem, budget *int, hasFloor bool, floor float64) (best []int32, sum float64, complete bool) {
-	s := &search{p: p, budget: budget, nodes: make([]bool, p.nodes), shared: make([]bool, p.shared),
-		found: hasFloor, floor: floor, tight: p.tightestKey(), cur: make([]int32, 0, p.n)}
+	s := &search{
+		p:               p,
+		budget:          budget,
+		nodeUsed:        make([]bool, p.nodeCount),
+		sharedSpaceUsed: make([]bool, p.sharedSpaceCount),
+		found:           hasFloor,
+		floor:           floor,
+		tightestKey:     p.tightestKey(),
+		cur:             make([]int32, 0, p.n),
+	}
 	s.count = make([][]int, len(p.keys))
 	for k := range p.keys {
 		s.count[k] = append([]int(nil), p.keys[k].used...)
 	}
-	if s.tight >= 0 {
-		s.extra = make([]int, len(p.keys[s.tight].used))
+	if s.tightestKey >= 0 {
+		s.extra = make([]int, len(p.keys[s.tightestKey].used))
 		s.stamp = make([]int, len(s.extra))
 	}
 	s.walk(0, 0)
@@ -103,7 +112,7 @@ func (s *search) walk(from int, sum float64) {
 }
 
 func (s *search) fits(c *candidate) bool {
-	if s.nodes[c.node] || (c.shared >= 0 && s.shared[c.shared]) {
+	if s.nodeUsed[c.node] || (c.shared >= 0 && s.sharedSpaceUsed[c.shared]) {
 		return false
 	}
 	for k, v := range c.values {
@@ -125,12 +134,12 @@ func (s *search) bound(from, need int) (sum float64, ok bool) {
 		if !s.fits(c) {
 			continue
 		}
-		if s.tight >= 0 {
-			v := c.values[s.tight]
+		if s.tightestKey >= 0 {
+			v := c.values[s.tightestKey]
 			if s.stamp[v] != s.round {
 				s.stamp[v], s.extra[v] = s.round, 0
 			}
-			if s.count[s.tight][v]+s.extra[v] >= s.p.keys[s.tight].limit {
+			if s.count[s.tightestKey][v]+s.extra[v] >= s.p.keys[s.tightestKey].limit {
 				continue
 			}
 			s.extra[v]++
@@ -144,9 +153,9 @@ func (s *search) bound(from, need int) (sum float64, ok bool) {
 }
 
 func (s *search) take(c *candidate, delta int) {
-	s.nodes[c.node] = delta > 0
+	s.nodeUsed[c.node] = delta > 0
 	if c.shared >= 0 {
-		s.shared[c.shared] = delta > 0
+		s.sharedSpaceUsed[c.shared] = delta > 0
 	}
 	for k, v := range c.values {
 		s.count[k][v] += delta
@@ -158,7 +167,7 @@ func (s *search) take(c *candidate, delta int) {
 func (s *search) canFill(left int) bool {
 	for k := range s.p.keys {
 		key := &s.p.keys[k]
-		if key.partial < 0 {
+		if key.maxPartial < 0 {
 			continue
 		}
 		var gaps [64]int // indexed by gap size; larger gaps are not checked early
@@ -171,7 +180,7 @@ func (s *search) canFill(left int) bool {
 		}
 		toFill := 0
 		for gap, n := range gaps {
-			take := min(n, max(open-key.partial, 0))
+			take := min(n, max(open-key.maxPartial, 0))
 			toFill += take * gap
 			open -= take
 		}

@@ -51,7 +51,7 @@ func MaxVolumeSize(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (S
 	best := first
 	i := sort.Search(len(steps), func(i int) bool {
 		q.VolumeSizesKiB[0] = steps[i]
-		a, _ := tryPlace(nodes, pools, deployed, &q) // the rules were validated above
+		a, _ := tryPlace(nodes, pools, deployed, &q) // the constraints were validated above
 		if a.found {
 			best = a.Result
 		}
@@ -78,7 +78,7 @@ func totalVolumeKiB(r *Result, space func(*Pool) int64) int64 {
 		case v.SharedSpace != "":
 			in["shared "+v.SharedSpace] = max(space(v.Pool), 0)
 		default:
-			in["node "+fold(v.Node)] = addSat(in["node "+fold(v.Node)], max(space(v.Pool), 0))
+			in["node "+fold(v.Node)] = addSaturating(in["node "+fold(v.Node)], max(space(v.Pool), 0))
 		}
 	}
 	spaces, n := slices.Sorted(maps.Values(in)), max(r.Wanted, 1)
@@ -86,7 +86,7 @@ func totalVolumeKiB(r *Result, space func(*Pool) int64) int64 {
 	for len(spaces) >= n {
 		low := len(spaces) - n
 		size, rest := spaces[low], slices.Clone(spaces[low+1:])
-		sum, spaces = addSat(sum, size), spaces[:low]
+		sum, spaces = addSaturating(sum, size), spaces[:low]
 		for _, s := range rest {
 			if s > size {
 				at, _ := slices.BinarySearch(spaces, s-size)
@@ -126,7 +126,7 @@ func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (
 	for _, name := range names {
 		actual := make([]*Pool, len(byName[name]))
 		for i, p := range byName[name] {
-			actual[i] = notOversubscribed(p)
+			actual[i] = withoutOversubscription(p)
 		}
 		s, err := MaxVolumeSize(nodes, actual, deployed, q)
 		if err != nil && isNotEnoughNodes(err) {
@@ -149,7 +149,8 @@ func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (
 	return out, nil
 }
 
-// oversubscribedKiB returns the largest volume that all the chosen pools with one name would accept.
+// oversubscribedKiB returns the largest volume that fits, with oversubscription, in each of the given pools
+// whose node was chosen.
 func oversubscribedKiB(pools []*Pool, chosen []Decision) int64 {
 	least := int64(math.MaxInt64)
 	for _, p := range pools {

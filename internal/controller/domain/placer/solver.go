@@ -12,17 +12,17 @@ type solver struct {
 	nodes  []*Node
 	byName map[string]int32
 	state  []nodeState
-	// noTraits is shared by all nodes if no rule requires traits.
+	// noTraits is shared by all nodes if no constraint refers to node properties.
 	noTraits traits
-	// lastName and lastAt cache the most recent result of find, because pools arrive sorted by node.
+	// lastName and lastAt cache the most recent result of nodeIndex, because pools arrive sorted by node.
 	lastName string
 	lastAt   int32
 
-	listed        map[string]bool
-	same          []Rule   // values that nodes must have
-	sameUndecided []string // keys whose value the chosen nodes must share
-	forbidden     []Rule
-	keys          []diffKey
+	allowedNodes  map[string]bool
+	same          []PropConstraint // values that nodes must have
+	sameUndecided []string         // keys whose value the chosen nodes must share
+	forbidden     []PropConstraint
+	keys          []limitedKey
 	sharedUsed    map[string]string   // shared space → node that uses it
 	families      capability.Families // families compatible with the deployed replicas
 	kinds         string              // deployed kinds, for messages
@@ -41,11 +41,11 @@ type nodeState struct {
 // traits holds a node's values for the properties that the query's constraints refer to.
 type traits struct {
 	same   string
-	values []int32 // value ID per diffKey
+	values []int32 // value ID per limitedKey
 }
 
-// diffKey is a property for which the number of replicas per value is limited.
-type diffKey struct {
+// limitedKey is a node property for which the number of replicas per value is limited.
+type limitedKey struct {
 	key   string
 	limit int
 	ids   map[string]int32
@@ -63,16 +63,16 @@ func newSolver(nodes []*Node, q *Query) *solver {
 		requiredKiB: q.requiredKiB(),
 	}
 	if len(q.NodeNames) > 0 {
-		w.listed = make(map[string]bool, len(q.NodeNames))
+		w.allowedNodes = make(map[string]bool, len(q.NodeNames))
 		for _, n := range q.NodeNames {
-			w.listed[fold(n)] = true
+			w.allowedNodes[fold(n)] = true
 		}
 	}
 	return w
 }
 
-// find returns the index of a node, or -1 if the node is unknown.
-func (w *solver) find(name string) int32 {
+// nodeIndex returns the index of a node, or -1 if the node is unknown.
+func (w *solver) nodeIndex(name string) int32 {
 	if name == w.lastName {
 		return w.lastAt
 	}
@@ -80,7 +80,7 @@ func (w *solver) find(name string) int32 {
 		w.lastName, w.lastAt = name, next
 		return next
 	}
-	at, ok := w.index()[fold(name)]
+	at, ok := w.indexByName()[fold(name)]
 	if !ok {
 		at = -1
 	}
@@ -88,9 +88,9 @@ func (w *solver) find(name string) int32 {
 	return at
 }
 
-// index returns the node indexes by name. It is built lazily, because it is not needed if nodes and pools
-// arrive in the same order, as they usually do.
-func (w *solver) index() map[string]int32 {
+// indexByName returns the node indexes by name. It is built lazily, because it is not needed if nodes and
+// pools arrive in the same order, as they usually do.
+func (w *solver) indexByName() map[string]int32 {
 	if w.byName == nil {
 		w.byName = make(map[string]int32, len(w.nodes))
 		for i := range w.nodes {
@@ -100,12 +100,12 @@ func (w *solver) index() map[string]int32 {
 	return w.byName
 }
 
-// prepare parses the rules and records the deployed replicas, which must be sorted by node.
+// prepare parses the constraints and records the deployed replicas, which must be sorted by node.
 func (w *solver) prepare(deployed []Replica) error {
 	if err := w.prepareDifferent(); err != nil {
 		return err
 	}
-	rules, err := parseRules("replicas_on_same", w.q.ReplicasOnSame)
+	rules, err := parseConstraints("replicas_on_same", w.q.ReplicasOnSame)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (w *solver) prepare(deployed []Replica) error {
 
 // addDeployed records the constraints that a deployed replica imposes on new replicas.
 func (w *solver) addDeployed(r *Replica) {
-	i := w.find(r.Node)
+	i := w.nodeIndex(r.Node)
 	known := i >= 0
 	if known {
 		w.state[i].replica = r

@@ -9,8 +9,8 @@ type Removal struct {
 	// Remove is set for the replicas to remove. Order is the removal order, starting at 1.
 	Remove bool `json:"remove"`
 	Order  int  `json:"order,omitempty"`
-	// Keep is the reason why the replica must be kept regardless of its violations.
-	Keep string `json:"keep,omitempty"`
+	// KeepReason is the reason why the replica must be kept regardless of its violations.
+	KeepReason string `json:"keep,omitempty"`
 	// Violations lists the reasons to prefer removing the replica: the constraints that it violates, and
 	// whether it is not UpToDate or not ready.
 	Violations []string `json:"against,omitempty"`
@@ -18,10 +18,10 @@ type Removal struct {
 }
 
 // Unplace picks up to n diskful replicas to remove, one at a time. It picks the replica with the most
-// violations, and breaks ties by the worst pool score and then by the last name. It never picks a replica
-// that is diskless, in use, in its grace period or already being deleted, or the last UpToDate replica. The
-// result has a decision for every replica, sorted by node name. Fewer than n are picked if the others must be
-// kept.
+// violations, and breaks ties by the worst pool score and then by the node name that sorts last. It never
+// picks a replica that is diskless, in use, in its grace period or already being deleted, or the last
+// UpToDate replica. The result has a decision for every replica, sorted by node name. Fewer than n are picked
+// if the others must be kept.
 func Unplace(nodes []*Node, pools []*Pool, deployed []Replica, q Query, n int) ([]Removal, error) {
 	q.Diskless = false
 	replicas := sortedReplicas(deployed)
@@ -52,12 +52,12 @@ type unplacer struct {
 	score    []float64
 	pool     []*Pool
 	w        *solver
-	same     []Rule
+	same     []PropConstraint
 }
 
 func (u *unplacer) prepare(pools []*Pool) error {
 	var err error
-	if u.same, err = parseRules("replicas_on_same", u.q.ReplicasOnSame); err != nil {
+	if u.same, err = parseConstraints("replicas_on_same", u.q.ReplicasOnSame); err != nil {
 		return err
 	}
 	u.w = newSolver(u.nodes, u.q)
@@ -78,15 +78,15 @@ func (u *unplacer) scorePools(pools []*Pool) {
 	var sc scorer
 	u.pool = make([]*Pool, len(u.replicas))
 	u.score = make([]float64, len(u.replicas))
-	vals := make([]values, len(u.replicas))
+	vals := make([]strategyValues, len(u.replicas))
 	for i := range u.replicas {
 		r := &u.replicas[i]
-		node := u.w.find(r.Node)
+		node := u.w.nodeIndex(r.Node)
 		p := index[key{fold(r.Node), fold(r.Pool)}]
 		if p == nil || node < 0 || r.Diskless {
 			continue
 		}
-		u.pool[i], vals[i] = p, valuesOf(p, u.nodes[node])
+		u.pool[i], vals[i] = p, strategyValuesOf(p, u.nodes[node])
 		sc.observe(vals[i])
 	}
 	weights := DefaultWeights()
@@ -120,7 +120,7 @@ func (u *unplacer) reevaluate() {
 		if u.out[i].Remove {
 			continue
 		}
-		u.out[i].Keep = reasonToKeep(&u.replicas[i], upToDate)
+		u.out[i].KeepReason = reasonToKeep(&u.replicas[i], upToDate)
 		if !u.replicas[i].Diskless {
 			u.out[i].Violations = u.violations(i)
 		}
@@ -153,7 +153,7 @@ func (u *unplacer) worst() int {
 	worst := -1
 	for i := range u.out {
 		a := &u.out[i]
-		if a.Remove || a.Keep != "" {
+		if a.Remove || a.KeepReason != "" {
 			continue
 		}
 		if worst < 0 || u.compare(i, worst) >= 0 {

@@ -20,7 +20,7 @@ func (u *unplacer) violations(i int) []string {
 		out = append(out, "its disk failed")
 	}
 	out = append(out, u.poolViolations(i)...)
-	node := u.w.find(r.Node)
+	node := u.w.nodeIndex(r.Node)
 	if node < 0 {
 		return append(out, "the node is unknown")
 	}
@@ -103,7 +103,7 @@ func (u *unplacer) sameViolations(n *Node) (out []string) {
 
 // valueAt returns the node property of replica j. counted is false unless the replica is diskful and remains.
 func (u *unplacer) valueAt(j int, key string) (value string, ok, counted bool) {
-	node := u.w.find(u.replicas[j].Node)
+	node := u.w.nodeIndex(u.replicas[j].Node)
 	if node < 0 || !u.remains(j) || u.replicas[j].Diskless {
 		return "", false, false
 	}

@@ -55,8 +55,8 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	if err := checkNode(n, d); err != nil {
 		return nil, err
 	}
-	if old, ok := tx.Resources.Get(d.Name, n.Name); ok {
-		return addExisting(tx, d, n, old)
+	if existing, ok := tx.Resources.Get(d.Name, n.Name); ok {
+		return addExisting(tx, d, n, existing)
 	}
 	if err := CheckLayers(tx.World, n.Name, layersetup.LocalLayers(in.Stack, in.Diskless)); err != nil &&
 		!in.ServiceProvidesLayers {
@@ -77,7 +77,7 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		volume.Number, volume.UUID, volume.Pool = vd.Number, tx.NewUUID(), pool.Name
 		r.Volumes = append(r.Volumes, volume)
 	}
-	d, err := complete(tx, d, r, in.DRBD)
+	d, err := prepareReplica(tx, d, r, in.DRBD)
 	if err != nil {
 		return nil, err
 	}
@@ -131,17 +131,17 @@ func nodeDeletingError(n *model.Node) error {
 		Fix("Choose another node, or create this node again after it has been deleted.").Ref("Node", n.Name)
 }
 
-func addExisting(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) ([]v1.ApiCallRc, error) {
-	description := describe.ResourceName(old.Definition, old.Node)
-	refs := map[string]string{"RscDfn": old.Definition, "Node": old.Node, "UUID": old.UUID}
-	if old.Deleting == nil {
+func addExisting(tx *model.Tx, d *model.Definition, n *model.Node, existing *model.Resource) ([]v1.ApiCallRc, error) {
+	description := describe.ResourceName(existing.Definition, existing.Node)
+	refs := map[string]string{"RscDfn": existing.Definition, "Node": existing.Node, "UUID": existing.UUID}
+	if existing.Deleting == nil {
 		return []v1.ApiCallRc{{
 			RetCode: v1.InfoResourceAlreadyExists,
 			Message: "The " + description + " already exists.",
 			ObjRefs: refs,
 		}}, nil
 	}
-	next, err := withDeletionCanceled(tx, d, n, old)
+	next, err := withDeletionCanceled(tx, d, n, existing)
 	if err != nil {
 		return nil, err
 	}

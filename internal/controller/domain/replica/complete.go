@@ -9,9 +9,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// complete fills in everything that a node needs to create a new replica, whose volumes must already have
-// their pools. It returns the updated definition.
-func complete(tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc.Request) (*model.Definition, error) {
+// prepareReplica fills in everything that a node needs to create a new replica, whose volumes must already
+// have their pools. It returns the updated definition.
+func prepareReplica(
+	tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc.Request,
+) (*model.Definition, error) {
 	if err := layersetup.CheckStack(tx.World, d, r); err != nil {
 		return nil, err
 	}
@@ -63,16 +65,16 @@ func CompleteVolume(
 	if err := sharedpool.Check(tx.World, r); err != nil {
 		return nil, err
 	}
-	// The replica counts as diskful here, even if its peers do not know about the disk yet.
-	disk := *r
-	if disk.Toggle == model.ToggleAddRequested {
-		disk.Toggle = model.ToggleAdding
+	// Prepare the volume as for a diskful replica, even if the peers do not know about the disk yet.
+	asDiskful := *r
+	if asDiskful.Toggle == model.ToggleAddRequested {
+		asDiskful.Toggle = model.ToggleAdding
 	}
-	d, err := drbdalloc.PrepareVolume(tx, d, &disk, v, addedNodes)
+	d, err := drbdalloc.PrepareVolume(tx, d, &asDiskful, v, addedNodes)
 	if err != nil {
 		return nil, err
 	}
-	if err := layersetup.PrepareVolume(tx.World, d, vd, &disk, v); err != nil {
+	if err := layersetup.PrepareVolume(tx.World, d, vd, &asDiskful, v); err != nil {
 		return nil, err
 	}
 	return d, volumekey.AssignKeys(tx, d, r)

@@ -22,14 +22,14 @@ const (
 // no eviction is scheduled.
 func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
 	if w.ControllerStatus().SafeModeReason != "" {
-		return time.Time{}, false // in safe mode, the node may be offline only because of the controller
+		return time.Time{}, false // the controller's own stale database may be why the node is offline
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
 	if !ok || st.State != model.ConnOffline {
 		return time.Time{}, false
 	}
-	ordinary := n.Type.HasSatellite() && !n.Type.Special()
-	if n.Evicted || n.Deleting != nil || !ordinary {
+	ordinarySatellite := n.Type.HasSatellite() && !n.Type.IsSpecial()
+	if n.Evicted || n.Deleting != nil || !ordinarySatellite {
 		return time.Time{}, false
 	}
 	levels := w.NodeScope(n.Name).NodeOptions()

@@ -22,8 +22,8 @@ func Isolations(w *model.World, r *model.Resource) []Isolation {
 		return nil
 	}
 	var out []Isolation
-	for _, reason := range []model.IsolationReason{model.IsolationNewReplica, model.IsolationOldData,
-		model.IsolationLostDisk, model.IsolationNewDisk} {
+	for _, reason := range []model.IsolationReason{model.IsolationUnawareOfNewReplica, model.IsolationStaleData,
+		model.IsolationUnawareOfRemovedDisk, model.IsolationUnawareOfOwnDisk} {
 		if nodes := r.DRBD.Membership.IsolatedFrom(reason); len(nodes) > 0 {
 			isolation := Isolation{Nodes: nodes, Reason: membership.Reason(reason)}
 			isolation.Cause, isolation.Fix = isolation.Reason.Explain(failedDiskNodes(w, r))
@@ -33,8 +33,8 @@ func Isolations(w *model.World, r *model.Resource) []Isolation {
 	return out
 }
 
-// failedDiskNodes returns the names of the nodes that are isolated from peers because their disk has failed.
-// If r has an active disk, only its own node is considered.
+// failedDiskNodes returns a comma-separated list of the nodes that are isolated from peers because their disk
+// has failed. If r has an active disk, only its own node is considered.
 func failedDiskNodes(w *model.World, r *model.Resource) string {
 	var out []string
 	for _, o := range Replicas(w, r.Definition) {
@@ -43,7 +43,7 @@ func failedDiskNodes(w *model.World, r *model.Resource) string {
 		if !relevant || !diskFailed {
 			continue
 		}
-		if o.DRBD != nil && len(o.DRBD.Membership.IsolatedFrom(model.IsolationOldData)) > 0 {
+		if o.DRBD != nil && len(o.DRBD.Membership.IsolatedFrom(model.IsolationStaleData)) > 0 {
 			out = append(out, o.Node)
 		}
 	}

@@ -15,14 +15,14 @@ func UnawareNodes(w *model.World, definition, except string) []string {
 	rs := Replicas(w, definition)
 	var out []string
 	for _, r := range rs {
-		if model.Key(r.Node) != model.Key(except) && isUnaware(w, rs, r) {
+		if model.Key(r.Node) != model.Key(except) && mayBeUnawareOfNewReplica(w, rs, r) {
 			out = append(out, r.Node)
 		}
 	}
 	return out
 }
 
-func isUnaware(w *model.World, rs []*model.Resource, r *model.Resource) bool {
+func mayBeUnawareOfNewReplica(w *model.World, rs []*model.Resource, r *model.Resource) bool {
 	leaving := membership.IsLeaving(r) || r.Inactive
 	switch {
 	case !w.Online(r.Node) && leaving:
@@ -32,34 +32,36 @@ func isUnaware(w *model.World, rs []*model.Resource, r *model.Resource) bool {
 	case leaving || membership.IsJoining(r):
 		return mayStillBeUp(w, r)
 	}
-	return !HasAppliedInstruction(w, r) || mayHaveStaleConfig(w, r)
+	return !HasAppliedInstruction(w, r) || mayHaveOutdatedConfig(w, r)
 }
 
-// mayHaveStaleConfig reports whether an operation has failed on the node of r, so that DRBD there may not
-// have all the peers it should have. After a failure, the satellite may not have scanned the DRBD state.
-func mayHaveStaleConfig(w *model.World, r *model.Resource) bool {
+// mayHaveOutdatedConfig reports whether an operation has failed on the node of r, so that DRBD on that node
+// may not have all the peers it should have. After a failure, the satellite may not have scanned the DRBD
+// state.
+func mayHaveOutdatedConfig(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Progress != model.ProgressFailed {
 		return !ok
 	}
 	if st.DRBD == nil || st.DRBD.Role == "" {
-		// The resource was not seen in the kernel. It will come up with all of its peers or not at all.
+		// The satellite did not find the resource in the kernel. Unless a peer is connected to it, it is
+		// down, and it can only come up with the current configuration.
 		return !IsConfirmedDisconnected(w, r)
 	}
 	return !st.DRBD.ConfigApplied
 }
 
-// isIsolatedByAll reports whether all participating replicas are isolated from the offline replica.
+// isIsolatedByAll reports whether all online, active replicas are isolated from the offline replica.
 func isIsolatedByAll(w *model.World, rs []*model.Resource, offline *model.Resource) bool {
 	return !slices.ContainsFunc(rs, func(r *model.Resource) bool {
-		return r != offline && IsParticipating(w, r) &&
-			!slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationNewReplica), offline.Node)
+		return r != offline && IsOnlineAndActive(w, r) &&
+			!slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationUnawareOfNewReplica), offline.Node)
 	})
 }
 
-// IsParticipating reports whether r should be connected to its peers and its node is online to receive their
-// configuration.
-func IsParticipating(w *model.World, r *model.Resource) bool {
+// IsOnlineAndActive reports whether r is neither leaving nor inactive, and its node is online to receive
+// configuration changes.
+func IsOnlineAndActive(w *model.World, r *model.Resource) bool {
 	active := r.DRBD != nil && !membership.IsLeaving(r) && !r.Inactive
 	return active && w.Online(r.Node)
 }
@@ -81,17 +83,18 @@ func IsUnreachable(w *model.World, r *model.Resource) bool {
 	})
 }
 
-// mayStillBeUp reports whether a replica that should be down may still be participating in replication.
+// mayStillBeUp reports whether a replica that should be down may still be replicating.
 func mayStillBeUp(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Progress == model.ProgressWorking || st.DRBD != nil {
 		return true
 	}
-	return isConnectedToAnyPeer(w, r) || mayHaveStaleConfig(w, r)
+	return isConnectedToAnyPeer(w, r) || mayHaveOutdatedConfig(w, r)
 }
 
-// NodesWithoutQuorum returns the diskful nodes that have no quorum. An empty disk must wait for them: it
-// would resync their possibly stale data, and its vote could then give quorum to that data.
+// NodesWithoutQuorum returns the diskful nodes that have no quorum. An empty disk must wait until they have
+// quorum again. Otherwise it would resync from their possibly stale data, and its vote could then give quorum
+// to that data.
 func NodesWithoutQuorum(w *model.World, definition, except string) []string {
 	var out []string
 	for _, r := range onlineDiskful(w, definition, except) {
@@ -110,11 +113,11 @@ func IsPartitioned(w *model.World, definition, except string) bool {
 	return len(without) > 0 && len(without) < len(rs)
 }
 
-// onlineDiskful returns the participating diskful replicas on online nodes.
+// onlineDiskful returns the active diskful replicas that have joined and whose nodes are online.
 func onlineDiskful(w *model.World, definition, except string) []*model.Resource {
 	return slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool {
-		participates := HasActiveDisk(r) && !membership.IsJoining(r) && w.Online(r.Node)
-		return model.Key(r.Node) == model.Key(except) || !participates
+		replicating := HasActiveDisk(r) && !membership.IsJoining(r) && w.Online(r.Node)
+		return model.Key(r.Node) == model.Key(except) || !replicating
 	})
 }
 
@@ -144,9 +147,9 @@ func IsAttached(v model.VolumeStatus) bool {
 		v.DiskState)
 }
 
-// unannouncedOnlineNodes returns the online nodes to which the new empty disk of r cannot be announced yet.
-func unannouncedOnlineNodes(w *model.World, r *model.Resource) []string {
-	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.Unannounced), func(node string) bool {
+// onlineNodesWithDiskHidden returns the online nodes from which the new empty disk of r is still hidden.
+func onlineNodesWithDiskHidden(w *model.World, r *model.Resource) []string {
+	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.DiskHiddenFrom), func(node string) bool {
 		return !w.Online(node)
 	})
 }
@@ -154,10 +157,10 @@ func unannouncedOnlineNodes(w *model.World, r *model.Resource) []string {
 // StartsEmpty reports whether a joining replica or a new disk starts without any data.
 func StartsEmpty(r *model.Resource) bool {
 	if IsAddingDisk(r) {
-		return !r.FormerDisk
+		return !r.MayHaveFormerDisk
 	}
 	diskful := r.Diskless == model.Diskful && r.Toggle == model.ToggleNone
-	return diskful && r.Deletions == 0 &&
+	return diskful && r.DeletionCount == 0 &&
 		!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Created })
 }
 
@@ -165,7 +168,7 @@ func StartsEmpty(r *model.Resource) bool {
 // it yet, and the nodes whose quorum must not depend on its vote.
 func BlockingNodes(w *model.World, r *model.Resource) (unaware, withoutQuorum []string) {
 	if StartsEmpty(r) {
-		withoutQuorum = append(NodesWithoutQuorum(w, r.Definition, r.Node), unannouncedOnlineNodes(w, r)...)
+		withoutQuorum = append(NodesWithoutQuorum(w, r.Definition, r.Node), onlineNodesWithDiskHidden(w, r)...)
 		slices.Sort(withoutQuorum)
 		withoutQuorum = slices.Compact(withoutQuorum)
 	}

@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -16,16 +16,18 @@ import (
 func CheckNewVolume(w *model.World, d *model.Definition) error {
 	all := Replicas(w, d.Name)
 	for _, r := range all {
-		isConnectedDisk := func(o *model.Resource) bool { return HasActiveDisk(o) && areConnected(w, o, r) }
-		// If the resource has failed over, the former Primary has to be demoted anyway.
-		hasTakenOver := func(o *model.Resource) bool { return o != r && IsInUse(w, o) }
-		if !isDisklessPrimary(w, r) || slices.ContainsFunc(all, isConnectedDisk) ||
-			slices.ContainsFunc(all, hasTakenOver) {
+		isConnectedDiskfulPeer := func(o *model.Resource) bool { return HasActiveDisk(o) && areConnected(w, o, r) }
+		// If the resource has failed over, the former Primary has to be demoted anyway, which closes its
+		// device.
+		isOtherPrimary := func(o *model.Resource) bool { return o != r && IsInUse(w, o) }
+		if !isDisklessPrimary(w, r) || slices.ContainsFunc(all, isConnectedDiskfulPeer) ||
+			slices.ContainsFunc(all, isOtherPrimary) {
 			continue
 		}
 		return apierror.New(v1.FailInUse, "Cannot add a volume to resource '%s' at this time.", d.Name).
 			Because("it was last in use on node '%s', which is diskless and not connected to any diskful node; "+
-				"with a new volume, DRBD would not reconnect that node while the resource is in use there", r.Node).
+				"after a volume is added, DRBD cannot reconnect that node until the application closes the device",
+				r.Node).
 			Fix("Repeat the command when the nodes are connected (see 'doctor %s') or the resource is no longer in "+
 				"use on that node. If the node is permanently lost, run 'node lost %s'.", d.Name, r.Node).
 			Ref("RscDfn", d.Name).Ref("Node", r.Node)

@@ -19,11 +19,13 @@ func Members(w *model.World, definition string) []drbd.Member {
 		case r.Diskless != model.Diskful:
 			// A replica that is getting a disk is an ordinary diskless voter until the disk is added.
 			m.Diskless, m.Tiebreaker = true, r.Diskless == model.Tiebreaker && r.Toggle == model.ToggleNone
-			m.RemovingDisk = r.FormerDisk
+			m.RemovingDisk = r.MayHaveFormerDisk
 		}
 		if IsDeletionBlocked(w, r) {
-			m.DeletionDeferred, m.RemovingDisk = true, m.RemovingDisk ||
-				(m.Diskless && !membership.IsDeletionDeferred(r))
+			// A diskless replica whose deletion is blocked but not deferred is still retaining a former disk.
+			retainsDisk := m.Diskless && !membership.IsDeletionDeferred(r)
+			m.DeletionDeferred = true
+			m.RemovingDisk = m.RemovingDisk || retainsDisk
 		}
 		if st, ok := w.NodeStatus.Get(r.Node); ok && st.Host != nil {
 			m.Kernel = drbd.ToolsOf(st.Host.Versions).Kernel
@@ -32,7 +34,7 @@ func Members(w *model.World, definition string) []drbd.Member {
 			m.Inactive, m.DeletionDeferred = true, false
 		}
 		if m.Deleting && IsNodeVacating(w, r.Node) {
-			// A deleted replica must not be retained on a node that is being vacated.
+			// A deleted replica must not be kept as the tiebreaker on a node that is being vacated.
 			m.Inactive = true
 		}
 		out = append(out, m)

@@ -45,11 +45,11 @@ func nodesLosingQuorum(w *model.World, r *model.Resource, assumeOfflineFailed bo
 	return out
 }
 
-// losesMajority reports whether o has no majority if the absent disk is counted. With exactly half of the
-// votes, a tiebreaker can preserve quorum but never restore it. The result is false while o has not reported
-// its connection state for some peer.
+// losesMajority reports whether o would have no majority if the disk of the absent replica were counted.
+// Exactly half of the votes counts as no majority, because a tiebreaker can preserve quorum but never restore
+// it. The result is false while o has not reported its connection state for some peer.
 func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource, assumeOfflineFailed bool) bool {
-	voters, present := 2, 1
+	voters, present := 2, 1 // o and absent are voters, and only o is present
 	for _, p := range rs {
 		if p == o || p == absent || !membership.HasDiskVote(p) {
 			continue

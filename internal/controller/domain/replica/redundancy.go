@@ -14,52 +14,52 @@ import (
 // This file decides which disks hold the same data. Only DRBD replicates: without that layer, every
 // disk of a resource is a separate volume that merely shares the name.
 
-// SameData reports whether two diskful replicas of a resource are meant to hold the same data: DRBD
+// HoldSameData reports whether two diskful replicas of a resource are meant to hold the same data: DRBD
 // replicates between them, or they are the same volumes in a shared pool.
-func SameData(w *model.World, a, b *model.Resource) bool {
-	if replicates(a.Stack) && replicates(b.Stack) {
+func HoldSameData(w *model.World, a, b *model.Resource) bool {
+	if hasDRBD(a.Stack) && hasDRBD(b.Stack) {
 		return true
 	}
 	return slices.ContainsFunc(sharedpool.Siblings(w, a), func(o *model.Resource) bool { return o.Node == b.Node })
 }
 
-// Unreplicated returns the nodes on which a resource has disks, if these disks do not all hold the
-// same data. It returns nil for a replicated resource and for a resource with a single disk.
-func Unreplicated(w *model.World, definition string) []string {
+// UnreplicatedNodes returns the nodes on which a resource has disks, if these disks do not all hold the same
+// data. It returns nil for a replicated resource and for a resource with a single disk.
+func UnreplicatedNodes(w *model.World, definition string) []string {
 	var buf [8]*model.Resource
-	return UnreplicatedAmong(w.Resources.AppendUnder(buf[:0], definition))
+	return UnreplicatedNodesAmong(w.Resources.AppendUnder(buf[:0], definition))
 }
 
-// UnreplicatedAmong is like Unreplicated, for callers that have already looked up the replicas.
-func UnreplicatedAmong(replicas []*model.Resource) []string {
-	if !slices.ContainsFunc(replicas, func(r *model.Resource) bool { return !replicates(r.Stack) }) {
+// UnreplicatedNodesAmong is like UnreplicatedNodes, for callers that have already looked up the replicas.
+func UnreplicatedNodesAmong(replicas []*model.Resource) []string {
+	if !slices.ContainsFunc(replicas, func(r *model.Resource) bool { return !hasDRBD(r.Stack) }) {
 		return nil
 	}
 	var disks diskSet
 	for _, r := range replicas {
-		// A standby and an EBS initiator use the storage of another replica.
-		ownStorage := r.Diskless == model.Diskful && r.Standby == "" && !r.EBSInitiator
+		// An inactive replica in a shared pool and an EBS initiator use the storage of another replica.
+		ownStorage := r.Diskless == model.Diskful && r.NonOwnerSpace == "" && !r.EBSInitiator
 		if ownStorage && r.Deleting == nil {
 			disks.add(r.Node, r.Stack)
 		}
 	}
-	return disks.unreplicated()
+	return disks.unreplicatedNodes()
 }
 
-// UnreplicatedSnapshot is like Unreplicated, for the nodes that hold a snapshot.
-func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
+// UnreplicatedSnapshotNodes is like UnreplicatedNodes, for the nodes that hold a snapshot.
+func UnreplicatedSnapshotNodes(s *model.SnapshotDefinition) []string {
 	var disks diskSet
 	for _, n := range s.Nodes {
 		if n.Deleting == nil {
 			disks.add(n.Node, n.Stack)
 		}
 	}
-	return disks.unreplicated()
+	return disks.unreplicatedNodes()
 }
 
-// NodeRequired returns the error for an operation that must read one of several unreplicated disks when the
-// request does not select one. option is the command-line option that selects the node.
-func NodeRequired(definition string, nodes []string, option string) *apierror.Error {
+// NodeRequiredError returns the error for an operation that must read one of several unreplicated disks when
+// the request does not select one. option is the command-line option that selects the node.
+func NodeRequiredError(definition string, nodes []string, option string) *apierror.Error {
 	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node must be specified.",
 		definition).
 		Because("its layer list has no DRBD: %s each have different data", describe.NodeNames(nodes)).
@@ -67,7 +67,7 @@ func NodeRequired(definition string, nodes []string, option string) *apierror.Er
 }
 
 // CanReplicate reports whether an additional disk of a resource would be a replica of its other disks.
-func CanReplicate(w *model.World, d *model.Definition) bool { return replicates(Stack(w, d, nil)) }
+func CanReplicate(w *model.World, d *model.Definition) bool { return hasDRBD(Stack(w, d, nil)) }
 
 // PlaceCommand returns the command that creates empty disks for a resource that has none.
 func PlaceCommand(w *model.World, d *model.Definition) string {
@@ -80,7 +80,7 @@ func PlaceCommand(w *model.World, d *model.Definition) string {
 
 // warnUnreplicated adds a warning if a new disk is not a replica of the resource's other disks.
 func warnUnreplicated(tx *model.Tx, r *model.Resource) {
-	if !slices.Contains(Unreplicated(tx.World, r.Definition), r.Node) {
+	if !slices.Contains(UnreplicatedNodes(tx.World, r.Definition), r.Node) {
 		return
 	}
 	tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
@@ -91,21 +91,22 @@ func warnUnreplicated(tx *model.Tx, r *model.Resource) {
 		ObjRefs: map[string]string{"RscDfn": r.Definition}})
 }
 
-func replicates(stack []v1.LayerType) bool { return model.HasLayer(stack, v1.LayerTypeDrbd) }
+func hasDRBD(stack []v1.LayerType) bool { return model.HasLayer(stack, v1.LayerTypeDrbd) }
 
 // diskSet collects the nodes that have a disk of one resource or snapshot.
 type diskSet struct {
 	nodes []string
-	// separate is set if one of the disks has no replication layer.
-	separate bool
+	// hasNonDRBDDisk is set if one of the disks has no DRBD layer.
+	hasNonDRBDDisk bool
 }
 
 func (d *diskSet) add(node string, stack []v1.LayerType) {
-	d.nodes, d.separate = append(d.nodes, node), d.separate || !replicates(stack)
+	d.nodes = append(d.nodes, node)
+	d.hasNonDRBDDisk = d.hasNonDRBDDisk || !hasDRBD(stack)
 }
 
-func (d *diskSet) unreplicated() []string {
-	if !d.separate || len(d.nodes) < 2 {
+func (d *diskSet) unreplicatedNodes() []string {
+	if !d.hasNonDRBDDisk || len(d.nodes) < 2 {
 		return nil
 	}
 	return d.nodes

@@ -1,5 +1,5 @@
 // Package replica adds, modifies and removes the replicas of a resource, and interprets their state: which
-// replicas are IsUpToDate, which will remain, which are in use, and how they count toward DRBD quorum. The
+// replicas are UpToDate, which will remain, which are in use, and how they count toward DRBD quorum. The
 // rules, the API handlers, background tasks and 'explain' all use this package, so that they never disagree
 // about which replica may be removed.
 //
@@ -39,7 +39,7 @@ const (
 )
 
 // IsReplicated reports whether the replicas of a definition are connected by DRBD.
-func IsReplicated(d *model.Definition) bool { return replicates(d.Stack) }
+func IsReplicated(d *model.Definition) bool { return hasDRBD(d.Stack) }
 
 // Replicas returns the DRBD replicas of a definition. The caller may modify the state while it iterates over
 // the result.
@@ -82,7 +82,7 @@ func VolumeDisks(w *model.World, definition string, number int) []*model.Resourc
 	})
 }
 
-// ActiveDisks returns the active replicas among VolumeDisks, which participate in a resize immediately.
+// ActiveDisks returns the active replicas among VolumeDisks. A resize grows them immediately.
 func ActiveDisks(w *model.World, definition string, number int) []*model.Resource {
 	return slices.DeleteFunc(VolumeDisks(w, definition, number), func(r *model.Resource) bool { return r.Inactive })
 }
@@ -181,11 +181,11 @@ func IsInUse(w *model.World, r *model.Resource) bool {
 	return reportedInUse && w.Online(r.Node)
 }
 
-// IsUpToDate reports whether all disks of r are currently known to be IsUpToDate.
+// IsUpToDate reports whether all disks of r are currently known to be UpToDate.
 func IsUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	settled := ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
-	if !settled || r.Diskless != model.Diskful || len(r.Volumes) == 0 {
+	reportIsFinal := ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
+	if !reportIsFinal || r.Diskless != model.Diskful || len(r.Volumes) == 0 {
 		return false
 	}
 	for _, v := range r.Volumes {
@@ -196,11 +196,12 @@ func IsUpToDate(w *model.World, r *model.Resource) bool {
 	return true
 }
 
-// OtherUpToDate returns an IsUpToDate replica with an active disk on a node other than the given node, or nil.
-// As long as such a replica exists, the replica on the given node may be removed. A peer from which the node
-// reports being disconnected does not qualify, because it may have missed writes regardless of its own disk
-// state. The exception is a node whose own disks are Inconsistent, since DRBD writes to an Inconsistent disk
-// only data that a peer also has.
+// OtherUpToDate returns an UpToDate replica with an active disk on a node other than the given node, or nil.
+// As long as such a replica exists, the replica on the given node may be removed.
+//
+// A peer does not qualify if the node reports being disconnected from it, because the peer may have missed
+// writes regardless of its own disk state. The exception is a node whose own disks are Inconsistent: such a
+// node has no writes of its own, since DRBD writes to an Inconsistent disk only data that a peer also has.
 func OtherUpToDate(w *model.World, definition, node string) *model.Resource {
 	inconsistent := isAllInconsistent(w, definition, node)
 	for _, r := range Replicas(w, definition) {
@@ -276,19 +277,20 @@ func CurrentStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bo
 	return st, true
 }
 
-// SettledStatus returns the status of r if it refers to the current instruction and no work is in progress.
-func SettledStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
+// FinishedStatus returns the status of r if the node has finished working on the current instruction, whether
+// it succeeded or failed.
+func FinishedStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); !ok || st.Progress == model.ProgressWorking {
 		return nil, false
 	}
 	return CurrentStatus(w, r)
 }
 
-// UnsettledNodes returns the nodes that have not yet applied their latest instruction. It ignores replicas
-// that are being deleted, and offline nodes that no peer is connected to. An offline node whose DRBD is still
-// connected is included, because it would reject a change that it does not know about and drop the
-// connection.
-func UnsettledNodes(w *model.World, definition, except string) []string {
+// NodesWithPendingInstruction returns the nodes that have not yet applied their latest instruction. It
+// ignores replicas that are being deleted, and offline nodes that no peer is connected to. An offline node
+// whose DRBD is still connected is included, because it would reject a change that it does not know about and
+// drop the connection.
+func NodesWithPendingInstruction(w *model.World, definition, except string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
 		if r.Deleting != nil || model.Key(r.Node) == model.Key(except) {
@@ -319,7 +321,7 @@ func IsDeletionBlocked(w *model.World, r *model.Resource) bool {
 // HasAppliedInstruction reports whether r has applied its current instruction, except for steps that wait for
 // peers. Without that exception, the replica and a peer could wait for each other.
 func HasAppliedInstruction(w *model.World, r *model.Resource) bool {
-	if _, settled := SettledStatus(w, r); settled || isRetainingDisk(w, r) {
+	if _, finished := FinishedStatus(w, r); finished || isRetainingDisk(w, r) {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)

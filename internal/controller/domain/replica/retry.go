@@ -9,6 +9,6 @@ func RetryDeletion(tx *model.Tx, r *model.Resource) {
 		return
 	}
 	next := *r
-	next.Deletions++
+	next.DeletionCount++
 	tx.PutResource(&next)
 }

@@ -16,7 +16,7 @@ type Disk struct {
 	Stack []v1.LayerType
 	// By identifies the requester and is stored in the DiskfulBy property.
 	By string
-	// MigrateFrom is the node whose replica is deleted once the new disk is IsUpToDate.
+	// MigrateFrom is the node whose replica is deleted once the new disk is UpToDate.
 	MigrateFrom string
 }
 
@@ -43,7 +43,7 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 	next := cloneWithVolumes(r)
 	next.Stack, next.Toggle, next.ToggleTo = stack, model.ToggleAddRequested, model.Diskful
 	next.Diskless = model.DRBDDiskless
-	next.FormerDisk = r.FormerDisk || r.Toggle == model.ToggleRemoving
+	next.MayHaveFormerDisk = r.MayHaveFormerDisk || r.Toggle == model.ToggleRemoving
 	next.Props = WithProp(next.Props, KeyDiskfulBy, disk.By)
 	next.Props = WithProp(next.Props, KeyMigrateFrom, disk.MigrateFrom)
 	if disk.Pool != "" {
@@ -144,7 +144,7 @@ func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []
 }
 
 // StartRemoveDisk requests that a replica become diskless. It rejects the request only if no other online
-// node has a disk. The rule that performs the removal protects the last IsUpToDate replica.
+// node has a disk. The rule that performs the removal protects the last UpToDate replica.
 func StartRemoveDisk(tx *model.Tx, r *model.Resource, to model.DisklessKind) (*model.Resource, error) {
 	next := cloneWithVolumes(r)
 	// This cancels any migration to this replica, so the source counts as a remaining replica again.
@@ -156,7 +156,7 @@ func StartRemoveDisk(tx *model.Tx, r *model.Resource, to model.DisklessKind) (*m
 		// Even if nothing has been created yet, an earlier removal that was canceled halfway may have left
 		// storage behind.
 		next.Toggle, next.ToggleTo = model.ToggleRemoving, to
-		next.Removals++
+		next.DiskRemovalCount++
 	default:
 		if len(otherDiskfulNodes(tx.World, r)) == 0 {
 			return nil, apierror.New(v1.FailInsufficientReplicaCount,
@@ -185,15 +185,16 @@ func otherDiskfulNodes(w *model.World, r *model.Resource) []string {
 // FinishRemoveDisk makes a replica diskless after its storage has been deleted.
 func FinishRemoveDisk(tx *model.Tx, r *model.Resource) {
 	next := cloneWithVolumes(r)
-	toDiskless(next, r.ToggleTo)
+	makeDiskless(next, r.ToggleTo)
 	tx.PutResource(next)
 }
 
-func toDiskless(r *model.Resource, to model.DisklessKind) {
+func makeDiskless(r *model.Resource, to model.DisklessKind) {
 	if to == model.Diskful {
 		to = model.DRBDDiskless
 	}
-	r.Toggle, r.ToggleTo, r.Diskless, r.FormerDisk = model.ToggleNone, model.Diskful, to, false
+	r.Toggle, r.ToggleTo = model.ToggleNone, model.Diskful // the zero values: no toggle is in progress
+	r.Diskless, r.MayHaveFormerDisk = to, false
 	for _, key := range []string{KeyPool, KeyDiskfulBy, KeyMigrateFrom, KeySkipDisk} {
 		r.Props = WithProp(r.Props, key, "")
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,8 +21,8 @@ func CheckVerify(w *model.World, d *model.Definition, override map[string]string
 	}
 	for _, r := range Replicas(w, d.Name) {
 		st, ok := w.NodeStatus.Get(r.Node)
-		known := ok && st.Host != nil && st.Host.Crypto != nil
-		if !known || r.Deleting != nil || slices.Contains(st.Host.Crypto, alg) {
+		known := ok && st.Host != nil && st.Host.HashAlgorithms != nil
+		if !known || r.Deleting != nil || slices.Contains(st.Host.HashAlgorithms, alg) {
 			continue
 		}
 		return apierror.New(v1.FailInvalidProp, "Cannot use '%s' as the verify algorithm of resource definition '%s'.",
@@ -41,11 +41,11 @@ func commonAlgorithms(w *model.World, d *model.Definition) []string {
 	for i, r := range Replicas(w, d.Name) {
 		st, ok := w.NodeStatus.Get(r.Node)
 		switch {
-		case !ok || st.Host == nil || st.Host.Crypto == nil:
+		case !ok || st.Host == nil || st.Host.HashAlgorithms == nil:
 		case i == 0 || all == nil:
-			all = slices.Clone(st.Host.Crypto)
+			all = slices.Clone(st.Host.HashAlgorithms)
 		default:
-			all = slices.DeleteFunc(all, func(a string) bool { return !slices.Contains(st.Host.Crypto, a) })
+			all = slices.DeleteFunc(all, func(a string) bool { return !slices.Contains(st.Host.HashAlgorithms, a) })
 		}
 	}
 	return all[:min(len(all), limit)]

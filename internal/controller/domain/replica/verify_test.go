@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -26,7 +26,7 @@ func TestCheckVerify(t *testing.T) {
 			Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 			DRBD:       &model.ReplicaDRBD{},
 		})
-		tx.SetNodeStatus(&model.NodeStatus{Node: node, Host: &model.HostInfo{Crypto: algorithms}})
+		tx.SetNodeStatus(&model.NodeStatus{Node: node, Host: &model.HostInfo{HashAlgorithms: algorithms}})
 	}
 	w := tx.Commit(1)
 	for alg, valid := range map[string]bool{"md5": true, "": true, "crc32c": false, "no-such": false} {

@@ -1,6 +1,7 @@
 // Package sharedpool enforces the rules for replicas whose storage pools are the same volume group. Such
-// replicas share their logical volumes. The owner is the replica whose volume identities are recorded on the
-// disk, and the other replicas are standbys. Ownership moves by exchanging identities.
+// replicas share their logical volumes. The owner is the replica whose volume UUIDs are recorded on the disk
+// in the ownership tags. The other replicas are inactive. To move the ownership, two replicas exchange their
+// volume UUIDs.
 //
 // Invariant: only the owner can create, grow or destroy a volume. lvmlockd guarantees that a volume is never
 // active on two nodes, even while the controller reaches neither node.
@@ -9,7 +10,7 @@ package sharedpool
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,7 +22,7 @@ func Space(w *model.World, r *model.Resource) string {
 			return p.SharedSpace
 		}
 	}
-	return r.Standby
+	return r.NonOwnerSpace
 }
 
 // Members lists the replicas of a definition in a shared space.
@@ -40,7 +41,7 @@ func Members(w *model.World, definition, space string) (out []*model.Resource) {
 // Owner returns the replica that owns a definition's volumes in a shared space, or nil.
 func Owner(w *model.World, definition, space string) *model.Resource {
 	for _, r := range Members(w, definition, space) {
-		if r.Standby == "" {
+		if r.NonOwnerSpace == "" {
 			return r
 		}
 	}
@@ -54,15 +55,15 @@ func Siblings(w *model.World, r *model.Resource) []*model.Resource {
 	})
 }
 
-// Sibling returns any one of the Siblings, or nil.
-func Sibling(w *model.World, r *model.Resource) *model.Resource {
+// AnySibling returns any one of the Siblings, or nil.
+func AnySibling(w *model.World, r *model.Resource) *model.Resource {
 	for _, o := range Siblings(w, r) {
 		return o
 	}
 	return nil
 }
 
-// Join makes a new replica an inactive standby if its volumes already exist in its shared space.
+// Join makes a new replica inactive and a non-owner if its volumes already exist in its shared space.
 func Join(w *model.World, r *model.Resource) error {
 	owner := Owner(w, r.Definition, Space(w, r))
 	if owner == nil {
@@ -72,14 +73,15 @@ func Join(w *model.World, r *model.Resource) error {
 		return sharingError(r, owner).Because("the volumes on that node are being deleted").
 			Fix("Wait until that replica has been deleted.")
 	}
-	r.Standby, r.Inactive = Space(w, r), true
+	r.NonOwnerSpace, r.Inactive = Space(w, r), true
 	return nil
 }
 
 // Check rejects a replica that cannot safely share all of its volumes with its siblings.
 func Check(w *model.World, r *model.Resource) error {
 	for _, v := range r.Volumes {
-		// An empty pool without locking may have been imported from LINSTOR.
+		// Pools are checked when they are created, but an empty pool without locking may have been imported
+		// from LINSTOR.
 		if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
 			if err := CheckPool(w, p); err != nil {
 				return err
@@ -94,7 +96,7 @@ func Check(w *model.World, r *model.Resource) error {
 					Fix("Use --layer-list storage, or a storage pool in a different shared space.")
 			}
 			for _, v := range member.Volumes {
-				if p, ok := w.Pools.Get(member.Node, v.Pool); !ok || !p.Locked() || p.SharedSpace != Space(w, r) {
+				if p, ok := w.Pools.Get(member.Node, v.Pool); !ok || !p.UsesLvmlockd() || p.SharedSpace != Space(w, r) {
 					return sharingError(r, other).
 						Because("storage pool '%s' on node '%s' is not an LVM pool in this shared space with "+
 							"external locking", v.Pool, member.Node).
@@ -103,7 +105,7 @@ func Check(w *model.World, r *model.Resource) error {
 				}
 			}
 		}
-		if r.Standby == "" && other.Standby == "" {
+		if r.NonOwnerSpace == "" && other.NonOwnerSpace == "" {
 			return sharingError(r, other).Because("both replicas were created before the resource had volumes").
 				Fix("Delete either replica and create it again after the volume definition.")
 		}
@@ -134,7 +136,7 @@ func CheckPool(w *model.World, p *model.Pool) error {
 	}
 	for other := range w.Pools.All {
 		sharesSpace := other.Node != p.Node && other.SharedSpace == p.SharedSpace
-		if sharesSpace && (!p.Locked() || !other.Locked()) {
+		if sharesSpace && (!p.UsesLvmlockd() || !other.UsesLvmlockd()) {
 			return apierror.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.",
 				p.Name, other.Node).
 				Because("field 'external_locking': without lvmlockd, two nodes could allocate the same extents to " +

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -21,17 +21,17 @@ const PropPassphrase = "Encryption/Passphrase"
 const (
 	// randomBytes is the length of a generated passphrase before base64 encoding.
 	randomBytes = 20
-	// maxPassphrase is the maximum line length that cryptsetup reads.
-	maxPassphrase = 512
+	// maxPassphraseBytes is the maximum line length that cryptsetup reads.
+	maxPassphraseBytes = 512
 )
 
-// Master returns the unlocked master key, or an error with code FAIL_NOT_FOUND_CRYPT_KEY.
-func Master(w *model.World) (masterkey.Key, error) {
+// MasterKey returns the unlocked master key, or an error with code FAIL_NOT_FOUND_CRYPT_KEY.
+func MasterKey(w *model.World) (masterkey.Key, error) {
 	if k, ok := w.MasterKey(); ok {
 		return k, nil
 	}
 	f := apierror.New(v1.FailNotFoundCryptKey, "Encrypted volumes need the cluster's master passphrase.")
-	if w.Crypt() == nil {
+	if w.WrappedKey() == nil {
 		return masterkey.Key{}, f.Because("no master passphrase has been set").
 			Fix("Set one with 'encryption create-passphrase'.")
 	}
@@ -46,21 +46,21 @@ func CheckPassphrase(field, passphrase string) error {
 	case passphrase == "":
 		return invalid.Because("field '%s' is missing or empty", field).
 			Fix("Specify a passphrase of at least one character.")
-	case len(passphrase) > maxPassphrase:
+	case len(passphrase) > maxPassphraseBytes:
 		return invalid.Because("field '%s' has %d bytes", field, len(passphrase)).
-			Fix("Use at most %d bytes.", maxPassphrase)
+			Fix("Use at most %d bytes.", maxPassphraseBytes)
 	case strings.ContainsAny(passphrase, "\n\r\x00"):
 		return invalid.Because("field '%s' contains a line break or a zero byte", field).Fix("Use one line of text.")
 	}
 	return nil
 }
 
-// Seal validates a user's passphrase and encrypts it.
-func Seal(tx *model.Tx, field, passphrase string) (string, error) {
+// EncryptPassphrase validates a user's passphrase and encrypts it.
+func EncryptPassphrase(tx *model.Tx, field, passphrase string) (string, error) {
 	if err := CheckPassphrase(field, passphrase); err != nil {
 		return "", err
 	}
-	k, err := Master(tx.World)
+	k, err := MasterKey(tx.World)
 	if err != nil {
 		return "", err
 	}
@@ -80,7 +80,8 @@ func CheckProps(override map[string]string) error {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set on an existing object.", PropPassphrase).
-		Because("all nodes have to change the passphrase of their volumes, and it is stored only in encrypted form").
+		Because("changing it requires re-keying the volumes on all nodes, " +
+			"and the passphrase must not be stored as plain text").
 		Fix("Use 'volume-definition modify-passphrase'.")
 }
 
@@ -104,17 +105,17 @@ func AssignKeys(tx *model.Tx, d *model.Definition, r *model.Resource) error {
 	if !IsEncrypted(r) {
 		return nil
 	}
-	missing := func(v model.Volume) bool { return v.Key == "" }
-	if len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, missing) {
+	hasNoKey := func(v model.Volume) bool { return v.Key == "" }
+	if len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, hasNoKey) {
 		return nil
 	}
-	k, err := Master(tx.World)
+	k, err := MasterKey(tx.World)
 	if err != nil {
 		return err
 	}
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
-		if !missing(v) {
+		if !hasNoKey(v) {
 			continue
 		}
 		if r.Volumes[i].Key, err = newKey(tx, k, d, v.Number); err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -46,10 +46,9 @@ func TestBackupAndRestore(t *testing.T) {
 		if left := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots?resources=old&resources=new"); len(left) != 0 {
 			t.Errorf("leftover snapshots: %+v", left)
 		}
-		if info := callJSON[v1.BackupInfo](t, c, "POST", clustertest.BackupsPath+"/info", v1.BackupInfoRequest{
-			SrcRscName: "aa",
-			NodeName:   "n1",
-		}); info.Count != 2 || info.Latest != inc.ID || len(info.Storpools) != 1 {
+		infoRequest := v1.BackupInfoRequest{SrcRscName: "aa", NodeName: "n1"}
+		info := callJSON[v1.BackupInfo](t, c, "POST", clustertest.BackupsPath+"/info", infoRequest)
+		if info.Count != 2 || info.Latest != inc.ID || len(info.Storpools) != 1 {
 			t.Errorf("info = %+v", info)
 		}
 
@@ -94,9 +93,10 @@ func TestBackupAborted(t *testing.T) {
 			t.Errorf("aborted backup = %+v", b)
 		}
 		time.Sleep(time.Minute)
-		if snaps := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(snaps) != 0 || c.Bucket.Uploads() != 0 ||
+		if snaps := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(snaps) != 0 ||
+			c.Bucket.UploadCount() != 0 ||
 			len(c.Bucket.Keys()) != 0 {
-			t.Errorf("leftovers: snapshots %+v, %d uploads, objects %v", snaps, c.Bucket.Uploads(), c.Bucket.Keys())
+			t.Errorf("leftovers: snapshots %+v, %d uploads, objects %v", snaps, c.Bucket.UploadCount(), c.Bucket.Keys())
 		}
 		if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); !b.Success {
 			t.Errorf("next backup = %+v", b)
@@ -130,7 +130,7 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 		if b := c.AwaitBackup(snap); !b.Success {
 			t.Errorf("backup after the restarts = %+v", b)
 		}
-		if n := c.Bucket.Uploads(); n != 0 {
+		if n := c.Bucket.UploadCount(); n != 0 {
 			t.Errorf("%d leftover uploads", n)
 		}
 	})
@@ -147,7 +147,7 @@ func TestTwentyBackupsAtOnce(t *testing.T) {
 			names = append(names, name)
 			c.DefineResource(name, nil)
 			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
-				[]v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+				[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		}
 		for _, n := range names {
 			c.AwaitDisks(n, map[string]string{"n1": "UpToDate"})
@@ -243,29 +243,29 @@ func TestBackupOfLVM(t *testing.T) {
 			ProviderKind:    v1.ProviderKindLvmThin,
 			Props:           map[string]string{model.KeyPoolBacking: "vg/thin"},
 		})
-		files := c.BackUp(v1.BackupCreate{RscName: "aa"})
+		fileBackup := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
-			LastBackup:    files.ID,
+			LastBackup:    fileBackup.ID,
 			TargetRscName: "onlvm",
 			NodeName:      "n3",
 			StorPoolMap:   map[string]string{"pool": "thin"},
 		})
 		c.AwaitDisks("onlvm", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("onlvm", "before", "n3")
-		if err := m.SetMark(c.DevicePath("onlvm", "n3"), simhost.MarkData, "by lvm"); err != nil {
+		if err := m.WriteContent(c.DevicePath("onlvm", "n3"), simhost.KeyUserData, "by lvm"); err != nil {
 			t.Fatal(err)
 		}
 		c.BackUp(v1.BackupCreate{RscName: "onlvm"})
-		thin := c.BackUp(v1.BackupCreate{RscName: "onlvm"})
+		thinBackup := c.BackUp(v1.BackupCreate{RscName: "onlvm"})
 		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
-			LastBackup:    thin.ID,
+			LastBackup:    thinBackup.ID,
 			TargetRscName: "onfile",
 			NodeName:      "n1",
 			StorPoolMap:   map[string]string{"thin": "pool"},
 		})
 		c.AwaitDisks("onfile", map[string]string{"n1": "UpToDate"})
 		c.ExpectData("onfile", "by lvm", "n1")
-		if thin.BasedOnID == "" {
+		if thinBackup.BasedOnID == "" {
 			t.Error("the second backup is not incremental")
 		}
 	})
@@ -307,7 +307,7 @@ func TestBackupOfZFS(t *testing.T) {
 func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.New(t)
-	c.Rescan = time.Minute
+	c.RescanInterval = time.Minute
 	c.StartWithDRBD(3)
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := c.Node(n).Machine
@@ -328,7 +328,8 @@ func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 	c.CreateS3Remote()
 	c.DefineResource("aa", nil)
 	for _, n := range []string{"n1", "n2"} {
-		c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{clustertest.OnPool(n, "tank")})
+		c.Must("POST", "/v1/resource-definitions/aa/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest(n, "tank")})
 	}
 	c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 	c.WriteData("n3", "before")

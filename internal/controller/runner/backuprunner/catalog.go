@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// maxManifestSize limits the size of a backup manifest.
-const maxManifestSize = 64 << 20
+// maxManifestBytes limits the size of a backup manifest.
+const maxManifestBytes = 64 << 20
 
 // maxParallelReads is the number of manifests that are read concurrently.
 const maxParallelReads = 8
@@ -42,7 +42,7 @@ func (s *Runner) Catalog(ctx context.Context, name string) (*backupmanifest.Cata
 		// A snapshot shipped to another cluster becomes a resource there, so there is nothing to list.
 		return &backupmanifest.Catalog{Progress: s.Progress()}, nil
 	}
-	store, err := s.open(w, name)
+	store, err := s.openStore(w, name)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (s *Runner) Catalog(ctx context.Context, name string) (*backupmanifest.Cata
 func (s *Runner) readCatalog(
 	ctx context.Context, name string, store shipping.Store, prefix string,
 ) (*backupmanifest.Catalog, error) {
-	objects, listed := map[string]int64{}, time.Now()
+	objects, listedAt := map[string]int64{}, time.Now()
 	var manifestObjects []shipping.Object
 	err := store.List(ctx, prefix, func(o shipping.Object) bool {
 		objects[o.Key] = o.Bytes
@@ -80,7 +80,8 @@ func (s *Runner) readCatalog(
 			}
 			s.manifests.mu.Lock()
 			defer s.manifests.mu.Unlock()
-			s.manifests.entries[name+"/"+o.Key], manifests[o.Key] = cachedManifest{o.Modified, o.Bytes, m}, m
+			s.manifests.entries[name+"/"+o.Key] = cachedManifest{o.Modified, o.Bytes, m}
+			manifests[o.Key] = m
 			return nil
 		})
 	}
@@ -88,7 +89,7 @@ func (s *Runner) readCatalog(
 		return nil, err
 	}
 	c := backupmanifest.New(objects, manifests)
-	c.Listed = listed
+	c.ListedAt = listedAt
 	s.update(ctx, "record damaged backups", func(tx *model.Tx) error {
 		backup.RecordListing(tx, name, prefix, &c)
 		return nil
@@ -123,7 +124,7 @@ func readManifest(
 		if err != nil {
 			return err
 		}
-		data, err := io.ReadAll(io.LimitReader(r, maxManifestSize))
+		data, err := io.ReadAll(io.LimitReader(r, maxManifestBytes))
 		_ = r.Close() // read-only
 		if err != nil {
 			return fmt.Errorf("cannot read object %s: %w", key, err)

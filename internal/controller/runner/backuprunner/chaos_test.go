@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -54,36 +54,38 @@ type backupChaos struct {
 	random *rand.Rand
 }
 
-func (b *backupChaos) pick(n int) int {
+func (b *backupChaos) randomIntN(n int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.random.IntN(n)
 }
 
 func (b *backupChaos) run() {
-	chance := b.pick(4)
+	failuresInTen := b.randomIntN(4)
 	b.c.Bucket.Fail(func(string, string) error {
-		if b.pick(10) < chance {
+		if b.randomIntN(10) < failuresInTen {
 			return shippingtest.ErrConnectionLost
 		}
 		return nil
 	})
 	for i := range 8 {
-		data, resource := fmt.Sprint("round ", i), []string{"aa", "aa", "bb"}[b.pick(3)]
+		data, resource := fmt.Sprint("round ", i), []string{"aa", "aa", "bb"}[b.randomIntN(3)]
 		b.c.WriteData("n3", data)
 		var rcs []v1.ApiCallRc
 		if status, resp := b.c.Call("POST", clustertest.BackupsPath,
 			v1.BackupCreate{RscName: resource}); status < 400 && json.Unmarshal(resp, &rcs) == nil {
 			b.written[rcs[0].ObjRefs["Snapshot"]] = data
 		}
-		time.Sleep(time.Duration(b.pick(3000)) * time.Millisecond)
+		time.Sleep(time.Duration(b.randomIntN(3000)) * time.Millisecond)
 		b.injectFault()
 		// Restarted satellites must be online again before the next snapshot.
 		time.Sleep(15 * time.Second)
 	}
 	b.c.Bucket.Fail(nil)
-	for minute := 0; slices.ContainsFunc(slices.Collect(b.c.World().Transfers.All),
-		(*model.Transfer).Active); minute++ {
+	anyActive := func() bool {
+		return slices.ContainsFunc(slices.Collect(b.c.World().Transfers.All), (*model.Transfer).Active)
+	}
+	for minute := 0; anyActive(); minute++ {
 		if minute == 20 {
 			b.t.Fatalf("transfers did not finish: %+v", cluster.Get[v1.BackupList](b.c, clustertest.BackupsPath))
 		}
@@ -93,23 +95,23 @@ func (b *backupChaos) run() {
 
 func (b *backupChaos) injectFault() {
 	c := b.c
-	switch n := c.Node([]string{"n1", "n2"}[b.pick(2)]); b.pick(6) {
+	switch n := c.Node([]string{"n1", "n2"}[b.randomIntN(2)]); b.randomIntN(6) {
 	case 0:
 		n.Stop()
-		time.Sleep(time.Duration(b.pick(20)) * time.Second)
+		time.Sleep(time.Duration(b.randomIntN(20)) * time.Second)
 		n.Start(c.Logger())
 	case 1:
 		c.StopController()
-		time.Sleep(time.Duration(b.pick(20)) * time.Second)
+		time.Sleep(time.Duration(b.randomIntN(20)) * time.Second)
 		c.StartController()
-		time.Sleep(time.Duration(b.pick(5)) * time.Second)
+		time.Sleep(time.Duration(b.randomIntN(5)) * time.Second)
 		c.Must("PATCH", "/v1/encryption/passphrase", "hush")
 	case 2:
 		c.Call("POST", clustertest.BackupsPath+"/abort", v1.BackupAbort{RscName: "aa"})
 	case 3:
 		if keys := c.Bucket.Keys(); len(keys) > 0 {
 			c.Call("DELETE", fmt.Sprintf("%s?cascading=%t&s3key=%s",
-				clustertest.BackupsPath, b.pick(2) == 0, keys[b.pick(len(keys))]), nil)
+				clustertest.BackupsPath, b.randomIntN(2) == 0, keys[b.randomIntN(len(keys))]), nil)
 		}
 	}
 }
@@ -129,9 +131,10 @@ func (b *backupChaos) check() {
 		}
 	}
 	time.Sleep(time.Minute)
-	if snaps := c.World().Snapshots.Len(); len(list.Other.Files) > 0 || c.Bucket.Uploads() > 0 || snaps != succeeded {
+	if snaps := c.World().Snapshots.Len(); len(list.Other.Files) > 0 || c.Bucket.UploadCount() > 0 ||
+		snaps != succeeded {
 		t.Errorf("%d backups succeeded; found %d snapshots, %d uploads, stray objects %v",
-			succeeded, snaps, c.Bucket.Uploads(), list.Other.Files)
+			succeeded, snaps, c.Bucket.UploadCount(), list.Other.Files)
 	}
 	if newest == "" {
 		return

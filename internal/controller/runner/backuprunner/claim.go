@@ -3,16 +3,16 @@ package backuprunner
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// claim reserves the name of a backup on the remote. On success it returns errRetryLater, so that the next
-// poll sees the stored claim.
-func (s *Runner) claim(ctx context.Context, store shipping.Store, t *model.Transfer) error {
+// claimName reserves the name of a backup on the remote by writing a claim object; see backup.ClaimKey. On
+// success it returns errRetryLater, so that the next poll works with the updated transfer.
+func (s *Runner) claimName(ctx context.Context, store shipping.Store, t *model.Transfer) error {
 	if err := store.Put(ctx, backup.ClaimKey(t), []byte(t.SnapshotUUID)); err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 // nodeAbortTimeout is the time after which an unreachable node has aborted its jobs automatically.
 const nodeAbortTimeout = 6 * time.Minute
 
-// isReleased reports whether the node of a failed transfer has stopped working on it.
-func (s *Runner) isReleased(w *model.World, t *model.Transfer) bool {
+// hasNodeStopped reports whether the node of a failed transfer has stopped working on it.
+func (s *Runner) hasNodeStopped(w *model.World, t *model.Transfer) bool {
 	if _, known := w.Nodes.Get(t.Node); !known {
 		return true
 	}
@@ -24,7 +24,7 @@ func (s *Runner) isReleased(w *model.World, t *model.Transfer) bool {
 	n := s.nodes[t.Node]
 	if n == nil {
 		// This controller has not polled the node yet.
-		n = &node{jobIDs: []string{t.ID}, lastSeen: time.Now()}
+		n = &nodeState{jobIDs: []string{t.ID}, lastSeen: time.Now()}
 		s.nodes[t.Node] = n
 	}
 	return (!n.polling && !slices.Contains(n.jobIDs, t.ID)) || time.Since(n.lastSeen) > nodeAbortTimeout
@@ -35,7 +35,7 @@ func quickRetry() shipping.RetryPolicy {
 	return shipping.RetryPolicy{MaxAttempts: 2, InitialDelay: time.Second, MaxDelay: time.Second}
 }
 
-// clean removes the leftovers of a failed transfer from its remote.
+// clean removes the partial data of a failed transfer from its remote.
 func (s *Runner) clean(ctx context.Context, t *model.Transfer) {
 	if t.Kind == model.TransferBackup && len(t.Objects) > 0 && !s.deleteObjects(ctx, t) {
 		return
@@ -50,10 +50,10 @@ func (s *Runner) clean(ctx context.Context, t *model.Transfer) {
 // work.
 func (s *Runner) deleteObjects(ctx context.Context, t *model.Transfer) bool {
 	w := s.cfg.Engine.World()
-	store, err := s.open(w, t.Remote)
+	store, err := s.openStore(w, t.Remote)
 	if err == nil && backup.OwnsName(t) && !t.Aborted {
 		var complete bool
-		if complete, err = s.keepComplete(ctx, store, t); complete {
+		if complete, err = s.finishIfComplete(ctx, store, t); complete {
 			return false
 		}
 	}
@@ -76,9 +76,10 @@ func (s *Runner) deleteObjects(ctx context.Context, t *model.Transfer) bool {
 	return true
 }
 
-// keepComplete reads back the manifest of a failed backup, because its upload may have been applied
-// without a response. A backup that has its manifest is complete and is recorded as successful.
-func (s *Runner) keepComplete(ctx context.Context, store shipping.Store, t *model.Transfer) (bool, error) {
+// finishIfComplete reads back the manifest of a failed backup, because the upload of the manifest may have
+// succeeded without a response. If the manifest exists, the backup is complete; finishIfComplete then records
+// it as successful and returns true.
+func (s *Runner) finishIfComplete(ctx context.Context, store shipping.Store, t *model.Transfer) (bool, error) {
 	m, exists, err := readManifest(ctx, store, t.Backup+".meta")
 	if err != nil || !exists || m.SnapshotUUID != t.SnapshotUUID {
 		return false, err
@@ -93,10 +94,10 @@ func (s *Runner) keepComplete(ctx context.Context, store shipping.Store, t *mode
 	return true, nil
 }
 
-// remove deletes backups. Manifests are deleted first, so that no manifest is left without its data.
-func (s *Runner) remove(ctx context.Context, t *model.Transfer) {
+// deleteBackups deletes backups. Manifests are deleted first, so that no manifest is left without its data.
+func (s *Runner) deleteBackups(ctx context.Context, t *model.Transfer) {
 	w := s.cfg.Engine.World()
-	store, err := s.open(w, t.Remote)
+	store, err := s.openStore(w, t.Remote)
 	for _, key := range t.Objects {
 		if err == nil {
 			err = shipping.RetryPolicy{

@@ -22,10 +22,10 @@ const clusterPollInterval = 2 * time.Second
 type Cluster interface {
 	// Receive asks the cluster to fetch a snapshot. It is idempotent and may return ErrNoBase.
 	Receive(ctx context.Context, r v1.BackupReceive) error
-	// Received returns the progress of the receive with the given ID.
-	Received(ctx context.Context, id string) (v1.BackupReceived, error)
-	// EndReceive aborts the receive with the given ID.
-	EndReceive(ctx context.Context, id string) error
+	// ReceiveStatus returns the progress of the receive with the given ID.
+	ReceiveStatus(ctx context.Context, id string) (v1.BackupReceived, error)
+	// AbortReceive aborts the receive with the given ID.
+	AbortReceive(ctx context.Context, id string) error
 }
 
 // ErrNoBase means that the other cluster does not have the base snapshot of an incremental transfer.
@@ -34,8 +34,8 @@ var ErrNoBase = errors.New("the other cluster does not have the base snapshot")
 // ErrRejected means that the other cluster rejected a request.
 var ErrRejected = errors.New("the other cluster rejected the request")
 
-// cluster returns a client for the controller of a transfer's remote.
-func (s *Runner) cluster(t *model.Transfer) (Cluster, error) {
+// clusterClient returns a client for the controller of a transfer's remote.
+func (s *Runner) clusterClient(t *model.Transfer) (Cluster, error) {
 	w := s.cfg.Engine.World()
 	r, err := remote.Find(w, t.Remote, model.RemoteLinstor)
 	if err != nil {
@@ -44,11 +44,11 @@ func (s *Runner) cluster(t *model.Transfer) (Cluster, error) {
 	if remote.IsLocal(w, r) {
 		return localCluster{s.cfg.Engine}, nil
 	}
-	other, err := remote.Cluster(w, r)
+	other, err := remote.ClusterSettings(w, r)
 	if err != nil {
 		return nil, err
 	}
-	return s.cfg.Cluster(other)
+	return s.cfg.NewClusterClient(other)
 }
 
 // pollCluster asks another cluster to fetch the snapshot that a node offers, and tracks its progress.
@@ -68,7 +68,7 @@ func (s *Runner) pollCluster(ctx context.Context, t *model.Transfer) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.failing, t.ID)
+	delete(s.outages, t.ID)
 }
 
 // advanceReceive sends the next request to the other cluster, and completes the transfer once that cluster
@@ -76,12 +76,12 @@ func (s *Runner) pollCluster(ctx context.Context, t *model.Transfer) {
 func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	target, err := s.cluster(t)
+	target, err := s.clusterClient(t)
 	if err != nil {
 		return err
 	}
 	if t.To.Linstor != nil {
-		return s.toLinstor(ctx, t, rep)
+		return s.advanceLinstorSend(ctx, t, rep)
 	}
 	if !t.To.Accepted {
 		req, err := backup.ReceiveRequest(s.cfg.Engine.World(), t, rep, time.Now(), entropy.Bytes)
@@ -108,7 +108,7 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkAccepted(tx, t); return nil })
 		return nil
 	}
-	state, err := target.Received(ctx, t.ID)
+	state, err := target.ReceiveStatus(ctx, t.ID)
 	switch {
 	case err != nil:
 		return err
@@ -129,7 +129,7 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 // handleClusterError aborts a transfer if the other cluster rejected it or has been unreachable for too long.
 func (s *Runner) handleClusterError(ctx context.Context, t *model.Transfer, err error) {
 	s.cfg.Log.Warn("request to another cluster failed", "res", t.Definition, "remote", t.Remote, "err", err)
-	if errors.Is(err, ErrRejected) || s.failingFor(t) > outageTimeout {
+	if errors.Is(err, ErrRejected) || s.recordFailure(t) > outageTimeout {
 		s.fail(ctx, t, err)
 	}
 }
@@ -142,9 +142,9 @@ func (s *Runner) cancelReceive(ctx context.Context, t *model.Transfer) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	target, err := s.cluster(t)
+	target, err := s.clusterClient(t)
 	if err == nil {
-		err = target.EndReceive(ctx, t.ID)
+		err = target.AbortReceive(ctx, t.ID)
 	}
 	if ctx.Err() == nil && (err == nil || errors.Is(err, ErrRejected)) {
 		return true

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -156,7 +156,7 @@ func TestBackupOfDeletedSource(t *testing.T) {
 		stallUploads(c)
 		snap := c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
 		time.Sleep(5 * time.Second)
-		c.ExpectActionableError("DELETE", "/v1/resource-definitions/aa", nil, "napshot")
+		c.ExpectActionableError("DELETE", "/v1/resource-definitions/aa", nil, "has snapshots")
 		for _, n := range []string{"n3", "n2", "n1"} {
 			c.Must("DELETE", "/v1/resource-definitions/aa/resources/"+n, nil)
 		}
@@ -192,7 +192,8 @@ func TestBackupOnNewCluster(t *testing.T) {
 			AccessKey:  "a",
 			SecretKey:  "s",
 		})
-		if err := c.Node("n1").Machine.SetMark(c.DevicePath("web", "n1"), simhost.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.WriteContent(c.DevicePath("web", "n1"), simhost.KeyUserData,
+			"secret"); err != nil {
 			t.Fatal(err)
 		}
 		c.BackUp(v1.BackupCreate{RscName: "web", NodeName: "n1"})
@@ -253,8 +254,8 @@ func TestCompleteBackupIsNeverWiped(t *testing.T) {
 		snap := c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
 		time.Sleep(time.Minute) // simulated time
 		b := c.AwaitBackup(snap)
-		if why := backupAlertCauses(c); !b.Success || why != "" {
-			t.Fatalf("backup %+v, alerts %q", b, why)
+		if causes := backupAlertCauses(c); !b.Success || causes != "" {
+			t.Fatalf("backup %+v, alerts %q", b, causes)
 		}
 		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
 			LastBackup:    b.ID,

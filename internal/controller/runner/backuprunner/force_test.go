@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -42,13 +42,13 @@ func TestForcedRestore(t *testing.T) {
 		// The resource is opened while the backup is being downloaded.
 		blockDownload(c, b)
 		c.Must("POST", clustertest.BackupsPath+"/restore", in)
-		if err := c.Node("n3").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n3").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		c.Bucket.Fail(nil)
 		expectSettled("later")
-		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).
-			Linstor[b.ID].FailedRestores; len(failures) != 1 || !strings.Contains(failures[0], "in use") {
+		failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores
+		if len(failures) != 1 || !strings.Contains(failures[0], "in use") {
 			t.Errorf("failed restores = %q", failures)
 		}
 		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", in, "in use")
@@ -59,8 +59,8 @@ func TestForcedRestore(t *testing.T) {
 
 		c.Must("POST", clustertest.BackupsPath+"/restore", in)
 		expectSettled("before")
-		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).
-			Linstor[b.ID].FailedRestores; len(failures) != 0 {
+		failures = cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores
+		if len(failures) != 0 {
 			t.Errorf("failed restores after a successful restore = %q, want none", failures)
 		}
 	})

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -18,17 +18,17 @@ var ErrLinstor = errors.New("the other cluster is managed by LINSTOR")
 // Linstor is the controller of a LINSTOR cluster. In LINSTOR's protocol the receiving node listens and the
 // sending node connects to it.
 type Linstor interface {
-	// ToLinstor asks LINSTOR to have a node listen for our snapshot. LINSTOR reports the address in a
+	// RequestReceiver asks LINSTOR to have a node listen for our snapshot. LINSTOR reports the address in a
 	// separate request.
-	ToLinstor(ctx context.Context, r v1.LinstorShipRequest) error
-	// FromLinstor sends LINSTOR the address at which one of our nodes listens for its snapshot.
-	FromLinstor(ctx context.Context, r v1.LinstorReceiveRequest) error
-	// LinstorDone notifies LINSTOR that its snapshot has been received.
-	LinstorDone(ctx context.Context, r v1.LinstorDone) error
+	RequestReceiver(ctx context.Context, r v1.LinstorShipRequest) error
+	// SendListenAddress sends LINSTOR the address at which one of our nodes listens for its snapshot.
+	SendListenAddress(ctx context.Context, r v1.LinstorReceiveRequest) error
+	// NotifyReceived notifies LINSTOR that its snapshot has been received.
+	NotifyReceived(ctx context.Context, r v1.LinstorDone) error
 }
 
-func (s *Runner) linstor(t *model.Transfer) (Linstor, error) {
-	c, err := s.cluster(t)
+func (s *Runner) linstorClient(t *model.Transfer) (Linstor, error) {
+	c, err := s.clusterClient(t)
 	if err != nil {
 		return nil, err
 	}
@@ -39,19 +39,19 @@ func (s *Runner) linstor(t *model.Transfer) (Linstor, error) {
 	return l, nil
 }
 
-// toLinstor performs the next step of sending a snapshot to a LINSTOR cluster.
-func (s *Runner) toLinstor(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
+// advanceLinstorSend performs the next step of sending a snapshot to a LINSTOR cluster.
+func (s *Runner) advanceLinstorSend(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
 	switch {
 	case !t.To.Accepted:
 		req, err := backup.LinstorShipRequest(s.cfg.Engine.World(), t, rep, time.Now())
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
-		target, err := s.linstor(t)
+		target, err := s.linstorClient(t)
 		if err != nil {
 			return err
 		}
-		if err := target.ToLinstor(ctx, req); err != nil {
+		if err := target.RequestReceiver(ctx, req); err != nil {
 			return err
 		}
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkAccepted(tx, t); return nil })
@@ -69,8 +69,8 @@ func (s *Runner) toLinstor(ctx context.Context, t *model.Transfer, rep wire.Ship
 	return nil
 }
 
-// invite asks a LINSTOR cluster to send a snapshot, once our node is listening for it.
-func (s *Runner) invite(ctx context.Context, t *model.Transfer) {
+// requestLinstorSend asks a LINSTOR cluster to send a snapshot, once our node is listening for it.
+func (s *Runner) requestLinstorSend(ctx context.Context, t *model.Transfer) {
 	s.mu.Lock()
 	rep := s.reports[t.ID]
 	s.mu.Unlock()
@@ -80,9 +80,9 @@ func (s *Runner) invite(ctx context.Context, t *model.Transfer) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	source, err := s.linstor(t)
+	source, err := s.linstorClient(t)
 	if err == nil {
-		err = source.FromLinstor(ctx, req)
+		err = source.SendListenAddress(ctx, req)
 	}
 	if err != nil {
 		s.handleClusterError(ctx, t, err)
@@ -94,17 +94,17 @@ func (s *Runner) invite(ctx context.Context, t *model.Transfer) {
 	})
 }
 
-// acknowledge notifies a LINSTOR cluster that a transfer is complete. Otherwise LINSTOR would keep the
+// notifyLinstorDone notifies a LINSTOR cluster that a transfer is complete. Otherwise LINSTOR would keep the
 // transfer until its next restart.
-func (s *Runner) acknowledge(ctx context.Context, t *model.Transfer) {
+func (s *Runner) notifyLinstorDone(ctx context.Context, t *model.Transfer) {
 	if t.From == nil || t.From.Linstor == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	source, err := s.linstor(t)
+	source, err := s.linstorClient(t)
 	if err == nil {
-		err = source.LinstorDone(ctx, v1.LinstorDone{
+		err = source.NotifyReceived(ctx, v1.LinstorDone{
 			Responses:         []byte("[]"),
 			LinstorRemoteName: t.From.Linstor.Remote,
 			StltRemoteName:    t.From.Linstor.CallbackID,

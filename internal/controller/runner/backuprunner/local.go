@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -23,14 +23,14 @@ func (l localCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
 	return asRejection(err)
 }
 
-// Received implements Cluster.
-func (l localCluster) Received(_ context.Context, id string) (v1.BackupReceived, error) {
+// ReceiveStatus implements Cluster.
+func (l localCluster) ReceiveStatus(_ context.Context, id string) (v1.BackupReceived, error) {
 	state, err := backup.ReceiveStatus(l.engine.World(), id)
 	return state, asRejection(err)
 }
 
-// EndReceive implements Cluster.
-func (l localCluster) EndReceive(ctx context.Context, id string) error {
+// AbortReceive implements Cluster.
+func (l localCluster) AbortReceive(ctx context.Context, id string) error {
 	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { backup.AbortReceive(tx, id); return nil })
 	return err
 }

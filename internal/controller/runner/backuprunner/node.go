@@ -20,13 +20,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// pollNode returns a function that polls a node with transfers, or nil if there is nothing to do now. The
+// nodePollTask returns a function that polls a node with transfers, or nil if there is nothing to do now. The
 // caller must hold mu.
-func (s *Runner) pollNode(name string, transfers []*model.Transfer) func(context.Context) {
+func (s *Runner) nodePollTask(name string, transfers []*model.Transfer) func(context.Context) {
 	peer, online := s.cfg.Peer(name)
 	n := s.nodes[name]
 	if n == nil {
-		n = &node{lastSeen: time.Now()}
+		n = &nodeState{lastSeen: time.Now()}
 		s.nodes[name] = n
 	}
 	if n.polling {
@@ -45,8 +45,8 @@ func (s *Runner) pollNode(name string, transfers []*model.Transfer) func(context
 	n.polling = true
 	return func(ctx context.Context) {
 		resp, sent, err := s.sendJobs(ctx, peer, name, transfers)
-		// Do not poll the node again until its response is stored. It may have been restarted, and would then
-		// repeat work that other steps already depend on.
+		// Do not poll the node again until its response is stored. If the satellite restarted in the
+		// meantime, another poll would make it repeat a job that it has already reported as done.
 		defer func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -76,10 +76,10 @@ func (s *Runner) pollNode(name string, transfers []*model.Transfer) func(context
 func (s *Runner) sendJobs(
 	ctx context.Context, peer link.Peer, name string, transfers []*model.Transfer,
 ) (wire.ShipResponse, []string, error) {
-	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.Rate(s.cfg.Engine.World(), name)}
+	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.NodeRateLimitKiB(s.cfg.Engine.World(), name)}
 	var ids []string
 	for _, t := range transfers {
-		job, err := s.job(ctx, t)
+		job, err := s.jobFor(ctx, t)
 		if errors.Is(err, errRetryLater) {
 			continue
 		}
@@ -117,9 +117,9 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// job returns the job for a transfer. The job is built when the transfer is first sent to its node; at that
+// jobFor returns the job for a transfer. The job is built when the transfer is first sent to its node; at that
 // point its base must exist and its name must be unused.
-func (s *Runner) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, error) {
+func (s *Runner) jobFor(ctx context.Context, t *model.Transfer) (wire.ShipJob, error) {
 	s.mu.Lock()
 	job, cached := s.jobs[t.ID]
 	s.mu.Unlock()
@@ -129,7 +129,7 @@ func (s *Runner) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, erro
 	w := s.cfg.Engine.World()
 	c, err := s.prepare(ctx, w, t)
 	if err == nil {
-		job, err = backup.Job(w, t, c)
+		job, err = backup.BuildJob(w, t, c)
 	}
 	if err != nil {
 		return job, s.deferIfTemporary(w, t, err)
@@ -137,7 +137,7 @@ func (s *Runner) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobs[t.ID] = job
-	delete(s.failing, t.ID)
+	delete(s.outages, t.ID)
 	return job, nil
 }
 
@@ -149,12 +149,12 @@ func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer)
 	case t.From != nil:
 		return backup.OfferedCatalog(t.From)
 	}
-	store, err := s.open(w, t.Remote)
+	store, err := s.openStore(w, t.Remote)
 	if err != nil {
 		return nil, err
 	}
 	if t.Kind == model.TransferBackup {
-		return nil, s.reserve(ctx, store, t)
+		return nil, s.prepareUpload(ctx, store, t)
 	}
 	return s.readCatalog(ctx, t.Remote, store, "")
 }
@@ -166,8 +166,8 @@ func (s *Runner) deferIfTemporary(w *model.World, t *model.Transfer, err error) 
 	f, isAPIError := apierror.As(err)
 	permanent := errors.Is(err, shipping.ErrPermanent) || errors.Is(err, shipping.ErrNotFound)
 	temporary := !permanent && (!isAPIError || f.Err != nil)
-	waiting := errors.Is(err, errRetryLater) || (!unlocked && w.Crypt() != nil)
-	if waiting || (temporary && s.failingFor(t) < outageTimeout) {
+	waiting := errors.Is(err, errRetryLater) || (!unlocked && w.WrappedKey() != nil)
+	if waiting || (temporary && s.recordFailure(t) < outageTimeout) {
 		s.cfg.Log.Debug("backup work postponed", "res", t.Definition, "err", err)
 		return errRetryLater
 	}
@@ -177,11 +177,12 @@ func (s *Runner) deferIfTemporary(w *model.World, t *model.Transfer, err error) 
 // outageTimeout is how long a remote may be unreachable before a transfer is aborted.
 const outageTimeout = 10 * time.Minute
 
-// reserve ensures that a backup does not overwrite another backup, and that its entire chain of bases still
-// exists. Bucket lifecycle rules delete the full backup first.
-func (s *Runner) reserve(ctx context.Context, store shipping.Store, t *model.Transfer) error {
+// prepareUpload ensures that a backup does not overwrite another backup, and that its entire chain of bases
+// still exists. A base can disappear because bucket lifecycle rules delete the oldest objects, starting with
+// the full backup.
+func (s *Runner) prepareUpload(ctx context.Context, store shipping.Store, t *model.Transfer) error {
 	if !backup.OwnsName(t) {
-		return s.claim(ctx, store, t)
+		return s.claimName(ctx, store, t)
 	}
 	if t.BaseBackup == "" {
 		return nil
@@ -204,16 +205,16 @@ func (s *Runner) reserve(ctx context.Context, store shipping.Store, t *model.Tra
 	return errRetryLater
 }
 
-func (s *Runner) open(w *model.World, name string) (shipping.Store, error) {
+func (s *Runner) openStore(w *model.World, name string) (shipping.Store, error) {
 	r, err := remote.Find(w, name, model.RemoteS3)
 	if err != nil {
 		return nil, err
 	}
-	link, err := remote.Open(w, r)
+	link, err := remote.S3Settings(w, r)
 	if err != nil {
 		return nil, err
 	}
-	return s.cfg.Open(link)
+	return s.cfg.OpenStore(link)
 }
 
 // applyReport processes a node's report about a transfer.
@@ -223,7 +224,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 		job := s.jobs[t.ID]
 		s.mu.Unlock()
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-			backup.RecordRead(tx, t, job)
+			backup.RecordSuccessfulRead(tx, t, job)
 			return nil
 		})
 	}
@@ -245,7 +246,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 			return nil
 		})
 	case t.Kind == model.TransferRestore:
-		s.acknowledge(ctx, t)
+		s.notifyLinstorDone(ctx, t)
 		reason := errors.New("its replica could not be stored; see the controller log")
 		if !s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 			err := backup.FinishDownload(tx, t, r)
@@ -265,7 +266,7 @@ func (s *Runner) writeManifest(ctx context.Context, t *model.Transfer, r wire.Sh
 	if current, ok := w.Transfers.Get(t.Definition, t.ID); !ok || current.Phase != t.Phase {
 		return // the transfer was aborted
 	}
-	store, err := s.open(w, t.Remote)
+	store, err := s.openStore(w, t.Remote)
 	if err == nil {
 		key, m := backup.BuildManifest(w, t, r, time.Now())
 		var data []byte

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // rateWindow is the period over which rates are averaged, because parts arrive in bursts.
@@ -12,15 +12,15 @@ const rateWindow = time.Minute
 
 // sample is the progress of a transfer at one point in time, in KiB.
 type sample struct {
-	at                       time.Time
-	total, read, transferred int64
+	at                                time.Time
+	totalKiB, readKiB, transferredKiB int64
 }
 
 // history holds the samples of one transfer from the last rateWindow.
 type history []sample
 
 func (h history) add(at time.Time, r link.ShipReport) history {
-	if len(h) > 0 && r.ReadKiB < h[len(h)-1].read {
+	if len(h) > 0 && r.ReadKiB < h[len(h)-1].readKiB {
 		h = nil // the satellite restarted and reset its counters
 	}
 	for len(h) > 1 && at.Sub(h[1].at) >= rateWindow {
@@ -31,15 +31,15 @@ func (h history) add(at time.Time, r link.ShipReport) history {
 
 func (h history) progress() (p v1.BackupProgress) {
 	first, last := h[0], h[len(h)-1]
-	if last.total > 0 {
-		p.Percent = int(min(100*last.read/last.total, 99))
+	if last.totalKiB > 0 {
+		p.Percent = int(min(100*last.readKiB/last.totalKiB, 99))
 	}
 	ms := last.at.Sub(first.at).Milliseconds()
 	if ms > 0 {
-		p.RateKiB = max(last.transferred-first.transferred, 0) * 1000 / ms
+		p.RateKiB = max(last.transferredKiB-first.transferredKiB, 0) * 1000 / ms
 	}
-	if read := last.read - first.read; read > 0 {
-		p.RemainingMS = max(last.total-last.read, 0) * ms / read
+	if read := last.readKiB - first.readKiB; read > 0 {
+		p.RemainingMS = max(last.totalKiB-last.readKiB, 0) * ms / read
 	}
 	return p
 }

@@ -37,11 +37,11 @@ type Config struct {
 	Fence func() wire.Fence
 	// Snapshots takes the snapshots for backups.
 	Snapshots routes.Snapshotter
-	// Open opens the object store of a remote.
-	Open func(wire.Remote) (shipping.Store, error)
-	// Cluster returns a client for the controller of another cluster.
-	Cluster func(*routes.OtherCluster) (Cluster, error)
-	Log     *slog.Logger
+	// OpenStore opens the object store of a remote.
+	OpenStore func(wire.Remote) (shipping.Store, error)
+	// NewClusterClient returns a client for the controller of another cluster.
+	NewClusterClient func(*routes.OtherCluster) (Cluster, error)
+	Log              *slog.Logger
 }
 
 // Runner drives backup transfers.
@@ -50,14 +50,14 @@ type Runner struct {
 
 	mu sync.Mutex
 	// nodes holds the nodes that have been sent jobs, by name.
-	nodes map[string]*node
+	nodes map[string]*nodeState
 	// busy marks the transfers that have an operation on their remote in progress.
 	busy map[string]bool
 	// jobs caches the job of each transfer; reports holds the latest report from its node.
 	jobs      map[string]wire.ShipJob
 	reports   map[string]wire.ShipReport
 	histories map[string]history
-	failing   map[string]outage
+	outages   map[string]outage
 	// lastPolled is when the other cluster of each transfer was last polled.
 	lastPolled map[string]time.Time
 	manifests  manifestCache
@@ -69,8 +69,8 @@ type outage struct {
 	since time.Time
 }
 
-// node is the last known state of a satellite.
-type node struct {
+// nodeState is the last known state of a satellite.
+type nodeState struct {
 	polling bool
 	// jobIDs lists the jobs that the node is running or still cleaning up.
 	jobIDs []string
@@ -82,12 +82,12 @@ type node struct {
 func New(cfg Config) *Runner {
 	return &Runner{
 		cfg:        cfg,
-		nodes:      map[string]*node{},
+		nodes:      map[string]*nodeState{},
 		busy:       map[string]bool{},
 		jobs:       map[string]wire.ShipJob{},
 		reports:    map[string]wire.ShipReport{},
 		histories:  map[string]history{},
-		failing:    map[string]outage{},
+		outages:    map[string]outage{},
 		lastPolled: map[string]time.Time{},
 		manifests:  manifestCache{entries: map[string]cachedManifest{}},
 	}
@@ -137,20 +137,20 @@ func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
 	for _, t := range transfers {
 		switch {
 		case t.Phase == model.TransferCleaning:
-			if s.isReleased(w, t) {
+			if s.hasNodeStopped(w, t) {
 				out = append(out, s.exclusiveTask(t, s.clean))
 			}
 		case t.Phase == model.TransferReplacing:
 			out = append(out, s.exclusiveTask(t, s.replace))
 		case t.Phase == model.TransferRunning && t.Kind == model.TransferDelete:
-			out = append(out, s.exclusiveTask(t, s.remove))
+			out = append(out, s.exclusiveTask(t, s.deleteBackups))
 		case t.Phase == model.TransferRunning:
 			byNode[t.Node] = append(byNode[t.Node], t)
 			if t.To != nil {
 				out = append(out, s.exclusiveTask(t, s.pollCluster))
 			}
 			if t.From != nil && t.From.Linstor != nil && !t.From.Linstor.Notified {
-				out = append(out, s.exclusiveTask(t, s.invite))
+				out = append(out, s.exclusiveTask(t, s.requestLinstorSend))
 			}
 		}
 	}
@@ -163,7 +163,7 @@ func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
 		}
 	}
 	for name, nodeTransfers := range byNode {
-		if poll := s.pollNode(name, nodeTransfers); poll != nil {
+		if poll := s.nodePollTask(name, nodeTransfers); poll != nil {
 			out = append(out, poll)
 		}
 	}
@@ -178,7 +178,7 @@ func (s *Runner) forgetEnded(active []*model.Transfer) {
 	maps.DeleteFunc(s.jobs, func(id string, _ wire.ShipJob) bool { return finished(id) })
 	maps.DeleteFunc(s.reports, func(id string, _ wire.ShipReport) bool { return finished(id) })
 	maps.DeleteFunc(s.histories, func(id string, _ history) bool { return finished(id) })
-	maps.DeleteFunc(s.failing, func(id string, _ outage) bool { return finished(id) })
+	maps.DeleteFunc(s.outages, func(id string, _ outage) bool { return finished(id) })
 	maps.DeleteFunc(s.lastPolled, func(id string, _ time.Time) bool { return finished(id) })
 }
 
@@ -205,7 +205,7 @@ func (s *Runner) exclusiveTask(t *model.Transfer, fn func(context.Context, *mode
 // requests are not blocked if there is nothing to write.
 func (s *Runner) update(ctx context.Context, op string, f func(*model.Tx) error) bool {
 	tx, err := s.cfg.Engine.Preview("backup", f)
-	if err == nil && !tx.Durable() {
+	if err == nil && !tx.HasDurableChanges() {
 		return true
 	}
 	if err == nil {
@@ -229,12 +229,12 @@ func (s *Runner) updateTransfer(ctx context.Context, t *model.Transfer, f func(*
 	})
 }
 
-// failingFor records a failure of a transfer's remote and returns how long the remote has been failing.
-func (s *Runner) failingFor(t *model.Transfer) time.Duration {
+// recordFailure records a failure of a transfer's remote and returns how long the remote has been failing.
+func (s *Runner) recordFailure(t *model.Transfer) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failing[t.ID].phase != t.Phase {
-		s.failing[t.ID] = outage{t.Phase, time.Now()}
+	if s.outages[t.ID].phase != t.Phase {
+		s.outages[t.ID] = outage{t.Phase, time.Now()}
 	}
-	return time.Since(s.failing[t.ID].since)
+	return time.Since(s.outages[t.ID].since)
 }

@@ -26,11 +26,11 @@ func (s *Runner) runSchedules(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		s.startBackups(ctx, backup.PeriodicDue(s.cfg.Engine.World(), time.Now()))
+		s.startBackups(ctx, backup.DuePeriodicRuns(s.cfg.Engine.World(), time.Now()))
 		if s.cfg.Engine.World().Schedules.Len() == 0 {
 			continue
 		}
-		s.startBackups(ctx, schedule.Due(s.cfg.Engine.World(), time.Now(), since))
+		s.startBackups(ctx, schedule.DueBackups(s.cfg.Engine.World(), time.Now(), since))
 		for _, run := range schedule.DueRestoreTests(s.cfg.Engine.World(), time.Now(), since) {
 			if backup.RestoreTestMustWait(s.cfg.Engine.World()) {
 				break

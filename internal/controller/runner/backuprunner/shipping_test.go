@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -18,9 +18,9 @@ func twoClusters(t *testing.T) (src, dst *clustertest.Cluster) {
 	t.Helper()
 	src = clustertest.ForSnapshots(t, nil)
 	dst = clustertest.New(t)
-	dst.Offers, dst.Rescan = src.Offers, time.Minute
+	dst.Offers, dst.RescanInterval = src.Offers, time.Minute
 	dst.StartWithDRBD(2)
-	src.Others = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
+	src.OtherClusters = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
 	src.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "far", URL: "far.example.com"})
 	return src, dst
 }
@@ -81,7 +81,7 @@ func TestShipmentAborted(t *testing.T) {
 		src, dst := twoClusters(t)
 		defer src.Close()
 		defer dst.Close()
-		src.Others["far.example.com"] = nil
+		src.OtherClusters["far.example.com"] = nil
 		snap := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
 			SrcRscName: "aa",
 			DstRscName: "copy",
@@ -112,10 +112,11 @@ func TestShipEncrypted(t *testing.T) {
 		defer dst.Close()
 		dst.StartWithDRBD(1)
 		dst.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "another"})
-		if err := src.Node("n1").Machine.SetMark(src.DevicePath("web", "n1"), simhost.MarkData, "secret"); err != nil {
+		if err := src.Node("n1").Machine.WriteContent(src.DevicePath("web", "n1"), simhost.KeyUserData,
+			"secret"); err != nil {
 			t.Fatal(err)
 		}
-		src.Others = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
+		src.OtherClusters = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
 		src.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "far", URL: "far.example.com"})
 		rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
 			SrcRscName:  "web",
@@ -194,8 +195,8 @@ func TestShipWithLinstorProtocol(t *testing.T) {
 		src, dst := twoClusters(t)
 		defer src.Close()
 		defer dst.Close()
-		src.AsLinstor, dst.AsLinstor = true, true
-		dst.Others = map[string]*cluster.Cluster{"192.0.2.2": src.Cluster}
+		src.OthersActAsLinstor, dst.OthersActAsLinstor = true, true
+		dst.OtherClusters = map[string]*cluster.Cluster{"192.0.2.2": src.Cluster}
 		ship := func(to string) v1.Backup {
 			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: to})
 			return awaitShipment(t, src, rcs[0].ObjRefs["Snapshot"])

@@ -19,13 +19,16 @@ func (s *Runner) withSnapshot(ctx context.Context, actor string, request func(*m
 		return err
 	}
 	if err == nil {
-		r.SnapshotResult, err = s.cfg.Snapshots.Take(ctx, r.TakeSnapshots)
+		r.SnapshotResult, err = s.cfg.Snapshots.Take(ctx, r.SnapshotGroup)
 	}
 	if err == nil {
-		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
+		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error {
+			_, err := r.AfterSnapshots(tx, &r)
+			return err
+		})
 	}
-	if err != nil && r.TakeSnapshots != "" {
-		s.cfg.Snapshots.Abort(ctx, r.TakeSnapshots, r.Undo)
+	if err != nil && r.SnapshotGroup != "" {
+		s.cfg.Snapshots.Abort(ctx, r.SnapshotGroup, r.Undo)
 	}
 	return err
 }

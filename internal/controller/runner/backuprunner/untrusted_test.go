@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -83,8 +83,8 @@ func TestBackupForgedManifests(t *testing.T) {
 			t.Errorf("snapshot name = %q", snap)
 		}
 		c.AwaitDisks("back", map[string]string{"n3": "UpToDate"})
-		if d, _ := c.World().
-			Definitions.Get("back"); d.Props["files/etc/x"]+d.Volumes[0].Props["FileSystem/Type"] != "" {
+		d, _ := c.World().Definitions.Get("back")
+		if d.Props["files/etc/x"]+d.Volumes[0].Props["FileSystem/Type"] != "" {
 			t.Errorf("properties: %v, %v", d.Props, d.Volumes[0].Props)
 		}
 		c.Must("DELETE", clustertest.BackupsPath+"?resource_name=huge", nil)
@@ -120,8 +120,8 @@ func TestBackupAbandonsBrokenChain(t *testing.T) {
 		})
 		c.Must("POST", clustertest.BackupsPath+"/verify", v1.BackupVerify{RscName: "aa"})
 		time.Sleep(20 * time.Second)
-		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).
-			Linstor[b.ID].FailedRestores; len(failures) != 1 || !strings.Contains(failures[0], "checksum") {
+		failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores
+		if len(failures) != 1 || !strings.Contains(failures[0], "checksum") {
 			t.Errorf("failed restores = %q", failures)
 		}
 		if full, inc := next(), next(); full.BasedOnID != "" || inc.BasedOnID != full.S3.MetaName {

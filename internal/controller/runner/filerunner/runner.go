@@ -13,7 +13,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -44,13 +44,13 @@ type Runner struct {
 	cfg Config
 
 	mu    sync.Mutex
-	nodes map[string]*node
+	nodes map[string]*nodeState
 }
 
-// node records the last request to a satellite and its result.
-type node struct {
-	// busy serializes requests to the node.
-	busy sync.Mutex
+// nodeState records the last request to a satellite and its result.
+type nodeState struct {
+	// sendMu serializes requests to the node.
+	sendMu sync.Mutex
 	// session identifies the satellite process that received the request.
 	session  string
 	sentHash [32]byte
@@ -59,7 +59,7 @@ type node struct {
 }
 
 // New returns a Runner.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*node{}} }
+func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*nodeState{}} }
 
 // Run distributes files until ctx is canceled.
 func (r *Runner) Run(ctx context.Context) {
@@ -86,7 +86,7 @@ func (r *Runner) Run(ctx context.Context) {
 // desired state.
 func (r *Runner) Settle(ctx context.Context) []v1.ApiCallRc {
 	w := r.cfg.Engine.World()
-	wanted := extfile.ByNode(w)
+	wanted := extfile.FilesByNode(w)
 	var wg sync.WaitGroup
 	for n := range w.Nodes.All {
 		files := wanted[model.Key(n.Name)]
@@ -99,12 +99,12 @@ func (r *Runner) Settle(ctx context.Context) []v1.ApiCallRc {
 	return r.warnings(w, wanted)
 }
 
-func (r *Runner) node(name string) *node {
+func (r *Runner) stateOf(name string) *nodeState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n, ok := r.nodes[model.Key(name)]
 	if !ok {
-		n = &node{}
+		n = &nodeState{}
 		r.nodes[model.Key(name)] = n
 	}
 	return n
@@ -122,9 +122,9 @@ func (r *Runner) sendFiles(ctx context.Context, name, session string, peer link.
 	// Marshaling plain data cannot fail.
 	data, _ := json.Marshal(files)
 	sum := sha256.Sum256(data)
-	n := r.node(name)
-	n.busy.Lock()
-	defer n.busy.Unlock()
+	n := r.stateOf(name)
+	n.sendMu.Lock()
+	defer n.sendMu.Unlock()
 	retryDue := len(n.problems) > 0 && time.Since(n.sentAt) >= retryInterval
 	if n.session == session && n.sentHash == sum && !retryDue {
 		return
@@ -132,9 +132,9 @@ func (r *Runner) sendFiles(ctx context.Context, name, session string, peer link.
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	resp, err := peer.Files(ctx, wire.FilesRequest{
-		Fence: r.cfg.Fence(),
-		Files: files,
-		Ceded: targetFilePaths(r.cfg.Engine.World()),
+		Fence:            r.cfg.Fence(),
+		Files:            files,
+		TransferredPaths: targetFilePaths(r.cfg.Engine.World()),
 	})
 	problems := map[string]string{}
 	for path, s := range resp.Files {
@@ -147,7 +147,7 @@ func (r *Runner) sendFiles(ctx context.Context, name, session string, peer link.
 			problems[f.Path] = "the satellite did not accept the file: " + err.Error()
 		}
 	}
-	r.publish(ctx, name, problems)
+	r.publishProblems(ctx, name, problems)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for path, reason := range problems {
@@ -158,8 +158,8 @@ func (r *Runner) sendFiles(ctx context.Context, name, session string, peer link.
 	n.session, n.sentHash, n.sentAt, n.problems = session, sum, time.Now(), problems
 }
 
-// publish stores a node's problems in its status, from which alerts are derived.
-func (r *Runner) publish(ctx context.Context, node string, problems map[string]string) {
+// publishProblems stores a node's problems in its status, from which alerts are derived.
+func (r *Runner) publishProblems(ctx context.Context, node string, problems map[string]string) {
 	if len(problems) == 0 {
 		problems = nil
 	}
@@ -171,8 +171,9 @@ func (r *Runner) publish(ctx context.Context, node string, problems map[string]s
 	}
 }
 
-// targetFilePaths returns the paths of the files that belong to gateway targets. Removing the external file
-// from which a target was created would stop the target.
+// targetFilePaths returns the paths of the files that belong to gateway targets. The satellite must not
+// remove such a file, even if it was an external file before the target was adopted, because that would stop
+// the target.
 func targetFilePaths(w *model.World) (paths []string) {
 	for t := range w.Targets.All {
 		paths = append(paths, gatewayconf.Path(t))

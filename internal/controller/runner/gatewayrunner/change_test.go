@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -24,7 +24,7 @@ const diskBody = `{"iqn":"` + diskTarget +
 // expectTargetRejected sends a gateway request that must fail with an error that contains want.
 func (c *gatewayCluster) expectTargetRejected(method, path, body, want string) {
 	c.t.Helper()
-	if status, _, text := c.target(method, path, body); status < http.StatusBadRequest ||
+	if status, _, text := c.callGateway(method, path, body); status < http.StatusBadRequest ||
 		!strings.Contains(text, want) {
 		c.t.Errorf("%s %s returned %d, want an error that contains %q: %s", method, path, status, want, text)
 	}
@@ -65,7 +65,7 @@ func TestTargetChecksOnNodes(t *testing.T) {
 		}
 		c.stubCommand("ip", "10.0.0.99 dev eth0")
 		c.Node("n2").Machine.Unlink("/usr/local/sbin/iptables")
-		if created := c.mustTarget("POST", "iscsi", diskBody); !strings.Contains(created.Status.Problems["n2"],
+		if created := c.mustCallGateway("POST", "iscsi", diskBody); !strings.Contains(created.Status.Problems["n2"],
 			"package iptables") {
 			t.Errorf("the response does not report the package that is missing on n2: %+v", created.Status)
 		}
@@ -77,7 +77,7 @@ func TestTargetChecksOnNodes(t *testing.T) {
 		c.expectTargetRejected("POST", "iscsi", strings.Replace(diskBody, "65536", "131072", 1), "exists")
 		c.stubCommand("ss", "ESTAB 0 0 10.0.0.99:3260 10.0.0.7:40000\n")
 		c.expectTargetRejected("DELETE", "iscsi/"+diskTarget, "", "10.0.0.7")
-		c.mustTarget("DELETE", "iscsi/"+diskTarget+"?force=true", "")
+		c.mustCallGateway("DELETE", "iscsi/"+diskTarget+"?force=true", "")
 	})
 }
 
@@ -89,20 +89,20 @@ func TestTargetEditedAndRolledBack(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
 		const endpoint, definition = "iscsi/" + diskTarget, "/v1/resource-definitions/disk1"
-		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
 		unit := c.Services[node].Params("lu1_disk1")
-		c.mustTarget("PUT", endpoint, `{"allowed_initiators":["iqn.2026-01.com.example:a"]}`)
+		c.mustCallGateway("PUT", endpoint, `{"allowed_initiators":["iqn.2026-01.com.example:a"]}`)
 		time.Sleep(5 * time.Second) // simulated time
 		if got := c.stoppedAgents(node); !slices.Equal(got, []string{"portblock", "iSCSILogicalUnit", "iSCSITarget"}) {
 			t.Errorf("agents stopped by the change = %v", got)
 		}
 		c.Must("POST", definition+"/snapshots", v1.Snapshot{Name: "before"})
-		c.mustTarget("POST", endpoint+"/stop", "")
+		c.mustCallGateway("POST", endpoint+"/stop", "")
 		c.Must("POST", definition+"/snapshot-rollback/before", nil)
-		if _, text := c.Call("DELETE", definition, nil); !bytes.Contains(text, []byte("belongs to a target")) {
+		if _, text := c.Call("DELETE", definition, nil); !bytes.Contains(text, []byte("belongs to a gateway target")) {
 			t.Errorf("deleting the resource of a target returned %s", text)
 		}
-		node = c.mustTarget("POST", endpoint+"/start", "").Status.Primary
+		node = c.mustCallGateway("POST", endpoint+"/start", "").Status.Primary
 		if got := c.Services[node].Params("lu1_disk1"); !maps.Equal(got, unit) {
 			t.Errorf("logical unit parameters changed from %v to %v", unit, got)
 		}
@@ -117,19 +117,19 @@ func TestMultipleNFSTargets(t *testing.T) {
 		defer c.Close()
 		const rest = `"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`
 		const second = `{"name":"mail","service_ip":"10.0.0.97/24",` + rest
-		node := c.mustTarget("POST", "nfs", `{"name":"home","service_ips":["10.0.0.95/24","10.0.0.96/24"],`+rest).
+		node := c.mustCallGateway("POST", "nfs", `{"name":"home","service_ips":["10.0.0.95/24","10.0.0.96/24"],`+rest).
 			Status.Primary
 		if got := c.Services[node].Params("service_ip1_home")["ip"]; got != "10.0.0.96" {
 			t.Errorf("second service IP = %q", got)
 		}
 		// This changes the first entry of the start list, so all entries are stopped.
-		c.mustTarget("PUT", "nfs/home", `{"service_ip":"10.0.0.94/24"}`)
+		c.mustCallGateway("PUT", "nfs/home", `{"service_ip":"10.0.0.94/24"}`)
 		c.expectTargetRejected("POST", "nfs", second, "ganesha")
 		c.expectTargetRejected("PUT", "nfs/home", `{"implementation":"ganesha"}`, "stop the target")
-		c.mustTarget("POST", "nfs/home/stop", "")
-		c.mustTarget("PUT", "nfs/home", `{"implementation":"ganesha"}`)
-		c.mustTarget("POST", "nfs/home/start", "")
-		if created := c.mustTarget("POST", "nfs", second); created.Implementation != "ganesha" ||
+		c.mustCallGateway("POST", "nfs/home/stop", "")
+		c.mustCallGateway("PUT", "nfs/home", `{"implementation":"ganesha"}`)
+		c.mustCallGateway("POST", "nfs/home/start", "")
+		if created := c.mustCallGateway("POST", "nfs", second); created.Implementation != "ganesha" ||
 			created.Status.Service != "Started" {
 			t.Errorf("second target = %+v", created)
 		}
@@ -148,8 +148,8 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 				v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(text))})
 			time.Sleep(5 * time.Second) // simulated time
 		}
-		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
-		c.mustTarget("POST", endpoint+"/revert", "")
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
+		c.mustCallGateway("POST", endpoint+"/revert", "")
 		policy := func() string {
 			d, _ := c.World().Definitions.Get("disk1")
 			return d.Props["DrbdOptions/Resource/on-no-quorum"]
@@ -166,12 +166,12 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 		}
 		putFile(file, strings.ReplaceAll(text, gatewayconf.SerialOf(diskTarget, 1), "0ldser1a1"))
 		putFile(gatewayconf.Dir+"linstor-gateway-iscsi-broken.toml", "[[promoter")
-		if _, _, list := c.target("GET", "iscsi", ""); !strings.Contains(list, diskTarget) ||
+		if _, _, list := c.callGateway("GET", "iscsi", ""); !strings.Contains(list, diskTarget) ||
 			!strings.Contains(list, "iscsi-broken.toml") {
 			t.Errorf("target list = %s", list)
 		}
 		before := len(c.stoppedAgents(node))
-		c.mustTarget("PUT", endpoint+"/2", `{"size_kib":65536}`)
+		c.mustCallGateway("PUT", endpoint+"/2", `{"size_kib":65536}`)
 		time.Sleep(2 * time.Minute) // simulated time
 		if got := c.stoppedAgents(node)[before:]; len(got) > 0 ||
 			c.Services[node].Params("lu1_disk1")["scsi_sn"] != "0ldser1a1" {
@@ -180,7 +180,7 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 		if policy() != "suspend-io" {
 			t.Errorf("the target was adopted with on-no-quorum %s", policy())
 		}
-		c.mustTarget("DELETE", endpoint, "")
+		c.mustCallGateway("DELETE", endpoint, "")
 		if _, exists := c.World().File(file); exists || len(c.Services[node].Running()) > 0 {
 			t.Error("the deleted target left its file or services behind")
 		}

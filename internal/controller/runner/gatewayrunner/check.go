@@ -10,7 +10,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -55,8 +55,8 @@ func (g *Runner) Check(ctx context.Context, next *model.World, kind model.Target
 	if !ok || t.Stopped {
 		return nil
 	}
-	check := wire.ServiceCheck{Entries: gatewayconf.Entries(t), Probe: g.newAddresses(t)}
-	nodes := gateway.Show(next, t).Status.Nodes
+	check := wire.ServiceCheck{Entries: gatewayconf.StartEntries(t), ProbeAddresses: g.newAddresses(t)}
+	nodes := gateway.Render(next, t).Status.Nodes
 	responses := g.runChecks(ctx, nodes, map[string]wire.ServiceCheck{id: check})
 	var missing []string
 	for _, name := range nodes {
@@ -109,11 +109,11 @@ func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 		"nfs-ganesha": {Kind: model.TargetNFS, Implementation: gatewayconf.Ganesha},
 	} {
 		t.Addresses, t.Volumes = []string{""}, []model.TargetVolume{{Number: 1}}
-		checks[server] = wire.ServiceCheck{Entries: gatewayconf.Entries(&t)}
+		checks[server] = wire.ServiceCheck{Entries: gatewayconf.StartEntries(&t)}
 	}
 	var nodes []string
 	for n := range g.cfg.Engine.World().Nodes.All {
-		if n.Type.HasSatellite() && !n.Type.Special() {
+		if n.Type.HasSatellite() && !n.Type.IsSpecial() {
 			nodes = append(nodes, n.Name)
 		}
 	}

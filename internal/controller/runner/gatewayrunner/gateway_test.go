@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -35,8 +35,8 @@ func newGatewayCluster(t *testing.T) *gatewayCluster {
 	return g
 }
 
-// target sends a request to the gateway API.
-func (c *gatewayCluster) target(method, path, body string) (int, v1.GatewayTarget, string) {
+// callGateway sends a request to the gateway API.
+func (c *gatewayCluster) callGateway(method, path, body string) (int, v1.GatewayTarget, string) {
 	c.t.Helper()
 	var in any
 	if body != "" {
@@ -48,9 +48,9 @@ func (c *gatewayCluster) target(method, path, body string) (int, v1.GatewayTarge
 	return status, out, string(data)
 }
 
-func (c *gatewayCluster) mustTarget(method, path, body string) v1.GatewayTarget {
+func (c *gatewayCluster) mustCallGateway(method, path, body string) v1.GatewayTarget {
 	c.t.Helper()
-	status, out, text := c.target(method, path, body)
+	status, out, text := c.callGateway(method, path, body)
 	if status >= http.StatusBadRequest {
 		c.t.Fatalf("%s %s returned %d: %s", method, path, status, text)
 	}
@@ -63,7 +63,7 @@ func TestISCSITarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		created := c.mustTarget("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.99/24"],"resource_group":"three",
+		created := c.mustCallGateway("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.99/24"],"resource_group":"three",
 			"username":"u","password":"secret12chars","volumes":[{"number":1,"size_kib":1048576}]}`)
 		node := created.Status.Primary
 		if created.Status.Service != "Started" || created.Status.State != "OK" || node == "" {
@@ -77,7 +77,7 @@ func TestISCSITarget(t *testing.T) {
 		if got := c.Services[node].Params("target_disk1")["incoming_password"]; got != "secret12chars" {
 			t.Errorf("incoming_password = %q", got)
 		}
-		if _, _, text := c.target("GET", "iscsi", ""); !strings.Contains(text, diskTarget) ||
+		if _, _, text := c.callGateway("GET", "iscsi", ""); !strings.Contains(text, diskTarget) ||
 			strings.Contains(text, "secret12chars") {
 			t.Errorf("target list = %s", text)
 		}
@@ -90,12 +90,12 @@ func TestISCSITarget(t *testing.T) {
 			t.Errorf("serial number after the satellite restarted = %q, want %q", got, serial)
 		}
 
-		c.mustTarget("PUT", "iscsi/"+diskTarget+"/1", `{"size_kib":2097152}`)
-		c.mustTarget("PUT", "iscsi/"+diskTarget+"/2", `{"size_kib":1048576}`)
+		c.mustCallGateway("PUT", "iscsi/"+diskTarget+"/1", `{"size_kib":2097152}`)
+		c.mustCallGateway("PUT", "iscsi/"+diskTarget+"/2", `{"size_kib":1048576}`)
 		if got := c.Services[node].Params("lu2_disk1"); got == nil {
 			t.Error("the second logical unit is not served")
 		}
-		c.mustTarget("PUT", "iscsi/"+diskTarget, `{"service_ips":["10.0.0.98/24"]}`)
+		c.mustCallGateway("PUT", "iscsi/"+diskTarget, `{"service_ips":["10.0.0.98/24"]}`)
 		if got := c.Services[node].Params("service_ip0_disk1")["ip"]; got != "10.0.0.98" {
 			t.Errorf("service IP = %q", got)
 		}
@@ -103,7 +103,7 @@ func TestISCSITarget(t *testing.T) {
 		c.Node(node).Stop()
 		c.Node(node).Machine.PowerLoss(0)
 		time.Sleep(30 * time.Second) // simulated time
-		moved := c.mustTarget("GET", "iscsi/"+diskTarget, "")
+		moved := c.mustCallGateway("GET", "iscsi/"+diskTarget, "")
 		primary := moved.Status.Primary
 		failedOver := primary != "" && primary != node
 		if !failedOver || c.Services[primary].Params("lu1_disk1")["scsi_sn"] != serial ||
@@ -115,16 +115,16 @@ func TestISCSITarget(t *testing.T) {
 		c.StartPromoter(node)
 		time.Sleep(time.Minute) // simulated time
 
-		if stopped := c.mustTarget("POST", "iscsi/"+diskTarget+"/stop", ""); stopped.Status.Service != "Stopped" {
+		if stopped := c.mustCallGateway("POST", "iscsi/"+diskTarget+"/stop", ""); stopped.Status.Service != "Stopped" {
 			t.Errorf("status of the stopped target = %+v", stopped.Status)
 		}
-		c.mustTarget("DELETE", "iscsi/"+diskTarget+"/2", "")
-		c.mustTarget("POST", "iscsi/"+diskTarget+"/start", "")
-		c.mustTarget("DELETE", "iscsi/"+diskTarget, "")
+		c.mustCallGateway("DELETE", "iscsi/"+diskTarget+"/2", "")
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/start", "")
+		c.mustCallGateway("DELETE", "iscsi/"+diskTarget, "")
 		for n, s := range c.Services {
-			if got := s.Running(); len(got) > 0 || len(c.Node(n).DRBD.Running()) > 0 {
+			if got := s.Running(); len(got) > 0 || len(c.Node(n).DRBD.ResourceNames()) > 0 {
 				t.Errorf("after the deletion, %s runs services %v and DRBD resources %v",
-					n, got, c.Node(n).DRBD.Running())
+					n, got, c.Node(n).DRBD.ResourceNames())
 			}
 		}
 		if c.World().Definitions.Len() > 0 || c.World().Targets.Len() > 0 {
@@ -139,34 +139,26 @@ func TestInvalidTargets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		c.mustTarget("POST", "nvme-of",
+		c.mustCallGateway("POST", "nvme-of",
 			`{"nqn":"example:nvme:disk2","service_ip":"10.0.0.90/24","resource_group":"three","volumes":[{"number":1,`+
 				`"size_kib":1048576}]}`)
 		volumes := `"volumes":[{"number":1,"size_kib":1048576}]`
+		const iqn, address = `"iqn":"` + diskTarget + `"`, `"service_ips":["10.0.0.91/24"]`
+		const sameNumberTwice = `"volumes":[{"number":1,"size_kib":1048576},{"number":1,"size_kib":4096}]`
+		object := func(fields ...string) string { return "{" + strings.Join(fields, ",") + "}" }
 		for body, want := range map[string]string{
-			`{"service_ips":["10.0.0.91/24"],` + volumes +
-				`}`: "iqn",
-			`{"iqn":"iqn.2026-01.com.example:--x","service_ips":["10.0.0.91/24"],` + volumes +
-				`}`: "iqn",
-			`{"iqn":"` + diskTarget + `",` + volumes +
-				`}`: "service_ips",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.90/24"],` + volumes +
-				`}`: "example:nvme:disk2",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.1/24"],` + volumes +
-				`}`: "node 'n1'",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"username":"u","password":"$(id)",` + volumes +
-				`}`: "password",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"allowed_initiators":["a b"],` + volumes +
-				`}`: "allowed_initiators",
-			`{"iqn":"` + diskTarget +
-				`","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1048576},{"number":1,` +
-				`"size_kib":4096}]}`: "number 1",
-			`{"iqn":"iqn.2026-01.com.example:disk2","service_ips":["10.0.0.91/24"],` + volumes +
-				`}`: "disk2",
-			`{"iqn":"` + diskTarget +
-				`","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1099511627776}]}`: "",
+			object(address, volumes): "iqn",
+			object(`"iqn":"iqn.2026-01.com.example:--x"`, address, volumes): "iqn",
+			object(iqn, volumes): "service_ips",
+			object(iqn, `"service_ips":["10.0.0.90/24"]`, volumes):                    "example:nvme:disk2",
+			object(iqn, `"service_ips":["10.0.0.1/24"]`, volumes):                     "node 'n1'",
+			object(iqn, address, `"username":"u","password":"$(id)"`, volumes):        "password",
+			object(iqn, address, `"allowed_initiators":["a b"]`, volumes):             "allowed_initiators",
+			object(iqn, address, sameNumberTwice):                                     "number 1",
+			object(`"iqn":"iqn.2026-01.com.example:disk2"`, address, volumes):         "disk2",
+			object(iqn, address, `"volumes":[{"number":1,"size_kib":1099511627776}]`): "",
 		} {
-			status, _, text := c.target("POST", "iscsi", body)
+			status, _, text := c.callGateway("POST", "iscsi", body)
 			if status != http.StatusBadRequest || !strings.Contains(text, want) ||
 				!strings.Contains(text, `"code":"Bad Request"`) {
 				t.Errorf("%s\nreturned %d: %s", body, status, text)
@@ -182,7 +174,7 @@ func TestInvalidTargets(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		status, _, text := c.target("POST", "iscsi",
+		status, _, text := c.callGateway("POST", "iscsi",
 			`{"iqn":"`+diskTarget+`","service_ips":["10.0.0.91/24"],"resource_group":"three",`+volumes+`}`)
 		if status != http.StatusBadRequest || !strings.Contains(text, "not written by Holdfast") ||
 			!strings.Contains(text, "the new target was removed") {
@@ -207,9 +199,10 @@ func TestTargetsWithSamePortID(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
 		const rest = `"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
-		c.mustTarget("POST", "nvme-of", `{"nqn":"example:nvme:disk234","service_ip":"10.0.0.90/24",`+rest)
-		if status, _, text := c.target("POST", "nvme-of", `{"nqn":"example:nvme:disk373","service_ip":"10.0.0.91/24",`+
-			rest); status != http.StatusBadRequest || !strings.Contains(text, "port ID") {
+		c.mustCallGateway("POST", "nvme-of", `{"nqn":"example:nvme:disk234","service_ip":"10.0.0.90/24",`+rest)
+		second := `{"nqn":"example:nvme:disk373","service_ip":"10.0.0.91/24",` + rest
+		status, _, text := c.callGateway("POST", "nvme-of", second)
+		if status != http.StatusBadRequest || !strings.Contains(text, "port ID") {
 			t.Errorf("creating the second target returned %d: %s", status, text)
 		}
 	})
@@ -220,7 +213,7 @@ func TestNFSTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		created := c.mustTarget("POST", "nfs", `{"name":"files","service_ip":"10.0.0.95/24","allowed_ips":["10.0.0.0/24"],"resource_group":"three",
+		created := c.mustCallGateway("POST", "nfs", `{"name":"files","service_ip":"10.0.0.95/24","allowed_ips":["10.0.0.0/24"],"resource_group":"three",
 			"volumes":[{"number":1,"size_kib":1048576,"export_path":"/a","file_system_root_owner":{"User":"root","Group":"root"}},{"number":2,"size_kib":1048576,"export_path":"/b","file_system":"xfs"}]}`)
 		node := created.Status.Primary
 		for name, want := range map[string]string{
@@ -231,13 +224,14 @@ func TestNFSTarget(t *testing.T) {
 				t.Errorf("directory of %s = %q, want %q", name, got, want)
 			}
 		}
-		c.Services[node].Grown()
-		c.mustTarget("PUT", "nfs/files/2", `{"size_kib":2097152}`)
+		c.Services[node].ResizedFileSystems()
+		c.mustCallGateway("PUT", "nfs/files/2", `{"size_kib":2097152}`)
 		time.Sleep(3 * time.Minute) // simulated time
-		if grown := c.Services[node].Grown(); len(grown) != 3 || grown[2] != "/srv/gateway-exports/files/b" {
+		if grown := c.Services[node].ResizedFileSystems(); len(grown) != 3 ||
+			grown[2] != "/srv/gateway-exports/files/b" {
 			t.Errorf("resized file systems = %v, want each exactly once", grown)
 		}
-		c.mustTarget("DELETE", "nfs/files", "")
+		c.mustCallGateway("DELETE", "nfs/files", "")
 	})
 }
 
@@ -249,15 +243,15 @@ func TestTargetIsProtected(t *testing.T) {
 		defer c.Close()
 		body := `{"iqn":"` + diskTarget +
 			`","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
-		c.mustTarget("POST", "iscsi", body)
-		c.mustTarget("POST", "iscsi", body)
+		c.mustCallGateway("POST", "iscsi", body)
+		c.mustCallGateway("POST", "iscsi", body)
 		for _, s := range c.Services {
 			s.FailStart("lu1_disk1", true)
 			s.Kill("lu1_disk1")
 		}
 		time.Sleep(2 * time.Minute) // simulated time
-		const path, twoPrimaries = "/api/v2/iscsi/" + diskTarget,
-			`{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
+		const path = "/api/v2/iscsi/" + diskTarget
+		const twoPrimaries = `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
 		for _, call := range [][4]string{
 			{"POST", "/api/v2/iscsi", body, "is not being served"},
 			{"POST", "/api/v2/iscsi", strings.Replace(body, "1048576", "2097152", 1), "exists"},
@@ -277,7 +271,7 @@ func TestTargetIsProtected(t *testing.T) {
 				`{"name":"files","service_ip":"10.0.0.95/24","implementation":"ganesha","allowed_ips":["10.0.0.0/24",` +
 					`"::/0"]}`, "Field 'allowed_ips'",
 			},
-			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a target"},
+			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a gateway target"},
 			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "not a valid service address"},
 			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "not a valid service address"},
 			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "not a valid service address"},
@@ -288,7 +282,7 @@ func TestTargetIsProtected(t *testing.T) {
 				t.Errorf("%v returned %d: %s", call, status, text)
 			}
 		}
-		if got := c.mustTarget("GET", "iscsi/"+diskTarget, "").Status; len(got.Problems) == 0 {
+		if got := c.mustCallGateway("GET", "iscsi/"+diskTarget, "").Status; len(got.Problems) == 0 {
 			t.Errorf("status of the unserved target = %+v", got)
 		}
 	})

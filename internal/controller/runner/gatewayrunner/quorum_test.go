@@ -18,22 +18,23 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// servingHost blocks the resource agents that use the volumes of disk1 while I/O is suspended, as the kernel
-// does. It fails the test if I/O fails while clients could still receive the error.
+// servingHost is a simulated host that serves the target disk1. Like the kernel, it blocks the resource
+// agents that use the volumes while I/O is suspended. It fails the test if I/O fails while clients could
+// still receive the error.
 type servingHost struct {
 	*simhost.Process
 	c    *gatewayCluster
 	node string
 	// before is called before each command runs.
-	before  func(command string)
-	aborted atomic.Bool
+	before            func(command string)
+	connectionsKilled atomic.Bool
 }
 
 func (h *servingHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	command := strings.Join(c.Argv, " ")
 	h.before(command)
 	if strings.HasPrefix(command, "ss --kill") {
-		h.aborted.Store(true)
+		h.connectionsKilled.Store(true)
 		return hostio.Result{}, nil
 	}
 	usesVolume := slices.ContainsFunc(c.Env, func(v string) bool {
@@ -50,7 +51,7 @@ func (h *servingHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, err
 	result, err := h.Process.Run(ctx, c)
 	if errors.Is(drbd.WriteError("disk1"), syscall.EIO) {
 		reachable := slices.ContainsFunc(h.c.Services[h.node].Running(), admitsClients)
-		if reachable || !h.aborted.Load() {
+		if reachable || !h.connectionsKilled.Load() {
 			h.c.t.Errorf("after %q, I/O fails while clients are connected", command)
 		}
 	}
@@ -80,7 +81,7 @@ func TestClientsSeeNoErrorWhenQuorumIsLost(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newGatewayCluster(t)
 				defer c.Close()
-				node := c.mustTarget("POST", protocol, body).Status.Primary
+				node := c.mustCallGateway("POST", protocol, body).Status.Primary
 				c.serveOn(node, func(string) {})
 				c.isolate(node)
 				time.Sleep(20 * time.Second) // simulated time
@@ -91,7 +92,7 @@ func TestClientsSeeNoErrorWhenQuorumIsLost(t *testing.T) {
 				if len(c.Services[peers[0]].Running())+len(c.Services[peers[1]].Running()) == 0 {
 					t.Error("no other node serves the target")
 				}
-				if duplicates := c.Services[node].Duplicates(); len(duplicates) > 0 {
+				if duplicates := c.Services[node].DuplicateStarts(); len(duplicates) > 0 {
 					t.Errorf("services ran twice: %v", duplicates)
 				}
 			})
@@ -105,7 +106,7 @@ func TestFenceRecreatesStaleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
 		var commands []string
 		c.serveOn(node, func(command string) {
 			if strings.Contains(command, "--force") || strings.Contains(command, "del-peer") ||
@@ -115,7 +116,7 @@ func TestFenceRecreatesStaleConnections(t *testing.T) {
 		})
 		peer, _ := c.World().Resources.Get("disk1", clustertest.OtherNodes(node)[0])
 		c.isolate(node)
-		c.Node(node).DRBD.MarkStale("disk1", 1, peer.DRBD.NodeID)
+		c.Node(node).DRBD.SetOutOfSync("disk1", 1, peer.DRBD.NodeID)
 		time.Sleep(20 * time.Second) // simulated time
 		want := []string{"drbdsetup secondary --force disk1", fmt.Sprint("drbdsetup del-peer disk1 ", peer.DRBD.NodeID),
 			"drbdadm adjust --skip-disk disk1"}
@@ -129,14 +130,14 @@ func TestQuorumLostWhileTargetStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
+		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
 		c.serveOn(node, func(command string) {
 			if strings.HasSuffix(command, "portblock stop") {
 				c.isolate(node)
 			}
 		})
 		start := time.Now()
-		c.mustTarget("POST", "iscsi/"+diskTarget+"/stop", "")
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/stop", "")
 		// The request can return once the node is fenced and demoted, before its last services have stopped.
 		if running := c.Services[node].Running(); slices.ContainsFunc(running, admitsClients) {
 			t.Errorf("%s still serves clients: %v", node, running)
@@ -159,13 +160,13 @@ func TestTargetThatFailsIORaisesAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		c.mustTarget("POST", "iscsi", diskBody)
+		c.mustCallGateway("POST", "iscsi", diskBody)
 		time.Sleep(time.Minute) // simulated time
 		c.ExpectAlerts()
 		c.Must("PUT", "/v1/resource-definitions/disk1", v1.ResourceDefinitionModify{
 			OverrideProps: map[string]string{"DrbdOptions/Resource/on-no-quorum": "io-error"}})
 		c.ExpectAlerts("get I/O errors")
-		c.mustTarget("DELETE", "iscsi/"+diskTarget, "")
+		c.mustCallGateway("DELETE", "iscsi/"+diskTarget, "")
 		time.Sleep(2 * time.Minute) // simulated time
 		c.ExpectAlerts()
 	})

@@ -50,11 +50,11 @@ type Runner struct {
 	cfg Config
 
 	mu    sync.Mutex
-	nodes map[string]*node
+	nodes map[string]*nodeState
 }
 
-// node records the last request to a satellite and its response.
-type node struct {
+// nodeState records the last request to a satellite and its response.
+type nodeState struct {
 	busy bool
 	// connection identifies the connection over which the request was sent.
 	connection string
@@ -66,7 +66,7 @@ type node struct {
 }
 
 // New returns a Runner.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*node{}} }
+func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*nodeState{}} }
 
 // Run reconciles targets until ctx is canceled.
 func (g *Runner) Run(ctx context.Context) {
@@ -104,7 +104,7 @@ func (g *Runner) updateTargets(ctx context.Context) {
 			switch {
 			case t.Deleting == nil:
 				gateway.MarkReady(tx, t)
-			case g.isReleased(tx.World, t):
+			case g.isStoppedEverywhere(tx.World, t):
 				// A target that cannot be deleted yet must not block the others.
 				if err := gateway.FinishDelete(tx, t); err != nil {
 					finishErr = err
@@ -114,7 +114,7 @@ func (g *Runner) updateTargets(ctx context.Context) {
 		return nil
 	}
 	tx, err := g.cfg.Engine.Preview("gateway", change)
-	if err == nil && tx.Durable() {
+	if err == nil && tx.HasDurableChanges() {
 		_, err = g.cfg.Engine.Do(ctx, "gateway", change)
 	}
 	if err == nil {
@@ -125,14 +125,14 @@ func (g *Runner) updateTargets(ctx context.Context) {
 	}
 }
 
-// request returns the desired state of a node's services.
-func request(w *model.World, name string) (req wire.ServicesRequest) {
-	req.Replaces = map[string]string{}
+// desiredServices returns the desired state of a node's services.
+func desiredServices(w *model.World, name string) (req wire.ServicesRequest) {
+	req.ReplacedChecksums = map[string]string{}
 	for t := range w.Targets.All {
-		if t.Replaces != "" {
-			req.Replaces[gatewayconf.Path(t)] = t.Replaces
+		if t.ReplacedChecksum != "" {
+			req.ReplacedChecksums[gatewayconf.Path(t)] = t.ReplacedChecksum
 		}
-		text, remove := gateway.FileOn(w, t, name)
+		text, remove := gateway.PromoterFileOn(w, t, name)
 		switch {
 		case remove:
 			req.Remove = append(req.Remove, gatewayconf.Path(t))
@@ -147,7 +147,7 @@ func request(w *model.World, name string) (req wire.ServicesRequest) {
 	return req
 }
 
-func hash(req wire.ServicesRequest) [32]byte {
+func hashRequest(req wire.ServicesRequest) [32]byte {
 	// Marshaling plain data cannot fail.
 	data, _ := json.Marshal(req)
 	return sha256.Sum256(data)
@@ -156,8 +156,8 @@ func hash(req wire.ServicesRequest) [32]byte {
 // dueRequest returns a function that sends a node its next request, or nil if no request is due.
 func (g *Runner) dueRequest(w *model.World, name string) func(context.Context) {
 	peer, online := g.cfg.Peer(name)
-	req := request(w, name)
-	sum, connection := hash(req), connectionOf(w, name)
+	req := desiredServices(w, name)
+	sum, connection := hashRequest(req), connectionOf(w, name)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !online {
@@ -166,11 +166,11 @@ func (g *Runner) dueRequest(w *model.World, name string) func(context.Context) {
 	}
 	n := g.nodes[name]
 	if n == nil {
-		n = &node{}
+		n = &nodeState{}
 		g.nodes[name] = n
 	}
 	interval := idleInterval
-	if len(n.Problems) > 0 || !g.allSettled(w) {
+	if len(n.Problems) > 0 || !g.allInDesiredState(w) {
 		interval = activeInterval
 	}
 	upToDate := n.connection == connection && n.sentHash == sum && time.Since(n.sentAt) < interval
@@ -194,7 +194,7 @@ func connectionOf(w *model.World, node string) string {
 }
 
 func (g *Runner) sendRequest(
-	ctx context.Context, n *node, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte,
+	ctx context.Context, n *nodeState, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -224,9 +224,9 @@ func (g *Runner) sendRequest(
 	n.sentHash, n.ServicesResponse = sum, resp
 }
 
-// allSettled reports whether every target that should run is being served, and no other target is. The caller
-// must hold mu.
-func (g *Runner) allSettled(w *model.World) bool {
+// allInDesiredState reports whether every target that should run is being served, and no other target is. The
+// caller must hold mu.
+func (g *Runner) allInDesiredState(w *model.World) bool {
 	for t := range w.Targets.All {
 		if t.Deleting != nil || t.ShouldRun() != (g.servingNode(w, t) != "") {
 			return false
@@ -239,15 +239,16 @@ func (g *Runner) allSettled(w *model.World) bool {
 // must hold mu.
 func (g *Runner) servingNode(w *model.World, t *model.Target) string {
 	for name, n := range g.nodes {
-		if missing, ok := n.Local[gatewayconf.Path(t)]; ok && missing == "" && n.sentHash == hash(request(w, name)) {
+		if missing, ok := n.LocalServices[gatewayconf.Path(t)]; ok && missing == "" &&
+			n.sentHash == hashRequest(desiredServices(w, name)) {
 			return name
 		}
 	}
 	return ""
 }
 
-// isReleased reports whether all reachable nodes have stopped a target and no node uses its resource.
-func (g *Runner) isReleased(w *model.World, t *model.Target) bool {
+// isStoppedEverywhere reports whether all reachable nodes have stopped a target and no node uses its resource.
+func (g *Runner) isStoppedEverywhere(w *model.World, t *model.Target) bool {
 	if gateway.ActiveNode(w, t) != "" {
 		return false
 	}
@@ -261,7 +262,7 @@ func (g *Runner) isReleased(w *model.World, t *model.Target) bool {
 			continue
 		}
 		n := g.nodes[r.Node]
-		if n == nil || n.sentHash != hash(request(w, r.Node)) || n.Problems[gatewayconf.Path(t)] != "" {
+		if n == nil || n.sentHash != hashRequest(desiredServices(w, r.Node)) || n.Problems[gatewayconf.Path(t)] != "" {
 			return false
 		}
 	}
@@ -272,16 +273,17 @@ func (g *Runner) isReleased(w *model.World, t *model.Target) bool {
 func (g *Runner) Problems(t *model.Target) map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	out := gateway.Unserved(g.cfg.Engine.World(), t)
+	out := gateway.UnservedReasons(g.cfg.Engine.World(), t)
 	for name, n := range g.nodes {
 		path := gatewayconf.Path(t)
 		_, placed := g.cfg.Engine.World().Resources.Get(t.Definition, name)
 		if reason := n.Problems[path]; reason != "" {
 			out[name] = reason
 		} else if n.lastErr != nil && placed {
-			out[name] = "the target could not be sent to its satellite, which may be older than the controller: " +
+			out[name] = "the configuration of the gateway target could not be sent to the satellite, " +
+				"which may run an older version than the controller: " +
 				n.lastErr.Error()
-		} else if missing := n.Local[path]; missing != "" && t.ShouldRun() {
+		} else if missing := n.LocalServices[path]; missing != "" && t.ShouldRun() {
 			out[name] = missing + " is not running yet; see the satellite log: journalctl -u holdfast-satellite"
 		}
 	}

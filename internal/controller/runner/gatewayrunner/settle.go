@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -27,11 +27,11 @@ func (g *Runner) Settle(ctx context.Context, kind model.TargetKind, id string) e
 			return nil
 		}
 		if t.ShouldRun() && g.isRejectedByAll(w, t) {
-			return g.unsettledError(t, "no node can serve it")
+			return g.notInDesiredStateError(t, "no node can serve it")
 		}
 		select {
 		case <-ctx.Done():
-			return g.unsettledError(t, "the operation timed out")
+			return g.notInDesiredStateError(t, "the operation timed out")
 		case <-tick.C:
 		}
 	}
@@ -42,7 +42,7 @@ func (g *Runner) isInDesiredState(w *model.World, t *model.Target) bool {
 	case t.Deleting != nil:
 		return false
 	case t.Stopped:
-		return g.isReleased(w, t)
+		return g.isStoppedEverywhere(w, t)
 	case slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready }):
 		return false // not served yet
 	}
@@ -51,7 +51,7 @@ func (g *Runner) isInDesiredState(w *model.World, t *model.Target) bool {
 	return g.servingNode(w, t) != ""
 }
 
-func (g *Runner) unsettledError(t *model.Target, cause string) error {
+func (g *Runner) notInDesiredStateError(t *model.Target, cause string) error {
 	state := "is not being served"
 	switch {
 	case t.Deleting != nil:

@@ -11,9 +11,9 @@ import (
 // snapshots and runs undo, which may be nil. If the database is unavailable, Run retries until the abort is
 // stored.
 //
-// Abort is safe after a write with an unknown outcome: a transaction is stored only on the database's current
-// revision, so it sees whether that write was applied. undo must therefore inspect the state to decide
-// whether anything is left to undo.
+// Abort is safe after a write with an unknown outcome. A transaction is stored only if it is based on the
+// database's current revision, so the abort sees whether that write was applied. The undo function must
+// therefore inspect the state to decide whether anything is left to undo.
 func (t *Taker) Abort(ctx context.Context, group string, undo func(*model.Tx) error) {
 	t.storeAbort(context.WithoutCancel(ctx), func(tx *model.Tx) error {
 		for _, s := range snapshotting.InGroup(tx.World, group) {
@@ -27,8 +27,9 @@ func (t *Taker) Abort(ctx context.Context, group string, undo func(*model.Tx) er
 }
 
 func (t *Taker) storeAbort(ctx context.Context, abort func(*model.Tx) error) {
-	// An abort that finds nothing to do writes nothing, and so would not notice an outdated state.
-	err := t.cfg.Engine.Resolved()
+	// First check that the outcome of all earlier writes is known. An abort that finds nothing to do writes
+	// nothing, so the database would not reject it for being based on an outdated state.
+	err := t.cfg.Engine.CheckResolved()
 	if err == nil {
 		_, err = t.cfg.Engine.Do(ctx, "controller", abort)
 	}

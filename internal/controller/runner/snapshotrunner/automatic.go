@@ -30,7 +30,7 @@ func (t *Taker) Run(ctx context.Context) {
 		case <-tick.C:
 		}
 		t.retryAborts(ctx)
-		for _, name := range snapshot.Due(t.cfg.Engine.World(), time.Now()) {
+		for _, name := range snapshot.DueAutomatic(t.cfg.Engine.World(), time.Now()) {
 			if time.Since(failed[name]) < retryDelay || ctx.Err() != nil {
 				continue
 			}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -54,7 +54,7 @@ func TestSnapshotErrors(t *testing.T) {
 				Nodes: []string{"n1"},
 			}, []string{"100 % full", "Extend the pool"}},
 			{"node offline", func() {
-				c.Node("n2").Cut(true)
+				c.Node("n2").Disconnect()
 				sleep()
 			}, "POST", aa + "/snapshots", v1.Snapshot{
 				Name:  "s2",
@@ -92,7 +92,8 @@ func createThickResource(t *testing.T, c *clustertest.Cluster, node string) {
 		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "thick"}})
 	c.Must("POST", "/v1/resource-definitions/thick/volume-definitions",
 		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-	c.Must("POST", "/v1/resource-definitions/thick/resources", []v1.ResourceCreate{clustertest.OnPool(node, "thick")})
+	c.Must("POST", "/v1/resource-definitions/thick/resources",
+		[]v1.ResourceCreate{clustertest.ReplicaRequest(node, "thick")})
 }
 
 // startFakeClone creates resource definition "copy" and marks it as being cloned from a snapshot.
@@ -112,8 +113,8 @@ func startFakeClone(t *testing.T, c *clustertest.Cluster, source, snapshot strin
 	}
 }
 
-// noSpace makes every cp command fail with "No space left on device".
-var noSpace = simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+// noSpaceFault makes every cp command fail with "No space left on device".
+var noSpaceFault = simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 	if p.After || len(p.Cmd.Argv) == 0 || p.Cmd.Argv[0] != "cp" {
 		return simhost.Fault{}
 	}
@@ -126,13 +127,13 @@ func TestDiskFullWhileCopying(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		full := false
-		c.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
+		c.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:   p,
 				Reject: func(wire.SnapshotPhase) error { return nil },
 				Observe: func(phase wire.SnapshotPhase) {
 					if full && phase == wire.SnapshotPrepare {
-						n.Machine.SetFaults(noSpace)
+						n.Machine.SetFaults(noSpaceFault)
 					}
 				},
 			}
@@ -166,7 +167,7 @@ func TestUnreplicatedSnapshotSkipsNoDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithUnreplicatedDisks(t)
 		defer c.Close()
-		c.Node("n2").Cut(true)
+		c.Node("n2").Disconnect()
 		time.Sleep(time.Minute) // simulated time
 		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"},
 			"'n2' is not online")

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -38,7 +38,7 @@ func (f *cachingFileSystem) Freeze(
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.frozen = frozen
-		return f.c.Node("n3").Machine.SetMark(device, simhost.MarkData, data)
+		return f.c.Node("n3").Machine.WriteContent(device, simhost.KeyUserData, data)
 	}
 	return func(context.Context) error { return write("thawed", false) }, write("cached", true)
 }
@@ -80,8 +80,8 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 				m := c.Node("n3").Machine
 				m.MakeDir("/proc")
 				version := "version: " + cmp.Or(tt.drbd, "9.2.18") + " (api:2/proto:118-123)\n"
-				if err := errors.Join(m.PlantData("/proc/drbd", []byte(version)),
-					m.Hold(clustertest.DRBDDevice)); err != nil {
+				if err := errors.Join(m.AddForeignFileWithData("/proc/drbd", []byte(version)),
+					m.HoldOpen(clustertest.DRBDDevice)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute) // simulated time

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -35,13 +35,14 @@ func (h slowCopyHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, err
 func clusterWithoutReflinks(t *testing.T) (c *clustertest.Cluster, copies *atomic.Int32) {
 	t.Helper()
 	c, copies = clustertest.New(t), new(atomic.Int32)
-	c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowCopyHost{h, copies} }
-	c.Rescan = 20 * time.Second
+	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowCopyHost{h, copies} }
+	c.RescanInterval = 20 * time.Second
 	c.StartWithDRBD(1)
 	c.Node("n1").Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 	time.Sleep(time.Minute) // simulated time
 	c.DefineResource("aa", nil)
-	c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+	c.Must("POST", "/v1/resource-definitions/aa/resources",
+		[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 	c.AwaitDisks("aa", map[string]string{"n1": "UpToDate"})
 	c.WriteData("n1", "before")
 	return c, copies
@@ -86,8 +87,8 @@ func TestIncompleteSnapshotIsNotTakenAgain(t *testing.T) {
 		if got := c.SnapshotData("n1", "aa", "s1"); got != "before" {
 			t.Errorf("the snapshot holds %q", got)
 		}
-		if alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").
-			Alerts; !slices.ContainsFunc(alerts, func(n v1.Alert) bool {
+		alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts
+		if !slices.ContainsFunc(alerts, func(n v1.Alert) bool {
 			return strings.Contains(n.Message, "Snapshot s1")
 		}) {
 			t.Errorf("no alert names the snapshot: %+v", alerts)

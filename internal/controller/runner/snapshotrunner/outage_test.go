@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -19,7 +19,7 @@ import (
 // outageStore is a database whose writes get no response for a minute, starting when countdown reaches zero.
 type outageStore struct {
 	*mem.Store
-	// applied reports whether the first of these writes is nevertheless stored.
+	// applied means that the first of these writes is nevertheless stored.
 	applied bool
 
 	mu        sync.Mutex

@@ -8,16 +8,16 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-// slowToPrepare is a satellite that needs 30 seconds for the scans before a snapshot.
-type slowToPrepare struct{ link.Peer }
+// slowPreparePeer is a satellite that needs 30 seconds for the scans before a snapshot.
+type slowPreparePeer struct{ link.Peer }
 
-func (p slowToPrepare) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
+func (p slowPreparePeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	if c.Phase == wire.SnapshotPrepare {
 		select {
 		case <-time.After(30 * time.Second):
@@ -37,7 +37,7 @@ func TestSnapshotPrepareTimeoutFollowsMaxPause(t *testing.T) {
 		t.Run(maxPause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
-					return slowToPrepare{p}
+					return slowPreparePeer{p}
 				})
 				defer c.Close()
 				props := map[string]string{"Snapshot/MaxPause": maxPause}

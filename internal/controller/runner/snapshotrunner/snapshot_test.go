@@ -10,7 +10,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -235,7 +235,7 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		writeDuringCopy := false
 		c := clustertest.New(t)
-		c.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
+		c.WrapLink = func(n *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:   p,
 				Reject: func(wire.SnapshotPhase) error { return nil },
@@ -254,7 +254,8 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 		time.Sleep(10 * time.Minute) // simulated time
 		c.DefineResource("aa", nil)
 		for _, n := range []string{"n1", "n2"} {
-			c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{clustertest.OnPool(n, "pool")})
+			c.Must("POST", "/v1/resource-definitions/aa/resources",
+				[]v1.ResourceCreate{clustertest.ReplicaRequest(n, "pool")})
 		}
 		c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		c.WriteData("n1", "before")
@@ -270,7 +271,7 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"},
 			"was written to while it was being copied")
 		writeDuringCopy = false
-		if err := c.Node("n2").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n2").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated time

@@ -1,10 +1,10 @@
 // Package snapshotrunner takes point-in-time consistent snapshots across all volumes of a resource, all of
 // its nodes, and several resources if they are requested together. Writes are suspended while the snapshots
-// are taken.
+// are taken. The snapshots of one request form a group, and the snapshot of one volume on one node is a part.
 //
-// Invariants: writes are never suspended for longer than the shortest limit of the resources, nor for longer
-// than heartbeatTimeout after the controller is lost, because each node then resumes I/O on its own. A
-// snapshot succeeds only if no node had to do so before all parts were taken.
+// Invariants: writes are never suspended for longer than the shortest Snapshot/MaxPause of the resources, nor
+// for longer than heartbeatTimeout after the controller is lost, because each node then resumes I/O on its
+// own. A snapshot succeeds only if no node resumed I/O on its own before all parts were taken.
 package snapshotrunner
 
 import (
@@ -21,7 +21,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
@@ -45,7 +45,7 @@ const (
 	groupTimeout = 2 * time.Minute
 	// minPrepareTimeout is the minimum time that nodes get to scan their pools and plan their steps.
 	minPrepareTimeout = 2 * defaultMaxPause
-	// copyTimeout replaces that timeout if the nodes must also copy all data of a volume.
+	// copyTimeout replaces the timeout of the preparation if the nodes must also copy all data of a volume.
 	copyTimeout = 24 * time.Hour
 	// ackTimeout is how long satellites may take to acknowledge the new snapshots.
 	ackTimeout = 15 * time.Second
@@ -113,7 +113,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.SnapshotResu
 		return out, err
 	}
 	w := t.cfg.Engine.World()
-	nodes, err := participants(w, group)
+	nodes, err := resourcesByNode(w, group)
 	if err != nil {
 		return out, err
 	}
@@ -121,7 +121,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.SnapshotResu
 	if err != nil {
 		return out, err
 	}
-	out.InUse, out.Torn = prepared.inUse, tornResources(w, group, prepared.unsuspendable)
+	out.InUse, out.NotAtomic = prepared.inUse, nonAtomicResources(w, group, prepared.unsuspendable)
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
 	defer t.startHeartbeat(ctx, group, nodes)()
@@ -134,19 +134,19 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.SnapshotResu
 		_, err = t.runPhase(ctx, wire.SnapshotTake, group, nodes)
 	}
 	resume, resumeErr := t.runPhase(ctx, wire.SnapshotResume, group, nodes)
-	out.Suspended = time.Duration(resume.WaitedUS) * time.Microsecond
+	out.SuspendedFor = time.Duration(resume.WaitedUS) * time.Microsecond
 	switch {
 	case err != nil:
 		return out, err
 	case resume.TimedOut:
-		return out, pauseExpiredError(out.Suspended, maxPause(w, group))
+		return out, pauseExpiredError(out.SuspendedFor, maxPause(w, group))
 	}
 	return out, resumeErr
 }
 
-// tornResources returns the resources whose writes could not be suspended, although their snapshot must be
+// nonAtomicResources returns the resources whose writes could not be suspended, although their snapshot must be
 // consistent across volumes or with other resources.
-func tornResources(w *model.World, group string, unsuspendable map[string][]string) []string {
+func nonAtomicResources(w *model.World, group string, unsuspendable map[string][]string) []string {
 	var out []string
 	all := snapshotting.InGroup(w, group)
 	for _, s := range all {
@@ -183,7 +183,7 @@ func pauseExpiredError(waited, limit time.Duration) error {
 		return f.Because("a node received no heartbeat from the controller for %s and resumed writes",
 			heartbeatTimeout).Fix("Run the command again when the nodes are less busy.")
 	}
-	return f.Because("taking all of its parts took more than %s, the limit for suspending writes", limit).
+	return f.Because("snapshotting all of its volumes took more than %s, the limit for suspending writes", limit).
 		Fix("Run the command again when the nodes are less busy, or raise the limit with 'resource-definition "+
 			"set-property RESOURCE %s SECONDS'.", keyMaxPause)
 }
@@ -191,7 +191,8 @@ func pauseExpiredError(waited, limit time.Duration) error {
 // prepare has the nodes plan their steps and copy the volumes that cannot share blocks with a snapshot.
 func (t *Taker) prepare(ctx context.Context, group string, nodes map[string][]string) (phaseResult, error) {
 	w := t.cfg.Engine.World()
-	// A node whose storage tools need a longer pause also needs longer for its two scans.
+	// A node with slow storage tools needs a higher MaxPause. The preparation scans the node twice, so its
+	// timeout grows accordingly.
 	timeout := max(minPrepareTimeout, 2*maxPause(w, group))
 	if needsFullCopy(w, group) {
 		timeout = copyTimeout
@@ -270,9 +271,9 @@ func (t *Taker) awaitAcknowledged(ctx context.Context, group string) error {
 			"or run the command again when these nodes respond.")
 }
 
-// participants returns the resources of a group by node, for all nodes that must suspend writes or take a
+// resourcesByNode returns the resources of a group by node, for all nodes that must suspend writes or take a
 // snapshot.
-func participants(w *model.World, group string) (map[string][]string, error) {
+func resourcesByNode(w *model.World, group string) (map[string][]string, error) {
 	out := map[string][]string{}
 	add := func(node, resource string) {
 		if !slices.Contains(out[node], resource) {
@@ -287,7 +288,7 @@ func participants(w *model.World, group string) (map[string][]string, error) {
 			if r.Inactive {
 				continue
 			}
-			if _, hasSnapshot := s.On(r.Node); !hasSnapshot && !snapshotting.IsReachable(w, r) {
+			if _, hasSnapshot := s.OnNode(r.Node); !hasSnapshot && !snapshotting.IsReachable(w, r) {
 				if snapshotting.MayBePrimary(w, r) {
 					return nil, apierror.New(v1.FailNotConnected, "The snapshot was not created.").
 						Because("node '%s' uses resource '%s', and its satellite cannot be reached to suspend writes",
@@ -315,7 +316,7 @@ func checkInSync(w *model.World, group string, inSync map[string][]string) error
 				if slices.Contains(inSync[n.Node+"/"+s.Definition], o.Node) {
 					continue
 				}
-				return apierror.New(v1.FailSnapshotNotUptodate, "The snapshot of resource '%s' was not created.",
+				return apierror.New(v1.FailSnapshotNotUpToDate, "The snapshot of resource '%s' was not created.",
 					s.Definition).
 					Because("node '%s' cannot confirm that the data on '%s' is up to date: "+
 						"the nodes are disconnected, are resyncing, or have out-of-sync blocks",
@@ -335,8 +336,8 @@ func (t *Taker) runPhase(
 ) (phaseResult, error) {
 	pause := maxPause(t.cfg.Engine.World(), group)
 	var mu sync.Mutex
-	combined := phaseResult{wire.SnapshotResponse{InSync: map[string][]string{}}, map[string][]string{},
-		map[string][]string{}}
+	combined := phaseResult{inUse: map[string][]string{}, unsuspendable: map[string][]string{}}
+	combined.InSync = map[string][]string{}
 	failed := map[string]error{}
 	var wg sync.WaitGroup
 	for node, resources := range nodes {

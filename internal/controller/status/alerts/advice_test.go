@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -29,14 +29,14 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			time.Sleep(time.Minute) // simulated time
 			c.Must("DELETE", "/v1/nodes/n1/lost", nil)
 			got := cluster.Get[v1.ClusterStatus](c, "/v1/status")
-			want := v1.ResourceCounts{Total: 1, Unreachable: 1}
+			want := v1.ResourceCounts{Total: 1, Unavailable: 1}
 			if got.Resources != want || got.Alerts[0].Severity != v1.AlertCritical {
 				t.Errorf("%v: status = %+v", layers, got)
 			}
 			clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk was added")
 			c.ExpectAlerts("data is lost")
 			c.Must("POST", "/v1/resource-definitions/data/resources",
-				[]v1.ResourceCreate{clustertest.OnPool("n2", "pool")})
+				[]v1.ResourceCreate{clustertest.ReplicaRequest("n2", "pool")})
 			time.Sleep(time.Minute) // simulated time
 			c.ExpectAlerts()
 		})

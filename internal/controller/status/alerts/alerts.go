@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// maxNames is the maximum number of resources that an alert lists.
-const maxNames = 20
+// maxListedResources is the maximum number of resources that an alert lists.
+const maxListedResources = 20
 
 // Status evaluates the entire cluster.
 func Status(w *model.World) v1.ClusterStatus {
@@ -36,30 +36,30 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	}
 	all := allMembers(w)
 	for d := range w.Definitions.All {
-		f.blockedRollback(d)
+		f.checkRollback(d)
 		if d.Deleting != nil {
-			f.satelliteFailures(d)
+			f.checkSatelliteFailures(d)
 			continue
 		}
 		members, ok := all[d.Name]
 		if !ok {
 			members = membersOf(w, d.Name)
 		}
-		f.resource(d, evaluateHealth(w, d, members))
-		f.failedAutoSnapshots(d)
+		f.checkResource(d, evaluateHealth(w, d, members))
+		f.checkAutoSnapshots(d)
 	}
-	f.services()
-	f.references()
-	f.failedSnapshots()
-	f.lostSnapshots()
-	f.failedRollbacks()
-	f.safetyAlerts()
-	f.controllers()
-	f.nodes()
-	f.pools()
-	f.lockedVolumes()
-	f.failedBackups()
-	f.damagedBackups()
+	f.checkServices()
+	f.checkReferences()
+	f.checkFailedSnapshots()
+	f.checkLostSnapshots()
+	f.checkFailedRollbacks()
+	f.checkSafety()
+	f.checkControllers()
+	f.checkNodes()
+	f.checkPools()
+	f.checkLockedVolumes()
+	f.checkFailedBackups()
+	f.checkDamagedBackups()
 	f.out.Alerts = make([]v1.Alert, 0, len(f.byKey))
 	for _, n := range f.byKey {
 		f.out.Alerts = append(f.out.Alerts, *n)
@@ -70,11 +70,11 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 
 // compareAlerts orders alerts by severity, then by kind, then by age.
 func compareAlerts(a, b v1.Alert) int {
-	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(rank(a.Kind), rank(b.Kind)),
+	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(kindRank(a.Kind), kindRank(b.Kind)),
 		cmp.Compare(a.Since, b.Since), cmp.Compare(a.Message, b.Message))
 }
 
-func rank(kind string) int { return slices.Index(v1.AlertKinds(), kind) }
+func kindRank(kind string) int { return slices.Index(v1.AlertKinds(), kind) }
 
 // collector collects alerts. Alerts with the same cause have the same key.
 type collector struct {
@@ -99,7 +99,7 @@ func (f *collector) add(key, resource string, newAlert func() v1.Alert) {
 		return
 	}
 	n.Count++
-	if len(n.Resources) < maxNames {
+	if len(n.Resources) < maxListedResources {
 		n.Resources = append(n.Resources, resource)
 	}
 	n.Resource = resource
@@ -108,16 +108,16 @@ func (f *collector) add(key, resource string, newAlert func() v1.Alert) {
 	}
 }
 
-func (f *collector) nodes() {
+func (f *collector) checkNodes() {
 	for n := range f.w.Nodes.All {
 		if !n.Type.HasSatellite() || n.Deleting != nil {
 			continue
 		}
 		f.out.Nodes.Total++
 		if n.Evacuating {
-			f.evacuation(n)
+			f.checkEvacuation(n)
 		}
-		f.files(n)
+		f.checkFiles(n)
 		switch {
 		case n.Evicted:
 			f.add("node "+n.Name, "", func() v1.Alert {
@@ -136,12 +136,12 @@ func (f *collector) nodes() {
 		case IsNodePending(f.w, n.Name):
 			f.out.Nodes.Pending++
 		default:
-			f.offlineNode(n)
+			f.addOfflineNode(n)
 		}
 	}
 }
 
-func (f *collector) offlineNode(n *model.Node) {
+func (f *collector) addOfflineNode(n *model.Node) {
 	st, _ := f.w.NodeStatus.Get(n.Name)
 	message := fmt.Sprintf("Node %s is offline", n.Name)
 	if k := f.offlineReplicas[model.Key(n.Name)]; k > 0 {
@@ -173,8 +173,8 @@ func volumesMissing(n int) string {
 	return fmt.Sprintf("%d volumes are missing", n)
 }
 
-func (f *collector) lockedVolumes() {
-	if _, unlocked := f.w.MasterKey(); unlocked || f.w.Crypt() == nil {
+func (f *collector) checkLockedVolumes() {
+	if _, unlocked := f.w.MasterKey(); unlocked || f.w.WrappedKey() == nil {
 		return
 	}
 	for r := range f.w.Resources.All {

@@ -23,10 +23,10 @@ func newWorld(change func(c *tx)) *model.World {
 	count := v1.FlexInt(2)
 	c.PutGroup(&model.Group{Name: "g", Filter: v1.AutoSelectFilter{PlaceCount: &count}})
 	for _, n := range []string{"n1", "n2", "n3"} {
-		c.PutNode(&model.Node{Name: n, Type: model.NodeSatellite, Active: "default"})
+		c.PutNode(&model.Node{Name: n, Type: model.NodeSatellite, ActiveInterface: "default"})
 		c.PutPool(&model.Pool{Node: n, Name: "pool", Kind: v1.ProviderKindLvmThin})
-		c.state(n, model.ConnOnline)
-		c.fill(n, 40, 10)
+		c.setNodeState(n, model.ConnOnline)
+		c.setPoolUsage(n, 40, 10)
 	}
 	c.PutDefinition(&model.Definition{
 		Name:    "web",
@@ -34,8 +34,8 @@ func newWorld(change func(c *tx)) *model.World {
 		Stack:   []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 		Volumes: []model.VolumeDefinition{{SizeKiB: 1024, Initialized: true}},
 	})
-	c.replica("n1", "UpToDate", nil)
-	c.replica("n2", "UpToDate", nil)
+	c.putReplica("n1", "UpToDate", nil)
+	c.putReplica("n2", "UpToDate", nil)
 	change(c)
 	return c.Commit(1)
 }
@@ -49,11 +49,11 @@ func (c *tx) evacuate(node string) {
 	c.PutNode(&next)
 }
 
-func (c *tx) state(node string, s model.ConnState) {
+func (c *tx) setNodeState(node string, s model.ConnState) {
 	c.SetNodeStatus(&model.NodeStatus{Node: node, State: s, Since: noon, Reason: "no route to host"})
 }
 
-func (c *tx) fill(node string, data, meta int64) {
+func (c *tx) setPoolUsage(node string, data, meta int64) {
 	c.SetPoolStatus(&model.PoolStatus{
 		Node:        node,
 		Pool:        "pool",
@@ -64,7 +64,7 @@ func (c *tx) fill(node string, data, meta int64) {
 	})
 }
 
-func (c *tx) replica(node, disk string, modify func(r *model.Resource, st *model.ResourceStatus)) {
+func (c *tx) putReplica(node, disk string, modify func(r *model.Resource, st *model.ResourceStatus)) {
 	created := noon
 	r := &model.Resource{
 		Definition: "web",
@@ -96,7 +96,7 @@ func seesPeer(peer, disk string) func(*model.Resource, *model.ResourceStatus) {
 	}
 }
 
-func (c *tx) change(edit func(*model.Definition)) {
+func (c *tx) modifyDefinition(edit func(*model.Definition)) {
 	d, _ := c.Definitions.Get("web")
 	next := *d
 	edit(&next)
@@ -115,22 +115,22 @@ func TestStatus(t *testing.T) {
 		want   []string
 	}{
 		"healthy": {func(*tx) {}, v1.ResourceCounts{Healthy: 1}, nil},
-		"a node is offline": {func(c *tx) { c.state("n2", model.ConnOffline) }, v1.ResourceCounts{Degraded: 1},
+		"a node is offline": {func(c *tx) { c.setNodeState("n2", model.ConnOffline) }, v1.ResourceCounts{Degraded: 1},
 			[]string{
 				"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)",
 			}},
 		"only a satellite is offline": {func(c *tx) {
-			c.state("n2", model.ConnOffline)
-			c.replica("n1", "UpToDate", seesPeer("n2", "UpToDate"))
+			c.setNodeState("n2", model.ConnOffline)
+			c.putReplica("n1", "UpToDate", seesPeer("n2", "UpToDate"))
 		}, v1.ResourceCounts{Healthy: 1}, []string{"warning node: Node n2 is offline. (OFFLINE: no route to host)"}},
 		"the controller was just started": {func(c *tx) {
-			c.state("n1", model.ConnConnected)
-			c.state("n2", model.ConnConnected)
+			c.setNodeState("n1", model.ConnConnected)
+			c.setNodeState("n2", model.ConnConnected)
 		},
 			v1.ResourceCounts{Pending: 1}, nil},
 		"both satellites are offline": {func(c *tx) {
-			c.state("n1", model.ConnOffline)
-			c.state("n2",
+			c.setNodeState("n1", model.ConnOffline)
+			c.setNodeState("n2",
 				model.ConnOffline)
 		}, v1.ResourceCounts{Unknown: 1},
 			[]string{"warning unknown: It is unknown whether the data is usable. " +
@@ -138,21 +138,21 @@ func TestStatus(t *testing.T) {
 				"warning node: Node n1 is offline. (OFFLINE: no route to host)",
 				"warning node: Node n2 is offline. (OFFLINE: no route to host)"}},
 		"a diskless node reaches no disk": {func(c *tx) {
-			c.state("n1", model.ConnOffline)
-			c.state("n2", model.ConnOffline)
-			c.replica("n3", "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
+			c.setNodeState("n1", model.ConnOffline)
+			c.setNodeState("n2", model.ConnOffline)
+			c.putReplica("n3", "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 				r.Diskless = model.Tiebreaker
 				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connecting"}, {Peer: "n2", State: "Connecting"}}
 			})
-		}, v1.ResourceCounts{Unreachable: 1},
+		}, v1.ResourceCounts{Unavailable: 1},
 			[]string{"critical unreachable: No replica of the data is usable. " +
 				"(replicas are on offline nodes: n1 and n2)",
 				"warning node: Node n1 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)",
 				"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)"}},
 		"a new volume has no data or quorum yet": {func(c *tx) {
-			c.change(func(d *model.Definition) { d.Volumes = []model.VolumeDefinition{{SizeKiB: 1024}} })
+			c.modifyDefinition(func(d *model.Definition) { d.Volumes = []model.VolumeDefinition{{SizeKiB: 1024}} })
 			for _, n := range []string{"n1", "n2"} {
-				c.replica(n, "Inconsistent", func(_ *model.Resource,
+				c.putReplica(n, "Inconsistent", func(_ *model.Resource,
 					st *model.ResourceStatus) {
 					st.DRBD.Suspended = []string{"quorum"}
 				})
@@ -160,7 +160,7 @@ func TestStatus(t *testing.T) {
 		}, v1.ResourceCounts{Syncing: 1}, nil},
 		"no node has quorum": {func(c *tx) {
 			for _, n := range []string{"n1", "n2"} {
-				c.replica(n, "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
+				c.putReplica(n, "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 					st.Volumes[0].DRBD = &link.DRBDVolumeReport{Quorum: new(bool)}
 					st.LinkDownOverdue = true
 				})
@@ -168,14 +168,14 @@ func TestStatus(t *testing.T) {
 		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"critical suspended: I/O is suspended on n1 and n2. (reason reported by DRBD: quorum)"}},
 		"a change fails on all nodes": {func(c *tx) {
-			c.replica("n1", "UpToDate", reportFailure)
-			c.replica("n2",
+			c.putReplica("n1", "UpToDate", reportFailure)
+			c.putReplica("n2",
 				"UpToDate", reportFailure)
 		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning failed: It failed on n1. (no space)", "warning failed: It failed on n2. (no space)"}},
 		"a deletion fails": {func(c *tx) {
-			c.change(func(d *model.Definition) { d.Deleting = &noon })
-			c.replica("n1", "UpToDate", reportFailure)
+			c.modifyDefinition(func(d *model.Definition) { d.Deleting = &noon })
+			c.putReplica("n1", "UpToDate", reportFailure)
 		}, v1.ResourceCounts{}, []string{"warning failed: It failed on n1. (no space)"}},
 		"a snapshot fails": {func(c *tx) {
 			c.PutSnapshot(&model.SnapshotDefinition{Definition: "web", Name: "s",
@@ -184,7 +184,7 @@ func TestStatus(t *testing.T) {
 				Problem: &v1.ApiCallRc{Message: "It was not deleted", Cause: "busy"}})
 		}, v1.ResourceCounts{Healthy: 1}, []string{"warning failed: It was not deleted. (busy)"}},
 		"a pool is degraded": {func(c *tx) {
-			c.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", Degraded: "Replace the disk."})
+			c.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", DegradedReason: "Replace the disk."})
 		},
 			v1.ResourceCounts{Healthy: 1},
 			[]string{
@@ -196,7 +196,7 @@ func TestStatus(t *testing.T) {
 		}, v1.ResourceCounts{Healthy: 1}, []string{"warning config: Node n1 cannot apply /etc/x. (not allowed)"}},
 		"settings refer to deleted objects": {func(c *tx) {
 			c.PutGroup(&model.Group{Name: "old", Filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL", "ssd"}}})
-			c.change(func(d *model.Definition) {
+			c.modifyDefinition(func(d *model.Definition) {
 				d.Props = map[string]string{"Schedule/s3/daily/PrefNode": "n9", model.KeyPool: "pool"}
 			})
 		}, v1.ResourceCounts{Healthy: 1},
@@ -205,7 +205,7 @@ func TestStatus(t *testing.T) {
 				"warning config: Resource group old refers to storage pool ssd, which does not exist. " +
 					"(it was deleted or has not been created yet)"}},
 		"a replica is resyncing": {func(c *tx) {
-			c.replica("n2", "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) {
+			c.putReplica("n2", "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Links = []link.DRBDLink{{
 					Peer:    "n1",
 					State:   "Connected",
@@ -213,10 +213,12 @@ func TestStatus(t *testing.T) {
 				}}
 			})
 		}, v1.ResourceCounts{Syncing: 1}, nil},
-		"a replica remains Outdated": {func(c *tx) { c.replica("n2", "Outdated", nil) }, v1.ResourceCounts{Degraded: 1},
+		"a replica remains Outdated": {func(c *tx) {
+			c.putReplica("n2", "Outdated", nil)
+		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning redundancy: The replica on n2 is not UpToDate. (no resync is running)"}},
 		"a connection is StandAlone": {func(c *tx) {
-			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
+			c.putReplica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.StandAloneSince = map[string]time.Time{"n2": noon}
 			})
 		}, v1.ResourceCounts{Degraded: 1},
@@ -224,13 +226,13 @@ func TestStatus(t *testing.T) {
 				"(DRBD is disconnected (StandAlone); this may be a split brain)"}},
 		"I/O is suspended": {func(c *tx) {
 			inUse := true
-			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
+			c.putReplica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Suspended, st.InUse = []string{"quorum"}, &inUse
 			})
 		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"critical suspended: I/O is suspended on n1. (reason reported by DRBD: quorum)"}},
 		"a satellite fails": {func(c *tx) {
-			c.replica("n2", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
+			c.putReplica("n2", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.Progress, st.Problem = model.ProgressFailed, &v1.ApiCallRc{
 					Message: "The volume could not be created",
 					Cause:   "no space",
@@ -243,18 +245,21 @@ func TestStatus(t *testing.T) {
 			[]string{
 				"warning redundancy: There are fewer replicas than resource group g requires. (its place count is 2)",
 			}},
-		"pools fill up": {func(c *tx) { c.fill("n1", 86, 0); c.fill("n2", 50, 96) }, v1.ResourceCounts{Healthy: 1},
+		"pools fill up": {func(c *tx) {
+			c.setPoolUsage("n1", 86, 0)
+			c.setPoolUsage("n2", 50, 96)
+		}, v1.ResourceCounts{Healthy: 1},
 			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. " +
 				"(a full thin pool blocks all writes to it)",
 				"warning space: Storage pool pool on n1 is 86 % full. (a full thin pool blocks all writes to it)"}},
 		"an evacuation is blocked": {func(c *tx) { c.evacuate("n2") }, v1.ResourceCounts{Healthy: 1},
 			[]string{
-				"warning node: The evacuation of node n2 is blocked. (there is no target for its remaining replicas, " +
-					"or they are in use there)",
+				"warning node: The evacuation of node n2 is blocked. (no other node can take its remaining replicas, " +
+					"or they are in use on this node)",
 			}},
 		"an evacuation makes progress": {func(c *tx) {
 			c.evacuate("n2")
-			c.replica("n3", "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {
+			c.putReplica("n3", "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {
 				r.Props = map[string]string{replica.KeyMigrateFrom: "n2"}
 			})
 		}, v1.ResourceCounts{Healthy: 1}, nil},
@@ -269,7 +274,7 @@ func TestStatus(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := alerts.Status(newWorld(tt.change))
 			tt.counts.Total = tt.counts.Healthy + tt.counts.Pending + tt.counts.Syncing + tt.counts.Degraded +
-				tt.counts.Unreachable + tt.counts.Unknown
+				tt.counts.Unavailable + tt.counts.Unknown
 			if d := cmp.Diff(tt.counts, got.Resources); d != "" {
 				t.Errorf("counts (-want +got):\n%s", d)
 			}
@@ -297,7 +302,7 @@ func TestSameCauseIsOneAlert(t *testing.T) {
 			replica.Definition = name
 			c.PutResource(&replica)
 		}
-		c.state("n1", model.ConnOffline)
+		c.setNodeState("n1", model.ConnOffline)
 	})
 	got := alerts.Status(w).Alerts
 	if len(got) != 2 {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// failedAutoSnapshots reports a resource whose automatic snapshots are failing.
-func (f *collector) failedAutoSnapshots(d *model.Definition) {
+// checkAutoSnapshots reports a resource whose automatic snapshots are failing.
+func (f *collector) checkAutoSnapshots(d *model.Definition) {
 	if d.AutoSnapshotFailure == nil {
 		return
 	}
@@ -28,8 +28,8 @@ func (f *collector) failedAutoSnapshots(d *model.Definition) {
 	})
 }
 
-// lostSnapshots reports snapshots that are missing from the storage of a node.
-func (f *collector) lostSnapshots() {
+// checkLostSnapshots reports snapshots that are missing from the storage of a node.
+func (f *collector) checkLostSnapshots() {
 	for s := range f.w.Snapshots.All {
 		d, ok := f.w.Definitions.Get(s.Definition)
 		if !ok || d.Deleting != nil {
@@ -54,9 +54,9 @@ func (f *collector) lostSnapshots() {
 	}
 }
 
-// failedBackups reports failed backups, verifications and restore tests that have not been followed by a
+// checkFailedBackups reports failed backups, verifications and restore tests that have not been followed by a
 // success of the same kind.
-func (f *collector) failedBackups() {
+func (f *collector) checkFailedBackups() {
 	newest := map[string]*model.Transfer{}
 	for t := range f.w.Transfers.All {
 		monitored := t.Kind == model.TransferBackup || t.Kind == model.TransferVerify ||
@@ -82,7 +82,7 @@ func (f *collector) failedBackups() {
 			Command:    "linstor backup create " + t.Remote + " " + t.Definition,
 			Since:      t.Requested.UnixMilli(),
 		}
-		if replica.Unreplicated(f.w, t.Definition) != nil {
+		if replica.UnreplicatedNodes(f.w, t.Definition) != nil {
 			alert.Command += " --node " + cmp.Or(t.PreferredNode, "NODE")
 		}
 		if t.To != nil || t.Remote == model.LocalRemote {
@@ -97,22 +97,22 @@ func (f *collector) failedBackups() {
 	}
 }
 
-// failedSnapshots reports snapshots that a satellite cannot create or delete.
-func (f *collector) failedSnapshots() {
+// checkFailedSnapshots reports snapshots that a satellite cannot create or delete.
+func (f *collector) checkFailedSnapshots() {
 	for st := range f.w.SnapshotStatus.All {
 		p := st.Problem
 		if st.Progress != model.ProgressFailed || p == nil || !f.w.Online(st.Node) {
 			continue
 		}
 		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {
-			continue // reported by lostSnapshots
+			continue // reported by checkLostSnapshots
 		}
 		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Alert {
 			return v1.Alert{
 				Kind:       v1.AlertFailed,
 				Severity:   v1.AlertWarning,
 				Node:       st.Node,
-				Message:    sentence(p.Message),
+				Message:    withFinalPeriod(p.Message),
 				Cause:      p.Cause,
 				Correction: p.Correction,
 				Command:    "linstor snapshot list -r " + st.Definition,

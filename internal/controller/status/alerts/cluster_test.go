@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -86,7 +86,7 @@ func TestEvacuationBlockedByUserRaisesAlert(t *testing.T) {
 		defer c.Close()
 		c.Spawn("three", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
-		if err := c.Node("n1").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n1").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)

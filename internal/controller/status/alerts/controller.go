@@ -1,18 +1,18 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// controllers reports problems that reduce the high availability of the controller.
-func (f *collector) controllers() {
+// checkControllers reports problems that reduce the high availability of the controller.
+func (f *collector) checkControllers() {
 	c := f.w.ControllerStatus().HA
-	if c.AnnounceError != "" {
+	if c.PublishAddressError != "" {
 		f.add("unannounced", "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
 				Message: "The leader cannot announce its address, so standby controllers cannot forward requests.",
-				Cause:   c.AnnounceError, Command: "systemctl cat holdfast-controller",
+				Cause:   c.PublishAddressError, Command: "systemctl cat holdfast-controller",
 				Correction: "Fix the cause on the leader's host. Under systemd, RestrictAddressFamilies must " +
 					"include AF_NETLINK."}
 		})

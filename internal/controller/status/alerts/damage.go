@@ -1,11 +1,12 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// damagedBackups reports every backup that is known to be damaged, until it is deleted or passes a check.
-func (f *collector) damagedBackups() {
+// checkDamagedBackups reports every backup that is known to be damaged, until it is deleted or passes a
+// check.
+func (f *collector) checkDamagedBackups() {
 	for r := range f.w.Remotes.All {
 		for _, d := range r.Damage {
 			resource := ""

@@ -1,16 +1,16 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// evacuation reports the resources that remain on an evacuating node. The controller retries automatically,
-// but may never succeed without more space, another node, or a user releasing the volume.
-func (f *collector) evacuation(n *model.Node) {
-	f.remainingSnapshots(n)
+// checkEvacuation reports the resources that remain on an evacuating node. The controller retries
+// automatically, but may never succeed without more space, another node, or a user releasing the volume.
+func (f *collector) checkEvacuation(n *model.Node) {
+	f.checkRemainingSnapshots(n)
 	for r := range f.w.ResourcesOn(n.Name) {
 		d, ok := f.w.Definitions.Get(r.Definition)
 		deleting := !ok || d.Deleting != nil || r.Deleting != nil
@@ -18,7 +18,7 @@ func (f *collector) evacuation(n *model.Node) {
 			continue
 		}
 		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
-			f.immovable(n, r)
+			f.addImmovable(n, r)
 			continue
 		}
 		f.add("evacuation "+n.Name, r.Definition, func() v1.Alert {
@@ -27,7 +27,7 @@ func (f *collector) evacuation(n *model.Node) {
 				Severity: v1.AlertWarning,
 				Node:     n.Name,
 				Message:  "The evacuation of node " + n.Name + " is blocked.",
-				Cause:    "there is no target for its remaining replicas, or they are in use there",
+				Cause:    "no other node can take its remaining replicas, or they are in use on this node",
 				Correction: "Add storage or a node, or use the volumes on other nodes; " +
 					"the evacuation then continues automatically.",
 				Command: "holdfast explain resource " + r.Definition,
@@ -36,8 +36,8 @@ func (f *collector) evacuation(n *model.Node) {
 	}
 }
 
-// immovable reports a resource without DRBD on an evacuating node. Such a resource is never moved.
-func (f *collector) immovable(n *model.Node, r *model.Resource) {
+// addImmovable reports a resource without DRBD on an evacuating node. Such a resource is never moved.
+func (f *collector) addImmovable(n *model.Node, r *model.Resource) {
 	f.add("evacuation unreplicated "+n.Name, r.Definition, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
 			Message: "Node " + n.Name + " is being evacuated, but has volumes that cannot be moved.",
@@ -53,8 +53,8 @@ func isMovingAway(w *model.World, r *model.Resource) bool {
 	return r.Toggle != model.ToggleNone || replica.MigrationTarget(replica.Replicas(w, r.Definition), r.Node) != nil
 }
 
-// remainingSnapshots reports the snapshots on an evacuating node. They are not moved.
-func (f *collector) remainingSnapshots(n *model.Node) {
+// checkRemainingSnapshots reports the snapshots on an evacuating node. They are not moved.
+func (f *collector) checkRemainingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.LiveOnNode(f.w, n.Name) {
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
 			return v1.Alert{
@@ -71,9 +71,9 @@ func (f *collector) remainingSnapshots(n *model.Node) {
 	}
 }
 
-// blockedMigrations reports a migration, for example during an evacuation, that has copied all data but
-// cannot finish because the source is in use.
-func (f *collector) blockedMigrations(d *model.Definition, h Health) {
+// checkMigrations reports a migration, for example during an evacuation, that has copied all data but cannot
+// finish because the source is in use.
+func (f *collector) checkMigrations(d *model.Definition, h Health) {
 	for _, m := range h.members {
 		from := m.Props[replica.KeyMigrateFrom]
 		if from == "" || h.Replicas[m.Node] != ReplicaHealthy {

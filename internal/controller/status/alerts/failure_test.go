@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -56,7 +56,7 @@ func allCombinations(c *tx) {
 // separately.
 func TestEvaluateMatchesIndividualResults(t *testing.T) {
 	for _, state := range []model.ConnState{model.ConnOnline, model.ConnOffline} {
-		w := newWorld(func(c *tx) { allCombinations(c); c.state("n3", state) })
+		w := newWorld(func(c *tx) { allCombinations(c); c.setNodeState("n3", state) })
 		_, healths := alerts.Evaluate(w)
 		for d := range w.Definitions.All {
 			if want := alerts.HealthOf(w, d); !reflect.DeepEqual(healths[d], want) {

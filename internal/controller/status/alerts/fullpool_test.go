@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -40,7 +40,9 @@ func clusterWithFullPool(t *testing.T, health, mode string) *clustertest.Cluster
 	t.Helper()
 	c := clustertest.New(t)
 	var modes atomic.Value
-	c.Host, c.Rescan = func(_ *cluster.Node, h hostio.Host) hostio.Host { return thinStatus{h, &modes} }, time.Hour
+	c.WrapHost, c.RescanInterval = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+		return thinStatus{h, &modes}
+	}, time.Hour
 	c.StartWithDRBD(2)
 	c.CreateS3Remote()
 	var lvm *simhost.LVM
@@ -55,7 +57,7 @@ func clusterWithFullPool(t *testing.T, health, mode string) *clustertest.Cluster
 	}
 	c.DefineResource("data", nil)
 	c.Must("POST", "/v1/resource-definitions/data/resources",
-		[]v1.ResourceCreate{clustertest.OnPool("n1", "thin"), clustertest.OnPool("n2", "thin")})
+		[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "thin"), clustertest.ReplicaRequest("n2", "thin")})
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	c.WriteData("n1", "written")
 	c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "snap"})

@@ -47,7 +47,7 @@ const (
 	StateCreating    State = "making"
 	StateSyncing     State = "syncing"
 	StateDegraded    State = "degraded"
-	StateUnreachable State = "unreachable"
+	StateUnavailable State = "unreachable"
 	// StateUnknown means that the resource may be usable, but the satellites that could confirm it are
 	// offline.
 	StateUnknown State = "unknown"
@@ -57,22 +57,22 @@ const (
 
 // Health describes the state of one resource's data.
 type Health struct {
-	// failed is set if a satellite has reported a failure for a replica. It saves a second pass over all
+	// hasFailure is set if a satellite has reported a failure for a replica. It saves a second pass over all
 	// replicas.
-	failed bool
-	// stalled lists the nodes on which a DRBD handshake or resync makes no progress.
-	stalled []string
-	// marked is set if connected replicas have blocks that are marked out of sync, and differs if those
-	// blocks are confirmed to differ.
-	marked, differs bool
-	members         []member
-	State           State
+	hasFailure bool
+	// stalledNodes lists the nodes on which a DRBD handshake or resync makes no progress.
+	stalledNodes []string
+	// hasOutOfSync is set if connected replicas have blocks that are marked out of sync, and hasDifferences
+	// if those blocks are confirmed to differ.
+	hasOutOfSync, hasDifferences bool
+	members                      []member
+	State                        State
 	// Desired is the number of diskful replicas that there should be, and Usable the number that are usable
 	// now.
 	Desired, Usable int
 	// Replicas holds the state of each diskful replica by the display name of its node.
 	Replicas map[string]ReplicaState
-	// Unreplicated lists the nodes whose disks have different data. See replica.Unreplicated.
+	// Unreplicated lists the nodes whose disks have different data. See replica.UnreplicatedNodes.
 	Unreplicated []string
 	// StandAlone is set if nodes have stopped replicating to each other. Suspended lists the nodes on which
 	// writes are suspended or fail.
@@ -93,17 +93,18 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	replicated := replica.IsReplicated(d)
 	for _, m := range members {
 		r, st := m.Resource, m.status
-		h.failed = h.failed || (st != nil && st.Progress == model.ProgressFailed)
+		h.hasFailure = h.hasFailure || (st != nil && st.Progress == model.ProgressFailed)
 		if r.Deleting != nil || r.Inactive {
 			continue
 		}
 		if st != nil && m.online {
 			h.StandAlone = h.StandAlone || len(st.StandAloneSince) > 0
 			if st.DRBD != nil && st.DRBD.Stalled {
-				h.stalled = append(h.stalled, r.Node)
+				h.stalledNodes = append(h.stalledNodes, r.Node)
 			}
-			h.differs = h.differs || replica.HasMarks(st, link.MarksDiffer)
-			h.marked = h.marked || h.differs || replica.HasMarks(st, link.MarksVerifying, link.MarksUnresolved)
+			h.hasDifferences = h.hasDifferences || replica.HasOutOfSyncMarks(st, link.MarksDiffer)
+			h.hasOutOfSync = h.hasOutOfSync || h.hasDifferences ||
+				replica.HasOutOfSyncMarks(st, link.MarksVerifying, link.MarksUnresolved)
 		}
 		if !replica.HasActiveDisk(r) && !replica.IsAddingDisk(r) {
 			continue
@@ -124,12 +125,12 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
 	h.State = overallState(h, inProgress, pending)
-	if h.State == StateUnreachable {
+	if h.State == StateUnavailable {
 		h.State = stateWithoutUsableReplica(h)
 	}
 	h.adjustForUnreplicated()
 	if d.DataLost != nil && d.Rollback == nil {
-		h.State = StateUnreachable
+		h.State = StateUnavailable
 	}
 	return h
 }
@@ -143,9 +144,9 @@ func overallState(h Health, inProgress, pending int) State {
 	case h.Usable == 0 && inProgress > 0 && inProgress == len(h.Replicas):
 		return StateCreating
 	case h.Usable == 0:
-		return StateUnreachable
-	case h.Usable+inProgress < h.Desired, h.StandAlone, h.differs, len(h.Suspended) > 0,
-		len(h.Disconnected)+len(h.stalled) > 0:
+		return StateUnavailable
+	case h.Usable+inProgress < h.Desired, h.StandAlone, h.hasDifferences, len(h.Suspended) > 0,
+		len(h.Disconnected)+len(h.stalledNodes) > 0:
 		return StateDegraded
 	case inProgress > 0:
 		return StateSyncing
@@ -275,8 +276,8 @@ func countState(t *v1.ResourceCounts, s State) {
 		t.Syncing++
 	case StateDegraded:
 		t.Degraded++
-	case StateUnreachable:
-		t.Unreachable++
+	case StateUnavailable:
+		t.Unavailable++
 	case StateUnknown:
 		t.Unknown++
 	}

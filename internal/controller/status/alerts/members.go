@@ -24,8 +24,9 @@ func membersOf(w *model.World, definition string) []member {
 	return out
 }
 
-// allMembers returns the replicas of all resources, keyed by the definition name as the first replica spells
-// it. Replicas and statuses have the same order, so iterating over both together avoids a lookup per replica.
+// allMembers returns the replicas of all resources, keyed by the definition name with the capitalization that
+// its first replica uses. Replicas and statuses have the same order, so iterating over both together avoids a
+// lookup per replica.
 func allMembers(w *model.World) map[string][]member {
 	reports := make([]*model.ResourceStatus, 0, w.ResourceStatus.Len())
 	for st := range w.ResourceStatus.All {

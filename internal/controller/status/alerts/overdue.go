@@ -10,8 +10,8 @@ import (
 // disconnected, and DRBD retries every 10 seconds by default.
 const connectGrace = 30 * time.Second
 
-// OverdueLinks returns the statuses that MarkOverdueLinks would change. Alerts are derived from the
-// state without a clock, so the passing of time has to be recorded in the state.
+// OverdueLinks returns the statuses that MarkOverdueLinks would change. Alerts are derived from the state
+// without a clock, so the expiry of connectGrace has to be recorded in the state.
 func OverdueLinks(w *model.World, now time.Time) (out []*model.ResourceStatus) {
 	for st := range w.ResourceStatus.All {
 		if !st.LinkDownOverdue && !st.LinkDownSince.IsZero() && now.Sub(st.LinkDownSince) >= connectGrace {

@@ -13,11 +13,11 @@ import (
 // it, so there is also a critical level. Thick pools need no alert, because their volumes are fully
 // allocated.
 const (
-	FillWarning  = 85
-	FillCritical = 95
+	FillWarningPercent  = 85
+	FillCriticalPercent = 95
 )
 
-func (f *collector) pools() {
+func (f *collector) checkPools() {
 	for p := range f.w.Pools.All {
 		st, ok := f.w.PoolStatus.Get(p.Node, p.Name)
 		if !ok || p.Diskless() || !f.w.Online(p.Node) {
@@ -27,15 +27,15 @@ func (f *collector) pools() {
 			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Alert { return poolAlert(p, st.Problem) })
 			continue
 		}
-		if st.Degraded != "" {
+		if st.DegradedReason != "" {
 			f.add("degraded pool "+model.Key(p.Node, p.Name), "", func() v1.Alert {
 				return v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
 					Message: "Storage pool " + p.Name + " on " + p.Node + " is degraded.",
-					Cause:   "it still works, but one of its disks has failed", Correction: st.Degraded}
+					Cause:   "it still works, but one of its disks has failed", Correction: st.DegradedReason}
 			})
 		}
 		if p.Thin() {
-			f.poolSpace(p, st)
+			f.checkPoolSpace(p, st)
 		}
 	}
 }
@@ -44,17 +44,17 @@ func (f *collector) pools() {
 // writes to its volumes.
 func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Alert {
 	alert := v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
-		Message: sentence(problem.Message), Cause: problem.Cause, Correction: problem.Correction,
+		Message: withFinalPeriod(problem.Message), Cause: problem.Cause, Correction: problem.Correction,
 		Command: "linstor storage-pool list -n " + p.Node}
 	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
 		alert.Severity, alert.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
-		alert.Correction += " Then run 'holdfast doctor' for the replicas that have lost their disks."
+		alert.Correction += " Then run 'holdfast doctor' for the replicas whose disks were detached."
 	}
 	return alert
 }
 
-// Fill returns how full a pool is, in percent: the usage of its data or of its metadata, whichever is higher.
-func Fill(st *model.PoolStatus) (percent float64, metadata bool) {
+// FillPercent returns how full a pool is: the usage of its data or of its metadata, whichever is higher.
+func FillPercent(st *model.PoolStatus) (percent float64, metadata bool) {
 	if st == nil || !st.Known || st.TotalKiB <= 0 {
 		return 0, false
 	}
@@ -72,8 +72,8 @@ const (
 	forecastMaxDays    = 21
 )
 
-// spaceForecast reports a thin pool that will be full soon, while there is still time to add disks.
-func (f *collector) spaceForecast(p *model.Pool, fill float64) {
+// checkSpaceForecast reports a thin pool that will be full soon, while there is still time to add disks.
+func (f *collector) checkSpaceForecast(p *model.Pool, fill float64) {
 	if fill < forecastMinPercent {
 		return
 	}
@@ -96,10 +96,10 @@ func (f *collector) spaceForecast(p *model.Pool, fill float64) {
 	})
 }
 
-func (f *collector) poolSpace(p *model.Pool, st *model.PoolStatus) {
-	fill, meta := Fill(st)
-	if fill < FillWarning {
-		f.spaceForecast(p, fill)
+func (f *collector) checkPoolSpace(p *model.Pool, st *model.PoolStatus) {
+	fill, meta := FillPercent(st)
+	if fill < FillWarningPercent {
+		f.checkSpaceForecast(p, fill)
 		return
 	}
 	alert := v1.Alert{
@@ -116,7 +116,7 @@ func (f *collector) poolSpace(p *model.Pool, st *model.PoolStatus) {
 		alert.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
 		alert.Correction = "Extend the pool's metadata volume."
 	}
-	if fill >= FillCritical {
+	if fill >= FillCriticalPercent {
 		alert.Severity = v1.AlertCritical
 	}
 	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert { return alert })

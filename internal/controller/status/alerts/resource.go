@@ -13,27 +13,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func (f *collector) resource(d *model.Definition, h Health) {
+func (f *collector) checkResource(d *model.Definition, h Health) {
 	f.healths[d] = h
 	countState(&f.out.Resources, h.State)
-	if h.failed {
-		f.satelliteFailures(d)
+	if h.hasFailure {
+		f.checkSatelliteFailures(d)
 	}
-	if h.marked {
-		f.outOfSync(d)
+	if h.hasOutOfSync {
+		f.addOutOfSync(d)
 	}
 	if h.Unreplicated != nil {
-		f.unreplicated(d)
+		f.addUnreplicated(d)
 	}
 	if h.StandAlone {
-		f.standAlone(d)
+		f.addStandAlone(d)
 	}
 	if len(h.Suspended) > 0 {
-		f.suspended(d, h)
+		f.addSuspended(d, h)
 	}
-	f.blockedMigrations(d, h)
+	f.checkMigrations(d, h)
 	if h.State == StateEmpty {
-		f.noReplica(d)
+		f.addNoReplica(d)
 	}
 	if h.State == StateHealthy || h.State == StateEmpty {
 		return
@@ -44,19 +44,19 @@ func (f *collector) resource(d *model.Definition, h Health) {
 		}
 	}
 	switch h.State {
-	case StateUnreachable:
-		f.unreachable(d, h)
+	case StateUnavailable:
+		f.addUnavailable(d, h)
 	case StateUnknown:
-		f.unknown(d, h)
+		f.addUnknown(d, h)
 	case StateDegraded:
-		f.degraded(d, h)
+		f.addDegraded(d, h)
 	case StateHealthy, StateUnreplicated, StatePending, StateCreating, StateSyncing, StateEmpty:
 	}
 }
 
-// noReplica reports a resource whose volumes have no diskful replica, because the last one was removed with
-// its node or none was created.
-func (f *collector) noReplica(d *model.Definition) {
+// addNoReplica reports a resource whose volumes have no diskful replica, because the last one was removed
+// with its node or none was created.
+func (f *collector) addNoReplica(d *model.Definition) {
 	if !slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Deleting == nil }) {
 		return
 	}
@@ -83,10 +83,10 @@ func (h Health) nodesIn(c ReplicaState) []string {
 	return out
 }
 
-func (f *collector) unreachable(d *model.Definition, h Health) {
+func (f *collector) addUnavailable(d *model.Definition, h Health) {
 	offline := h.nodesIn(ReplicaOffline)
 	alert := v1.Alert{
-		Kind:     v1.AlertUnreachable,
+		Kind:     v1.AlertUnavailable,
 		Severity: v1.AlertCritical,
 		Message:  "No replica of the data is usable.",
 		Command:  "holdfast explain resource " + d.Name,
@@ -117,8 +117,8 @@ func (f *collector) unreachable(d *model.Definition, h Health) {
 	f.add("unreachable "+alert.Cause, d.Name, func() v1.Alert { return alert })
 }
 
-// unknown reports a resource whose replicas are all on nodes with an offline satellite.
-func (f *collector) unknown(d *model.Definition, h Health) {
+// addUnknown reports a resource whose replicas are all on nodes with an offline satellite.
+func (f *collector) addUnknown(d *model.Definition, h Health) {
 	offline := slices.Concat(h.nodesIn(ReplicaOffline), h.nodesIn(ReplicaPending))
 	f.add("unknown "+describe.List(offline), d.Name, func() v1.Alert {
 		return v1.Alert{
@@ -144,9 +144,9 @@ func (f *collector) offlineSince(nodes []string) int64 {
 	return first
 }
 
-// degraded reports the causes of degradation that have no alert of their own, unlike offline nodes and
-// satellite failures.
-func (f *collector) degraded(d *model.Definition, h Health) {
+// addDegraded reports why a resource is degraded. It skips offline nodes and satellite failures, which have
+// alerts of their own.
+func (f *collector) addDegraded(d *model.Definition, h Health) {
 	if stale := h.nodesIn(ReplicaStale); len(stale) > 0 && !h.StandAlone {
 		f.add("stale "+describe.List(stale), d.Name, func() v1.Alert {
 			return v1.Alert{
@@ -167,7 +167,7 @@ func (f *collector) degraded(d *model.Definition, h Health) {
 				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}
-	if nodes := describe.List(h.stalled); nodes != "" {
+	if nodes := describe.List(h.stalledNodes); nodes != "" {
 		f.add("stalled "+nodes, d.Name, func() v1.Alert {
 			return v1.Alert{
 				Kind:     v1.AlertRedundancy,
@@ -195,9 +195,9 @@ func (f *collector) degraded(d *model.Definition, h Health) {
 	}
 }
 
-// standAlone reports StandAlone connections. The wording leaves open whether the data has diverged, because
-// only the doctor, which queries the nodes, can determine that.
-func (f *collector) standAlone(d *model.Definition) {
+// addStandAlone reports StandAlone connections. The wording leaves open whether the data has diverged,
+// because only the doctor, which queries the nodes, can determine that.
+func (f *collector) addStandAlone(d *model.Definition) {
 	var first time.Time
 	nodes := map[string]bool{}
 	for r := range f.w.Resources.Under(d.Name) {
@@ -216,7 +216,7 @@ func (f *collector) standAlone(d *model.Definition) {
 	names := describe.List(slices.Sorted(maps.Keys(nodes)))
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{
-			Kind:       v1.AlertSplit,
+			Kind:       v1.AlertStandAlone,
 			Severity:   v1.AlertCritical,
 			Message:    fmt.Sprintf("%s no longer replicate to each other.", names),
 			Cause:      "DRBD is disconnected (StandAlone); this may be a split brain",
@@ -227,13 +227,13 @@ func (f *collector) standAlone(d *model.Definition) {
 	})
 }
 
-func (f *collector) suspended(d *model.Definition, h Health) {
+func (f *collector) addSuspended(d *model.Definition, h Health) {
 	nodes, reasons := h.Suspended, map[string]bool{}
 	for _, m := range h.members {
 		if !slices.Contains(nodes, m.Node) {
 			continue
 		}
-		for _, reason := range m.blockedBy() {
+		for _, reason := range m.ioBlockReasons() {
 			reasons[reason] = true
 		}
 	}
@@ -250,8 +250,8 @@ func (f *collector) suspended(d *model.Definition, h Health) {
 	})
 }
 
-// satelliteFailures reports the instructions that satellites could not apply.
-func (f *collector) satelliteFailures(d *model.Definition) {
+// checkSatelliteFailures reports the instructions that satellites could not apply.
+func (f *collector) checkSatelliteFailures(d *model.Definition) {
 	for r := range f.w.Resources.Under(d.Name) {
 		st, ok := f.w.ResourceStatus.Get(d.Name, r.Node)
 		hasFailure := ok && st.Progress == model.ProgressFailed && st.Problem != nil
@@ -264,7 +264,7 @@ func (f *collector) satelliteFailures(d *model.Definition) {
 				Kind:       v1.AlertFailed,
 				Severity:   v1.AlertWarning,
 				Node:       r.Node,
-				Message:    sentence(p.Message),
+				Message:    withFinalPeriod(p.Message),
 				Cause:      p.Cause,
 				Correction: p.Correction,
 				Command:    "holdfast explain resource " + d.Name,
@@ -274,7 +274,7 @@ func (f *collector) satelliteFailures(d *model.Definition) {
 	}
 }
 
-func sentence(s string) string {
+func withFinalPeriod(s string) string {
 	if s = strings.TrimSpace(s); s == "" || strings.HasSuffix(s, ".") {
 		return s
 	}

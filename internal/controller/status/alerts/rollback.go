@@ -1,18 +1,18 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// blockedRollback raises an alert for a rollback that cannot create its replicas.
-func (f *collector) blockedRollback(d *model.Definition) {
+// checkRollback raises an alert for a rollback that cannot create its replicas.
+func (f *collector) checkRollback(d *model.Definition) {
 	if d.Rollback != nil && d.Deleting != nil {
-		// Such a resource is not evaluated, because it has no replicas for the moment.
+		// Such a resource has no replicas for the moment, so Evaluate skips it and it is counted here.
 		state := StateCreating
-		if d.Rollback.Blocked != "" {
-			state = StateUnreachable
+		if d.Rollback.BlockedReason != "" {
+			state = StateUnavailable
 		}
 		countState(&f.out.Resources, state)
 	}
@@ -25,17 +25,17 @@ func (f *collector) blockedRollback(d *model.Definition) {
 		Correction: "Fix the cause; the rollback then continues automatically.",
 		Command:    "holdfast explain resource " + d.Name}
 	if d.Deleting != nil {
-		alert.Kind, alert.Severity, alert.Since = v1.AlertUnreachable, v1.AlertCritical, d.Deleting.UnixMilli()
+		alert.Kind, alert.Severity, alert.Since = v1.AlertUnavailable, v1.AlertCritical, d.Deleting.UnixMilli()
 	}
 	if rollback.IsReversible(d) {
 		alert.Correction += " To cancel it and restore the previous data, roll back to the safety snapshot."
-		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.Safety
+		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.SafetySnapshot
 	}
 	f.add("rollback "+d.Name, d.Name, func() v1.Alert { return alert })
 }
 
-// failedRollbacks raises an alert for each failed rollback, until its safety snapshot is deleted.
-func (f *collector) failedRollbacks() {
+// checkFailedRollbacks raises an alert for each failed rollback, until its safety snapshot is deleted.
+func (f *collector) checkFailedRollbacks() {
 	for s := range f.w.Snapshots.All {
 		if !rollback.HasFailed(s) || s.Deleting != nil {
 			continue

@@ -1,11 +1,11 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// safetyAlerts reports safe mode, and APIs and satellites that accept unauthenticated requests.
-func (f *collector) safetyAlerts() {
+// checkSafety reports safe mode, and APIs and satellites that accept unauthenticated requests.
+func (f *collector) checkSafety() {
 	g := f.w.ControllerStatus()
 	if g.SafeModeReason != "" {
 		f.add("safe mode", "", func() v1.Alert {
@@ -27,7 +27,7 @@ func (f *collector) safetyAlerts() {
 				Severity: v1.AlertWarning,
 				Message: "The controller's API is unauthenticated: any client can read, " +
 					"change and delete everything.",
-				Cause: "the access mode is open, as it always is with LINSTOR's settings",
+				Cause: "the access mode is 'open', which is always the case with a LINSTOR configuration",
 				Correction: `Create tokens for the other API clients, then set 'mode = "token"' in the [access] ` +
 					`section of linstor.toml and restart the controller.`,
 				Command: "linstor token create NAME",

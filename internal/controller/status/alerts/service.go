@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// services reports the gateway targets and promoter services that are not running on any node.
-func (f *collector) services() {
+// checkServices reports the gateway targets and promoter services that are not running on any node.
+func (f *collector) checkServices() {
 	shouldRun := map[string]bool{}
 	for st := range f.w.NodeStatus.All {
 		for _, resource := range st.Services {
@@ -22,7 +22,7 @@ func (f *collector) services() {
 	for t := range f.w.Targets.All {
 		ready := !slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == 0 && !v.Ready })
 		shouldRun[model.Key(t.Definition)] = t.ShouldRun() && ready
-		f.ioPolicy(t)
+		f.checkIOPolicy(t)
 	}
 	for _, name := range slices.Sorted(maps.Keys(shouldRun)) {
 		d, ok := f.w.Definitions.Get(name)
@@ -34,7 +34,8 @@ func (f *collector) services() {
 				Kind:     v1.AlertService,
 				Severity: v1.AlertCritical,
 				Message:  "The service is not running on any node.",
-				Cause:    "no node has quorum, UpToDate data and services that start successfully",
+				Cause: "a node can run it only if it has quorum and UpToDate data and the service starts " +
+					"successfully, and no node qualifies",
 				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
 					"'.",
 				Command: "holdfast explain resource " + d.Name,
@@ -54,15 +55,15 @@ func (f *collector) runsNowhere(d *model.Definition) bool {
 	})
 }
 
-// ioPolicy reports a target whose clients would get I/O errors in a failover.
-func (f *collector) ioPolicy(t *model.Target) {
+// checkIOPolicy reports a gateway target whose clients would get I/O errors in a failover.
+func (f *collector) checkIOPolicy(t *model.Target) {
 	d, ok := f.w.Definitions.Get(t.Definition)
 	if !ok || t.Deleting != nil || gatewayconf.SuspendsIO(f.w, d) {
 		return
 	}
 	f.add("io policy "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning,
-			Message:    "Clients of the target get I/O errors if its node loses its replication links.",
+			Message:    "Clients of the gateway target get I/O errors if its node loses its replication links.",
 			Cause:      "on-no-quorum or on-no-data-accessible is not suspend-io",
 			Correction: "Set both options to suspend-io.",
 			Command: "linstor resource-definition drbd-options --on-no-quorum suspend-io " +
@@ -70,8 +71,8 @@ func (f *collector) ioPolicy(t *model.Target) {
 	})
 }
 
-// files reports the target files and external files that a node could not apply.
-func (f *collector) files(n *model.Node) {
+// checkFiles reports the gateway configuration files and external files that a node could not apply.
+func (f *collector) checkFiles(n *model.Node) {
 	st, ok := f.w.NodeStatus.Get(n.Name)
 	if !ok || !f.w.Online(n.Name) {
 		return

@@ -1,7 +1,7 @@
 package alerts
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -14,7 +14,7 @@ func (h *Health) adjustForUnreplicated() {
 	for _, m := range h.members {
 		replicas = append(replicas, m.Resource)
 	}
-	if h.Unreplicated = replica.UnreplicatedAmong(replicas); h.Unreplicated == nil || h.State == StateEmpty {
+	if h.Unreplicated = replica.UnreplicatedNodesAmong(replicas); h.Unreplicated == nil || h.State == StateEmpty {
 		return
 	}
 	for _, node := range h.nodesIn(ReplicaHealthy) {
@@ -28,11 +28,11 @@ func (h *Health) adjustForUnreplicated() {
 		h.State = StateCreating
 	case StateDegraded:
 		h.State = stateWithoutUsableReplica(*h)
-	case StateUnreplicated, StatePending, StateCreating, StateUnreachable, StateUnknown, StateEmpty:
+	case StateUnreplicated, StatePending, StateCreating, StateUnavailable, StateUnknown, StateEmpty:
 	}
 }
 
-func (f *collector) unreplicated(d *model.Definition) {
+func (f *collector) addUnreplicated(d *model.Definition) {
 	f.add("unreplicated", d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertUnreplicated, Severity: v1.AlertWarning,
 			Message: "The disks on different nodes are not replicated.",

@@ -113,7 +113,7 @@ func explainVerifyAlg(w *model.World, d *model.Definition) []v1.Explanation {
 func nodesWithUnknownCrypto(w *model.World, d *model.Definition) []string {
 	var out []string
 	for r := range w.Resources.Under(d.Name) {
-		if st, ok := w.NodeStatus.Get(r.Node); !ok || st.Host == nil || st.Host.Crypto == nil {
+		if st, ok := w.NodeStatus.Get(r.Node); !ok || st.Host == nil || st.Host.HashAlgorithms == nil {
 			out = append(out, r.Node)
 		}
 	}
@@ -133,7 +133,7 @@ func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
 		Desired:  diskfulReplicas(want),
 		Observed: diskfulReplicas(have),
 	}
-	if !placement.IsBalanced(w, d) {
+	if !placement.IsBalancingActive(w, d) {
 		e.Reason, e.Correction = "property BalanceResourcesEnabled is false",
 			"Set it to true, or place and delete replicas manually."
 		return []v1.Explanation{e}

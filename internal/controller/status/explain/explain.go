@@ -55,7 +55,7 @@ func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanat
 	e := v1.Explanation{
 		Object:  describe.ResourceName(d.Name, r.Node),
 		Desired: DesiredState(r),
-		Missing: render.Pending(w, r),
+		Missing: render.WaitReason(w, r),
 	}
 	if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
 		e.Observed = observedState(w, r, st)
@@ -164,9 +164,10 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 		return "the deletion is waiting until the device is closed", "a process on the node has it open",
 			"Unmount it or stop the application that uses it."
 	}
-	if unsettled := replica.UnsettledNodes(w, d.Name, r.Node); len(unsettled) > 0 {
+	if pendingNodes := replica.NodesWithPendingInstruction(w, d.Name, r.Node); len(pendingNodes) > 0 {
 		return "the deletion is waiting for " +
-			describe.NodeNames(unsettled), "the other nodes must forget the replica first", ""
+				describe.NodeNames(pendingNodes), "the other nodes must first remove the replica from their DRBD " +
+				"configuration", ""
 	}
 	return "", "", ""
 }
@@ -251,16 +252,16 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 	if len(in.Members) == 0 {
 		return nil
 	}
-	q := drbd.Quorum(in)
+	q := drbd.DecideQuorum(in)
 	out := []v1.Explanation{{
 		Object:   "quorum of " + describe.DefinitionName(d.Name),
 		Desired:  q.Value,
 		Observed: in.Current,
 		Reason:   q.Reason,
 	}}
-	t := drbd.Tiebreaker(in)
+	t := drbd.DecideTiebreaker(in)
 	e := v1.Explanation{Object: "tiebreaker of " + describe.DefinitionName(d.Name), Desired: "none", Reason: t.Reason}
-	needed, _ := drbd.TiebreakerWanted(in)
+	needed, _ := drbd.NeedsTiebreaker(in)
 	if needed {
 		e.Desired = "one"
 	}

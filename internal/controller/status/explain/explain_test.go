@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -38,11 +38,11 @@ func world(change func(tx *model.Tx)) *model.World {
 	})
 	for _, n := range []string{"n1", "n2", "n3"} {
 		tx.PutNode(&model.Node{
-			Name:       n,
-			UUID:       n,
-			Type:       model.NodeSatellite,
-			Active:     "default",
-			Interfaces: []model.NetInterface{{Name: "default", Address: "10.0.0.1"}},
+			Name:            n,
+			UUID:            n,
+			Type:            model.NodeSatellite,
+			ActiveInterface: "default",
+			Interfaces:      []model.NetInterface{{Name: "default", Address: "10.0.0.1"}},
 		})
 		tx.PutPool(&model.Pool{Node: n, Name: "pool", Kind: v1.ProviderKindLvmThin})
 		tx.SetNodeStatus(&model.NodeStatus{
@@ -50,9 +50,9 @@ func world(change func(tx *model.Tx)) *model.World {
 			State: model.ConnOnline,
 			Since: noon,
 			Host: &model.HostInfo{
-				Crypto:      []string{"md5"},
-				LayerSet:    map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true},
-				ProviderSet: map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true},
+				HashAlgorithms: []string{"md5"},
+				LayerSet:       map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true},
+				ProviderSet:    map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true},
 			},
 		})
 	}
@@ -198,7 +198,7 @@ var cases = map[string]func(tx *model.Tx){
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n2", model.Diskful, "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 			r.Props["DrbdOptions/SkipDisk"] = "True"
-			r.DRBD.Membership.Isolated = []model.Isolation{{Node: "n1", Reason: model.IsolationOldData}}
+			r.DRBD.Membership.Isolated = []model.Isolation{{Node: "n1", Reason: model.IsolationStaleData}}
 			st.DRBD.Warnings = []string{
 				"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.",
 			}

@@ -1,7 +1,7 @@
 package render
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -10,7 +10,7 @@ func Definition(w *model.World, d *model.Definition, withVolumes bool) v1.Resour
 	out := v1.ResourceDefinition{Name: d.Name, ExternalName: d.ExternalName, Props: Props(d.Props), UUID: d.UUID,
 		ResourceGroupName: groupName(w, d), LayerData: definitionLayers(w, d)}
 	switch {
-	case d.Rollback != nil && d.Rollback.Safety != "":
+	case d.Rollback != nil && d.Rollback.SafetySnapshot != "":
 		out.Flags = []string{"RESTORE_TARGET"}
 	case d.Deleting != nil:
 		out.Flags = []string{"DELETE"}

@@ -112,9 +112,9 @@ func drbdVolume(d *model.Definition, v model.Volume, vs model.VolumeStatus) v1.D
 	ls := layerStatus(vs, v1.LayerTypeDrbd, "")
 	out := v1.DrbdVolume{DevicePath: ls.DevicePath, BackingDevice: ls.BackingPath,
 		AllocatedSizeKiB: ls.AllocatedKiB, UsableSizeKiB: ls.UsableKiB, DiskState: ls.DiskState}
-	if p := part(v, capability.DRBDMeta); p != nil {
+	if p := findPart(v, capability.DRBDMetaSuffix); p != nil {
 		out.ExtMetaStorPool = p.Pool
-		out.MetaDisk = layerStatus(vs, v1.LayerTypeStorage, capability.DRBDMeta).DevicePath
+		out.MetaDisk = layerStatus(vs, v1.LayerTypeStorage, capability.DRBDMetaSuffix).DevicePath
 	} else if ls.BackingPath != "" {
 		out.MetaDisk = "internal"
 	}
@@ -166,7 +166,7 @@ func volumeFlags(d *model.Definition, r *model.Resource, v model.Volume, vs mode
 	if vd.Resize != nil || tooSmall {
 		out = append(out, "RESIZE")
 	}
-	if vd.Resize != nil && vd.Resize.Node != "" && model.Key(vd.Resize.Node) == model.Key(r.Node) {
+	if vd.Resize != nil && vd.Resize.Coordinator != "" && model.Key(vd.Resize.Coordinator) == model.Key(r.Node) {
 		out = append(out, "DRBD_RESIZE")
 	}
 	return out

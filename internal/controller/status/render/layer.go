@@ -3,7 +3,7 @@ package render
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -63,10 +63,10 @@ func partLayers(r *model.Resource, st *model.ResourceStatus, layer v1.LayerType)
 }
 
 func hasPart(r *model.Resource, suffix string) bool {
-	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return part(v, suffix) != nil })
+	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return findPart(v, suffix) != nil })
 }
 
-func part(v model.Volume, suffix string) *model.VolumePart {
+func findPart(v model.Volume, suffix string) *model.VolumePart {
 	for i := range v.Parts {
 		if v.Parts[i].Suffix == suffix {
 			return &v.Parts[i]
@@ -133,7 +133,7 @@ func volumeLayers(d *model.Definition, r *model.Resource, v model.Volume, vs mod
 func storageVolumes(r *model.Resource, st *model.ResourceStatus, suffix string) []v1.StorageVolume {
 	var out []v1.StorageVolume
 	for _, v := range r.Volumes {
-		if suffix != "" && part(v, suffix) == nil {
+		if suffix != "" && findPart(v, suffix) == nil {
 			continue
 		}
 		vs, _ := st.Volume(v.Number)

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -38,7 +38,7 @@ func TestReplicatedResource(t *testing.T) {
 			SizeKiB:     2048,
 			Minor:       1000,
 			Initialized: true,
-			Resize:      &model.Resize{FromKiB: 1024, Node: "a"},
+			Resize:      &model.Resize{FromKiB: 1024, Coordinator: "a"},
 		}},
 	})
 	r := &model.Resource{

@@ -7,21 +7,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// maxListed is the number of leftovers that are listed by name. The rest are only counted.
-const maxListed = 8
+// maxListedLeftovers is the number of leftovers that are listed by name. The rest are only counted.
+const maxListedLeftovers = 8
 
-// Leftovers returns advice about DRBD resources on a host for which the cluster has no replica, or "" if
-// there are none.
-func Leftovers(rs []link.DRBDRunning) string {
+// LeftoversWarning returns advice about DRBD resources on a host for which the cluster has no replica, or ""
+// if there are none.
+func LeftoversWarning(rs []link.DRBDRunning) string {
 	if len(rs) == 0 {
 		return ""
 	}
 	var names []string
-	for _, r := range rs[:min(len(rs), maxListed)] {
+	for _, r := range rs[:min(len(rs), maxListedLeftovers)] {
 		names = append(names, r.Name)
 	}
 	text := strings.Join(names, ", ")
-	if more := len(rs) - maxListed; more > 0 {
+	if more := len(rs) - maxListedLeftovers; more > 0 {
 		text += " and " + strconv.Itoa(more) + " more"
 	}
 	return "DRBD is running resources on this node for which the cluster has no replica: " + text +

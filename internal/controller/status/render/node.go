@@ -30,7 +30,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 		out.Unauthenticated = st.Host.Plaintext
 		out.Versions = withProp(st.Host.Versions, "satellite", st.Host.Version)
 	}
-	out.OpenAPI = w.ControllerStatus().Unauthenticated
+	out.APIUnauthenticated = w.ControllerStatus().Unauthenticated
 	if a := w.Authority(); a != nil && n.Identity != "" {
 		out.Identity, out.Cluster = n.Identity, a.Cluster
 	}
@@ -47,13 +47,13 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	return out
 }
 
-// KeyActive is the property that names the interface through which a satellite is reached.
-const KeyActive = "CurStltConnName"
+// KeyActiveInterface is the property that names the interface through which a satellite is reached.
+const KeyActiveInterface = "CurStltConnName"
 
 // NodeProps returns the properties of a node, including the property that is derived from its active
 // interface.
 func NodeProps(n *model.Node) map[string]string {
-	return withProp(n.Props, KeyActive, n.Active)
+	return withProp(n.Props, KeyActiveInterface, n.ActiveInterface)
 }
 
 // withProp returns props with one additional property. An empty value adds nothing.
@@ -72,7 +72,7 @@ func connectionState(n *model.Node, st *model.NodeStatus, known bool) model.Conn
 	case !n.Type.HasSatellite():
 		// Clients expect a node without a satellite to be shown as online.
 		return model.ConnOnline
-	case n.Active == "":
+	case n.ActiveInterface == "":
 		return model.ConnNoSatellite
 	case !known:
 		return model.ConnOffline
@@ -96,7 +96,7 @@ func nodeFlags(n *model.Node) []string {
 
 // Interface renders a network interface.
 func Interface(n *model.Node, i model.NetInterface) v1.NetInterface {
-	active := model.Key(n.Active) == model.Key(i.Name)
+	active := model.Key(n.ActiveInterface) == model.Key(i.Name)
 	out := v1.NetInterface{
 		Name:                    i.Name,
 		Address:                 i.Address,

@@ -151,12 +151,13 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.AllocatedSizeKiB, out.UsableSizeKiB = &allocated, &usable
 	online := w.Online(r.Node)
 	disk := vs.DiskState
-	// For a replica that has just joined or was just activated, the report still describes the backing
-	// storage.
-	activeDRBD := r.DRBD != nil && !r.Inactive && r.Standby == ""
+	// A replica that has just joined or was just activated has no DRBD device yet, so its report describes
+	// the backing storage. That is the final state only for a replica that is inactive or does not own its
+	// shared volumes.
+	activeDRBD := r.DRBD != nil && !r.Inactive && r.NonOwnerSpace == ""
 	storageOnly := activeDRBD && disk == "Created" && vs.DevicePath == ""
 	if membership.IsJoining(r) || storageOnly {
-		disk, out.DevicePath = attaching, ""
+		disk, out.DevicePath = diskStateAttaching, ""
 	}
 	if online && disk != "" {
 		out.State = &v1.VolumeState{DiskState: disk, ReplicationStates: replicationStates(st.DRBD, v.Number)}
@@ -174,13 +175,13 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	return out
 }
 
-// attaching is DRBD's state for a disk that does not participate yet.
-const attaching = "Attaching"
+// diskStateAttaching is the DRBD disk state that clients see until the replica has a DRBD device.
+const diskStateAttaching = "Attaching"
 
 // isLocked reports whether a volume is waiting for the master passphrase.
 func isLocked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
 	_, unlocked := w.MasterKey()
-	keyMissing := !unlocked && w.Crypt() != nil
+	keyMissing := !unlocked && w.WrappedKey() != nil
 	if !keyMissing || !model.HasLayer(r.Stack, v1.LayerTypeLuks) || !w.Online(r.Node) {
 		return false
 	}
@@ -188,9 +189,9 @@ func isLocked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
 	return activeDisk && !layerStatus(vs, v1.LayerTypeLuks, "").Opened
 }
 
-// Pending describes what a replica is still waiting for. It returns "" if the replica is in its desired
+// WaitReason describes what a replica is still waiting for. It returns "" if the replica is in its desired
 // state.
-func Pending(w *model.World, r *model.Resource) string {
+func WaitReason(w *model.World, r *model.Resource) string {
 	if !w.Online(r.Node) {
 		return "node '" + r.Node + "' is not online: " + describe.OfflineReason(w, r.Node)
 	}

@@ -45,7 +45,7 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 	if s.Deleting != nil {
 		out.Flags = append(out.Flags, "DELETE")
 	}
-	if s.Automatic != nil {
+	if s.ScheduledAt != nil {
 		out.Flags = append(out.Flags, "AUTO_SNAPSHOT")
 	}
 	for _, v := range s.Volumes {

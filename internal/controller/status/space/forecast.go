@@ -35,13 +35,14 @@ func Forecast(w *model.World, node, pool string) (out Trend, ok bool) {
 	first, used := -1, int64(0)
 	for d := range w.SpaceDaysFrom(node, pool, newest.Day-historyDays) {
 		for i, kib := range d.UsedKiB {
-			if kib == unknown {
+			if kib == unknownUsage {
 				continue
 			}
 			if first < 0 {
 				first = d.Day
 			}
-			// Count from the first day to avoid a loss of precision.
+			// Fit a line by least squares. x is in days, counted from the first day to avoid a loss of
+			// precision.
 			x, y := float64(24*(d.Day-first)+d.First+i)/24, float64(kib)
 			n, sumX, sumY, sumXX, sumXY = n+1, sumX+x, sumY+y, sumXX+x*x, sumXY+x*y
 			used = kib

@@ -78,7 +78,7 @@ func months(w *model.World) []month {
 	hours := map[int]int64{}
 	for d := range w.SpaceDays.All {
 		for i, kib := range d.UsedKiB {
-			if kib != unknown {
+			if kib != unknownUsage {
 				hours[24*d.Day+d.First+i] += kib
 			}
 		}

@@ -14,8 +14,8 @@ import (
 const (
 	// keepDays is the number of days of history that are kept.
 	keepDays = 400
-	// unknown marks an hour for which the usage is not known.
-	unknown = -1
+	// unknownUsage marks an hour for which the usage is not known.
+	unknownUsage = -1
 )
 
 // dayAndHour returns the UTC day number and hour under which a time is recorded.
@@ -47,7 +47,7 @@ func Record(tx *model.Tx) {
 			next.First, next.UsedKiB = old.First, slices.Clone(old.UsedKiB)
 		}
 		for next.First+len(next.UsedKiB) < hour {
-			next.UsedKiB = append(next.UsedKiB, unknown)
+			next.UsedKiB = append(next.UsedKiB, unknownUsage)
 		}
 		next.TotalKiB, next.UsedKiB = st.TotalKiB, append(next.UsedKiB, st.TotalKiB-st.FreeKiB)
 		tx.PutSpaceDay(&next)

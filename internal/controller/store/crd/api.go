@@ -39,15 +39,15 @@ const (
 
 // apiClient accesses the objects in one namespace.
 type apiClient struct {
-	base, namespace string
-	http            *http.Client
+	baseURL, namespace string
+	http               *http.Client
 	// tokenFile is read for every request, because Kubernetes rotates tokens. It is empty if no token is
 	// used.
 	tokenFile string
 }
 
-// object is a chunk or the head.
-type object struct {
+// kubeObject is a Kubernetes object of the database: a chunk or the head.
+type kubeObject struct {
 	APIVersion string   `json:"apiVersion"`
 	Kind       string   `json:"kind"`
 	Metadata   metadata `json:"metadata"`
@@ -76,10 +76,11 @@ func connect(src store.Source) (*apiClient, error) {
 		if err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 			return nil, apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
 				Because("db.connection_url is neither k8s nor k8s:http://HOST:PORT").
-				Fix("Use k8s in a pod. Otherwise append the address that 'kubectl proxy' prints.")
+				Fix("If the controller runs in a pod, use k8s. If it does not, " +
+					"append the address that 'kubectl proxy' prints.")
 		}
-		a.base, a.namespace = strings.TrimRight(u.Scheme+"://"+u.Host+u.Path, "/"), cmp.Or(u.Query().Get("namespace"),
-			a.namespace)
+		a.baseURL = strings.TrimRight(u.Scheme+"://"+u.Host+u.Path, "/")
+		a.namespace = cmp.Or(u.Query().Get("namespace"), a.namespace)
 		return a, nil
 	}
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
@@ -96,8 +97,9 @@ func connect(src store.Source) (*apiClient, error) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(caCert)
 	a.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	a.base, a.namespace, a.tokenFile = "https://"+net.JoinHostPort(host, port), strings.TrimSpace(string(namespace)),
-		serviceAccountDir+"token"
+	a.baseURL = "https://" + net.JoinHostPort(host, port)
+	a.namespace = strings.TrimSpace(string(namespace))
+	a.tokenFile = serviceAccountDir + "token"
 	return a, nil
 }
 
@@ -127,7 +129,7 @@ func (a *apiClient) request(ctx context.Context, method, path, accept string, in
 		}
 		body = bytes.NewReader(text)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, a.base+path, body)
+	req, err := http.NewRequestWithContext(ctx, method, a.baseURL+path, body)
 	if err != nil {
 		return err
 	}
@@ -165,20 +167,20 @@ func (a *apiClient) request(ctx context.Context, method, path, accept string, in
 	return nil
 }
 
-const asJSON = "application/json"
+const mediaTypeJSON = "application/json"
 
 func (a *apiClient) collectionPath() string {
 	return "/apis/" + group + "/v1/namespaces/" + url.PathEscape(a.namespace) + "/" + plural
 }
 
-func (a *apiClient) read(ctx context.Context, name string) (object, error) {
-	var o object
-	err := a.request(ctx, http.MethodGet, a.collectionPath()+"/"+name, asJSON, nil, &o)
+func (a *apiClient) read(ctx context.Context, name string) (kubeObject, error) {
+	var o kubeObject
+	err := a.request(ctx, http.MethodGet, a.collectionPath()+"/"+name, mediaTypeJSON, nil, &o)
 	return o, err
 }
 
 // write creates an object (POST) or replaces the version given in o (PUT).
-func (a *apiClient) write(ctx context.Context, method, name string, o object) (version string, err error) {
+func (a *apiClient) write(ctx context.Context, method, name string, o kubeObject) (version string, err error) {
 	o.APIVersion, o.Kind, o.Metadata.Name = group+"/v1", kind, name
 	path := a.collectionPath()
 	if method == http.MethodPut {
@@ -188,12 +190,13 @@ func (a *apiClient) write(ctx context.Context, method, name string, o object) (v
 	var out struct {
 		Metadata metadata `json:"metadata"`
 	}
-	err = a.request(ctx, method, path, "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,"+asJSON, o, &out)
+	err = a.request(ctx, method, path, "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,"+mediaTypeJSON, o,
+		&out)
 	return out.Metadata.Version, err
 }
 
 func (a *apiClient) remove(ctx context.Context, name string) error {
-	err := a.request(ctx, http.MethodDelete, a.collectionPath()+"/"+name, asJSON, nil, nil)
+	err := a.request(ctx, http.MethodDelete, a.collectionPath()+"/"+name, mediaTypeJSON, nil, nil)
 	if hasStatus(err, notFound) {
 		return nil
 	}
@@ -234,7 +237,7 @@ func (a *apiClient) createCRD(ctx context.Context) error {
 			"data": map[string]string{"type": "string", "format": "byte"},
 		},
 	}
-	return a.request(ctx, http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", asJSON,
+	return a.request(ctx, http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", mediaTypeJSON,
 		map[string]any{
 			"apiVersion": "apiextensions.k8s.io/v1",
 			"kind":       "CustomResourceDefinition",

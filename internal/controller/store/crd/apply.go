@@ -21,7 +21,7 @@ func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []st
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	sealed := false
+	wroteSegment := false
 	err := d.updateHead(ctx, func(ctx context.Context, h *head) error {
 		if err := store.Lease(h.Lease).Fence(l); err != nil {
 			return err
@@ -35,17 +35,17 @@ func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []st
 			total += e.size()
 		}
 		h.tail = append(h.tail, entries...)
-		if sealed = total > tailBytes; !sealed {
+		if wroteSegment = total > maxTailBytes; !wroteSegment {
 			return nil
 		}
-		p, err := d.seal(ctx, h.tail)
+		p, err := d.writeSegment(ctx, h.tail)
 		h.Segments, h.tail = append(h.Segments, p), nil
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	if sealed {
+	if wroteSegment {
 		d.mergeInBackground(l)
 	}
 	return base + 1, nil
@@ -58,7 +58,7 @@ func (d *DB) Load(ctx context.Context) (snap store.Snapshot, err error) {
 		if err != nil {
 			return err
 		}
-		snap, err = d.content(ctx, h)
+		snap, err = d.readContent(ctx, h)
 		if !hasStatus(err, notFound) {
 			return err
 		}

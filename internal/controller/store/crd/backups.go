@@ -96,7 +96,7 @@ func (b Backups) Write(ctx context.Context, at time.Time, content func(io.Writer
 	labels := map[string]string{backupLabel: stamp, partsLabel: strconv.Itoa(len(parts))}
 	for i, data := range parts {
 		name := fmt.Sprintf("backup-%s-%03d", stamp, i)
-		if _, err := b.api.write(ctx, http.MethodPost, name, object{
+		if _, err := b.api.write(ctx, http.MethodPost, name, kubeObject{
 			Metadata: metadata{Labels: labels},
 			Data:     data,
 		}); err != nil {

@@ -18,7 +18,8 @@ const (
 	gracePeriod = 10 * time.Minute
 )
 
-// chunkSuffix matches what seal appends to the name of the head.
+// chunkSuffix matches the suffix that writeSegment appends to the name of the head to form the name of a
+// chunk.
 var chunkSuffix = regexp.MustCompile(`^-[a-z2-7]{26,}-[0-9]+$`)
 
 // orphan records when a chunk was first seen unreferenced, and the version of the head at that time.
@@ -89,8 +90,9 @@ func (d *DB) collect(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// markOrphans records the unreferenced chunks and returns the chunks that may be deleted. No matter how much
-// time has passed, a delayed write can still reference a chunk until the head has a new version.
+// markOrphans records the unreferenced chunks and returns the chunks that may be deleted. A chunk may be
+// deleted only after the head has changed since the chunk was first seen unreferenced. Until then, a delayed
+// write of the head could still succeed and reference the chunk, no matter how much time has passed.
 func (d *DB) markOrphans(names []string, h *head, now time.Time) (expired []string) {
 	referenced, orphans := h.chunks(), map[string]orphan{}
 	for _, name := range names {

@@ -89,7 +89,7 @@ func (d *DB) prepare(ctx context.Context) error {
 	if !slices.Contains(names, d.name) && slices.ContainsFunc(names, d.isChunk) {
 		return d.damagedError("the object " + d.name + " is missing, but its chunks exist")
 	}
-	_, err = d.api.write(ctx, http.MethodPost, d.name, object{Head: (&head{Format: format}).text()})
+	_, err = d.api.write(ctx, http.MethodPost, d.name, kubeObject{Head: (&head{Format: formatVersion}).text()})
 	if hasStatus(err, notFound) {
 		if err := d.api.createCRD(ctx); err != nil && !hasStatus(err, conflict) {
 			return fmt.Errorf("cannot create the CustomResourceDefinition for the database: %w", err)

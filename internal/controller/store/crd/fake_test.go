@@ -20,13 +20,13 @@ import (
 // by resource version.
 type fakeServer struct {
 	mu      sync.Mutex
-	objects map[string]object
+	objects map[string]kubeObject
 	version int
 	// truncate truncates the response to the next PUT.
 	truncate bool
 }
 
-func newFakeServer() *fakeServer { return &fakeServer{objects: map[string]object{}} }
+func newFakeServer() *fakeServer { return &fakeServer{objects: map[string]kubeObject{}} }
 
 func (s *fakeServer) count() int {
 	s.mu.Lock()
@@ -34,7 +34,7 @@ func (s *fakeServer) count() int {
 	return len(s.objects)
 }
 
-func (s *fakeServer) serve(method, name string, o object) (int, any) {
+func (s *fakeServer) serve(method, name string, o kubeObject) (int, any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if method == http.MethodPost {
@@ -43,9 +43,9 @@ func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	stored, exists := s.objects[name]
 	switch {
 	case name == "":
-		var items []object
+		var items []kubeObject
 		for _, o := range s.objects {
-			items = append(items, object{Metadata: o.Metadata})
+			items = append(items, kubeObject{Metadata: o.Metadata})
 		}
 		return http.StatusOK, map[string]any{"items": items}
 	case !exists && method != http.MethodPost:
@@ -61,7 +61,7 @@ func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	s.version++
 	o.Metadata.Version = strconv.Itoa(s.version)
 	s.objects[name] = o
-	return http.StatusOK, object{Metadata: o.Metadata}
+	return http.StatusOK, kubeObject{Metadata: o.Metadata}
 }
 
 // fakeTransport sends requests to a fakeServer through a fault injector.
@@ -74,7 +74,7 @@ func (f fakeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
-	var o object
+	var o kubeObject
 	if r.Body != nil {
 		if err := json.NewDecoder(r.Body).Decode(&o); err != nil {
 			return nil, err
@@ -86,7 +86,7 @@ func (f fakeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			f.server.serve(r.Method, name, o)
 		}
 	}
-	if !f.faults.Pass(finish) {
+	if !f.faults.ShouldPass(finish) {
 		return nil, errors.New("connection reset")
 	}
 	status, out := f.server.serve(r.Method, name, o)
@@ -99,7 +99,7 @@ func (f fakeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (s *fakeServer) connect(t *testing.T, f *storetest.Faults) (*DB, error) {
-	a := &apiClient{base: "http://fake", namespace: "default", http: &http.Client{Transport: fakeTransport{s, f}}}
+	a := &apiClient{baseURL: "http://fake", namespace: "default", http: &http.Client{Transport: fakeTransport{s, f}}}
 	return openAt(t.Context(), a, "", slog.New(slog.DiscardHandler))
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// sealingBatches returns batches that each fill a segment; the last two follow a merge.
-func sealingBatches() (batches [][]store.Change) {
-	padding := store.Change{Kind: "k", Key: "padding", Data: []byte(`"` + strings.Repeat("x", tailBytes) + `"`)}
+// segmentFillingBatches returns batches that each fill a segment; the last two follow a merge.
+func segmentFillingBatches() (batches [][]store.Change) {
+	padding := store.Change{Kind: "k", Key: "padding", Data: []byte(`"` + strings.Repeat("x", maxTailBytes) + `"`)}
 	for i := range mergeFanIn + 2 {
 		batches = append(batches, []store.Change{padding, {Kind: "k", Key: fmt.Sprint(i), Data: []byte("1")}})
 	}
@@ -38,8 +38,8 @@ func TestFaultAtEveryRequest(t *testing.T) {
 			s := newFakeServer()
 			return s.mustOpen(t, f), s.mustOpen(t, &storetest.Faults{})
 		},
-		Batches: sealingBatches(),
-		Background: func(st store.Shared) {
+		Batches: segmentFillingBatches(),
+		RunBackgroundWork: func(st store.Shared) {
 			d := st.(*DB)
 			d.merging.Wait()
 			// Age the orphans by a grace period on every pass, so that only the other safeguards protect the
@@ -63,7 +63,7 @@ func newMergedDB(t *testing.T) (*fakeServer, *DB, func()) {
 		}
 	}
 	renew()
-	for rev, batch := range sealingBatches() {
+	for rev, batch := range segmentFillingBatches() {
 		if _, err := d.Apply(t.Context(), *d.lease.Load(), uint64(rev), batch); err != nil {
 			t.Fatal(err)
 		}
@@ -84,7 +84,7 @@ func TestCollector(t *testing.T) {
 		"the head is unchanged":   {func(*fakeServer, *DB, func()) {}, 2 * gracePeriod, 0},
 		"a referenced chunk is missing": {func(s *fakeServer, d *DB, renew func()) {
 			renew()
-			s.serve(http.MethodDelete, d.head.chunks()[0], object{})
+			s.serve(http.MethodDelete, d.head.chunks()[0], kubeObject{})
 		}, 2 * gracePeriod, 0},
 		"the lease is lost": {func(_ *fakeServer, d *DB, _ func()) {
 			_ = d.Resign(d.bgCtx, *d.lease.Load())
@@ -94,7 +94,7 @@ func TestCollector(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, d, renew := newMergedDB(t)
 				// the head of another database
-				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}})
+				s.serve(http.MethodPost, "", kubeObject{Metadata: metadata{Name: "holdfast-holdfast"}})
 				time.Sleep(collectInterval)
 				synctest.Wait()
 				tc.event(s, d, renew)

@@ -13,17 +13,18 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// format is the version of the object format that this binary writes.
-const format = 1
+// formatVersion is the version of the object format that this binary writes.
+const formatVersion = 1
 
 const (
-	// tailBytes limits the size of the recent changes in the head, which is rewritten with every change.
-	tailBytes = 64 << 10
+	// maxTailBytes limits the size of the tail, which is the list of recent changes in the head. The head is
+	// rewritten with every change.
+	maxTailBytes = 64 << 10
 	// chunkBytes is the amount of data per object. Requests are limited to 1.5 MiB, and base64 encoding adds
 	// a third.
 	chunkBytes = 700 << 10
@@ -124,9 +125,9 @@ func (d *DB) readHead(ctx context.Context) (*head, error) {
 	if err := json.NewDecoder(strings.NewReader(o.Head)).Decode(h); err != nil {
 		return nil, fmt.Errorf("cannot decode object %s: %w", d.name, err)
 	}
-	if h.Format != format {
+	if h.Format != formatVersion {
 		return nil, apierror.New(v1.FailSQL, "The database in Kubernetes cannot be used by this version of Holdfast.").
-			Because("its format is %d; this version supports %d", h.Format, format).
+			Because("its format is %d; this version supports %d", h.Format, formatVersion).
 			Fix("Start the newer version again.")
 	}
 	h.tail, err = unpack(h.Tail)
@@ -138,7 +139,7 @@ func (d *DB) writeHead(ctx context.Context, h *head) (err error) {
 	if h.Tail, err = pack(h.tail); err != nil {
 		return err
 	}
-	h.version, err = d.api.write(ctx, http.MethodPut, d.name, object{
+	h.version, err = d.api.write(ctx, http.MethodPut, d.name, kubeObject{
 		Metadata: metadata{Version: h.version},
 		Head:     h.text(),
 	})

@@ -30,7 +30,7 @@ func storedLease(l store.Lease) lease {
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, l store.Lease) error {
 	return d.updateHead(ctx, func(_ context.Context, h *head) error {
-		free, err := store.Lease(h.Lease).Resigned(l)
+		free, err := store.Lease(h.Lease).AfterResign(l)
 		h.Lease = storedLease(free)
 		return err
 	})
@@ -43,11 +43,11 @@ func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 	if err != nil {
 		return store.Lease{}, nil, d.translateError(err)
 	}
-	return store.Lease(h.Lease), h.Notice.For(store.Lease(h.Lease)), nil
+	return store.Lease(h.Lease), h.Notice.TextFor(store.Lease(h.Lease)), nil
 }
 
-// Announce implements store.Shared.
-func (d *DB) Announce(ctx context.Context, l store.Lease, notice []byte) error {
+// PublishNotice implements store.Shared.
+func (d *DB) PublishNotice(ctx context.Context, l store.Lease, notice []byte) error {
 	return d.updateHead(ctx, func(_ context.Context, h *head) error {
 		h.Notice = store.Notice{Epoch: l.Epoch, Text: notice}
 		return store.Lease(h.Lease).Fence(l)

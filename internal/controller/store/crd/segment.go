@@ -27,9 +27,9 @@ const (
 	mergeTimeout = 2 * time.Minute
 )
 
-// seal writes changes to the chunks of a new segment. The chunks have no effect until the head references
+// writeSegment writes changes to the chunks of a new segment. The chunks have no effect until the head references
 // them.
-func (d *DB) seal(ctx context.Context, entries []entry) (segment, error) {
+func (d *DB) writeSegment(ctx context.Context, entries []entry) (segment, error) {
 	var p segment
 	data, err := pack(entries)
 	if err != nil {
@@ -38,7 +38,7 @@ func (d *DB) seal(ctx context.Context, entries []entry) (segment, error) {
 	id := strings.ToLower(rand.Text())
 	for part := range slices.Chunk(data, chunkBytes) {
 		name := fmt.Sprintf("%s-%s-%d", d.name, id, len(p.Chunks))
-		if _, err := d.api.write(ctx, http.MethodPost, name, object{Data: part}); err != nil &&
+		if _, err := d.api.write(ctx, http.MethodPost, name, kubeObject{Data: part}); err != nil &&
 			!hasStatus(err, conflict) {
 			return p, err
 		}
@@ -84,8 +84,8 @@ func latestEntries(changes ...[]entry) map[recordID]entry {
 	return out
 }
 
-// content reads all records that a head references.
-func (d *DB) content(ctx context.Context, h *head) (store.Snapshot, error) {
+// readContent reads all records that a head references.
+func (d *DB) readContent(ctx context.Context, h *head) (store.Snapshot, error) {
 	snap := store.Snapshot{Rev: h.Revision}
 	changes, err := d.readSegments(ctx, h.Segments)
 	if err != nil {
@@ -95,7 +95,7 @@ func (d *DB) content(ctx context.Context, h *head) (store.Snapshot, error) {
 		switch {
 		case e.Data == nil:
 		case !json.Valid(e.Data):
-			snap.Bad = append(snap.Bad, store.Bad{
+			snap.Bad = append(snap.Bad, store.BadRecord{
 				Kind:   id.kind,
 				Key:    id.key,
 				Reason: "the value in Kubernetes is not valid JSON",
@@ -167,7 +167,7 @@ func (d *DB) merge(ctx context.Context, l store.Lease) (more bool, err error) {
 		// There are no older segments, so deletion entries are no longer needed.
 		maps.DeleteFunc(records, func(_ recordID, e entry) bool { return e.Data == nil })
 	}
-	merged, err := d.seal(ctx, slices.Collect(maps.Values(records)))
+	merged, err := d.writeSegment(ctx, slices.Collect(maps.Values(records)))
 	merged.Level = old[0].Level + 1
 	if err == nil {
 		err = d.updateHead(ctx, func(_ context.Context, h *head) error {

@@ -59,7 +59,7 @@ func testFewObjects(t *testing.T, src store.Source) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data := []byte(`"` + strings.Repeat("x", tailBytes/4) + `"`)
+	data := []byte(`"` + strings.Repeat("x", maxTailBytes/4) + `"`)
 	for rev := range uint64(400) {
 		if _, err := d.Apply(t.Context(), l, rev, []store.Change{{
 			Kind: "k",

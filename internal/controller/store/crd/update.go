@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -66,17 +66,17 @@ func (d *DB) updateHead(ctx context.Context, f func(context.Context, *head) erro
 func (d *DB) retry(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
-	sent := false
+	unconfirmed := false
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		err := f(ctx)
-		sent = sent || isRetryable(err)
+		unconfirmed = unconfirmed || isRetryable(err)
 		if err == nil || (!isRetryable(err) && !errors.Is(err, errRetry)) {
-			return store.Outcome(err, sent)
+			return store.FinalError(err, unconfirmed)
 		}
 		select {
 		case <-time.After(backoff):
 		case <-ctx.Done():
-			return store.Outcome(err, sent)
+			return store.FinalError(err, unconfirmed)
 		}
 	}
 }
@@ -101,12 +101,12 @@ func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
+	apiErr := apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
 		Because("%v", err).Wrap(err)
 	if isDenied(err) {
-		return f.Fix("%s", permissionHint)
+		return apiErr.Fix("%s", permissionHint)
 	}
-	return f.Fix("Check that the API server at %s is reachable from this host.", d.api.base)
+	return apiErr.Fix("Check that the API server at %s is reachable from this host.", d.api.baseURL)
 }
 
 // damagedError returns the error for objects that are missing from the database.
@@ -127,11 +127,11 @@ func (d *DB) translateError(err error) error {
 	case errors.Is(err, store.ErrUnknownOutcome), !isRetryable(err) && !isDenied(err):
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
+	apiErr := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
 		Because("Kubernetes: %v", err).Wrap(err)
 	if isDenied(err) {
-		return f.Fix("%s", permissionHint)
+		return apiErr.Fix("%s", permissionHint)
 	}
-	return f.Fix("Check the API server at %s and run the command again. Nothing was changed.",
-		d.api.base).WithStatus(http.StatusServiceUnavailable)
+	return apiErr.Fix("Check the API server at %s and run the command again. Nothing was changed.",
+		d.api.baseURL).WithStatus(http.StatusServiceUnavailable)
 }

@@ -40,8 +40,8 @@ type Report struct {
 	LogBytes     int64    `json:"log_bytes"`
 	Backups      []string `json:"backups,omitempty"`
 	DamagedFiles []string `json:"damaged_files,omitempty"`
-	// server is set for a database server, which has no file to report on.
-	server bool
+	// isServer is set for a database server, which has no file to report on.
+	isServer bool
 }
 
 // Problem describes a record that cannot be served or, if Kind is empty, a problem with the database as a
@@ -50,7 +50,7 @@ type Problem struct {
 	Kind   string `json:"kind,omitempty"`
 	Key    string `json:"key,omitempty"`
 	Reason string `json:"reason"`
-	// Lost means that definitions are missing as a result.
+	// Lost means that part of the desired state is missing as a result.
 	Lost bool `json:"lost,omitempty"`
 }
 
@@ -61,9 +61,9 @@ func Check(ctx context.Context, path string) (Report, error) {
 		return Report{}, err
 	}
 	r := Report{Path: path, InUseBy: in.HeldBy, Schema: in.Schema, Rev: in.Rev, Records: len(in.Records),
-		Kinds: map[string]int{}, Epoch: in.Lease.Epoch, Holder: in.Lease.Holder, Damage: in.Broken,
+		Kinds: map[string]int{}, Epoch: in.Lease.Epoch, Holder: in.Lease.Holder, Damage: in.FileDamage,
 		Losses: in.Losses, Quarantined: len(in.Quarantine), FileBytes: in.FileBytes, LogBytes: in.LogBytes,
-		Backups: in.Backups, DamagedFiles: in.Damaged, Unresolved: problems(in.Bad)}
+		Backups: in.Backups, DamagedFiles: in.DamagedFiles, Unresolved: problems(in.Bad)}
 	if in.Lease.Holder != "" {
 		r.Until = &in.Lease.Until
 	}
@@ -74,7 +74,7 @@ func Check(ctx context.Context, path string) (Report, error) {
 	return r, nil
 }
 
-func problems(bad []store.Bad) []Problem {
+func problems(bad []store.BadRecord) []Problem {
 	var out []Problem
 	for _, b := range bad {
 		out = append(out, Problem(b))

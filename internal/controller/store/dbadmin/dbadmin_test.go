@@ -99,7 +99,7 @@ func TestRepairAndImportFailWhileControllerRuns(t *testing.T) {
 	_, err2 := dbadmin.Import(t.Context(), path, &doc, true)
 	for _, err := range []error{err1, err2} {
 		f, ok := apierror.As(err)
-		if !ok || !errors.Is(err, store.ErrHeld) || !strings.Contains(f.Cause, fmt.Sprint(os.Getpid())) {
+		if !ok || !errors.Is(err, store.ErrLeaseHeld) || !strings.Contains(f.Cause, fmt.Sprint(os.Getpid())) {
 			t.Errorf("got %v, want an error that names the holder", err)
 		}
 	}

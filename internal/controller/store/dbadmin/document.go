@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -38,8 +38,8 @@ type document struct {
 
 	// safeModeReason is set if the controller was in safe mode when the database was exported.
 	safeModeReason string
-	// final means that no controller has run since the export.
-	final bool
+	// isCurrent means that no controller has run since the export.
+	isCurrent bool
 }
 
 type record struct {
@@ -57,7 +57,7 @@ func Export(ctx context.Context, path string, w io.Writer) (Report, error) {
 		return Report{}, err
 	}
 	bad := problems(in.Bad)
-	for _, reason := range append(in.Broken, in.Losses...) {
+	for _, reason := range append(in.FileDamage, in.Losses...) {
 		bad = append(bad, Problem{Reason: reason})
 	}
 	out := bufio.NewWriter(w)
@@ -174,7 +174,8 @@ func replace(ctx context.Context, d *sqlite.DB, path string, doc document, force
 
 func notEmptyError(name string, snap store.Snapshot, doc document) error {
 	return apierror.New(v1.FailInvalidDbExportFile, "The database %s is not empty.", name).
-		Because("It contains %d records at revision %d; %s.", len(snap.Records), snap.Rev, compare(snap.Records, doc)).
+		Because("It contains %d records at revision %d; %s.",
+			len(snap.Records), snap.Rev, describeDifferences(snap.Records, doc)).
 		Fix("Use --force to replace them; the database is backed up first.")
 }
 
@@ -184,7 +185,7 @@ func staleReason(before store.Snapshot, doc document) string {
 	origin := fmt.Sprintf("the definitions come from an export of %s UTC, at revision %d",
 		doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
 	switch {
-	case doc.final:
+	case doc.isCurrent:
 	case before.Rev == 0:
 		return origin + "; the nodes may have been changed since then"
 	case doc.Rev == before.Rev:
@@ -193,7 +194,7 @@ func staleReason(before store.Snapshot, doc document) string {
 		return origin + ", the same revision as the replaced database; newer definitions may have changed the nodes"
 	case doc.Rev < before.Rev:
 		return fmt.Sprintf("%s, but the database was at revision %d: %s",
-			origin, before.Rev, compare(before.Records, doc))
+			origin, before.Rev, describeDifferences(before.Records, doc))
 	}
 	return doc.safeModeReason
 }
@@ -201,8 +202,8 @@ func staleReason(before store.Snapshot, doc document) string {
 // kindJournal is the kind of the records that every change writes. Comparisons ignore them.
 const kindJournal = "journal"
 
-// compare describes how a document differs from the records of a database.
-func compare(stored []store.Record, doc document) string {
+// describeDifferences describes how a document differs from the records of a database.
+func describeDifferences(stored []store.Record, doc document) string {
 	exported := make(map[[2]string]record, len(doc.Records))
 	for _, r := range doc.Records {
 		if r.Kind != kindJournal {
@@ -223,9 +224,9 @@ func compare(stored []store.Record, doc document) string {
 		}
 		delete(exported, [2]string{r.Kind, r.Key})
 	}
-	const shown = 10
-	names := strings.Join(missing[:min(len(missing), shown)], ", ")
-	if len(missing) > shown {
+	const maxNamesShown = 10
+	names := strings.Join(missing[:min(len(missing), maxNamesShown)], ", ")
+	if len(missing) > maxNamesShown {
 		names += ", …"
 	}
 	if names != "" {

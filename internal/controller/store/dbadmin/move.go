@@ -22,6 +22,6 @@ func move(
 	if err != nil {
 		return ImportResult{}, err
 	}
-	doc.final = true
+	doc.isCurrent = true
 	return put(ctx, doc, force)
 }

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -56,9 +56,9 @@ type Server struct {
 	BackupDir string
 	// PreviousFile is the SQLite file that the controller on this host used before, if any.
 	PreviousFile string
-	// Displace allows an import while a controller is the leader. That controller is a standby until the
-	// import has finished.
-	Displace bool
+	// PreemptLeader allows an import while a controller is the leader, by taking the lease from it. That
+	// controller is a standby until the import has finished.
+	PreemptLeader bool
 }
 
 // Check reads the entire database and reports its state.
@@ -75,7 +75,7 @@ func (s Server) Check(ctx context.Context) (Report, error) {
 		Epoch:      lease.Epoch,
 		Holder:     lease.Holder,
 		Unresolved: problems(snap.Bad),
-		server:     true,
+		isServer:   true,
 	}
 	if lease.Holder != "" {
 		r.Until = &lease.Until
@@ -240,7 +240,7 @@ func (s Server) withLease(ctx context.Context, fn func(context.Context, store.Le
 	}
 	holder := fmt.Sprintf("the command 'db' on %s (process %d)", host, os.Getpid())
 	lease, err := s.lead(ctx, holder)
-	if errors.Is(err, store.ErrHeld) {
+	if errors.Is(err, store.ErrLeaseHeld) {
 		return apierror.New(v1.FailSQL, "The database %s is in use.", s.Name).Because("%v", err).
 			Fix("Stop the controllers on all hosts first. The lease of a killed controller expires within seconds.")
 	}
@@ -268,10 +268,11 @@ func (s Server) withLease(ctx context.Context, fn func(context.Context, store.Le
 func (s Server) lead(ctx context.Context, holder string) (store.Lease, error) {
 	lease, err := s.Store.Lead(ctx, holder, time.Now(), adminLeaseTTL)
 	for range 10 {
-		if !s.Displace || !errors.Is(err, store.ErrHeld) {
+		if !s.PreemptLeader || !errors.Is(err, store.ErrLeaseHeld) {
 			break
 		}
-		// Acquire the lease as of its expiry time. This can fail if the holder renews it first.
+		// Acquire the lease with its expiry time as the current time, so that it counts as expired. This can
+		// fail if the holder renews it first.
 		var held store.Lease
 		if held, _, err = s.Store.Leader(ctx); err != nil {
 			return lease, err

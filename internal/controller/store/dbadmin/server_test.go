@@ -123,12 +123,12 @@ func TestServerInUse(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if err := importInto(dbadmin.Server{
-		Name:      "server",
-		Store:     st,
-		BackupDir: t.TempDir(),
-		Displace:  true,
+		Name:          "server",
+		Store:         st,
+		BackupDir:     t.TempDir(),
+		PreemptLeader: true,
 	}); err != nil {
-		t.Errorf("import with Displace: %v", err)
+		t.Errorf("import with PreemptLeader: %v", err)
 	}
 	if l, _, err := st.Leader(t.Context()); err != nil || l.Holder != "" {
 		t.Errorf("the lease is still held by %q, %v", l.Holder, err)

@@ -17,7 +17,7 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.InUseBy != "" {
 		fmt.Fprintf(&b, "In use by:    %s\n", r.InUseBy)
 	}
-	if !r.server {
+	if !r.isServer {
 		fmt.Fprintf(&b, "Schema:       %d\n", r.Schema)
 	}
 	fmt.Fprintf(&b, "Revision:     %d\nRecords:      %d\n", r.Rev, r.Records)
@@ -27,7 +27,7 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.Until != nil {
 		fmt.Fprintf(&b, "Lease:        %s, epoch %d, until %s\n", r.Holder, r.Epoch, r.Until.UTC().Format(time.RFC3339))
 	}
-	if !r.server {
+	if !r.isServer {
 		fmt.Fprintf(&b, "Size:         %d KiB, log %d KiB\nQuarantine:   %d\n",
 			r.FileBytes/1024, r.LogBytes/1024, r.Quarantined)
 	}
@@ -52,7 +52,7 @@ func (r Report) summary() string {
 	if slices.ContainsFunc(r.Unresolved, Problem.requiresSafeMode) {
 		return "readable; the controller stays in safe mode until you review 'linstor controller compare' and confirm"
 	}
-	return "some records are not served; 'db repair' acknowledges them"
+	return "some records are damaged and are not used; 'db repair' acknowledges them"
 }
 
 // String returns the problem's reason, preceded by the affected record if there is one.

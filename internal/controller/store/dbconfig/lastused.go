@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// Names of the SQLite file and the member directory that do not depend on their mount point. These values are
-// stored in the last-used file and must not change.
+// Names for the SQLite file and the member directory. Unlike their paths, these names stay the same if the
+// mount point changes. They are stored in the last-used file and must not change.
 const (
 	localDatabase   = "this host's own database"
 	membersDatabase = "the database of the members"

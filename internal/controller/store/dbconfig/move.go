@@ -17,7 +17,8 @@ import (
 var ErrDamaged = errors.New("the database is damaged")
 
 // Move copies the database configured in c to the database configured in next, and updates c to refer to the
-// new database.
+// new database. want is the URL of the destination according to the settings of the 'db move' command; it
+// must match next.
 func Move(ctx context.Context, c, next *config.Controller, want string, force bool) (string, error) {
 	from := c.DB.RedactedURL()
 	if to := next.DB.RedactedURL(); to == from || to != want {
@@ -70,8 +71,8 @@ func copyUnused(
 	return dst.Move(ctx, &export, force)
 }
 
-// standbyTime is how long a standby controller may take to notice that the leader has resigned.
-const standbyTime = 1500 * time.Millisecond
+// standbyTakeoverTime is how long a standby controller may take to notice that the leader has resigned.
+const standbyTakeoverTime = 1500 * time.Millisecond
 
 // CheckUnused returns an error if a leader or a standby controller is using the database. Such a controller
 // could acknowledge changes that would be missing from a copy.
@@ -81,7 +82,7 @@ func CheckUnused(ctx context.Context, db dbadmin.Database) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(standbyTime):
+		case <-time.After(standbyTakeoverTime):
 		}
 	}
 	r, err := db.Check(ctx)

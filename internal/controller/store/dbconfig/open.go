@@ -34,7 +34,7 @@ func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	src := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
 	if pem := c.DB.PEM; pem != (config.Certificates{}) {
 		var err error
-		src.TLS, err = certs.Database(certs.Files{
+		src.TLS, err = certs.DatabaseConfig(certs.Files{
 			Certificate: c.ResolvePath(pem.Certificate),
 			Key:         c.ResolvePath(pem.Key),
 			CA:          c.ResolvePath(pem.CA),
@@ -86,10 +86,10 @@ func Open(ctx context.Context, c *config.Controller) (admin dbadmin.Database, cl
 // openMember opens the embedded etcd database, through the running controller if there is one on this host.
 func openMember(ctx context.Context, c *config.Controller, dir embedded.Dir) (dbadmin.Database, func(), error) {
 	server := dbadmin.Server{
-		Name:         string(dir),
-		BackupDir:    filepath.Dir(c.DB.Path),
-		PreviousFile: c.DB.Path,
-		Displace:     true,
+		Name:          string(dir),
+		BackupDir:     filepath.Dir(c.DB.Path),
+		PreviousFile:  c.DB.Path,
+		PreemptLeader: true,
 	}
 	db, running, err := dir.Connect(ctx, discardLogger())
 	if err != nil {

@@ -44,7 +44,7 @@ type batch struct {
 
 func (d *DB) write(ctx context.Context, b batch) error {
 	writes := []clientv3.Op{d.put(keyRev, strconv.FormatUint(b.base+1, 10)), d.put(keyBatchID, b.id)}
-	p := pending{BatchID: b.id, Groups: len(b.groups)}
+	p := stagedBatch{BatchID: b.id, Groups: len(b.groups)}
 	switch len(b.groups) {
 	case 0:
 	case 1:
@@ -66,7 +66,7 @@ func (d *DB) write(ctx context.Context, b batch) error {
 	if !r.Succeeded {
 		current := make([]string, len(r.Responses))
 		for i, x := range r.Responses {
-			current[i] = value(x)
+			current[i] = responseValue(x)
 		}
 		return d.explainRejection(ctx, b, current[0], current[1], current[2], current[3])
 	}

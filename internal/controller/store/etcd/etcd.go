@@ -20,7 +20,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -49,7 +49,7 @@ const (
 	// renewed, so writes can be made conditional on it.
 	keyLease = "lease"
 	keyOwner = "owner"
-	// keyNotice holds the leader's announcement.
+	// keyNotice holds the leader's notice to the other controllers.
 	keyNotice = "notice"
 	// keyPending names a staged batch that is committed but not yet expanded.
 	keyPending = "pending"
@@ -59,8 +59,8 @@ const (
 	dirPart = "part/"
 )
 
-// format is the version of the key layout that this binary writes.
-const format = "1"
+// formatVersion is the version of the key layout that this binary writes.
+const formatVersion = "1"
 
 // DB is a database in etcd. It is safe for concurrent use.
 type DB struct {
@@ -135,15 +135,15 @@ func endpoints(src store.Source) (hosts string, urls []string) {
 func (d *DB) prepare(ctx context.Context) error {
 	return d.retry(ctx, 1, func(ctx context.Context) error {
 		r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(d.prefix+keyFormat), "=", 0)).
-			Then(d.put(keyFormat, format), d.put(keyRev, "0"), d.put(keyLease, "{}"), d.put(keyOwner, "")).
+			Then(d.put(keyFormat, formatVersion), d.put(keyRev, "0"), d.put(keyLease, "{}"), d.put(keyOwner, "")).
 			Else(d.get(keyFormat)).Commit()
 		if err != nil || r.Succeeded {
 			return err
 		}
-		if stored := value(r.Responses[0]); stored != format {
+		if stored := responseValue(r.Responses[0]); stored != formatVersion {
 			return apierror.New(v1.FailSQL, "The database in etcd at %s cannot be used by this version of Holdfast.",
 				d.hosts).
-				Because("Its format is %q; this version supports %q.", stored, format).
+				Because("Its format is %q; this version supports %q.", stored, formatVersion).
 				Fix("Start the newer version again.")
 		}
 		return nil

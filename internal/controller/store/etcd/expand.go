@@ -12,7 +12,7 @@ import (
 // expand writes the records of a pending batch. Any controller may do this, even concurrently with others,
 // because all of them write the same values and only while the batch is pending.
 func (d *DB) expand(ctx context.Context, pendingValue string) error {
-	p, err := parsePending(pendingValue)
+	p, err := parseStagedBatch(pendingValue)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (d *DB) expand(ctx context.Context, pendingValue string) error {
 }
 
 // tryExpand expands a batch that has just been committed. If that fails, the next write expands it.
-func (d *DB) tryExpand(ctx context.Context, p pending) {
+func (d *DB) tryExpand(ctx context.Context, p stagedBatch) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
 	defer cancel()
 	if err := d.expand(ctx, p.String()); err != nil {
@@ -51,7 +51,8 @@ func (d *DB) tryExpand(ctx context.Context, p pending) {
 // cleanStaged deletes the uncommitted batches that previous controllers staged. Those controllers can no
 // longer write. A batch that they committed is expanded first.
 //
-// The request may be applied arbitrarily late, so it is conditional on nothing having been staged since.
+// The delete request may be applied arbitrarily late. It is therefore conditional on no batch having been
+// staged after this function read the pending key.
 func (d *DB) cleanStaged(ctx context.Context, lease store.Lease) {
 	r, err := d.client.Get(ctx, d.prefix+keyPending)
 	if err == nil && len(r.Kvs) > 0 {

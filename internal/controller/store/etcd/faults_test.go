@@ -30,7 +30,7 @@ func inject[T any](ctx context.Context, f *storetest.Faults, send func(context.C
 			_, _ = send(context.WithoutCancel(ctx))
 		}
 	}
-	if !f.Pass(finish) {
+	if !f.ShouldPass(finish) {
 		return nil, status.Error(codes.Unavailable, "connection reset")
 	}
 	return send(ctx)
@@ -73,7 +73,7 @@ func TestRejectedWriteKeepsParts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	large := []store.Change{{Kind: "k", Key: "a", Data: []byte(`"` + strings.Repeat("x", maxValue) + `"`)}}
+	large := []store.Change{{Kind: "k", Key: "a", Data: []byte(`"` + strings.Repeat("x", maxValueBytes) + `"`)}}
 	if _, err := d.Apply(t.Context(), store.Lease{Holder: "b"}, 0, large); err == nil {
 		t.Fatal("a write without the lease was accepted")
 	}

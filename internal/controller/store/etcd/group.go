@@ -17,9 +17,9 @@ import (
 
 // By default, etcd limits a transaction to 128 operations and a request to 1.5 MiB.
 const (
-	maxOps   = 120
-	maxBytes = 1 << 20
-	maxValue = 512 << 10
+	maxOps          = 120
+	maxRequestBytes = 1 << 20
+	maxValueBytes   = 512 << 10
 )
 
 // op writes a key relative to the prefix, or deletes it if Value is nil.
@@ -50,7 +50,7 @@ func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]str
 	size := 0
 	add := func(o op) {
 		n := len(o.Key) + len(o.Value) + 16
-		if len(out) == 0 || len(out[len(out)-1]) == maxOps || size+n > maxBytes {
+		if len(out) == 0 || len(out[len(out)-1]) == maxOps || size+n > maxRequestBytes {
 			out, size = append(out, nil), 0
 		}
 		out[len(out)-1] = append(out[len(out)-1], o)
@@ -69,8 +69,8 @@ func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]str
 			add(op{Key: key})
 			continue
 		}
-		for rest := c.Data; len(rest) > 0 && len(c.Data) > maxValue; {
-			n := min(len(rest), maxValue)
+		for rest := c.Data; len(rest) > 0 && len(c.Data) > maxValueBytes; {
+			n := min(len(rest), maxValueBytes)
 			part := fmt.Sprintf("%s%d/%s/%04d", dirPart, rev, strings.TrimPrefix(key, dirObject), len(parts[key]))
 			add(op{Key: part, Value: rest[:n]})
 			parts[key] = append(parts[key], part)
@@ -115,17 +115,17 @@ func (d *DB) ops(g group) []clientv3.Op {
 	return out
 }
 
-// pending identifies a staged batch.
-type pending struct {
+// stagedBatch identifies a staged batch.
+type stagedBatch struct {
 	BatchID string
 	Groups  int
 }
 
-func (p pending) String() string { return fmt.Sprintf("%s %d", p.BatchID, p.Groups) }
+func (p stagedBatch) String() string { return fmt.Sprintf("%s %d", p.BatchID, p.Groups) }
 
-func (p pending) key(i int) string { return fmt.Sprintf("%s%s/%06d", dirStaged, p.BatchID, i) }
+func (p stagedBatch) key(i int) string { return fmt.Sprintf("%s%s/%06d", dirStaged, p.BatchID, i) }
 
-func parsePending(text string) (p pending, err error) {
+func parseStagedBatch(text string) (p stagedBatch, err error) {
 	if _, err = fmt.Sscanf(text, "%s %d", &p.BatchID, &p.Groups); err != nil {
 		return p, fmt.Errorf("cannot parse the key %s: %w", keyPending, err)
 	}
@@ -134,7 +134,7 @@ func parsePending(text string) (p pending, err error) {
 
 // stage writes the groups of a large batch to staging keys, where they have no effect yet.
 func (d *DB) stage(ctx context.Context, b batch) error {
-	p := pending{BatchID: b.id}
+	p := stagedBatch{BatchID: b.id}
 	for i, g := range b.groups {
 		var text bytes.Buffer
 		if err := gob.NewEncoder(&text).Encode(g); err != nil {
@@ -153,7 +153,7 @@ func (d *DB) stage(ctx context.Context, b batch) error {
 }
 
 // readStaged reads the groups of a batch at the given etcd revision; 0 means the latest.
-func (d *DB) readStaged(ctx context.Context, p pending, etcdRev int64) ([]group, error) {
+func (d *DB) readStaged(ctx context.Context, p stagedBatch, etcdRev int64) ([]group, error) {
 	out := make([]group, p.Groups)
 	for i := range out {
 		r, err := d.client.Get(ctx, d.prefix+p.key(i), clientv3.WithRev(etcdRev))

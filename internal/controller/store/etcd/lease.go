@@ -47,7 +47,7 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(stored store.Lease) (store.Lease, error) { return stored.Resigned(lease) })
+	return d.changeLease(ctx, func(stored store.Lease) (store.Lease, error) { return stored.AfterResign(lease) })
 }
 
 func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
@@ -102,19 +102,19 @@ func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 		if err != nil {
 			return err
 		}
-		if err := json.Unmarshal([]byte(value(r.Responses[0])), &l); err != nil {
+		if err := json.Unmarshal([]byte(responseValue(r.Responses[0])), &l); err != nil {
 			return fmt.Errorf("cannot decode the lease: %w", err)
 		}
-		if text := value(r.Responses[1]); text != "" {
+		if text := responseValue(r.Responses[1]); text != "" {
 			return json.Unmarshal([]byte(text), &n)
 		}
 		return nil
 	})
-	return store.Lease(l), n.For(store.Lease(l)), d.translateError(err)
+	return store.Lease(l), n.TextFor(store.Lease(l)), d.translateError(err)
 }
 
-// Announce implements store.Shared.
-func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
+// PublishNotice implements store.Shared.
+func (d *DB) PublishNotice(ctx context.Context, lease store.Lease, notice []byte) error {
 	text, err := json.Marshal(store.Notice{Epoch: lease.Epoch, Text: notice})
 	if err != nil {
 		return fmt.Errorf("cannot encode the notice: %w", err)

@@ -32,12 +32,12 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 	if err != nil {
 		return snap, err
 	}
-	if snap.Rev, err = strconv.ParseUint(value(r.Responses[0]), 10, 64); err != nil {
+	if snap.Rev, err = strconv.ParseUint(responseValue(r.Responses[0]), 10, 64); err != nil {
 		return snap, fmt.Errorf("cannot parse the database revision: %w", err)
 	}
 	etcdRev := r.Header.Revision // read everything at this revision
 	changed := map[string][]byte{}
-	if pendingValue := value(r.Responses[1]); pendingValue != "" {
+	if pendingValue := responseValue(r.Responses[1]); pendingValue != "" {
 		if changed, err = d.overlay(ctx, pendingValue, etcdRev); err != nil {
 			return snap, err
 		}
@@ -51,7 +51,7 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 	err = d.scan(ctx, dirObject, etcdRev, changed, func(key string, data []byte) {
 		rec, names, reason := decode(key, data, parts)
 		if reason != "" {
-			snap.Bad = append(snap.Bad, store.Bad{Kind: rec.Kind, Key: rec.Key, Reason: reason, Lost: true})
+			snap.Bad = append(snap.Bad, store.BadRecord{Kind: rec.Kind, Key: rec.Key, Reason: reason, Lost: true})
 			return
 		}
 		if len(names) > 0 {
@@ -79,7 +79,7 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 
 // overlay returns the keys that a pending batch changes. A nil value means that the key is deleted.
 func (d *DB) overlay(ctx context.Context, pendingValue string, etcdRev int64) (map[string][]byte, error) {
-	p, err := parsePending(pendingValue)
+	p, err := parseStagedBatch(pendingValue)
 	if err != nil {
 		return nil, err
 	}

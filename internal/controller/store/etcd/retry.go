@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -28,25 +28,25 @@ func (d *DB) retry(ctx context.Context, requests int, f func(context.Context) er
 	extra := time.Duration(requests) * perRequestTimeout
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout+extra)
 	defer cancel()
-	sent := false
+	unconfirmed := false
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		err := d.ensureConnected(ctx)
 		if err == nil {
 			if err = withTimeout(ctx, attemptTimeout+extra, f); err == nil {
 				return nil
 			}
-			sent = sent || isUnconfirmed(err)
+			unconfirmed = unconfirmed || isUnconfirmed(err)
 		}
 		if errors.Is(err, errRetry) {
 			continue
 		}
 		if !isRetryable(err) {
-			return store.Outcome(err, sent)
+			return store.FinalError(err, unconfirmed)
 		}
 		select {
 		case <-time.After(backoff):
 		case <-ctx.Done():
-			return store.Outcome(err, sent)
+			return store.FinalError(err, unconfirmed)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func withTimeout(ctx context.Context, timeout time.Duration, f func(context.Cont
 	return f(ctx)
 }
 
-func code(err error) codes.Code {
+func grpcCode(err error) codes.Code {
 	if e, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		return e.Code()
 	}
@@ -91,12 +91,12 @@ func isRetryable(err error) bool {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return true
 	}
-	c := code(err)
+	c := grpcCode(err)
 	return c == codes.Unavailable || c == codes.DeadlineExceeded || errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-// value returns the value in the response to a single-key read, or "" if the key does not exist.
-func value(r *pb.ResponseOp) string {
+// responseValue returns the value in the response to a single-key read, or "" if the key does not exist.
+func responseValue(r *pb.ResponseOp) string {
 	if kvs := r.GetResponseRange().GetKvs(); len(kvs) > 0 {
 		return string(kvs[0].Value)
 	}
@@ -107,22 +107,23 @@ func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database in etcd at %s cannot be used.", d.hosts).
+	apiErr := apierror.New(v1.FailSQL, "The controller's database in etcd at %s cannot be used.", d.hosts).
 		Because("%v", err).Wrap(err)
 	if isDenied(err) {
-		return f.Fix("Correct db.user and db.password, and allow this user to read and write the keys under %s.",
+		return apiErr.Fix("Correct db.user and db.password, and allow this user to read and write the keys under %s.",
 			d.prefix)
 	}
 	if d.hosts == thisHost {
-		return f.Fix("A majority of the controllers must be running and able to reach each other; " +
+		return apiErr.Fix("A majority of the controllers must be running and able to reach each other; " +
 			"see 'holdfast-controller member list'.")
 	}
-	return f.Fix("Check that etcd is running and reachable from this host, and that db.connection_url has the form " +
+	return apiErr.Fix("Check that etcd is running and reachable from this host, " +
+		"and that db.connection_url has the form " +
 		"etcd://HOST:2379,HOST:2379. A majority of the etcd members must be running.")
 }
 
 func isDenied(err error) bool {
-	c := code(err)
+	c := grpcCode(err)
 	deniedByCode := c == codes.PermissionDenied || c == codes.Unauthenticated
 	return deniedByCode || errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrUserEmpty)
 }
@@ -138,11 +139,11 @@ func (d *DB) translateError(err error) error {
 	case errors.Is(err, store.ErrUnknownOutcome), !isRetryable(err) && !isDenied(err):
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
+	apiErr := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
 		Because("etcd: %v", err).Wrap(err)
 	if isDenied(err) {
-		return f.Fix("Allow the user db.user to read and write the keys under %s.", d.prefix)
+		return apiErr.Fix("Allow the user db.user to read and write the keys under %s.", d.prefix)
 	}
-	return f.Fix("Check etcd at %s and run the command again; a majority of its members must be running. "+
+	return apiErr.Fix("Check etcd at %s and run the command again; a majority of its members must be running. "+
 		"Nothing was changed.", d.hosts).WithStatus(503)
 }

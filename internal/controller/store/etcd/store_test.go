@@ -68,7 +68,7 @@ func TestUnfinishedBatch(t *testing.T) {
 	changes := []store.Change{{
 		Kind: "k",
 		Key:  "gone",
-	}, {Kind: "k", Key: "huge", Data: []byte(`"` + strings.Repeat("x", 3*maxValue) + `"`)}}
+	}, {Kind: "k", Key: "huge", Data: []byte(`"` + strings.Repeat("x", 3*maxValueBytes) + `"`)}}
 	for i := range 2 * maxOps {
 		changes = append(changes, store.Change{Kind: "k", Key: strconv.Itoa(i), Data: []byte(`"new"`)})
 	}
@@ -77,7 +77,7 @@ func TestUnfinishedBatch(t *testing.T) {
 	if err := d.stage(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	p := pending{BatchID: b.id, Groups: len(b.groups)}
+	p := stagedBatch{BatchID: b.id, Groups: len(b.groups)}
 	if _, err := d.client.Txn(t.Context()).Then(d.put(keyRev, "2"), d.put(keyBatchID, b.id),
 		d.put(keyPending, p.String())).Commit(); err != nil {
 		t.Fatal(err)

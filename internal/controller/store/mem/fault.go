@@ -20,9 +20,9 @@ func (d *Disk) Inject(faults ...Fault) {
 func (d *Disk) Corrupt(kind, key, reason string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	recID := id{kind, key}
+	recID := recordID{kind, key}
 	delete(d.records, recID)
-	d.bad[recID] = store.Bad{Kind: kind, Key: key, Reason: reason, Lost: true}
+	d.bad[recID] = store.BadRecord{Kind: kind, Key: key, Reason: reason, Lost: true}
 }
 
 func (d *Disk) nextFault() Fault {

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-type id struct{ kind, key string }
+type recordID struct{ kind, key string }
 
 // Disk holds the data, which outlives a Store. Open it again to simulate a restart.
 type Disk struct {
@@ -26,8 +26,8 @@ type Disk struct {
 	rev     uint64
 	lease   store.Lease
 	notice  store.Notice
-	records map[id]store.Record
-	bad     map[id]store.Bad
+	records map[recordID]store.Record
+	bad     map[recordID]store.BadRecord
 	faults  []Fault
 }
 
@@ -45,7 +45,7 @@ func New() *Store { return NewDisk().Open() }
 
 // NewDisk returns an empty Disk.
 func NewDisk() *Disk {
-	return &Disk{records: map[id]store.Record{}, bad: map[id]store.Bad{}}
+	return &Disk{records: map[recordID]store.Record{}, bad: map[recordID]store.BadRecord{}}
 }
 
 // Open returns a store on the disk, which may already be open. As with a shared database, only the lease
@@ -74,7 +74,7 @@ func (s *Store) Load(ctx context.Context) (store.Snapshot, error) {
 	slices.SortFunc(snap.Records, func(a, b store.Record) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
 	})
-	slices.SortFunc(snap.Bad, func(a, b store.Bad) int {
+	slices.SortFunc(snap.Bad, func(a, b store.BadRecord) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
 	})
 	return snap, nil
@@ -113,7 +113,7 @@ func (s *Store) Apply(ctx context.Context, lease store.Lease, base uint64, chang
 func (d *Disk) write(changes []store.Change) {
 	d.rev++
 	for _, c := range changes {
-		recID := id{c.Kind, c.Key}
+		recID := recordID{c.Kind, c.Key}
 		delete(d.bad, recID)
 		if c.Data == nil {
 			delete(d.records, recID)
@@ -147,7 +147,7 @@ func (s *Store) Resign(ctx context.Context, lease store.Lease) error {
 	d := s.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	free, err := d.lease.Resigned(lease)
+	free, err := d.lease.AfterResign(lease)
 	if err != nil {
 		return err
 	}
@@ -163,13 +163,13 @@ func (s *Store) Leader(ctx context.Context) (store.Lease, []byte, error) {
 	d := s.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.lease, bytes.Clone(d.notice.For(d.lease)), nil
+	return d.lease, bytes.Clone(d.notice.TextFor(d.lease)), nil
 }
 
-// Announce implements store.Shared.
-func (s *Store) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
+// PublishNotice implements store.Shared.
+func (s *Store) PublishNotice(ctx context.Context, lease store.Lease, notice []byte) error {
 	if err := s.checkOpen(ctx); err != nil {
-		return fmt.Errorf("cannot announce the leader: %w", err)
+		return fmt.Errorf("cannot publish the leader's notice: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()

@@ -23,8 +23,8 @@ type Archive interface {
 // Scheduler writes backups at regular intervals.
 type Scheduler struct {
 	Archive Archive
-	// Every is the interval between backups. Zero disables backups.
-	Every time.Duration
+	// Interval is the time between backups. Zero disables backups.
+	Interval time.Duration
 	// Keep is the number of backups to retain.
 	Keep int
 	// Export writes the entire content of the database.
@@ -34,7 +34,7 @@ type Scheduler struct {
 // BackupIfDue writes a backup if one is due, and deletes the oldest backups beyond Keep. It returns the name
 // of the new backup, or "" if none was due.
 func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, error) {
-	if s.Every <= 0 {
+	if s.Interval <= 0 {
 		return "", nil
 	}
 	existing, err := s.Archive.List(ctx)
@@ -42,7 +42,7 @@ func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, erro
 		return "", err
 	}
 	// A backup with a future time was written before the clock was set back.
-	if n := len(existing); n > 0 && !existing[n-1].After(now) && now.Sub(existing[n-1]) < s.Every {
+	if n := len(existing); n > 0 && !existing[n-1].After(now) && now.Sub(existing[n-1]) < s.Interval {
 		return "", nil
 	}
 	at := now.UTC().Truncate(time.Second)

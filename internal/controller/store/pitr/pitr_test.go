@@ -37,9 +37,9 @@ func TestScheduler(t *testing.T) {
 	}
 	broken := false
 	scheduler := pitr.Scheduler{
-		Archive: pitr.Directory(dir),
-		Every:   24 * time.Hour,
-		Keep:    2,
+		Archive:  pitr.Directory(dir),
+		Interval: 24 * time.Hour,
+		Keep:     2,
 		Export: func(_ context.Context, w io.Writer) error {
 			if broken {
 				return errors.New("no space left on device")

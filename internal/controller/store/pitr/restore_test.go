@@ -28,10 +28,10 @@ func recordHistory(t *testing.T, dir string) (start time.Time) {
 	go func() { defer close(done); changeLog.Run(ctx) }()
 	state := store.Snapshot{}
 	scheduler := pitr.Scheduler{
-		Archive: pitr.Directory(dir),
-		Every:   12 * time.Hour,
-		Keep:    3,
-		Export:  func(_ context.Context, w io.Writer) error { return dbadmin.Write(w, state, time.Now()) },
+		Archive:  pitr.Directory(dir),
+		Interval: 12 * time.Hour,
+		Keep:     3,
+		Export:   func(_ context.Context, w io.Writer) error { return dbadmin.Write(w, state, time.Now()) },
 	}
 	for minute := range 2 * 24 * 60 {
 		data := fmt.Appendf(nil, `{"minute":%d}`, minute)

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -56,18 +56,18 @@ func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database %s cannot be used.", d.name).
+	apiErr := apierror.New(v1.FailSQL, "The controller's database %s cannot be used.", d.name).
 		Because("%s: %v", d.product, err).Wrap(err)
 	switch d.classify(err) {
 	case classNoDatabase:
-		return f.Fix("Create the database on the server, or correct db.connection_url.")
+		return apiErr.Fix("Create the database on the server, or correct db.connection_url.")
 	case classDenied:
-		return f.Fix("Correct db.user and db.password, and allow this user to create and modify tables in " +
+		return apiErr.Fix("Correct db.user and db.password, and allow this user to create and modify tables in " +
 			"the database.")
 	case classReadOnly:
-		return f.Fix("The server is read-only. Set db.connection_url to the writable server.")
+		return apiErr.Fix("The server is read-only. Set db.connection_url to the writable server.")
 	}
-	return f.Fix("Check that the server is running and reachable from this host, " +
+	return apiErr.Fix("Check that the server is running and reachable from this host, " +
 		"and that db.connection_url is correct.")
 }
 
@@ -77,7 +77,7 @@ func (d *DB) translateError(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, store.ErrUnknownOutcome), errors.Is(err, store.ErrDeposed), errors.Is(err, store.ErrHeld),
+	case errors.Is(err, store.ErrUnknownOutcome), errors.Is(err, store.ErrDeposed), errors.Is(err, store.ErrLeaseHeld),
 		errors.Is(err, store.ErrStale),
 		errors.Is(err, context.Canceled):
 		return err

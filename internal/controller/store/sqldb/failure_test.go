@@ -70,15 +70,15 @@ func sweep(t *testing.T, s *dbserver.Server, src store.Source) {
 	storetest.Sweep{
 		Open: func(t *testing.T, f *storetest.Faults) (store.Shared, store.Shared) {
 			proxied := src
-			proxied.URL = strings.Replace(src.URL, s.Addr, dbserver.Faulty(t, s.Addr, f), 1)
+			proxied.URL = strings.Replace(src.URL, s.Addr, dbserver.StartFaultProxy(t, s.Addr, f), 1)
 			reset := "DELETE FROM holdfast_object"
 			if _, err := direct.sql.ExecContext(t.Context(), reset); err != nil {
 				t.Fatal(err)
 			}
 			return mustOpen(t, proxied), direct
 		},
-		Batches: [][]store.Change{{{Kind: "k", Key: "a", Data: []byte("1")}, {Kind: "k", Key: "b"}}},
-		Locks:   true,
+		Batches:                [][]store.Change{{{Kind: "k", Key: "a", Data: []byte("1")}, {Kind: "k", Key: "b"}}},
+		HeldRequestBlocksRetry: true,
 	}.Run(t)
 }
 
@@ -140,7 +140,7 @@ func writeCertificates(t *testing.T, dir string) {
 
 func clientTLS(t *testing.T, dir string) (src store.Source) {
 	t.Helper()
-	c, err := certs.Database(certs.Files{
+	c, err := certs.DatabaseConfig(certs.Files{
 		CA:          filepath.Join(dir, "ca.pem"),
 		Certificate: filepath.Join(dir, "holdfast.pem"),
 		Key:         filepath.Join(dir, "holdfast.key"),

@@ -76,7 +76,7 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.Resigned(lease) })
+	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.AfterResign(lease) })
 }
 
 func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
@@ -105,11 +105,11 @@ func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 		// Read the lease last, so that it is never older than the notice.
 		return d.readMeta(ctx, tx, metaLease, "", &l)
 	})
-	return store.Lease(l), n.For(store.Lease(l)), d.translateError(err)
+	return store.Lease(l), n.TextFor(store.Lease(l)), d.translateError(err)
 }
 
-// Announce implements store.Shared.
-func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
+// PublishNotice implements store.Shared.
+func (d *DB) PublishNotice(ctx context.Context, lease store.Lease, notice []byte) error {
 	return d.translateError(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		if err := d.fence(ctx, tx, lease); err != nil {
 			return err

@@ -164,7 +164,7 @@ func openMySQL(ctx context.Context, src store.Source) (*sql.DB, string, error) {
 		c.Timeout = Timeout
 		// Have the server close idle sessions, which releases their locks.
 		c.Params = map[string]string{
-			"wait_timeout":             strconv.Itoa(int(idleSession.Seconds())),
+			"wait_timeout":             strconv.Itoa(int(idleSessionTimeout.Seconds())),
 			"innodb_lock_wait_timeout": "5",
 			"sql_mode":                 "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'",
 		}
@@ -210,15 +210,15 @@ func classifyMySQL(err error) errorClass {
 		return classUnknown
 	}
 	switch e.Number {
-	case 1146:
+	case 1146: // the table does not exist
 		return classNoTables
-	case 1021, 1114:
+	case 1021, 1114: // the disk or the table is full
 		return classFull
-	case 1290, 1792, 1836:
+	case 1290, 1792, 1836: // the server or the transaction is read-only
 		return classReadOnly
-	case 1049:
+	case 1049: // unknown database
 		return classNoDatabase
-	case 1044, 1045, 1142, 1143, 1227, 1698, 3159:
+	case 1044, 1045, 1142, 1143, 1227, 1698, 3159: // access denied, or TLS required
 		return classDenied
 	// Too many connections, shutdown in progress, deadlock, lock wait timeout, or a cluster member that is
 	// not ready.

@@ -19,7 +19,8 @@ func postgres() dialect {
 	return dialect{
 		product: "PostgreSQL",
 		schema: []string{
-			// Serialize table creation, because concurrent CREATE TABLE statements conflict.
+			// Serialize table creation, because concurrent CREATE TABLE statements conflict. The lock key is
+			// an arbitrary constant.
 			"SELECT pg_advisory_xact_lock(7236087114)",
 			"CREATE TABLE IF NOT EXISTS holdfast_meta (name text PRIMARY KEY, value text NOT NULL)",
 			"CREATE TABLE IF NOT EXISTS holdfast_object (id bytea PRIMARY KEY, kind bytea NOT NULL, " +
@@ -146,7 +147,7 @@ func openPostgres(src store.Source) (*sql.DB, string, error) {
 func initPostgresSession(ctx context.Context, c *pgx.Conn) error {
 	_, err := c.Exec(ctx, fmt.Sprintf(`SET idle_in_transaction_session_timeout = %d; SET lock_timeout = %d;
 		SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`,
-		idleSession.Milliseconds(), Timeout.Milliseconds()), pgx.QueryExecModeSimpleProtocol)
+		idleSessionTimeout.Milliseconds(), Timeout.Milliseconds()), pgx.QueryExecModeSimpleProtocol)
 	return err
 }
 
@@ -159,15 +160,15 @@ func classifyPostgres(err error) errorClass {
 		return classUnknown
 	}
 	switch code := e.Code; {
-	case code == "42P01", code == "3F000":
+	case code == "42P01", code == "3F000": // undefined_table, invalid_schema_name
 		return classNoTables
-	case code == "53100":
+	case code == "53100": // disk_full
 		return classFull
-	case code == "25006":
+	case code == "25006": // read_only_sql_transaction
 		return classReadOnly
-	case code == "3D000":
+	case code == "3D000": // invalid_catalog_name
 		return classNoDatabase
-	case code == "42501", strings.HasPrefix(code, "28"):
+	case code == "42501", strings.HasPrefix(code, "28"): // insufficient_privilege, invalid authorization
 		return classDenied
 	// Startup or shutdown in progress, too many connections, deadlock, or a terminated session.
 	case strings.HasPrefix(code, "57P"), strings.HasPrefix(code, "40"), strings.HasPrefix(code, "08"), code == "53300",

@@ -63,7 +63,7 @@ func Open(ctx context.Context, src store.Source, log *slog.Logger) (*DB, error) 
 	d.log, d.timeout = log, Timeout
 	// The server closes idle sessions so that a dead controller's locks are released. Close idle connections
 	// before the server does.
-	d.sql.SetConnMaxIdleTime(idleConnection)
+	d.sql.SetConnMaxIdleTime(idleConnectionTimeout)
 	d.sql.SetMaxIdleConns(4)
 	if err := d.prepare(ctx); err != nil {
 		return nil, errors.Join(d.openError(err), d.sql.Close())
@@ -72,11 +72,11 @@ func Open(ctx context.Context, src store.Source, log *slog.Logger) (*DB, error) 
 }
 
 const (
-	// idleConnection is how long an unused connection is kept open.
-	idleConnection = 2 * time.Second
-	// idleSession is the time after which the server closes an idle session and releases its locks. The other
+	// idleConnectionTimeout is how long an unused connection is kept open.
+	idleConnectionTimeout = 2 * time.Second
+	// idleSessionTimeout is the time after which the server closes an idle session and releases its locks. The other
 	// controllers wait this long after a controller's host has failed.
-	idleSession = 3 * time.Second
+	idleSessionTimeout = 3 * time.Second
 )
 
 // Close implements store.Store.

@@ -33,12 +33,12 @@ func (d *DB) transact(ctx context.Context, f func(context.Context, *sql.Tx) erro
 			unconfirmed = true
 		}
 		if !d.isRetryable(err) {
-			return store.Outcome(err, unconfirmed)
+			return store.FinalError(err, unconfirmed)
 		}
 		select {
 		case <-time.After(backoff):
 		case <-ctx.Done():
-			return store.Outcome(err, unconfirmed)
+			return store.FinalError(err, unconfirmed)
 		}
 	}
 }

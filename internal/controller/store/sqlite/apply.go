@@ -21,7 +21,7 @@ func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes 
 	if err := d.ensureReady(ctx); err != nil {
 		return 0, err
 	}
-	d.loaded = nil
+	d.cachedSnapshot = nil
 	err := d.conn.write(ctx, func(txCtx context.Context) error {
 		st, err := d.conn.fence(txCtx, lease, base)
 		if err != nil {
@@ -41,7 +41,7 @@ func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes 
 	if err != nil {
 		return 0, d.handleWriteError(err)
 	}
-	d.lock.mark(base+1, lease.Epoch)
+	d.lock.raiseWatermark(base+1, lease.Epoch)
 	return base + 1, nil
 }
 

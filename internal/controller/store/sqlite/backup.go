@@ -14,20 +14,20 @@ import (
 )
 
 const (
-	backupsKept = 5
-	backupAge   = 24 * time.Hour
+	backupsKept    = 5
+	backupInterval = 24 * time.Hour
 )
 
 // backup creates a backup if the newest one is more than a day old, and deletes all but the newest
 // backupsKept. Only a database that has just been read completely is backed up, so a damaged database never
-// displaces a valid backup. A failed backup does not prevent startup.
+// replaces a valid backup. A failed backup does not prevent startup.
 func (d *DB) backup(ctx context.Context) {
 	existing := d.backups()
-	if d.loaded == nil || d.loaded.Rev == 0 {
+	if d.cachedSnapshot == nil || d.cachedSnapshot.Rev == 0 {
 		return
 	}
 	if len(existing) > 0 {
-		if created, err := timestampOf(existing[0]); err == nil && d.opt.now().Sub(created) < backupAge {
+		if created, err := timestampOf(existing[0]); err == nil && d.opt.now().Sub(created) < backupInterval {
 			return
 		}
 	}
@@ -46,10 +46,10 @@ func (d *DB) backup(ctx context.Context) {
 }
 
 // backups lists the backups, newest first.
-func (d *DB) backups() []string { return siblings(d.path, "backup") }
+func (d *DB) backups() []string { return labeledFiles(d.path, "backup") }
 
-// siblings lists the files named <db>.<label>-<time>, newest first.
-func siblings(path, label string) []string {
+// labeledFiles lists the files named <db>.<label>-<time>, newest first.
+func labeledFiles(path, label string) []string {
 	entries, err := os.ReadDir(filepath.Dir(path))
 	if err != nil {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// quarantined is a quarantined row or, if Kind is empty, a report about the file as a whole.
-type quarantined struct {
+// quarantineEntry is a quarantined row or, if Kind is empty, a report about the file as a whole.
+type quarantineEntry struct {
 	Kind, Key string
 	Data      []byte
 	Reason    string
@@ -25,8 +25,8 @@ type content struct {
 	records []store.Record
 	// digest is the sum of the records' checksums.
 	digest     uint64
-	bad        []quarantined
-	quarantine []quarantined
+	bad        []quarantineEntry
+	quarantine []quarantineEntry
 
 	schema  int
 	state   state
@@ -35,10 +35,10 @@ type content struct {
 	leaseOK bool
 }
 
-// unknownGap is how far the revision and epoch jump when their last values are uncertain. It must exceed any
+// counterJump is how far the revision and epoch jump when their last values are uncertain. It must exceed any
 // possible loss, because a satellite that has seen a higher value would reject the controller or consider
 // itself up to date.
-const unknownGap = 1 << 32
+const counterJump = 1 << 32
 
 // lostMarker is stored as the data of a file-level report to indicate that records are missing.
 const lostMarker = "lost"
@@ -92,7 +92,7 @@ func (c *content) resetMeta(mark watermark, lossy bool) {
 		rev = max(rev, r.Rev)
 	}
 	if lossy {
-		rev, epoch = rev+unknownGap, epoch+unknownGap
+		rev, epoch = rev+counterJump, epoch+counterJump
 		c.lease = store.Lease{Epoch: epoch}
 	}
 	c.state = state{Rev: rev, Rows: uint64(len(c.records)), Digest: c.digest}
@@ -114,7 +114,7 @@ func (c *content) snapshot() store.Snapshot {
 			continue
 		}
 		badIndex[recKey] = len(snap.Bad)
-		snap.Bad = append(snap.Bad, store.Bad{
+		snap.Bad = append(snap.Bad, store.BadRecord{
 			Kind:   q.Kind,
 			Key:    q.Key,
 			Reason: q.Reason,
@@ -124,6 +124,7 @@ func (c *content) snapshot() store.Snapshot {
 	if len(snap.Bad) == 0 {
 		return snap
 	}
+	// A record that has been written again is no longer bad. Clear its reason, so that the next loop drops it.
 	for _, r := range c.records {
 		if i, ok := badIndex[[2]string{r.Kind, r.Key}]; ok {
 			snap.Bad[i].Kind, snap.Bad[i].Reason = "", ""

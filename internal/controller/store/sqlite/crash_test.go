@@ -128,6 +128,7 @@ func killWriter(t *testing.T, path string, after int, extra time.Duration) uint6
 			t.Fatalf("unexpected output from child: %q", lines.Text())
 		}
 		if n++; n == after {
+			// Spin instead of sleeping, because the delay is too short for a timer to be accurate.
 			for start := time.Now(); time.Since(start) < extra; {
 			}
 			if err := cmd.Process.Kill(); err != nil {

@@ -25,7 +25,7 @@ func (d *DB) create(ctx context.Context) error {
 		reason := fmt.Sprintf("the database file was missing although revision %d had been committed; "+
 			"an empty database was created. If the file was not deleted on purpose, "+
 			"stop the controller and restore the file or a backup", mark.rev)
-		c.quarantine = append(c.quarantine, quarantined{
+		c.quarantine = append(c.quarantine, quarantineEntry{
 			Reason: reason,
 			Data:   []byte(lostMarker),
 			At:     d.opt.now().UnixNano(),

@@ -23,13 +23,13 @@ func TestDeadHolder(t *testing.T) {
 	}
 	now := time.Now()
 	d := open()
-	if freed, err := d.ResignDead(t.Context()); freed || err != nil {
+	if freed, err := d.ReleaseDeadLease(t.Context()); freed || err != nil {
 		t.Fatalf("a new database had a dead holder: %v, %v", freed, err)
 	}
 	if _, err := d.Lead(t.Context(), "first", now, time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	if freed, err := d.ResignDead(t.Context()); freed || err != nil {
+	if freed, err := d.ReleaseDeadLease(t.Context()); freed || err != nil {
 		t.Fatalf("a running holder was treated as dead: %v, %v", freed, err)
 	}
 	if err := d.Close(); err != nil {
@@ -37,7 +37,7 @@ func TestDeadHolder(t *testing.T) {
 	}
 
 	d = open()
-	if freed, err := d.ResignDead(t.Context()); !freed || err != nil {
+	if freed, err := d.ReleaseDeadLease(t.Context()); !freed || err != nil {
 		t.Fatalf("the dead holder was not detected: %v, %v", freed, err)
 	}
 	lease, err := d.Lead(t.Context(), "second", now, time.Hour)
@@ -45,11 +45,11 @@ func TestDeadHolder(t *testing.T) {
 		t.Fatalf("Lead = %+v, %v", lease, err)
 	}
 	// Simulate a holder on another host.
-	d.lock.deadEpoch = 0
-	if _, err := d.Lead(t.Context(), "third", now, time.Hour); !errors.Is(err, store.ErrHeld) {
+	d.lock.deadHolderEpoch = 0
+	if _, err := d.Lead(t.Context(), "third", now, time.Hour); !errors.Is(err, store.ErrLeaseHeld) {
 		t.Fatalf("a running holder was replaced: %v", err)
 	}
-	if freed, err := d.ResignDead(t.Context()); freed || err != nil {
+	if freed, err := d.ReleaseDeadLease(t.Context()); freed || err != nil {
 		t.Fatalf("a holder on another host was treated as dead: %v, %v", freed, err)
 	}
 	if err := d.Close(); err != nil {

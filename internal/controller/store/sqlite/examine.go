@@ -14,19 +14,19 @@ import (
 // health is the result of examining a database file.
 type health struct {
 	missing bool
-	// broken lists the reasons why the file must be salvaged.
-	broken  []string
-	content content
+	// damageReasons lists the reasons why the file must be salvaged.
+	damageReasons []string
+	content       content
 }
 
 // examine reads the database without modifying it. SQLite would replay or discard the write-ahead log of a
 // damaged file as soon as it opened the file for writing.
 func (d *DB) examine(ctx context.Context) (health, error) {
-	if !exists(d.path) && size(d.path+"-wal") == 0 {
+	if !exists(d.path) && fileSize(d.path+"-wal") == 0 {
 		return health{missing: true}, nil
 	}
-	if reasons := probe(d.path); len(reasons) > 0 {
-		return health{broken: reasons}, nil
+	if reasons := probeDamage(d.path); len(reasons) > 0 {
+		return health{damageReasons: reasons}, nil
 	}
 	c, reasons, err := readChecked(ctx, d.path)
 	if err != nil {
@@ -35,7 +35,7 @@ func (d *DB) examine(ctx context.Context) (health, error) {
 	if err := checkVersion(d.path, c.schema, latestVersion(d.opt.migrations)); err != nil {
 		return health{}, err
 	}
-	return health{broken: reasons, content: c}, nil
+	return health{damageReasons: reasons, content: c}, nil
 }
 
 // readChecked reads a database through SQLite and describes any structural damage. An error means that the
@@ -81,8 +81,8 @@ func (c *conn) integrityCheck(ctx context.Context) ([]string, error) {
 	return out, rows.Err()
 }
 
-// probe looks for damage that SQLite itself would not report.
-func probe(path string) []string {
+// probeDamage looks for damage that SQLite itself would not report.
+func probeDamage(path string) []string {
 	return slices.DeleteFunc([]string{checkHeader(path), checkWALFile(path)}, func(s string) bool { return s == "" })
 }
 
@@ -131,13 +131,14 @@ func readDamaged(ctx context.Context, path string) (content, error) {
 	return c, nil
 }
 
-// isJournalModeValid checks the journal mode in the header. A freshly restored backup is not in WAL mode yet.
-// If a write-ahead log exists, however, that mode indicates damage, and SQLite would ignore the log.
+// isJournalModeValid checks the journal mode in the header. The mode is normally WAL, but a freshly restored
+// backup is still in rollback-journal mode. That mode indicates damage if a write-ahead log exists, because
+// SQLite would ignore the log.
 func isJournalModeValid(head []byte, path string) bool {
 	const rollbackJournal, wal = 1, 2
 	mode := head[18]
 	if mode != head[19] {
 		return false
 	}
-	return mode == wal || (mode == rollbackJournal && size(path+"-wal") == 0)
+	return mode == wal || (mode == rollbackJournal && fileSize(path+"-wal") == 0)
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-type id struct{ kind, key string }
+type recordID struct{ kind, key string }
 
 // writeHistory records every version of every record that was written, and the latest versions.
 type writeHistory struct {
 	versions map[string]bool
-	latest   map[id]string
+	latest   map[recordID]string
 	rev      uint64
 	// final is the state that the automatic backups and the change log would restore.
 	final store.Snapshot
@@ -39,11 +39,12 @@ func populate(t *testing.T, path string) writeHistory {
 		t.Fatal(err)
 	}
 	rng := rand.New(rand.NewPCG(1, 1))
-	w := writeHistory{versions: map[string]bool{}, latest: map[id]string{}}
+	w := writeHistory{versions: map[string]bool{}, latest: map[recordID]string{}}
 	for batch := range 40 {
 		var cs []store.Change
 		for range 25 {
-			recID := id{[]string{"node", "resource", "volume"}[rng.IntN(3)], fmt.Sprintf("name-%03d", rng.IntN(400))}
+			recID := recordID{[]string{"node", "resource", "volume"}[rng.IntN(3)], fmt.Sprintf("name-%03d",
+				rng.IntN(400))}
 			ch := store.Change{Kind: recID.kind, Key: recID.key}
 			if rng.IntN(5) > 0 {
 				ch.Data = fmt.Appendf(nil, `{"batch":%d,"pad":%q}`,
@@ -57,9 +58,9 @@ func populate(t *testing.T, path string) writeHistory {
 		for _, ch := range cs {
 			v := versionOf(store.Record{Kind: ch.Kind, Key: ch.Key, Rev: w.rev, Data: ch.Data})
 			w.versions[v] = true
-			w.latest[id{ch.Kind, ch.Key}] = v
+			w.latest[recordID{ch.Kind, ch.Key}] = v
 			if ch.Data == nil {
-				delete(w.latest, id{ch.Kind, ch.Key})
+				delete(w.latest, recordID{ch.Kind, ch.Key})
 			}
 		}
 		if batch == 25 {
@@ -169,7 +170,7 @@ func TestDamagedFileAlwaysOpens(t *testing.T) {
 
 // checkRecovery opens a damaged database twice and returns the number of records that are at their latest
 // version.
-func checkRecovery(t *testing.T, path, label string, w writeHistory, restore Restore) int {
+func checkRecovery(t *testing.T, path, label string, w writeHistory, restore RestoreFunc) int {
 	t.Helper()
 	var first store.Snapshot
 	for try := range 2 {
@@ -200,7 +201,7 @@ func checkRecovery(t *testing.T, path, label string, w writeHistory, restore Res
 		if !w.versions[v] {
 			t.Errorf("%s: record %s/%s has content that was never written", label, r.Kind, r.Key)
 		}
-		if w.latest[id{r.Kind, r.Key}] == v {
+		if w.latest[recordID{r.Kind, r.Key}] == v {
 			correct++
 		}
 	}
@@ -209,7 +210,7 @@ func checkRecovery(t *testing.T, path, label string, w writeHistory, restore Res
 		t.Errorf("%s: only %d of %d records are correct, but no loss is reported", label, correct, len(w.latest))
 	}
 	// Rows with a bad checksum in an otherwise intact file are quarantined and reported by name instead.
-	if rebuilt := len(siblings(path, "damaged")) > 0; restore != nil && rebuilt && !complete {
+	if rebuilt := len(labeledFiles(path, "damaged")) > 0; restore != nil && rebuilt && !complete {
 		t.Errorf("%s: only %d of %d records after the restore", label, correct, len(w.latest))
 	}
 	if first.Rev < w.rev {
@@ -230,6 +231,6 @@ func checkWritable(t *testing.T, d *DB, rev uint64, label string) {
 }
 
 func FuzzCheckWAL(f *testing.F) {
-	f.Add(make([]byte, walHeader+frameHeader+pageSize))
+	f.Add(make([]byte, walHeaderBytes+frameHeaderBytes+pageSize))
 	f.Fuzz(func(_ *testing.T, b []byte) { checkWAL(b) })
 }

@@ -18,20 +18,20 @@ type Inspection struct {
 	Lease  store.Lease
 	// HeldBy is the process that has the database open, or "" if there is none.
 	HeldBy string
-	// Broken describes damage to the file itself. Losses describes missing content.
-	Broken []string
-	Losses []string
-	// Unquarantined counts the bad rows that have not been moved to quarantine yet.
-	Unquarantined int
-	Quarantine    []Quarantined
-	FileBytes     int64
-	LogBytes      int64
-	Backups       []string
-	Damaged       []string
+	// FileDamage describes damage to the file itself. Losses describes missing content.
+	FileDamage []string
+	Losses     []string
+	// UnquarantinedRows counts the bad rows that have not been moved to quarantine yet.
+	UnquarantinedRows int
+	Quarantine        []QuarantineEntry
+	FileBytes         int64
+	LogBytes          int64
+	Backups           []string
+	DamagedFiles      []string
 }
 
-// Quarantined is a quarantined record or, if Kind is empty, a report about the file.
-type Quarantined struct {
+// QuarantineEntry is a quarantined record or, if Kind is empty, a report about the file.
+type QuarantineEntry struct {
 	Kind, Key    string
 	Data         []byte
 	Reason       string
@@ -49,19 +49,19 @@ func Inspect(ctx context.Context, path string) (Inspection, error) {
 		return Inspection{}, err
 	}
 	heldBy, mark := probeLock(path)
-	in := Inspection{HeldBy: heldBy, FileBytes: size(path), LogBytes: size(path + "-wal"),
-		Backups: siblings(path, "backup"), Damaged: siblings(path, "damaged")}
+	in := Inspection{HeldBy: heldBy, FileBytes: fileSize(path), LogBytes: fileSize(path + "-wal"),
+		Backups: labeledFiles(path, "backup"), DamagedFiles: labeledFiles(path, "damaged")}
 	// The files of a running controller change while they are read, so only SQLite can read them safely.
 	if heldBy == "" {
-		in.Broken = probe(path)
+		in.FileDamage = probeDamage(path)
 	}
 	var c content
-	if len(in.Broken) == 0 {
-		if c, in.Broken, err = readChecked(ctx, path); err != nil {
+	if len(in.FileDamage) == 0 {
+		if c, in.FileDamage, err = readChecked(ctx, path); err != nil {
 			return Inspection{}, inaccessibleError(path, err)
 		}
 	}
-	if len(in.Broken) > 0 {
+	if len(in.FileDamage) > 0 {
 		if c, err = readDamaged(ctx, path); err != nil {
 			return Inspection{}, err
 		}
@@ -74,10 +74,10 @@ func Inspect(ctx context.Context, path string) (Inspection, error) {
 }
 
 func (in *Inspection) fill(c *content, mark watermark) {
-	in.Losses, in.Unquarantined = c.losses(mark), len(c.bad)
+	in.Losses, in.UnquarantinedRows = c.losses(mark), len(c.bad)
 	in.Schema, in.Lease = c.schema, c.lease
 	for _, q := range c.quarantine {
-		in.Quarantine = append(in.Quarantine, Quarantined{Kind: q.Kind, Key: q.Key, Data: q.Data, Reason: q.Reason,
+		in.Quarantine = append(in.Quarantine, QuarantineEntry{Kind: q.Kind, Key: q.Key, Data: q.Data, Reason: q.Reason,
 			At: time.Unix(0, q.At).UTC(), Acknowledged: q.Acked})
 	}
 	in.Snapshot = c.snapshot()
@@ -111,7 +111,7 @@ func (d *DB) Replace(ctx context.Context, minRev, epoch uint64, records []store.
 	if err := d.ensureReady(ctx); err != nil {
 		return 0, err
 	}
-	d.loaded = nil
+	d.cachedSnapshot = nil
 	var st state
 	err := d.conn.write(ctx, func(ctx context.Context) error {
 		old, err := readState(ctx, d.conn)
@@ -122,7 +122,7 @@ func (d *DB) Replace(ctx context.Context, minRev, epoch uint64, records []store.
 		if err != nil {
 			return err
 		}
-		epoch = max(lease.Epoch, epoch) + unknownGap
+		epoch = max(lease.Epoch, epoch) + counterJump
 		if err := d.conn.writeLease(ctx, store.Lease{Epoch: epoch}); err != nil {
 			return fmt.Errorf("cannot start a new epoch: %w", err)
 		}
@@ -141,6 +141,6 @@ func (d *DB) Replace(ctx context.Context, minRev, epoch uint64, records []store.
 	if err != nil {
 		return 0, d.handleWriteError(err)
 	}
-	d.lock.mark(st.Rev, epoch)
+	d.lock.raiseWatermark(st.Rev, epoch)
 	return st.Rev, nil
 }

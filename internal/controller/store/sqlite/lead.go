@@ -22,16 +22,16 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.Resigned(lease) })
+	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.AfterResign(lease) })
 }
 
-// ResignDead releases the lease of a controller that was killed on this host, and reports whether there was
-// such a lease. There is no need to wait for it to expire, because a running controller would still hold the
-// lock file.
-func (d *DB) ResignDead(ctx context.Context) (bool, error) {
+// ReleaseDeadLease releases the lease of a controller that was killed on this host, and reports whether there
+// was such a lease. There is no need to wait for the lease to expire: if that controller were still running,
+// it would hold the lock file and this process could not have opened the database.
+func (d *DB) ReleaseDeadLease(ctx context.Context) (bool, error) {
 	freed := false
 	err := d.changeLease(ctx, func(current store.Lease) (store.Lease, error) {
-		if current.Holder != "" && current.Epoch == d.lock.deadEpoch {
+		if current.Holder != "" && current.Epoch == d.lock.deadHolderEpoch {
 			freed, current = true, store.Lease{Epoch: current.Epoch}
 		}
 		return current, nil
@@ -59,6 +59,6 @@ func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, 
 	if err != nil {
 		return d.handleWriteError(err)
 	}
-	d.lock.mark(0, next.Epoch)
+	d.lock.raiseWatermark(0, next.Epoch)
 	return nil
 }

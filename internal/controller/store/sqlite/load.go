@@ -20,8 +20,8 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	if err := d.ensureReady(ctx); err != nil {
 		return store.Snapshot{}, err
 	}
-	if snap := d.loaded; snap != nil {
-		d.loaded = nil
+	if snap := d.cachedSnapshot; snap != nil {
+		d.cachedSnapshot = nil
 		return *snap, nil
 	}
 	c, err := d.conn.read(ctx)
@@ -30,7 +30,7 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	}
 	// Problems found now are quarantined the next time the database is opened.
 	for _, reason := range c.losses(watermark{}) {
-		c.bad = append(c.bad, quarantined{Reason: reason, Data: []byte(lostMarker)})
+		c.bad = append(c.bad, quarantineEntry{Reason: reason, Data: []byte(lostMarker)})
 	}
 	return c.snapshot(), nil
 }
@@ -129,7 +129,7 @@ func (c *content) add(s *checksummer, row []driver.Value) {
 	if !ok {
 		data = fmt.Append(nil, row[3])
 	}
-	c.bad = append(c.bad, quarantined{Kind: columnText(row[0]), Key: columnText(row[1]), Data: data, Reason: reason,
+	c.bad = append(c.bad, quarantineEntry{Kind: columnText(row[0]), Key: columnText(row[1]), Data: data, Reason: reason,
 		rawKey: [2]any{row[0], row[1]}})
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -23,9 +23,9 @@ import (
 type lock struct {
 	f          *os.File
 	rev, epoch uint64
-	// deadEpoch is the epoch of a previous holder that ran on this host and must have exited, because the
-	// lock was free. It is 0 if there is no such holder.
-	deadEpoch uint64
+	// deadHolderEpoch is the epoch of a previous holder that ran on this host and must have exited, because
+	// the lock was free. It is 0 if there is no such holder.
+	deadHolderEpoch uint64
 }
 
 // watermark is the last revision and epoch known to have been acknowledged.
@@ -60,10 +60,10 @@ func takeLock(path string) (*lock, error) {
 		return nil, fmt.Errorf("cannot lock %s: %w", name, err)
 	}
 	l := &lock{f: f}
-	mark := readMark(f)
+	mark := readWatermark(f)
 	l.rev, l.epoch = mark.rev, mark.epoch
 	if boot := bootID(); boot != "" && lockBootID(f) == boot {
-		l.deadEpoch = mark.epoch
+		l.deadHolderEpoch = mark.epoch
 	}
 	l.save()
 	return l, nil
@@ -73,12 +73,12 @@ func inUseError(path, heldBy string) error {
 	return apierror.New(v1.FailSQL, "The database %s is in use.", path).
 		Because("%s holds its lock.", heldBy).
 		Fix("Stop that process first; only one controller may use a database file.").
-		Wrap(store.ErrHeld)
+		Wrap(store.ErrLeaseHeld)
 }
 
-// mark raises the watermark. The file is not synced: it only has to survive the process, and an older
-// watermark after a power failure is still valid.
-func (l *lock) mark(rev, epoch uint64) {
+// raiseWatermark raises the watermark. The file is not synced: it only has to survive the process, and an
+// older watermark after a power failure is still valid.
+func (l *lock) raiseWatermark(rev, epoch uint64) {
 	l.rev, l.epoch = max(l.rev, rev), max(l.epoch, epoch)
 	l.save()
 }
@@ -94,8 +94,8 @@ func (l *lock) save() {
 
 func (l *lock) release() error { return l.f.Close() }
 
-// readMark returns the watermark in a lock file, or zero if it is missing or damaged.
-func readMark(f *os.File) watermark {
+// readWatermark returns the watermark in a lock file, or zero if it is missing or damaged.
+func readWatermark(f *os.File) watermark {
 	var m watermark
 	var sum uint64
 	var s checksummer
@@ -152,7 +152,7 @@ func probeLock(path string) (string, watermark) {
 	}
 	defer f.Close()
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
-		return lockHolder(f), readMark(f)
+		return lockHolder(f), readWatermark(f)
 	}
-	return "", readMark(f)
+	return "", readWatermark(f)
 }

@@ -53,10 +53,10 @@ func TestFilesArePrivate(t *testing.T) {
 	mustClose(t, d)
 	mustClose(t, mustOpen(t, path))
 	for name, want := range map[string]os.FileMode{
-		dir:                         0o700,
-		path:                        0o600,
-		path + ".lock":              0o600,
-		siblings(path, "backup")[0]: 0o600,
+		dir:                             0o700,
+		path:                            0o600,
+		path + ".lock":                  0o600,
+		labeledFiles(path, "backup")[0]: 0o600,
 	} {
 		info, err := os.Stat(name)
 		if err != nil || info.Mode().Perm() != want {
@@ -70,7 +70,8 @@ func TestSecondOpenReportsLockHolder(t *testing.T) {
 	d := mustOpen(t, path)
 	_, err := Open(t.Context(), path, discardLogger())
 	f, ok := apierror.As(err)
-	if !ok || !errors.Is(err, store.ErrHeld) || !strings.Contains(f.Cause, fmt.Sprintf("Process %d (", os.Getpid())) {
+	if !ok || !errors.Is(err, store.ErrLeaseHeld) || !strings.Contains(f.Cause, fmt.Sprintf("Process %d (",
+		os.Getpid())) {
 		t.Errorf("second open: %v", err)
 	}
 	mustClose(t, d)
@@ -195,7 +196,7 @@ func TestUpgradeCreatesBackup(t *testing.T) {
 		t.Errorf("%d records, bad %v (%v)", len(snap.Records), snap.Bad, err)
 	}
 	mustClose(t, d)
-	backups := siblings(path, "before-v2")
+	backups := labeledFiles(path, "before-v2")
 	if len(backups) == 0 {
 		t.Fatal("no backup was created")
 	}
@@ -219,7 +220,7 @@ func TestDailyBackupRotation(t *testing.T) {
 		}
 		mustClose(t, d)
 	}
-	got := siblings(path, "backup")
+	got := labeledFiles(path, "backup")
 	if len(got) != backupsKept {
 		t.Fatalf("backups are %q, want %d", got, backupsKept)
 	}
@@ -327,7 +328,7 @@ func TestLoadResolvesUnknownOutcome(t *testing.T) {
 		Key:  "small",
 		Data: []byte(`1`),
 	}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)}}
-	err := withFileLimit(t, size(d.path+"-wal")+100<<10, func() error {
+	err := withFileLimit(t, fileSize(d.path+"-wal")+100<<10, func() error {
 		_, err := d.Apply(t.Context(), l, 1, cs)
 		return err
 	})

@@ -40,17 +40,17 @@ func preparePath(path string) error {
 // inaccessibleError returns the error for a database that cannot be opened, with a correction that fits the
 // cause.
 func inaccessibleError(path string, err error) error {
-	f := apierror.New(v1.FailSQL, "The database %s cannot be opened.", path).Because("%v", err).Wrap(err)
+	apiErr := apierror.New(v1.FailSQL, "The database %s cannot be opened.", path).Because("%v", err).Wrap(err)
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, store.ErrFull):
-		return f.Fix("Free some space on the file system of %s, then start again; no data was lost.",
+		return apiErr.Fix("Free some space on the file system of %s, then start again; no data was lost.",
 			filepath.Dir(path))
 	case errors.Is(err, fs.ErrPermission):
-		return f.Fix("Give the controller's user read and write access to %s and its directory.", path)
+		return apiErr.Fix("Give the controller's user read and write access to %s and its directory.", path)
 	case errors.Is(err, syscall.EROFS):
-		return f.Fix("Mount the file system of %s read-write.", filepath.Dir(path))
+		return apiErr.Fix("Mount the file system of %s read-write.", filepath.Dir(path))
 	}
-	return f.Fix("Specify a file in a directory that the controller can write to. " +
+	return apiErr.Fix("Specify a file in a directory that the controller can write to. " +
 		"The directory is created if it does not exist.")
 }
 
@@ -59,7 +59,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func size(path string) int64 {
+func fileSize(path string) int64 {
 	info, err := os.Stat(path)
 	if err != nil {
 		return 0

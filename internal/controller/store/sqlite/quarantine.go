@@ -8,19 +8,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-func (c *conn) readQuarantine(ctx context.Context) ([]quarantined, error) {
+func (c *conn) readQuarantine(ctx context.Context) ([]quarantineEntry, error) {
 	rows, err := c.c.QueryContext(ctx, "SELECT kind, key, data, why, at, acked, sum FROM quarantine ORDER BY id")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the quarantine table: %w", err)
 	}
 	defer rows.Close()
-	var out []quarantined
+	var out []quarantineEntry
 	for rows.Next() {
-		var q quarantined
+		var q quarantineEntry
 		var sum int64
 		if err := rows.Scan(&q.Kind, &q.Key, &q.Data, &q.Reason, &q.At, &q.Acked, &sum); err != nil {
 			// The row cannot be decoded. Its bytes remain in the table.
-			out = append(out, quarantined{Reason: "a row in quarantine is damaged"})
+			out = append(out, quarantineEntry{Reason: "a row in quarantine is damaged"})
 			continue
 		}
 		if c.sum.quarantined(q) != sum {
@@ -31,7 +31,7 @@ func (c *conn) readQuarantine(ctx context.Context) ([]quarantined, error) {
 	return out, rows.Err()
 }
 
-func (c *conn) addQuarantine(ctx context.Context, qs []quarantined) error {
+func (c *conn) addQuarantine(ctx context.Context, qs []quarantineEntry) error {
 	for _, q := range qs {
 		if q.Data == nil {
 			q.Data = []byte{}
@@ -62,7 +62,7 @@ func (d *DB) quarantineBadRows(ctx context.Context, c content) error {
 	c.resetMeta(mark, len(losses) > 0)
 	now := d.opt.now().UnixNano()
 	for i, reason := range losses {
-		q := quarantined{Reason: reason}
+		q := quarantineEntry{Reason: reason}
 		if i < missing {
 			q.Data = []byte(lostMarker)
 		}
@@ -111,28 +111,28 @@ func (c *conn) writeAllMeta(ctx context.Context, src *content, schema int) error
 // cacheSnapshot saves the content that was read for the first call to Load.
 func (d *DB) cacheSnapshot(c content) {
 	snap := c.snapshot()
-	d.loaded = &snap
-	d.lock.mark(c.state.Rev, c.lease.Epoch)
+	d.cachedSnapshot = &snap
+	d.lock.raiseWatermark(c.state.Rev, c.lease.Epoch)
 }
 
-func describe(q quarantined) string {
+func describe(q quarantineEntry) string {
 	if q.Kind == "" {
 		return q.Reason
 	}
 	return fmt.Sprintf("%s record %q is in quarantine: %s", q.Kind, q.Key, q.Reason)
 }
 
-// RequireConfirmation stores a report that definitions may be missing. Load returns the report until it is
-// acknowledged.
+// RequireConfirmation stores a report that part of the desired state may be missing. Load returns the report
+// until it is acknowledged.
 func (d *DB) RequireConfirmation(ctx context.Context, reason string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.ensureReady(ctx); err != nil {
 		return err
 	}
-	d.loaded = nil
+	d.cachedSnapshot = nil
 	err := d.conn.write(ctx, func(ctx context.Context) error {
-		return d.conn.addQuarantine(ctx, []quarantined{{
+		return d.conn.addQuarantine(ctx, []quarantineEntry{{
 			Reason: reason,
 			Data:   []byte(lostMarker),
 			At:     d.opt.now().UnixNano(),
@@ -149,7 +149,7 @@ func (d *DB) Acknowledge(ctx context.Context) error {
 	return d.acknowledge(ctx, "UPDATE quarantine SET acked = 1 WHERE acked = 0")
 }
 
-// AcknowledgeDamage is like Acknowledge, but keeps reporting that the database may be missing definitions.
+// AcknowledgeDamage is like Acknowledge, but keeps reporting that part of the desired state may be missing.
 func (d *DB) AcknowledgeDamage(ctx context.Context) error {
 	return d.acknowledge(ctx, "UPDATE quarantine SET acked = 1 WHERE acked = 0 AND NOT (kind = '' AND data = CAST('"+
 		lostMarker+"' AS BLOB))")
@@ -161,7 +161,7 @@ func (d *DB) acknowledge(ctx context.Context, update string) error {
 	if err := d.ensureReady(ctx); err != nil {
 		return err
 	}
-	d.loaded = nil
+	d.cachedSnapshot = nil
 	err := d.conn.write(ctx, func(ctx context.Context) error {
 		_, err := d.conn.c.ExecContext(ctx, update)
 		return err

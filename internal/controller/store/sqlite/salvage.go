@@ -32,9 +32,12 @@ func (d *DB) salvage(ctx context.Context, broken []string) error {
 		return err
 	}
 	c.setRecords(c.records)
-	losses, missing := c.losses(mark), len(c.missingRecords(mark))+len(c.bad) > 0
+	losses := c.losses(mark)
+	missing := len(c.missingRecords(mark))+len(c.bad) > 0
 	if checkWALFile(d.path) != "" {
-		losses, missing = append(losses, "the changes after the damage in the write-ahead log are missing"), true
+		losses, missing = append(losses,
+			"the write-ahead log is damaged, so the changes that it recorded after the damaged position are missing"),
+			true
 	}
 	if missing {
 		losses = append(losses, d.restore(ctx, &c))
@@ -65,11 +68,11 @@ func (d *DB) reportSalvage(ctx context.Context, c *content, broken, losses []str
 	}
 	reason := fmt.Sprintf("The database file was damaged (%s) and has been rebuilt. %s The damaged file is kept as %s.",
 		strings.Join(broken, "; "), summary, damagedPath)
-	report := quarantined{Reason: reason}
+	report := quarantineEntry{Reason: reason}
 	if missing {
 		report.Data = []byte(lostMarker)
 	}
-	all := append([]quarantined{report}, c.bad...)
+	all := append([]quarantineEntry{report}, c.bad...)
 	for i := range all {
 		all[i].At = d.opt.now().UnixNano()
 		d.noteRepair(ctx, "%s", describe(all[i]))
@@ -134,8 +137,8 @@ func (c *content) setRecords(records []store.Record) {
 }
 
 // swapSteps returns the steps that replace the damaged database with <db>.new. A crash between any two steps
-// is safe: before the rename to .salvaged the next start salvages again, and after it the next start finishes
-// the swap.
+// is safe. If it occurs before the rename to .salvaged, the next start salvages again. If it occurs later,
+// the next start finishes the swap.
 func swapSteps(path, damagedPath string) []func() error {
 	return []func() error{
 		func() error { return linkOrCopy(path, damagedPath) },

@@ -30,13 +30,13 @@ type DB struct {
 	mu     sync.Mutex
 	conn   *conn
 	closed bool
-	// loaded caches the content read by Open, so that the first Load does not read it again.
-	loaded  *store.Snapshot
-	repairs []string
+	// cachedSnapshot caches the content read by Open, so that the first Load does not read it again.
+	cachedSnapshot *store.Snapshot
+	repairs        []string
 	// fileInfo is the last observed state of the database file, for detecting that the file was replaced.
 	fileInfo os.FileInfo
-	// rescued is the path of the copy that was saved after the database file was unlinked.
-	rescued string
+	// rescuedPath is the path of the copy that was saved after the database file was unlinked.
+	rescuedPath string
 	// needsCheckpoint is set after a failed write that may have left a hole in the write-ahead log.
 	needsCheckpoint bool
 }
@@ -46,24 +46,24 @@ var _ store.Store = (*DB)(nil)
 type options struct {
 	now        func() time.Time
 	migrations []migration
-	restore    Restore
+	restore    RestoreFunc
 	// pragma is executed on the connection. It is used by tests.
 	pragma string
 }
 
 // Open opens or creates the database at path. It fails only if the path is inaccessible, the database is in
-// use (store.ErrHeld), there is no space, or the database was written by a newer version. The error explains
+// use (store.ErrLeaseHeld), there is no space, or the database was written by a newer version. The error explains
 // the cause.
 func Open(ctx context.Context, path string, logger *slog.Logger) (*DB, error) {
 	return open(ctx, path, logger, options{now: time.Now, migrations: migrations()})
 }
 
-// Restore returns the newest state that can be built from backups outside the database file.
-type Restore func() (store.Snapshot, error)
+// RestoreFunc returns the newest state that can be built from backups outside the database file.
+type RestoreFunc func() (store.Snapshot, error)
 
 // OpenWithRestore is like Open, but also considers the result of restore if the file is so damaged that
 // records are missing.
-func OpenWithRestore(ctx context.Context, path string, logger *slog.Logger, restore Restore) (*DB, error) {
+func OpenWithRestore(ctx context.Context, path string, logger *slog.Logger, restore RestoreFunc) (*DB, error) {
 	return open(ctx, path, logger, options{now: time.Now, migrations: migrations(), restore: restore})
 }
 
@@ -98,8 +98,8 @@ func (d *DB) start(ctx context.Context) error {
 	switch {
 	case h.missing:
 		err = d.create(ctx)
-	case len(h.broken) > 0:
-		err = d.salvage(ctx, h.broken)
+	case len(h.damageReasons) > 0:
+		err = d.salvage(ctx, h.damageReasons)
 	default:
 		err = d.openHealthy(ctx, h)
 	}

@@ -39,7 +39,7 @@ func (s *checksummer) meta(name, value string) int64 {
 	return s.end()
 }
 
-func (s *checksummer) quarantined(q quarantined) int64 {
+func (s *checksummer) quarantined(q quarantineEntry) int64 {
 	s.start("quarantine")
 	s.text(q.Kind)
 	s.text(q.Key)

@@ -32,9 +32,9 @@ type Faults struct {
 	held, pending []func(apply bool)
 }
 
-// Pass reports whether a request should proceed normally. If not, the caller must fail it as if the
+// ShouldPass reports whether a request should proceed normally. If not, the caller must fail it as if the
 // connection were lost. finish is then called, possibly later and repeatedly, to apply or drop the request.
-func (f *Faults) Pass(finish func(apply bool)) bool {
+func (f *Faults) ShouldPass(finish func(apply bool)) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.stalled {
@@ -69,8 +69,8 @@ func (f *Faults) flush() {
 	}
 }
 
-// locked runs fn with mu held.
-func (f *Faults) locked(fn func()) {
+// withLock runs fn with mu held.
+func (f *Faults) withLock(fn func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fn()
@@ -78,7 +78,7 @@ func (f *Faults) locked(fn func()) {
 
 // resume ends a stall and applies the requests that were held.
 func (f *Faults) resume() {
-	f.locked(func() {
+	f.withLock(func() {
 		f.stalled, f.pending, f.held = false, append(f.pending, f.held...), nil
 		f.flush()
 	})

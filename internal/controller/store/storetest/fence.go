@@ -67,7 +67,7 @@ func testLeaseHeld(t *testing.T, open Open) {
 		t.Errorf("lease = %+v, want a nonzero epoch held by a until %s", l, start.Add(ttl))
 	}
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl-1), ttl)
-	wantErr(t, "lead while another lease is valid", err, store.ErrHeld)
+	wantErr(t, "lead while another lease is valid", err, store.ErrLeaseHeld)
 	apply(t, st, l, 0, put("k", "a", `1`))
 }
 
@@ -79,7 +79,7 @@ func testLeaseRenewed(t *testing.T, open Open) {
 		t.Errorf("renewed lease is %+v, want epoch %d until %s", renewed, first.Epoch, start.Add(ttl/2+ttl))
 	}
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl+1), ttl)
-	wantErr(t, "lead after a renewal", err, store.ErrHeld)
+	wantErr(t, "lead after a renewal", err, store.ErrLeaseHeld)
 	// The lease value from before the renewal is still valid for writes.
 	apply(t, st, first, 0, put("k", "a", `1`))
 }
@@ -163,7 +163,7 @@ func testLeaseReopen(t *testing.T, open Open) {
 	a := lead(t, st, "a", start)
 	st = reopen()
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl-1), ttl)
-	wantErr(t, "lead after reopening while another lease is valid", err, store.ErrHeld)
+	wantErr(t, "lead after reopening while another lease is valid", err, store.ErrLeaseHeld)
 	apply(t, st, a, 0)
 	b := lead(t, st, "b", start.Add(ttl))
 	if b.Epoch <= a.Epoch {
@@ -193,7 +193,7 @@ func testConcurrentLead(t *testing.T, open Open) {
 		case err == nil:
 			leader = c
 		default:
-			wantErr(t, "losing candidate", err, store.ErrHeld)
+			wantErr(t, "losing candidate", err, store.ErrLeaseHeld)
 		}
 	}
 	if leader < 0 {

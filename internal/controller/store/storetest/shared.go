@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-func testAnnounce(t *testing.T, open Open) {
+func testPublishNotice(t *testing.T, open Open) {
 	st, reopen := open(t)
 	shared, ok := st.(store.Shared)
 	if !ok {
@@ -22,7 +22,7 @@ func testAnnounce(t *testing.T, open Open) {
 	want("", "")
 	a := lead(t, st, "a", start)
 	want("a", "")
-	if err := shared.Announce(t.Context(), a, []byte("notice from a")); err != nil {
+	if err := shared.PublishNotice(t.Context(), a, []byte("notice from a")); err != nil {
 		t.Fatal(err)
 	}
 	lead(t, st, "a", start.Add(ttl/2))
@@ -30,10 +30,10 @@ func testAnnounce(t *testing.T, open Open) {
 	wantContent(t, st, 0)
 	b := lead(t, st, "b", start.Add(2*ttl))
 	want("b", "")
-	wantErr(t, "announcement by a deposed controller", shared.Announce(t.Context(), a, []byte("stale notice")),
+	wantErr(t, "notice from a deposed controller", shared.PublishNotice(t.Context(), a, []byte("stale notice")),
 		store.ErrDeposed)
 	want("b", "")
-	if err := shared.Announce(t.Context(), b, []byte("me")); err != nil {
+	if err := shared.PublishNotice(t.Context(), b, []byte("me")); err != nil {
 		t.Fatal(err)
 	}
 	shared = reopen().(store.Shared)

@@ -50,7 +50,7 @@ func Run(t *testing.T, open Open) {
 		{"a deposed controller cannot release the new lease", testResignDeposed},
 		{"the lease survives reopening", testLeaseReopen},
 		{"exactly one concurrent candidate leads", testConcurrentLead},
-		{"announcements reach other controllers", testAnnounce},
+		{"the leader's notice reaches other controllers", testPublishNotice},
 		{"revision and epoch advance past another database", testAdvance},
 	} {
 		t.Run(tc.name, func(t *testing.T) { tc.test(t, open) })

@@ -20,12 +20,12 @@ type Sweep struct {
 	Open func(t *testing.T, f *Faults) (faulty, direct store.Shared)
 	// Batches are written in order. They should exercise all write paths of the backend.
 	Batches [][]store.Change
-	// Background runs the store's background work to completion. It may be nil.
-	Background func(st store.Shared)
+	// RunBackgroundWork runs the store's background work to completion. It may be nil.
+	RunBackgroundWork func(st store.Shared)
 	// Wrap runs one workload, for example in simulated time. It may be nil.
 	Wrap func(*testing.T, func(*testing.T))
-	// Locks is set if a held request blocks its own retry, as in an SQL transaction.
-	Locks bool
+	// HeldRequestBlocksRetry is set if a held request blocks its own retry, as in an SQL transaction.
+	HeldRequestBlocksRetry bool
 }
 
 // Run runs the sweep.
@@ -35,7 +35,7 @@ func (s Sweep) Run(t *testing.T) {
 	}
 	for _, mode := range []Mode{NotApplied, ResponseLost, BeforeRetry, Late} {
 		for _, stall := range []bool{false, true} {
-			blocksRetry := mode == Late && !stall && s.Locks
+			blocksRetry := mode == Late && !stall && s.HeldRequestBlocksRetry
 			if blocksRetry || (mode == BeforeRetry && stall) {
 				continue
 			}
@@ -48,7 +48,7 @@ func (s Sweep) failEachRequest(t *testing.T, mode Mode, stall bool) {
 	for n, hit := 1, true; hit && !t.Failed(); n++ {
 		f := &Faults{mode: mode, stall: stall, abort: func() {}}
 		t.Run(fmt.Sprint(n), func(t *testing.T) { s.Wrap(t, func(t *testing.T) { s.workload(t, f, n) }) })
-		f.locked(func() { hit = f.hit })
+		f.withLock(func() { hit = f.hit })
 		if !hit && n <= len(s.Batches) {
 			t.Errorf("only %d requests went through the fault injector", n-1)
 		}
@@ -70,12 +70,12 @@ func (s Sweep) workload(t *testing.T, f *Faults, request int) {
 	r := &sweepRun{Sweep: s, t: t, faults: f}
 	r.st, r.direct = s.Open(t, f)
 	r.rev, r.model = r.content(r.direct)
-	f.locked(func() { f.countdown = request })
+	f.withLock(func() { f.countdown = request })
 	r.repeat("lead", func(ctx context.Context) (err error) {
 		r.lease, err = r.st.Lead(ctx, "a", start, time.Hour)
 		return err
 	})
-	r.repeat("announce", func(ctx context.Context) error { return r.st.Announce(ctx, r.lease, []byte("a")) })
+	r.repeat("announce", func(ctx context.Context) error { return r.st.PublishNotice(ctx, r.lease, []byte("a")) })
 	for _, batch := range s.Batches {
 		r.apply(batch)
 	}
@@ -89,7 +89,7 @@ func (s Sweep) workload(t *testing.T, f *Faults, request int) {
 func (r *sweepRun) step(name string, op func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	defer cancel()
-	r.faults.locked(func() {
+	r.faults.withLock(func() {
 		r.faults.abort = cancel
 		if r.faults.stalled {
 			cancel() // the fault hit a request that the driver sent between two operations
@@ -99,8 +99,8 @@ func (r *sweepRun) step(name string, op func(context.Context) error) error {
 	if err != nil && ctx.Err() == nil {
 		r.t.Fatalf("%s failed although the server is responsive: %v", name, err)
 	}
-	if r.Background != nil {
-		r.Background(r.st)
+	if r.RunBackgroundWork != nil {
+		r.RunBackgroundWork(r.st)
 	}
 	r.faults.resume()
 	return err

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -50,15 +50,15 @@ type scenario struct {
 	// offline lists the nodes whose satellites are offline.
 	offline []string
 	change  func(tx *model.Tx, d *model.Definition, a, b *model.Resource)
-	// want is a substring of Wait.Missing. fix is set if the wait should have a correction.
-	want string
-	fix  bool
-	soon bool
+	// wantMissing is a substring of Wait.Missing. wantCorrection is set if the wait should have a correction.
+	wantMissing    string
+	wantCorrection bool
+	wantEndsSoon   bool
 }
 
 func scenarios() []scenario {
 	now := time.Unix(1, 0)
-	snapshot := func(tx *model.Tx) {
+	putSnapshot := func(tx *model.Tx) {
 		tx.PutSnapshot(&model.SnapshotDefinition{
 			Definition: "r",
 			Name:       "s",
@@ -71,92 +71,101 @@ func scenarios() []scenario {
 	}
 	return []scenario{
 		{
-			dir:  "joining",
-			want: "the replica is waiting for node 'b'",
-			fix:  true,
-			soon: true,
+			dir:            "joining",
+			wantMissing:    "the replica is waiting for node 'b'",
+			wantCorrection: true,
+			wantEndsSoon:   true,
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.DRBD.Membership.Stage = model.StageExcluded
 			},
 		},
 		{
-			dir:  "toggling",
-			want: "the disk",
-			fix:  true,
-			soon: true,
+			dir:            "toggling",
+			wantMissing:    "the disk",
+			wantCorrection: true,
+			wantEndsSoon:   true,
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Diskless, a.Toggle = model.DRBDDiskless, model.ToggleAddRequested
 			},
 		},
 		{
-			dir:  "toggling",
-			want: "the disk is retained",
-			fix:  true,
-			soon: true,
+			dir:            "toggling",
+			wantMissing:    "the disk is retained",
+			wantCorrection: true,
+			wantEndsSoon:   true,
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Toggle, a.ToggleTo = model.ToggleRemoveRequested, model.DRBDDiskless
 			},
 		},
 		{
-			dir:  "migrating",
-			want: "data is being migrated here",
+			dir:         "migrating",
+			wantMissing: "data is being migrated here",
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Props = map[string]string{"MigrateFrom": "b"}
 			},
 		},
-		{dir: "initialsync", want: "a new volume", soon: true, change: withNewVolume},
-		{dir: "initialsync", offline: []string{"b"}, want: "a new volume", fix: true, change: withNewVolume},
-		{dir: "resizing", want: "the size", soon: true, change: grow},
-		{dir: "resizing", offline: []string{"b"}, want: "the size", fix: true, change: grow},
+		{dir: "initialsync", wantMissing: "a new volume", wantEndsSoon: true, change: withNewVolume},
 		{
-			dir:    "formatting",
-			want:   "the file system",
-			soon:   true,
-			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
+			dir:            "initialsync",
+			offline:        []string{"b"},
+			wantMissing:    "a new volume",
+			wantCorrection: true,
+			change:         withNewVolume,
+		},
+		{dir: "resizing", wantMissing: "the size", wantEndsSoon: true, change: grow},
+		{dir: "resizing", offline: []string{"b"}, wantMissing: "the size", wantCorrection: true, change: grow},
+		{
+			dir:          "formatting",
+			wantMissing:  "the file system",
+			wantEndsSoon: true,
+			change:       func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
 		},
 		{
-			dir:     "formatting",
-			offline: []string{"b"},
-			want:    "the file system",
-			fix:     true,
-			change:  func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
+			dir:            "formatting",
+			offline:        []string{"b"},
+			wantMissing:    "the file system",
+			wantCorrection: true,
+			change:         func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
 		},
 		{
-			dir:     "snapshotting",
-			offline: []string{"a"},
-			want:    "the snapshot",
-			fix:     true,
-			change:  func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { snapshot(tx) },
+			dir:            "snapshotting",
+			offline:        []string{"a"},
+			wantMissing:    "the snapshot",
+			wantCorrection: true,
+			change:         func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { putSnapshot(tx) },
 		},
 		{
-			dir:  "restoring",
-			want: "the data of snapshot",
+			dir:         "restoring",
+			wantMissing: "the data of snapshot",
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Volumes[0].From = &model.Origin{Definition: "o", Snapshot: "s"}
 			},
 		},
-		{dir: "cloning", want: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+		{dir: "cloning", wantMissing: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 			d.Clone = &model.Clone{Source: "o", Snapshot: "s", Copying: true}
 		}},
 		{
-			dir:  "rollback",
-			want: "the replicas on node 'c'",
-			fix:  true,
+			dir:            "rollback",
+			wantMissing:    "the replicas on node 'c'",
+			wantCorrection: true,
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-				d.Rollback = &model.Rollback{Snapshot: "s", Missing: []model.Resource{{Definition: "r", Node: "c"}}}
+				d.Rollback = &model.Rollback{
+					Snapshot:        "s",
+					MissingReplicas: []model.Resource{{Definition: "r", Node: "c"}},
+				}
 			},
 		},
 		{
-			dir:  "rollback",
-			want: "the deletion of the old replicas",
+			dir:         "rollback",
+			wantMissing: "the deletion of the old replicas",
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-				d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", Safety: "t"}
+				d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", SafetySnapshot: "t"}
 			},
 		},
 		{
-			dir:  "backingup",
-			want: "its completion",
-			fix:  true,
+			dir:            "backingup",
+			wantMissing:    "its completion",
+			wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
 				tx.PutTransfer(&model.Transfer{
 					ID:         "1",
@@ -168,21 +177,21 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:  "handover",
-			want: "the shared volumes",
-			fix:  true,
-			soon: true,
+			dir:            "handover",
+			wantMissing:    "the shared volumes",
+			wantCorrection: true,
+			wantEndsSoon:   true,
 			change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
 				tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
-				a.Volumes[0].Pool, a.Inactive, b.Standby = "san", true, "array"
+				a.Volumes[0].Pool, a.Inactive, b.NonOwnerSpace = "san", true, "array"
 			},
 		},
 		{
-			dir:  "repair",
-			want: "its data will be discarded",
-			fix:  true,
+			dir:            "repair",
+			wantMissing:    "its data will be discarded",
+			wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-				snapshot(tx)
+				putSnapshot(tx)
 				a.DRBD.PendingDiscard = &model.PendingDiscard{Survivors: []string{"b"}, Snapshot: "s"}
 			},
 		},
@@ -238,7 +247,7 @@ func TestWaitsAreExplained(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range scenarios() {
 		seen[s.dir] = true
-		t.Run(s.dir+": "+s.want+" "+strings.Join(s.offline, ","), func(t *testing.T) {
+		t.Run(s.dir+": "+s.wantMissing+" "+strings.Join(s.offline, ","), func(t *testing.T) {
 			w := s.world()
 			d, _ := w.Definitions.Get("r")
 			i := slices.IndexFunc(all.Workflows(), func(f workflow.Workflow) bool { return packageDir(f) == s.dir })
@@ -250,10 +259,12 @@ func TestWaitsAreExplained(t *testing.T) {
 				t.Fatalf("got waits %+v, want exactly one", waits)
 			}
 			got := waits[0]
-			if !strings.Contains(got.Missing, s.want) || got.Soon != s.soon || (got.Correction != "") != s.fix {
-				t.Errorf("got wait %+v, want %q, soon %v, correction %v", got, s.want, s.soon, s.fix)
+			if !strings.Contains(got.Missing, s.wantMissing) || got.EndsSoon != s.wantEndsSoon ||
+				(got.Correction != "") != s.wantCorrection {
+				t.Errorf("got wait %+v, want %q, soon %v, correction %v",
+					got, s.wantMissing, s.wantEndsSoon, s.wantCorrection)
 			}
-			if got.Reason == "" && !got.Soon {
+			if got.Reason == "" && !got.EndsSoon {
 				t.Errorf("%+v has no reason", got)
 			}
 		})

@@ -67,5 +67,5 @@ func describePhase(t *model.Transfer) string {
 	case model.TransferReplacing, model.TransferRestoring:
 		return "the data is on node '" + t.Node + "', and replicas are being created from it"
 	}
-	return "its remains are being removed: " + t.Problem
+	return "it did not complete and is being cleaned up: " + t.Problem
 }

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -35,7 +35,7 @@ func TestCloneInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.ForSnapshots(t, nil)
 		defer c.Close()
-		if err := c.Node("n3").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n3").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
@@ -86,7 +86,8 @@ func TestCloneOfEncryptedVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithEncryptedPair(t)
 		defer c.Close()
-		if err := c.Node("n1").Machine.SetMark(c.DevicePath("web", "n1"), simhost.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.WriteContent(c.DevicePath("web", "n1"), simhost.KeyUserData,
+			"secret"); err != nil {
 			t.Fatal(err)
 		}
 		mustClone(t, c, "web", v1.ResourceDefinitionCloneRequest{Name: "same"})

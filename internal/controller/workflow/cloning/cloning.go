@@ -27,8 +27,9 @@ func waits(_ *model.World, d *model.Definition) []workflow.Wait {
 		Reason:  "I/O on the source is suspended while the snapshot is taken on all nodes at the same time",
 	}
 	if d.Clone.Copying {
-		wait.Missing, wait.Reason = "the data", "the nodes are creating the volumes from snapshot '"+d.Clone.Snapshot+
-			"' of '"+d.Clone.Source+"'"
+		wait.Missing = "the data"
+		wait.Reason = "the nodes are creating the volumes from snapshot '" + d.Clone.Snapshot + "' of '" +
+			d.Clone.Source + "'"
 	}
 	return []workflow.Wait{wait}
 }
@@ -53,7 +54,8 @@ func advance(tx *model.Tx, d *model.Definition) {
 	if s, ok := tx.Snapshots.Get(clone.Source, clone.Snapshot); ok {
 		snapshotting.Abort(tx, s)
 	}
-	clone.Snapshot, clone.Copying, clone.Failed = "", false, volumes == 0
+	clone.Snapshot, clone.Copying = "", false
+	clone.Failed = volumes == 0
 	next.Clone = &clone
 	tx.PutDefinition(&next)
 }

@@ -32,10 +32,10 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		}
 		// Without the other nodes, the device may have no quorum.
 		if offline := replica.OfflineDiskfulNodes(w, d.Name); len(offline) > 0 {
-			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached",
-				"Start the satellites on those nodes."
+			wait.Reason += ", but " + describe.NodeNames(offline) + " cannot be reached"
+			wait.Correction = "Start the satellites on those nodes."
 		} else {
-			wait.Soon = !prop.IsTrue(r.Props[replica.KeySkipDisk])
+			wait.EndsSoon = !prop.IsTrue(r.Props[replica.KeySkipDisk])
 		}
 		out = append(out, wait)
 	}

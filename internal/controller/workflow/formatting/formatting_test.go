@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -37,7 +37,7 @@ func TestFileSystemCreatedOnce(t *testing.T) {
 		c := clustertest.New(t)
 		var mu sync.Mutex
 		var created []string
-		c.Host = func(n *cluster.Node, h hostio.Host) hostio.Host {
+		c.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
 			return mkfsRecorder{h, func(device string) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -82,7 +82,7 @@ func TestMountableWhenDone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cl := clustertest.New(t)
 				var created atomic.Int32
-				cl.Host = func(n *cluster.Node, h hostio.Host) hostio.Host {
+				cl.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
 					if n.Name != "n1" {
 						h = slowDRBD{h}
 					}

@@ -1,7 +1,8 @@
-// Package handover is the workflow that transfers the volumes in a shared pool from their owner to a standby
-// replica. It runs when the standby is activated, and when the owner is deleted or lost.
+// Package handover is the workflow that transfers the volumes in a shared pool from their owner to the
+// replica on another node, the successor. It runs when that replica is activated, and when the owner is
+// deleted or lost. Package sharedpool explains ownership.
 //
-// Invariant: no satellite is instructed to destroy volumes that a standby replica still has.
+// Invariant: no satellite is instructed to destroy volumes that another replica still shares.
 package handover
 
 import (
@@ -21,14 +22,14 @@ func Workflow() workflow.Workflow {
 
 func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	for r := range w.Resources.Under(d.Name) {
-		if owner := sharedpool.Owner(w, d.Name, r.Standby); owner != nil && !r.Inactive && r.Deleting == nil {
+		if owner := sharedpool.Owner(w, d.Name, r.NonOwnerSpace); owner != nil && !r.Inactive && r.Deleting == nil {
 			st, ok := replica.CurrentStatus(w, owner)
 			out = append(out, workflow.Wait{
 				Node:       r.Node,
 				Missing:    "the shared volumes",
 				Reason:     describe.NodeName(owner.Node) + " has not deactivated them yet",
 				Correction: "Stop using the volumes on that node.",
-				Soon:       !ok || st.Problem == nil,
+				EndsSoon:   !ok || st.Problem == nil,
 			})
 		}
 	}
@@ -37,16 +38,17 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 
 func advance(tx *model.Tx, d *model.Definition) {
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if r.Standby != "" && r.Deleting == nil && promoteStandby(tx, r) {
+		if r.NonOwnerSpace != "" && r.Deleting == nil && takeOwnershipIfDue(tx, r) {
 			return // the next round handles the other replicas
 		}
 	}
 }
 
-// promoteStandby makes a standby replica the owner if that is due, and reports whether it did.
-func promoteStandby(tx *model.Tx, r *model.Resource) bool {
-	owner, previousOwner := sharedpool.Owner(tx.World, r.Definition, r.Standby), sharedpool.Owner(tx.Base(),
-		r.Definition, r.Standby)
+// takeOwnershipIfDue makes r, which does not own its shared volumes, the owner if that is due, and reports
+// whether it did.
+func takeOwnershipIfDue(tx *model.Tx, r *model.Resource) bool {
+	owner := sharedpool.Owner(tx.World, r.Definition, r.NonOwnerSpace)
+	previousOwner := sharedpool.Owner(tx.Base(), r.Definition, r.NonOwnerSpace)
 	switch {
 	case owner != nil && owner.Deleting == nil:
 		if r.Inactive || !hasReleased(tx.World, owner) {
@@ -57,9 +59,9 @@ func promoteStandby(tx *model.Tx, r *model.Resource) bool {
 		// This same transaction deletes the owner, so no satellite knows about the deletion yet.
 		swapOwnership(tx, previousOwner, r)
 	case owner == nil:
-		// The volumes were destroyed before the deletion of the standby was canceled.
+		// The owner destroyed the volumes before the deletion of r was canceled, so r starts with its own.
 		next := *r
-		next.Standby = ""
+		next.NonOwnerSpace = ""
 		tx.PutResource(&next)
 	default:
 		return false
@@ -67,21 +69,22 @@ func promoteStandby(tx *model.Tx, r *model.Resource) bool {
 	return true
 }
 
-// hasReleased reports whether an owner has deactivated its volumes. For an offline node, lvmlockd decides.
+// hasReleased reports whether an owner has deactivated its volumes. An offline owner counts as having done
+// so, because lvmlockd prevents the activation on another node as long as it has not.
 func hasReleased(w *model.World, owner *model.Resource) bool {
 	st, ok := replica.CurrentStatus(w, owner)
 	confirmed := ok && st.Progress == model.ProgressReady
 	return owner.Inactive && (!w.Online(owner.Node) || confirmed)
 }
 
-// swapOwnership exchanges the volume identities and grants of the owner and a standby replica.
-func swapOwnership(tx *model.Tx, owner, standby *model.Resource) {
-	newOwner := withIdentities(standby, owner)
-	newOwner.Standby = ""
+// swapOwnership exchanges the volume UUIDs and grants of the owner and its successor.
+func swapOwnership(tx *model.Tx, owner, successor *model.Resource) {
+	newOwner := withIdentities(successor, owner)
+	newOwner.NonOwnerSpace = ""
 	tx.PutResource(newOwner)
 	if current, ok := tx.Resources.Get(owner.Definition, owner.Node); ok {
-		former := withIdentities(current, standby)
-		former.Standby, former.Inactive = standby.Standby, true
+		former := withIdentities(current, successor)
+		former.NonOwnerSpace, former.Inactive = successor.NonOwnerSpace, true
 		tx.PutResource(former)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -18,14 +18,14 @@ func TestVolumeAddedInUse(t *testing.T) {
 		c := clustertest.WithDisklessReplica(t, "n3")
 		defer c.Close()
 		n3 := c.Node("n3")
-		if err := n3.Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := n3.Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
-		add := func(wait string) {
+		addVolume := func(wait string) {
 			c.Must("POST", "/v1/resource-definitions/data/volume-definitions"+wait, v1.VolumeDefinitionCreate{
 				VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		}
-		add("")
+		addVolume("")
 		if got := n3.DRBD.Inspect("data", 1).Disk; got != "Diskless" {
 			t.Errorf("disk state of the new volume on n3 after the request = %q, want Diskless", got)
 		}
@@ -33,7 +33,7 @@ func TestVolumeAddedInUse(t *testing.T) {
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Stop()
 		}
-		add("?wait=1s")
+		addVolume("?wait=1s")
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Start(c.Logger())
 		}
@@ -43,7 +43,7 @@ func TestVolumeAddedInUse(t *testing.T) {
 				t.Errorf("disk state of the new volume on %s = %q, want %q", node, got, want)
 			}
 		}
-		if err := n3.Machine.SetMark("/dev/drbd1002", "word", "written"); err != nil {
+		if err := n3.Machine.WriteContent("/dev/drbd1002", "word", "written"); err != nil {
 			t.Errorf("cannot write to the new volume on the Primary: %v", err)
 		}
 	})
@@ -58,7 +58,7 @@ func TestVolumeAddedWithFullPool(t *testing.T) {
 		c.Spawn("two", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		n2 := c.Node("n2")
-		if err := n2.Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := n2.Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		n2.Machine.Fill("/pool", 0)
@@ -89,7 +89,7 @@ func TestVolumeAddedWithFailedDisk(t *testing.T) {
 		c := clustertest.WithDisklessReplica(t, "n3")
 		defer c.Close()
 		n1, n2 := c.Node("n1"), c.Node("n2")
-		if err := n1.Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := n1.Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		n1.DRBD.FailDisk("data", 0)
@@ -118,22 +118,24 @@ func TestVolumeAddedWithFailedDisk(t *testing.T) {
 // connected to no diskful peer, whether or not its satellite is online. Adding the volume succeeds after the
 // node reconnects.
 func TestAddVolumeRejectedWithIsolatedPrimary(t *testing.T) {
-	for _, satelliteCutOff := range []bool{false, true} {
+	for _, satelliteOffline := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			const volumes = "/v1/resource-definitions/data/volume-definitions"
 			volume := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}
 			c := clustertest.WithDisklessReplica(t, "n3")
 			defer c.Close()
 			c.HoldOpen("n3")
-			c.Node("n3").Cut(satelliteCutOff)
+			if satelliteOffline {
+				c.Node("n3").Disconnect()
+			}
 			c.Network.Isolate("n3")
 			time.Sleep(time.Minute) // simulated time
 			c.ExpectRejected("POST", volumes, volume, "node 'n3'", "not connected to any diskful node")
-			c.Node("n3").Cut(false)
+			c.Node("n3").AllowConnections()
 			c.Network.HealAll()
 			time.Sleep(time.Minute) // simulated time
 			c.Must("POST", volumes, volume)
-			if err := c.Node("n3").Machine.SetMark("/dev/drbd1001", "word", "written"); err != nil {
+			if err := c.Node("n3").Machine.WriteContent("/dev/drbd1001", "word", "written"); err != nil {
 				t.Errorf("cannot write to the new volume on n3: %v", err)
 			}
 		})

@@ -1,7 +1,7 @@
-// Package initialsync is the workflow that gives a replicated volume its initial data. One replica, the
-// winner, has a disk whose content is valid by definition. The other disks are either known to be identical
-// or sync from it. A volume that is added to a resource in use is withheld from diskless replicas until it
-// has data, because DRBD would not let the first disk become UpToDate next to a diskless Primary.
+// Package initialsync is the workflow that gives a replicated volume its initial data. The content of one
+// replica, the winner, is declared UpToDate. The other disks are either known to be identical or sync from
+// it. A volume that is added to a resource in use is withheld from diskless replicas until it has data,
+// because DRBD would not let the first disk become UpToDate while a diskless Primary already has the volume.
 package initialsync
 
 import (
@@ -33,13 +33,13 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		offline := replica.OfflineDiskfulNodes(w, d.Name)
 		switch {
 		case len(offline) > 0:
-			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached",
-				"Start the satellites on those nodes."
+			wait.Reason += ", but " + describe.NodeNames(offline) + " cannot be reached"
+			wait.Correction = "Start the satellites on those nodes."
 		case !slices.ContainsFunc(replica.Replicas(w, d.Name), replica.HasActiveDisk):
-			wait.Reason, wait.Correction = wait.Reason+", and no diskful replica is active",
-				"Activate a diskful replica with 'resource activate', or create one."
+			wait.Reason += ", but no diskful replica is active"
+			wait.Correction = "Activate a diskful replica with 'resource activate', or create one."
 		default:
-			wait.Soon = true
+			wait.EndsSoon = true
 		}
 		out = append(out, wait)
 	}
@@ -48,10 +48,11 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 
 // simulate marks new volumes as initialized if a replica is waiting for that.
 func simulate(tx *model.Tx, d *model.Definition) bool {
-	withheld := func(r *model.Resource) bool { return desired.HasWithheldVolume(tx.World, r) }
+	hasWithheldVolume := func(r *model.Resource) bool { return desired.HasWithheldVolume(tx.World, r) }
 	advanced := false
 	for _, vd := range d.Volumes {
-		if vd.Initialized || vd.Deleting != nil || !slices.ContainsFunc(replica.Replicas(tx.World, d.Name), withheld) {
+		if vd.Initialized || vd.Deleting != nil || !slices.ContainsFunc(replica.Replicas(tx.World, d.Name),
+			hasWithheldVolume) {
 			continue
 		}
 		vd.Initialized = true

@@ -14,7 +14,7 @@ func TestActivateWaitsForReplica(t *testing.T) {
 		c, _ := clustertest.WithThreeReplicas(t, 3)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2/deactivate", nil)
-		if got := c.Node("n2").DRBD.Running(); len(got) != 0 {
+		if got := c.Node("n2").DRBD.ResourceNames(); len(got) != 0 {
 			t.Fatalf("DRBD resources still running after deactivation: %v", got)
 		}
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2/activate", nil)

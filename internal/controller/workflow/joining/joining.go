@@ -1,8 +1,9 @@
-// Package joining is the workflow in which a replica starts to participate in replication, either as an
-// additional replica of existing data or after reactivation. Every connected node must first have the replica
-// in its DRBD configuration, because DRBD sends writes only to the peers in its local configuration.
+// Package joining is the workflow in which a replica starts to replicate, either as an additional replica of
+// existing data or after reactivation. Every connected node must first have the replica in its DRBD
+// configuration, because DRBD sends writes only to the peers in its local configuration.
 //
-// The membership rule takes the step, because it decides for all peers at once.
+// This package has no Advance function. The membership rule in package rules makes the replica a member,
+// because it decides for all peers at once.
 package joining
 
 import (
@@ -20,7 +21,7 @@ func Workflow() workflow.Workflow {
 
 // MayJoin reports whether a new diskful replica no longer has to wait for any node.
 func MayJoin(w *model.World, r *model.Resource) bool {
-	if !membership.IsDiskAnnounced(r) {
+	if !membership.IsDiskVisible(r) {
 		return false
 	}
 	unaware, withoutQuorum := replica.BlockingNodes(w, r)
@@ -33,7 +34,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		if !membership.IsJoining(r) {
 			continue
 		}
-		wait := workflow.Wait{Node: r.Node, Missing: "the replica is about to join", Soon: true}
+		wait := workflow.Wait{Node: r.Node, Missing: "the replica is about to join", EndsSoon: true}
 		if missing, reason, fix := DescribeBlockers(w, r); missing != "" {
 			wait.Missing, wait.Reason, wait.Correction = "the replica "+missing, reason, fix
 		}
@@ -68,7 +69,8 @@ func simulate(tx *model.Tx, d *model.Definition) bool {
 			continue
 		}
 		next, drbdState := *r, *r.DRBD
-		drbdState.Membership.Stage, next.DRBD = model.StageMember, &drbdState
+		drbdState.Membership.Stage = model.StageMember
+		next.DRBD = &drbdState
 		tx.PutResource(&next)
 		advanced = true
 	}

@@ -38,7 +38,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 
 // evacuationWait describes what a replica on an evacuating or deleted node is waiting for.
 func evacuationWait(n *model.Node) workflow.Wait {
-	const reason, fix = ", and either no target was found or the replica is in use",
+	const reason, fix = ", but either no other node can take the replica or the replica is in use",
 		"Add a node or storage; the migration is retried automatically."
 	wait := workflow.Wait{
 		Node:       n.Name,
@@ -47,8 +47,8 @@ func evacuationWait(n *model.Node) workflow.Wait {
 		Correction: fix,
 	}
 	if n.Deleting == nil {
-		wait.Reason, wait.Correction = "the node is being evacuated"+reason, fix+" 'node restore "+n.Name+
-			"' cancels the evacuation."
+		wait.Reason = "the node is being evacuated" + reason
+		wait.Correction = fix + " 'node restore " + n.Name + "' cancels the evacuation."
 	}
 	return wait
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -14,8 +14,8 @@ import (
 // snapshotPrefix is the name prefix of the snapshots that save data before it is discarded.
 const snapshotPrefix = "before-heal-"
 
-// snapshotThenDiscard requests a snapshot of the victims. Each victim discards its data in favor of the
-// survivors once it has reported its part of the snapshot.
+// snapshotThenDiscard requests a snapshot of the split-brain victims. Each victim discards its data in favor
+// of the survivors once it has reported its part of the snapshot.
 func snapshotThenDiscard(
 	tx *model.Tx, d *model.Definition, victims []*model.Resource, survivors []string,
 ) *model.SnapshotDefinition {
@@ -44,7 +44,7 @@ func cancelPendingDiscards(tx *model.Tx, definition string) {
 func cancelPendingDiscard(tx *model.Tx, r *model.Resource) {
 	pending := r.DRBD.PendingDiscard
 	if s, ok := tx.Snapshots.Get(r.Definition, pending.Snapshot); ok {
-		if n, has := s.On(r.Node); has && n.Created == nil && n.Deleting == nil {
+		if n, has := s.OnNode(r.Node); has && n.Created == nil && n.Deleting == nil {
 			snapshotting.Delete(tx, s, r.Node)
 		}
 	}
@@ -93,13 +93,13 @@ func snapshotPart(w *model.World, r *model.Resource) (model.SnapshotNode, bool) 
 	if !ok {
 		return model.SnapshotNode{}, false
 	}
-	return s.On(r.Node)
+	return s.OnNode(r.Node)
 }
 
 // isConnectedToSurvivor reports whether r has reconnected to one of the survivors. Only a report on the
 // current instruction counts.
 func isConnectedToSurvivor(w *model.World, r *model.Resource, survivors []string) bool {
-	st, ok := replica.SettledStatus(w, r)
+	st, ok := replica.FinishedStatus(w, r)
 	if !ok || st.DRBD == nil {
 		return false
 	}

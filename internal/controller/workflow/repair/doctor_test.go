@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -128,7 +128,7 @@ func TestSplitBrain(t *testing.T) {
 				t.Errorf("%+v was accepted: %s", in, data)
 			}
 		}
-		if got := c.Node("n1").Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "from n1" {
+		if got := c.Node("n1").Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData); got != "from n1" {
 			t.Fatalf("n1 has %q before a survivor was chosen", got)
 		}
 		_, plan := c.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true})
@@ -158,7 +158,7 @@ func TestRepairRequestsExpire(t *testing.T) {
 		c.WriteData("n2", "from n2")
 		c.Network.Heal("n1", "n2")
 		time.Sleep(time.Minute)
-		if err := c.Node("n1").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n1").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		req := v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true}
@@ -183,7 +183,8 @@ func TestRepairRequestsExpire(t *testing.T) {
 		c.WriteData("n1", "from n1, later")
 		c.Network.Heal("n1", "n2")
 		time.Sleep(10 * time.Minute)
-		if got := c.Node("n1").Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "from n1, later" {
+		if got := c.Node("n1").Machine.ReadContent(clustertest.DRBDDevice,
+			simhost.KeyUserData); got != "from n1, later" {
 			t.Errorf("n1 has %q: it discarded its data after the request expired", got)
 		}
 		if r, _ := c.World().Resources.Get("data", "n1"); len(r.DRBD.RetractDiscard) > 0 {
@@ -266,7 +267,7 @@ func TestDoctorReportsUnreachableNode(t *testing.T) {
 		c.WriteData("n1", "from n1")
 		c.WriteData("n2", "from n2")
 		c.Network.Heal("n1", "n2")
-		c.Node("n2").Cut(true)
+		c.Node("n2").Disconnect()
 		time.Sleep(time.Minute)
 		d := c.Diagnosis("data")
 		if len(d.Findings) != 1 || d.Findings[0].Kind != v1.DoctorUnreachable || len(d.Choices)+len(d.SafeActions) > 0 {
@@ -308,7 +309,7 @@ func TestLastReplicaOutdated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
-		c.CreateGroupOne("n1")
+		c.CreateSingleReplicaGroup("n1")
 		c.Spawn("one", "data")
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2",
 			v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}})
@@ -352,7 +353,7 @@ func TestDisklessClientWithStaleGeneration(t *testing.T) {
 		c.Network.HealAll()
 		time.Sleep(time.Minute) // simulated time
 		expectHealthy(t, c)
-		if got := c.Node("n3").Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "new" {
+		if got := c.Node("n3").Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData); got != "new" {
 			t.Errorf("n3 reads %q", got)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -22,7 +22,7 @@ func TestOnlyUpToDateReplicaOnFailedDisk(t *testing.T) {
 		n2, n3 := c.Node("n2"), c.Node("n3")
 		n2.Stop()
 		n2.Machine.PowerLoss(-1)
-		if err := n3.Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := n3.Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		c.WriteData("n3", "new")
@@ -34,10 +34,10 @@ func TestOnlyUpToDateReplicaOnFailedDisk(t *testing.T) {
 		n2.Start(c.Logger())
 		time.Sleep(5 * time.Minute) // simulated time
 
-		if got := c.Node("n2").DRBD.Inspect("data", 0); got.Disk == "UpToDate" && got.Quorum {
+		if got := c.Node("n2").DRBD.Inspect("data", 0); got.Disk == "UpToDate" && got.HasQuorum {
 			t.Errorf("n2 is usable although it has older data: %+v", got)
 		}
-		if got := n3.Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "" {
+		if got := n3.Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData); got != "" {
 			t.Errorf("n3 reads %q", got)
 		}
 		findings := ""
@@ -54,7 +54,7 @@ func TestOnlyUpToDateReplicaOnFailedDisk(t *testing.T) {
 			v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 		for _, n := range []string{"n1", "n2", "n3"} {
-			if got := c.Node(n).Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "new" {
+			if got := c.Node(n).Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData); got != "new" {
 				t.Errorf("%s reads %q", n, got)
 			}
 		}

@@ -31,7 +31,7 @@ func hasNoDiskfulReplica(w *model.World, d *model.Definition) bool {
 // For example, no diskful replica is left, a node with unreplicated data is offline, or a satellite cannot
 // apply its instruction.
 func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
-	out := outOfSync(w, d)
+	out := outOfSyncFindings(w, d)
 	if d.Deleting == nil && hasNoDiskfulReplica(w, d) {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoReplica, Nodes: []string{},
 			Message: "No node has a diskful replica: the last one was removed, or none was created yet. '" +
@@ -41,7 +41,7 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{},
 			Message: "The rollback to snapshot '" + d.Rollback.Snapshot + "' is waiting: " + problem})
 	}
-	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
+	if nodes := replica.UnreplicatedNodes(w, d.Name); nodes != nil {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,
 			Message: "The layer list has no DRBD: " + describe.NodeNames(nodes) +
 				" each have different data, and none of it is redundant."})
@@ -63,7 +63,8 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 				Nodes: []string{r.Node},
 				Message: "A DRBD handshake or resync is stalled on " + r.Node +
 					". The satellite reconnects automatically, " +
-					"unless the resource is in use there and has only one UpToDate peer; in that case, " +
+					"unless the resource is in use on that node and the node has only one UpToDate peer; " +
+					"in that case, " +
 					"move or stop the application first. " +
 					"If the problem persists, run 'drbdadm disconnect --force " + d.Name +
 					"' and 'drbdadm connect " + d.Name +
@@ -79,7 +80,7 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			})
 		}
 	}
-	return slices.Concat(out, poolProblems(w, d), detachedDisks(w, d))
+	return slices.Concat(out, poolFindings(w, d), detachedDiskFindings(w, d))
 }
 
 // reportedFailure returns the error that an online satellite has reported for r, or nil.

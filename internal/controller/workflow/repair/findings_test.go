@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -30,7 +30,7 @@ func TestLossOfLastReplicaIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
-		c.CreateGroupOne("n1")
+		c.CreateSingleReplicaGroup("n1")
 		c.Spawn("one", "data")
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2/make-available", nil)
 		c.Node("n1").Stop()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
@@ -20,14 +20,14 @@ import (
 )
 
 // storagePair is a two-node cluster with resource "data" in a pool of a chosen kind. In split-brain tests,
-// the data on loser is discarded and the data on winner survives.
+// the data on victim is discarded and the data on survivor is kept.
 type storagePair struct {
 	*clustertest.Cluster
 	// props are the properties of the resource definition.
-	props               map[string]string
-	loser, winner, pool string
-	lvm                 map[string]*simhost.LVM
-	zfs                 map[string]*simhost.ZFS
+	props                  map[string]string
+	victim, survivor, pool string
+	lvm                    map[string]*simhost.LVM
+	zfs                    map[string]*simhost.ZFS
 }
 
 // splitBrainPair returns a storagePair whose nodes have both written while disconnected and can now reach
@@ -37,8 +37,8 @@ func splitBrainPair(t *testing.T, kind v1.ProviderKind, prepare ...func(*storage
 	k := newStoragePair(t, kind, prepare...)
 	k.WriteData("n1", "common")
 	k.Network.Cut("n1", "n2")
-	k.WriteData(k.loser, "discarded")
-	k.WriteData(k.winner, "kept")
+	k.WriteData(k.victim, "discarded")
+	k.WriteData(k.survivor, "kept")
 	k.Network.Heal("n1", "n2")
 	time.Sleep(time.Minute) // simulated time
 	return k
@@ -48,7 +48,7 @@ func splitBrainPair(t *testing.T, kind v1.ProviderKind, prepare ...func(*storage
 // run before any pool or resource is created.
 func newStoragePair(t *testing.T, kind v1.ProviderKind, prepare ...func(*storagePair)) *storagePair {
 	t.Helper()
-	k := &storagePair{Cluster: clustertest.WithDRBD(t, 2), loser: "n1", winner: "n2", pool: clustertest.PairPool}
+	k := &storagePair{Cluster: clustertest.WithDRBD(t, 2), victim: "n1", survivor: "n2", pool: clustertest.PairPool}
 	for _, f := range prepare {
 		f(k)
 	}
@@ -57,7 +57,7 @@ func newStoragePair(t *testing.T, kind v1.ProviderKind, prepare ...func(*storage
 }
 
 func (k *storagePair) chooseSurvivor() (int, string) {
-	status, resp := k.Call("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+	status, resp := k.Call("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 	return status, string(resp)
 }
 
@@ -65,12 +65,12 @@ func (k *storagePair) snapshots() []v1.Snapshot {
 	return cluster.Get[[]v1.Snapshot](k, "/v1/view/snapshots")
 }
 
-// snapshotData returns the data in the named snapshot on the loser, or "" if there is no such snapshot.
+// snapshotData returns the data in the named snapshot on the victim, or "" if there is no such snapshot.
 func (k *storagePair) snapshotData(name string) string {
-	m := k.Node(k.loser).Machine
-	for _, got := range []string{m.FileMark("/pool/in/data_00000_"+name+".img", simhost.MarkData),
-		k.lvm[k.loser].VolumeMark("vg", "data_00000_"+name, simhost.MarkData),
-		k.zfs[k.loser].SnapshotMark("tank/data_00000@"+name, simhost.MarkData)} {
+	m := k.Node(k.victim).Machine
+	for _, got := range []string{m.ReadFileContent("/pool/in/data_00000_"+name+".img", simhost.KeyUserData),
+		k.lvm[k.victim].ReadVolumeContent("vg", "data_00000_"+name, simhost.KeyUserData),
+		k.zfs[k.victim].ReadSnapshotContent("tank/data_00000@"+name, simhost.KeyUserData)} {
 		if got != "" {
 			return got
 		}
@@ -79,30 +79,30 @@ func (k *storagePair) snapshotData(name string) string {
 }
 
 func (k *storagePair) data(node string) string {
-	return k.Node(node).Machine.Mark(clustertest.DRBDDevice, simhost.MarkData)
+	return k.Node(node).Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData)
 }
 
-// TestLoserIsSnapshotted checks, for each kind of storage, that the loser's data is saved in a snapshot
+// TestVictimIsSnapshotted checks, for each kind of storage, that the victim's data is saved in a snapshot
 // before DRBD discards it. The snapshot is listed, blocks the deletion of the definition, and can be deleted.
-func TestLoserIsSnapshotted(t *testing.T) {
+func TestVictimIsSnapshotted(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindFileThin, v1.ProviderKindLvmThin, v1.ProviderKindZfs,
 		v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := splitBrainPair(t, kind)
 				defer k.Close()
-				_, plan := k.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: k.winner})
+				_, plan := k.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: k.survivor})
 				if !strings.Contains(string(plan), "before-heal-") ||
 					strings.Contains(string(plan), "--discard-my-data") || len(k.snapshots()) > 0 {
 					t.Errorf("dry run returned %s, with snapshots %+v", plan, k.snapshots())
 				}
-				k.Node(k.loser).Machine.ForgetCommands()
-				rcs := k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+				k.Node(k.victim).Machine.ForgetCommands()
+				rcs := k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 				awaitHealth(t, k.Cluster)
 				k.ExpectReads("kept", "n1", "n2")
 				list := k.snapshots()
-				onLoserOnly := len(list) == 1 && slices.Equal(list[0].Nodes, []string{k.loser})
-				if !onLoserOnly || !slices.Contains(list[0].Flags, "SUCCESSFUL") ||
+				onVictimOnly := len(list) == 1 && slices.Equal(list[0].Nodes, []string{k.victim})
+				if !onVictimOnly || !slices.Contains(list[0].Flags, "SUCCESSFUL") ||
 					list[0].Snapshots[0].CreateTimestamp == 0 {
 					t.Fatalf("snapshots %+v", list)
 				}
@@ -114,7 +114,7 @@ func TestLoserIsSnapshotted(t *testing.T) {
 					t.Errorf("the snapshot holds %q", got)
 				}
 				var snapshotAt, discardAt int
-				for i, c := range k.Node(k.loser).Machine.Changes() {
+				for i, c := range k.Node(k.victim).Machine.Changes() {
 					switch line := fmt.Sprint(c); {
 					case strings.Contains(line, name) && snapshotAt == 0:
 						snapshotAt = i + 1
@@ -132,7 +132,7 @@ func TestLoserIsSnapshotted(t *testing.T) {
 						v1.ResourceDefinitionModify{
 							OverrideProps: map[string]string{"StorDriver/Zfs/DeleteStrategy": "Delete"},
 						})
-					k.ExpectRejected("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil,
+					k.ExpectRejected("DELETE", "/v1/resource-definitions/data/resources/"+k.victim, nil,
 						"depends on the volume", "snapshot delete", "StorDriver/Zfs/DeleteStrategy")
 				}
 				k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
@@ -179,10 +179,10 @@ func TestHealWithoutSnapshotSupport(t *testing.T) {
 					t.Errorf("the request returned %d: %s", status, resp)
 				}
 				time.Sleep(time.Minute)
-				if k.data(k.loser) != "discarded" || len(k.snapshots()) > 0 {
-					t.Errorf("%s has %q, snapshots %+v", k.loser, k.data(k.loser), k.snapshots())
+				if k.data(k.victim) != "discarded" || len(k.snapshots()) > 0 {
+					t.Errorf("%s has %q, snapshots %+v", k.victim, k.data(k.victim), k.snapshots())
 				}
-				k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner, WithoutSnapshot: true})
+				k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor, WithoutSnapshot: true})
 				awaitHealth(t, k.Cluster)
 				k.ExpectReads("kept", "n1", "n2")
 			})
@@ -196,7 +196,7 @@ func TestHealWaitsForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindLvmThin)
 		defer k.Close()
-		k.lvm[k.loser].SetHealth("vg", "thin", "out_of_data")
+		k.lvm[k.victim].SetHealth("vg", "thin", "out_of_data")
 		_, resp := k.chooseSurvivor()
 		hasCause := strings.Contains(resp, "out of") || strings.Contains(resp, "full") ||
 			strings.Contains(resp, "threshold")
@@ -207,12 +207,12 @@ func TestHealWaitsForSnapshot(t *testing.T) {
 		k.StartController()
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
-		loserPending := len(d.Pending) == 1 && d.Pending[0].Node == k.loser
-		if !loserPending || d.Pending[0].Phase != v1.DoctorPhaseSnapshot || d.Pending[0].WaitingFor == "" {
+		victimPending := len(d.Pending) == 1 && d.Pending[0].Node == k.victim
+		if !victimPending || d.Pending[0].Phase != v1.DoctorPhaseSnapshot || d.Pending[0].WaitingFor == "" {
 			t.Fatalf("pending %+v", d.Pending)
 		}
-		if got := k.data(k.loser); got != "discarded" || len(pendingRepairs(k.Cluster)) > 0 {
-			t.Fatalf("%s has %q, with repair requests pending on %v", k.loser, got, pendingRepairs(k.Cluster))
+		if got := k.data(k.victim); got != "discarded" || len(pendingRepairs(k.Cluster)) > 0 {
+			t.Fatalf("%s has %q, with repair requests pending on %v", k.victim, got, pendingRepairs(k.Cluster))
 		}
 		found := false
 		for _, e := range cluster.Get[[]v1.Explanation](k, "/v1/explain/resources/data") {
@@ -221,7 +221,7 @@ func TestHealWaitsForSnapshot(t *testing.T) {
 		if !found {
 			t.Error("the explanation does not say what the repair is waiting for")
 		}
-		k.lvm[k.loser].SetHealth("vg", "thin", "")
+		k.lvm[k.victim].SetHealth("vg", "thin", "")
 		time.Sleep(20 * time.Minute)
 		awaitHealth(t, k.Cluster)
 		k.ExpectReads("kept", "n1", "n2")
@@ -237,43 +237,43 @@ func TestDeletingPendingSnapshotCancelsHeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindLvmThin)
 		defer k.Close()
-		k.lvm[k.loser].SetHealth("vg", "thin", "out_of_data")
+		k.lvm[k.victim].SetHealth("vg", "thin", "out_of_data")
 		k.chooseSurvivor()
 		name := k.snapshots()[0].Name
 		k.Call("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
-		k.lvm[k.loser].SetHealth("vg", "thin", "")
+		k.lvm[k.victim].SetHealth("vg", "thin", "")
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
 		canceled := len(d.Pending) == 0 && len(k.snapshots()) == 0
-		if !canceled || k.data(k.loser) != "discarded" || k.snapshotData(name) != "" {
-			t.Errorf("pending %+v, snapshots %+v, %s has %q", d.Pending, k.snapshots(), k.loser, k.data(k.loser))
+		if !canceled || k.data(k.victim) != "discarded" || k.snapshotData(name) != "" {
+			t.Errorf("pending %+v, snapshots %+v, %s has %q", d.Pending, k.snapshots(), k.victim, k.data(k.victim))
 		}
 	})
 }
 
-// TestHealStopsIfLoserIsModified checks that the loser's data is not discarded if the volume was used after
+// TestHealStopsIfVictimIsModified checks that the victim's data is not discarded if the volume was used after
 // the snapshot was requested, because the snapshot may be missing those writes.
-func TestHealStopsIfLoserIsModified(t *testing.T) {
+func TestHealStopsIfVictimIsModified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindLvmThin)
 		defer k.Close()
-		k.lvm[k.loser].SetHealth("vg", "thin", "out_of_data")
+		k.lvm[k.victim].SetHealth("vg", "thin", "out_of_data")
 		k.chooseSurvivor()
-		if err := k.Node(k.loser).Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := k.Node(k.victim).Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		k.lvm[k.loser].SetHealth("vg", "thin", "")
+		k.lvm[k.victim].SetHealth("vg", "thin", "")
 		time.Sleep(20 * time.Minute)
-		if err := k.Node(k.loser).Machine.Release(clustertest.DRBDDevice); err != nil {
+		if err := k.Node(k.victim).Machine.Release(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Minute)
 		if d := k.Diagnosis("data"); len(d.Pending) != 1 || d.Pending[0].Phase != v1.DoctorPhaseModified ||
-			k.data(k.loser) != "discarded" {
-			t.Fatalf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
+			k.data(k.victim) != "discarded" {
+			t.Fatalf("pending %+v, %s has %q", d.Pending, k.victim, k.data(k.victim))
 		}
-		k.WriteData(k.loser, "discarded, later")
+		k.WriteData(k.victim, "discarded, later")
 		k.chooseSurvivor()
 		awaitHealth(t, k.Cluster)
 		k.ExpectReads("kept", "n1", "n2")
@@ -287,7 +287,7 @@ func TestHealStopsIfLoserIsModified(t *testing.T) {
 // oldSatellite simulates a satellite version that predates snapshot support.
 type oldSatellite struct{ link.Peer }
 
-func (f oldSatellite) Apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
+func (f oldSatellite) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
 	for i := range set.Resources {
 		set.Resources[i].Snapshots = nil
 	}
@@ -299,15 +299,15 @@ func (f oldSatellite) Apply(ctx context.Context, set wire.Set) (wire.Applied, er
 func TestHealRequiresSnapshotCapableSatellite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindLvmThin, func(k *storagePair) {
-			k.Wire = func(_ *cluster.Node, p link.Peer) link.Peer { return oldSatellite{p} }
+			k.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return oldSatellite{p} }
 		})
 		defer k.Close()
 		k.chooseSurvivor()
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
 		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Correction, "upgrade") ||
-			k.data(k.loser) != "discarded" {
-			t.Errorf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
+			k.data(k.victim) != "discarded" {
+			t.Errorf("pending %+v, %s has %q", d.Pending, k.victim, k.data(k.victim))
 		}
 	})
 }
@@ -318,26 +318,26 @@ func TestSnapshotOutlivesItsReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindLvmThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		path := "/v1/resource-definitions/data/snapshots/" + name
-		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
+		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.victim, nil)
 		time.Sleep(time.Minute)
-		if _, ok := k.World().Resources.Get("data", k.loser); ok || k.snapshotData(name) != "discarded" {
+		if _, ok := k.World().Resources.Get("data", k.victim); ok || k.snapshotData(name) != "discarded" {
 			t.Fatalf("replica exists: %v; the snapshot holds %q", ok, k.snapshotData(name))
 		}
-		k.ExpectRejected("DELETE", "/v1/nodes/"+k.loser, nil, "snapshot")
-		k.ExpectRejected("DELETE", "/v1/nodes/"+k.loser+"/storage-pools/"+k.pool, nil, "snapshots")
+		k.ExpectRejected("DELETE", "/v1/nodes/"+k.victim, nil, "snapshot")
+		k.ExpectRejected("DELETE", "/v1/nodes/"+k.victim+"/storage-pools/"+k.pool, nil, "snapshots")
 		k.StopController()
 		k.StartController()
-		k.Node(k.loser).Cut(true)
+		k.Node(k.victim).Disconnect()
 		time.Sleep(time.Minute)
 		k.Must("DELETE", path, nil)
 		if s := cluster.Get[v1.Snapshot](k, path); !slices.Contains(s.Flags, "DELETE") {
 			t.Errorf("no tombstone: %+v", s)
 		}
-		k.Node(k.loser).Cut(false)
+		k.Node(k.victim).AllowConnections()
 		time.Sleep(2 * time.Minute)
 		if status, body := k.Call("GET", path, nil); status != http.StatusNotFound || k.snapshotData(name) != "" {
 			t.Errorf("GET returned %d: %s; the snapshot holds %q", status, body, k.snapshotData(name))
@@ -354,29 +354,31 @@ func TestZFSVolumeRenamedForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindZfs)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
-		v, _ := k.World().Resources.Get("data", k.loser)
+		v, _ := k.World().Resources.Get("data", k.victim)
 		renamed := "tank/_deleted_data_00000_" + v.Volumes[0].UUID
-		snapshotData := func() string { return k.zfs[k.loser].SnapshotMark(renamed+"@"+name, simhost.MarkData) }
-		time.Sleep(time.Minute) // until DRBD has reconnected
-		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
-		k.Must("POST", "/v1/resource-definitions/data/resources",
-			[]v1.ResourceCreate{clustertest.OnPool(k.loser, k.pool)})
-		k.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
-		k.Node(k.loser).Stop()
-		k.Node(k.loser).Start(k.Logger())
-		time.Sleep(20 * time.Minute)
-		if got := snapshotData(); got != "discarded" || k.data(k.loser) != "kept" || len(k.snapshots()) != 1 {
-			t.Fatalf("the snapshot holds %q, the replica %q; snapshots %+v", got, k.data(k.loser), k.snapshots())
+		snapshotData := func() string {
+			return k.zfs[k.victim].ReadSnapshotContent(renamed+"@"+name, simhost.KeyUserData)
 		}
-		if st, _ := k.World().ResourceStatus.Get("data", k.loser); st == nil || st.Problem != nil {
+		time.Sleep(time.Minute) // until DRBD has reconnected
+		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.victim, nil)
+		k.Must("POST", "/v1/resource-definitions/data/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest(k.victim, k.pool)})
+		k.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
+		k.Node(k.victim).Stop()
+		k.Node(k.victim).Start(k.Logger())
+		time.Sleep(20 * time.Minute)
+		if got := snapshotData(); got != "discarded" || k.data(k.victim) != "kept" || len(k.snapshots()) != 1 {
+			t.Fatalf("the snapshot holds %q, the replica %q; snapshots %+v", got, k.data(k.victim), k.snapshots())
+		}
+		if st, _ := k.World().ResourceStatus.Get("data", k.victim); st == nil || st.Problem != nil {
 			t.Errorf("replica status = %+v", st)
 		}
 		k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
 		time.Sleep(time.Minute)
-		left, err := k.Node(k.loser).Machine.Run(t.Context(),
+		left, err := k.Node(k.victim).Machine.Run(t.Context(),
 			hostio.Command("zfs", "list", "-H", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 		if err != nil || string(left.Stdout) != "tank/data_00000\n" || len(k.snapshots()) > 0 {
 			t.Errorf("leftover datasets: %s, %v; snapshots %+v", left.Stdout, err, k.snapshots())
@@ -410,7 +412,7 @@ func TestForeignSnapshotsDoNotBlockDeletion(t *testing.T) {
 			t.Fatalf("n1 has %s", list())
 		}
 		k.Node("n1").Stop()
-		k.Rescan = time.Minute
+		k.RescanInterval = time.Minute
 		k.Node("n1").Start(k.Logger())
 		time.Sleep(5 * time.Minute)
 		zfs("destroy", renamed+"@autosnap_daily")
@@ -427,12 +429,12 @@ func TestSnapshotDeletionWaitsWithoutReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindFileThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
-		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
+		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.victim, nil)
 		rcs := k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
-		if len(rcs) != 2 || !strings.Contains(rcs[1].Message, k.loser) || rcs[1].ObjRefs["Node"] != k.loser {
+		if len(rcs) != 2 || !strings.Contains(rcs[1].Message, k.victim) || rcs[1].ObjRefs["Node"] != k.victim {
 			t.Errorf("response = %+v", rcs)
 		}
 		k.Must("DELETE", "/v1/resource-definitions/data", nil)
@@ -447,11 +449,11 @@ func TestNodeLostRemovesSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := splitBrainPair(t, v1.ProviderKindZfsThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 		awaitHealth(t, k.Cluster)
-		k.Node(k.loser).Cut(true)
+		k.Node(k.victim).Disconnect()
 		time.Sleep(time.Minute)
-		k.Must("DELETE", "/v1/nodes/"+k.loser+"/lost", nil)
+		k.Must("DELETE", "/v1/nodes/"+k.victim+"/lost", nil)
 		if left := k.snapshots(); len(left) > 0 {
 			t.Errorf("leftover snapshots: %+v", left)
 		}
@@ -482,11 +484,11 @@ func TestHealWithoutReflinkSupport(t *testing.T) {
 			t.Errorf("pending %+v", d.Pending)
 		}
 		name := k.snapshots()[0].Name
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner, WithoutSnapshot: true})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor, WithoutSnapshot: true})
 		awaitHealth(t, k.Cluster)
 		k.ExpectReads("kept", "n1", "n2")
 		time.Sleep(20 * time.Minute)
-		if _, left := k.Node(k.loser).Machine.File("/pool/in/data_00000_" + name + ".img"); left ||
+		if _, left := k.Node(k.victim).Machine.File("/pool/in/data_00000_" + name + ".img"); left ||
 			len(k.snapshots()) > 0 {
 			t.Errorf("leftovers: file %v, snapshots %+v", left, k.snapshots())
 		}
@@ -500,11 +502,11 @@ func TestHealSnapshotIncludesMetadata(t *testing.T) {
 			k.props = map[string]string{"StorPoolNameDrbdMeta": "store"}
 		})
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.survivor})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		var commands []string
-		for _, c := range k.Node(k.loser).Machine.Commands() {
+		for _, c := range k.Node(k.victim).Machine.Commands() {
 			if line := fmt.Sprint(c); strings.Contains(line, "--snapshot") {
 				commands = append(commands, line)
 			}
@@ -518,9 +520,9 @@ func TestHealSnapshotIncludesMetadata(t *testing.T) {
 	})
 }
 
-// TestEveryLoserIsSnapshotted checks that each of several losers discards its data as soon as its own
-// snapshot exists. A loser that cannot take its snapshot does not block the others.
-func TestEveryLoserIsSnapshotted(t *testing.T) {
+// TestEveryVictimIsSnapshotted checks that each of several victims discards its data as soon as its own
+// snapshot exists. A victim that cannot take its snapshot does not block the others.
+func TestEveryVictimIsSnapshotted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 3)
 		defer c.Close()
@@ -544,7 +546,9 @@ func TestEveryLoserIsSnapshotted(t *testing.T) {
 		c.Node("n3").Machine.Fill("/pool", 0)
 		c.Call("PUT", doctorPath, v1.DoctorRequest{Survivor: "n2"})
 		time.Sleep(20 * time.Minute)
-		data := func(n string) string { return c.Node(n).Machine.Mark(clustertest.DRBDDevice, simhost.MarkData) }
+		data := func(n string) string {
+			return c.Node(n).Machine.ReadContent(clustertest.DRBDDevice, simhost.KeyUserData)
+		}
 		if data("n1") != "from n2" || data("n3") != "from n3" {
 			t.Errorf("n1 has %q, n3 has %q", data("n1"), data("n3"))
 		}
@@ -559,8 +563,8 @@ func TestEveryLoserIsSnapshotted(t *testing.T) {
 			t.Fatalf("snapshots %+v", list)
 		}
 		for _, n := range []string{"n1", "n3"} {
-			if got := c.Node(n).Machine.FileMark("/pool/data_00000_"+list[0].Name+".img",
-				simhost.MarkData); got != "from "+n || data(n) != "from n2" {
+			if got := c.Node(n).Machine.ReadFileContent("/pool/data_00000_"+list[0].Name+".img",
+				simhost.KeyUserData); got != "from "+n || data(n) != "from n2" {
 				t.Errorf("%s has %q, its snapshot %q", n, data(n), got)
 			}
 		}

@@ -7,18 +7,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
 const dataSnapshots = "/v1/resource-definitions/data/snapshots"
 
-// writtenPair returns a cluster with resource "data" written on n1 and n2, and the DRBD node ID of n2.
-func writtenPair(t *testing.T) (c *clustertest.Cluster, peerID int) {
+// pairWithData returns a cluster with resource "data" written on n1 and n2, and the DRBD node ID of n2.
+func pairWithData(t *testing.T) (c *clustertest.Cluster, peerID int) {
 	t.Helper()
 	c = clustertest.New(t)
-	c.Rescan = time.Minute
+	c.RescanInterval = time.Minute
 	c.StartWithDRBD(2)
 	c.Spawn("two", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
@@ -54,10 +54,10 @@ func assertInSync(t *testing.T, c *clustertest.Cluster) {
 func TestStaleOutOfSyncBitsAreCleared(t *testing.T) {
 	for _, primary := range []string{"n1", "n2"} {
 		synctest.Test(t, func(t *testing.T) {
-			c, peer := writtenPair(t)
+			c, peer := pairWithData(t)
 			defer c.Close()
 			runOn(t, c, primary, "drbdsetup primary data")
-			c.Node("n1").DRBD.MarkStale("data", 0, peer)
+			c.Node("n1").DRBD.SetOutOfSync("data", 0, peer)
 			c.Must("POST", dataSnapshots, v1.Snapshot{Name: "snap"})
 			if got := c.SnapshotData("n2", "data", "snap"); got != "good" {
 				t.Errorf("the snapshot has %q", got)
@@ -78,13 +78,13 @@ func TestStaleOutOfSyncBitsAreCleared(t *testing.T) {
 func TestDifferencesAreLeftToTheUser(t *testing.T) {
 	for _, verified := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			c, peer := writtenPair(t)
+			c, peer := pairWithData(t)
 			defer c.Close()
 			c.Node("n1").DRBD.Corrupt("data", 0, "bad")
 			if verified {
 				runOn(t, c, "n1", fmt.Sprintf("drbdsetup verify data %d 0", peer))
 			} else {
-				c.Node("n1").DRBD.MarkStale("data", 0, peer)
+				c.Node("n1").DRBD.SetOutOfSync("data", 0, peer)
 			}
 			time.Sleep(7 * time.Hour) // simulated time
 			a, b := c.Node("n1").DRBD.Inspect("data", 0), c.Node("n2").DRBD.Inspect("data", 0)

@@ -32,8 +32,8 @@ type Inspection struct {
 	Failure string
 }
 
-// members returns the replicas that DRBD should connect.
-func members(w *model.World, definition string) []*model.Resource {
+// activeReplicas returns the replicas that DRBD should connect.
+func activeReplicas(w *model.World, definition string) []*model.Resource {
 	var out []*model.Resource
 	for _, r := range replica.Replicas(w, definition) {
 		if r.Deleting == nil && !r.Inactive && r.DRBD != nil {
@@ -46,7 +46,7 @@ func members(w *model.World, definition string) []*model.Resource {
 // NodesToInspect returns the nodes that must be inspected to diagnose a resource.
 func NodesToInspect(w *model.World, definition string) []string {
 	out := []string{}
-	for _, r := range members(w, definition) {
+	for _, r := range activeReplicas(w, definition) {
 		out = append(out, r.Node)
 	}
 	return out
@@ -69,8 +69,8 @@ func uninspectedNodes(w *model.World, definition string) []string {
 // Diagnose diagnoses a resource from the nodes' inspection results.
 func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspection) v1.Diagnosis {
 	f := doctor.Facts{Resource: d.Name, Uninspected: uninspectedNodes(w, d.Name)}
-	for _, r := range members(w, d.Name) {
-		t, inspected := inspections[r.Node]
+	for _, r := range activeReplicas(w, d.Name) {
+		inspection, inspected := inspections[r.Node]
 		diskless := r.Diskless != model.Diskful || r.Toggle != model.ToggleNone
 		switch {
 		case !inspected:
@@ -80,13 +80,17 @@ func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspec
 				UnreachableReason: "it was not inspected",
 			})
 			continue
-		case t.Failure != "":
-			f.Nodes = append(f.Nodes, doctor.NodeFacts{Node: r.Node, Diskless: diskless, UnreachableReason: t.Failure})
+		case inspection.Failure != "":
+			f.Nodes = append(f.Nodes, doctor.NodeFacts{
+				Node:              r.Node,
+				Diskless:          diskless,
+				UnreachableReason: inspection.Failure,
+			})
 			continue
 		}
-		n := doctor.NodeFactsOf(r.Node, diskless, t.Response)
-		// A full-copy snapshot may include concurrent writes, so it is not a sufficient safeguard for
-		// discarding data.
+		n := doctor.NodeFactsOf(r.Node, diskless, inspection.Response)
+		// On a file system without reflinks, a snapshot is a full copy that may include concurrent writes. It
+		// is therefore not a sufficient safeguard for discarding data.
 		n.NoSnapshot = cmp.Or(snapshotting.UnsupportedReason(w, r), snapshotting.FullCopyReason(w, r))
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
 			for peer, since := range st.StandAloneSince {
@@ -125,7 +129,7 @@ func addIsolations(w *model.World, r *model.Resource, n doctor.NodeFacts) {
 func addAttempts(r *model.Resource, n doctor.NodeFacts) {
 	for peer, tried := range r.DRBD.Attempts {
 		if l, ok := n.Links[peer]; ok && l.Since.Sub(tried.Last) < requestTimeout {
-			l.Attempts, l.Situation = tried.Count, tried.Situation
+			l.Attempts, l.Situation = tried.Count, tried.StateKey
 			n.Links[peer] = l
 		}
 	}
@@ -171,8 +175,8 @@ func hasDisklessMismatch(st *model.ResourceStatus) bool {
 		for _, l := range st.DRBD.Links {
 			for _, lv := range l.Volumes {
 				if l.State == drbd.Connected && lv.Number == v.Number {
-					connected, upToDate = connected || lv.Disk != drbd.DiskDiskless, upToDate ||
-						lv.Disk == drbd.DiskUpToDate
+					connected = connected || lv.Disk != drbd.DiskDiskless
+					upToDate = upToDate || lv.Disk == drbd.DiskUpToDate
 				}
 			}
 		}
@@ -186,7 +190,7 @@ func hasDisklessMismatch(st *model.ResourceStatus) bool {
 // isAllOutdated reports whether all diskful replicas of some volume are Outdated.
 func isAllOutdated(w *model.World, definition string) bool {
 	anyOther, anyOutdated := map[int]bool{}, map[int]bool{}
-	for _, r := range members(w, definition) {
+	for _, r := range activeReplicas(w, definition) {
 		st, ok := w.ResourceStatus.Get(definition, r.Node)
 		if !ok || r.Diskless != model.Diskful {
 			continue
@@ -226,7 +230,8 @@ func ExpireRequest(tx *model.Tx, definition, node string) {
 	}
 	updateDRBD(tx, r, func(d *model.ReplicaDRBD) {
 		d.RetractDiscard = append(slices.Clone(d.RetractDiscard), d.Discard...)
-		d.Reconnect, d.Discard, d.RepairRequested, d.Restart, d.MarkUpToDate = nil, nil, nil, false, false
+		d.Reconnect, d.Discard, d.RepairRequested = nil, nil, nil
+		d.Restart, d.MarkUpToDate = false, false
 	})
 }
 
@@ -237,9 +242,9 @@ func updateDRBD(tx *model.Tx, r *model.Resource, change func(*model.ReplicaDRBD)
 	tx.PutResource(&next)
 }
 
-// clearCompletedRequests removes the repair requests for peers that are connected again or gone. The
-// retraction of a discard request is complete once DRBD no longer has that connection, because the discard
-// flag disappears with it.
+// clearCompletedRequests removes the repair requests for peers that are connected again or gone. If a peer is
+// gone, its discard request must also be retracted, because DRBD may still have --discard-my-data set for it.
+// The retraction is complete once DRBD no longer has that connection, because the flag disappears with it.
 func clearCompletedRequests(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 	if r.DRBD == nil || st.DRBD == nil {
 		return
@@ -263,27 +268,28 @@ func clearCompletedRequests(tx *model.Tx, r *model.Resource, st *model.ResourceS
 	}
 	reconnect := without(r.DRBD.Reconnect, func(peer string) bool { return isReconnected(peer) || isGone(peer) })
 	discard := without(r.DRBD.Discard, func(peer string) bool { return isReconnected(peer) || isGone(peer) })
-	pending := without(r.DRBD.Discard, func(peer string) bool { return isReconnected(peer) || !isGone(peer) })
-	retract := without(append(slices.Clone(r.DRBD.RetractDiscard), pending...), func(peer string) bool {
+	toRetract := without(r.DRBD.Discard, func(peer string) bool { return isReconnected(peer) || !isGone(peer) })
+	retract := without(append(slices.Clone(r.DRBD.RetractDiscard), toRetract...), func(peer string) bool {
 		return isReconnected(peer) || state(peer) == ""
 	})
-	done := r.DRBD.MarkUpToDate && isMarkedUpToDate(r, st)
+	markedUpToDate := r.DRBD.MarkUpToDate && isMarkedUpToDate(r, st)
 	unchanged := len(reconnect) == len(r.DRBD.Reconnect) && len(discard) == len(r.DRBD.Discard) &&
 		len(retract) == len(r.DRBD.RetractDiscard)
-	if !done && unchanged {
+	if !markedUpToDate && unchanged {
 		return
 	}
 	updateDRBD(tx, r, func(d *model.ReplicaDRBD) {
 		d.Reconnect, d.Discard, d.RetractDiscard = reconnect, discard, retract
-		d.MarkUpToDate = d.MarkUpToDate && !done
+		d.MarkUpToDate = d.MarkUpToDate && !markedUpToDate
 		if len(reconnect)+len(discard) == 0 && !d.MarkUpToDate {
 			d.RepairRequested, d.Restart = nil, false
 		}
 	})
 }
 
-// isMarkedUpToDate reports whether all disks of a replica are UpToDate and the replica is not Primary merely
-// for the repair: it is either Secondary or open.
+// isMarkedUpToDate reports whether a request to mark a replica UpToDate has completed. The satellite promotes
+// the replica temporarily to do so. All disks must therefore be UpToDate, and the replica must be Secondary
+// again or have been opened by an application.
 func isMarkedUpToDate(r *model.Resource, st *model.ResourceStatus) bool {
 	for _, v := range r.Volumes {
 		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != drbd.DiskUpToDate {
@@ -315,7 +321,7 @@ func LooksHealthy(w *model.World, definition string) bool {
 	if d, ok := w.Definitions.Get(definition); ok && len(knownFindings(w, d)) > 0 {
 		return false
 	}
-	for _, r := range members(w, definition) {
+	for _, r := range activeReplicas(w, definition) {
 		st, ok := w.ResourceStatus.Get(definition, r.Node)
 		running := ok && w.Online(r.Node) && st.DRBD != nil
 		if !running || len(st.DRBD.Suspended) > 0 || hasDisklessMismatch(st) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -94,8 +94,8 @@ func countAttempt(tx *model.Tx, definition string, a v1.DoctorAction) {
 	if !ok || r.DRBD == nil {
 		return
 	}
-	next := model.ReconnectAttempts{Situation: a.Situation, Count: 1, Last: tx.Now}
-	if before := r.DRBD.Attempts[a.Peer]; before.Situation == a.Situation && tx.Now.Sub(before.Last) < requestTimeout {
+	next := model.ReconnectAttempts{StateKey: a.Situation, Count: 1, Last: tx.Now}
+	if before := r.DRBD.Attempts[a.Peer]; before.StateKey == a.Situation && tx.Now.Sub(before.Last) < requestTimeout {
 		next.Count += before.Count
 	}
 	updateDRBD(tx, r, func(d *model.ReplicaDRBD) {
@@ -134,7 +134,7 @@ func resolveSplitBrain(
 			"Nothing was done, because the data that %s would discard cannot be saved in a snapshot.",
 			strings.Join(c.Victims, " and ")).
 			Because("%s Field 'without_snapshot' is not set", strings.Join(c.NoSnapshot, " ")).
-			Fix("Copy any data that you need from there, then repeat the command with --without-snapshot. %s",
+			Fix("Copy any data that you need from those nodes, then repeat the command with --without-snapshot. %s",
 				c.Loss).Ref("RscDfn", d.Name)
 	}
 	if len(replicasOn(tx, d.Name, c.Victims)) != len(c.Victims) {
@@ -230,7 +230,7 @@ func requestReconnect(tx *model.Tx, definition, node, peer string, discard bool)
 	if !ok || r.DRBD == nil {
 		return
 	}
-	add := func(list []string) []string {
+	withPeer := func(list []string) []string {
 		if slices.ContainsFunc(list, func(n string) bool { return model.Key(n) == model.Key(peer) }) {
 			return list
 		}
@@ -242,14 +242,15 @@ func requestReconnect(tx *model.Tx, definition, node, peer string, discard bool)
 		d.RepairRequested, d.Restart, d.MarkUpToDate = &now, false, false
 		isPeer := func(n string) bool { return model.Key(n) == model.Key(peer) }
 		if discard {
-			d.Discard, d.Reconnect, d.RetractDiscard = add(d.Discard), without(d.Reconnect, isPeer),
-				without(d.RetractDiscard, isPeer)
+			d.Discard = withPeer(d.Discard)
+			d.Reconnect = without(d.Reconnect, isPeer)
+			d.RetractDiscard = without(d.RetractDiscard, isPeer)
 			return
 		}
 		if slices.ContainsFunc(d.Discard, isPeer) {
-			d.Discard, d.RetractDiscard = without(d.Discard, isPeer), add(d.RetractDiscard)
+			d.Discard, d.RetractDiscard = without(d.Discard, isPeer), withPeer(d.RetractDiscard)
 		}
-		d.Reconnect = add(d.Reconnect)
+		d.Reconnect = withPeer(d.Reconnect)
 	})
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// poolProblems reports the pools of a resource that are full or cannot be used.
-func poolProblems(w *model.World, d *model.Definition) []v1.DoctorFinding {
+// poolFindings reports the pools of a resource that are full or cannot be used.
+func poolFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	var out []v1.DoctorFinding
 	for r := range w.Resources.Under(d.Name) {
 		for _, pool := range poolsOf(r) {
@@ -40,12 +40,12 @@ func poolsOf(r *model.Resource) []string {
 	return slices.Compact(out)
 }
 
-// detachedDisks reports replicas whose disks were detached after I/O errors, with the steps to attach them
-// again.
-func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
+// detachedDiskFindings reports replicas whose disks were detached after I/O errors, with the steps to attach
+// them again.
+func detachedDiskFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	var nodes []string
 	var attach []v1.DoctorAdvice
-	for _, r := range members(w, d.Name) {
+	for _, r := range activeReplicas(w, d.Name) {
 		if r.Diskless != model.Diskful || !prop.IsTrue(r.Props[replica.KeySkipDisk]) {
 			continue
 		}
@@ -71,7 +71,7 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 // closeDeviceAdvice returns the advice to close the devices of a resource that has no UpToDate replica. DRBD
 // does not attach a disk below a Primary that may have seen newer data.
 func closeDeviceAdvice(w *model.World, d *model.Definition) []v1.DoctorAdvice {
-	all := members(w, d.Name)
+	all := activeReplicas(w, d.Name)
 	if slices.ContainsFunc(all, func(r *model.Resource) bool { return replica.IsUpToDate(w, r) }) {
 		return nil
 	}
@@ -81,9 +81,13 @@ func closeDeviceAdvice(w *model.World, d *model.Definition) []v1.DoctorAdvice {
 			continue
 		}
 		out = append(out,
-			v1.DoctorAdvice{Node: r.Node, Command: "drbdsetup secondary " + d.Name + " --force=yes",
+			v1.DoctorAdvice{
+				Node:    r.Node,
+				Command: "drbdsetup secondary " + d.Name + " --force=yes",
 				Text: "No replica is UpToDate, and DRBD does not attach a disk while the device is open. On " + r.Node +
-					", fail the pending writes; none of them was acknowledged:"},
+					", force the resource to Secondary. This fails the pending writes, " +
+					"none of which has been acknowledged:",
+			},
 			v1.DoctorAdvice{
 				Node: r.Node,
 				Text: "Close the device on " + r.Node + ": stop the applications that use it and unmount it.",

@@ -38,24 +38,25 @@ func advanceVolume(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 	}
 	resize, reported := *vd.Resize, collectProgress(tx, d, vd, disks)
 	identities := diskIdentities(disks, vd.Number)
-	leader := chooseLeader(tx, disks, vd.Number)
+	coordinator := chooseCoordinator(tx, disks, vd.Number)
 	switch {
-	case reported.done:
+	case reported.drbdGrown:
 		vd.Resize = nil
 		tx.PutVolumeDefinition(d.Name, vd)
 		return
-	case hasAnnouncedDisk(tx, d) || hasIsolatedDisks(disks),
-		resize.Node != "" && !canStillLead(tx, disks, resize.Node, vd.Number):
-		resize = restart(resize)
-	case !reported.settled:
-	case !reported.grown, resize.Disks != nil && !slices.Equal(resize.Disks, identities),
+	case hasRequestedDisk(tx, d) || hasIsolatedDisks(disks),
+		resize.Coordinator != "" && !canStillCoordinate(tx, disks, resize.Coordinator, vd.Number):
+		resize = resetToFirstStep(resize)
+	case !reported.allReported:
+	case !reported.backingGrown, resize.DiskUUIDs != nil && !slices.Equal(resize.DiskUUIDs, identities),
 		resize.Step != link.GrowStorage && reported.grewImplicitly(resize):
-		resize = restart(resize)
-	case resize.Step == link.GrowZeroing && reported.unmoved != "":
-		// The leader checks only its own metadata, so the node whose metadata has not moved must lead.
-		resize.Step, resize.Node, resize.Disks = link.GrowMetadata, reported.unmoved, nil
-	case reported.ready && reported.netKiB != 0 && leader != "":
-		resize = nextStep(resize, identities, reported.netKiB, leader)
+		resize = resetToFirstStep(resize)
+	case resize.Step == link.GrowZeroing && reported.stuckNode != "":
+		// The coordinator checks only its own metadata, so the node whose metadata has not moved must become
+		// the coordinator.
+		resize.Step, resize.Coordinator, resize.DiskUUIDs = link.GrowMetadata, reported.stuckNode, nil
+	case reported.stepDone && reported.netKiB != 0 && coordinator != "":
+		resize = nextStep(resize, identities, reported.netKiB, coordinator)
 	}
 	if !reflect.DeepEqual(resize, *vd.Resize) {
 		vd.Resize = &resize
@@ -63,44 +64,44 @@ func advanceVolume(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 	}
 }
 
-// restart returns a resize reset to its first step, which all nodes must acknowledge before anything else
-// happens. The known sizes are kept.
-func restart(resize model.Resize) model.Resize {
-	return model.Resize{FromKiB: resize.FromKiB, NetKiB: resize.NetKiB, EndKiB: resize.EndKiB}
+// resetToFirstStep returns a resize reset to its first step, which all nodes must acknowledge before anything
+// else happens. The known sizes are kept.
+func resetToFirstStep(resize model.Resize) model.Resize {
+	return model.Resize{FromKiB: resize.FromKiB, NetKiB: resize.NetKiB, PreviousEndKiB: resize.PreviousEndKiB}
 }
 
 // nextStep returns the resize advanced by one step. No step is skipped even if only one disk is left: its
 // node may still be zeroing for an instruction from when there were more disks, and only the steps reveal
 // when that has finished.
-func nextStep(resize model.Resize, disks []string, netKiB int64, leader string) model.Resize {
-	resize.Node = ""
+func nextStep(resize model.Resize, disks []string, netKiB int64, coordinator string) model.Resize {
+	resize.Coordinator = ""
 	switch resize.Step {
 	case link.GrowStorage:
-		if resize.NetKiB == 0 || netKiB > resize.NetKiB+drbd.MoveKiB {
+		if resize.NetKiB == 0 || netKiB > resize.NetKiB+drbd.MinGrowthKiB {
 			resize.NetKiB = netKiB
 		}
-		resize.Step, resize.Node = link.GrowMetadata, leader
+		resize.Step, resize.Coordinator = link.GrowMetadata, coordinator
 	case link.GrowMetadata:
-		resize.Step, resize.Disks = link.GrowZeroing, disks
+		resize.Step, resize.DiskUUIDs = link.GrowZeroing, disks
 	case link.GrowZeroing:
 		resize.Step = link.GrowZeroed
 	default:
-		resize.Step, resize.Node = link.GrowUse, leader
+		resize.Step, resize.Coordinator = link.GrowUse, coordinator
 	}
 	return resize
 }
 
 // progress summarizes what the diskful nodes have reported about their current instructions.
 type progress struct {
-	// settled is set if all nodes have reported. The other fields are meaningless otherwise.
-	settled bool
-	// grown is set if all backing devices are large enough, and done if all DRBD devices are.
-	grown, done bool
-	// ready is set if all nodes have completed the current step.
-	ready bool
-	// unmoved is a node that is idle although it has not completed the current step, or "". During zeroing,
+	// allReported is set if all nodes have reported. The other fields are meaningless otherwise.
+	allReported bool
+	// backingGrown is set if all backing devices are large enough, and drbdGrown if all DRBD devices are.
+	backingGrown, drbdGrown bool
+	// stepDone is set if all nodes have completed the current step.
+	stepDone bool
+	// stuckNode is a node that is idle although it has not completed the current step, or "". During zeroing,
 	// this means that its DRBD metadata is still in the new area.
-	unmoved string
+	stuckNode string
 	// netKiB is the size of the DRBD device, or 0 if the nodes disagree.
 	netKiB int64
 }
@@ -108,11 +109,11 @@ type progress struct {
 func collectProgress(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, disks []*model.Resource) progress {
 	target := desired.DeviceKiB(tx.World, d, vd)
 	out := progress{
-		settled: true,
-		grown:   true,
-		done:    true,
-		ready:   true,
-		netKiB:  replica.NetKiB(tx.World, d.Name, vd.Number),
+		allReported:  true,
+		backingGrown: true,
+		drbdGrown:    true,
+		stepDone:     true,
+		netKiB:       replica.NetKiB(tx.World, d.Name, vd.Number),
 	}
 	for _, r := range disks {
 		st, ok := replica.CurrentStatus(tx.World, r)
@@ -120,12 +121,12 @@ func collectProgress(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 		if !ok || !known || !tx.Online(r.Node) {
 			return progress{}
 		}
-		out.grown = out.grown && replica.BackingKiB(r, vs) >= desired.BackingKiB(vd, r, target)
-		out.done = out.done && replica.LayerKiB(vs, v1.LayerTypeDrbd) >= target
+		out.backingGrown = out.backingGrown && replica.BackingKiB(r, vs) >= desired.BackingKiB(vd, r, target)
+		out.drbdGrown = out.drbdGrown && replica.LayerKiB(vs, v1.LayerTypeDrbd) >= target
 		done := vd.Resize.Step == link.GrowStorage || (vs.DRBD != nil && vs.DRBD.Grown == vd.Resize.Step)
-		out.ready = out.ready && done
+		out.stepDone = out.stepDone && done
 		if !done && st.Progress == model.ProgressReady {
-			out.unmoved = r.Node
+			out.stuckNode = r.Node
 		}
 	}
 	return out
@@ -134,7 +135,7 @@ func collectProgress(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 // grewImplicitly reports whether DRBD has grown the volume in the meantime, as it does when all nodes restart
 // and reconnect.
 func (n progress) grewImplicitly(resize model.Resize) bool {
-	return resize.Step != link.GrowUse && n.netKiB > resize.NetKiB+drbd.MoveKiB
+	return resize.Step != link.GrowUse && n.netKiB > resize.NetKiB+drbd.MinGrowthKiB
 }
 
 // diskIdentities returns the identities of a volume's disks. A disk that was removed and recreated has a new
@@ -143,15 +144,15 @@ func diskIdentities(disks []*model.Resource, number int) []string {
 	var out []string
 	for _, r := range disks {
 		v, _ := r.Volume(number)
-		out = append(out, fmt.Sprintf("%s/%d/%d", v.UUID, r.Removals, r.Deletions))
+		out = append(out, fmt.Sprintf("%s/%d/%d", v.UUID, r.DiskRemovalCount, r.DeletionCount))
 	}
 	return out
 }
 
-// hasAnnouncedDisk reports whether a disk has been announced to the peers but does not exist yet. DRBD cannot
-// grow until the disk exists, and the disk waits until all nodes have settled, so the resize must come after
-// it.
-func hasAnnouncedDisk(tx *model.Tx, d *model.Definition) bool {
+// hasRequestedDisk reports whether a replica has requested a disk that does not exist yet. DRBD cannot grow
+// until the disk exists, and the disk is not created while any node has pending work, so the resize must come
+// after it.
+func hasRequestedDisk(tx *model.Tx, d *model.Definition) bool {
 	for _, r := range replica.Replicas(tx.World, d.Name) {
 		if r.Toggle == model.ToggleAddRequested && r.Deleting == nil {
 			return true
@@ -161,18 +162,18 @@ func hasAnnouncedDisk(tx *model.Tx, d *model.Definition) bool {
 }
 
 // hasIsolatedDisks reports whether a diskful replica is isolated from a diskful peer that does not know about
-// a new replica. DRBD cannot grow until they are connected, and a node that is waiting to grow does not count
-// as having applied its instruction.
+// a new replica. DRBD cannot grow until they are connected. The isolation in turn ends only when the peer has
+// no pending work, so the peer must not be instructed to grow yet.
 func hasIsolatedDisks(disks []*model.Resource) bool {
 	return slices.ContainsFunc(disks, func(r *model.Resource) bool {
 		return slices.ContainsFunc(disks, func(o *model.Resource) bool {
-			return slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationNewReplica), o.Node)
+			return slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationUnawareOfNewReplica), o.Node)
 		})
 	})
 }
 
-// canStillLead reports whether the chosen leader can still run the DRBD resize.
-func canStillLead(tx *model.Tx, disks []*model.Resource, node string, number int) bool {
+// canStillCoordinate reports whether the chosen coordinator can still run the DRBD resize.
+func canStillCoordinate(tx *model.Tx, disks []*model.Resource, node string, number int) bool {
 	for _, r := range disks {
 		if model.Key(r.Node) == model.Key(node) {
 			st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
@@ -184,9 +185,9 @@ func canStillLead(tx *model.Tx, disks []*model.Resource, node string, number int
 	return false
 }
 
-// chooseLeader returns the node that runs the DRBD resize: the node that uses the volume, or else the
-// UpToDate node with the lowest node ID. It returns "" if no node is UpToDate.
-func chooseLeader(tx *model.Tx, disks []*model.Resource, number int) string {
+// chooseCoordinator returns the node that runs the DRBD resize for all nodes: the node that uses the volume,
+// or else the UpToDate node with the lowest node ID. It returns "" if no node is UpToDate.
+func chooseCoordinator(tx *model.Tx, disks []*model.Resource, number int) string {
 	var best *model.Resource
 	bestInUse := false
 	for _, r := range disks {

@@ -76,7 +76,7 @@ func waitOf(w *model.World, d *model.Definition, vd model.VolumeDefinition) work
 	case len(replica.ActiveDisks(w, d.Name, vd.Number)) == 0:
 		out.Reason, out.Correction = "no diskful replica is active", "Activate one with 'resource activate'."
 	default:
-		out.Soon = true
+		out.EndsSoon = true
 	}
 	return out
 }
@@ -89,12 +89,12 @@ func simulate(tx *model.Tx, d *model.Definition) bool {
 			continue
 		}
 		disks := replica.ActiveDisks(tx.World, d.Name, vd.Number)
-		leader := chooseLeader(tx, disks, vd.Number)
-		if leader == "" || desired.DeviceKiB(tx.World, d, vd) == 0 {
+		coordinator := chooseCoordinator(tx, disks, vd.Number)
+		if coordinator == "" || desired.DeviceKiB(tx.World, d, vd) == 0 {
 			continue
 		}
 		next := nextStep(*vd.Resize, diskIdentities(disks, vd.Number),
-			replica.NetKiB(tx.World, d.Name, vd.Number), leader)
+			replica.NetKiB(tx.World, d.Name, vd.Number), coordinator)
 		vd.Resize = &next
 		tx.PutVolumeDefinition(d.Name, vd)
 		advanced = true

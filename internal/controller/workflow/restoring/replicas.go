@@ -57,7 +57,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := CheckVolumes(s, d); err != nil {
 		return nil, err
 	}
-	if err := CheckRenamed(s, in.Pools); err != nil {
+	if err := CheckPoolRenames(s, in.Pools); err != nil {
 		return nil, err
 	}
 	parts, notes, err := UsableParts(tx.World, s, in.Nodes)
@@ -84,15 +84,15 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 // checkUnreplicated refuses to guess which disk of an unreplicated snapshot is meant. DRBD cannot combine
 // several such disks, because it would overwrite all but one.
 func checkUnreplicated(in Request) error {
-	nodes := replica.UnreplicatedSnapshot(in.Snapshot)
+	nodes := replica.UnreplicatedSnapshotNodes(in.Snapshot)
 	ambiguous := len(in.Nodes) == 0 || (len(in.Nodes) > 1 && replica.IsReplicated(in.To))
 	if nodes == nil || !ambiguous {
 		return nil
 	}
-	return replica.NodeRequired(in.Snapshot.Definition, nodes, "'snapshot resource restore … NODE' (one node)")
+	return replica.NodeRequiredError(in.Snapshot.Definition, nodes, "'snapshot resource restore … NODE' (one node)")
 }
 
-// NodeNames returns the node names of the given snapshot parts.
+// NodeNames returns the node names of the given snapshot parts. A part is the snapshot on one node.
 func NodeNames(parts []model.SnapshotNode) []string {
 	var out []string
 	for _, n := range parts {
@@ -130,7 +130,7 @@ func CreateReplica(
 				Source:     dev.Source,
 				DataID:     dataID(in.Snapshot, vd, n, pool),
 				ExternalMetadata: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool {
-					return p.Suffix == capability.DRBDMeta
+					return p.Suffix == capability.DRBDMetaSuffix
 				}),
 			},
 		}
@@ -165,11 +165,11 @@ func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (m
 	}
 	out := map[int]string{}
 	for i, p := range passphrases {
-		sealed, err := volumekey.Seal(tx, "volume_passphrases", p)
+		encrypted, err := volumekey.EncryptPassphrase(tx, "volume_passphrases", p)
 		if err != nil {
 			return nil, err
 		}
-		out[s.Volumes[i].Number] = sealed
+		out[s.Volumes[i].Number] = encrypted
 	}
 	return out, nil
 }
@@ -194,7 +194,7 @@ func UsableParts(
 ) ([]model.SnapshotNode, []v1.ApiCallRc, error) {
 	var out []model.SnapshotNode
 	for _, name := range nodes {
-		n, ok := s.On(name)
+		n, ok := s.OnNode(name)
 		if !ok {
 			return nil, nil, apierror.New(v1.FailNotFoundSnapshot,
 				"Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name, s.Definition, name).
@@ -292,8 +292,8 @@ func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.Snapshot
 	return d.Stack, nil
 }
 
-// CheckRenamed rejects renames of storage pools that the snapshot does not use.
-func CheckRenamed(s *model.SnapshotDefinition, pools map[string]string) error {
+// CheckPoolRenames rejects renames of storage pools that the snapshot does not use.
+func CheckPoolRenames(s *model.SnapshotDefinition, pools map[string]string) error {
 	for _, old := range slices.Sorted(maps.Keys(pools)) {
 		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
 			return slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool {

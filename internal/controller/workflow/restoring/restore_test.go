@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -34,7 +34,8 @@ func TestRestoreOfReplicas(t *testing.T) {
 		c.Must("DELETE", "/v1/resource-definitions/aa", nil)
 		c.Reboot("n1")
 		c.AwaitDisks("copy", want)
-		if err := c.Node("n1").Machine.SetMark(c.DevicePath("copy", "n1"), simhost.MarkData, "own"); err != nil {
+		if err := c.Node("n1").Machine.WriteContent(c.DevicePath("copy", "n1"), simhost.KeyUserData,
+			"own"); err != nil {
 			t.Fatal(err)
 		}
 		c.ExpectData("copy", "own", "n1", "n2", "n3")
@@ -86,7 +87,8 @@ func TestRestoreOfEncryptedReplicas(t *testing.T) {
 		c := clustertest.WithEncryptedPair(t)
 		defer c.Close()
 		both := map[string]string{"n1": "UpToDate", "n2": "UpToDate"}
-		if err := c.Node("n1").Machine.SetMark(c.DevicePath("web", "n1"), simhost.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.WriteContent(c.DevicePath("web", "n1"), simhost.KeyUserData,
+			"secret"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", "/v1/resource-definitions/web/snapshots", v1.Snapshot{Name: "s1"})

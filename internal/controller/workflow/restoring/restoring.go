@@ -39,12 +39,12 @@ func createVolumeDefinitions(
 	var out []v1.ApiCallRc
 	for _, v := range s.Volumes {
 		created, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{
-			Number:    &v.Number,
-			SizeKiB:   v.SizeKiB,
-			Gross:     v.Gross,
-			Encrypted: v.Encrypted,
-			Props:     CopyableProps(prop.VolumeDefinition, v.Props),
-			Sealed:    cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase]),
+			Number:              &v.Number,
+			SizeKiB:             v.SizeKiB,
+			Gross:               v.Gross,
+			Encrypted:           v.Encrypted,
+			Props:               CopyableProps(prop.VolumeDefinition, v.Props),
+			EncryptedPassphrase: cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase]),
 		})
 		if err != nil {
 			return nil, err

@@ -20,13 +20,13 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	if !ok || d.Rollback == nil {
 		return nil, nil
 	}
-	_, err := recreateReplicas(tx.Trial(), definition)
+	_, err := recreateReplicas(tx.BeginTrial(), definition)
 	if err == nil {
 		setBlocked(tx, d, "")
 		return recreateReplicas(tx, definition)
 	}
 	if IsReversible(d) && d.Deleting != nil && !isRecoverable(tx.World, d) {
-		failure := fail(tx, d, errorText(err))
+		failure := failAndRevert(tx, d, errorText(err))
 		more, err := Continue(tx, definition)
 		return append([]v1.ApiCallRc{failure}, more...), err
 	}
@@ -41,7 +41,7 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 
 // IsReversible reports whether a rollback is in progress that can still return to its safety snapshot.
 func IsReversible(d *model.Definition) bool {
-	return d.Rollback != nil && d.Rollback.Safety != "" && d.Rollback.Snapshot != d.Rollback.Safety
+	return d.Rollback != nil && d.Rollback.SafetySnapshot != "" && d.Rollback.Snapshot != d.Rollback.SafetySnapshot
 }
 
 // Cancel makes a reversible rollback start again from its safety snapshot. It fails if a replica that
@@ -53,15 +53,15 @@ func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition)
 				"Unmount it or stop the application that uses it.")
 		}
 	}
-	reverse(tx, d)
+	revertToSafetySnapshot(tx, d)
 	return nil
 }
 
-func reverse(tx *model.Tx, d *model.Definition) {
+func revertToSafetySnapshot(tx *model.Tx, d *model.Definition) {
 	deleteReplicas(tx, d, model.Rollback{
-		Snapshot: d.Rollback.Safety,
-		Safety:   d.Rollback.Safety,
-		Missing:  d.Rollback.Missing,
+		Snapshot:        d.Rollback.SafetySnapshot,
+		SafetySnapshot:  d.Rollback.SafetySnapshot,
+		MissingReplicas: d.Rollback.MissingReplicas,
 	})
 }
 
@@ -70,8 +70,8 @@ func BlockedReason(w *model.World, d *model.Definition) string {
 	if d.Rollback == nil {
 		return ""
 	}
-	if d.Rollback.Blocked != "" || d.Rollback.Safety == "" {
-		return d.Rollback.Blocked
+	if d.Rollback.BlockedReason != "" || d.Rollback.SafetySnapshot == "" {
+		return d.Rollback.BlockedReason
 	}
 	for r := range w.Resources.Under(d.Name) {
 		restoring := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
@@ -90,7 +90,7 @@ func BlockedReason(w *model.World, d *model.Definition) string {
 // hasRestoredReplica reports whether a replica that is created from the rollback's snapshot still exists.
 func hasRestoredReplica(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting == nil && slices.Contains(d.Rollback.Restored, r.UUID) {
+		if r.Deleting == nil && slices.Contains(d.Rollback.RestoredUUIDs, r.UUID) {
 			return true
 		}
 	}
@@ -123,19 +123,19 @@ func clearFailures(tx *model.Tx, definition string) {
 
 // recordFailure stores the reason for a failed rollback in its safety snapshot, which is then kept.
 func recordFailure(tx *model.Tx, d *model.Definition, cause string) {
-	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Safety)
+	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot)
 	if !ok || HasFailed(s) {
 		return
 	}
 	next := *s
-	next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: cause, FailedAt: tx.Now}
+	next.Safety = &model.SafetyInfo{Target: d.Rollback.Snapshot, Failure: cause, FailedAt: tx.Now}
 	tx.PutSnapshot(&next)
 }
 
-// fail records the failure of a rollback and returns to its safety snapshot.
-func fail(tx *model.Tx, d *model.Definition, cause string) v1.ApiCallRc {
+// failAndRevert records the failure of a rollback and returns to its safety snapshot.
+func failAndRevert(tx *model.Tx, d *model.Definition, cause string) v1.ApiCallRc {
 	recordFailure(tx, d, cause)
-	reverse(tx, d)
+	revertToSafetySnapshot(tx, d)
 	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.",
 		d.Name, d.Rollback.Snapshot).
 		Because("%s", cause).
@@ -152,7 +152,7 @@ func isRecoverable(w *model.World, d *model.Definition) bool {
 	}
 	found := false
 	for _, r := range formerDisks(w, d) {
-		_, held := s.On(r.Node)
+		_, held := s.OnNode(r.Node)
 		_, _, err := restoring.UsableParts(w, s, []string{r.Node})
 		usable := held && (err == nil || !w.Online(r.Node))
 		if !usable && r.DRBD == nil {
@@ -165,18 +165,18 @@ func isRecoverable(w *model.World, d *model.Definition) bool {
 
 // formerDisks returns the diskful replicas that a rollback replaces, on nodes that still exist.
 func formerDisks(w *model.World, d *model.Definition) []model.Resource {
-	return slices.DeleteFunc(slices.Clone(d.Rollback.Missing), func(r model.Resource) bool {
+	return slices.DeleteFunc(slices.Clone(d.Rollback.MissingReplicas), func(r model.Resource) bool {
 		_, exists := w.Nodes.Get(r.Node)
 		return !exists || r.Diskless != model.Diskful
 	})
 }
 
 func setBlocked(tx *model.Tx, d *model.Definition, cause string) {
-	if d.Rollback.Blocked == cause {
+	if d.Rollback.BlockedReason == cause {
 		return
 	}
 	next, rollback := *d, *d.Rollback
-	rollback.Blocked = cause
+	rollback.BlockedReason = cause
 	next.Rollback = &rollback
 	tx.PutDefinition(&next)
 }

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -21,7 +21,7 @@ func waitingRollback(t *testing.T) (*clustertest.Cluster, string) {
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
 	c.WriteData("n3", "after")
 	c.Must("POST", rollbackAA+"s1?wait=false", nil)
-	c.Node("n1").Cut(true)
+	c.Node("n1").Disconnect()
 	time.Sleep(2 * time.Minute) // simulated time
 	alert, ok := c.AlertAbout("rollback of aa to snapshot s1 is waiting")
 	if !ok || alert.Severity != v1.AlertCritical || !strings.Contains(alert.Cause, "not online") {
@@ -35,7 +35,7 @@ func TestRollbackWaitsForAnOfflineNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := waitingRollback(t)
 		defer c.Close()
-		c.Node("n1").Cut(false)
+		c.Node("n1").AllowConnections()
 		time.Sleep(2 * time.Minute) // simulated time
 		c.AwaitDisks("aa", healthyDisks)
 		c.ExpectData("aa", "before", "n1", "n2", "n3")
@@ -50,7 +50,7 @@ func TestWaitingRollbackCanBeCanceled(t *testing.T) {
 		c, safety := waitingRollback(t)
 		defer c.Close()
 		c.Must("POST", rollbackAA+safety, nil)
-		c.Node("n1").Cut(false)
+		c.Node("n1").AllowConnections()
 		time.Sleep(2 * time.Minute) // simulated time
 		c.AwaitDisks("aa", healthyDisks)
 		c.ExpectData("aa", "after", "n1", "n2", "n3")
@@ -90,21 +90,21 @@ func TestUnreplicatedRollbackWaitsForEveryDisk(t *testing.T) {
 		defer c.Close()
 		c.DefineResource("aa", nil)
 		for _, n := range []string{"n1", "n2"} {
-			disk := clustertest.OnPool(n, "pool")
+			disk := clustertest.ReplicaRequest(n, "pool")
 			disk.LayerList = []v1.LayerType{v1.LayerTypeStorage}
 			c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{disk})
 		}
 		machine := c.Node("n2").Machine
-		if err := machine.WriteThrough(machine.LoopsOf("/pool/aa_00000.img")[0], 4096, "only on n2"); err != nil {
+		if err := machine.WriteAndAllocate(machine.LoopsOf("/pool/aa_00000.img")[0], 4096, "only on n2"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.Must("POST", rollbackAA+"s1?wait=false", nil)
-		c.Node("n2").Cut(true)
+		c.Node("n2").Disconnect()
 		time.Sleep(2 * time.Minute) // simulated time
-		c.Node("n2").Cut(false)
+		c.Node("n2").AllowConnections()
 		time.Sleep(2 * time.Minute) // simulated time
-		if got := machine.FileMark("/pool/aa_00000.img", simhost.MarkData); got != "only on n2" {
+		if got := machine.ReadFileContent("/pool/aa_00000.img", simhost.KeyUserData); got != "only on n2" {
 			t.Errorf("the disk on n2 holds %q", got)
 		}
 	})
@@ -156,7 +156,8 @@ func TestBlankReplicaDoesNotCompleteARollback(t *testing.T) {
 			c.Call("DELETE", "/v1/resource-definitions/aa/resources/"+n, nil)
 		}
 		time.Sleep(time.Minute) // simulated time
-		c.Call("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+		c.Call("POST", "/v1/resource-definitions/aa/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		time.Sleep(time.Minute) // simulated time
 		if _, ok := c.AlertAbout("rollback of aa to snapshot s1 failed"); !ok ||
 			c.SnapshotData("n1", "aa", safety) != "after" {

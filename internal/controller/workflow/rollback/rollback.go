@@ -83,7 +83,7 @@ func rollbackError(d *model.Definition, s *model.SnapshotDefinition, code v1.Cod
 
 // checkReplica returns the reason why a replica prevents the rollback of its resource, or nil.
 func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefinition, r *model.Resource) error {
-	_, hasSnapshot := s.On(r.Node)
+	_, hasSnapshot := s.OnNode(r.Node)
 	switch {
 	case replica.IsInUse(w, r), snapshotting.MayBePrimary(w, r):
 		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'",
@@ -105,7 +105,7 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 			"without DRBD, each node has its own data, and node '"+r.Node+"' is offline",
 			"Bring the node back online, or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
-	if blocking := snapshotting.BlockingDeletion(w, r); blocking != nil {
+	if blocking := snapshotting.SnapshotBlockingDeletion(w, r); blocking != nil {
 		return rollbackError(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+
 			" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
 			"Set it to Dynamic for the resource definition.").Ref("Node", r.Node)
@@ -132,20 +132,20 @@ func Start(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 		}
 	}
 	clearFailures(tx, d.Name)
-	deleteReplicas(tx, d, model.Rollback{Snapshot: s.Name, Safety: safety.Name})
+	deleteReplicas(tx, d, model.Rollback{Snapshot: s.Name, SafetySnapshot: safety.Name})
 	return nil
 }
 
 // deleteReplicas starts the first phase of a rollback and records the replicas that must be recreated.
 func deleteReplicas(tx *model.Tx, d *model.Definition, rollback model.Rollback) {
 	next, now := *d, tx.Now
-	rollback.Missing = slices.Clone(rollback.Missing)
+	rollback.MissingReplicas = slices.Clone(rollback.MissingReplicas)
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if r.Deleting != nil {
 			continue
 		}
 		if r.Diskless != model.Tiebreaker {
-			rollback.Missing = append(rollback.Missing, *r)
+			rollback.MissingReplicas = append(rollback.MissingReplicas, *r)
 		}
 		deleted := *r
 		deleted.Deleting = &now
@@ -159,10 +159,11 @@ func deleteReplicas(tx *model.Tx, d *model.Definition, rollback model.Rollback) 
 // so.
 func IsSnapshotNeeded(w *model.World, s *model.SnapshotDefinition) bool {
 	d, ok := w.Definitions.Get(s.Definition)
-	if !ok || d.Rollback == nil || d.Rollback.Safety == "" {
+	if !ok || d.Rollback == nil || d.Rollback.SafetySnapshot == "" {
 		return false
 	}
-	return model.Key(s.Name) == model.Key(d.Rollback.Snapshot) || model.Key(s.Name) == model.Key(d.Rollback.Safety)
+	return model.Key(s.Name) == model.Key(d.Rollback.Snapshot) ||
+		model.Key(s.Name) == model.Key(d.Rollback.SafetySnapshot)
 }
 
 // OldReplicasRemoved reports whether the old replicas of a rollback have been removed from all online nodes.
@@ -202,7 +203,7 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	d = resetGeneration(tx, d)
 	var restored []string
 	for _, n := range parts {
-		i := slices.IndexFunc(d.Rollback.Missing, func(r model.Resource) bool {
+		i := slices.IndexFunc(d.Rollback.MissingReplicas, func(r model.Resource) bool {
 			return model.Key(r.Node) == model.Key(n.Node) && r.Diskless == model.Diskful
 		})
 		if i < 0 {
@@ -211,19 +212,20 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		rcs, err := restoring.CreateReplica(tx, restoring.Request{
 			Snapshot: s,
 			To:       d,
-		}, n, restoring.NodeNames(parts), nil, d.Rollback.Missing[i].Props)
+		}, n, restoring.NodeNames(parts), nil, d.Rollback.MissingReplicas[i].Props)
 		if err != nil {
 			return nil, err
 		}
 		r, _ := tx.Resources.Get(d.Name, n.Node)
-		notes, restored = append(notes, rcs...), append(restored, r.UUID)
+		notes = append(notes, rcs...)
+		restored = append(restored, r.UUID)
 	}
 	if len(restored) == 0 {
 		return nil, noDiskError(d, s, parts)
 	}
 	d, _ = tx.Definitions.Get(definition)
 	next, rollback := *d, *d.Rollback
-	rollback.Restored, next.Rollback = restored, &rollback
+	rollback.RestoredUUIDs, next.Rollback = restored, &rollback
 	tx.PutDefinition(&next)
 	rcs, err := addRemainingReplicas(tx, &next)
 	return append(notes, rcs...), err
@@ -247,7 +249,8 @@ func checkUnreplicated(w *model.World, d *model.Definition, s *model.SnapshotDef
 // get a new DRBD current UUID that is unrelated to the data on offline nodes.
 func resetGeneration(tx *model.Tx, d *model.Definition) *model.Definition {
 	next := *d
-	next.Deleting, next.DRBD.FormerPeers, next.Volumes = nil, nil, slices.Clone(d.Volumes)
+	next.Deleting, next.DRBD.FormerPeers = nil, nil
+	next.Volumes = slices.Clone(d.Volumes)
 	for i := range next.Volumes {
 		v := &next.Volumes[i]
 		v.Initialized, v.Resize = false, nil
@@ -256,7 +259,8 @@ func resetGeneration(tx *model.Tx, d *model.Definition) *model.Definition {
 	}
 	tx.PutDefinition(&next)
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		// The old replica is deleted by name only. The new replicas do not know about it.
+		// The old replica remains only until its node has deleted it, which needs just its name. Without DRBD
+		// settings, it is not a peer of the new replicas.
 		old := *r
 		old.DRBD = nil
 		tx.PutResource(&old)
@@ -269,7 +273,7 @@ func resetGeneration(tx *model.Tx, d *model.Definition) *model.Definition {
 func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, error) {
 	var stillMissing []model.Resource
 	var out []v1.ApiCallRc
-	for _, old := range d.Rollback.Missing {
+	for _, old := range d.Rollback.MissingReplicas {
 		current, exists := tx.Resources.Get(d.Name, old.Node)
 		if exists && current.Deleting == nil {
 			continue
@@ -300,9 +304,9 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 		out = append(out, rcs...)
 	}
 	current, _ := tx.Definitions.Get(d.Name)
-	if len(stillMissing) != len(current.Rollback.Missing) {
+	if len(stillMissing) != len(current.Rollback.MissingReplicas) {
 		next, rollback := *current, *current.Rollback
-		rollback.Missing = stillMissing
+		rollback.MissingReplicas = stillMissing
 		next.Rollback = &rollback
 		tx.PutDefinition(&next)
 	}
@@ -316,25 +320,25 @@ func advance(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	next, rollback := *d, *d.Rollback
-	if rollback.Safety != "" && !hasRestoredReplica(tx.World, d) {
+	if rollback.SafetySnapshot != "" && !hasRestoredReplica(tx.World, d) {
 		recordFailure(tx, d, "the replicas that were being created from the snapshot were deleted")
 		next.Rollback = nil
 		tx.PutDefinition(&next)
 		return
 	}
-	if rollback.Safety != "" {
+	if rollback.SafetySnapshot != "" {
 		if !isRestored(tx.World, d) {
 			return
 		}
-		if s, ok := tx.Snapshots.Get(d.Name, rollback.Safety); ok && !HasFailed(s) {
+		if s, ok := tx.Snapshots.Get(d.Name, rollback.SafetySnapshot); ok && !HasFailed(s) {
 			snapshotting.Abort(tx, s)
 		}
-		rollback.Safety = ""
-	} else if len(rollback.Missing) > 0 {
+		rollback.SafetySnapshot = ""
+	} else if len(rollback.MissingReplicas) > 0 {
 		return
 	}
 	next.Rollback = &rollback
-	if len(rollback.Missing) == 0 {
+	if len(rollback.MissingReplicas) == 0 {
 		next.Rollback = nil
 	}
 	tx.PutDefinition(&next)

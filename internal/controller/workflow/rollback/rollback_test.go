@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -123,7 +123,7 @@ func TestRollbackRejected(t *testing.T) {
 		c.ExpectRejected("POST", rollbackAA+"none", nil, "'none'", "not found")
 		c.ExpectRejected("POST", rollbackAA+"s1", v1.SnapshotRollback{ZfsRollbackStrategy: "typo"},
 			"zfs_rollback_strategy", "'typo'")
-		if err := c.Node("n3").Machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := c.Node("n3").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated time

@@ -24,17 +24,17 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		wait.Missing, wait.Reason = "the new replicas", blocked
 		wait.Correction = "Fix the cause; the rollback then continues automatically."
 	case d.Deleting != nil:
-		wait.Missing, wait.Reason = "the deletion of the old replicas", "they are removed first; snapshot '"+
-			d.Rollback.Safety+"' preserves their data"
+		wait.Missing = "the deletion of the old replicas"
+		wait.Reason = "they are removed first; snapshot '" + d.Rollback.SafetySnapshot + "' preserves their data"
 		if nodes := onlineNodes(w, d); len(nodes) > 0 {
 			wait.Reason = "they are removed first, currently on " + describe.NodeNames(nodes) + "; snapshot '" +
-				d.Rollback.Safety + "' preserves their data"
+				d.Rollback.SafetySnapshot + "' preserves their data"
 		}
-	case d.Rollback.Safety != "":
+	case d.Rollback.SafetySnapshot != "":
 		wait.Missing, wait.Reason = "the new replicas", "they are being created from the snapshot and synced"
 	default:
 		var offline []string
-		for _, r := range d.Rollback.Missing {
+		for _, r := range d.Rollback.MissingReplicas {
 			offline = append(offline, r.Node)
 		}
 		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(offline),

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// InGroup returns the snapshots that are being taken together as the given group.
+// InGroup returns the snapshots of a snapshot group, which are being taken at the same point in time.
 func InGroup(w *model.World, group string) []*model.SnapshotDefinition {
 	var out []*model.SnapshotDefinition
 	for s := range w.Snapshots.All {

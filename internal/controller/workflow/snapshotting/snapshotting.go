@@ -1,8 +1,9 @@
 // Package snapshotting holds the snapshot logic that the API handlers, the rules and 'explain' share: where
-// snapshots can be taken, how they are requested and deleted, and how far they have progressed.
+// snapshots can be taken, how they are requested and deleted, and how far they have progressed. A part of a
+// snapshot is what one node holds of it (model.SnapshotNode).
 //
 // Invariants: a snapshot is requested by storing it. It counts as taken only after the satellite has reported
-// that exact snapshot identity. Its record is removed once no part of it is left.
+// a snapshot with that exact UUID. Its record is removed once no part of it is left.
 package snapshotting
 
 import (
@@ -12,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -76,13 +77,13 @@ func FullCopyReason(w *model.World, r *model.Resource) string {
 // FreeName returns an unused snapshot name for a definition: the requested name, followed by a number if
 // necessary. A name that is too long is truncated.
 func FreeName(w *model.World, definition, requested string) string {
-	free := requested[:min(len(requested), name.MaxSnapshot)]
+	free := requested[:min(len(requested), name.MaxSnapshotLength)]
 	for i := 2; ; i++ {
 		if _, taken := w.Snapshots.Get(definition, free); !taken {
 			return free
 		}
 		number := "-" + strconv.Itoa(i)
-		free = requested[:min(len(requested), name.MaxSnapshot-len(number))] + number
+		free = requested[:min(len(requested), name.MaxSnapshotLength-len(number))] + number
 	}
 }
 
@@ -199,7 +200,7 @@ func recordReports(tx *model.Tx, s *model.SnapshotDefinition) {
 // ForgetNode drops the parts of all snapshots on a permanently lost node.
 func ForgetNode(tx *model.Tx, node string) {
 	for _, s := range slices.Collect(tx.Snapshots.All) {
-		if _, has := s.On(node); !has {
+		if _, has := s.OnNode(node); !has {
 			continue
 		}
 		next := *s
@@ -219,7 +220,7 @@ func storeOrRemove(tx *model.Tx, s *model.SnapshotDefinition) {
 		tx.PutSnapshot(s)
 	}
 	for _, n := range old.Nodes {
-		if _, still := s.On(n.Node); !still && len(OnNode(tx.World, n.Node, s.Definition)) == 0 {
+		if _, still := s.OnNode(n.Node); !still && len(OnNode(tx.World, n.Node, s.Definition)) == 0 {
 			tx.DropSnapshotStatus(s.Definition, n.Node)
 		}
 	}
@@ -233,7 +234,7 @@ func OnNode(w *model.World, node string, definition ...string) []*model.Snapshot
 	}
 	var out []*model.SnapshotDefinition
 	for s := range walk {
-		if _, has := s.On(node); has {
+		if _, has := s.OnNode(node); has {
 			out = append(out, s)
 		}
 	}
@@ -243,14 +244,14 @@ func OnNode(w *model.World, node string, definition ...string) []*model.Snapshot
 // LiveOnNode returns the snapshots that a node holds and is not deleting.
 func LiveOnNode(w *model.World, node string) []*model.SnapshotDefinition {
 	return slices.DeleteFunc(OnNode(w, node), func(s *model.SnapshotDefinition) bool {
-		n, _ := s.On(node)
+		n, _ := s.OnNode(node)
 		return n.Deleting != nil
 	})
 }
 
-// hasDeleteStrategy reports whether the definition's ZFS delete strategy is Delete, in which case volumes
-// with snapshots cannot be removed.
-func hasDeleteStrategy(w *model.World, definition string) bool {
+// isDeleteStrategyDelete reports whether the definition's ZFS delete strategy is Delete, in which case
+// volumes with snapshots cannot be removed.
+func isDeleteStrategyDelete(w *model.World, definition string) bool {
 	d, ok := w.Definitions.Get(definition)
 	if !ok {
 		return false
@@ -263,7 +264,7 @@ func hasDeleteStrategy(w *model.World, definition string) bool {
 func CountInPool(w *model.World, node, pool string) int {
 	n := 0
 	for _, s := range OnNode(w, node) {
-		part, _ := s.On(node)
+		part, _ := s.OnNode(node)
 		if slices.ContainsFunc(part.Devices, func(d model.SnapshotDevice) bool {
 			return model.Key(d.Pool) == model.Key(pool) ||
 				slices.ContainsFunc(d.Parts, func(p model.VolumePart) bool {
@@ -277,22 +278,23 @@ func CountInPool(w *model.World, node, pool string) int {
 }
 
 // KeyDeleteStrategy is the property that determines whether a deleted ZFS volume that has snapshots may be
-// set aside instead of being destroyed.
+// renamed and kept instead of being destroyed.
 const KeyDeleteStrategy = "StorDriver/Zfs/DeleteStrategy"
 
-// BlockingDeletion returns a snapshot that prevents the removal of a replica's volumes, or nil. ZFS snapshots
-// depend on their volume, which is set aside for them unless the user has disabled that.
-func BlockingDeletion(w *model.World, r *model.Resource) *model.SnapshotDefinition {
-	if !hasDeleteStrategy(w, r.Definition) {
+// SnapshotBlockingDeletion returns a snapshot that prevents the removal of a replica's volumes, or nil. ZFS
+// snapshots depend on their volume, so a deleted volume is renamed and kept for them, unless the user has
+// disabled that.
+func SnapshotBlockingDeletion(w *model.World, r *model.Resource) *model.SnapshotDefinition {
+	if !isDeleteStrategyDelete(w, r.Definition) {
 		return nil
 	}
 	for _, s := range OnNode(w, r.Node, r.Definition) {
-		part, _ := s.On(r.Node)
+		part, _ := s.OnNode(r.Node)
 		for _, d := range part.Devices {
 			p, ok := w.Pools.Get(r.Node, d.Pool)
 			v, hasVolume := r.Volume(d.Number)
 			isSource := hasVolume && v.UUID == d.Source
-			if ok && isSource && capability.Of(p.Kind).Has(capability.HeldBySnapshots) {
+			if ok && isSource && capability.Of(p.Kind).Has(capability.SnapshotsBlockDeletion) {
 				return s
 			}
 		}

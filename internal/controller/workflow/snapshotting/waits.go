@@ -41,7 +41,7 @@ func WaitReason(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNod
 // HasPendingWork reports whether a node has yet to take or remove a part of a definition's snapshots.
 func HasPendingWork(w *model.World, definition, node string) bool {
 	return slices.ContainsFunc(OnNode(w, node, definition), func(s *model.SnapshotDefinition) bool {
-		n, _ := s.On(node)
+		n, _ := s.OnNode(node)
 		return n.Created == nil || n.Deleting != nil
 	})
 }

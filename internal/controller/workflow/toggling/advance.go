@@ -37,7 +37,7 @@ func advanceReplica(tx *model.Tx, r *model.Resource) {
 		// Disks are removed one at a time, and never the last UpToDate disk.
 		if replica.HasDataElsewhere(tx.World, r) && !replica.IsPeerRemovingDisk(tx.World, r) {
 			next := asRemoving(r)
-			next.Removals++
+			next.DiskRemovalCount++
 			tx.PutResource(next)
 		}
 	case model.ToggleRemoving:
@@ -50,7 +50,7 @@ func advanceReplica(tx *model.Tx, r *model.Resource) {
 // asDiskful returns a copy of r in the state after its new disk has been attached.
 func asDiskful(r *model.Resource) *model.Resource {
 	next := *r
-	next.Toggle, next.Diskless, next.FormerDisk = model.ToggleNone, model.Diskful, false
+	next.Toggle, next.Diskless, next.MayHaveFormerDisk = model.ToggleNone, model.Diskful, false
 	return &next
 }
 
@@ -67,7 +67,7 @@ func asRemoving(r *model.Resource) *model.Resource {
 // isAttached reports whether DRBD has attached the new disk of every volume. It returns false while the
 // replica is inactive, because the reported state is then that of the backing storage.
 func isAttached(w *model.World, r *model.Resource) bool {
-	st, ok := replica.SettledStatus(w, r)
+	st, ok := replica.FinishedStatus(w, r)
 	ready := ok && st.Progress == model.ProgressReady
 	if !ready || r.Inactive || membership.IsJoining(r) {
 		return false
@@ -82,12 +82,12 @@ func isAttached(w *model.World, r *model.Resource) bool {
 
 // isDropped reports whether the storage of every volume has been deleted.
 func isDropped(w *model.World, r *model.Resource) bool {
-	st, ok := replica.SettledStatus(w, r)
+	st, ok := replica.FinishedStatus(w, r)
 	if !ok {
 		return false
 	}
 	for _, v := range r.Volumes {
-		if vs, ok := st.Volume(v.Number); !ok || !vs.Dropped {
+		if vs, ok := st.Volume(v.Number); !ok || !vs.StorageDestroyed {
 			return false
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -28,7 +28,7 @@ func TestDiskRemovalWaitsAcrossReboot(t *testing.T) {
 		n2.Machine.PowerLoss(-1)
 		n2.Start(c.Logger())
 		time.Sleep(2 * time.Minute) // simulated time
-		if got := n2.LUKS.Mappings(); len(got) != 1 {
+		if got := n2.LUKS.OpenContainers(); len(got) != 1 {
 			t.Errorf("LUKS mappings = %v, want one", got)
 		}
 		if got := n2.DRBD.Inspect("web", 0).Disk; got != "UpToDate" {
@@ -82,7 +82,7 @@ func TestDeleteRemovesLayersOfFormerDisk(t *testing.T) {
 		c := clustertest.WithEncryptedPair(t)
 		defer c.Close()
 		n1, n2 := c.Node("n1"), c.Node("n2")
-		if err := n2.Machine.Hold(clustertest.WebLUKSDevice); err != nil {
+		if err := n2.Machine.HoldOpen(clustertest.WebLUKSDevice); err != nil {
 			t.Fatal(err)
 		}
 		const replica = "/v1/resource-definitions/web/resources/n2"
@@ -103,7 +103,7 @@ func TestDeleteRemovesLayersOfFormerDisk(t *testing.T) {
 		if r, exists := c.World().Resources.Get("web", "n2"); exists {
 			t.Errorf("the replica still exists: %+v", r)
 		}
-		if got := n2.LUKS.Mappings(); len(got) != 0 {
+		if got := n2.LUKS.OpenContainers(); len(got) != 0 {
 			t.Errorf("LUKS mappings %v are still open", got)
 		}
 	})
@@ -115,7 +115,7 @@ func TestUnfinishedDiskIsNotKept(t *testing.T) {
 	const definition = "/v1/resource-definitions/data"
 	for node, addDisk := range map[string]func(c *clustertest.Cluster){
 		"n4": func(c *clustertest.Cluster) {
-			c.Call("POST", definition+"/resources/n4?wait=1s", clustertest.OnPool("n4", "pool"))
+			c.Call("POST", definition+"/resources/n4?wait=1s", clustertest.ReplicaRequest("n4", "pool"))
 		},
 		"n3": func(c *clustertest.Cluster) {
 			c.Call("POST", definition+"/volume-definitions?wait=1s",

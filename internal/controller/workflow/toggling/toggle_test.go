@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -30,14 +30,14 @@ func TestEncryptedToggle(t *testing.T) {
 		c.Spawn("safe", "web")
 		c.Must("POST", "/v1/resource-definitions/web/resources/n3/make-available", v1.ResourceMakeAvailable{})
 		c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
-		if got := c.Node("n3").LUKS.Mappings(); len(got) != 0 {
+		if got := c.Node("n3").LUKS.OpenContainers(); len(got) != 0 {
 			t.Errorf("the diskless replica has LUKS mappings %v", got)
 		}
 		c.Must("PUT", "/v1/resource-definitions/web/resources/n3/toggle-disk/diskful/pool", nil)
 		c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		keys := map[string]bool{}
 		for _, n := range []string{"n1", "n2", "n3"} {
-			if got := fmt.Sprint(c.Node(n).LUKS.Mappings()); got != "["+path.Base(clustertest.WebLUKSDevice)+"]" {
+			if got := fmt.Sprint(c.Node(n).LUKS.OpenContainers()); got != "["+path.Base(clustertest.WebLUKSDevice)+"]" {
 				t.Errorf("LUKS mappings on %s = %s", n, got)
 			}
 			r, _ := c.World().Resources.Get("web", n)
@@ -74,7 +74,7 @@ func TestToggleExistingDisk(t *testing.T) {
 		c.Spawn("three", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		const toggle = "/v1/resource-definitions/data/resources/n3/toggle-disk"
-		check := func(when string) {
+		expectOtherPoolsRejected := func(when string) {
 			t.Helper()
 			for _, bad := range []struct {
 				pool    string
@@ -99,7 +99,7 @@ func TestToggleExistingDisk(t *testing.T) {
 				}
 			}
 		}
-		check("with a disk")
+		expectOtherPoolsRejected("with a disk")
 		rev := c.World().Rev
 		for _, same := range []string{"", "/pool", "/POOL"} {
 			if rcs := c.Must("PUT", toggle+"/diskful"+same, nil); rcs[0].RetCode.Number() != v1.InfoNoop.Number() {
@@ -117,7 +117,7 @@ func TestToggleExistingDisk(t *testing.T) {
 		if r, _ := c.World().Resources.Get("data", "n3"); r.Toggle != model.ToggleRemoveRequested {
 			t.Fatalf("the removal is not waiting: toggle = %v", r.Toggle)
 		}
-		check("with a pending removal")
+		expectOtherPoolsRejected("with a pending removal")
 		c.Call("PUT", toggle+"/diskful/pool?wait=1s", nil)
 		if r, _ := c.World().Resources.Get("data", "n3"); r.Toggle != model.ToggleNone || r.Diskless != model.Diskful {
 			t.Errorf("the removal was not canceled: %+v", r)

@@ -17,7 +17,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	for _, r := range replica.Replicas(w, d.Name) {
 		if r.Toggle != model.ToggleNone && r.Deleting == nil {
 			wait := waitOf(w, r)
-			wait.Node, wait.Soon = r.Node, true
+			wait.Node, wait.EndsSoon = r.Node, true
 			out = append(out, wait)
 		}
 	}
@@ -30,7 +30,7 @@ func waitOf(w *model.World, r *model.Resource) workflow.Wait {
 		if missing, reason, _ := joining.DescribeBlockers(w, r); missing != "" {
 			return workflow.Wait{Missing: "the disk " + missing, Reason: reason, Correction: howToCancel}
 		}
-		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskAnnounced(r) {
+		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskVisible(r) {
 			return workflow.Wait{
 				Missing: "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
 				Reason: "too few other nodes are connected, so counting a disk that is not present yet would " +

@@ -20,7 +20,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
@@ -28,18 +28,18 @@ import (
 )
 
 const (
-	suffix     = ".bcache"
-	keySize    = "BCache/Size"
-	keyBlock   = "BCache/Blocksize"
-	keyBucket  = "BCache/Bucketsize"
-	keyOffset  = "BCache/DataOffset"
-	keyDiscard = "BCache/Discard"
-	keyWrite   = "BCache/Writeback"
-	keyPolicy  = "BCache/CacheReplacementPolicy"
+	cacheSuffix   = ".bcache"
+	keySize       = "BCache/Size"
+	keyBlockSize  = "BCache/Blocksize"
+	keyBucketSize = "BCache/Bucketsize"
+	keyOffset     = "BCache/DataOffset"
+	keyDiscard    = "BCache/Discard"
+	keyWriteback  = "BCache/Writeback"
+	keyPolicy     = "BCache/CacheReplacementPolicy"
 	// minCacheKiB is the minimum cache size according to the documentation of the property.
 	minCacheKiB = 524288
-	// minDataOffset is the smallest offset of the data on the backing device, in sectors.
-	minDataOffset = 16
+	// minDataOffsetSectors is the smallest offset of the data on the backing device.
+	minDataOffsetSectors = 16
 )
 
 // Layer is the bcache layer.
@@ -59,7 +59,8 @@ func (Layer) Kind() v1.LayerType { return v1.LayerTypeBcache }
 // Support checks for make-bcache and the kernel module.
 func (Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	var out layer.Support
-	// make-bcache has no option that exits successfully. Without a device it prints its usage and fails.
+	// make-bcache has no option that makes it exit successfully, so look for its usage text instead of
+	// checking the exit code.
 	r, err := h.Run(ctx, hostio.Command("make-bcache", "--help"))
 	if err != nil || !strings.Contains(string(r.Stdout)+string(r.Stderr), "--cset-uuid") {
 		out.Reasons = append(out.Reasons, "cannot run make-bcache; install the package bcache-tools")
@@ -72,7 +73,7 @@ func (Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 
 // LowerKiB adds the space for the superblock, which precedes the data.
 func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, error) {
-	offset, err := dataOffset(v.Props)
+	offset, err := dataOffsetSectors(v.Props)
 	if err != nil {
 		return 0, err
 	}
@@ -81,7 +82,7 @@ func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, e
 
 // UpperKiB returns the space after the superblock, rounded down to a multiple of 4 KiB.
 func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, error) {
-	offset, err := dataOffset(v.Props)
+	offset, err := dataOffsetSectors(v.Props)
 	if err != nil {
 		return 0, err
 	}
@@ -101,7 +102,7 @@ func (Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part
 	if err != nil {
 		return nil, err
 	}
-	return []link.Part{{Suffix: suffix, SizeKiB: kib}}, nil
+	return []link.Part{{Suffix: cacheSuffix, SizeKiB: kib}}, nil
 }
 
 // cacheSetUUID returns the UUID of a volume's cache set.
@@ -109,14 +110,14 @@ func cacheSetUUID(v *link.Volume) string {
 	return uuid.NewSHA1(uuid.NameSpaceOID, []byte("bcache/"+v.UUID)).String()
 }
 
-// dataOffset returns the offset of the data on the backing device, in 512-byte sectors.
-func dataOffset(props map[string]string) (int64, error) {
-	n, err := devmapper.IntProperty(props, keyOffset, minDataOffset)
+// dataOffsetSectors returns the offset of the data on the backing device, in 512-byte sectors.
+func dataOffsetSectors(props map[string]string) (int64, error) {
+	n, err := devmapper.IntProperty(props, keyOffset, minDataOffsetSectors)
 	if err != nil {
 		return 0, err
 	}
-	if n < minDataOffset || n%8 != 0 || n > 1<<31 {
-		return 0, devmapper.BadProperty(keyOffset, props[keyOffset],
+	if n < minDataOffsetSectors || n%8 != 0 || n > 1<<31 {
+		return 0, devmapper.InvalidPropertyError(keyOffset, props[keyOffset],
 			"a number of 512-byte sectors that is a multiple of 8 and at least 16")
 	}
 	return n, nil
@@ -129,7 +130,7 @@ func powerOfTwoProperty(props map[string]string, key string, lowest, highest int
 		return "", err
 	}
 	if n < lowest || n > highest || n&(n-1) != 0 {
-		return "", devmapper.BadProperty(key, props[key], expected)
+		return "", devmapper.InvalidPropertyError(key, props[key], expected)
 	}
 	return strconv.FormatInt(n, 10), nil
 }
@@ -141,8 +142,8 @@ func formatCommands(v *link.Volume) (cache, data []string, err error) {
 		key, option, expected string
 		lowest, highest       int64
 	}{
-		{keyBlock, "--block", "a number of bytes that is a power of two from 512 to 4096", 512, 4096},
-		{keyBucket, "--bucket", "a number of bytes that is a power of two from 4096 to 16777216", 4096, 16 << 20},
+		{keyBlockSize, "--block", "a number of bytes that is a power of two from 512 to 4096", 512, 4096},
+		{keyBucketSize, "--bucket", "a number of bytes that is a power of two from 4096 to 16777216", 4096, 16 << 20},
 	} {
 		value, err := powerOfTwoProperty(v.Props, o.key, o.lowest, o.highest, o.expected)
 		if err != nil {
@@ -161,17 +162,17 @@ func formatCommands(v *link.Volume) (cache, data []string, err error) {
 	case "lru", "fifo":
 		cache = append(cache, "--cache_replacement_policy="+p)
 	default:
-		return nil, nil, devmapper.BadProperty(keyPolicy, p, "lru or fifo")
+		return nil, nil, devmapper.InvalidPropertyError(keyPolicy, p, "lru or fifo")
 	}
 	data = append(data, common...)
-	offset, err := dataOffset(v.Props)
+	offset, err := dataOffsetSectors(v.Props)
 	if err != nil {
 		return nil, nil, err
 	}
-	if offset != minDataOffset {
+	if offset != minDataOffsetSectors {
 		data = append(data, "--data-offset", strconv.FormatInt(offset, 10))
 	}
-	if isTrue(v.Props[keyWrite]) {
+	if isTrue(v.Props[keyWriteback]) {
 		data = append(data, "--writeback")
 	}
 	return append(cache, "-C"), append(data, "-B"), nil
@@ -181,7 +182,7 @@ func isTrue(value string) bool { return strings.EqualFold(value, "true") }
 
 // cacheMode returns the desired cache mode, as the kernel names it.
 func cacheMode(v *link.Volume) string {
-	if isTrue(v.Props[keyWrite]) {
+	if isTrue(v.Props[keyWriteback]) {
 		return "writeback"
 	}
 	return "writethrough"

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	slow, fast, top = "/dev/vdb", "/dev/vdc", "/dev/bcache0"
-	sizeKiB         = 512 << 10
+	backingDisk, cacheDisk, bcacheDevice = "/dev/vdb", "/dev/vdc", "/dev/bcache0"
+	sizeKiB                              = 512 << 10
 )
 
 // fixture is a simulated node with a slow backing disk and a fast cache disk.
 type fixture struct {
 	t        *testing.T
 	m        *simhost.Machine
-	b        *simhost.Bcache
+	bcache   *simhost.Bcache
 	props    map[string]string
 	lowerKiB int64
 	uuid     string
@@ -36,12 +36,12 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	b := simhost.NewBcache(m)
-	m.AddDisk(slow, "s", (sizeKiB+8)<<10)
-	m.AddDisk(fast, "f", 1<<30)
+	m.AddDisk(backingDisk, "s", (sizeKiB+8)<<10)
+	m.AddDisk(cacheDisk, "f", 1<<30)
 	return &fixture{
 		t:        t,
 		m:        m,
-		b:        b,
+		bcache:   b,
 		props:    map[string]string{"BCache/Writeback": "True"},
 		lowerKiB: sizeKiB + 8,
 		uuid:     "u-0",
@@ -50,8 +50,8 @@ func newFixture(t *testing.T) *fixture {
 
 func (b *fixture) input(down, mayCreate bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: b.uuid, SizeKiB: b.lowerKiB - 8, Props: b.props, Delete: b.deleting}
-	lower := layer.Device{Path: slow, SizeKiB: b.lowerKiB, Present: true, ZeroFilled: true,
-		Parts: map[string]layer.Device{".bcache": {Path: fast, SizeKiB: 1 << 20, Present: true}}}
+	lower := layer.Device{Path: backingDisk, SizeKiB: b.lowerKiB, Present: true, ZeroFilled: true,
+		Parts: map[string]layer.Device{".bcache": {Path: cacheDisk, SizeKiB: 1 << 20, Present: true}}}
 	return layer.Input{
 		Resource:       &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}},
 		Volumes:        []link.Volume{v},
@@ -77,14 +77,14 @@ func (b *fixture) mustSettle(h hostio.Host, in layer.Input) layer.Output {
 
 func (b *fixture) write(value string) {
 	b.t.Helper()
-	if err := b.m.SetMark(top, simhost.MarkData, value); err != nil {
+	if err := b.m.WriteContent(bcacheDevice, simhost.KeyUserData, value); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
 func (b *fixture) checkData(device, want string) {
 	b.t.Helper()
-	if got := b.m.Mark(device, simhost.MarkData); got != want {
+	if got := b.m.ReadContent(device, simhost.KeyUserData); got != want {
 		b.t.Errorf("%s holds %q, want %q", device, got, want)
 	}
 }
@@ -93,54 +93,54 @@ func (b *fixture) checkData(device, want string) {
 func TestUpWriteDown(t *testing.T) {
 	for _, udev := range []bool{false, true} {
 		b := newFixture(t)
-		b.b.Udev = udev
+		b.bcache.Udev = udev
 		out := b.mustSettle(b.m, b.input(false, true))
 		d := out.Devices[0]
-		provided := d.Present && d.Path == top && d.SizeKiB == sizeKiB
+		provided := d.Present && d.Path == bcacheDevice && d.SizeKiB == sizeKiB
 		if !out.Created[0] || !provided {
 			t.Errorf("created %v, device %+v", out.Created[0], d)
 		}
 		b.write("precious")
-		b.checkData(slow, "")
+		b.checkData(backingDisk, "")
 		if out = b.mustSettle(b.m, b.input(true, false)); !out.Released[0] {
 			t.Error("not released")
 		}
-		b.checkData(slow, "precious")
-		if b.m.DeviceSize(top) >= 0 {
+		b.checkData(backingDisk, "precious")
+		if b.m.DeviceSize(bcacheDevice) >= 0 {
 			t.Error("the device still exists")
 		}
 		b.mustSettle(b.m, b.input(false, false))
-		b.checkData(top, "precious")
+		b.checkData(bcacheDevice, "precious")
 	}
 }
 
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{
+	for name, kind := range map[string]simhost.FaultKind{
 		"crash":   simhost.Crash,
-		"power":   simhost.Power,
+		"power":   simhost.PowerLoss,
 		"hang":    simhost.Hang,
 		"unknown": simhost.UnknownOutcome,
 	} {
 		for n := range 8 {
 			b := newFixture(t)
-			b.b.Udev = n%2 == 1
-			b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+			b.bcache.Udev = n%2 == 1
+			b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 			_, _ = b.settle(b.m.Process(), b.input(false, true))
 			b.m.SetFaults(nil)
 			b.mustSettle(b.m.Process(), b.input(false, true))
 			b.write("precious")
-			b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+			b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 			_, _ = b.settle(b.m.Process(), b.input(true, false))
 			b.m.SetFaults(nil)
 			// The deletion is canceled. The create grant is present again and must not destroy the data.
 			b.mustSettle(b.m.Process(), b.input(false, true))
-			if got := b.m.Mark(top, simhost.MarkData); got != "precious" {
+			if got := b.m.ReadContent(bcacheDevice, simhost.KeyUserData); got != "precious" {
 				t.Fatalf("%s after change %d: the device has %q", name, n, got)
 			}
 			b.mustSettle(b.m.Process(), b.input(true, false))
-			if got := b.m.Mark(slow, simhost.MarkData); got != "precious" {
+			if got := b.m.ReadContent(backingDisk, simhost.KeyUserData); got != "precious" {
 				t.Fatalf("%s after change %d: the backing device has %q", name, n, got)
 			}
 		}
@@ -165,22 +165,22 @@ func TestPowerLossPreservesCache(t *testing.T) {
 		}
 	}
 	b.mustSettle(p, b.input(false, false))
-	b.checkData(top, "precious")
+	b.checkData(bcacheDevice, "precious")
 }
 
 // TestLostSuperblocks checks that a missing superblock is reported as an error and that nothing is written to
 // the device.
 func TestLostSuperblocks(t *testing.T) {
-	for device, mayCreate := range map[string]bool{fast: true, slow: false} {
+	for device, mayCreate := range map[string]bool{cacheDisk: true, backingDisk: false} {
 		b := newFixture(t)
 		b.mustSettle(b.m, b.input(false, true))
 		b.mustSettle(b.m, b.input(true, false))
-		if err := b.m.SetMark(device, "bcache-super", ""); err != nil {
+		if err := b.m.WriteContent(device, "bcache-super", ""); err != nil {
 			t.Fatal(err)
 		}
 		_, err := b.settle(b.m, b.input(false, mayCreate))
 		layertest.WantError(t, err, "superblock")
-		if b.m.Mark(device, "bcache-super") != "" {
+		if b.m.ReadContent(device, "bcache-super") != "" {
 			t.Errorf("%s got a new superblock", device)
 		}
 	}
@@ -219,25 +219,25 @@ func TestInUse(t *testing.T) {
 	b := newFixture(t)
 	b.mustSettle(b.m, b.input(false, true))
 	b.write("precious")
-	if err := b.m.Mount(top, "/mnt"); err != nil {
+	if err := b.m.Mount(bcacheDevice, "/mnt"); err != nil {
 		t.Fatal(err)
 	}
 	_, err := b.settle(b.m, b.input(true, false))
 	layertest.WantError(t, err, "mounted")
 	b.lowerKiB = 2 * (sizeKiB + 8)
-	if err := b.m.Grow(slow, b.lowerKiB<<10); err != nil {
+	if err := b.m.Grow(backingDisk, b.lowerKiB<<10); err != nil {
 		t.Fatal(err)
 	}
 	_, err = b.settle(b.m, b.input(false, false))
 	layertest.WantError(t, err, "mounted")
-	if err := b.m.Release(top); err != nil {
+	if err := b.m.Release(bcacheDevice); err != nil {
 		t.Fatal(err)
 	}
 	out := b.mustSettle(b.m, b.input(false, false))
 	if out.Devices[0].SizeKiB != b.lowerKiB-8 {
 		t.Errorf("size %d KiB, want %d", out.Devices[0].SizeKiB, b.lowerKiB-8)
 	}
-	b.checkData(top, "precious")
+	b.checkData(bcacheDevice, "precious")
 }
 
 // TestCacheMode checks that the cache mode follows the property.
@@ -248,7 +248,7 @@ func TestCacheMode(t *testing.T) {
 	b.props = nil
 	b.mustSettle(b.m, b.input(false, false))
 	b.write("through")
-	b.checkData(slow, "through")
+	b.checkData(backingDisk, "through")
 }
 
 // TestCommands checks the exact command lines.

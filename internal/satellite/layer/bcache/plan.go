@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
@@ -32,9 +32,9 @@ func (Layer) Plan(in layer.Input) (layer.Output, error) {
 			Released: map[int]bool{}, Created: map[int]bool{}},
 	}
 	p.superblocks, _ = in.Probed.(map[int]superblocks)
-	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
+	err := layer.PlanEach(in, &p.out, p.planUp, p.planDown, func(v *link.Volume) bool {
 		set := s.sets[cacheSetUUID(v)]
-		return set != nil && set.backing != nil && set.backing.busy != ""
+		return set != nil && set.backing != nil && set.backing.busyReason != ""
 	})
 	return p.out, err
 }
@@ -46,7 +46,7 @@ type planner struct {
 	out         layer.Output
 }
 
-func (p *planner) step(v *link.Volume, e provider.Effect, why, stdin string, argv ...string) *provider.Step {
+func (p *planner) addStep(v *link.Volume, e provider.Effect, why, stdin string, argv ...string) *provider.Step {
 	c := hostio.Command(argv...)
 	if stdin != "" {
 		c.Stdin = []byte(stdin + "\n")
@@ -57,7 +57,7 @@ func (p *planner) step(v *link.Volume, e provider.Effect, why, stdin string, arg
 
 // writeSysfs adds a step that writes a sysfs file. It uses tee because the file must be written in place.
 func (p *planner) writeSysfs(v *link.Volume, e provider.Effect, why, file, value string) {
-	p.step(v, e, why, value, "tee", file)
+	p.addStep(v, e, why, value, "tee", file)
 }
 
 func (p *planner) wait(format string, args ...any) {
@@ -70,14 +70,14 @@ func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierr
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }
 
-// up brings one volume up.
-func (p *planner) up(v *link.Volume) error {
+// planUp plans the steps that bring one volume up.
+func (p *planner) planUp(v *link.Volume) error {
 	lower := p.in.Lower[v.Number]
 	set := p.scanned.sets[cacheSetUUID(v)]
 	if set != nil && set.backing != nil {
 		return p.updateRunning(v, set.backing, lower)
 	}
-	part := lower.Parts[suffix]
+	part := lower.Parts[cacheSuffix]
 	planned := lower.Planned || (p.in.Preview && part.Planned)
 	switch {
 	case planned:
@@ -85,7 +85,7 @@ func (p *planner) up(v *link.Volume) error {
 		p.wait("The device below the BCACHE layer of volume %d does not exist yet.", v.Number)
 		return nil
 	case !part.Present:
-		p.wait("The %s device of volume %d does not exist yet.", suffix, v.Number)
+		p.wait("The %s device of volume %d does not exist yet.", cacheSuffix, v.Number)
 		return nil
 	}
 	supers, probed := p.superblocks[v.Number]
@@ -93,8 +93,8 @@ func (p *planner) up(v *link.Volume) error {
 		return p.stateError(v, "its superblocks have not been read").
 			Fix("No action is needed. The satellite retries automatically.")
 	}
-	if !p.scanned.loaded {
-		p.step(v, provider.EffectAttach, "load the bcache kernel module", "", "modprobe", "bcache")
+	if !p.scanned.moduleLoaded {
+		p.addStep(v, provider.EffectAttach, "load the bcache kernel module", "", "modprobe", "bcache")
 	}
 	if err := p.writeSuperblocks(v, supers, set != nil, lower); err != nil {
 		return err
@@ -113,10 +113,10 @@ func (p *planner) up(v *link.Volume) error {
 	return nil
 }
 
-// writeSuperblocks writes the missing superblocks. The cache device is formatted first, so a superblock on
-// the backing device alone means that a cache was lost.
-func (p *planner) writeSuperblocks(v *link.Volume, head superblocks, registered bool, lower layer.Device) error {
-	needCache, needData := head.cache != superblockOwned && !registered, head.data != superblockOwned
+// writeSuperblocks writes the missing superblocks. The cache device is always formatted first. If only the
+// backing device has a superblock, the cache must therefore have been lost.
+func (p *planner) writeSuperblocks(v *link.Volume, found superblocks, cacheRegistered bool, lower layer.Device) error {
+	needCache, needData := found.cache != superblockOwned && !cacheRegistered, found.data != superblockOwned
 	cache, data, err := formatCommands(v)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (p *planner) writeSuperblocks(v *link.Volume, head superblocks, registered 
 	case needCache && (!needData || !p.in.MayCreate[v.Number]):
 		return p.stateError(v,
 			"its cache device %s has lost its superblock and may have held data that was not written back",
-			lower.Parts[suffix].Path).
+			lower.Parts[cacheSuffix].Path).
 			Fix("Find out what overwrote the cache. If the data is really lost, " +
 				"delete the resource on this node and recreate it.")
 	case needData && !p.in.MayCreate[v.Number]:
@@ -137,16 +137,16 @@ func (p *planner) writeSuperblocks(v *link.Volume, head superblocks, registered 
 		supers superblockState
 		path   string
 		argv   []string
-	}{{needCache, head.cache, lower.Parts[suffix].Path, cache}, {needData, head.data, lower.Path, data}} {
+	}{{needCache, found.cache, lower.Parts[cacheSuffix].Path, cache}, {needData, found.data, lower.Path, data}} {
 		if !d.need {
 			continue
 		}
 		if d.supers == superblockForeign {
 			// Beyond its first sectors, new storage may contain leftovers of an earlier volume.
-			zero := devmapper.ZeroHeader(d.path, superSector)
+			zero := devmapper.ZeroHeader(d.path, superblockSector)
 			p.out.Steps = append(p.out.Steps, layer.Step{Step: zero, Volume: v.Number})
 		}
-		s := p.step(v, provider.EffectCreate, "write the bcache superblock to the new device "+d.path, "",
+		s := p.addStep(v, provider.EffectCreate, "write the bcache superblock to the new device "+d.path, "",
 			append(slices.Clone(d.argv), d.path)...)
 		s.Destructive = true
 	}
@@ -172,10 +172,10 @@ func (p *planner) updateRunning(v *link.Volume, s *backingDevice, lower layer.De
 		Path:         dev,
 		SizeKiB:      s.sectors / 2,
 		Present:      true,
-		Open:         s.busy != "",
+		Open:         s.busyReason != "",
 		Parts:        lower.Parts,
 		Thin:         lower.Thin,
-		ZeroFilled:   lower.ZeroFilled && lower.Parts[suffix].ZeroFilled,
+		ZeroFilled:   lower.ZeroFilled && lower.Parts[cacheSuffix].ZeroFilled,
 		AllocatedKiB: lower.AllocatedKiB,
 	}
 	if s.state == stateInconsistent {
@@ -196,7 +196,7 @@ func (p *planner) updateRunning(v *link.Volume, s *backingDevice, lower layer.De
 			return p.grow(v, s, upper)
 		}
 	}
-	if s.percent == "0" {
+	if s.writebackPercent == "0" {
 		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_delay",
 			defaultWritebackDelay)
 		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_percent",
@@ -213,10 +213,10 @@ const stateInconsistent = "inconsistent"
 
 // grow stops the device so that it is restarted with its new size. bcache cannot resize a running device.
 func (p *planner) grow(v *link.Volume, s *backingDevice, kib int64) error {
-	if s.busy != "" {
+	if s.busyReason != "" {
 		return apierror.New(v1.FailInUse, "Volume %d of resource '%s' cannot grow while it is in use on this node.",
 			v.Number, p.in.Resource.Name).
-			Because("bcache picks up a new size only when the device is restarted, and %s", s.busy).
+			Because("bcache picks up a new size only when the device is restarted, and %s", s.busyReason).
 			Fix("Unmount it or stop whatever uses it, including DRBD on top of it. "+
 				"The resize then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
 	}
@@ -228,8 +228,8 @@ func (p *planner) grow(v *link.Volume, s *backingDevice, kib int64) error {
 	return nil
 }
 
-// down takes one volume down.
-func (p *planner) down(v *link.Volume) error {
+// planDown plans the steps that take one volume down.
+func (p *planner) planDown(v *link.Volume) error {
 	name := cacheSetUUID(v)
 	set := p.scanned.sets[name]
 	if set == nil {
@@ -261,11 +261,11 @@ func (p *planner) drain(v *link.Volume, s *backingDevice) (bool, error) {
 	if s.err != nil {
 		return false, s.err
 	}
-	if s.busy != "" && !p.in.Preview {
+	if s.busyReason != "" && !p.in.Preview {
 		return false, apierror.New(v1.FailInUse,
 			"Cannot take down volume %d of resource '%s' because it is in use on this node.",
 			v.Number, p.in.Resource.Name).
-			Because("/dev/%s: %s", s.device, s.busy).
+			Because("/dev/%s: %s", s.device, s.busyReason).
 			Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").
 			Ref("RscDfn", p.in.Resource.Name)
 	}
@@ -277,14 +277,14 @@ func (p *planner) drain(v *link.Volume, s *backingDevice) (bool, error) {
 		return false, p.stateError(v,
 			"the kernel marked it inconsistent, and its cache may hold data that was not written back").
 			Fix("See the kernel log (dmesg). Nothing is removed while data loss cannot be ruled out.")
-	case s.mode == "writeback" || s.percent != "0":
+	case s.mode == "writeback" || s.writebackPercent != "0":
 		const why = "write back the cache"
 		p.writeSysfs(v, provider.EffectModify, why, s.dir+"/writeback_delay", "0")
 		p.writeSysfs(v, provider.EffectModify, why, s.dir+"/writeback_percent", "0")
 		p.writeSysfs(v, provider.EffectModify, why, s.dir+"/writeback_running", "1")
 		p.writeSysfs(v, provider.EffectModify, why, s.dir+"/cache_mode", "writethrough")
 	default:
-		p.wait("%s in the cache of %s still have to be written back.", s.dirty, s.device)
+		p.wait("%s in the cache of %s still have to be written back.", s.dirtyData, s.device)
 	}
 	return false, nil
 }

@@ -24,13 +24,13 @@ const (
 	backingDevGlob = "/sys/class/block/*/bcache/running"
 )
 
-// superSector is the sector of the superblock on both devices.
-const superSector = 8
+// superblockSector is the sector of the superblock on both the cache device and the backing device.
+const superblockSector = 8
 
 // scanResult is the bcache state of a node.
 type scanResult struct {
-	// loaded reports that the kernel module is loaded.
-	loaded bool
+	// moduleLoaded reports that the kernel module is loaded.
+	moduleLoaded bool
 	// sets are the cache sets by UUID.
 	sets map[string]*cacheSet
 }
@@ -41,12 +41,12 @@ type cacheSet struct{ backing *backingDevice }
 // backingDevice is a device that is attached to a cache.
 type backingDevice struct {
 	// dir is the sysfs directory, and device is the name of the resulting bcache device.
-	dir, device          string
-	state, mode, percent string
-	dirty                string
-	sectors              int64
-	// busy describes what is using the device. It is empty if the device is unused.
-	busy string
+	dir, device                   string
+	state, mode, writebackPercent string
+	dirtyData                     string
+	sectors                       int64
+	// busyReason describes what is using the device. It is empty if the device is unused.
+	busyReason string
 	// err is set if the state of the device is unknown. Nothing is planned for such a device.
 	err error
 }
@@ -58,7 +58,7 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot check for bcache: %w", err)
 	}
-	if s.loaded = len(register) > 0; !s.loaded {
+	if s.moduleLoaded = len(register) > 0; !s.moduleLoaded {
 		return s, nil
 	}
 	sets, err := h.Glob(ctx, setDir+"/*-*-*-*-*")
@@ -125,11 +125,11 @@ func parseBackingDevice(
 ) (*backingDevice, error) {
 	get := func(file string) string { return strings.Join(values[dir+"/"+file], "\n") }
 	out := &backingDevice{
-		dir:     dir,
-		state:   get("state"),
-		mode:    selectedMode(get("cache_mode")),
-		percent: get("writeback_percent"),
-		dirty:   get("dirty_data"),
+		dir:              dir,
+		state:            get("state"),
+		mode:             selectedMode(get("cache_mode")),
+		writebackPercent: get("writeback_percent"),
+		dirtyData:        get("dirty_data"),
 	}
 	var err error
 	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil || out.sectors < 0 {
@@ -142,7 +142,8 @@ func parseBackingDevice(
 	}
 	if out.device == "" {
 		// Without its name, a mount of the device cannot be ruled out.
-		out.busy, out.err = "it may be mounted", provider.UnparsableError("cat "+dir+"/dev/uevent", "the bcache device")
+		out.busyReason, out.err = "it may be mounted", provider.UnparsableError("cat "+dir+"/dev/uevent",
+			"the bcache device")
 		return out, nil
 	}
 	holders, err := h.Glob(ctx, dir+"/dev/holders/*")
@@ -151,9 +152,9 @@ func parseBackingDevice(
 	}
 	switch {
 	case len(holders) > 0:
-		out.busy = path.Base(holders[0]) + " holds it"
+		out.busyReason = path.Base(holders[0]) + " holds it"
 	case slices.Contains(mounts, "/dev/"+out.device):
-		out.busy = "it is mounted"
+		out.busyReason = "it is mounted"
 	}
 	return out, nil
 }
@@ -204,7 +205,7 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 			out[v.Number] = found
 			continue
 		}
-		part := lower.Parts[suffix]
+		part := lower.Parts[cacheSuffix]
 		if !lower.Present || !part.Present {
 			continue
 		}
@@ -229,7 +230,7 @@ const (
 )
 
 func readSuperblock(ctx context.Context, h hostio.Host, device string, v *link.Volume) (superblockState, error) {
-	head, err := devmapper.ReadHeader(ctx, h, device, superSector)
+	head, err := devmapper.ReadHeader(ctx, h, device, superblockSector)
 	if err != nil {
 		return superblockForeign, err
 	}

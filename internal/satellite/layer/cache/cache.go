@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	suffixMeta  = ".dmcache_meta"
-	suffixCache = ".dmcache_cache"
-	keyBlock    = "Cache/Blocksize"
-	keyPolicy   = "Cache/Policy"
-	keyMode     = "Cache/OpMode"
-	// cleaner is the dm-cache policy that writes all dirty blocks back and caches no new blocks.
-	cleaner = "cleaner"
+	suffixMeta   = ".dmcache_meta"
+	suffixCache  = ".dmcache_cache"
+	keyBlockSize = "Cache/Blocksize"
+	keyPolicy    = "Cache/Policy"
+	keyMode      = "Cache/OpMode"
+	// cleanerPolicy is the dm-cache policy that writes all dirty blocks back and caches no new blocks.
+	cleanerPolicy = "cleaner"
 )
 
 // The kernel's limits for the cache block size, in sectors.
@@ -42,7 +42,7 @@ type Layer struct{ kind devmapper.Kind }
 func New() *Layer {
 	return &Layer{devmapper.Kind{Layer: v1.LayerTypeCache, Target: "cache", Module: "dm-cache",
 		Prefix: "linstor_cache_", UUIDPrefix: "HOLDFAST-CACHE-", Suffixes: []string{suffixMeta, suffixCache},
-		HasMagic: hasMagic, Start: func(*link.Volume) (int64, error) { return 0, nil }, Table: table,
+		HasMagic: hasMagic, SuperblockSector: func(*link.Volume) (int64, error) { return 0, nil }, Table: table,
 		Drain: drain, NeedsReload: needsReload, FailureReason: failureReason}}
 }
 
@@ -115,12 +115,12 @@ func hasMagic(head []byte) bool {
 
 // blockSectors returns the cache block size in 512-byte sectors.
 func blockSectors(props map[string]string) (int64, error) {
-	n, err := devmapper.IntProperty(props, keyBlock, 4096)
+	n, err := devmapper.IntProperty(props, keyBlockSize, 4096)
 	if err != nil {
 		return 0, err
 	}
 	if n < minBlockSectors || n > maxBlockSectors || n%minBlockSectors != 0 {
-		return 0, devmapper.BadProperty(keyBlock, props[keyBlock],
+		return 0, devmapper.InvalidPropertyError(keyBlockSize, props[keyBlockSize],
 			fmt.Sprintf("a number of 512-byte sectors that is a multiple of %d from %d to %d",
 				minBlockSectors, minBlockSectors, maxBlockSectors))
 	}
@@ -148,8 +148,8 @@ func table(v *link.Volume, lower layer.Device) (string, error) {
 	fields := []string{lower.Parts[suffixMeta].Path, lower.Parts[suffixCache].Path, lower.Path,
 		strconv.FormatInt(block, 10)}
 	for key, word := range map[string]string{keyMode: mode, keyPolicy: policy(v.Props)} {
-		if !toolopt.IsKeyword(word) {
-			return "", devmapper.BadProperty(key, word, "a single word, such as writethrough or smq")
+		if !toolopt.IsDeviceMapperKeyword(word) {
+			return "", devmapper.InvalidPropertyError(key, word, "a single word, such as writethrough or smq")
 		}
 	}
 	extraFeatures, err := propertyArgs(v.Props, "Cache/Features/", false)
@@ -178,8 +178,8 @@ func propertyArgs(props map[string]string, prefix string, withValues bool) ([]st
 	slices.Sort(names)
 	for _, n := range names {
 		value := props[prefix+n]
-		if !toolopt.IsKeyword(n) || (withValues && !toolopt.IsKeyword(value)) {
-			return nil, devmapper.BadProperty(prefix+n, value,
+		if !toolopt.IsDeviceMapperKeyword(n) || (withValues && !toolopt.IsDeviceMapperKeyword(value)) {
+			return nil, devmapper.InvalidPropertyError(prefix+n, value,
 				"an integer; the name must be a single word of lowercase letters, digits and '_'")
 		}
 		if out = append(out, n); withValues {
@@ -200,19 +200,19 @@ func policyIndex(fields []string) (int, bool) {
 	return at, err == nil && n >= 0 && at < len(fields)
 }
 
-// needsReload reports whether a device still uses the cleaner policy from a takedown that was canceled.
+// needsReload reports whether a device still uses the cleaner policy because its removal was canceled.
 func needsReload(v *link.Volume, d devmapper.Device) bool {
 	at, ok := policyIndex(d.Table)
-	return ok && d.Table[at] == cleaner && policy(v.Props) != cleaner
+	return ok && d.Table[at] == cleanerPolicy && policy(v.Props) != cleanerPolicy
 }
 
 // dirtyBlocks returns the number of blocks that have not been written back.
 func dirtyBlocks(d devmapper.Device) (int64, error) {
-	const at = 10
-	if len(d.Status) <= at {
+	const dirtyField = 10
+	if len(d.Status) <= dirtyField {
 		return 0, fmt.Errorf("cannot parse the status of %s: '%s'", d.Name, strings.Join(d.Status, " "))
 	}
-	n, err := strconv.ParseInt(d.Status[at], 10, 64)
+	n, err := strconv.ParseInt(d.Status[dirtyField], 10, 64)
 	if err != nil {
 		return 0, fmt.Errorf("cannot parse the status of %s: %w", d.Name, err)
 	}
@@ -243,11 +243,11 @@ func drain(d devmapper.Device) (devmapper.DrainState, error) {
 		return devmapper.DrainState{}, fmt.Errorf("cannot parse the table of %s: '%s'",
 			d.Name, strings.Join(d.Table, " "))
 	}
-	if d.Table[at] == cleaner {
+	if d.Table[at] == cleanerPolicy {
 		return devmapper.DrainState{Waiting: fmt.Sprintf("%d blocks of cache %s still have to be written back.",
 			dirty, d.Name)}, nil
 	}
-	fields := append(slices.Clone(d.Table[:at]), cleaner, "0")
+	fields := append(slices.Clone(d.Table[:at]), cleanerPolicy, "0")
 	table := fmt.Sprintf("0 %d cache %s", d.Sectors, strings.Join(fields, " "))
 	return devmapper.DrainState{Steps: devmapper.Reload("write back the cache of "+d.Name, d.Name, table)}, nil
 }

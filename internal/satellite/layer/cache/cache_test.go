@@ -18,7 +18,7 @@ func TestTable(t *testing.T) {
 		"/dev/meta /dev/fast /dev/slow 4096 1 writethrough smq 0": nil,
 		"/dev/meta /dev/fast /dev/slow 64 2 writeback metadata2 mq 2 migration_threshold 4096": {
 			keyMode:                            "writeback",
-			keyBlock:                           "64",
+			keyBlockSize:                       "64",
 			keyPolicy:                          "mq",
 			"Cache/Features/metadata2":         "",
 			"Cache/Policy/migration_threshold": "4096",
@@ -29,8 +29,8 @@ func TestTable(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"63", "65", "2097216", "big"} {
-		if _, err := table(&link.Volume{Props: map[string]string{keyBlock: bad}}, lower); err == nil ||
-			!strings.Contains(err.Error(), keyBlock) {
+		if _, err := table(&link.Volume{Props: map[string]string{keyBlockSize: bad}}, lower); err == nil ||
+			!strings.Contains(err.Error(), keyBlockSize) {
 			t.Errorf("block size %s: error %v does not name the property", bad, err)
 		}
 	}
@@ -42,7 +42,7 @@ func TestMetadataIsLargeEnough(t *testing.T) {
 	const cacheKiB = 1 << 30
 	parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{
 		"Cache/Cachesize": "1073741824",
-		keyBlock:          "64",
+		keyBlockSize:      "64",
 	}}, cacheKiB)
 	if err != nil || len(parts) != 2 {
 		t.Fatalf("%+v, %v", parts, err)
@@ -73,7 +73,7 @@ func TestDrain(t *testing.T) {
 	}{
 		"clean":             {d: status("0", "smq"), clean: true},
 		"dirty":             {d: status("3", "smq"), steps: 2},
-		"in progress":       {d: status("3", cleaner), waiting: "3 blocks"},
+		"in progress":       {d: status("3", cleanerPolicy), waiting: "3 blocks"},
 		"unknown status":    {d: devmapper.Device{Name: "c", Status: []string{"Fail"}}, fails: true},
 		"unparsable status": {d: status("x", "smq"), fails: true},
 	} {

@@ -9,8 +9,8 @@
 //   - A cache is written back before its device is removed, even for a deletion, because a deletion can be
 //     canceled.
 //   - If the data outlives the replica because it is stored on an NVMe target, the cache is discarded only
-//     after it has been written back, and its superblock is then cleared. A cache that still has a superblock
-//     is started first.
+//     after it has been written back, and its superblock is then cleared. A stopped cache that still has a
+//     superblock is started again so that it can be written back.
 //   - A cache that has been used is never reinitialized. It is recognized by the superblock that the kernel
 //     keeps at its start, where new storage has zeros.
 package devmapper
@@ -36,8 +36,8 @@ const flushTimeout = 6 * time.Hour
 // Device is one device-mapper device.
 type Device struct {
 	Name, UUID string
-	// Open is the open count.
-	Open      int
+	// OpenCount is the number of times that the device is open.
+	OpenCount int
 	Suspended bool
 	// Sectors is the size in 512-byte sectors. It is 0 if the device has no table or uses a target other than
 	// the requested one.
@@ -64,7 +64,7 @@ func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device,
 		if err != nil {
 			open = 1 // A device with an unknown open count is treated as in use.
 		}
-		out[f[0]] = Device{Name: f[0], UUID: f[1], Open: open, Suspended: strings.EqualFold(f[3], "Suspended")}
+		out[f[0]] = Device{Name: f[0], UUID: f[1], OpenCount: open, Suspended: strings.EqualFold(f[3], "Suspended")}
 	}
 	if err := readDetails(ctx, h, out, target, func(d *Device, sectors int64, fields []string) {
 		d.Sectors, d.Table = sectors, fields
@@ -131,7 +131,7 @@ func ZeroHeader(path string, sector int64) provider.Step {
 	if sector > 0 {
 		argv = append(argv, "seek="+strconv.FormatInt(sector/8, 10))
 	}
-	s := step(provider.EffectCreate, "clear the header of the new cache device "+path, argv...)
+	s := newStep(provider.EffectCreate, "clear the header of the new cache device "+path, argv...)
 	s.Destructive = true
 	return s
 }
@@ -144,35 +144,35 @@ func wipeSuperblock(path string, sector int64) provider.Step {
 	return s
 }
 
-func step(e provider.Effect, why string, argv ...string) provider.Step {
+func newStep(e provider.Effect, why string, argv ...string) provider.Step {
 	c := hostio.Command(argv...)
 	return provider.Step{Cmd: &c, Why: why, Effect: e}
 }
 
-func create(e provider.Effect, name, uuid, table string) provider.Step {
-	return step(e, "start the cached device "+name, "dmsetup", "create", name, "--uuid", uuid, "--table", table)
+func createStep(e provider.Effect, name, uuid, table string) provider.Step {
+	return newStep(e, "start the cached device "+name, "dmsetup", "create", name, "--uuid", uuid, "--table", table)
 }
 
 // Reload returns the steps that replace the table of a running device. The kernel suspends the device
 // automatically for the switch. After a crash between the steps, the old table stays active.
 func Reload(why, name, table string) []provider.Step {
 	return []provider.Step{
-		step(provider.EffectModify, why, "dmsetup", "load", name, "--table", table),
-		resume(why, name),
+		newStep(provider.EffectModify, why, "dmsetup", "load", name, "--table", table),
+		resumeStep(why, name),
 	}
 }
 
-func resume(why, name string) provider.Step {
-	return step(provider.EffectModify, why, "dmsetup", "resume", name)
+func resumeStep(why, name string) provider.Step {
+	return newStep(provider.EffectModify, why, "dmsetup", "resume", name)
 }
 
-func remove(name string) provider.Step {
-	return step(provider.EffectDetach, "remove the cached device "+name, "dmsetup", "remove", "--retry", name)
+func removeStep(name string) provider.Step {
+	return newStep(provider.EffectDetach, "remove the cached device "+name, "dmsetup", "remove", "--retry", name)
 }
 
 // Flush returns a step that writes a cache back. The command returns once all data has been written.
 func Flush(name string) provider.Step {
-	s := step(provider.EffectModify, "write back the cache of "+name, "dmsetup", "message", name, "0", "flush")
+	s := newStep(provider.EffectModify, "write back the cache of "+name, "dmsetup", "message", name, "0", "flush")
 	s.Cmd.Timeout = flushTimeout
 	return s
 }

@@ -31,7 +31,7 @@ func TestDataElsewhere(t *testing.T) {
 		if !out.Released[0] || len(out.Goals) > 0 {
 			t.Errorf("released %v, goals %v", out.Released, out.Goals)
 		}
-		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
+		if got := b.m.ReadContent("/dev/vdb", simhost.KeyUserData); got != "precious" {
 			t.Errorf("the origin device has %q", got)
 		}
 	})
@@ -69,7 +69,7 @@ func TestStoppedCacheIsNotReleased(t *testing.T) {
 		layertest.WantError(t, err, "unknown whether")
 		in = b.deleteKeepingRemoteData()
 		in.Lower[0] = layer.Device{Parts: map[string]layer.Device{}}
-		for s := range b.suffixes {
+		for s := range b.partPaths {
 			in.Lower[0].Parts[s] = layer.Device{}
 		}
 		if out, err := b.planOnce(p, in); err != nil || !out.Released[0] {

@@ -26,9 +26,9 @@ type fixture struct {
 	m     *simhost.Machine
 	l     layer.Layer
 	props map[string]string
-	// top is the device that the layer creates.
-	top      string
-	suffixes map[string]string
+	// cachedDevice is the device that the layer creates.
+	cachedDevice string
+	partPaths    map[string]string
 	// lowerKiB is the size of the origin device.
 	lowerKiB int64
 	deleting bool
@@ -56,7 +56,7 @@ func newFixture(t *testing.T, l layer.Layer, top string, props, suffixes map[str
 	for i, d := range []string{"/dev/vdb", "/dev/vdc", "/dev/vdd"} {
 		m.AddDisk(d, fmt.Sprint("s", i), 1<<30)
 	}
-	return &fixture{t: t, m: m, l: l, props: props, top: top, suffixes: suffixes, lowerKiB: 512 << 10}
+	return &fixture{t: t, m: m, l: l, props: props, cachedDevice: top, partPaths: suffixes, lowerKiB: 512 << 10}
 }
 
 func (b *fixture) input(down, mayCreate bool) layer.Input {
@@ -77,7 +77,7 @@ func (b *fixture) input(down, mayCreate bool) layer.Input {
 		ZeroFilled: true,
 		Parts:      map[string]layer.Device{},
 	}
-	for s, p := range b.suffixes {
+	for s, p := range b.partPaths {
 		lower.Parts[s] = layer.Device{Path: p, SizeKiB: 1 << 20, Present: true}
 	}
 	in.Lower, in.MayCreate = map[int]layer.Device{0: lower}, map[int]bool{0: mayCreate}
@@ -99,7 +99,7 @@ func (b *fixture) mustSettle(h hostio.Host, in layer.Input) layer.Output {
 
 func (b *fixture) write(value string) {
 	b.t.Helper()
-	if err := b.m.SetMark(b.top, simhost.MarkData, value); err != nil {
+	if err := b.m.WriteContent(b.cachedDevice, simhost.KeyUserData, value); err != nil {
 		b.t.Fatal(err)
 	}
 }
@@ -117,18 +117,18 @@ func TestUpWriteDown(t *testing.T) {
 	forEachLayer(t, func(t *testing.T, b *fixture) {
 		out := b.mustSettle(b.m, b.input(false, true))
 		d := out.Devices[0]
-		provided := d.Present && d.Path == b.top && d.SizeKiB == b.lowerKiB
+		provided := d.Present && d.Path == b.cachedDevice && d.SizeKiB == b.lowerKiB
 		if !out.Created[0] || !provided || d.ZeroFilled {
 			t.Errorf("created %v, device %+v", out.Created[0], d)
 		}
 		b.write("precious")
-		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "" {
+		if got := b.m.ReadContent("/dev/vdb", simhost.KeyUserData); got != "" {
 			t.Fatalf("the origin device has %q immediately, so the test would prove nothing", got)
 		}
 		if out = b.mustSettle(b.m, b.input(true, false)); !out.Released[0] {
 			t.Error("not released")
 		}
-		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
+		if got := b.m.ReadContent("/dev/vdb", simhost.KeyUserData); got != "precious" {
 			t.Errorf("the origin device has %q after the layer was taken down", got)
 		}
 	})
@@ -137,30 +137,30 @@ func TestUpWriteDown(t *testing.T) {
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{
+	for name, kind := range map[string]simhost.FaultKind{
 		"crash":   simhost.Crash,
-		"power":   simhost.Power,
+		"power":   simhost.PowerLoss,
 		"hang":    simhost.Hang,
 		"unknown": simhost.UnknownOutcome,
 	} {
 		forEachLayer(t, func(t *testing.T, fresh *fixture) {
 			for n := range 6 {
-				b := fixtures()[strings.Split(fresh.top, "_")[1]](t)
-				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+				b := fixtures()[strings.Split(fresh.cachedDevice, "_")[1]](t)
+				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 				_, _ = b.settle(b.m.Process(), b.input(false, true))
 				b.m.SetFaults(nil)
 				b.mustSettle(b.m.Process(), b.input(false, true))
 				b.write("precious")
-				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 				_, _ = b.settle(b.m.Process(), b.input(true, false))
 				b.m.SetFaults(nil)
 				// The deletion is canceled. The create grant is present again and must not destroy the data.
 				b.mustSettle(b.m.Process(), b.input(false, true))
-				if got := b.m.Mark(b.top, simhost.MarkData); got != "precious" {
+				if got := b.m.ReadContent(b.cachedDevice, simhost.KeyUserData); got != "precious" {
 					t.Fatalf("%s after change %d: the device has %q", name, n, got)
 				}
 				b.mustSettle(b.m.Process(), b.input(true, false))
-				if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
+				if got := b.m.ReadContent("/dev/vdb", simhost.KeyUserData); got != "precious" {
 					t.Fatalf("%s after change %d: the origin device has %q", name, n, got)
 				}
 			}
@@ -181,7 +181,7 @@ func TestPowerLossPreservesCache(t *testing.T) {
 			t.Fatalf("steps %v, error %v; want a single attach step", out.Steps, err)
 		}
 		b.mustSettle(p, b.input(false, false))
-		if got := b.m.Mark(b.top, simhost.MarkData); got != "precious" {
+		if got := b.m.ReadContent(b.cachedDevice, simhost.KeyUserData); got != "precious" {
 			t.Errorf("the device has %q", got)
 		}
 	})
@@ -193,7 +193,7 @@ func TestLostCacheIsReported(t *testing.T) {
 	forEachLayer(t, func(t *testing.T, b *fixture) {
 		_, err := b.settle(b.m, b.input(false, false))
 		layertest.WantError(t, err, "superblock")
-		if b.m.DeviceSize(b.top) >= 0 {
+		if b.m.DeviceSize(b.cachedDevice) >= 0 {
 			t.Error("the device was started")
 		}
 	})
@@ -202,7 +202,7 @@ func TestLostCacheIsReported(t *testing.T) {
 // TestCacheDevicesAreRequired checks that the origin device is not provided without its cache.
 func TestCacheDevicesAreRequired(t *testing.T) {
 	forEachLayer(t, func(t *testing.T, b *fixture) {
-		for s := range b.suffixes {
+		for s := range b.partPaths {
 			in := b.input(false, true)
 			in.Lower[0].Parts[s] = layer.Device{}
 			out, err := b.planOnce(b.m, in)
@@ -224,7 +224,7 @@ func TestForeign(t *testing.T) {
 		layertest.WantError(t, err, "UUID")
 		other = b.input(true, false)
 		other.Volumes[0].UUID = "u-other"
-		if out := b.mustSettle(b.m, other); !out.Released[0] || b.m.DeviceSize(b.top) < 0 {
+		if out := b.mustSettle(b.m, other); !out.Released[0] || b.m.DeviceSize(b.cachedDevice) < 0 {
 			t.Error("a foreign device was removed or blocks the deletion")
 		}
 	})
@@ -234,7 +234,7 @@ func TestForeign(t *testing.T) {
 func TestInUse(t *testing.T) {
 	forEachLayer(t, func(t *testing.T, b *fixture) {
 		b.mustSettle(b.m, b.input(false, true))
-		if err := b.m.Mount(b.top, "/mnt"); err != nil {
+		if err := b.m.Mount(b.cachedDevice, "/mnt"); err != nil {
 			t.Fatal(err)
 		}
 		_, err := b.settle(b.m, b.input(true, false))
@@ -249,7 +249,8 @@ func TestGrow(t *testing.T) {
 		b.write("precious")
 		b.lowerKiB *= 2
 		out := b.mustSettle(b.m, b.input(false, false))
-		if got := b.m.Mark(b.top, simhost.MarkData); out.Devices[0].SizeKiB != b.lowerKiB || got != "precious" {
+		if got := b.m.ReadContent(b.cachedDevice, simhost.KeyUserData); out.Devices[0].SizeKiB != b.lowerKiB ||
+			got != "precious" {
 			t.Errorf("size %d, data %q", out.Devices[0].SizeKiB, got)
 		}
 	})
@@ -287,7 +288,7 @@ func TestCommands(t *testing.T) {
 		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
 		record(b.input(true, false))
-		if diff := cmp.Diff(want[strings.Split(b.top, "_")[1]], got); diff != "" {
+		if diff := cmp.Diff(want[strings.Split(b.cachedDevice, "_")[1]], got); diff != "" {
 			t.Error(diff)
 		}
 	})

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -36,15 +36,16 @@ func PartKiB(props map[string]string, key, fallback string, volumeKiB, minKiB in
 	tooLarge := (percent && n > 100) || kib > 1<<50
 	// Unlike n <= 0, !(n > 0) also rejects NaN.
 	if err != nil || !(n > 0) || tooLarge {
-		return 0, BadProperty(key, value,
+		return 0, InvalidPropertyError(key, value,
 			"a size in KiB, such as 1048576, or a percentage of the volume size, such as 5%")
 	}
 	const mib = 1024
 	return (max(int64(kib), minKiB) + mib - 1) / mib * mib, nil
 }
 
-// BadProperty returns the error for a property with an invalid value. expected describes the valid values.
-func BadProperty(key, value, expected string) *apierror.Error {
+// InvalidPropertyError returns the error for a property with an invalid value. expected describes the valid
+// values.
+func InvalidPropertyError(key, value, expected string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", key).
 		Because("its value is '%s'", value).Fix("Set it to %s.", expected)
 }
@@ -57,7 +58,7 @@ func IntProperty(props map[string]string, key string, fallback int64) (int64, er
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < 0 {
-		return 0, BadProperty(key, value, "a non-negative integer")
+		return 0, InvalidPropertyError(key, value, "a non-negative integer")
 	}
 	return n, nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -24,8 +24,8 @@ type Kind struct {
 	Suffixes []string
 	// HasMagic reports whether a 4 KiB block is the target's superblock.
 	HasMagic func(header []byte) bool
-	// Start returns the sector of the superblock on the first auxiliary device.
-	Start func(v *link.Volume) (int64, error)
+	// SuperblockSector returns the sector of the superblock on the first auxiliary device.
+	SuperblockSector func(v *link.Volume) (int64, error)
 	// Table returns the desired table, without the size and the target name.
 	Table func(v *link.Volume, lower layer.Device) (string, error)
 	// Drain plans the writeback that allows removing a running device without data loss.
@@ -54,8 +54,8 @@ const (
 	headerForeign
 )
 
-// Name returns the name of a volume's device, such as linstor_cache_rsc_00000.
-func (k *Kind) Name(resource string, volume int) string {
+// DeviceName returns the name of a volume's device, such as linstor_cache_rsc_00000.
+func (k *Kind) DeviceName(resource string, volume int) string {
 	return fmt.Sprintf("%s%s_%05d", k.Prefix, resource, volume)
 }
 
@@ -63,16 +63,16 @@ func (k *Kind) Name(resource string, volume int) string {
 // the data outlives the replica.
 func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[int]headerState, error) {
 	out := map[int]headerState{}
-	seen, _ := in.Observed.(map[string]Device)
+	devices, _ := in.Observed.(map[string]Device)
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
 		part := in.Lower[v.Number].Parts[k.Suffixes[0]]
-		_, running := seen[k.Name(in.Resource.Name, v.Number)]
+		_, running := devices[k.DeviceName(in.Resource.Name, v.Number)]
 		discardsData := in.Down && !v.DataElsewhere
 		if running || !part.Present || discardsData {
 			continue
 		}
-		sector, err := k.Start(v)
+		sector, err := k.SuperblockSector(v)
 		if err != nil {
 			return nil, err
 		}
@@ -93,20 +93,20 @@ func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[in
 
 // Plan implements layer.Layer's Plan method for a cache layer.
 func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
-	seen, ok := in.Observed.(map[string]Device)
+	devices, ok := in.Observed.(map[string]Device)
 	if !ok {
 		return layer.Output{}, fmt.Errorf("cannot plan the %s layer without a scan result", k.Layer)
 	}
 	p := &planner{
 		Kind:    k,
 		in:      in,
-		devices: seen,
+		devices: devices,
 		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
 			Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}},
 	}
 	p.headers, _ = in.Probed.(map[int]headerState)
-	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
-		return p.devices[k.Name(in.Resource.Name, v.Number)].Open > 0
+	err := layer.PlanEach(in, &p.out, p.planUp, p.planDown, func(v *link.Volume) bool {
+		return p.devices[k.DeviceName(in.Resource.Name, v.Number)].OpenCount > 0
 	})
 	return p.out, err
 }
@@ -149,9 +149,9 @@ func (p *planner) checkOwnership(v *link.Volume, d Device) error {
 		Ref("RscDfn", p.in.Resource.Name)
 }
 
-// up brings one volume up.
-func (p *planner) up(v *link.Volume) error {
-	name := p.Name(p.in.Resource.Name, v.Number)
+// planUp plans the steps that bring one volume up.
+func (p *planner) planUp(v *link.Volume) error {
+	name := p.DeviceName(p.in.Resource.Name, v.Number)
 	lower := p.in.Lower[v.Number]
 	d, running := p.devices[name]
 	if running {
@@ -189,12 +189,12 @@ func (p *planner) hasPlannedParts(lower layer.Device) bool {
 
 // preview plans the start of a device whose storage has not been created yet.
 func (p *planner) preview(v *link.Volume, lower layer.Device) error {
-	name := p.Name(p.in.Resource.Name, v.Number)
+	name := p.DeviceName(p.in.Resource.Name, v.Number)
 	table, err := p.table(v, lower)
 	if err != nil {
 		return err
 	}
-	p.add(v, create(provider.EffectCreate, name, p.uuid(v), table))
+	p.add(v, createStep(provider.EffectCreate, name, p.uuid(v), table))
 	p.out.Devices[v.Number] = layer.Device{Path: Dir + name, SizeKiB: lower.SizeKiB, Planned: true, Parts: lower.Parts}
 	return nil
 }
@@ -204,11 +204,11 @@ func (p *planner) table(v *link.Volume, lower layer.Device) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("0 %d %s %s", sectors(lower), p.Target, rest), nil
+	return fmt.Sprintf("0 %d %s %s", cachedSectors(lower), p.Target, rest), nil
 }
 
-// sectors returns the size of the cached device, rounded down to a multiple of 4 KiB.
-func sectors(lower layer.Device) int64 { return lower.SizeKiB * 2 &^ 7 }
+// cachedSectors returns the size of the cached device, rounded down to a multiple of 4 KiB.
+func cachedSectors(lower layer.Device) int64 { return lower.SizeKiB * 2 &^ 7 }
 
 // start starts a device that is not running.
 func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
@@ -232,7 +232,7 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 		}
 		effect = provider.EffectCreate
 	}
-	sector, err := p.Start(v)
+	sector, err := p.SuperblockSector(v)
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 		effect = provider.EffectCreate
 		p.add(v, ZeroHeader(lower.Parts[p.Suffixes[0]].Path, sector))
 	}
-	p.add(v, create(effect, name, p.uuid(v), table))
+	p.add(v, createStep(effect, name, p.uuid(v), table))
 	return nil
 }
 
@@ -250,11 +250,11 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) error {
 	if d.Sectors == 0 {
 		// An interrupted dmsetup create leaves a device without a table. Remove it.
-		if d.Open > 0 {
+		if d.OpenCount > 0 {
 			return p.stateError(v, "its device %s has no table and is open", d.Name).
 				Fix("Run dmsetup info to find out what is using it.")
 		}
-		p.add(v, remove(d.Name))
+		p.add(v, removeStep(d.Name))
 		return nil
 	}
 	p.out.Created[v.Number] = true
@@ -269,7 +269,7 @@ func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) er
 		Path:         Dir + d.Name,
 		SizeKiB:      d.Sectors / 2,
 		Present:      !d.Suspended,
-		Open:         d.Open > 0,
+		Open:         d.OpenCount > 0,
 		Parts:        lower.Parts,
 		Thin:         lower.Thin,
 		ZeroFilled:   lower.ZeroFilled,
@@ -283,18 +283,18 @@ func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) er
 	case failure != "":
 		return p.stateError(v, "%s", failure).
 			Fix("See the kernel log (dmesg) and check the underlying devices. The device was left unchanged.")
-	case p.missingDevice(lower) == "" && sectors(lower) > d.Sectors:
+	case p.missingDevice(lower) == "" && cachedSectors(lower) > d.Sectors:
 		table, err := p.table(v, lower)
 		if err != nil {
 			return err
 		}
 		if dev.Present = p.in.Preview; dev.Present {
-			dev.SizeKiB = sectors(lower) / 2
+			dev.SizeKiB = cachedSectors(lower) / 2
 		}
 		p.out.Devices[v.Number] = dev
-		p.add(v, Reload(fmt.Sprintf("grow %s to %d KiB", d.Name, sectors(lower)/2), d.Name, table)...)
+		p.add(v, Reload(fmt.Sprintf("grow %s to %d KiB", d.Name, cachedSectors(lower)/2), d.Name, table)...)
 	case d.Suspended:
-		p.add(v, resume("resume "+d.Name, d.Name))
+		p.add(v, resumeStep("resume "+d.Name, d.Name))
 	case p.missingDevice(lower) == "" && p.NeedsReload != nil && p.NeedsReload(v, d):
 		table, err := p.table(v, lower)
 		if err != nil {

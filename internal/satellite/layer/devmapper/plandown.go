@@ -2,19 +2,19 @@ package devmapper
 
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// down takes one volume down. A foreign device with the same name is left untouched.
-func (p *planner) down(v *link.Volume) error {
-	d, running := p.devices[p.Name(p.in.Resource.Name, v.Number)]
+// planDown plans the steps that take one volume down. A foreign device with the same name is left untouched.
+func (p *planner) planDown(v *link.Volume) error {
+	d, running := p.devices[p.DeviceName(p.in.Resource.Name, v.Number)]
 	if !running || d.UUID != p.uuid(v) {
 		return p.releaseStopped(v)
 	}
-	if d.Open > 0 && !p.in.Preview {
+	if d.OpenCount > 0 && !p.in.Preview {
 		return apierror.New(v1.FailInUse,
 			"Cannot take down volume %d of resource '%s' because it is in use on this node.",
 			v.Number, p.in.Resource.Name).
@@ -23,11 +23,11 @@ func (p *planner) down(v *link.Volume) error {
 			Ref("RscDfn", p.in.Resource.Name)
 	}
 	if d.Sectors == 0 {
-		p.add(v, remove(d.Name))
+		p.add(v, removeStep(d.Name))
 		return nil
 	}
 	if d.Suspended {
-		p.add(v, resume("resume "+d.Name, d.Name))
+		p.add(v, resumeStep("resume "+d.Name, d.Name))
 		return nil
 	}
 	drained, err := p.drain(v, d)
@@ -48,7 +48,7 @@ func (p *planner) down(v *link.Volume) error {
 // removeAfterDrain removes a device after the given steps have written back its cache.
 func (p *planner) removeAfterDrain(v *link.Volume, name string, drainSteps []provider.Step) error {
 	if !v.DataElsewhere {
-		p.add(v, append(drainSteps, remove(name))...)
+		p.add(v, append(drainSteps, removeStep(name))...)
 		return nil
 	}
 	part := p.in.Lower[v.Number].Parts[p.Suffixes[0]]
@@ -57,11 +57,11 @@ func (p *planner) removeAfterDrain(v *link.Volume, name string, drainSteps []pro
 			Fix("Nothing was changed. Check that the storage pool of the cache is available. " +
 				"The satellite retries automatically.")
 	}
-	sector, err := p.Start(v)
+	sector, err := p.SuperblockSector(v)
 	if err != nil {
 		return err
 	}
-	p.add(v, append(drainSteps, remove(name), wipeSuperblock(part.Path, sector))...)
+	p.add(v, append(drainSteps, removeStep(name), wipeSuperblock(part.Path, sector))...)
 	return nil
 }
 
@@ -81,7 +81,7 @@ func (p *planner) releaseStopped(v *link.Volume) error {
 	case part.SizeKiB > 0 && mayHoldData:
 		p.out.Goals[v.Number] = layer.GoalDrain
 		if p.in.Preview && part.Present {
-			return p.removeAfterDrain(v, p.Name(p.in.Resource.Name, v.Number), nil)
+			return p.removeAfterDrain(v, p.DeviceName(p.in.Resource.Name, v.Number), nil)
 		}
 		return nil
 	}

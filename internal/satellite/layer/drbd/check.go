@@ -4,19 +4,19 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // Check validates that the resource can be rendered as a resource file.
 func (r *Resource) Check() error {
-	reason := r.checkNodes()
+	reason := r.nodesProblem()
 	if reason == "" {
-		reason = r.checkVolumes()
+		reason = r.volumesProblem()
 	}
 	if reason == "" {
-		reason = r.checkEndpoints()
+		reason = r.endpointsProblem()
 	}
 	if reason == "" {
 		return nil
@@ -26,14 +26,14 @@ func (r *Resource) Check() error {
 		Ref("RscDfn", r.Name)
 }
 
-func (r *Resource) checkNodes() string {
+func (r *Resource) nodesProblem() string {
 	if r.FullName() == "" {
 		return "it has no name"
 	}
 	if r.Secret == "" {
 		return "it has no shared secret"
 	}
-	if _, ok := r.local(); !ok {
+	if _, ok := r.localNode(); !ok {
 		return fmt.Sprintf("the local node '%s' is not a member", r.Local)
 	}
 	ids, names, unames := map[int]string{}, map[string]bool{}, map[string]string{}
@@ -58,11 +58,11 @@ func (r *Resource) checkNodes() string {
 	return ""
 }
 
-func (r *Resource) checkVolumes() string {
+func (r *Resource) volumesProblem() string {
 	if len(r.Volumes) == 0 {
 		return "it has no volumes"
 	}
-	me, _ := r.local()
+	me, _ := r.localNode()
 	numbers, minors := map[int]bool{}, map[int]int{}
 	for _, v := range r.Volumes {
 		other, taken := minors[v.Minor]
@@ -91,7 +91,7 @@ func (r *Resource) checkVolumes() string {
 	return ""
 }
 
-func (r *Resource) checkEndpoints() string {
+func (r *Resource) endpointsProblem() string {
 	seen := map[[2]string]bool{}
 	for _, c := range r.Connections {
 		pair := [2]string{min(c.A, c.B), max(c.A, c.B)}
@@ -101,13 +101,13 @@ func (r *Resource) checkEndpoints() string {
 		}
 		seen[pair] = true
 	}
-	me, _ := r.local()
+	me, _ := r.localNode()
 	for _, p := range r.linkedPeers() {
 		for _, path := range r.paths(me, p) {
-			if reason := path.A.check(me.Name); reason != "" {
+			if reason := path.A.problem(me.Name); reason != "" {
 				return reason
 			}
-			if reason := path.B.check(p.Name); reason != "" {
+			if reason := path.B.problem(p.Name); reason != "" {
 				return reason
 			}
 			if path.A.Addr.Unmap().Is4() != path.B.Addr.Unmap().Is4() {
@@ -118,8 +118,8 @@ func (r *Resource) checkEndpoints() string {
 	return ""
 }
 
-// check returns the reason why the endpoint is unusable, or "" if it is valid.
-func (e Endpoint) check(node string) string {
+// problem returns the reason why the endpoint is unusable, or "" if it is valid.
+func (e Endpoint) problem(node string) string {
 	switch {
 	case !e.Addr.IsValid():
 		return fmt.Sprintf("node '%s' has no address for DRBD", node)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
@@ -29,13 +29,13 @@ type File struct {
 	Warnings []string
 }
 
-// Config renders the resource file for the local node of r.
-func Config(r *Resource, t drbd.Tools, h Header) (File, error) {
+// RenderConfig renders the resource file for the local node of r.
+func RenderConfig(r *Resource, t drbd.Tools, h Header) (File, error) {
 	if err := r.Check(); err != nil {
 		return File{}, err
 	}
 	w := &writer{r: r, tools: t}
-	me, _ := r.local()
+	me, _ := r.localNode()
 	w.comment(managedFileHeader[2:])
 	w.comment(strings.TrimSpace(h.Program + " " + h.Version))
 	w.comment("node " + r.Local + ", host " + me.Uname)
@@ -159,7 +159,7 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 	for _, o := range opts {
 		if seen[o.Name] {
 			if w.err == nil {
-				w.err = apierror.New(v1.FailImplError, "DRBD option %s of resource '%s' is specified twice.",
+				w.err = apierror.New(v1.FailImplementationError, "DRBD option %s of resource '%s' is specified twice.",
 					o.Name, w.r.FullName())
 			}
 			continue
@@ -180,7 +180,7 @@ func (w *writer) skip(s drbd.Section, o Option, reason string) {
 }
 
 func (w *writer) option(o Option, info drbd.OptionInfo) string {
-	write := unquoted
+	write := checkUnquoted
 	if info.Quoted {
 		write = quote
 	}

@@ -84,7 +84,7 @@ func (w *writer) proxy() {
 	w.open("proxy")
 	for _, o := range p.Options {
 		if !slices.Contains(proxyOptions, o.Name) {
-			w.skip("proxy", o, "it is unknown to this version")
+			w.skip("proxy", o, "this version of Holdfast does not know it")
 			continue
 		}
 		w.line("%s", w.option(o, drbd.OptionInfo{}))
@@ -105,10 +105,10 @@ func (w *writer) plugin(p *Proxy) {
 	line.WriteString(p.Compression)
 	for _, o := range p.CompressionOptions {
 		if !slices.Contains(compressionOptions, o.Name) {
-			w.skip("proxy", o, "it is unknown to this version")
+			w.skip("proxy", o, "this version of Holdfast does not know it")
 			continue
 		}
-		val, why := unquoted(o.Value)
+		val, why := checkUnquoted(o.Value)
 		if why != "" {
 			w.fail(o.Name, why)
 		}

@@ -70,7 +70,7 @@ func TestConfigRealRandomResources(t *testing.T) {
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
 		r := anyResource(rt)
-		f, err := drbdlayer.Config(&r, tools, drbdlayer.Header{Program: "holdfast"})
+		f, err := drbdlayer.RenderConfig(&r, tools, drbdlayer.Header{Program: "holdfast"})
 		if err != nil {
 			rt.Fatal(err)
 		}

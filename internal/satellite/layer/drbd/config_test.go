@@ -20,15 +20,15 @@ type configCase struct {
 }
 
 func configCases() []configCase {
-	with := func(change func(*drbdlayer.Resource)) drbdlayer.Resource {
+	threeNodesWith := func(change func(*drbdlayer.Resource)) drbdlayer.Resource {
 		r := threeNodes()
 		change(&r)
 		return r
 	}
 	return []configCase{
-		{"plain", threeNodes(), debian, 0},
-		{"tiebreaker", with(func(r *drbdlayer.Resource) { r.Nodes[0].Client = true }), newest, 0},
-		{"diskless-view", with(func(r *drbdlayer.Resource) {
+		{"plain", threeNodes(), debianTools, 0},
+		{"tiebreaker", threeNodesWith(func(r *drbdlayer.Resource) { r.Nodes[0].Client = true }), newestTools, 0},
+		{"diskless-view", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Local = "gamma"
 			r.Nodes = append(r.Nodes, drbdlayer.Node{
 				Name:     "delta",
@@ -37,8 +37,8 @@ func configCases() []configCase {
 				Diskless: true,
 				Endpoint: endpoint("10.0.0.4", 7000),
 			})
-		}), debian, 0},
-		{"external", with(func(r *drbdlayer.Resource) {
+		}), debianTools, 0},
+		{"external", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Suffix = ".x"
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{
 				Number:      12,
@@ -47,10 +47,10 @@ func configCases() []configCase {
 				MetaPath:    "/dev/vg/web.meta_00012",
 				SizeKiB:     1 << 40,
 			})
-		}), debian, 0},
-		{"options", with(setManyOptions), newest, 0},
-		{"old-tools", with(setManyOptions), debian, 4},
-		{"paths", with(func(r *drbdlayer.Resource) {
+		}), debianTools, 0},
+		{"options", threeNodesWith(setManyOptions), newestTools, 0},
+		{"old-tools", threeNodesWith(setManyOptions), debianTools, 4},
+		{"paths", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{
 				{
 					A:          "beta",
@@ -65,8 +65,8 @@ func configCases() []configCase {
 			}
 			r.Nodes[0].Endpoint = endpoint("2001:db8::3", 7002)
 			r.Nodes[1].Endpoint = endpoint("2001:db8::1", 7000)
-		}), debian, 0},
-		{"peer-volumes", with(func(r *drbdlayer.Resource) {
+		}), debianTools, 0},
+		{"peer-volumes", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1001, BackingPath: "/dev/vg/web_00001"})
 			r.Connections = []drbdlayer.Connection{{
 				A:          "alpha",
@@ -77,17 +77,17 @@ func configCases() []configCase {
 					7: {{Name: "bitmap", Value: "no"}},
 				},
 			}}
-		}), debian, 0},
-		{"outside", with(setOutsideAddress), newest, 0},
-		{"outside-old-tools", with(setOutsideAddress), debian, 1},
-		{"proxy", with(func(r *drbdlayer.Resource) {
+		}), debianTools, 0},
+		{"outside", threeNodesWith(setOutsideAddress), newestTools, 0},
+		{"outside-old-tools", threeNodesWith(setOutsideAddress), debianTools, 1},
+		{"proxy", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", Proxy: true}}
 			r.Proxy = &drbdlayer.Proxy{
 				Options:            []drbdlayer.Option{{Name: "memlimit", Value: "104857600"}},
 				Compression:        "zlib",
 				CompressionOptions: []drbdlayer.Option{{Name: "level", Value: "9"}},
 			}
-		}), debian, 0},
+		}), debianTools, 0},
 	}
 }
 
@@ -122,7 +122,7 @@ func TestConfig(t *testing.T) {
 	for _, c := range configCases() {
 		t.Run(c.name, func(t *testing.T) {
 			f := renderConfig(t, c.res, c.tools)
-			golden(t, c.name+".res", f.Text)
+			checkGolden(t, c.name+".res", f.Text)
 			if len(f.Warnings) != c.wantWarnings {
 				t.Errorf("%d warnings, want %d: %q", len(f.Warnings), c.wantWarnings, f.Warnings)
 			}
@@ -135,7 +135,7 @@ func TestConfig(t *testing.T) {
 
 func renderConfig(t testing.TB, r drbdlayer.Resource, tools drbd.Tools) drbdlayer.File {
 	t.Helper()
-	f, err := drbdlayer.Config(&r, tools, drbdlayer.Header{Program: "holdfast", Version: "1.0"})
+	f, err := drbdlayer.RenderConfig(&r, tools, drbdlayer.Header{Program: "holdfast", Version: "1.0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,8 @@ func renderConfig(t testing.TB, r drbdlayer.Resource, tools drbd.Tools) drbdlaye
 func TestConfigIgnoresNodeOrder(t *testing.T) {
 	a, b := threeNodes(), threeNodes()
 	b.Nodes[0], b.Nodes[2] = b.Nodes[2], b.Nodes[0]
-	if diff := cmp.Diff(string(renderConfig(t, a, debian).Text), string(renderConfig(t, b, debian).Text)); diff != "" {
+	if diff := cmp.Diff(string(renderConfig(t, a, debianTools).Text),
+		string(renderConfig(t, b, debianTools).Text)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -154,7 +155,7 @@ func TestConfigOmitsUnsupportedOptions(t *testing.T) {
 	r := threeNodes()
 	r.Net = []drbdlayer.Option{{Name: "no-such", Value: "1"}}
 	r.Disk = []drbdlayer.Option{{Name: "diskless", Value: "yes"}}
-	f := renderConfig(t, r, newest)
+	f := renderConfig(t, r, newestTools)
 	for _, substr := range []string{"no-such", "diskless yes"} {
 		if strings.Contains(string(f.Text), substr) {
 			t.Errorf("the file contains %s", substr)
@@ -204,7 +205,7 @@ func TestConfigRejectsInvalidResources(t *testing.T) {
 		t.Run(substr, func(t *testing.T) {
 			r := threeNodes()
 			change(&r)
-			_, err := drbdlayer.Config(&r, debian, drbdlayer.Header{})
+			_, err := drbdlayer.RenderConfig(&r, debianTools, drbdlayer.Header{})
 			f, ok := apierror.As(err)
 			if !ok {
 				t.Fatalf("got %v, want an API error", err)

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// ErrEvent is returned for a malformed or incomplete line of the event stream. The Tree is left unchanged,
-// and the caller should restart the stream.
-var ErrEvent = errors.New("malformed drbdsetup events2 line")
+// ErrMalformedEvent is returned for a malformed or incomplete line of the event stream. The Tree is left
+// unchanged, and the caller should restart the stream.
+var ErrMalformedEvent = errors.New("malformed drbdsetup events2 line")
 
 // Event is one parsed line of drbdsetup events2.
 type Event struct {
@@ -61,7 +61,7 @@ func (t *Tree) Apply(line string) (Event, error) {
 		err = t.rename(e)
 	}
 	if err != nil {
-		return e, fmt.Errorf("%w: %w: %q", ErrEvent, err, abbreviate(line))
+		return e, fmt.Errorf("%w: %w: %q", ErrMalformedEvent, err, abbreviate(line))
 	}
 	return e, nil
 }
@@ -77,13 +77,14 @@ func ParseEvent(line string) (Event, error) {
 		return Event{}, nil
 	}
 	if len(tokens) < 2 {
-		return Event{}, fmt.Errorf("%w: %q", ErrEvent, abbreviate(line))
+		return Event{}, fmt.Errorf("%w: %q", ErrMalformedEvent, abbreviate(line))
 	}
 	e := Event{Action: tokens[0], Object: tokens[1], Fields: map[string]string{}}
 	for _, w := range tokens[2:] {
 		key, val, ok := strings.Cut(w, ":")
 		if !ok || key == "" {
-			return Event{}, fmt.Errorf("%w: missing value in %q: %q", ErrEvent, abbreviate(w), abbreviate(line))
+			return Event{}, fmt.Errorf("%w: missing value in %q: %q",
+				ErrMalformedEvent, abbreviate(w), abbreviate(line))
 		}
 		e.Fields[key] = val
 	}
@@ -119,13 +120,13 @@ func (f *fields) requiredInt(key string) int {
 	return n
 }
 
-func (f *fields) text(key string, to *string) {
+func (f *fields) readText(key string, to *string) {
 	if v, ok := f.m[key]; ok {
 		*to = v
 	}
 }
 
-func (f *fields) truth(key string, to *drbd.Tristate) {
+func (f *fields) readTristate(key string, to *drbd.Tristate) {
 	switch f.m[key] {
 	case "yes":
 		*to = drbd.Yes
@@ -134,9 +135,9 @@ func (f *fields) truth(key string, to *drbd.Tristate) {
 	}
 }
 
-// statistic parses a counter. It ignores an invalid value, because DRBD prints counters that have dropped
+// readStatistic parses a counter. It ignores an invalid value, because DRBD prints counters that have dropped
 // below zero as huge unsigned numbers.
-func (f *fields) statistic(key string, to *int64) {
+func (f *fields) readStatistic(key string, to *int64) {
 	if n, ok := parseCounter(f.m[key]); ok {
 		*to = n
 	}
@@ -147,8 +148,8 @@ func parseCounter(text string) (int64, bool) {
 	return n, err == nil && n >= 0
 }
 
-// number parses a value that decisions depend on, so an invalid value is an error.
-func (f *fields) number(key string, to *int64) {
+// readNumber parses a value that decisions depend on, so an invalid value is an error.
+func (f *fields) readNumber(key string, to *int64) {
 	v, ok := f.m[key]
 	if !ok {
 		return
@@ -197,7 +198,7 @@ func (t *Tree) destroy(e Event) error {
 	s, ok := t.Resources[name]
 	if f.err == nil && ok {
 		s = s.Clone()
-		remove(f, &s, e.Object)
+		removeObject(f, &s, e.Object)
 	}
 	if f.err != nil || !ok {
 		return f.err
@@ -210,7 +211,7 @@ func (t *Tree) destroy(e Event) error {
 	return nil
 }
 
-func remove(f *fields, s *State, object string) {
+func removeObject(f *fields, s *State, object string) {
 	switch object {
 	case "device":
 		delete(s.Devices, f.requiredInt("volume"))

@@ -8,9 +8,9 @@ import (
 )
 
 func putResource(f *fields, s *State) {
-	f.text("role", &s.Role)
-	f.text("write-ordering", &s.WriteOrdering)
-	f.truth("may_promote", &s.MayPromote)
+	f.readText("role", &s.Role)
+	f.readText("write-ordering", &s.WriteOrdering)
+	f.readTristate("may_promote", &s.MayPromote)
 	if v, ok := f.m["suspended"]; ok {
 		s.Suspended = parseSuspended(v)
 	}
@@ -18,12 +18,12 @@ func putResource(f *fields, s *State) {
 		s.ForceIOFailure = v == "yes"
 	}
 	score := int64(s.PromotionScore)
-	f.statistic("promotion_score", &score)
+	f.readStatistic("promotion_score", &score)
 	s.PromotionScore = int(score)
 }
 
-func parseSuspended(v string) Suspended {
-	var s Suspended
+func parseSuspended(v string) SuspendReasons {
+	var s SuspendReasons
 	for reason := range strings.SplitSeq(v, ",") {
 		switch reason {
 		case "user":
@@ -43,18 +43,18 @@ func putDevice(f *fields, s *State) {
 	n := f.requiredInt("volume")
 	d := s.Devices[n]
 	d.Minor = f.requiredInt("minor")
-	f.text("disk", &d.Disk)
-	f.truth("client", &d.Client)
-	f.truth("open", &d.Open)
-	f.truth("quorum", &d.Quorum)
-	f.text("backing_dev", &d.Backing)
-	if d.Backing == "none" {
-		d.Backing = ""
+	f.readText("disk", &d.Disk)
+	f.readTristate("client", &d.Client)
+	f.readTristate("open", &d.Open)
+	f.readTristate("quorum", &d.Quorum)
+	f.readText("backing_dev", &d.BackingPath)
+	if d.BackingPath == "none" {
+		d.BackingPath = ""
 	}
-	f.number("size", &d.SizeKiB)
+	f.readNumber("size", &d.SizeKiB)
 	for key, to := range map[string]*int64{"read": &d.Read, "written": &d.Written, "al-writes": &d.ALWrites,
-		"bm-writes": &d.BMWrites, "upper-pending": &d.UpperPend, "lower-pending": &d.LowerPend} {
-		f.statistic(key, to)
+		"bm-writes": &d.BMWrites, "upper-pending": &d.UpperPending, "lower-pending": &d.LowerPending} {
+		f.readStatistic(key, to)
 	}
 	s.Devices[n] = d
 }
@@ -66,14 +66,14 @@ func putLink(f *fields, s *State, object string) {
 	if !ok {
 		l = newLink()
 	}
-	f.text("conn-name", &l.Name)
+	f.readText("conn-name", &l.Name)
 	switch object {
 	case "connection":
-		f.text("connection", &l.Connection)
-		f.text("role", &l.PeerRole)
-		f.truth("congested", &l.Congested)
-		f.statistic("ap-in-flight", &l.APInFlight)
-		f.statistic("rs-in-flight", &l.RSInFlight)
+		f.readText("connection", &l.Connection)
+		f.readText("role", &l.PeerRole)
+		f.readTristate("congested", &l.Congested)
+		f.readStatistic("ap-in-flight", &l.APInFlight)
+		f.readStatistic("rs-in-flight", &l.RSInFlight)
 	case "peer-device":
 		putPeerDevice(f, &l)
 	case "path":
@@ -91,13 +91,13 @@ func putPeerDevice(f *fields, l *Link) {
 	if !ok {
 		d.DonePercent = -1
 	}
-	f.text("replication", &d.Replication)
-	f.text("peer-disk", &d.Disk)
-	f.truth("peer-client", &d.Client)
-	f.text("resync-suspended", &d.ResyncSuspended)
+	f.readText("replication", &d.Replication)
+	f.readText("peer-disk", &d.Disk)
+	f.readTristate("peer-client", &d.Client)
+	f.readText("resync-suspended", &d.ResyncSuspended)
 	for key, to := range map[string]*int64{"received": &d.ReceivedKiB, "sent": &d.SentKiB,
 		"pending": &d.Pending, "unacked": &d.Unacked} {
-		f.statistic(key, to)
+		f.readStatistic(key, to)
 	}
 	if text, ok := f.m["out-of-sync"]; ok {
 		d.OutOfSyncKiB = parseOutOfSync(text)

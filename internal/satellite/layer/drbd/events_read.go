@@ -20,7 +20,7 @@ func ReadEvents(output string) *Tree {
 	}
 	for name, s := range t.Resources {
 		if s.Role == "" && t.Unreadable[name] == nil {
-			t.Unreadable[name] = fmt.Errorf("%w: the role is missing", ErrEvent)
+			t.Unreadable[name] = fmt.Errorf("%w: the role is missing", ErrMalformedEvent)
 		}
 		if t.Unreadable[name] != nil {
 			delete(t.Resources, name)

@@ -67,7 +67,7 @@ func FuzzBadStatisticIsIgnored(f *testing.F) {
 	const counters = `(read|written|upper-pending|ap-in-flight|rs-in-flight|out-of-sync|unacked|promotion_score)`
 	inEvents, inJSON := regexp.MustCompile(counters+`:\d+`), regexp.MustCompile(counters+`": \d+`)
 	printable := regexp.MustCompile(`^-?(nan|inf|(0|[1-9]\d*)(\.\d+)?(e\d+)?)$`)
-	status := string(sample(f, "status-healthy-primary.json"))
+	status := string(readRecorded(f, "status-healthy-primary.json"))
 	f.Fuzz(func(t *testing.T, value string) {
 		value = strings.ReplaceAll(strings.Join(strings.Fields(value), ""), "$", "")
 		text := inEvents.ReplaceAllString(strings.Join(eventsOf("aa"), "\n"), "${1}:"+value)

@@ -2,13 +2,13 @@ package drbd
 
 // LocalUname returns the host name and node ID of the local node.
 func (r *Resource) LocalUname() (string, int) {
-	n, _ := r.local()
+	n, _ := r.localNode()
 	return n.Uname, n.NodeID
 }
 
 // ExpectedCounts returns the number of disks and peers that DRBD should have.
 func (r *Resource) ExpectedCounts() (disks, peers int) {
-	n, _ := r.local()
+	n, _ := r.localNode()
 	if !n.Diskless {
 		disks = len(r.Volumes)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestGISample(t *testing.T) {
-	text := string(sample(t, "gi.txt"))
+	text := string(readRecorded(t, "gi.txt"))
 	gi, err := drbdlayer.ParseGI(text)
 	if err != nil {
 		t.Fatal(err)
@@ -72,8 +72,8 @@ func TestParseDumpMDRejectsInvalidOutput(t *testing.T) {
 	}
 }
 
-// TestStartReal uses drbdmeta to write the initial generation identifiers for each start mode, and checks how
-// they compare.
+// TestStartReal uses drbdmeta to write the initial generation identifiers for each initial sync mode, and
+// checks how they compare. The winner is the source of the initial sync.
 func TestStartReal(t *testing.T) {
 	realTools(t)
 	needTool(t, "drbdmeta")
@@ -101,13 +101,13 @@ func TestStartReal(t *testing.T) {
 	}
 	// A replica that the winner did not know gets a full sync and is not treated as unrelated data.
 	late := create(drbd.StartSkip, 9)
-	if got := drbd.Compare(winner.ForPeer("w", 9), late.ForPeer("l", 3)); got.Ahead != "w" || !got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 9), late.ForPeer("l", 3)); got.Ahead != "w" || !got.FullResync {
 		t.Errorf("winner and unknown replica: %+v", got)
 	}
-	if got := drbd.Compare(winner.ForPeer("w", 5), skip.ForPeer("s", 3)); got.Ahead != "w" || got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 5), skip.ForPeer("s", 3)); got.Ahead != "w" || got.FullResync {
 		t.Errorf("winner and skip: %+v", got)
 	}
-	if got := drbd.Compare(winner.ForPeer("w", 7), full.ForPeer("f", 3)); got.Ahead != "w" || !got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 7), full.ForPeer("f", 3)); got.Ahead != "w" || !got.FullResync {
 		t.Errorf("winner and full: %+v", got)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // Handlers run as root, and a user who can set properties is not necessarily root on the node.
 func filterHandlers(wanted []Option, allowed []string) (kept []Option, warnings []string) {
 	for _, o := range wanted {
-		binary, err := toolopt.Handler(o.Value)
+		binary, err := toolopt.ParseHandler(o.Value)
 		switch {
 		case err != nil:
 			warnings = append(warnings, fmt.Sprintf("DRBD handler %s is omitted: %v.", oneLine(o.Name), err))

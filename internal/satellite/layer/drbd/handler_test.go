@@ -11,7 +11,7 @@ import (
 // TestConflictAdviceProtectsLastUpToDateReplica checks that the user is not advised to take down the only
 // UpToDate replica. An outdated database may assign this node a different node ID.
 func TestConflictAdviceProtectsLastUpToDateReplica(t *testing.T) {
-	w := &Wanted{Resource: Resource{Name: "web", Local: "n1", Nodes: []Node{{Name: "n1", NodeID: 0}}}}
+	w := &DesiredState{Resource: Resource{Name: "web", Local: "n1", Nodes: []Node{{Name: "n1", NodeID: 0}}}}
 	s := &State{NodeID: 3, Devices: map[int]Device{0: {Disk: drbd.DiskUpToDate}}}
 	advice := func() string {
 		f, ok := apierror.As(checkRunningIdentity(w, s))

@@ -19,21 +19,21 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
-// samples is the directory with recorded output of the real DRBD tools.
-const samples = "testdata/recorded"
+// recordedDir is the directory with recorded output of the real DRBD tools.
+const recordedDir = "testdata/recorded"
 
-// sample returns the content of a file in the samples directory.
-func sample(t testing.TB, name string) []byte {
+// readRecorded returns the content of a file in recordedDir.
+func readRecorded(t testing.TB, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(samples, name))
+	data, err := os.ReadFile(filepath.Join(recordedDir, name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return data
 }
 
-// golden compares got with a golden file in testdata.
-func golden(t *testing.T, name string, got []byte) {
+// checkGolden compares got with a golden file in testdata.
+func checkGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
@@ -111,6 +111,12 @@ func threeNodes() drbdlayer.Resource {
 }
 
 var (
-	debian = drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 2, Patch: 18}, Utils: drbd.Version{Major: 9, Minor: 22}}
-	newest = drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 3}, Utils: drbd.Version{Major: 9, Minor: 34}}
+	debianTools = drbd.Tools{
+		Kernel: drbd.Version{Major: 9, Minor: 2, Patch: 18},
+		Utils:  drbd.Version{Major: 9, Minor: 22},
+	}
+	newestTools = drbd.Tools{
+		Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 3},
+		Utils:  drbd.Version{Major: 9, Minor: 34},
+	}
 )

@@ -43,7 +43,7 @@ func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.Inspect
 			Links:     linksOf(r, s),
 		}
 	}
-	file, err := readFile(ctx, h, (&Wanted{Dir: resourceDir, Resource: Resource{Name: r.Name}}).Path())
+	file, err := readFile(ctx, h, (&DesiredState{Dir: resourceDir, Resource: Resource{Name: r.Name}}).Path())
 	if err != nil {
 		return out, err
 	}
@@ -55,7 +55,7 @@ func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.Inspect
 		}
 		if !me.Diskless {
 			reader := giReader{h: h, r: r, me: me, v: v, file: file}
-			if err := reader.generations(ctx, &vol, exists && d.Disk != drbd.DiskDiskless); err != nil {
+			if err := reader.read(ctx, &vol, exists && d.Disk != drbd.DiskDiskless); err != nil {
 				return out, err
 			}
 		}
@@ -109,11 +109,11 @@ type giReader struct {
 	file []byte
 }
 
-// generations reads the identifiers from the kernel if the disk is attached, and from the on-disk metadata
-// otherwise.
-func (a giReader) generations(ctx context.Context, out *link.InspectVolume, attached bool) error {
+// read reads the generation identifiers from the kernel if the disk is attached, and from the on-disk
+// metadata otherwise.
+func (a giReader) read(ctx context.Context, out *link.InspectVolume, attached bool) error {
 	if attached {
-		return a.fromKernel(ctx, out)
+		return a.readFromKernel(ctx, out)
 	}
 	disk, meta := listedPaths(a.file, a.me.Uname, a.v.Number)
 	path, index := disk, "internal"
@@ -143,7 +143,7 @@ func (a giReader) generations(ctx context.Context, out *link.InspectVolume, atta
 	return nil
 }
 
-func (a giReader) fromKernel(ctx context.Context, out *link.InspectVolume) error {
+func (a giReader) readFromKernel(ctx context.Context, out *link.InspectVolume) error {
 	for _, n := range a.peers() {
 		res, err := a.h.Run(ctx, hostio.Command("drbdsetup", "get-gi", a.r.Name, strconv.Itoa(n.NodeID),
 			strconv.Itoa(a.v.Number)))

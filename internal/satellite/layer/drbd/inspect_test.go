@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/doctor"
 	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // diagnose inspects all nodes and returns the doctor's diagnosis.
-func (l *lab) diagnose() v1.Diagnosis {
+func (l *simCluster) diagnose() v1.Diagnosis {
 	l.t.Helper()
 	f := doctor.Facts{Resource: "web"}
 	for i, n := range l.nodes {
@@ -25,7 +25,7 @@ func (l *lab) diagnose() v1.Diagnosis {
 			l.t.Fatal(err)
 		}
 		text, _ := json.Marshal(in)
-		if strings.Contains(string(text), labSecret) {
+		if strings.Contains(string(text), testSecret) {
 			l.t.Fatalf("the result contains the secret: %s", text)
 		}
 		var decoded link.InspectResponse
@@ -45,9 +45,9 @@ func firstFinding(d v1.Diagnosis) string {
 	return strings.Join(append([]string{d.Findings[0].Kind}, d.Findings[0].Nodes...), " ")
 }
 
-func (l *lab) write(node int, value string) {
+func (l *simCluster) write(node int, value string) {
 	l.t.Helper()
-	if err := l.nodes[node].m.SetMark(labDevice, simhost.MarkData, value); err != nil {
+	if err := l.nodes[node].m.WriteContent(testDevice, simhost.KeyUserData, value); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -55,7 +55,7 @@ func (l *lab) write(node int, value string) {
 // TestDoctorResolvesSplitBrain checks that the inspection results lead to the correct diagnosis, and that the
 // resulting instructions resolve the split brain in favor of the chosen survivor.
 func TestDoctorResolvesSplitBrain(t *testing.T) {
-	l := newLab(t, 3, 2, true)
+	l := newSimCluster(t, 3, 2, true)
 	l.settle()
 	if d := l.diagnose(); !d.Healthy {
 		t.Fatalf("a new resource is unhealthy: %+v", d.Findings)
@@ -76,7 +76,7 @@ func TestDoctorResolvesSplitBrain(t *testing.T) {
 	if d := l.diagnose(); !d.Healthy {
 		t.Errorf("still unhealthy: %+v", d.Findings)
 	}
-	if got := l.nodes[1].m.Mark(labDevice, simhost.MarkData); got != "from-n1" {
+	if got := l.nodes[1].m.ReadContent(testDevice, simhost.KeyUserData); got != "from-n1" {
 		t.Errorf("the split-brain victim has data %q", got)
 	}
 }
@@ -84,7 +84,7 @@ func TestDoctorResolvesSplitBrain(t *testing.T) {
 // TestDoctorReadsMetadata checks that a node on which the resource is down reports its generation identifiers
 // from the on-disk metadata.
 func TestDoctorReadsMetadata(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.nodes[1].mustRun("drbdsetup", "down", "web")
 	in, err := drbdlayer.Inspect(context.Background(), l.nodes[1].m.Observer(), &l.nodes[1].spec)
@@ -92,7 +92,7 @@ func TestDoctorReadsMetadata(t *testing.T) {
 	if err != nil || in.Running || !hasGeneration {
 		t.Fatalf("Inspect = %+v, %v", in, err)
 	}
-	if g := in.Volumes[0].Generations[0]; g.Peer != "node-n1" || !strings.HasPrefix(g.Current, labRandom[:15]) {
+	if g := in.Volumes[0].Generations[0]; g.Peer != "node-n1" || !strings.HasPrefix(g.Current, testRandomUUID[:15]) {
 		t.Errorf("generation %+v", g)
 	}
 	if d := l.diagnose(); firstFinding(d) != v1.DoctorDown+" node-n2" {
@@ -103,7 +103,7 @@ func TestDoctorReadsMetadata(t *testing.T) {
 // TestInspectFails checks that Inspect returns an error, and never an empty result, if the tools cannot be
 // run.
 func TestInspectFails(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

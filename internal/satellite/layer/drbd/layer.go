@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -19,17 +19,17 @@ const metaSuffix = ".meta"
 // Layer is the DRBD layer of a node. It observes the node with the DRBD tools and plans with the Plan
 // function of this package.
 type Layer struct {
-	mu     sync.Mutex
-	host   hostInfo
-	failed diskFailures
-	// scans is the number of scans that have started.
-	scans  int
-	stalls stallTimes
+	mu          sync.Mutex
+	host        hostInfo
+	failedDisks diskFailures
+	// scanCount is the number of scans that have started.
+	scanCount int
+	stalls    stallTimes
 	// restarts maps resource names to the last restart request that was carried out.
 	restarts       map[string]int64
 	reconnects     reconnectTimes
 	forgetRequests forgetRequests
-	marks          map[markedVolume]*marksHistory
+	marksHistories map[markedVolume]*marksHistory
 	handlers       []string
 }
 
@@ -45,7 +45,9 @@ var (
 
 // New returns a DRBD layer, which inspects the node on first use. handlers lists the binaries that DRBD may
 // run as handlers in addition to those of drbd-utils.
-func New(handlers ...string) *Layer { return &Layer{handlers: append(toolopt.Handlers(), handlers...)} }
+func New(handlers ...string) *Layer {
+	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...)}
+}
 
 // Kind returns v1.LayerTypeDrbd.
 func (l *Layer) Kind() v1.LayerType { return v1.LayerTypeDrbd }
@@ -101,7 +103,7 @@ func (l *Layer) Parts(r *link.Resource, v *link.Volume, sizeKiB int64) ([]link.P
 		part = v.Parts[i]
 	}
 	if part.SizeKiB == 0 {
-		part.SizeKiB, err = drbd.ExternalKiB(sizeKiB, drbd.LayoutOf(dv))
+		part.SizeKiB, err = drbd.ExternalMetaKiB(sizeKiB, drbd.LayoutOf(dv))
 	}
 	return []link.Part{part}, err
 }

@@ -12,9 +12,9 @@ import (
 )
 
 // diskFailures records the disks that the kernel has detached after a failure, by resource and volume number.
-// An entry is kept until the instruction says that the disk must not be used. Without it, a later scan could
-// not distinguish a failed disk from one that was never attached, and the layer would attach it over and
-// over.
+// An entry is kept until the instruction says that the disk must not be used. Without the entry, a later scan
+// could not distinguish a failed disk from one that was never attached, and the layer would attach the disk
+// over and over.
 //
 // The value is the number of the last scan that had started when the failure was noticed. That scan may still
 // show the state from before the failure.
@@ -59,14 +59,15 @@ func parseDiskFailure(line string) (resource string, volume int, ok bool) {
 func (l *Layer) recordFailedDisk(resource string, volume int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.failed == nil {
-		l.failed = diskFailures{}
+	if l.failedDisks == nil {
+		l.failedDisks = diskFailures{}
 	}
-	l.failed.add(resource, volume, l.scans)
+	l.failedDisks.add(resource, volume, l.scanCount)
 }
 
 // unhandledFailures returns the failed disks of a resource that have not been handled yet. A failure is
-// handled once the instruction skips the disks or has none, or once a user attaches the disk manually.
+// handled once the instruction sets SkipDisk or makes the replica diskless, or once a user attaches the disk
+// manually.
 func (l *Layer) unhandledFailures(in layer.Input, scanned *scanResult, disksUnused bool) map[int]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,23 +76,23 @@ func (l *Layer) unhandledFailures(in layer.Input, scanned *scanResult, disksUnus
 		if disksUnused {
 			return nil
 		}
-		return l.failed.volumes(name)
+		return l.failedDisks.volumes(name)
 	}
 	if disksUnused {
-		delete(l.failed, name)
+		delete(l.failedDisks, name)
 	}
-	for n, scan := range l.failed[name] {
+	for n, scan := range l.failedDisks[name] {
 		d, exists := scanned.states[name].Devices[n]
 		attached := exists && d.Disk != drbd.DiskDiskless && d.Disk != drbd.DiskFailed
-		if attached && scanned.scan > scan {
-			delete(l.failed[name], n)
+		if attached && scanned.scanNumber > scan {
+			delete(l.failedDisks[name], n)
 		}
 	}
-	return l.failed.volumes(name)
+	return l.failedDisks.volumes(name)
 }
 
 // failedVolumes returns the volumes whose disks have failed and are not attached.
-func (v view) failedVolumes() []int {
+func (v reportBuilder) failedVolumes() []int {
 	var out []int
 	for _, n := range slices.Sorted(maps.Keys(v.failedDisks)) {
 		if d, running := v.device(n); running && (d.Disk == drbd.DiskDiskless || d.Disk == drbd.DiskFailed) {

@@ -10,7 +10,7 @@ import (
 )
 
 // watch makes a node follow its DRBD events until the returned function is called.
-func watch(t *testing.T, n *labNode) context.CancelFunc {
+func watch(t *testing.T, n *simNode) context.CancelFunc {
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { _ = n.layer.Watch(ctx, n.process, func(string) {}) }()
 	synctest.Wait()
@@ -22,7 +22,7 @@ func watch(t *testing.T, n *labNode) context.CancelFunc {
 // once the user declares it repaired.
 func TestLayerRemembersFailedDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2, 2, true)
+		l := newSimCluster(t, 2, 2, true)
 		l.settle()
 		n := l.nodes[0]
 		defer watch(t, n)()
@@ -30,7 +30,7 @@ func TestLayerRemembersFailedDisk(t *testing.T) {
 		synctest.Wait()
 		before := len(n.commands())
 		for range 3 {
-			done, out, err := n.round()
+			done, out, err := n.runRound()
 			reportsFailure := out.Volumes[0].DiskState == "Failed" && len(out.Waiting) > 0
 			if err != nil || !done || !reportsFailure {
 				t.Fatalf("done %v, %+v, %v", done, out, err)
@@ -43,22 +43,22 @@ func TestLayerRemembersFailedDisk(t *testing.T) {
 		}
 
 		// A preview must not clear the recorded failure.
-		l.each(func(d *link.DRBD) { d.SkipDisk = true })
+		l.updateInstructions(func(d *link.DRBD) { d.SkipDisk = true })
 		in := n.input(false)
 		in.Preview = true
 		if _, _, err := n.plan(in); err != nil {
 			t.Fatal(err)
 		}
-		l.each(func(d *link.DRBD) { d.SkipDisk = false })
-		if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Failed" {
+		l.updateInstructions(func(d *link.DRBD) { d.SkipDisk = false })
+		if _, out, err := n.runRound(); err != nil || out.Volumes[0].DiskState != "Failed" {
 			t.Errorf("after a dry run: %+v, %v", out.Volumes[0], err)
 		}
 
-		l.each(func(d *link.DRBD) { d.SkipDisk = true })
+		l.updateInstructions(func(d *link.DRBD) { d.SkipDisk = true })
 		if got := diskStates(l.settle()); got != "Diskless UpToDate" {
-			t.Errorf("while the disk is skipped: %s", got)
+			t.Errorf("with SkipDisk: %s", got)
 		}
-		l.each(func(d *link.DRBD) { d.SkipDisk = false })
+		l.updateInstructions(func(d *link.DRBD) { d.SkipDisk = false })
 		if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
 			t.Errorf("after the repair: %s", got)
 		}
@@ -68,13 +68,13 @@ func TestLayerRemembersFailedDisk(t *testing.T) {
 // A disk that a user has attached manually no longer counts as failed.
 func TestLayerForgetsFailureAfterManualAttach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2, 2, true)
+		l := newSimCluster(t, 2, 2, true)
 		l.settle()
 		n := l.nodes[0]
 		defer watch(t, n)()
 		n.drbd.FailDisk("web", 0)
 		synctest.Wait()
-		if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Failed" {
+		if _, out, err := n.runRound(); err != nil || out.Volumes[0].DiskState != "Failed" {
 			t.Fatalf("%+v, %v", out, err)
 		}
 		n.mustRun("drbdadm", "adjust", "web")
@@ -88,7 +88,7 @@ func TestLayerForgetsFailureAfterManualAttach(t *testing.T) {
 // repaired.
 func TestLayerRemembersFailureDespiteOlderScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2, 2, true)
+		l := newSimCluster(t, 2, 2, true)
 		l.settle()
 		n := l.nodes[0]
 		defer watch(t, n)()
@@ -103,7 +103,7 @@ func TestLayerRemembersFailureDespiteOlderScan(t *testing.T) {
 		if _, err := n.layer.Probe(t.Context(), n.process, in); err != nil {
 			t.Fatal(err)
 		}
-		if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Failed" {
+		if _, out, err := n.runRound(); err != nil || out.Volumes[0].DiskState != "Failed" {
 			t.Errorf("%+v, %v", out.Volumes[0], err)
 		}
 	})

@@ -11,12 +11,12 @@ import (
 // forgetRequests records, by resource and node ID, the last request to forget a peer that was planned.
 type forgetRequests map[string]map[int]int64
 
-// peersToForget returns the node IDs that the kernel should forget now. The on-disk metadata may be older
-// than the kernel's knowledge of a peer, so each new request is carried out regardless of the metadata. After
-// that, a peer is forgotten again whenever it reappears in the metadata.
-func (l *Layer) peersToForget(r *link.Resource, o *Observed, found *probeResult, kernel drbd.Version) []int {
+// peersToForget returns the node IDs for which "drbdsetup forget-peer" should run now. The kernel may know a
+// peer that the on-disk metadata does not list yet, so each new request is carried out regardless of the
+// metadata. After that, a peer is forgotten again whenever it reappears in the metadata.
+func (l *Layer) peersToForget(r *link.Resource, o *ObservedState, found *probeResult, kernel drbd.Version) []int {
 	if o.State == nil || !allDisksAttached(r, *o.State) {
-		return nil // A detached disk forgets its peers once it is attached.
+		return nil // The peers are forgotten later, once all disks are attached.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -24,7 +24,7 @@ func (l *Layer) peersToForget(r *link.Resource, o *Observed, found *probeResult,
 	for _, id := range slices.Sorted(maps.Keys(r.DRBD.Forget)) {
 		newRequest := l.forgetRequests[r.Name][id] != r.DRBD.Forget[id]
 		mayHaveVote := newRequest || found.knownPeers[id]
-		if found.slots[id] || (kernel.ForgetsVoters() && mayHaveVote) {
+		if found.peersWithSlot[id] || (kernel.CanForgetDisklessPeers() && mayHaveVote) {
 			out = append(out, id)
 		}
 	}
@@ -55,7 +55,7 @@ func (l *Layer) recordForgetRequests(r *link.Resource, peers []int) {
 
 // completedForgetRequests returns the forget requests once all of them have been carried out, and nil before
 // that.
-func completedForgetRequests(r *link.Resource, o *Observed, w *Wanted) map[int]int64 {
+func completedForgetRequests(r *link.Resource, o *ObservedState, w *DesiredState) map[int]int64 {
 	if len(w.Forget) > 0 || o.State == nil || !allDisksAttached(r, *o.State) {
 		return nil
 	}

@@ -36,12 +36,12 @@ type hostInfo struct {
 	includeWarning string
 }
 
-// notInPath is the text of exec.ErrNotFound, which does not match fs.ErrNotExist. The text is compared
+// notInPathMessage is the text of exec.ErrNotFound, which does not match fs.ErrNotExist. The text is compared
 // because layers do not import os/exec.
-const notInPath = "executable file not found"
+const notInPathMessage = "executable file not found"
 
 func isNotInstalled(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || (err != nil && strings.Contains(err.Error(), notInPath))
+	return errors.Is(err, fs.ErrNotExist) || (err != nil && strings.Contains(err.Error(), notInPathMessage))
 }
 
 // Support checks whether the node can run DRBD resources. If necessary, it loads the kernel module and

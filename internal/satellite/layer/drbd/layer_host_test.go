@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -33,7 +33,7 @@ func fakeVersions(m *simhost.Machine, utils string, kernel func() string) {
 	})
 }
 
-func always(s string) func() string { return func() string { return s } }
+func fixedVersion(s string) func() string { return func() string { return s } }
 
 func TestSupport(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -41,7 +41,9 @@ func TestSupport(t *testing.T) {
 		reason  string
 		warning string
 	}{
-		"supported":            {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("9.2.19")) }},
+		"supported": {prepare: func(m *simhost.Machine) {
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
+		}},
 		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently diverge"},
 		"no tools": {
 			prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") },
@@ -52,11 +54,11 @@ func TestSupport(t *testing.T) {
 			reason:  "drbdadm is not installed",
 		},
 		"old module": {
-			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) },
+			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", fixedVersion("8.4.11")) },
 			reason:  "the in-tree module is DRBD 8",
 		},
 		"no module": {prepare: func(m *simhost.Machine) {
-			fakeVersions(m, "9.22.0", always(""))
+			fakeVersions(m, "9.22.0", fixedVersion(""))
 			m.Register("modprobe", func(*simhost.Machine, hostio.Cmd) hostio.Result {
 				return hostio.Result{
 					ExitCode: 1,
@@ -65,7 +67,7 @@ func TestSupport(t *testing.T) {
 			})
 		}, reason: "(modprobe drbd: modprobe: FATAL: Module drbd not found"},
 		"no modprobe": {
-			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("")) },
+			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", fixedVersion("")) },
 			reason:  "modprobe is not installed",
 		},
 		"module not yet loaded": {prepare: func(m *simhost.Machine) {
@@ -79,7 +81,7 @@ func TestSupport(t *testing.T) {
 			})
 		}},
 		"foreign include file": {prepare: func(m *simhost.Machine) {
-			fakeVersions(m, "9.22.0", always("9.2.19"))
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
 			if err := m.WriteFile(context.Background(), hostio.File{
 				Path: includeFile,
 				Data: []byte("# nothing\n"),
@@ -156,7 +158,7 @@ func TestScanFailsOnIncompleteOutput(t *testing.T) {
 // resources.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2, 2, true)
+		l := newSimCluster(t, 2, 2, true)
 		l.settle()
 		ctx, cancel := context.WithCancel(t.Context())
 		var changes []string
@@ -214,8 +216,14 @@ func TestWatchReturnsWhenStreamIsLost(t *testing.T) {
 
 func TestLayerSizes(t *testing.T) {
 	l := drbdlayer.New()
-	r := &link.Resource{Name: "web", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		DRBD: &link.DRBD{Volumes: []link.DRBDVolume{{Number: 0, Peers: 7}, {Number: 1, Peers: 7, ExternalMeta: true}}}}
+	r := &link.Resource{
+		Name:  "web",
+		Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		DRBD: &link.DRBD{Volumes: []link.DRBDVolume{{
+			Number:    0,
+			PeerSlots: 7,
+		}, {Number: 1, PeerSlots: 7, ExternalMeta: true}}},
+	}
 	type sizes struct{ Lower, Upper int64 }
 	var got []sizes
 	for n := range 2 {
@@ -242,7 +250,7 @@ func TestLayerSizes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := drbd.ExternalKiB(1<<30, drbd.MetaLayout{Peers: 7})
+	want, err := drbd.ExternalMetaKiB(1<<30, drbd.MetaLayout{Peers: 7})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,22 +12,22 @@ import (
 )
 
 // becomeDiskless changes the first node's instruction to remove its disk, and returns that node.
-func (l *lab) becomeDiskless() *labNode {
+func (l *simCluster) becomeDiskless() *simNode {
 	n := l.nodes[0]
 	n.spec.Diskless, n.spec.Volumes[0].Drop = true, true
 	n.spec.DRBD.Nodes[0].Diskless, n.spec.DRBD.MayKeepDisk = true, true
 	return n
 }
 
-// newLabWithNewerDataOnN1 returns two nodes that were disconnected, after which the first node was written
-// to.
-func newLabWithNewerDataOnN1(t *testing.T) (*lab, *labNode) {
+// newClusterWithNewerDataOnN1 returns two nodes that were disconnected, after which the first node was
+// written to.
+func newClusterWithNewerDataOnN1(t *testing.T) (*simCluster, *simNode) {
 	t.Helper()
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.net.Cut("n1", "n2")
 	n := l.nodes[0]
-	if err := n.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+	if err := n.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 		t.Fatal(err)
 	}
 	return l, n
@@ -36,7 +36,7 @@ func newLabWithNewerDataOnN1(t *testing.T) (*lab, *labNode) {
 // A disk that is due for removal is kept while no other node is known to have the data. This also holds after
 // a reboot, when the kernel no longer knows the disk.
 func TestLayerKeepsLastDiskAcrossReboot(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.net.Cut("n1", "n2")
 	n := l.becomeDiskless()
@@ -44,7 +44,7 @@ func TestLayerKeepsLastDiskAcrossReboot(t *testing.T) {
 	n.restart()
 	n.mustRun("lvchange", "--activate", "y", "vg/web_00000")
 	out := n.settle()
-	if out.Released[0] || len(out.Waiting) == 0 || len(n.drbd.Running()) != 1 {
+	if out.Released[0] || len(out.Waiting) == 0 || len(n.drbd.ResourceNames()) != 1 {
 		t.Errorf("the last UpToDate disk was released after a reboot: released %v, waiting %q",
 			out.Released, out.Waiting)
 	}
@@ -60,7 +60,7 @@ func TestLayerKeepsLastDiskAcrossReboot(t *testing.T) {
 // If the disk is unavailable after the reboot, the node connects to its peers but does not release the disk
 // until a peer is known to have its data.
 func TestLayerKeepsUnavailableDisk(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.net.Cut("n1", "n2")
 	n := l.becomeDiskless()
@@ -83,7 +83,7 @@ func TestLayerKeepsUnavailableDisk(t *testing.T) {
 // A node that has detached its disk must not connect to a peer that was offline at that time. The peer would
 // count the node's vote as diskful and continue with stale data.
 func TestLayerIsolatesOfflinePeersBeforeDetach(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.settle()
 	states := func(out layer.Output) map[string]string {
 		byPeer := map[string]string{}
@@ -120,7 +120,7 @@ func TestLayerIsolatesOfflinePeersBeforeDetach(t *testing.T) {
 		t.Errorf("unexpected connections %v", got)
 	}
 	n.spec.DRBD.MayKeepDisk = false
-	l.each(func(d *link.DRBD) { d.Nodes[0].Diskless = true })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes[0].Diskless = true })
 	if got := states(l.settle()[0]); got["node-n3"] != "Connected" {
 		t.Errorf("the node does not connect to a peer that knows of the change: %v", got)
 	}
@@ -129,18 +129,18 @@ func TestLayerIsolatesOfflinePeersBeforeDetach(t *testing.T) {
 // A node with a kept disk still follows changes to its peers: a new peer can sync from it, and a diskless
 // peer keeps its access to the data.
 func TestLayerServesPeersFromKeptDisk(t *testing.T) {
-	l := newLab(t, 4, 3, true)
+	l := newSimCluster(t, 4, 3, true)
 	last := l.nodes[2]
 	nodes := l.spec.Nodes
 	// Initially the members are n1, n2 and the diskless n4.
-	l.each(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[1], nodes[3]} })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[1], nodes[3]} })
 	for _, i := range []int{0, 1, 3, 0, 1, 3} {
 		l.nodes[i].settle()
 	}
 	n := l.becomeDiskless()
 	// n2, the other node with the data, is lost, and n3 replaces it.
 	l.net.Isolate("n2")
-	l.each(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[2], nodes[3]} })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[2], nodes[3]} })
 	n.spec.DRBD.Nodes[0].Diskless = true
 	last.spec.DRBD.Volumes[0].Start = "full"
 	l.net.HoldResync(true)
@@ -173,12 +173,12 @@ func TestLayerServesPeersFromKeptDisk(t *testing.T) {
 // shows this, so it is not dropped in favor of the peer's older data. Once the user has repaired the disk,
 // its data is synced to the peer before the disk is removed.
 func TestLayerKeepsFailedDiskWithNewerData(t *testing.T) {
-	l, n := newLabWithNewerDataOnN1(t)
+	l, n := newClusterWithNewerDataOnN1(t)
 	n.drbd.FailDisk("web", 0)
 	l.becomeDiskless()
 	l.net.HealAll()
 	n.spec.DRBD.SkipDisk = true
-	for _, n := range []*labNode{n, l.nodes[1], n} {
+	for _, n := range []*simNode{n, l.nodes[1], n} {
 		if out := n.settle(); out.Released[0] {
 			t.Fatalf("the disk with the newest data was released: %+v", out)
 		}
@@ -189,14 +189,14 @@ func TestLayerKeepsFailedDiskWithNewerData(t *testing.T) {
 	l.settle()
 	n.spec.DRBD.Reconnect, l.nodes[1].spec.DRBD.Reconnect = []int{1}, []int{0}
 	out := l.settle()
-	if got := l.nodes[1].m.Mark(labLower, simhost.MarkData); got != "newer" || !out[0].Released[0] {
+	if got := l.nodes[1].m.ReadContent(testBackingDevice, simhost.KeyUserData); got != "newer" || !out[0].Released[0] {
 		t.Errorf("the peer has %q; released %v", got, out[0].Released)
 	}
 }
 
 // A failed disk is dropped if the peer has all data, because nothing has to be read from it.
 func TestLayerDropsFailedDisk(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.nodes[0].drbd.FailDisk("web", 0)
 	n := l.becomeDiskless()
@@ -209,14 +209,14 @@ func TestLayerDropsFailedDisk(t *testing.T) {
 // A replica that was inactive has neither files nor kernel state that refer to its disk. The disk must still
 // be compared with the peers before it is removed.
 func TestLayerComparesDiskOfInactiveReplica(t *testing.T) {
-	l, n := newLabWithNewerDataOnN1(t)
+	l, n := newClusterWithNewerDataOnN1(t)
 	in := n.input(false)
 	in.Down, in.EntireResource = true, true
 	n.execute(in)
 	l.becomeDiskless()
 	l.net.HealAll()
 	out := l.settle()
-	if got := l.nodes[1].m.Mark(labLower, simhost.MarkData); got != "newer" || !out[0].Released[0] {
+	if got := l.nodes[1].m.ReadContent(testBackingDevice, simhost.KeyUserData); got != "newer" || !out[0].Released[0] {
 		t.Errorf("the peer has %q; released %v, waiting %q", got, out[0].Released, out[0].Waiting)
 	}
 }
@@ -224,7 +224,7 @@ func TestLayerComparesDiskOfInactiveReplica(t *testing.T) {
 // A disk that the lower layers can no longer bring up is dropped once a peer has the data. An example is a
 // disk whose encryption header was wiped before its deletion was canceled.
 func TestLayerDropsDiskAfterLowerLayerFailure(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	l.net.Cut("n1", "n2")
 	n := l.becomeDiskless()
@@ -235,7 +235,7 @@ func TestLayerDropsDiskAfterLowerLayerFailure(t *testing.T) {
 		if _, out, err := n.plan(in); err != nil || len(out.Goals) == 0 {
 			t.Fatalf("requested goals %v, error %v", out.Goals, err)
 		}
-		in.Goals, in.LowerFailed, in.Lower = layer.Goals{0: layer.GoalKeep}, true, nil
+		in.Goals, in.LowerFailed, in.Lower = layer.Goals{0: layer.GoalKeepDisk}, true, nil
 		return n.execute(in)
 	}
 	runRound()
@@ -249,18 +249,18 @@ func TestLayerDropsDiskAfterLowerLayerFailure(t *testing.T) {
 	}
 }
 
-// A detached disk is not reattached while no peer is available for comparison. Here, the later writes are on
-// the failed disk of the second node, and together with the third node, which was offline, this node would
-// bring back stale data.
+// A detached disk is not reattached while no peer is available for comparison. Here, the later writes exist
+// only on the failed disk of n2. If n1 reattached its disk, n1 and n3, which was offline, would have quorum
+// and serve stale data.
 func TestLayerDelaysReattachWithoutUpToDatePeer(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.settle()
 	l.net.Isolate("n3")
 	n := l.becomeDiskless()
 	if out := n.settle(); !out.Released[0] {
 		t.Fatalf("the disk is still kept although a peer has all data: %+v", out)
 	}
-	if err := n.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+	if err := n.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 		t.Fatal(err)
 	}
 	l.nodes[1].drbd.FailDisk("web", 0)
@@ -285,13 +285,13 @@ func TestLayerDelaysReattachWithoutUpToDatePeer(t *testing.T) {
 // If all peers are connected and all of them are Outdated, the detached disk is reattached and compared with
 // theirs.
 func TestLayerReattachesWhenAllPeersAreOutdated(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n, other := l.becomeDiskless(), l.nodes[1]
 	if out := n.settle(); !out.Released[0] {
 		t.Fatalf("the disk is still kept although a peer has all data: %+v", out)
 	}
-	if err := n.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+	if err := n.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 		t.Fatal(err)
 	}
 	l.net.Isolate("n2")
@@ -303,34 +303,36 @@ func TestLayerReattachesWhenAllPeersAreOutdated(t *testing.T) {
 	}
 	l.net.HealAll()
 	n.settle()
-	if got := n.drbd.Inspect("web", 0); got.Disk != "Outdated" || n.m.Mark(labLower, simhost.MarkData) != "newer" {
-		t.Errorf("the state is %+v, with data %q on the disk", got, n.m.Mark(labLower, simhost.MarkData))
+	if got := n.drbd.Inspect("web", 0); got.Disk != "Outdated" ||
+		n.m.ReadContent(testBackingDevice, simhost.KeyUserData) != "newer" {
+		t.Errorf("the state is %+v, with data %q on the disk",
+			got, n.m.ReadContent(testBackingDevice, simhost.KeyUserData))
 	}
 }
 
 // detachWithRace runs the detach step, calling race between the check of the peers and the detach.
-func (n *labNode) detachWithRace(race func()) {
-	n.lab.t.Helper()
+func (n *simNode) detachWithRace(race func()) {
+	n.cluster.t.Helper()
 	_, out, err := n.plan(n.input(false))
 	if err != nil || len(out.Steps) != 1 || !strings.Contains(out.Steps[0].String(), "detach") {
-		n.lab.t.Fatalf("want a single detach step, got %+v, %v", out.Steps, err)
+		n.cluster.t.Fatalf("want a single detach step, got %+v, %v", out.Steps, err)
 	}
 	race()
 	if err := provider.Execute(context.Background(), n.process, out.Steps[0].Step); err != nil {
-		n.lab.t.Fatal(err)
+		n.cluster.t.Fatal(err)
 	}
 }
 
 // detachWhilePeerFails returns two nodes. Just as the first detaches its disk, the second node's disk fails
 // and new data is written.
-func detachWhilePeerFails(t *testing.T) (n, other *labNode) {
+func detachWhilePeerFails(t *testing.T) (n, other *simNode) {
 	t.Helper()
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n, other = l.becomeDiskless(), l.nodes[1]
 	n.detachWithRace(func() {
 		other.drbd.FailDisk("web", 0)
-		if err := n.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+		if err := n.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -348,7 +350,7 @@ func TestLayerReattachesLastDisk(t *testing.T) {
 	}
 	other.mustRun("drbdadm", "adjust", "web")
 	out := n.settle()
-	if got := other.m.Mark(labLower, simhost.MarkData); got != "newer" || !out.Released[0] {
+	if got := other.m.ReadContent(testBackingDevice, simhost.KeyUserData); got != "newer" || !out.Released[0] {
 		t.Errorf("the peer has %q; released %v, waiting for %q", got, out.Released, out.Waiting)
 	}
 }
@@ -367,7 +369,7 @@ func TestLayerReattachesLastDiskAfterCanceledRemoval(t *testing.T) {
 // The peers that had all data become unreachable right after the detach. They may receive writes, so the disk
 // is neither released nor reattached until the nodes have reconnected.
 func TestLayerWaitsForPeersThatWereInSync(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.settle()
 	n := l.becomeDiskless()
 	n.detachWithRace(func() {})
@@ -383,18 +385,18 @@ func TestLayerWaitsForPeersThatWereInSync(t *testing.T) {
 	}
 }
 
-// The disk also stays detached after a crash that leaves a file listing it again, even if the nodes that had
-// all data are no longer peers. That the remaining peers have missed writes says nothing about what was
-// written since the detach.
+// The disk also stays detached after a crash that leaves a resource file listing it again, even if the nodes
+// that had all data are no longer peers. The metadata shows that the remaining peers have missed writes. That
+// does not make the disk current, because a former peer may have received writes after the detach.
 func TestLayerDelaysReattachAfterCrash(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.settle()
 	l.net.Isolate("n3")
 	n := l.nodes[0]
-	if err := n.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+	if err := n.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 		t.Fatal(err)
 	}
-	n.m.Release(labDevice)
+	n.m.Release(testDevice)
 	l.becomeDiskless()
 	if out := n.settle(); !out.Released[0] {
 		t.Fatalf("the disk is still kept although a peer has all data: %+v", out)
@@ -410,7 +412,7 @@ func TestLayerDelaysReattachAfterCrash(t *testing.T) {
 	}
 	l.net.Isolate("n2")
 	nodes := l.spec.Nodes
-	l.each(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[2]} })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[2]} })
 	if out := n.settle(); n.drbd.Inspect("web", 0).Disk != "Diskless" || len(out.Waiting) == 0 {
 		t.Errorf("the disk is %q, waiting for %q", n.drbd.Inspect("web", 0).Disk, out.Waiting)
 	}

@@ -12,18 +12,18 @@ import (
 )
 
 // deferDeletion returns an output that keeps a replica that is due for deletion, and reports the reason.
-func deferDeletion(v view, reason string) layer.Output {
+func deferDeletion(v reportBuilder, reason string) layer.Output {
 	rep := v.report(Outcome{})
 	rep.DiskKept = true
 	return layer.Output{Waiting: []string{reason}, Released: map[int]bool{}, InUse: inUse(*v.o), DRBD: rep}
 }
 
 // deletionBlocker returns the reason why a replica must not be deleted yet, or "" if it may be. Deletion
-// waits while the local disk is UpToDate and no remaining replica is known to be. The deletion was decided
-// when other replicas had the data, but later writes may exist only on this node. A StandAlone connection
-// does not block the deletion: the data has diverged or will never be compared, so the user has already
-// chosen which data to keep.
-func (o Observed) deletionBlocker(r *link.Resource) string {
+// waits while the local disk is UpToDate and no remaining replica is known to be UpToDate. Other replicas had
+// the data when the deletion was decided, but later writes may exist only on this node. A StandAlone
+// connection does not block the deletion: the data has diverged or will never be compared, so by deleting
+// this replica the user has chosen which data to keep.
+func (o ObservedState) deletionBlocker(r *link.Resource) string {
 	if o.State == nil || r.DRBD == nil {
 		return ""
 	}
@@ -40,7 +40,7 @@ func (o Observed) deletionBlocker(r *link.Resource) string {
 
 // peersAwaitData reports whether none of the given peers has the data of a volume, but at least one of them
 // may still receive it.
-func (o Observed) peersAwaitData(peers []int, volume int) bool {
+func (o ObservedState) peersAwaitData(peers []int, volume int) bool {
 	upToDate, mayReceive := o.State.upToDatePeers(volume), false
 	for _, id := range peers {
 		if slices.Contains(upToDate, id) {
@@ -56,8 +56,8 @@ func (o Observed) peersAwaitData(peers []int, volume int) bool {
 }
 
 // wasConfiguredPeer reports whether a peer that has no connection in the kernel is part of the last applied
-// configuration. This happens when taking a resource down removes some connections before the peer on another
-// connection rejects the disconnect.
-func (o Observed) wasConfiguredPeer(id int) bool {
+// configuration. This happens if "drbdsetup down" fails halfway: it has removed some connections, and then
+// another peer rejects the disconnect.
+func (o ObservedState) wasConfiguredPeer(id int) bool {
 	return IsManaged(o.LastApplied) && bytes.Contains(o.LastApplied, fmt.Appendf(nil, "\n        node-id %d;\n", id))
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // deleteFirst changes the instruction to delete the first replica while the second remains.
-func deleteFirst(n *labNode) {
+func deleteFirst(n *simNode) {
 	n.spec.Delete, n.spec.Volumes[0].Delete = true, true
 	n.spec.DRBD.RemainingPeers = map[int][]int{0: {1}}
 }
@@ -15,7 +15,7 @@ func deleteFirst(n *labNode) {
 // TestLayerDefersDeletionOfLastUpToDateReplica checks that data written while the peer was offline is synced
 // to the peer before the replica is deleted.
 func TestLayerDefersDeletionOfLastUpToDateReplica(t *testing.T) {
-	l, n := newLabWithNewerDataOnN1(t)
+	l, n := newClusterWithNewerDataOnN1(t)
 	deleteFirst(n)
 	_, out, err := n.plan(n.input(true))
 	deferred := len(out.Steps) == 0 && len(out.Waiting) > 0 && !out.Released[0]
@@ -25,10 +25,10 @@ func TestLayerDefersDeletionOfLastUpToDateReplica(t *testing.T) {
 	l.net.HealAll()
 	l.nodes[1].settle()
 	n.settle()
-	if n.drbd.Running() != nil {
-		t.Errorf("the peer has the data, but %v is still running", n.drbd.Running())
+	if n.drbd.ResourceNames() != nil {
+		t.Errorf("the peer has the data, but %v is still running", n.drbd.ResourceNames())
 	}
-	if got := l.nodes[1].m.Mark(labDevice, simhost.MarkData); got != "newer" {
+	if got := l.nodes[1].m.ReadContent(testDevice, simhost.KeyUserData); got != "newer" {
 		t.Errorf("the remaining replica has data %q", got)
 	}
 }
@@ -39,11 +39,11 @@ func TestLayerDefersDeletionOfLastUpToDateReplica(t *testing.T) {
 func TestLayerKeepsReplicaThatPrimaryDependsOn(t *testing.T) {
 	for name, peerRemoved := range map[string]bool{"connected": false, "partially taken down": true} {
 		t.Run(name, func(t *testing.T) {
-			l := newLab(t, 3, 2, true)
+			l := newSimCluster(t, 3, 2, true)
 			l.settle()
 			n, remaining, primary := l.nodes[0], l.nodes[1], l.nodes[2]
 			l.net.Cut("n2", "n3")
-			if err := primary.m.Hold(labDevice); err != nil {
+			if err := primary.m.HoldOpen(testDevice); err != nil {
 				t.Fatal(err)
 			}
 			if peerRemoved {
@@ -52,15 +52,15 @@ func TestLayerKeepsReplicaThatPrimaryDependsOn(t *testing.T) {
 			}
 			original := *n.spec.DRBD
 			deleteFirst(n)
-			if _, _, err := n.round(); err == nil != peerRemoved {
+			if _, _, err := n.runRound(); err == nil != peerRemoved {
 				t.Fatalf("the replica that the Primary depends on was taken down: %v", err)
 			}
-			if err := primary.m.SetMark(labDevice, simhost.MarkData, "newer"); err != nil {
+			if err := primary.m.WriteContent(testDevice, simhost.KeyUserData, "newer"); err != nil {
 				t.Fatal(err)
 			}
-			primary.m.Release(labDevice)
+			primary.m.Release(testDevice)
 			if peerRemoved {
-				if _, out, err := n.round(); err != nil || out.DRBD == nil || !out.DRBD.DiskKept {
+				if _, out, err := n.runRound(); err != nil || out.DRBD == nil || !out.DRBD.DiskKept {
 					t.Fatalf("the only UpToDate replica was not kept: %+v, %v", out, err)
 				}
 				n.spec.Delete, n.spec.Volumes[0].Delete = false, false
@@ -69,10 +69,10 @@ func TestLayerKeepsReplicaThatPrimaryDependsOn(t *testing.T) {
 				l.settle()
 				deleteFirst(n)
 			}
-			if n.settle(); n.drbd.Running() != nil {
-				t.Errorf("the peer has the data, but %v is still running", n.drbd.Running())
+			if n.settle(); n.drbd.ResourceNames() != nil {
+				t.Errorf("the peer has the data, but %v is still running", n.drbd.ResourceNames())
 			}
-			if got := remaining.m.Mark(labDevice, simhost.MarkData); got != "newer" {
+			if got := remaining.m.ReadContent(testDevice, simhost.KeyUserData); got != "newer" {
 				t.Errorf("the remaining replica has data %q", got)
 			}
 		})
@@ -82,22 +82,22 @@ func TestLayerKeepsReplicaThatPrimaryDependsOn(t *testing.T) {
 // TestLayerDeletesWithoutWaiting checks the cases in which a deletion does not wait for a peer. If all
 // replicas are being deleted or the data has diverged, the user has already made the decision.
 func TestLayerDeletesWithoutWaiting(t *testing.T) {
-	for name, prepare := range map[string]func(l *lab, n *labNode){
-		"all replicas are deleted": func(_ *lab, n *labNode) { n.spec.DRBD.RemainingPeers = nil },
-		"split brain": func(l *lab, n *labNode) {
-			n.m.Release(labDevice)
-			if err := l.nodes[1].m.SetMark(labDevice, simhost.MarkData, "other"); err != nil {
+	for name, prepare := range map[string]func(l *simCluster, n *simNode){
+		"all replicas are deleted": func(_ *simCluster, n *simNode) { n.spec.DRBD.RemainingPeers = nil },
+		"split brain": func(l *simCluster, n *simNode) {
+			n.m.Release(testDevice)
+			if err := l.nodes[1].m.WriteContent(testDevice, simhost.KeyUserData, "other"); err != nil {
 				t.Fatal(err)
 			}
 			l.net.HealAll()
 		},
-		"failed disk": func(_ *lab, n *labNode) { n.drbd.FailDisk("web", 0) },
+		"failed disk": func(_ *simCluster, n *simNode) { n.drbd.FailDisk("web", 0) },
 	} {
-		l, n := newLabWithNewerDataOnN1(t)
+		l, n := newClusterWithNewerDataOnN1(t)
 		deleteFirst(n)
 		prepare(l, n)
-		if n.settle(); n.drbd.Running() != nil {
-			t.Errorf("%s: %v is still running", name, n.drbd.Running())
+		if n.settle(); n.drbd.ResourceNames() != nil {
+			t.Errorf("%s: %v is still running", name, n.drbd.ResourceNames())
 		}
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// verifyLogs reads the kernel log for the volumes of a resource that have blocks marked out of sync. It
+// readVerifyLogs reads the kernel log for the volumes of a resource that have blocks marked out of sync. It
 // returns nil if there are no such volumes or if the log cannot be read. In the latter case, the marks are
 // reported as unresolved.
-func verifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]verifyLog {
+func readVerifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]verifyLog {
 	marked := markedVolumes(s)
 	if len(marked) == 0 {
 		return nil
@@ -32,9 +32,9 @@ func verifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]ver
 	return out
 }
 
-// planMarks classifies the out-of-sync marks of a resource. It adds steps to verify or clear them only if the
-// plan has nothing else to do.
-func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
+// planMarks classifies the out-of-sync marks of a resource, which are the bits that are set in DRBD's bitmap.
+// It adds steps to verify or clear them only if the plan has nothing else to do.
+func (l *Layer) planMarks(w *DesiredState, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
 	if s == nil || w.Preview {
 		return
 	}
@@ -42,7 +42,7 @@ func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, ou
 	defer l.mu.Unlock()
 	now := time.Now()
 	idle := len(out.Steps) == 0 && len(out.Waiting) == 0 && !s.Suspended.Any()
-	out.Marks = map[peerVolume]link.Marks{}
+	out.Marks = map[peerVolume]link.MarkState{}
 	for _, at := range markedVolumes(s) {
 		log, readable := logs[at]
 		if !readable {
@@ -71,13 +71,13 @@ func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, ou
 // marksHistory returns the history for a volume and peer, creating it if necessary. The caller must hold mu.
 func (l *Layer) marksHistory(resource string, at peerVolume) *marksHistory {
 	key := markedVolume{resource, at}
-	if l.marks == nil {
-		l.marks = map[markedVolume]*marksHistory{}
+	if l.marksHistories == nil {
+		l.marksHistories = map[markedVolume]*marksHistory{}
 	}
-	if l.marks[key] == nil {
-		l.marks[key] = &marksHistory{}
+	if l.marksHistories[key] == nil {
+		l.marksHistories[key] = &marksHistory{}
 	}
-	return l.marks[key]
+	return l.marksHistories[key]
 }
 
 type markedVolume struct {
@@ -89,7 +89,7 @@ type markedVolume struct {
 func (l *Layer) forgetMarks(states map[string]State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.marks, func(key markedVolume, _ *marksHistory) bool {
+	maps.DeleteFunc(l.marksHistories, func(key markedVolume, _ *marksHistory) bool {
 		c := states[key.resource].Connections[key.peer]
 		return c.Connection != drbd.Connected || c.Volumes[key.volume].OutOfSyncKiB == 0
 	})
@@ -97,15 +97,16 @@ func (l *Layer) forgetMarks(states map[string]State) {
 
 // mayResync reports whether one of the two replicas can be Inconsistent briefly without affecting
 // applications.
-func mayResync(w *Wanted, s *State, at peerVolume) bool {
+func mayResync(w *DesiredState, s *State, at peerVolume) bool {
 	bothPrimary := s.Role == drbd.RolePrimary && s.Connections[at.peer].PeerRole == drbd.RolePrimary
 	return !bothPrimary && !slices.ContainsFunc(w.Resource.Options, func(o Option) bool {
 		return o.Name == "quorum-minimum-redundancy" && o.Value != "off"
 	})
 }
 
-// marksStep returns the step that performs an action. If DRBD rejects the command, the replica has not
-// failed: the marks remain and are reported as unresolved.
+// marksStep returns the step that performs an action. The exit codes with which DRBD rejects the command
+// count as success, so that the replica is not reported as failed. The marks then remain and are reported as
+// unresolved.
 func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
 	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to match the replica on " +
@@ -119,5 +120,5 @@ func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 		minor := strconv.Itoa(s.Devices[at.volume].Minor)
 		cmd = hostio.Command("drbdsetup", "invalidate", minor, "--sync-from-peer-node-id="+id, "--reset-bitmap=no")
 	}
-	return provider.Step{Cmd: &cmd, Why: why, Effect: provider.EffectModify, OKExit: []int{10, 11, 17}}
+	return provider.Step{Cmd: &cmd, Why: why, Effect: provider.EffectModify, OKExitCodes: []int{10, 11, 17}}
 }

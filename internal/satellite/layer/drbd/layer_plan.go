@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -29,11 +29,11 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		// The configuration without these volumes is applied when the stack is brought up.
 		return layer.Output{Released: releasedVolumes(in.Volumes, o), InUse: inUse(o)}, nil
 	}
-	w, err := buildWanted(in, scanned, found, false)
+	w, err := buildDesiredState(in, scanned, found, false)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	v := view{in: in, w: &w, o: &o, failedDisks: found.failed}
+	v := reportBuilder{in: in, w: &w, o: &o, failedDisks: found.failedDisks}
 	failed := v.failedVolumes()
 	w.SkipDisk, w.Preview = w.SkipDisk || len(failed) > 0, in.Preview
 	w.Restart = w.Restart && !l.hasRestarted(in.Resource)
@@ -47,8 +47,8 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		l.recordRestart(in.Resource)
 	}
 	if !in.Preview {
-		l.recordReconnects(in.Resource.Name, out.Reconnects)
-		l.recordForgetRequests(in.Resource, out.Forgets)
+		l.recordReconnects(in.Resource.Name, out.ReconnectedPeers)
+		l.recordForgetRequests(in.Resource, out.ForgottenPeers)
 		if out.RestartedResync != nil {
 			l.resetStall(in.Resource.Name, *out.RestartedResync)
 		}
@@ -74,14 +74,14 @@ func (l *Layer) Recover(in layer.Input) []layer.Step {
 	if err != nil || in.Down {
 		return nil
 	}
-	w, err := buildWanted(in, scanned, found, false)
+	w, err := buildDesiredState(in, scanned, found, false)
 	if err != nil {
 		return nil
 	}
 	o := buildObserved(in, scanned, found)
 	// The resource file has been rewritten since Probe read it.
 	o.File = nil
-	return layerSteps(w, append(Fallback(w, o), restoreIOPolicy(&w, &o)...))
+	return layerSteps(w, append(PlanFallback(w, o), restoreIOPolicy(&w, &o)...))
 }
 
 func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
@@ -91,7 +91,8 @@ func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
 	}
 	found, ok := in.Probed.(*probeResult)
 	if !ok || found == nil {
-		return nil, nil, apierror.New(v1.FailImplError, "Resource '%s' was planned without having been probed.",
+		return nil, nil, apierror.New(v1.FailImplementationError,
+			"Resource '%s' was planned without having been probed.",
 			in.Resource.Name)
 	}
 	return scanned, found, nil
@@ -100,15 +101,15 @@ func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
 var localNodeIDPattern = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\n`)
 
 // buildObserved combines the scan and probe results for a resource.
-func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) Observed {
-	o := Observed{
-		File:          found.file,
-		LastApplied:   found.lastApplied,
-		RunningSecret: found.shown.Secret,
-		Stalled:       found.stalled,
-		Zeroed:        found.zeroed,
-		Lower:         map[int]Lower{},
-		Others:        scanned.states,
+func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) ObservedState {
+	o := ObservedState{
+		File:           found.file,
+		LastApplied:    found.lastApplied,
+		RunningSecret:  found.runningConfig.Secret,
+		Stalls:         found.stalls,
+		ZeroingRecords: found.zeroingRecords,
+		Lower:          map[int]BackingDevice{},
+		Others:         scanned.states,
 	}
 	if s, ok := scanned.states[in.Resource.Name]; ok {
 		// The event stream omits the local node ID. The kernel runs the last applied configuration, so take
@@ -118,25 +119,25 @@ func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) Obse
 			s.NodeID, _ = strconv.Atoi(string(id[1]))
 		}
 		if s.NodeID < 0 {
-			s.NodeID = found.shown.NodeID
+			s.NodeID = found.runningConfig.NodeID
 		}
 		o.State = &s
 	}
 	for _, v := range remainingVolumes(in.Resource) {
 		disk, ok := found.lower[v.Number]
 		if !ok {
-			disk = lowerOf(in.Lower[v.Number], v)
+			disk = backingDeviceOf(in.Lower[v.Number], v)
 		}
 		_, disk.StorageExists = in.Lower[v.Number]
-		disk.Failed = in.LowerFailed && in.Goals[v.Number] == layer.GoalKeep
+		disk.Failed = in.LowerFailed && in.Goals[v.Number] == layer.GoalKeepDisk
 		o.Lower[v.Number] = disk
 	}
 	return o
 }
 
 // planTakeDown takes down the entire resource.
-func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Observed) (layer.Output, error) {
-	w, err := buildWanted(in, scanned, found, true)
+func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o ObservedState) (layer.Output, error) {
+	w, err := buildDesiredState(in, scanned, found, true)
 	if err != nil {
 		return layer.Output{}, err
 	}
@@ -148,7 +149,7 @@ func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Obs
 		return layer.Output{}, err
 	}
 	if blocker := o.deletionBlocker(in.Resource); blocker != "" && !in.Preview {
-		return deferDeletion(view{in: in, w: &w, o: &o}, blocker), nil
+		return deferDeletion(reportBuilder{in: in, w: &w, o: &o}, blocker), nil
 	}
 	out := layer.Output{
 		Steps:    layerSteps(w, plan.Steps),
@@ -162,20 +163,20 @@ func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Obs
 	return out, nil
 }
 
-// isForeignResource reports whether the running resource of this name belongs to someone else. Holdfast's
-// resource then has no files, so it was either removed or never brought up.
-func isForeignResource(w *Wanted, o *Observed) bool {
+// isForeignResource reports whether the running DRBD resource with this name does not belong to Holdfast. In
+// that case Holdfast's own resource has no files, so it was either removed already or never brought up.
+func isForeignResource(w *DesiredState, o *ObservedState) bool {
 	hasNoFiles := o.File == nil && o.LastApplied == nil
 	return o.State != nil && hasNoFiles && checkOwnership(w, o) != nil
 }
 
 // skipForeignResource returns an output that leaves a foreign resource untouched. The backing devices count
 // as released unless the foreign resource uses them.
-func skipForeignResource(in layer.Input, o Observed) layer.Output {
+func skipForeignResource(in layer.Input, o ObservedState) layer.Output {
 	out := layer.Output{Released: map[int]bool{}}
 	inUse := map[string]bool{}
 	for _, d := range o.State.Devices {
-		inUse[d.Backing] = d.Backing != ""
+		inUse[d.BackingPath] = d.BackingPath != ""
 	}
 	for _, v := range in.Volumes {
 		dev := in.Lower[v.Number]
@@ -184,21 +185,21 @@ func skipForeignResource(in layer.Input, o Observed) layer.Output {
 	return out
 }
 
-func releasedVolumes(vols []link.Volume, o Observed) map[int]bool {
+func releasedVolumes(vols []link.Volume, o ObservedState) map[int]bool {
 	out := map[int]bool{}
 	for _, v := range vols {
-		out[v.Number] = Released(o, v.Number)
+		out[v.Number] = IsReleased(o, v.Number)
 	}
 	return out
 }
 
-func inUse(o Observed) *bool {
+func inUse(o ObservedState) *bool {
 	used := o.State != nil && o.State.InUse()
 	return &used
 }
 
 // layerSteps assigns each step of a plan to its volume. Volume -1 means all volumes.
-func layerSteps(w Wanted, in []provider.Step) []layer.Step {
+func layerSteps(w DesiredState, in []provider.Step) []layer.Step {
 	minors := map[string]int{}
 	for _, v := range w.Resource.Volumes {
 		minors[strconv.Itoa(v.Minor)] = v.Number

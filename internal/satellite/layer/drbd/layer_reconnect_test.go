@@ -53,8 +53,8 @@ func TestNewVolumeIsPendingAfterDiskFailure(t *testing.T) {
 		}
 		scanned := &scanResult{states: map[string]State{"web": {Devices: map[int]Device{0: {}}}}}
 		if got := pendingVolumes(in, link.DRBDNode{Uname: "n1"}, scanned, &probeResult{
-			file:   []byte("#"),
-			failed: c.failed,
+			file:        []byte("#"),
+			failedDisks: c.failed,
 		}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: pending volumes = %v, want %v", name, got, c.want)
 		}

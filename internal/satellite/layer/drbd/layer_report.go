@@ -6,29 +6,29 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// view builds the layer's report for a resource that should be up.
-type view struct {
+// reportBuilder builds the layer's report for a resource that should be up.
+type reportBuilder struct {
 	in layer.Input
-	w  *Wanted
-	o  *Observed
+	w  *DesiredState
+	o  *ObservedState
 	// failedDisks contains the volumes with a disk failure that has not been handled yet.
 	failedDisks map[int]bool
 }
 
 // output combines the plan with the current state of the resource.
-func (v view) output(plan Outcome) layer.Output {
-	me, _ := v.w.Resource.local()
+func (v reportBuilder) output(plan Outcome) layer.Output {
+	me, _ := v.w.Resource.localNode()
 	out := layer.Output{
 		Steps:       layerSteps(*v.w, plan.Steps),
 		Waiting:     plan.Waiting,
 		InUse:       inUse(*v.o),
 		DRBD:        v.report(plan),
-		Goals:       v.keepGoals(plan),
+		Goals:       v.keepDiskGoals(plan),
 		Devices:     map[int]layer.Device{},
 		Volumes:     map[int]link.LayerReport{},
 		Released:    map[int]bool{},
@@ -46,38 +46,38 @@ func (v view) output(plan Outcome) layer.Output {
 			Quorum:    d.Quorum.Pointer(),
 			Open:      d.Open.Pointer(),
 			MetaReady: metaReady,
-			Grown:     plan.Grown[n],
+			Grown:     plan.CompletedGrowSteps[n],
 		}
 		if meta := v.o.Lower[n].Meta; meta.Found {
-			rep.Current = meta.Current.String()
+			rep.CurrentUUID = meta.Current.String()
 		}
 		out.DRBDVolumes[n] = rep
 		if metaReady {
 			out.Created[n] = true
 		}
-		settled := len(plan.Steps) == 0 && len(plan.Keep) == 0
-		if me.Diskless && settled && Released(*v.o, n) {
+		settled := len(plan.Steps) == 0 && len(plan.KeptDisks) == 0
+		if me.Diskless && settled && IsReleased(*v.o, n) {
 			out.Released[n] = true
 		}
 	}
 	return out
 }
 
-// keepGoals requests GoalKeep for the volumes whose disks must stay attached, if the instruction contains
-// enough information to use them.
-func (v view) keepGoals(plan Outcome) layer.Goals {
-	if !v.in.Resource.DRBD.MayKeepDisk || len(plan.Keep) == 0 {
+// keepDiskGoals requests GoalKeepDisk for the volumes whose disks must stay attached, if the instruction
+// contains enough information to use those disks.
+func (v reportBuilder) keepDiskGoals(plan Outcome) layer.Goals {
+	if !v.in.Resource.DRBD.MayKeepDisk || len(plan.KeptDisks) == 0 {
 		return nil
 	}
 	out := layer.Goals{}
-	for _, n := range plan.Keep {
-		out[n] = layer.GoalKeep
+	for _, n := range plan.KeptDisks {
+		out[n] = layer.GoalKeepDisk
 	}
 	return out
 }
 
 // device returns the kernel's state of a volume, if the volume exists there.
-func (v view) device(number int) (Device, bool) {
+func (v reportBuilder) device(number int) (Device, bool) {
 	if v.o.State == nil {
 		return Device{}, false
 	}
@@ -87,7 +87,7 @@ func (v view) device(number int) (Device, bool) {
 
 // isMetadataReady reports whether the volume's metadata has been in use, so that no grant to create it is
 // needed anymore.
-func (v view) isMetadataReady(number int) bool {
+func (v reportBuilder) isMetadataReady(number int) bool {
 	if d, ok := v.device(number); ok && d.Disk != drbd.DiskDiskless {
 		return true
 	}
@@ -95,7 +95,7 @@ func (v view) isMetadataReady(number int) bool {
 	if c := v.w.Meta[number].Create; c != nil && (c.Reinitialize || c.KeepsData) {
 		// The existing metadata may be left over from the removed disk, or may have been restored with the
 		// data.
-		me, _ := v.w.Resource.local()
+		me, _ := v.w.Resource.localNode()
 		wasAttached := lower.Meta.Found && lower.Meta.NodeID >= 0
 		return lower.hasOwnMetadata(me) || (wasAttached && listsDisk(v.o.File, me.Uname, number))
 	}
@@ -103,7 +103,7 @@ func (v view) isMetadataReady(number int) bool {
 }
 
 // upperDevice returns the device that is provided to the layer above.
-func (v view) upperDevice(vol Volume, d Device, running bool) layer.Device {
+func (v reportBuilder) upperDevice(vol Volume, d Device, running bool) layer.Device {
 	lower := v.in.Lower[vol.Number]
 	out := layer.Device{
 		Path:         devicePath(vol.Minor),
@@ -126,7 +126,7 @@ func (v view) upperDevice(vol Volume, d Device, running bool) layer.Device {
 	return out
 }
 
-func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
+func (v reportBuilder) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 	rep := link.LayerReport{
 		Layer:        v1.LayerTypeDrbd,
 		AllocatedKiB: v.in.Lower[vol.Number].SizeKiB,
@@ -142,7 +142,7 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 }
 
 // report returns the resource-level state.
-func (v view) report(plan Outcome) *link.DRBDReport {
+func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 	rep := &link.DRBDReport{
 		Warnings:      plan.Warnings,
 		ConfigApplied: plan.ConfigApplied,
@@ -157,12 +157,12 @@ func (v view) report(plan Outcome) *link.DRBDReport {
 	rep.Role, rep.MayPromote, rep.PromotionScore = s.Role, s.MayPromote.Pointer(), s.PromotionScore
 	rep.Suspended = s.Suspended.reasons()
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
-		rep.Links = append(rep.Links, v.link(id, s.Connections[id], plan.Marks))
+		rep.Links = append(rep.Links, v.linkReport(id, s.Connections[id], plan.Marks))
 	}
 	return rep
 }
 
-func (v view) link(id int, l Link, marks map[peerVolume]link.Marks) link.DRBDLink {
+func (v reportBuilder) linkReport(id int, l Link, marks map[peerVolume]link.MarkState) link.DRBDLink {
 	out := link.DRBDLink{Peer: l.Name, NodeID: id, State: l.Connection, Role: l.PeerRole}
 	if i := slices.IndexFunc(v.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }); i >= 0 {
 		out.Peer = v.w.Resource.Nodes[i].Name
@@ -173,13 +173,13 @@ func (v view) link(id int, l Link, marks map[peerVolume]link.Marks) link.DRBDLin
 	for _, n := range slices.Sorted(maps.Keys(l.Volumes)) {
 		p := l.Volumes[n]
 		out.Volumes = append(out.Volumes, link.DRBDPeerVolume{Number: n, Replication: p.Replication, Disk: p.Disk,
-			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB), Marks: marks[peerVolume{id, n}]})
+			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB), MarkState: marks[peerVolume{id, n}]})
 	}
 	return out
 }
 
 // reasons returns the reasons why I/O is suspended.
-func (s Suspended) reasons() []string {
+func (s SuspendReasons) reasons() []string {
 	var out []string
 	for _, w := range []struct {
 		on   bool

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -27,8 +27,8 @@ type scanResult struct {
 	uname      string
 	// handlers are the binaries that DRBD may run as handlers on this node.
 	handlers []string
-	// scan is the sequence number that the scan was assigned when it started.
-	scan int
+	// scanNumber is the sequence number that the scan was assigned when it started.
+	scanNumber int
 }
 
 // Scan reads the state of all resources from the kernel with a single command. It uses drbdsetup events2
@@ -53,33 +53,33 @@ func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	l.recordStalls(tree.Resources)
 	l.forgetMarks(tree.Resources)
 	return &scanResult{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
-		handlers: l.handlers, scan: scan}, nil
+		handlers: l.handlers, scanNumber: scan}, nil
 }
 
 func (l *Layer) beginScan() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.scans++
-	return l.scans
+	l.scanCount++
+	return l.scanCount
 }
 
 // probeResult is the result of Probe: the state of one resource that Scan does not cover.
 type probeResult struct {
 	file, lastApplied []byte
-	lower             map[int]Lower
-	// slots contains the node IDs that have a bitmap slot on at least one volume.
-	slots map[int]bool
+	lower             map[int]BackingDevice
+	// peersWithSlot contains the node IDs that have a bitmap slot on at least one volume.
+	peersWithSlot map[int]bool
 	// knownPeers contains the node IDs that the metadata of a volume knows, with or without a bitmap slot.
 	knownPeers map[int]bool
-	// shown is the running configuration. It is only read if Holdfast has no file for the resource. Its
-	// secret must never be displayed.
-	shown RunningConfig
-	// failed contains the volumes with a disk failure that has not been handled yet.
-	failed map[int]bool
-	// stalled lists the DRBD operations that have exceeded their timeout.
-	stalled []Stall
-	// zeroed contains, by volume number, the record of the range that was zeroed for a resize.
-	zeroed map[int][]byte
+	// runningConfig is the configuration in the kernel. It is only read if Holdfast has no file for the
+	// resource. Its secret must never be displayed.
+	runningConfig RunningConfig
+	// failedDisks contains the volumes with a disk failure that has not been handled yet.
+	failedDisks map[int]bool
+	// stalls lists the DRBD operations that have exceeded their timeout.
+	stalls []Stall
+	// zeroingRecords contains, by volume number, the record of the range that was zeroed for a resize.
+	zeroingRecords map[int][]byte
 	// verifyLogs contains the kernel log's verification results for volumes with out-of-sync marks.
 	verifyLogs map[peerVolume]verifyLog
 }
@@ -90,38 +90,38 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	if err != nil {
 		return nil, err
 	}
-	w := Wanted{Dir: resourceDir, Resource: Resource{Name: in.Resource.Name}}
+	w := DesiredState{Dir: resourceDir, Resource: Resource{Name: in.Resource.Name}}
 	p := &probeResult{
-		lower:      map[int]Lower{},
-		slots:      map[int]bool{},
-		knownPeers: map[int]bool{},
-		shown:      RunningConfig{NodeID: -1},
+		lower:         map[int]BackingDevice{},
+		peersWithSlot: map[int]bool{},
+		knownPeers:    map[int]bool{},
+		runningConfig: RunningConfig{NodeID: -1},
 	}
 	for path, to := range map[string]*[]byte{w.Path(): &p.file, w.LastAppliedPath(): &p.lastApplied} {
 		if *to, err = readFile(ctx, h, path); err != nil {
 			return nil, err
 		}
 	}
-	if p.zeroed, err = readZeroingRecords(ctx, h, in, &w); err != nil {
+	if p.zeroingRecords, err = readZeroingRecords(ctx, h, in, &w); err != nil {
 		return nil, err
 	}
 	state, running := scanned.states[in.Resource.Name]
 	if running && !IsManaged(p.file) && !IsManaged(p.lastApplied) {
-		if p.shown, err = show(ctx, h, in.Resource.Name); err != nil {
+		if p.runningConfig, err = readRunningConfig(ctx, h, in.Resource.Name); err != nil {
 			return nil, err
 		}
 	}
 	me, member := memberOf(in.Resource, scanned.uname)
 	disksUnused := in.Down || !member || ignoresDisks(in.Resource.DRBD, me)
-	p.failed = l.unhandledFailures(in, scanned, disksUnused)
-	p.stalled = l.expiredStalls(in.Resource.Name, state)
-	p.verifyLogs = verifyLogs(ctx, h, &state)
-	nothingToAttach := disksUnused || len(p.failed) > 0 || me.Diskless
+	p.failedDisks = l.unhandledFailures(in, scanned, disksUnused)
+	p.stalls = l.expiredStalls(in.Resource.Name, state)
+	p.verifyLogs = readVerifyLogs(ctx, h, &state)
+	nothingToAttach := disksUnused || len(p.failedDisks) > 0 || me.Diskless
 	if len(in.Goals) == 0 && nothingToAttach {
 		return p, nil
 	}
 	for _, v := range remainingVolumes(in.Resource) {
-		if len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeep {
+		if len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeepDisk {
 			continue
 		}
 		d, exists := state.Devices[v.Number]
@@ -137,7 +137,7 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 }
 
 // readZeroingRecords reads the zeroing records of the volumes that are being resized or taken down.
-func readZeroingRecords(ctx context.Context, h hostio.Host, in layer.Input, w *Wanted) (map[int][]byte, error) {
+func readZeroingRecords(ctx context.Context, h hostio.Host, in layer.Input, w *DesiredState) (map[int][]byte, error) {
 	out := map[int][]byte{}
 	if in.Resource.DRBD == nil {
 		return nil, nil
@@ -146,7 +146,7 @@ func readZeroingRecords(ctx context.Context, h hostio.Host, in layer.Input, w *W
 		if v.Grow == nil && !in.Down {
 			continue
 		}
-		record, err := readFile(ctx, h, w.ZeroedPath(v.Number))
+		record, err := readFile(ctx, h, w.ZeroingRecordPath(v.Number))
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +162,7 @@ func (p *probeResult) inspectDisk(
 	ctx context.Context, h hostio.Host, in layer.Input, v link.DRBDVolume, attached bool,
 ) error {
 	dev := in.Lower[v.Number]
-	disk := lowerOf(dev, v)
+	disk := backingDeviceOf(dev, v)
 	disk.NoStaleData = !v.KeepsData &&
 		(isMetadataDeviceZeroed(dev, v) || slices.Contains(in.Resource.Stack, v1.LayerTypeLuks))
 	defer func() { p.lower[v.Number] = disk }()
@@ -183,7 +183,7 @@ func (p *probeResult) inspectDisk(
 	}
 	disk.MetaKnown = true
 	for _, id := range disk.Meta.Slots {
-		p.slots[id] = true
+		p.peersWithSlot[id] = true
 	}
 	for _, id := range disk.Meta.KnownPeers {
 		p.knownPeers[id] = true
@@ -196,11 +196,11 @@ func (p *probeResult) inspectDisk(
 	return err
 }
 
-// lowerOf converts the device that the lower layer reports. A device that is only planned counts as present
-// and empty.
-func lowerOf(dev layer.Device, v link.DRBDVolume) Lower {
+// backingDeviceOf converts the device that the lower layer reports. A device that is only planned counts as
+// present and empty.
+func backingDeviceOf(dev layer.Device, v link.DRBDVolume) BackingDevice {
 	present := func(d layer.Device) bool { return d.Present || d.Planned }
-	out := Lower{
+	out := BackingDevice{
 		Present:        present(dev),
 		SizeKiB:        dev.SizeKiB,
 		InUse:          dev.Open,
@@ -229,6 +229,7 @@ func probeSignature(ctx context.Context, h hostio.Host, path string) (found stri
 	if err != nil {
 		return "", false, fmt.Errorf("cannot probe %s for signatures: %w", path, err)
 	}
+	// blkid exits with 2 if it finds nothing, and with 8 if the result is ambiguous.
 	switch {
 	case r.ExitCode == 2 && len(bytes.TrimSpace(r.Stderr)) == 0:
 		return "", true, nil
@@ -263,9 +264,9 @@ func readFile(ctx context.Context, h hostio.Host, path string) ([]byte, error) {
 	return data, nil
 }
 
-// show reads the running configuration of a resource from the kernel. The output contains the shared secret,
-// so no part of it may appear in an error.
-func show(ctx context.Context, h hostio.Host, name string) (RunningConfig, error) {
+// readRunningConfig reads the running configuration of a resource from the kernel. The output contains the
+// shared secret, so no part of it may appear in an error.
+func readRunningConfig(ctx context.Context, h hostio.Host, name string) (RunningConfig, error) {
 	none := RunningConfig{NodeID: -1}
 	r, err := h.Run(ctx, hostio.Command("drbdsetup", "show", "--json", name))
 	if err != nil {
@@ -284,7 +285,7 @@ func show(ctx context.Context, h hostio.Host, name string) (RunningConfig, error
 func scanResultOf(in layer.Input) (*scanResult, error) {
 	scanned, ok := in.Observed.(*scanResult)
 	if !ok || scanned == nil {
-		return nil, apierror.New(v1.FailImplError,
+		return nil, apierror.New(v1.FailImplementationError,
 			"The DRBD layer was called for resource '%s' without a preceding scan.", in.Resource.Name)
 	}
 	if err := scanned.unreadable[in.Resource.Name]; err != nil {

@@ -14,7 +14,7 @@ import (
 // lets DRBD continue.
 func TestLayerRecoversFromStalledAttach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, 3, true)
+		l := newSimCluster(t, 3, 3, true)
 		l.settle()
 		n := l.nodes[2]
 		n.mustRun("drbdsetup", "detach", "1000")
@@ -22,7 +22,7 @@ func TestLayerRecoversFromStalledAttach(t *testing.T) {
 		n.mustRun("drbdadm", "adjust", "web")
 		before := len(n.commands())
 		for range 2 {
-			if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Negotiating" {
+			if _, out, err := n.runRound(); err != nil || out.Volumes[0].DiskState != "Negotiating" {
 				t.Fatalf("%+v, %v", out, err)
 			}
 		}
@@ -42,7 +42,7 @@ func TestLayerRecoversFromStalledAttach(t *testing.T) {
 // A stalled resync is restarted, at most once per minute. A resync that makes progress is left alone.
 func TestLayerRecoversFromStalledResync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2, 2, false)
+		l := newSimCluster(t, 2, 2, false)
 		l.net.HoldResync(true)
 		l.settle()
 		n := l.nodes[1]
@@ -69,14 +69,14 @@ func TestLayerRecoversFromStalledResync(t *testing.T) {
 // TestStallRecoveryChoosesPeer checks which peer, if any, is disconnected to recover from a stall.
 func TestStallRecoveryChoosesPeer(t *testing.T) {
 	disk, resync := []drbdlayer.Stall{{Volume: 0, Peer: -1}}, []drbdlayer.Stall{{Volume: 0, Peer: 1, RemainingKiB: 4}}
-	peer := func(w *drbdlayer.Observed, disk2, disk3 string) {
+	peer := func(w *drbdlayer.ObservedState, disk2, disk3 string) {
 		for id, disk := range map[int]string{1: disk2, 2: disk3} {
 			l := w.State.Connections[id]
 			l.Volumes = map[int]drbdlayer.PeerDevice{0: {Disk: disk}}
 			w.State.Connections[id] = l
 		}
 	}
-	promote := func(o *drbdlayer.Observed, id int) {
+	promote := func(o *drbdlayer.ObservedState, id int) {
 		l := o.State.Connections[id]
 		l.PeerRole = drbd.RolePrimary
 		o.State.Connections[id] = l
@@ -84,45 +84,45 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		stalled    []drbdlayer.Stall
-		change     func(*drbdlayer.Observed)
+		change     func(*drbdlayer.ObservedState)
 		disconnect string
 		waits      bool
 		inUse      bool
 	}{
-		{name: "timeout not yet reached", change: func(*drbdlayer.Observed) {}, waits: true},
+		{name: "timeout not yet reached", change: func(*drbdlayer.ObservedState) {}, waits: true},
 		{
 			name:       "the only peer with a disk",
 			stalled:    disk,
-			change:     func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) },
+			change:     func(o *drbdlayer.ObservedState) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) },
 			disconnect: "1 --force",
 		},
 		{
 			name:    "no peer with a disk",
 			stalled: disk,
-			change:  func(o *drbdlayer.Observed) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) },
+			change:  func(o *drbdlayer.ObservedState) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) },
 			waits:   true,
 		},
-		{name: "the peer without UpToDate data", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "the peer without UpToDate data", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, "Inconsistent")
 			o.State.Role = drbd.RolePrimary
 		}, disconnect: "2"},
-		{name: "in use, another peer has the data", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "in use, another peer has the data", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 			o.State.Role = drbd.RolePrimary
 		}, disconnect: "1"},
-		{name: "in use, no other peer has the data", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "in use, no other peer has the data", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			o.State.Role = drbd.RolePrimary
 		}, disconnect: "1", inUse: true},
-		{name: "a Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "a Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 			promote(o, 1)
 		}, disconnect: "2 --force"},
-		{name: "a diskless Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "a diskless Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			promote(o, 1)
 		}, disconnect: "2 --force"},
-		{name: "only the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "only the Primary", stalled: disk, change: func(o *drbdlayer.ObservedState) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			promote(o, 1)
 			l := o.State.Connections[2]
@@ -132,20 +132,20 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 		{
 			name:    "a bitmap exchange",
 			stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}},
-			change: func(o *drbdlayer.Observed) {
+			change: func(o *drbdlayer.ObservedState) {
 				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskUpToDate}
 				o.State.Role = drbd.RolePrimary
 			},
 			disconnect: "2",
 		},
-		{name: "a resync", stalled: resync, change: func(o *drbdlayer.Observed) {
+		{name: "a resync", stalled: resync, change: func(o *drbdlayer.ObservedState) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 		}, disconnect: "1 --force"},
 		{
 			name:    "a resync to a volume in use, another peer has the data",
 			stalled: resync,
-			change: func(o *drbdlayer.Observed) {
+			change: func(o *drbdlayer.ObservedState) {
 				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 				peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 				o.State.Role = drbd.RolePrimary
@@ -155,7 +155,7 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 		{
 			name:    "a resync to a volume in use, no other peer has the data",
 			stalled: resync,
-			change: func(o *drbdlayer.Observed) {
+			change: func(o *drbdlayer.ObservedState) {
 				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 				peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 				o.State.Role = drbd.RolePrimary
@@ -164,10 +164,10 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := wantWeb()
-			o := running(t, w)
+			w := desiredWebResource()
+			o := observedRunning(t, w)
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Negotiating"}
-			o.Stalled = c.stalled
+			o.Stalls = c.stalled
 			c.change(&o)
 			out, err := drbdlayer.Plan(w, o)
 			if err != nil {
@@ -211,8 +211,8 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 // use is reconnected before the configuration is applied again. Applying it first would fail the suspended
 // I/O; see Stall.
 func TestReconnectPrecedesAdjustWhileSuspended(t *testing.T) {
-	w := wantWeb()
-	o := running(t, w)
+	w := desiredWebResource()
+	o := observedRunning(t, w)
 	o.LastApplied, o.State.Role = nil, drbd.RolePrimary
 	o.State.Suspended.NoData = true
 	plan := func(connection string) string {
@@ -239,11 +239,11 @@ func TestReconnectPrecedesAdjustWhileSuspended(t *testing.T) {
 	if got := plan(drbd.StandAlone); !strings.Contains(got, "adjust") {
 		t.Errorf("not in use:\n%s", got)
 	}
-	o.State.Role, o.Stalled = drbd.RolePrimary, []drbdlayer.Stall{{Volume: -1, Peer: -1}}
+	o.State.Role, o.Stalls = drbd.RolePrimary, []drbdlayer.Stall{{Volume: -1, Peer: -1}}
 	if got := plan("Connecting"); !strings.Contains(got, "adjust") {
 		t.Errorf("still connecting after the timeout:\n%s", got)
 	}
-	o.Stalled, o.State.Suspended.NoData = nil, false
+	o.Stalls, o.State.Suspended.NoData = nil, false
 	if got := plan(drbd.Connected); !strings.Contains(got, "adjust") {
 		t.Errorf("connected:\n%s", got)
 	}

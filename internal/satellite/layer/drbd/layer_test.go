@@ -17,7 +17,7 @@ const threeUpToDate = "UpToDate UpToDate UpToDate"
 
 // Replicas on storage that reads as zeros come up without an initial sync.
 func TestLayerBringsUpWithoutResync(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.net.HoldResync(true) // A resync would never finish.
 	outs := l.settle()
 	if got := diskStates(outs); got != threeUpToDate {
@@ -25,12 +25,12 @@ func TestLayerBringsUpWithoutResync(t *testing.T) {
 	}
 	for i, o := range outs {
 		d := o.Devices[0]
-		provided := d.Present && d.Path == labDevice && d.SizeKiB >= labNetKiB
+		provided := d.Present && d.Path == testDevice && d.SizeKiB >= testNetKiB
 		if !provided || d.Open || !d.Thin {
 			t.Errorf("n%d provides device %+v", i+1, d)
 		}
 		v := o.Volumes[0]
-		pathsOK := v.DevicePath == labDevice && v.BackingPath == labLower
+		pathsOK := v.DevicePath == testDevice && v.BackingPath == testBackingDevice
 		if !pathsOK || v.UsableKiB != d.SizeKiB || v.AllocatedKiB <= v.UsableKiB {
 			t.Errorf("n%d reports %+v", i+1, v)
 		}
@@ -52,13 +52,13 @@ func TestLayerBringsUpWithoutResync(t *testing.T) {
 
 // If the content of the disks is unknown, all data is synced from the initial sync source.
 func TestLayerBringsUpWithResync(t *testing.T) {
-	l := newLab(t, 3, 3, false)
+	l := newSimCluster(t, 3, 3, false)
 	l.net.HoldResync(true)
 	outs := l.settle()
 	if got := diskStates(outs); got != "UpToDate Inconsistent Inconsistent" {
 		t.Fatalf("disks: %s", got)
 	}
-	if p := outs[0].DRBD.Links[0].Volumes[0]; p.Replication != "SyncSource" || p.OutOfSyncKiB < labNetKiB ||
+	if p := outs[0].DRBD.Links[0].Volumes[0]; p.Replication != "SyncSource" || p.OutOfSyncKiB < testNetKiB ||
 		p.DonePercent < 0 {
 		t.Errorf("the sync source reports its peer as %+v", p)
 	}
@@ -70,20 +70,20 @@ func TestLayerBringsUpWithResync(t *testing.T) {
 
 // After a crash or power loss at any change, scanning and planning again reaches the desired state.
 func TestLayerSurvivesCrashes(t *testing.T) {
-	for _, kind := range []simhost.Kind{simhost.Crash, simhost.UnknownOutcome, simhost.Power} {
+	for _, kind := range []simhost.FaultKind{simhost.Crash, simhost.UnknownOutcome, simhost.PowerLoss} {
 		for n := 1; ; n++ {
-			l := newLab(t, 2, 2, true)
+			l := newSimCluster(t, 2, 2, true)
 			first := l.nodes[0]
-			first.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+			first.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 			injected := false
 			for done := false; !done && !injected; {
 				var err error
-				done, _, err = first.round()
+				done, _, err = first.runRound()
 				injected = err != nil
 			}
 			first.m.SetFaults(nil)
 			first.restart()
-			if kind == simhost.Power {
+			if kind == simhost.PowerLoss {
 				first.mustRun("lvchange", "--activate", "y", "vg/web_00000")
 			}
 			if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
@@ -100,17 +100,17 @@ func TestLayerSurvivesCrashes(t *testing.T) {
 }
 
 func TestLayerTakesDown(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]
-	if err := n.m.Hold(labDevice); err != nil {
+	if err := n.m.HoldOpen(testDevice); err != nil {
 		t.Fatal(err)
 	}
 	n.spec.Delete = true
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "in use") {
+	if _, _, err := n.runRound(); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf(`taking down a resource in use: error = %v, want "in use"`, err)
 	}
-	if err := n.m.Release(labDevice); err != nil {
+	if err := n.m.Release(testDevice); err != nil {
 		t.Fatal(err)
 	}
 	out := n.settle()
@@ -125,9 +125,9 @@ func TestLayerTakesDown(t *testing.T) {
 
 // A replica that becomes diskless detaches its disk only while a peer has the data.
 func TestLayerTogglesToDiskless(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
-	l.each(func(d *link.DRBD) { d.Nodes[0].Diskless = true })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes[0].Diskless = true })
 	n := l.nodes[0]
 	n.spec.Diskless, n.spec.Volumes[0].Drop = true, true
 	l.net.Cut("n1", "n2")
@@ -150,11 +150,11 @@ func TestLayerTogglesToDiskless(t *testing.T) {
 
 // A volume grows step by step. Afterward, the new area is identical on all nodes.
 func TestLayerGrows(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	oldSize := l.settle()[0].Devices[0].SizeKiB
 	for _, n := range l.nodes {
-		n.spec.Volumes[0].SizeKiB = 2 * labNetKiB
-		kib, err := n.layer.LowerKiB(&n.spec, &n.spec.Volumes[0], 2*labNetKiB)
+		n.spec.Volumes[0].SizeKiB = 2 * testNetKiB
+		kib, err := n.layer.LowerKiB(&n.spec, &n.spec.Volumes[0], 2*testNetKiB)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -165,7 +165,7 @@ func TestLayerGrows(t *testing.T) {
 			n.spec.DRBD.Volumes[0].Grow = &link.DRBDGrow{
 				Step:     step,
 				FromKiB:  oldSize,
-				ToKiB:    2 * labNetKiB,
+				ToKiB:    2 * testNetKiB,
 				IsLeader: i == 0,
 			}
 		}
@@ -179,7 +179,7 @@ func TestLayerGrows(t *testing.T) {
 		}
 	}
 	for i, n := range l.nodes {
-		if size := n.m.DeviceSize(labDevice) >> 10; n.drbd.Inspect("web", 0).Differs || size < 2*labNetKiB {
+		if size := n.m.DeviceSize(testDevice) >> 10; n.drbd.Inspect("web", 0).HasUnsyncedArea || size < 2*testNetKiB {
 			t.Errorf("n%d has %d KiB: %+v", i+1, size, n.drbd.Inspect("web", 0))
 		}
 	}
@@ -187,15 +187,15 @@ func TestLayerGrows(t *testing.T) {
 
 // A deleted volume is first removed from the configuration, and then its device is released.
 func TestLayerDropsVolume(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	for _, n := range l.nodes {
 		second := n.spec.DRBD.Volumes[0]
 		second.Number, second.Minor = 1, 1001
 		n.spec.DRBD.Volumes = append(n.spec.DRBD.Volumes, second)
-		n.spec.Volumes = append(n.spec.Volumes, link.Volume{Number: 1, UUID: "v", SizeKiB: labNetKiB, Create: true})
+		n.spec.Volumes = append(n.spec.Volumes, link.Volume{Number: 1, UUID: "v", SizeKiB: testNetKiB, Create: true})
 		n.mustRun("lvcreate", "--yes", "--name", "web_00001", "--virtualsize", "65588k", "--thinpool", "pool", "vg")
 	}
-	l.nodes[0].created[labStorageKey], l.nodes[1].created[labStorageKey] = false, false
+	l.nodes[0].created[storageCreatedKey], l.nodes[1].created[storageCreatedKey] = false, false
 	l.settle()
 	n := l.nodes[0]
 	n.spec.Volumes[1].Delete = true
@@ -210,29 +210,29 @@ func TestLayerDropsVolume(t *testing.T) {
 }
 
 func TestLayerRejectsForeignResource(t *testing.T) {
-	l := newLab(t, 2, 1, true)
+	l := newSimCluster(t, 2, 1, true)
 	n := l.nodes[0]
 	other := *n.spec.DRBD
 	other.Secret = "c29tZWJvZHkgZWxzZQ=="
 	original := n.spec.DRBD
 	n.spec.DRBD = &other
 	n.settle()
-	for _, f := range []string{labRes, "/var/lib/linstor.d/.backup/web.res"} {
+	for _, f := range []string{testResourceFile, "/var/lib/linstor.d/.backup/web.res"} {
 		if err := n.m.Remove(context.Background(), f); err != nil {
 			t.Fatal(err)
 		}
 	}
 	n.spec.DRBD = original
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "does not belong to Holdfast") {
+	if _, _, err := n.runRound(); err == nil || !strings.Contains(err.Error(), "does not belong to Holdfast") {
 		t.Errorf("error: %v", err)
 	}
 	// A foreign resource does not block a deletion, but a disk that it uses is not released.
 	n.spec.Delete = true
-	if _, out, err := n.round(); err != nil || len(out.Steps) > 0 {
+	if _, out, err := n.runRound(); err != nil || len(out.Steps) > 0 {
 		t.Errorf("steps %v, error %v", out.Steps, err)
 	}
 	in := n.input(true)
-	in.Lower = map[int]layer.Device{0: {Path: labLower}}
+	in.Lower = map[int]layer.Device{0: {Path: testBackingDevice}}
 	if _, out, _ := n.plan(in); out.Released[0] {
 		t.Error("a disk that another resource uses was released")
 	}
@@ -247,28 +247,28 @@ func TestLayerRejectsForeignResource(t *testing.T) {
 
 // The layer never overwrites foreign data or a device that it cannot inspect.
 func TestLayerPreservesForeignData(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	n := l.nodes[0]
-	n.storage()
-	n.mustRun("mkfs.ext4", labLower)
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "ext4") {
+	n.ensureStorage()
+	n.mustRun("mkfs.ext4", testBackingDevice)
+	if _, _, err := n.runRound(); err == nil || !strings.Contains(err.Error(), "ext4") {
 		t.Errorf("error: %v", err)
 	}
-	n.mustRun("wipefs", "--all", labLower)
+	n.mustRun("wipefs", "--all", testBackingDevice)
 	n.m.Register("blkid", func(*simhost.Machine, hostio.Cmd) hostio.Result {
-		return hostio.Result{ExitCode: 2, Stderr: []byte("blkid: error: " + labLower + ": Input/output error")}
+		return hostio.Result{ExitCode: 2, Stderr: []byte("blkid: error: " + testBackingDevice + ": Input/output error")}
 	})
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "could not be checked") {
+	if _, _, err := n.runRound(); err == nil || !strings.Contains(err.Error(), "could not be checked") {
 		t.Errorf("error: %v", err)
 	}
 }
 
 // If DRBD rejects a configuration, the last applied configuration is restored.
 func TestLayerRecovers(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]
-	applied, err := n.m.ReadFile(context.Background(), labRes)
+	applied, err := n.m.ReadFile(context.Background(), testResourceFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func TestLayerRecovers(t *testing.T) {
 		t.Fatal(out.Steps, err)
 	}
 	steps := n.layer.Recover(in)
-	writesFile := len(steps) == 1 && steps[0].Write != nil && steps[0].Write.Path == labRes
+	writesFile := len(steps) == 1 && steps[0].Write != nil && steps[0].Write.Path == testResourceFile
 	if !writesFile || string(steps[0].Write.Data) != string(applied) {
 		t.Errorf("steps: %v", steps)
 	}
@@ -286,13 +286,13 @@ func TestLayerRecovers(t *testing.T) {
 
 // The bitmap slot of a deleted peer is freed exactly once.
 func TestLayerForgetsPeers(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	l.settle()
 	deleted := l.nodes[2]
 	deleted.spec.Delete = true
 	deleted.settle()
 	l.nodes = l.nodes[:2]
-	l.each(func(d *link.DRBD) { d.Nodes, d.Forget = d.Nodes[:2], map[int]int64{2: 1} })
+	l.updateInstructions(func(d *link.DRBD) { d.Nodes, d.Forget = d.Nodes[:2], map[int]int64{2: 1} })
 	l.settle()
 	forgets := slices.DeleteFunc(l.nodes[0].commands(), func(c string) bool {
 		return !strings.Contains(c, "forget-peer")
@@ -305,7 +305,7 @@ func TestLayerForgetsPeers(t *testing.T) {
 // TestLayerCommandBudget counts the commands needed to create three replicas. Apart from the read-only
 // commands, a handwritten script would need the same number.
 func TestLayerCommandBudget(t *testing.T) {
-	l := newLab(t, 3, 3, true)
+	l := newSimCluster(t, 3, 3, true)
 	for _, n := range l.nodes {
 		if _, err := n.layer.Scan(context.Background(), n.process); err != nil {
 			t.Fatal(err)
@@ -320,7 +320,7 @@ func TestLayerCommandBudget(t *testing.T) {
 		for _, r := range n.m.Commands() {
 			switch {
 			case strings.HasPrefix(r.Argv[0], "lv"):
-			case r.Changing:
+			case r.Modified:
 				changes++
 			default:
 				reads[r.Argv[0]]++
@@ -334,12 +334,12 @@ func TestLayerCommandBudget(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "%s\n    %s\n", n.m.Name(), strings.Join(n.commands(), "\n    "))
 	}
-	golden(t, "commands-three-replicas.txt", []byte(b.String()))
+	checkGolden(t, "commands-three-replicas.txt", []byte(b.String()))
 }
 
 // In the steady state, each round runs a single command.
 func TestLayerSteadyStateRunsOneCommand(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]
 	n.m.ForgetCommands()

@@ -19,8 +19,8 @@ const (
 	// marksGrace is how long marks may exist before they are verified. The end of a resync can leave some
 	// marks briefly.
 	marksGrace = 20 * time.Second
-	// marksStagger delays the node with the higher node ID by more than one poll interval, so that only one
-	// node starts a verification.
+	// marksStagger is an additional delay for the node with the higher node ID. It is longer than the poll
+	// interval, so that only one of the two nodes starts a verification.
 	marksStagger = 70 * time.Second
 	// marksRetry is the delay after a command that had no effect.
 	marksRetry = 5 * time.Minute
@@ -65,12 +65,12 @@ const (
 type marksHistory struct {
 	// idleSince is when the marks were first seen, or a verification was last seen running.
 	idleSince time.Time
-	// verified and cleared are the times when the verify and clear commands were last issued.
-	verified, cleared time.Time
-	// startBefore is the value that verifyLog.start had when the verify command was issued.
-	startBefore string
-	// ran reports that the verification has started.
-	ran bool
+	// verifiedAt and clearedAt are the times when the verify and clear commands were last issued.
+	verifiedAt, clearedAt time.Time
+	// logStartAtVerify is the value that verifyLog.start had when the verify command was issued.
+	logStartAtVerify string
+	// verifyStarted reports that the verification has started.
+	verifyStarted bool
 }
 
 // observe updates the history with the current state.
@@ -78,24 +78,24 @@ func (h *marksHistory) observe(log verifyLog, verifying bool, now time.Time) {
 	if h.idleSince.IsZero() || verifying {
 		h.idleSince = now
 	}
-	started := verifying || log.start != h.startBefore
-	h.ran = h.ran || (!h.verified.IsZero() && started)
+	started := verifying || log.start != h.logStartAtVerify
+	h.verifyStarted = h.verifyStarted || (!h.verifiedAt.IsZero() && started)
 }
 
-// provenEqual reports whether a verification started by the satellite found no differences. A verification
+// isProvenEqual reports whether a verification started by the satellite found no differences. A verification
 // started by a user does not count, because the log does not show whether it stopped before the end of the
 // volume.
-func (h *marksHistory) provenEqual(log verifyLog) bool {
-	isNext := log.previousStart == h.startBefore || log.previousStart == ""
-	startedBySatellite := !h.verified.IsZero() && log.start != h.startBefore && isNext
+func (h *marksHistory) isProvenEqual(log verifyLog) bool {
+	isNext := log.previousStart == h.logStartAtVerify || log.previousStart == ""
+	startedBySatellite := !h.verifiedAt.IsZero() && log.start != h.logStartAtVerify && isNext
 	return log.equal && startedBySatellite
 }
 
 // decide returns the state of the marks and the next action. The state is empty during the grace period.
 func (h *marksHistory) decide(log verifyLog, verifying bool, grace time.Duration,
-	now time.Time) (link.Marks, marksAction) {
+	now time.Time) (link.MarkState, marksAction) {
 	delay := marksRetry
-	if h.ran {
+	if h.verifyStarted {
 		delay = reverifyDelay
 	}
 	switch {
@@ -103,9 +103,9 @@ func (h *marksHistory) decide(log verifyLog, verifying bool, grace time.Duration
 		return link.MarksDiffer, marksWait
 	case verifying:
 		return link.MarksVerifying, marksWait
-	case h.provenEqual(log) && now.Sub(h.cleared) >= marksRetry:
+	case h.isProvenEqual(log) && now.Sub(h.clearedAt) >= marksRetry:
 		return link.MarksVerifying, marksClear
-	case now.Sub(h.verified) < delay:
+	case now.Sub(h.verifiedAt) < delay:
 		return link.MarksUnresolved, marksWait
 	case now.Sub(h.idleSince) < grace:
 		return "", marksWait
@@ -117,9 +117,9 @@ func (h *marksHistory) decide(log verifyLog, verifying bool, grace time.Duration
 func (h *marksHistory) record(action marksAction, log verifyLog, now time.Time) {
 	switch action {
 	case marksVerify:
-		h.verified, h.startBefore, h.ran = now, log.start, false
+		h.verifiedAt, h.logStartAtVerify, h.verifyStarted = now, log.start, false
 	case marksClear:
-		h.cleared = now
+		h.clearedAt = now
 	case marksWait:
 	}
 }

@@ -54,28 +54,28 @@ type Identity struct {
 
 // Identity returns the identity of the metadata. It masks the role bit of the current UUID, which changes
 // during use.
-func (m Metadata) Identity() Identity { return Identity{m.Current.Plain(), m.DeviceUUID} }
+func (m Metadata) Identity() Identity { return Identity{m.Current.WithoutRoleBit(), m.DeviceUUID} }
 
 // ForPeer returns the generation identifiers that the metadata holds for a peer.
 func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 	return drbd.Replica{Node: node, GI: drbd.GI{Current: m.Current, Bitmap: m.Bitmap[peerID], History: m.History}}
 }
 
-// Metadata flags. diskConsistent means that the disk holds consistent data, peerSeen that a peer was seen
-// with a disk, and peerExists that a peer was known at all.
+// Metadata flags. flagDiskConsistent means that the disk holds consistent data, flagPeerSeen that a peer was
+// seen with a disk, and flagPeerExists that a peer was known at all.
 const (
-	diskConsistent = 1 << 0
+	flagDiskConsistent = 1 << 0
 
-	peerSeen   = 1 << 4
-	peerExists = 1 << 16
+	flagPeerSeen   = 1 << 4
+	flagPeerExists = 1 << 16
 )
 
-const noMetadata = "No valid meta data found"
+const noMetadataMessage = "No valid meta data found"
 
 // ParseDumpMD parses the result of drbdmeta dump-md, or of get-gi if only the presence of metadata matters.
 // Any result other than valid metadata or an explicit report that there is none is an error.
 func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
-	if strings.Contains(stderr, noMetadata) || strings.Contains(stdout, noMetadata) {
+	if strings.Contains(stderr, noMetadataMessage) || strings.Contains(stdout, noMetadataMessage) {
 		return Metadata{}, nil
 	}
 	if code != 0 {
@@ -84,7 +84,7 @@ func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 	m := Metadata{Found: true, NodeID: -1, Bitmap: map[int]drbd.UUID{}}
 	d := dumpParser{md: &m, peer: -1}
 	for line := range strings.Lines(stdout) {
-		if err := d.line(strings.TrimSpace(line)); err != nil {
+		if err := d.parseLine(strings.TrimSpace(line)); err != nil {
 			return Metadata{}, fmt.Errorf("drbdmeta dump-md: %w", err)
 		}
 	}
@@ -105,12 +105,12 @@ var (
 type dumpParser struct {
 	md *Metadata
 	// peer is the node ID of the peer block being parsed, or -1 outside a peer block.
-	peer    int
-	history bool
-	seen    map[string]bool
+	peer      int
+	inHistory bool
+	seen      map[string]bool
 }
 
-func (d *dumpParser) line(l string) error {
+func (d *dumpParser) parseLine(l string) error {
 	switch {
 	case strings.HasPrefix(l, "### Device seems to have been resized"):
 		d.md.NeedsMove = true
@@ -123,18 +123,18 @@ func (d *dumpParser) line(l string) error {
 		}
 		d.peer, _ = strconv.Atoi(m[1])
 	case strings.HasPrefix(l, "history-uuids"):
-		d.history = true
+		d.inHistory = true
 	case l == "}":
-		d.peer, d.history = -1, false
-	case d.history:
-		return d.historyLine(l)
+		d.peer, d.inHistory = -1, false
+	case d.inHistory:
+		return d.parseHistoryLine(l)
 	default:
-		return d.keyValue(l)
+		return d.parseKeyValue(l)
 	}
 	return nil
 }
 
-func (d *dumpParser) historyLine(l string) error {
+func (d *dumpParser) parseHistoryLine(l string) error {
 	for s := range strings.SplitSeq(l, ";") {
 		if strings.TrimSpace(s) == "" {
 			continue
@@ -150,7 +150,7 @@ func (d *dumpParser) historyLine(l string) error {
 	return nil
 }
 
-func (d *dumpParser) keyValue(l string) error {
+func (d *dumpParser) parseKeyValue(l string) error {
 	m := plainLine.FindStringSubmatch(l)
 	if m == nil {
 		return nil
@@ -188,8 +188,8 @@ func (d *dumpParser) keyValue(l string) error {
 		switch {
 		case err != nil:
 		case d.peer < 0:
-			md.Inconsistent = flags&diskConsistent == 0
-		case flags&(peerSeen|peerExists) != 0:
+			md.Inconsistent = flags&flagDiskConsistent == 0
+		case flags&(flagPeerSeen|flagPeerExists) != 0:
 			md.KnownPeers = append(md.KnownPeers, d.peer)
 		}
 	case "bitmap-index":

@@ -18,27 +18,28 @@ import (
 // any harmful command.
 type modelNode struct {
 	rt   *rapid.T
-	want *drbdlayer.Wanted
-	// current is the target of the steps being run. It differs from want while disks are kept.
-	current *drbdlayer.Wanted
+	want *drbdlayer.DesiredState
+	// current is the desired state that the running steps were planned for. It differs from want while disks
+	// are kept.
+	current *drbdlayer.DesiredState
 	files   map[string][]byte
-	lower   map[int]*drbdlayer.Lower
+	lower   map[int]*drbdlayer.BackingDevice
 	kernel  *drbdlayer.State
 	// mayReplace contains the volumes whose metadata may be overwritten.
 	mayReplace map[int]bool
 	nextUUID   drbd.UUID
 }
 
-func (m *modelNode) observe() drbdlayer.Observed {
-	o := drbdlayer.Observed{
-		File:        m.files[m.want.Path()],
-		LastApplied: m.files[m.want.LastAppliedPath()],
-		Lower:       map[int]drbdlayer.Lower{},
-		Zeroed:      map[int][]byte{},
+func (m *modelNode) observe() drbdlayer.ObservedState {
+	o := drbdlayer.ObservedState{
+		File:           m.files[m.want.Path()],
+		LastApplied:    m.files[m.want.LastAppliedPath()],
+		Lower:          map[int]drbdlayer.BackingDevice{},
+		ZeroingRecords: map[int][]byte{},
 	}
 	for _, v := range m.want.Resource.Volumes {
-		if record := m.files[m.want.ZeroedPath(v.Number)]; record != nil {
-			o.Zeroed[v.Number] = record
+		if record := m.files[m.want.ZeroingRecordPath(v.Number)]; record != nil {
+			o.ZeroingRecords[v.Number] = record
 		}
 	}
 	if m.kernel != nil {
@@ -147,7 +148,7 @@ func (m *modelNode) drbdmeta(argv []string, interrupted bool) {
 	}
 }
 
-func (m *modelNode) setGI(l *drbdlayer.Lower, id, arg string) {
+func (m *modelNode) setGI(l *drbdlayer.BackingDevice, id, arg string) {
 	parts := strings.Split(arg, ":")
 	if parts[0] != "" {
 		l.Meta.Current, _ = drbd.ParseUUID(parts[0])
@@ -254,7 +255,7 @@ func (m *modelNode) attach(v drbdlayer.Volume, diskless, interrupted bool) {
 }
 
 // markPeersInSync records that the connected peers have all data.
-func (m *modelNode) markPeersInSync(l *drbdlayer.Lower) {
+func (m *modelNode) markPeersInSync(l *drbdlayer.BackingDevice) {
 	for id, peer := range m.kernel.Connections {
 		if peer.Connection == drbd.Connected {
 			delete(l.Meta.Bitmap, id)
@@ -289,7 +290,7 @@ func (m *modelNode) checkMetadata(n int) {
 }
 
 // dataAreaKiB returns the size of the area in front of a device's metadata.
-func dataAreaKiB(l *drbdlayer.Lower) int64 { return l.SizeKiB - 64 }
+func dataAreaKiB(l *drbdlayer.BackingDevice) int64 { return l.SizeKiB - 64 }
 
 // resize models that DRBD moves the metadata only if the size changes.
 func (m *modelNode) resize(argv []string, interrupted bool) {

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// optionFact describes a DRBD option as it is exposed to users.
-type optionFact struct{ key, kind, rule, name string }
+// userOption describes a DRBD option as it is exposed to users.
+type userOption struct{ key, kind, constraint, name string }
 
-// optionFacts returns all DRBD options that users can set.
-func optionFacts(t *testing.T) []optionFact {
+// userOptions returns all DRBD options that users can set.
+func userOptions(t *testing.T) []userOption {
 	t.Helper()
 	data, err := os.ReadFile("../../../shared/model/prop/testdata/interface.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out []optionFact
+	var out []userOption
 	for line := range strings.Lines(string(data)) {
 		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); len(f) == 6 && f[4] != "" {
-			out = append(out, optionFact{f[0], f[1], f[2], f[4]})
+			out = append(out, userOption{f[0], f[1], f[2], f[4]})
 		}
 	}
 	if len(out) != 91 {
@@ -41,10 +41,10 @@ var sectionOf = map[string]string{
 
 // TestOptionsKnown checks the option table against the properties that users can set.
 func TestOptionsKnown(t *testing.T) {
-	for _, f := range optionFacts(t) {
+	for _, f := range userOptions(t) {
 		parts := strings.Split(f.key, "/")
-		got, problem := newest.CheckOption(drbd.Section(sectionOf[parts[1]]), parts[2], "")
-		if problem != "" && !drbd.Reserved(f.name) {
+		got, problem := newestTools.CheckOption(drbd.Section(sectionOf[parts[1]]), parts[2], "")
+		if problem != "" && !drbd.IsReservedOption(f.name) {
 			t.Errorf("%s is rejected: %s", f.key, problem)
 		}
 		if want := f.kind == "string" || f.kind == "symbol"; problem == "" && got.Quoted != want {
@@ -57,7 +57,7 @@ func TestOptionsKnown(t *testing.T) {
 func TestOptionsReal(t *testing.T) {
 	tools := realTools(t)
 	dir := t.TempDir()
-	for _, f := range optionFacts(t) {
+	for _, f := range userOptions(t) {
 		if f.name == "resync-after" { // It refers to another volume, which would have to exist.
 			continue
 		}
@@ -90,7 +90,7 @@ func TestOptionsTooLarge(t *testing.T) {
 	for value, fits := range map[string]bool{"10485760": true, "10M": true, "10485761": false, "11M": false,
 		"128m": false, "20481s": false,
 		"20480s": true, "1G": false, "0": true} {
-		for tools, want := range map[*drbd.Tools]bool{&debian: fits, &newest: true} {
+		for tools, want := range map[*drbd.Tools]bool{&debianTools: fits, &newestTools: true} {
 			r := threeNodes()
 			r.Net = []drbdlayer.Option{{Name: "sndbuf-size", Value: value}}
 			f := renderConfig(t, r, *tools)
@@ -101,8 +101,8 @@ func TestOptionsTooLarge(t *testing.T) {
 	}
 }
 
-func sampleValue(f optionFact) string {
-	first, _, _ := strings.Cut(f.rule, "|")
+func sampleValue(f userOption) string {
+	first, _, _ := strings.Cut(f.constraint, "|")
 	switch f.kind {
 	case "boolean":
 		return "yes"

@@ -38,15 +38,15 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Wanted is the desired state of one resource on a node.
-type Wanted struct {
+// DesiredState is the desired state of one resource on a node.
+type DesiredState struct {
 	Resource Resource
 	Tools    drbd.Tools
 	Header   Header
@@ -57,12 +57,12 @@ type Wanted struct {
 	Down bool
 	// SkipDisk leaves the backing devices untouched after they have failed.
 	SkipDisk bool
-	// MayKeep reports that the replica should be diskless but may still have a disk to detach. KeepingDisks
-	// reports that such disks stay attached until a peer has their data. If one of them is unusable, that
-	// must not prevent the node from connecting to its peers.
-	MayKeep, KeepingDisks bool
+	// MayKeepDisk reports that the replica should be diskless but may still have a disk to detach.
+	// KeepingDisks reports that such disks stay attached until a peer has their data. If one of them is
+	// unusable, that must not prevent the node from connecting to its peers.
+	MayKeepDisk, KeepingDisks bool
 	// Meta is the desired metadata by volume number.
-	Meta map[int]MetaWanted
+	Meta map[int]DesiredMetadata
 	// Forget lists the node IDs of permanently removed peers that should be forgotten now.
 	Forget []int
 	// PendingVolumes lists the volumes that are omitted until their disks have been created.
@@ -86,23 +86,23 @@ type Wanted struct {
 	Preview bool
 }
 
-// MetaWanted is the desired metadata of one volume, with the grants that apply to it.
-type MetaWanted struct {
+// DesiredMetadata is the desired metadata of one volume, with the grants that apply to it.
+type DesiredMetadata struct {
 	Layout drbd.MetaLayout
 	// Create is the grant to create metadata on a device that has none. It is nil for a volume that was
 	// created earlier.
-	Create *Create
+	Create *CreateGrant
 	// Grow is this node's part in growing the volume, or nil if the volume is not being grown.
 	Grow *link.DRBDGrow
 }
 
-// Create is the grant to create metadata.
-type Create struct {
+// CreateGrant is the grant to create metadata.
+type CreateGrant struct {
 	Start  drbd.Start
 	Day0   drbd.UUID
 	Random drbd.UUID
 	// Replace allows overwriting metadata with exactly this identity, such as metadata restored from a
-	// snapshot. If it is nil, no identity is granted.
+	// snapshot. It may be nil.
 	Replace *Identity
 	// Reinitialize allows overwriting the metadata of a disk that was about to be removed.
 	Reinitialize bool
@@ -111,8 +111,8 @@ type Create struct {
 	KeepsData bool
 }
 
-// Observed is the current state of one resource on a node, plus anything that could conflict with it.
-type Observed struct {
+// ObservedState is the current state of one resource on a node, plus anything that could conflict with it.
+type ObservedState struct {
 	// File and LastApplied are the contents of the resource file and of its last-applied copy. Each is nil if
 	// the file does not exist.
 	File, LastApplied []byte
@@ -122,16 +122,16 @@ type Observed struct {
 	Others map[string]State
 	// RunningSecret is the kernel's shared secret according to drbdsetup show, or empty if it is unknown.
 	RunningSecret string
-	// Stalled lists the DRBD operations that will not complete without intervention.
-	Stalled []Stall
-	// Zeroed contains, by volume number, the record of the range that was last zeroed for a resize.
-	Zeroed map[int][]byte
+	// Stalls lists the DRBD operations that will not complete without intervention.
+	Stalls []Stall
+	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
+	ZeroingRecords map[int][]byte
 	// Lower maps volume numbers to backing devices.
-	Lower map[int]Lower
+	Lower map[int]BackingDevice
 }
 
-// Lower is a backing device together with its internal or external metadata.
-type Lower struct {
+// BackingDevice is a backing device together with its internal or external metadata.
+type BackingDevice struct {
 	// Present reports that the device exists and that its storage provider has verified its identity.
 	// StorageExists reports that the storage exists, even if it is not usable right now.
 	Present, StorageExists bool
@@ -155,18 +155,18 @@ type Lower struct {
 // Outcome is the result of Plan: the steps to run, and the work that cannot be planned yet.
 type Outcome struct {
 	Steps []provider.Step
-	// Keep lists the volumes whose disks cannot be detached yet although the replica should be diskless.
-	Keep []int
+	// KeptDisks lists the volumes whose disks cannot be detached yet although the replica should be diskless.
+	KeptDisks []int
 	// Waiting describes the external events that must occur before the plan can continue.
 	Waiting []string
 	// Warnings are problems to report to the user.
 	Warnings []string
 	// Restarts reports that the steps carry out the restart request.
 	Restarts bool
-	// Reconnects lists the node IDs of the peers that the steps reconnect.
-	Reconnects []int
-	// Forgets lists the node IDs of the peers that the steps forget.
-	Forgets []int
+	// ReconnectedPeers lists the node IDs of the peers that the steps reconnect.
+	ReconnectedPeers []int
+	// ForgottenPeers lists the node IDs of the peers that the steps forget.
+	ForgottenPeers []int
 	// Stalled reports that a DRBD handshake or resync has stalled. The steps restart it, unless that would
 	// suspend I/O on a volume that is in use.
 	Stalled bool
@@ -175,24 +175,24 @@ type Outcome struct {
 	// ConfigApplied reports that the kernel runs the desired configuration.
 	ConfigApplied bool
 	// Marks classifies the out-of-sync blocks of connected, UpToDate peers.
-	Marks map[peerVolume]link.Marks
+	Marks map[peerVolume]link.MarkState
 	// Adjusts reports that the steps apply the configuration.
 	Adjusts bool
-	// Grown maps volume numbers to the resize step that is complete on this node.
-	Grown map[int]link.GrowStep
+	// CompletedGrowSteps maps volume numbers to the resize step that is complete on this node.
+	CompletedGrowSteps map[int]link.GrowStep
 }
 
 // Path returns the path of the resource file.
-func (w *Wanted) Path() string { return filepath.Join(w.Dir, w.Resource.FullName()+".res") }
+func (w *DesiredState) Path() string { return filepath.Join(w.Dir, w.Resource.FullName()+".res") }
 
 // LastAppliedPath returns the path of the copy of the resource file that was last applied.
-func (w *Wanted) LastAppliedPath() string {
+func (w *DesiredState) LastAppliedPath() string {
 	return filepath.Join(w.Dir, ".backup", w.Resource.FullName()+".res")
 }
 
 // Plan returns the steps from the observed to the desired state, or no steps if the resource is in the
 // desired state. Anything foreign, conflicting or unknown results in an error and never in a step.
-func Plan(w Wanted, o Observed) (Outcome, error) {
+func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 	if err := checkOwnership(&w, &o); err != nil {
 		return Outcome{}, err
 	}
@@ -221,21 +221,21 @@ func Plan(w Wanted, o Observed) (Outcome, error) {
 		}
 	}
 	p.addWarnings()
-	p.out.ConfigApplied = p.text != nil && bytes.Equal(Body(o.File), Body(p.text)) && p.isApplied()
+	p.out.ConfigApplied = p.configText != nil && bytes.Equal(Body(o.File), Body(p.configText)) && p.isApplied()
 	return p.out, nil
 }
 
 // planner collects the steps for a resource that should be up.
 type planner struct {
-	w    *Wanted
-	o    *Observed
-	text []byte
-	out  Outcome
+	w          *DesiredState
+	o          *ObservedState
+	configText []byte
+	out        Outcome
 	// skipDisk leaves the disks untouched in this round.
 	skipDisk bool
-	// firstUnreadyPeer lists the volumes whose metadata is not known to be complete. The resource file must not list
-	// their disks.
-	notReady []int
+	// omittedDisks lists the volumes whose disks the resource file must not list, for example because their
+	// metadata is not known to be complete.
+	omittedDisks []int
 	// forceAdjust applies the configuration even if DRBD already runs it.
 	forceAdjust bool
 	// stop ends the plan early. The remaining stages have to wait for a later round.
@@ -252,21 +252,21 @@ func (p *planner) wait(format string, args ...any) {
 }
 
 func (p *planner) localNode() Node {
-	n, _ := p.w.Resource.local()
+	n, _ := p.w.Resource.localNode()
 	return n
 }
 
-// renderConfig renders the resource file, omitting the disks that are not ready.
+// renderConfig renders the resource file without the disks in omittedDisks.
 func (p *planner) renderConfig() error {
 	r := p.w.Resource
 	p.dropInvalidResyncAfter(&r)
 	p.keepPeersIsolated(&r)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
-		r.Volumes[i].NoDisk = v.NoDisk || slices.Contains(p.notReady, v.Number)
+		r.Volumes[i].NoDisk = v.NoDisk || slices.Contains(p.omittedDisks, v.Number)
 	}
-	file, err := Config(&r, p.w.Tools, p.w.Header)
-	p.text = file.Text
+	file, err := RenderConfig(&r, p.w.Tools, p.w.Header)
+	p.configText = file.Text
 	p.out.Warnings = append(append(p.out.Warnings, p.w.HandlerWarnings...), file.Warnings...)
 	return err
 }
@@ -315,15 +315,15 @@ func (p *planner) forgetPeers() error {
 			continue
 		}
 		if slices.ContainsFunc(p.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }) {
-			return apierror.New(v1.FailImplError,
+			return apierror.New(v1.FailImplementationError,
 				"Node ID %d of resource '%s' is still a member and cannot be forgotten.", id, p.w.Resource.FullName())
 		}
 		p.addCommand(provider.EffectModify,
 			fmt.Sprintf("forget the deleted peer with node ID %d so that it no longer counts toward quorum", id),
 			"drbdsetup", "forget-peer", p.w.Resource.FullName(), fmt.Sprint(id))
 		// Older kernels exit with 10 if the peer has already been forgotten.
-		p.out.Steps[len(p.out.Steps)-1].OKExit = []int{10}
-		p.out.Forgets = append(p.out.Forgets, id)
+		p.out.Steps[len(p.out.Steps)-1].OKExitCodes = []int{10}
+		p.out.ForgottenPeers = append(p.out.ForgottenPeers, id)
 	}
 	return nil
 }

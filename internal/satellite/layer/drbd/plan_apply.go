@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -38,7 +38,7 @@ func (p *planner) detach() error {
 		}
 	}
 	if keep && !p.stop {
-		p.out.Keep = withDisk
+		p.out.KeptDisks = withDisk
 	}
 	if p.stop = p.stop || keep; p.stop {
 		return nil
@@ -52,14 +52,15 @@ func (p *planner) detach() error {
 				fmt.Sprintf("detach the disk of volume %d; from now on the data is accessed on the peers", v.Number),
 				"drbdsetup", "detach", strconv.Itoa(v.Minor), "--diskless=yes")
 			// The file keeps listing the disk until its metadata shows that a peer also has the data.
-			p.stop = p.w.MayKeep && !p.w.Preview
+			p.stop = p.w.MayKeepDisk && !p.w.Preview
 		}
 	}
 	return nil
 }
 
 // isInconsistent reports whether a disk never received all data. Such a disk holds nothing that another disk
-// does not have, and if DRBD refuses to sync it, no peer will ever connect.
+// does not have, so it can be detached without waiting for a peer. Waiting could even take forever: if DRBD
+// refuses to sync the disk, no peer ever connects.
 func (p *planner) isInconsistent(volume int) bool {
 	if p.isAttached(volume) {
 		d, _ := p.device(volume)
@@ -68,11 +69,12 @@ func (p *planner) isInconsistent(volume int) bool {
 	return p.o.Lower[volume].MetaKnown && p.o.Lower[volume].Meta.Inconsistent
 }
 
-// isRemovalPending reports whether a disk that is not in the kernel was never deliberately detached, which
-// the resource file shows. After a reboot, for example, it is unknown whether the peers have the disk's data
-// until DRBD has compared it.
+// isRemovalPending reports whether a disk that is not attached must still be removed. That is the case if the
+// satellite never detached it deliberately, so that the resource file does not say "disk none". After a
+// reboot, for example, it is unknown whether the peers have the disk's data until the disk is attached and
+// DRBD has compared it.
 func (p *planner) isRemovalPending(volume int) bool {
-	return p.w.MayKeep && p.o.Lower[volume].StorageExists && !listsNoDisk(p.o.File, p.localNode().Uname, volume)
+	return p.w.MayKeepDisk && p.o.Lower[volume].StorageExists && !listsNoDisk(p.o.File, p.localNode().Uname, volume)
 }
 
 // keptDiskMessage describes what a disk that is due to be detached is waiting for.
@@ -82,7 +84,7 @@ func keptDiskMessage(volume int) string {
 
 // peerHasData reports whether a connected peer has all data of a volume. If the local disk is detached, its
 // metadata is consulted as far as it is readable: a peer for which it has a bitmap UUID has missed writes.
-func (o *Observed) peerHasData(volume int) bool {
+func (o *ObservedState) peerHasData(volume int) bool {
 	if o.State == nil {
 		return false
 	}
@@ -100,7 +102,7 @@ func (o *Observed) peerHasData(volume int) bool {
 
 // apply writes the resource file and runs drbdadm adjust.
 func (p *planner) apply() error {
-	if !bytes.Equal(Body(p.o.File), Body(p.text)) {
+	if !bytes.Equal(Body(p.o.File), Body(p.configText)) {
 		p.writeConfig(p.w.Path(), "write the DRBD resource file")
 	} else if p.isApplied() && !p.forceAdjust {
 		return nil
@@ -119,10 +121,10 @@ func (p *planner) apply() error {
 		argv, why = append(argv, "--skip-disk"), why+" without attaching disks"
 	}
 	argv = append(argv, p.w.Resource.FullName())
-	p.addCommand(provider.EffectAttach, why, append(p.drbdadm(), argv...)...)
+	p.addCommand(provider.EffectAttach, why, append(p.drbdadmCommand(), argv...)...)
 	p.out.Steps[len(p.out.Steps)-1].DryRun = &hostio.Cmd{
 		Argv:  append([]string{"drbdadm", "--dry-run", "-c", "-"}, argv...),
-		Stdin: p.text,
+		Stdin: p.configText,
 	}
 	if p.attachesWhileRunning() {
 		p.setAttachTimeout()
@@ -133,17 +135,17 @@ func (p *planner) apply() error {
 
 func (p *planner) writeConfig(path, why string) {
 	p.out.Steps = append(p.out.Steps, provider.Step{
-		Write:       &hostio.File{Path: path, Data: p.text, Mode: 0o600},
-		Why:         why,
-		Effect:      provider.EffectModify,
-		Bookkeeping: true,
+		Write:      &hostio.File{Path: path, Data: p.configText, Mode: 0o600},
+		Why:        why,
+		Effect:     provider.EffectModify,
+		RecordOnly: true,
 	})
 }
 
 // isApplied reports whether the kernel runs the configuration in the resource file.
 func (p *planner) isApplied() bool {
 	s, r := p.o.State, &p.w.Resource
-	if s == nil || !bytes.Equal(Body(p.o.LastApplied), Body(p.text)) || len(s.Devices) != len(r.Volumes) {
+	if s == nil || !bytes.Equal(Body(p.o.LastApplied), Body(p.configText)) || len(s.Devices) != len(r.Volumes) {
 		return false
 	}
 	for _, v := range r.Volumes {
@@ -165,9 +167,9 @@ func (p *planner) isApplied() bool {
 	return true
 }
 
-// drbdadm returns the start of a drbdadm command line. If possible, it reads only this resource's file, so
-// that a broken file of another resource cannot affect this resource.
-func (p *planner) drbdadm() []string {
+// drbdadmCommand returns the start of a drbdadm command line. If possible, drbdadm reads only this resource's
+// file, so that a broken file of another resource cannot affect this resource.
+func (p *planner) drbdadmCommand() []string {
 	if p.refersToOthers() {
 		return []string{"drbdadm"}
 	}
@@ -175,7 +177,9 @@ func (p *planner) drbdadm() []string {
 }
 
 // refersToOthers reports whether the resource file refers to volumes of other resources.
-func (p *planner) refersToOthers() bool { return bytes.Contains(p.text, []byte(" resync-after ")) }
+func (p *planner) refersToOthers() bool {
+	return bytes.Contains(p.configText, []byte(" resync-after "))
+}
 
 // firstUnreadyPeer returns the first diskful peer that a resize has to wait for, or "" if there is none.
 func (p *planner) firstUnreadyPeer(volume int) string {
@@ -188,9 +192,10 @@ func (p *planner) firstUnreadyPeer(volume int) string {
 	return ""
 }
 
-// disconnectPrimaries disconnects from the Primary peers first. A Primary rejects the disconnect if it would
-// lose its only reachable replica. That must happen before this node disconnects from the peers that are
-// meant to receive the data, because they could no longer sync from it afterward.
+// disconnectPrimaries disconnects from the Primary peers before "drbdsetup down" disconnects from the others.
+// A Primary rejects the disconnect if it would lose its only reachable replica, and the resource then stays
+// up. The other peers must still be connected at that point, so that they can continue to sync the data from
+// this node.
 func (p *planner) disconnectPrimaries() {
 	for _, id := range slices.Sorted(maps.Keys(p.o.State.Connections)) {
 		if l := p.o.State.Connections[id]; l.Connection == drbd.Connected && l.PeerRole == drbd.RolePrimary {
@@ -201,7 +206,7 @@ func (p *planner) disconnectPrimaries() {
 }
 
 // planDown removes the resource from the kernel and removes its files.
-func planDown(w *Wanted, o *Observed) (Outcome, error) {
+func planDown(w *DesiredState, o *ObservedState) (Outcome, error) {
 	p := &planner{w: w, o: o}
 	name := w.Resource.FullName()
 	if o.State != nil {
@@ -213,7 +218,7 @@ func planDown(w *Wanted, o *Observed) (Outcome, error) {
 		p.disconnectPrimaries()
 		p.addCommand(provider.EffectDetach, "take the DRBD resource down", "drbdsetup", "down", name)
 	}
-	for _, nr := range slices.Sorted(maps.Keys(o.Zeroed)) {
+	for _, nr := range slices.Sorted(maps.Keys(o.ZeroingRecords)) {
 		p.removeZeroingRecord(nr)
 	}
 	// Remove the resource file last, because it proves that Holdfast owns the resource.
@@ -230,9 +235,9 @@ func planDown(w *Wanted, o *Observed) (Outcome, error) {
 	return p.out, nil
 }
 
-// Released reports whether DRBD has released the backing devices of a volume, so that the lower layers may be
-// removed or changed.
-func Released(o Observed, volume int) bool {
+// IsReleased reports whether DRBD has released the backing devices of a volume, so that the lower layers may
+// be removed or changed.
+func IsReleased(o ObservedState, volume int) bool {
 	if o.State == nil {
 		return true
 	}
@@ -240,10 +245,10 @@ func Released(o Observed, volume int) bool {
 	return !ok || d.Disk == drbd.DiskDiskless
 }
 
-// Fallback returns the steps that restore the last configuration that DRBD accepted. It is used when DRBD
+// PlanFallback returns the steps that restore the last configuration that DRBD accepted. It is used when DRBD
 // rejects the current configuration, so that the resource at least comes up again after a reboot. It returns
 // no steps if there is no last-applied file.
-func Fallback(w Wanted, o Observed) []provider.Step {
+func PlanFallback(w DesiredState, o ObservedState) []provider.Step {
 	if !IsManaged(o.LastApplied) || bytes.Equal(o.File, o.LastApplied) {
 		return nil
 	}
@@ -256,5 +261,5 @@ func Fallback(w Wanted, o Observed) []provider.Step {
 
 // mayAttach reports whether the disk of a volume may be attached in this round.
 func (p *planner) mayAttach(volume int) bool {
-	return !p.localNode().Diskless && !p.skipDisk && !slices.Contains(p.notReady, volume)
+	return !p.localNode().Diskless && !p.skipDisk && !slices.Contains(p.omittedDisks, volume)
 }

@@ -24,7 +24,7 @@ func (p *planner) volumesToAttachInUse() []int {
 	for _, v := range p.w.Resource.volumes() {
 		d, exists := p.device(v.Number)
 		runsDiskless := exists && d.Disk == drbd.DiskDiskless
-		if runsDiskless && !v.NoDisk && !slices.Contains(p.notReady, v.Number) {
+		if runsDiskless && !v.NoDisk && !slices.Contains(p.omittedDisks, v.Number) {
 			out = append(out, v.Number)
 		}
 	}
@@ -40,14 +40,14 @@ func (p *planner) attachInUse(volumes []int) {
 	p.suspendInsteadOfFailing("suspend I/O instead of failing it if the connection breaks during the attach")
 	for _, n := range volumes {
 		p.addCommand(provider.EffectAttach, fmt.Sprintf("attach the disk of volume %d", n),
-			append(p.drbdadm(), "attach", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), n))...)
+			append(p.drbdadmCommand(), "attach", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), n))...)
 		p.setAttachTimeout()
 	}
 	p.stop = true
 }
 
 func (p *planner) adjustSkipDiskCommand() []string {
-	return append(p.drbdadm(), "adjust", "--skip-disk", p.w.Resource.FullName())
+	return append(p.drbdadmCommand(), "adjust", "--skip-disk", p.w.Resource.FullName())
 }
 
 // setAttachTimeout marks the last step as a disk attach, which may stall.
@@ -58,8 +58,8 @@ func (p *planner) setAttachTimeout() {
 
 // restoreIOPolicy restores the configured behavior on loss of data or quorum after attachInUse has overridden
 // it and the attach has failed.
-func restoreIOPolicy(w *Wanted, o *Observed) []provider.Step {
-	p := &planner{w: w, o: o, text: o.LastApplied}
+func restoreIOPolicy(w *DesiredState, o *ObservedState) []provider.Step {
+	p := &planner{w: w, o: o, configText: o.LastApplied}
 	if len(p.volumesToAttachInUse()) == 0 {
 		return nil
 	}

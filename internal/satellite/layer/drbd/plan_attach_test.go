@@ -16,9 +16,9 @@ import (
 // configuration is applied again, which restores the configured behavior.
 func TestAttachInUse(t *testing.T) {
 	plan := func(role, disk string) string {
-		w := wantWeb()
-		o := running(t, w)
-		o.Lower[0] = drbdlayer.Lower{
+		w := desiredWebResource()
+		o := observedRunning(t, w)
+		o.Lower[0] = drbdlayer.BackingDevice{
 			Present:   true,
 			SizeKiB:   8192,
 			MetaKnown: true,
@@ -55,7 +55,7 @@ func TestAttachInUse(t *testing.T) {
 // TestLayerAttachesInUse checks that suspend-io is in effect from before the attach until the attach has
 // completed or failed.
 func TestLayerAttachesInUse(t *testing.T) {
-	l := newLab(t, 2, 2, true)
+	l := newSimCluster(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[1]
 	suspendsIO := func() bool {
@@ -76,7 +76,7 @@ func TestLayerAttachesInUse(t *testing.T) {
 	if len(recovery) == 0 || !slices.Contains(recovery[len(recovery)-1].Cmd.Argv, "--skip-disk") {
 		t.Errorf("suspend-io stays in effect after a failure: %v", recovery)
 	}
-	if _, out, err := n.round(); err != nil || len(out.Steps) == 0 || !suspendsIO() {
+	if _, out, err := n.runRound(); err != nil || len(out.Steps) == 0 || !suspendsIO() {
 		t.Errorf("suspend-io is not in effect: %v, %v", out.Steps, err)
 	}
 	if got := diskStates(l.settle()); got != "UpToDate UpToDate" || suspendsIO() {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -31,11 +31,10 @@ func (p *planner) prepareDisks() error {
 		}
 		l := p.o.Lower[v.Number]
 		if l.Present && !p.w.SkipDisk && p.mustDelayReattach(v.Number) {
-			p.notReady = append(p.notReady, v.Number)
-			p.wait("The disk of volume %d stays detached: it was detached earlier, "+
-				"other replicas may have newer data, and no connected peer is UpToDate. "+
-				"Bring the node that was used last back online, or repair its disk. "+
-				"Only if that node's data is permanently lost, delete its replica; "+
+			p.omittedDisks = append(p.omittedDisks, v.Number)
+			p.wait("The disk of volume %d stays detached, because other replicas may have received newer data since "+
+				"it was detached and no connected peer is UpToDate. Bring the node that was used last back online, "+
+				"or repair its disk. Only if that node's data is permanently lost, delete its replica; "+
 				"this replica then no longer waits to be compared with it.", v.Number)
 			continue
 		}
@@ -51,7 +50,7 @@ func (p *planner) prepareDisks() error {
 				v.Number, v.BackingPath, p.staysDownMessage())
 		}
 		if !listsDisk(p.o.File, p.localNode().Uname, v.Number) {
-			p.notReady = append(p.notReady, v.Number)
+			p.omittedDisks = append(p.omittedDisks, v.Number)
 		}
 	}
 	diskMissing := p.skipDisk && !p.w.SkipDisk && !p.w.KeepingDisks
@@ -63,15 +62,16 @@ func (p *planner) prepareDisks() error {
 }
 
 // staysDownMessage explains why a resource that was up before a reboot is not brought up without its disk.
-// DRBD would no longer know which data it had seen, and peers would count its vote as that of a diskful node.
-// Enough such votes would make stale data usable.
+// After the reboot, DRBD on this node no longer knows which data is current, but the peers would still count
+// its quorum vote as that of a diskful node. With enough such votes, a peer with stale data would gain
+// quorum.
 func (p *planner) staysDownMessage() string {
 	if p.o.File == nil || p.o.State != nil {
 		return ""
 	}
-	return " DRBD stays down until it does, because peers would count this node's vote as if it had the data. " +
-		"If the disk is lost, set DrbdOptions/SkipDisk to True on the replica to access the data over the network, " +
-		"or delete the replica."
+	return " DRBD stays down until the device exists, because peers would count this node's quorum vote as if it had " +
+		"the data. If the disk is lost, set DrbdOptions/SkipDisk to True on the replica to access the data over the " +
+		"network, or delete the replica."
 }
 
 // prepareKeptDisk prepares to attach a disk that is due for removal, so that peers can sync its data. A disk
@@ -80,12 +80,12 @@ func (p *planner) staysDownMessage() string {
 func (p *planner) prepareKeptDisk(v Volume) {
 	l := p.o.Lower[v.Number]
 	if l.Present && p.isInconsistent(v.Number) {
-		p.notReady = append(p.notReady, v.Number)
+		p.omittedDisks = append(p.omittedDisks, v.Number)
 		return
 	}
 	why := fmt.Sprintf("The backing device of volume %d, %s, is currently unusable.", v.Number, v.BackingPath)
 	if l.Present && !p.w.SkipDisk {
-		if p.wasJustDetached(v.Number) && p.staysDetached(v.Number, l.Meta) {
+		if p.wasJustDetached(v.Number) && p.keepDetached(v.Number, l.Meta) {
 			return
 		}
 		err := p.prepareMetadata(v)
@@ -98,7 +98,7 @@ func (p *planner) prepareKeptDisk(v Volume) {
 	empty := hasNoMetadata && !listsDisk(p.o.File, p.localNode().Uname, v.Number)
 	unusable := l.Present || l.Failed || p.w.SkipDisk
 	if empty || (unusable && p.o.peerHasData(v.Number)) {
-		p.notReady = append(p.notReady, v.Number)
+		p.omittedDisks = append(p.omittedDisks, v.Number)
 		return
 	}
 	p.skipDisk = true
@@ -134,25 +134,26 @@ func (p *planner) prepareMetadata(v Volume) error {
 }
 
 // matchesGrant reports whether the metadata is already what the grant would create, completely or in part.
-func (p *planner) matchesGrant(c *Create, m Metadata) bool {
-	return m.Current == drbd.JustCreated || m.Current.Plain() == c.Start.Current(c.Day0, c.Random).Plain()
+func (p *planner) matchesGrant(c *CreateGrant, m Metadata) bool {
+	return m.Current == drbd.JustCreated || m.Current.WithoutRoleBit() == c.Start.CurrentUUID(c.Day0, c.Random).
+		WithoutRoleBit()
 }
 
 // hasOwnMetadata reports whether the metadata has belonged to this replica since the device was created. This
 // is the case if a disk removal or a deletion was canceled before the device was removed.
-func (l Lower) hasOwnMetadata(me Node) bool {
+func (l BackingDevice) hasOwnMetadata(me Node) bool {
 	return l.NoStaleData && l.Meta.Found && l.Meta.NodeID == me.NodeID
 }
 
 // hasUnusedMetadata reports whether the metadata was created on this device and never used, as opposed to
 // being restored along with data.
-func (l Lower) hasUnusedMetadata() bool {
+func (l BackingDevice) hasUnusedMetadata() bool {
 	neverAttached := l.Meta.NodeID < 0 && l.Meta.DeviceUUID == 0
 	return l.NoStaleData && l.Meta.Found && neverAttached
 }
 
 // validateMetadata rejects metadata that cannot belong to this replica.
-func (p *planner) validateMetadata(v Volume, l Lower, create *Create) error {
+func (p *planner) validateMetadata(v Volume, l BackingDevice, create *CreateGrant) error {
 	me, m := p.localNode(), l.Meta
 	if m.NodeID >= 0 && m.NodeID != me.NodeID {
 		return p.diskError(v, fmt.Sprintf("its metadata was written with node ID %d, but this replica has node ID %d",
@@ -176,7 +177,7 @@ func (p *planner) validateMetadata(v Volume, l Lower, create *Create) error {
 }
 
 // mayReplaceMetadata reports whether the grant allows overwriting the existing metadata on l.
-func (p *planner) mayReplaceMetadata(v Volume, l Lower, create *Create) bool {
+func (p *planner) mayReplaceMetadata(v Volume, l BackingDevice, create *CreateGrant) bool {
 	if p.matchesGrant(create, l.Meta) {
 		return false
 	}
@@ -204,7 +205,7 @@ func (p *planner) diskfulPeers() []Node {
 }
 
 // createInitialMetadata creates metadata on a device that has none.
-func (p *planner) createInitialMetadata(v Volume, l Lower, create *Create) error {
+func (p *planner) createInitialMetadata(v Volume, l BackingDevice, create *CreateGrant) error {
 	switch {
 	case listsDisk(p.o.File, p.localNode().Uname, v.Number) && !p.listsPlaceholder(v.Number):
 		return p.diskError(v, "its DRBD metadata has disappeared",
@@ -229,10 +230,10 @@ func (p *planner) listsPlaceholder(number int) bool {
 	return strings.HasPrefix(disk, placeholderPrefix) || strings.HasPrefix(meta, placeholderPrefix)
 }
 
-func (p *planner) createMetadata(v Volume, c Create, replace bool) error {
+func (p *planner) createMetadata(v Volume, c CreateGrant, replace bool) error {
 	if p.o.Lower[v.Number].InUse {
-		// This error code has a grace period: the host's udev opens every new device, and a container cannot
-		// wait for udev.
+		// The agent retries FailInUse for a while before it reports a failure. That is needed because the
+		// host's udev briefly opens every new device, and a satellite in a container cannot wait for udev.
 		return apierror.New(v1.FailInUse, "Cannot use backing device %s of volume %d of resource '%s'.",
 			v.BackingPath, v.Number, p.w.Resource.FullName()).
 			Because("it is open on the node").
@@ -260,7 +261,7 @@ func (p *planner) createMetadata(v Volume, c Create, replace bool) error {
 }
 
 func (p *planner) createMDCommand(v Volume) ([]string, error) {
-	m, err := p.w.Meta[v.Number].Layout.Complete()
+	m, err := p.w.Meta[v.Number].Layout.Resolve()
 	if err != nil {
 		return nil, err
 	}
@@ -282,11 +283,11 @@ func (p *planner) createMDCommand(v Volume) ([]string, error) {
 	return append(argv, strconv.Itoa(m.Peers)), nil
 }
 
-func (p *planner) setInitialGIs(v Volume, c Create) error {
-	invalidDay0 := c.Start != drbd.StartFull && !c.Day0.Usable()
-	invalidRandom := c.Start == drbd.StartWinner && (!c.Random.Usable() || c.Random == c.Day0)
+func (p *planner) setInitialGIs(v Volume, c CreateGrant) error {
+	invalidDay0 := c.Start != drbd.StartFull && !c.Day0.IsAssignable()
+	invalidRandom := c.Start == drbd.StartWinner && (!c.Random.IsAssignable() || c.Random == c.Day0)
 	if invalidDay0 || invalidRandom {
-		return apierror.New(v1.FailImplError,
+		return apierror.New(v1.FailImplementationError,
 			"The initial generation identifiers of volume %d of resource '%s' are invalid.",
 			v.Number, p.w.Resource.FullName()).
 			Because("initial sync mode %s was requested with the UUIDs %s and %s", c.Start, c.Day0, c.Random)

@@ -10,8 +10,8 @@ import (
 
 // forceUpToDate marks the local disks UpToDate if all replicas are Outdated. DRBD does this when a node is
 // forced to Primary, so the node is promoted and immediately demoted. The diskful peers are disconnected in
-// the meantime: DRBD 9.3 starts a resync with the peers that are connected to a forced Primary, those peers
-// may never be notified, and all nodes then stall.
+// the meantime, to avoid a problem in DRBD 9.3: it starts a resync with the peers that are connected to a
+// forced Primary, but may never notify them of it, and all nodes then stall.
 func (p *planner) forceUpToDate(s *State) {
 	if !p.w.ForceUpToDate || p.localNode().Diskless {
 		return

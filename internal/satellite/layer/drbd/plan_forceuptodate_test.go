@@ -16,31 +16,31 @@ func TestForceUpToDate(t *testing.T) {
 	const force, demote = "drbdsetup primary web --force", "drbdsetup secondary web"
 	const disconnect, reconnect = "drbdsetup disconnect web 1", "drbdsetup connect web 1"
 	const outdated = "Outdated"
-	peer := func(id int, l drbdlayer.Link, disk string) func(*drbdlayer.Observed) {
-		return func(o *drbdlayer.Observed) {
+	peer := func(id int, l drbdlayer.Link, disk string) func(*drbdlayer.ObservedState) {
+		return func(o *drbdlayer.ObservedState) {
 			l.Volumes = map[int]drbdlayer.PeerDevice{0: {Disk: disk, Replication: "Established"}}
 			o.State.Connections[id] = l
 		}
 	}
-	disk := func(state string, open drbd.Tristate) func(*drbdlayer.Observed) {
-		return func(o *drbdlayer.Observed) {
+	disk := func(state string, open drbd.Tristate) func(*drbdlayer.ObservedState) {
+		return func(o *drbdlayer.ObservedState) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: state, Open: open}
 		}
 	}
-	role := func(role string) func(*drbdlayer.Observed) {
-		return func(o *drbdlayer.Observed) { o.State.Role = role }
+	setRole := func(setRole string) func(*drbdlayer.ObservedState) {
+		return func(o *drbdlayer.ObservedState) { o.State.Role = setRole }
 	}
 	for _, c := range []struct {
 		name          string
 		notRequested  bool // ForceUpToDate is not set.
 		disklessPeers bool // All peers are diskless.
-		change        []func(*drbdlayer.Observed)
+		change        []func(*drbdlayer.ObservedState)
 		want          []string
 	}{
 		{name: "all outdated", want: []string{disconnect, force, demote, reconnect}},
 		{
 			name: "the only diskful replica",
-			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+			change: []func(*drbdlayer.ObservedState){peer(1, drbdlayer.Link{
 				Name:       "n2",
 				Connection: drbd.Connected,
 			}, drbd.DiskDiskless)},
@@ -48,50 +48,50 @@ func TestForceUpToDate(t *testing.T) {
 			want:          []string{force, demote},
 		},
 		{name: "not requested", notRequested: true},
-		{name: "in use", change: []func(*drbdlayer.Observed){disk(outdated, drbd.Yes)}},
+		{name: "in use", change: []func(*drbdlayer.ObservedState){disk(outdated, drbd.Yes)}},
 		{
 			name: "a peer is UpToDate",
-			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+			change: []func(*drbdlayer.ObservedState){peer(1, drbdlayer.Link{
 				Name:       "n2",
 				Connection: drbd.Connected,
 			}, drbd.DiskUpToDate)},
 		},
 		{
 			name: "a peer is Inconsistent",
-			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+			change: []func(*drbdlayer.ObservedState){peer(1, drbdlayer.Link{
 				Name:       "n2",
 				Connection: drbd.Connected,
 			}, "Inconsistent")},
 		},
 		{
 			name: "a peer is offline",
-			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+			change: []func(*drbdlayer.ObservedState){peer(1, drbdlayer.Link{
 				Name:       "n2",
 				Connection: "Connecting",
 			}, "DUnknown")},
 		},
 		{
 			name: "a peer is in use",
-			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+			change: []func(*drbdlayer.ObservedState){peer(1, drbdlayer.Link{
 				Name:       "n2",
 				Connection: drbd.Connected,
 				PeerRole:   drbd.RolePrimary,
 			}, outdated)},
 		},
-		{name: "done", change: []func(*drbdlayer.Observed){disk(drbd.DiskUpToDate, drbd.No)}},
+		{name: "done", change: []func(*drbdlayer.ObservedState){disk(drbd.DiskUpToDate, drbd.No)}},
 		{
 			name:   "interrupted after the promotion",
-			change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.No)},
+			change: []func(*drbdlayer.ObservedState){setRole(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.No)},
 			want:   []string{demote},
 		},
 		{
 			name:   "opened after the promotion",
-			change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.Yes)},
+			change: []func(*drbdlayer.ObservedState){setRole(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.Yes)},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := wantWeb()
-			o := running(t, w)
+			w := desiredWebResource()
+			o := observedRunning(t, w)
 			w.ForceUpToDate = !c.notRequested
 			for i := range w.Resource.Nodes {
 				n := &w.Resource.Nodes[i]

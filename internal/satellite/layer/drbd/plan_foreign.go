@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
@@ -18,7 +18,7 @@ const minSecretLen = 8
 // checkOwnership rejects a resource of the same name that Holdfast does not own. Ownership is proven by a
 // resource file that Holdfast wrote, or by the shared secret, which only the resource's nodes know. The
 // secret allows taking over a cluster that other software managed before.
-func checkOwnership(w *Wanted, o *Observed) error {
+func checkOwnership(w *DesiredState, o *ObservedState) error {
 	name := w.Resource.FullName()
 	for path, text := range map[string][]byte{w.Path(): o.File, w.LastAppliedPath(): o.LastApplied} {
 		if text != nil && !IsManaged(text) && !containsSecret(text, w.Resource.Secret) {
@@ -41,12 +41,12 @@ func checkOwnership(w *Wanted, o *Observed) error {
 			name).Ref("RscDfn", w.Resource.Name)
 }
 
-// unverifiedVolume applies to a resource that is running from files written by other software, such as
-// LINSTOR. It returns a volume whose backing device has not been verified as the desired device, or -1 if
-// there is none. Holdfast's resource file could not list such a device, so DRBD would detach a disk that is
-// in use.
-func unverifiedVolume(w *Wanted, o *Observed) int {
-	me, _ := w.Resource.local()
+// unverifiedVolume returns a volume whose backing device has not been verified as the desired device, or -1
+// if there is none. It only considers a resource that is running from files written by other software, such
+// as LINSTOR. Holdfast's resource file could not list the unverified device, so applying that file would
+// detach a disk that is in use.
+func unverifiedVolume(w *DesiredState, o *ObservedState) int {
+	me, _ := w.Resource.localNode()
 	managed := IsManaged(o.File) || IsManaged(o.LastApplied)
 	if o.State == nil || me.Diskless || managed {
 		return -1
@@ -69,9 +69,10 @@ func containsSecret(text []byte, secret string) bool {
 	return regexp.MustCompile(`\sshared-secret\s+` + regexp.QuoteMeta(q) + `\s*;`).Match(Body(text))
 }
 
-// checkConflicts rejects changes that DRBD would reject only after applying them in part: a different node ID
-// or minor number for a running resource, and devices, minor numbers and ports that other resources use.
-func checkConflicts(w *Wanted, o *Observed) error {
+// checkConflicts rejects configurations that DRBD would reject only after applying them in part. These either
+// change the node ID or a minor number of a running resource, or use a device, minor number or port of
+// another resource.
+func checkConflicts(w *DesiredState, o *ObservedState) error {
 	if err := checkRunningIdentity(w, o.State); err != nil {
 		return err
 	}
@@ -89,11 +90,11 @@ func checkConflicts(w *Wanted, o *Observed) error {
 	return nil
 }
 
-func checkRunningIdentity(w *Wanted, s *State) error {
+func checkRunningIdentity(w *DesiredState, s *State) error {
 	if s == nil {
 		return nil
 	}
-	me, _ := w.Resource.local()
+	me, _ := w.Resource.localNode()
 	why := ""
 	if s.NodeID >= 0 && s.NodeID != me.NodeID {
 		why = fmt.Sprintf("it runs with node ID %d instead of %d", s.NodeID, me.NodeID)
@@ -128,13 +129,13 @@ func (s *State) hasOnlyUpToDateReplica() bool {
 	return false
 }
 
-func deviceConflict(w *Wanted, other State) error {
+func deviceConflict(w *DesiredState, other State) error {
 	for _, v := range w.Resource.Volumes {
 		for _, d := range other.Devices {
-			if d.Backing != "" && (d.Backing == v.BackingPath || d.Backing == v.MetaPath) {
+			if d.BackingPath != "" && (d.BackingPath == v.BackingPath || d.BackingPath == v.MetaPath) {
 				return apierror.New(v1.FailInvalidResourceState,
 					"Cannot use backing device %s of volume %d of resource '%s'.",
-					d.Backing, v.Number, w.Resource.FullName()).
+					d.BackingPath, v.Number, w.Resource.FullName()).
 					Because("DRBD resource '%s' uses it", other.Name).
 					Fix("Find out why two resources use the same device. "+
 						"Nothing is changed until the conflict is resolved.").Ref("RscDfn", w.Resource.Name)
@@ -156,8 +157,8 @@ func deviceConflict(w *Wanted, other State) error {
 
 // portConflict checks whether another resource uses one of the local addresses. Resources cannot share an
 // address and port, even on different paths.
-func portConflict(w *Wanted, other State) error {
-	me, _ := w.Resource.local()
+func portConflict(w *DesiredState, other State) error {
+	me, _ := w.Resource.localNode()
 	local := map[string]bool{}
 	for _, p := range w.Resource.linkedPeers() {
 		for _, path := range w.Resource.paths(me, p) {

@@ -14,7 +14,7 @@ package drbd
 //
 // Every step is visible in the observed state and can be repeated. For a crash during or after each step:
 //
-//   - The minimal growth: the volume is larger by MoveKiB. The next plan shrinks it.
+//   - The minimal growth: the volume is larger by MinGrowthKiB. The next plan shrinks it.
 //   - Shrinking: the metadata is at the end of the device. The next plan is empty.
 //   - Zeroing: there is no zeroing record. The next plan zeroes again.
 //   - Writing the zeroing record: the record exists. The next plan is empty.
@@ -22,7 +22,7 @@ package drbd
 // A node zeroes only the area between the observed end of the volume and the observed start of its metadata.
 // The controller withdraws the zeroing request from all nodes before it lets one node grow the volume, so
 // that a stale request can never zero an area that is in use. A late request may find the volume larger by
-// MoveKiB, but that area holds no user data.
+// MinGrowthKiB, but that area holds no user data.
 
 import (
 	"bytes"
@@ -66,10 +66,10 @@ func (p *planner) grow() error {
 }
 
 func (p *planner) markGrowStepDone(volume int, step link.GrowStep) {
-	if p.out.Grown == nil {
-		p.out.Grown = map[int]link.GrowStep{}
+	if p.out.CompletedGrowSteps == nil {
+		p.out.CompletedGrowSteps = map[int]link.GrowStep{}
 	}
-	p.out.Grown[volume] = step
+	p.out.CompletedGrowSteps[volume] = step
 }
 
 // moveMetadata makes DRBD move the metadata on all nodes to the new end of their devices. It reports whether
@@ -79,7 +79,7 @@ func (p *planner) moveMetadata(v Volume, d Device, g *link.DRBDGrow) bool {
 	if d.SizeKiB == g.FromKiB && p.isMetadataMoved(v) && !previewsMove {
 		return true
 	}
-	if d.SizeKiB != g.FromKiB && d.SizeKiB != g.FromKiB+drbd.MoveKiB {
+	if d.SizeKiB != g.FromKiB && d.SizeKiB != g.FromKiB+drbd.MinGrowthKiB {
 		p.wait("Volume %d now has %d KiB instead of %d KiB, so the resize starts over.", v.Number, d.SizeKiB, g.FromKiB)
 		return false
 	}
@@ -90,7 +90,7 @@ func (p *planner) moveMetadata(v Volume, d Device, g *link.DRBDGrow) bool {
 		p.resize(v.Number,
 			fmt.Sprintf("grow volume %d slightly so that DRBD moves its metadata to the new end of the devices",
 				v.Number),
-			fmt.Sprintf("--size=%dK", g.FromKiB+drbd.MoveKiB), "--assume-clean")
+			fmt.Sprintf("--size=%dK", g.FromKiB+drbd.MinGrowthKiB), "--assume-clean")
 	}
 	p.resize(v.Number, fmt.Sprintf("undo the temporary size change: volume %d keeps %d KiB until all nodes are ready",
 		v.Number, g.FromKiB),
@@ -115,7 +115,8 @@ func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 	}
 	if !p.isMetadataMoved(v) && !p.w.Preview {
 		// DRBD has not moved the metadata on this node, perhaps because the node was disconnected at the
-		// time. A report with nothing to do and an incomplete step makes the controller repeat the move.
+		// time. The report then shows an incomplete step and no pending work, which makes the controller
+		// repeat the move.
 		return false
 	}
 	if !p.mayResize(v.Number, d) {
@@ -126,7 +127,7 @@ func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 		return true
 	}
 	record := fmt.Appendf(nil, "%s from %d KiB to %d KiB\n", p.o.Lower[v.Number].Meta.DeviceUUID, g.FromKiB, to)
-	if bytes.Equal(p.o.Zeroed[v.Number], record) {
+	if bytes.Equal(p.o.ZeroingRecords[v.Number], record) {
 		return true
 	}
 	// dd outlives a satellite that is killed. The lock makes the next dd wait until it has finished.
@@ -142,7 +143,7 @@ func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 				v.Number, g.FromKiB, to),
 		},
 		provider.Step{
-			Write:  &hostio.File{Path: p.w.ZeroedPath(v.Number), Data: record, Mode: 0o600},
+			Write:  &hostio.File{Path: p.w.ZeroingRecordPath(v.Number), Data: record, Mode: 0o600},
 			Effect: provider.EffectModify,
 			Why:    "record that the area has been zeroed",
 		})
@@ -192,23 +193,23 @@ func (p *planner) mayResize(volume int, d Device) bool {
 }
 
 func (p *planner) resize(volume int, why string, options ...string) {
-	argv := append(append(p.drbdadm(), "--"), options...)
+	argv := append(append(p.drbdadmCommand(), "--"), options...)
 	p.addCommand(provider.EffectModify, why,
 		append(argv, "resize", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), volume))...)
 }
 
-// ZeroedPath returns the path of the record of which area of a volume has been zeroed.
-func (w *Wanted) ZeroedPath(volume int) string {
+// ZeroingRecordPath returns the path of the file that records which area of a volume has been zeroed.
+func (w *DesiredState) ZeroingRecordPath(volume int) string {
 	return filepath.Join(w.Dir, ".backup", fmt.Sprintf("%s.%d.zeroed", w.Resource.FullName(), volume))
 }
 
 // zeroingLockPath returns the path of the lock file that serializes the zeroing of a volume.
-func (w *Wanted) zeroingLockPath(volume int) string {
+func (w *DesiredState) zeroingLockPath(volume int) string {
 	return filepath.Join(w.Dir, ".backup", fmt.Sprintf("%s.%d.zeroing", w.Resource.FullName(), volume))
 }
 
 func (p *planner) removeZeroingRecord(volume int) {
-	if p.o.Zeroed[volume] == nil {
+	if p.o.ZeroingRecords[volume] == nil {
 		return
 	}
 	p.out.Steps = append(p.out.Steps,
@@ -218,7 +219,7 @@ func (p *planner) removeZeroingRecord(volume int) {
 			Why:    fmt.Sprintf("remove the zeroing lock of volume %d", volume),
 		},
 		provider.Step{
-			Remove: p.w.ZeroedPath(volume),
+			Remove: p.w.ZeroingRecordPath(volume),
 			Effect: provider.EffectModify,
 			Why:    fmt.Sprintf("remove the zeroing record of volume %d", volume),
 		})

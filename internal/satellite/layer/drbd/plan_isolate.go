@@ -11,9 +11,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// isolateOfflinePeers sets the connections to diskful peers that are not connected to StandAlone before the
-// local disk is detached. Otherwise a peer that returns with stale data would still consider this node
-// diskful, count its vote, and continue with the stale data until it learns of the change.
+// isolateOfflinePeers sets the connections to diskful peers that are not connected to StandAlone, before the
+// local disk is detached. Such a peer does not learn that this node has become diskless. If it reconnected
+// later with stale data, it would count this node's quorum vote as that of a diskful node, and could gain
+// quorum and serve the stale data.
 func (p *planner) isolateOfflinePeers() {
 	for _, n := range p.diskfulPeers() {
 		if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection != drbd.Connected &&
@@ -25,11 +26,11 @@ func (p *planner) isolateOfflinePeers() {
 	}
 }
 
-// keepPeersIsolated keeps peers isolated that were isolated before the disk was detached, until the
-// controller reports which peers know of the change. If a disk has to be used again, the node connects to all
-// peers.
+// keepPeersIsolated keeps isolating the peers that isolateOfflinePeers has isolated, until the controller
+// reports which peers know that this node is diskless. If a disk has to be used again, the node connects to
+// all peers.
 func (p *planner) keepPeersIsolated(r *Resource) {
-	if p.o.State == nil || !p.w.MayKeep || slices.ContainsFunc(r.Volumes, p.usesDisk) {
+	if p.o.State == nil || !p.w.MayKeepDisk || slices.ContainsFunc(r.Volumes, p.usesDisk) {
 		return
 	}
 	for _, n := range p.diskfulPeers() {
@@ -45,8 +46,8 @@ func (p *planner) usesDisk(v Volume) bool {
 	return p.isAttached(v.Number) || p.mayAttach(v.Number)
 }
 
-// isIsolated reports whether a peer was isolated. At first the kernel state shows this, and later the
-// resource file does.
+// isIsolated reports whether a peer was isolated. At first, its connection is StandAlone in the kernel.
+// Later, the resource file has a placeholder address for it.
 func (p *planner) isIsolated(n Node) bool {
 	if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone {
 		return true

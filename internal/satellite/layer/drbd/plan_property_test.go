@@ -16,11 +16,11 @@ import (
 // planning again always reaches the desired state. The model fails the test on any harmful step.
 func TestPlanConverges(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := &drbdlayer.Wanted{
-			Dir:     "/res",
-			Tools:   debian,
-			MayKeep: true,
-			Meta:    map[int]drbdlayer.MetaWanted{},
+		w := &drbdlayer.DesiredState{
+			Dir:         "/res",
+			Tools:       debianTools,
+			MayKeepDisk: true,
+			Meta:        map[int]drbdlayer.DesiredMetadata{},
 			Resource: drbdlayer.Resource{Name: "web", Secret: "s3cr3ts3cr3t", Local: "a",
 				Nodes: []drbdlayer.Node{{Name: "a", Uname: "a", Endpoint: endpoint("10.0.0.1", 7000)}}},
 		}
@@ -28,7 +28,7 @@ func TestPlanConverges(t *testing.T) {
 			rt:         rt,
 			want:       w,
 			files:      map[string][]byte{},
-			lower:      map[int]*drbdlayer.Lower{},
+			lower:      map[int]*drbdlayer.BackingDevice{},
 			mayReplace: map[int]bool{},
 			nextUUID:   0x1000,
 		}
@@ -47,7 +47,7 @@ func TestPlanConverges(t *testing.T) {
 	})
 }
 
-func addPeer(w *drbdlayer.Wanted, id int, diskless bool) {
+func addPeer(w *drbdlayer.DesiredState, id int, diskless bool) {
 	w.Resource.Nodes = append(w.Resource.Nodes, drbdlayer.Node{
 		Name:     fmt.Sprint("p", id),
 		Uname:    fmt.Sprint("p", id),
@@ -64,12 +64,12 @@ func addVolume(m *modelNode, n int) {
 		Minor:       1000 + n,
 		BackingPath: fmt.Sprintf("/dev/vg/web_%05d", n),
 	})
-	grant(m, n)
+	addDiskWithGrant(m, n)
 }
 
-func grant(m *modelNode, n int) {
-	m.lower[n] = &drbdlayer.Lower{Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}
-	c := &drbdlayer.Create{
+func addDiskWithGrant(m *modelNode, n int) {
+	m.lower[n] = &drbdlayer.BackingDevice{Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}
+	c := &drbdlayer.CreateGrant{
 		Start:  rapid.SampledFrom([]drbd.Start{drbd.StartWinner, drbd.StartSkip, drbd.StartFull}).Draw(m.rt, "start"),
 		Day0:   0xD0,
 		Random: 0xABCDE0,
@@ -80,7 +80,7 @@ func grant(m *modelNode, n int) {
 		c.Replace = &drbdlayer.Identity{Current: 0x5000, DeviceUUID: 0x5002}
 		m.mayReplace[n] = true
 	}
-	m.want.Meta[n] = drbdlayer.MetaWanted{Create: c}
+	m.want.Meta[n] = drbdlayer.DesiredMetadata{Create: c}
 }
 
 func applyRandomChange(rt *rapid.T, m *modelNode) {
@@ -112,7 +112,7 @@ func applyRandomChange(rt *rapid.T, m *modelNode) {
 	case kind == "skip":
 		w.SkipDisk = !w.SkipDisk
 	case kind == "grow" && !me.Diskless && !w.SkipDisk:
-		nextGrow(m)
+		advanceGrowStep(m)
 	case kind == "offline grow" && !me.Diskless:
 		m.kernel, m.lower[0].Meta.NeedsMove = nil, true
 	default:
@@ -123,9 +123,9 @@ func applyRandomChange(rt *rapid.T, m *modelNode) {
 	}
 }
 
-// nextGrow simulates the controller during a resize: it advances to the next step once this node has reported
-// the current step.
-func nextGrow(m *modelNode) {
+// advanceGrowStep simulates the controller during a resize: it advances to the next step once this node has
+// reported the current step.
+func advanceGrowStep(m *modelNode) {
 	d, l, g := m.kernel.Devices[0], m.lower[0], m.want.Meta[0].Grow
 	order := []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed, link.GrowUse}
 	if g == nil || g.Step == link.GrowUse {
@@ -137,16 +137,16 @@ func nextGrow(m *modelNode) {
 		next.Step = order[slices.Index(order, g.Step)+1]
 		g = &next
 	}
-	m.want.Meta[0] = drbdlayer.MetaWanted{Create: m.want.Meta[0].Create, Grow: g}
+	m.want.Meta[0] = drbdlayer.DesiredMetadata{Create: m.want.Meta[0].Create, Grow: g}
 }
 
 // clearGrants simulates the controller withdrawing the grants for disks that have been in use.
 func clearGrants(m *modelNode) {
 	for n, meta := range m.want.Meta {
 		if l := m.lower[n]; l == nil || (l.Meta.NodeID == 0 && l.Meta.Found) {
-			m.want.Meta[n] = drbdlayer.MetaWanted{}
+			m.want.Meta[n] = drbdlayer.DesiredMetadata{}
 		} else {
-			m.want.Meta[n] = drbdlayer.MetaWanted{Create: meta.Create}
+			m.want.Meta[n] = drbdlayer.DesiredMetadata{Create: meta.Create}
 		}
 	}
 }
@@ -159,7 +159,7 @@ func toggleDisk(m *modelNode, me *drbdlayer.Node) {
 		return
 	}
 	for _, v := range m.want.Resource.Volumes {
-		grant(m, v.Number)
+		addDiskWithGrant(m, v.Number)
 	}
 }
 
@@ -186,11 +186,11 @@ func runWithCrashes(rt *rapid.T, m *modelNode) {
 func plan(rt *rapid.T, m *modelNode) drbdlayer.Outcome {
 	m.current = m.want
 	out, err := drbdlayer.Plan(*m.current, m.observe())
-	if err == nil && len(out.Keep) > 0 {
+	if err == nil && len(out.KeptDisks) > 0 {
 		if len(out.Steps) > 0 {
 			rt.Fatalf("the plan keeps disks but also has steps: %+v", out.Steps)
 		}
-		m.current = withKeptDisks(m.want, out.Keep)
+		m.current = withKeptDisks(m.want, out.KeptDisks)
 		out, err = drbdlayer.Plan(*m.current, m.observe())
 	}
 	if err != nil {
@@ -200,7 +200,7 @@ func plan(rt *rapid.T, m *modelNode) drbdlayer.Outcome {
 }
 
 // withKeptDisks returns the desired state for the time during which disks cannot be detached.
-func withKeptDisks(w *drbdlayer.Wanted, volumes []int) *drbdlayer.Wanted {
+func withKeptDisks(w *drbdlayer.DesiredState, volumes []int) *drbdlayer.DesiredState {
 	out := *w
 	out.KeepingDisks = true
 	out.Resource.Nodes = slices.Clone(w.Resource.Nodes)
@@ -242,7 +242,7 @@ func checkSettled(rt *rapid.T, m *modelNode) {
 	for _, v := range w.Resource.Volumes {
 		switch {
 		case me.Diskless:
-			if !drbdlayer.Released(m.observe(), v.Number) {
+			if !drbdlayer.IsReleased(m.observe(), v.Number) {
 				rt.Fatalf("volume %d still has its disk", v.Number)
 			}
 			delete(m.lower, v.Number)
@@ -252,7 +252,7 @@ func checkSettled(rt *rapid.T, m *modelNode) {
 		case isAtGrowStep(w, v.Number, link.GrowUse) &&
 			m.kernel.Devices[v.Number].SizeKiB < w.Meta[v.Number].Grow.ToKiB:
 			rt.Fatalf("volume %d has not grown", v.Number)
-		case isAtGrowStep(w, v.Number, link.GrowZeroing) && m.files[w.ZeroedPath(v.Number)] == nil:
+		case isAtGrowStep(w, v.Number, link.GrowZeroing) && m.files[w.ZeroingRecordPath(v.Number)] == nil:
 			rt.Fatalf("the new area of volume %d was not zeroed", v.Number)
 		}
 	}
@@ -266,7 +266,7 @@ func checkSettled(rt *rapid.T, m *modelNode) {
 	}
 }
 
-func isAtGrowStep(w *drbdlayer.Wanted, volume int, step link.GrowStep) bool {
+func isAtGrowStep(w *drbdlayer.DesiredState, volume int, step link.GrowStep) bool {
 	g := w.Meta[volume].Grow
 	return g != nil && g.Step == step
 }

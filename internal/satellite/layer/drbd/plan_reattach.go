@@ -7,17 +7,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// mustDelayReattach reports whether a disk that should be used again must stay detached for now. The disk was
-// detached earlier, when peers had all of its data, so later writes exist only on those peers. If it were
-// attached with none of them available for comparison, this node would count as having the data, and enough
-// such nodes would continue with stale data.
+// mustDelayReattach reports whether a disk that should be used again must stay detached for now. When the
+// disk was detached, the peers had all of its data, and later writes exist only on those peers. If the disk
+// were attached while none of them is connected, DRBD could not notice that it is stale. This node would then
+// vote as a diskful node, and enough such nodes could gain quorum with stale data.
 func (p *planner) mustDelayReattach(volume int) bool {
 	l, create := p.o.Lower[volume], p.w.Meta[volume].Create
 	if create != nil && p.recreatesMetadata(volume, l, create) {
 		return false // The metadata is recreated, so no stale data remains.
 	}
 	m := l.Meta
-	hasReplicaData := m.Found && m.NodeID == p.localNode().NodeID && m.Current.Plain() != drbd.JustCreated
+	hasReplicaData := m.Found && m.NodeID == p.localNode().NodeID && m.Current.WithoutRoleBit() != drbd.JustCreated
 	if !hasReplicaData || len(p.diskfulPeers()) == 0 {
 		return false
 	}
@@ -30,8 +30,8 @@ func (p *planner) mustDelayReattach(volume int) bool {
 	return p.wasDetached(volume)
 }
 
-// allPeersOutdated reports whether all diskful peers are connected and Outdated. In that case, no diskful
-// peer can have data newer than what DRBD will compare against.
+// allPeersOutdated reports whether all diskful peers are connected and Outdated. In that case DRBD compares
+// the disk with every other disk, so no newer data can exist elsewhere.
 func (p *planner) allPeersOutdated(volume int) bool {
 	return !slices.ContainsFunc(p.diskfulPeers(), func(n Node) bool {
 		l := p.o.State.Connections[n.NodeID]
@@ -49,15 +49,20 @@ func (p *planner) wasJustDetached(volume int) bool {
 	return intentionallyDiskless && applied && listsDisk(p.o.File, p.localNode().Uname, volume)
 }
 
-// staysDetached reports whether a disk that was just detached must stay out of use, and updates the plan
-// accordingly. If a peer's disk failed between the check of the peers and the detach, this disk may have
-// become the only one with the data. Its metadata no longer changes, so it settles the question. If every
-// peer has missed writes according to its bitmap UUID, the disk must be attached again. Otherwise the peers
-// may have received newer writes since. The disk is then dropped as soon as such a peer is connected, and
-// must not be attached before that, because its vote would count for stale data.
-func (p *planner) staysDetached(volume int, m Metadata) bool {
+// keepDetached reports whether a disk that was just detached must stay detached, and updates the plan
+// accordingly.
+//
+// A peer's disk may have failed after the satellite checked the peers but before it detached this disk, so
+// that only this disk has the latest writes. The metadata of the detached disk no longer changes and shows
+// whether that happened:
+//   - If it has a bitmap UUID for every peer, all peers have missed writes, and the disk must be attached
+//     again.
+//   - Otherwise some peer was in sync and may have received newer writes since. The disk is dropped as soon
+//     as such a peer is connected. Until then it must not be attached, because it could help stale data gain
+//     quorum.
+func (p *planner) keepDetached(volume int, m Metadata) bool {
 	if p.o.peerHasData(volume) {
-		p.notReady = append(p.notReady, volume)
+		p.omittedDisks = append(p.omittedDisks, volume)
 		return true
 	}
 	if !p.anyPeerWasInSync(m) {
@@ -76,7 +81,7 @@ func (p *planner) anyPeerWasInSync(m Metadata) bool {
 }
 
 // recreatesMetadata reports whether the grant asks for new metadata in place of the metadata on l.
-func (p *planner) recreatesMetadata(volume int, l Lower, create *Create) bool {
+func (p *planner) recreatesMetadata(volume int, l BackingDevice, create *CreateGrant) bool {
 	fresh := create.Reinitialize || (create.KeepsData && !listsDisk(p.o.File, p.localNode().Uname, volume))
 	return create.Replace != nil || (fresh && !l.hasOwnMetadata(p.localNode()))
 }

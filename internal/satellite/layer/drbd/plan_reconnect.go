@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -41,12 +41,12 @@ func (p *planner) reconnect() error {
 			continue
 		}
 		// Do not wait for a disk that is itself waiting for a peer to compare with.
-		if volume := p.firstDetachedVolume(); volume >= 0 && (discard || !slices.Contains(p.notReady, volume)) {
+		if volume := p.firstDetachedVolume(); volume >= 0 && (discard || !slices.Contains(p.omittedDisks, volume)) {
 			p.wait("The connection to %s can be reestablished once the disk of volume %d is attached.", n.Name, volume)
 			continue
 		}
 		if !discard {
-			p.out.Reconnects = append(p.out.Reconnects, n.NodeID)
+			p.out.ReconnectedPeers = append(p.out.ReconnectedPeers, n.NodeID)
 			p.requestAdjust()
 			p.addCommand(provider.EffectModify, "reconnect to "+n.Name+", clearing any earlier request to discard data",
 				"drbdsetup", "del-peer", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
@@ -95,8 +95,9 @@ func (p *planner) cancelDiscard(s *State) {
 	}
 }
 
-// restart takes down a replica that has no disk, is not in use, and is not connected to any peer whose disks
-// it considers UpToDate. When the replica comes up again, it has no memory of the data that it had seen.
+// restart takes down a diskless replica that is not in use and is not connected to any UpToDate peer. A
+// running replica remembers the generation of the data that it has seen and rejects older data. After the
+// restart, it accepts the data that the peers have.
 func (p *planner) restart(s *State) {
 	if !p.w.Restart || !p.localNode().Diskless || s.InUse() {
 		return

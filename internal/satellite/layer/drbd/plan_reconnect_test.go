@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -15,8 +15,8 @@ import (
 // data is discarded only on request and never while the resource is in use.
 func TestReconnect(t *testing.T) {
 	const reconnect, discard = "drbdsetup del-peer web 1", "drbdsetup connect web 1 --discard-my-data"
-	request := func(reconnectPeers, discardPeers []int) func(*drbdlayer.Wanted, *drbdlayer.Observed) {
-		return func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+	request := func(reconnectPeers, discardPeers []int) func(*drbdlayer.DesiredState, *drbdlayer.ObservedState) {
+		return func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 			w.Reconnect, w.Discard = reconnectPeers, discardPeers
 		}
 	}
@@ -25,7 +25,7 @@ func TestReconnect(t *testing.T) {
 		state string
 		// role and change apply to a diskful resource with two peers.
 		role     string
-		change   func(*drbdlayer.Wanted, *drbdlayer.Observed)
+		change   func(*drbdlayer.DesiredState, *drbdlayer.ObservedState)
 		want     []string
 		wantCode v1.Code
 	}{
@@ -63,14 +63,14 @@ func TestReconnect(t *testing.T) {
 		{
 			name:  "during the backoff",
 			state: drbd.StandAlone,
-			change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+			change: func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 				w.Reconnect, w.RecentReconnects = []int{1}, []int{1}
 			},
 		},
 		{
 			name:  "discard during the backoff",
 			state: drbd.StandAlone,
-			change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+			change: func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 				w.Discard, w.RecentReconnects = []int{1}, []int{1}
 			},
 			want: []string{discard},
@@ -79,10 +79,10 @@ func TestReconnect(t *testing.T) {
 		{
 			name:  "before the disk is attached",
 			state: drbd.StandAlone,
-			change: func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+			change: func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 				w.Reconnect = []int{1}
 				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskDiskless}
-				o.Lower[0] = drbdlayer.Lower{
+				o.Lower[0] = drbdlayer.BackingDevice{
 					Present:   true,
 					SizeKiB:   8192,
 					MetaKnown: true,
@@ -92,8 +92,8 @@ func TestReconnect(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := wantWeb()
-			o := running(t, w)
+			w := desiredWebResource()
+			o := observedRunning(t, w)
 			o.State.Connections[1] = drbdlayer.Link{
 				Name:       "n2",
 				Connection: c.state,
@@ -138,9 +138,9 @@ func TestCancelDiscard(t *testing.T) {
 		drbd.Connected:  "",
 		"":              "",
 	} {
-		w := wantWeb()
+		w := desiredWebResource()
 		w.CancelDiscard = []int{1}
-		o := running(t, w)
+		o := observedRunning(t, w)
 		o.State.Connections[1] = drbdlayer.Link{
 			Name:       "n2",
 			Connection: state,

@@ -14,10 +14,10 @@ import (
 
 // TestPlanReplacesOnce checks that copied metadata that already matches the grant is not replaced again.
 func TestPlanReplacesOnce(t *testing.T) {
-	w := wantWeb()
+	w := desiredWebResource()
 	c := w.Meta[0].Create
 	c.Replace = &drbdlayer.Identity{Current: c.Day0}
-	o := emptyDisk()
+	o := observedEmptyDisk()
 	l := o.Lower[0]
 	l.Meta = drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: c.Day0}
 	o.Lower[0] = l
@@ -66,7 +66,7 @@ func TestPlanReplacesUnusedMetadata(t *testing.T) {
 		}, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, o := wantWeb(), emptyDisk()
+			w, o := desiredWebResource(), observedEmptyDisk()
 			l := o.Lower[0]
 			l.NoStaleData, l.Meta = c.noStaleData, c.meta
 			o.Lower[0] = l
@@ -93,10 +93,10 @@ func TestReplaceReal(t *testing.T) {
 		disk+".dump"); code != 0 {
 		t.Fatalf("restore-md exited with %d: %s", code, stderr)
 	}
-	w := wantWeb()
+	w := desiredWebResource()
 	w.Resource.Volumes[0].BackingPath = disk
 	w.Resource.Volumes[0].Minor, _ = strconv.Atoi(realMinor)
-	o := emptyDisk()
+	o := observedEmptyDisk()
 	l := o.Lower[0]
 	l.Meta = dumpMetadata(t, disk)
 	o.Lower[0] = l
@@ -125,12 +125,12 @@ func TestReplaceReal(t *testing.T) {
 // TestPlanReinitialize checks that the leftover metadata of a partially removed disk is recreated exactly
 // once, and only under a grant. The metadata of a disk that is already in use is kept.
 func TestPlanReinitialize(t *testing.T) {
-	w := wantWeb()
-	w.Meta[0] = drbdlayer.MetaWanted{Create: &drbdlayer.Create{Start: drbd.StartFull, Reinitialize: true}}
+	w := desiredWebResource()
+	w.Meta[0] = drbdlayer.DesiredMetadata{Create: &drbdlayer.CreateGrant{Start: drbd.StartFull, Reinitialize: true}}
 	leftover := drbdlayer.Metadata{Found: true, Current: 0xABCDEF0123456780, NodeID: 0, MaxPeers: 7}
-	o := emptyDisk()
-	setNewDisk(&o, func(l *drbdlayer.Lower) { l.Meta = leftover })
-	created := func(o drbdlayer.Observed) (n int) {
+	o := observedEmptyDisk()
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta = leftover })
+	countCreateMD := func(o drbdlayer.ObservedState) (n int) {
 		out, err := drbdlayer.Plan(w, o)
 		if err != nil {
 			t.Fatal(err)
@@ -144,28 +144,28 @@ func TestPlanReinitialize(t *testing.T) {
 		}
 		return n
 	}
-	if n := created(o); n != 1 {
+	if n := countCreateMD(o); n != 1 {
 		t.Errorf("the metadata of the removed disk is recreated %d times, want once", n)
 	}
-	setNewDisk(&o, func(l *drbdlayer.Lower) {
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) {
 		l.Meta = drbdlayer.Metadata{Found: true, Current: drbd.JustCreated, NodeID: -1, MaxPeers: 7}
 	})
-	if n := created(o); n != 0 {
+	if n := countCreateMD(o); n != 0 {
 		t.Errorf("fresh metadata is recreated %d times, want 0", n)
 	}
-	setNewDisk(&o, func(l *drbdlayer.Lower) { l.Meta = leftover })
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta = leftover })
 	o.File = renderConfig(t, w.Resource, w.Tools).Text
-	if n := created(o); n != 0 {
+	if n := countCreateMD(o); n != 0 {
 		t.Errorf("the metadata of a disk in use is recreated %d times, want 0", n)
 	}
 	o.File = nil
 	w.Meta[0].Create.Reinitialize = false
 	// On a device that was empty when it was created, the metadata can only be this replica's.
-	setNewDisk(&o, func(l *drbdlayer.Lower) { l.Meta, l.NoStaleData = leftover, true })
-	if n := created(o); n != 0 {
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta, l.NoStaleData = leftover, true })
+	if n := countCreateMD(o); n != 0 {
 		t.Errorf("the replica's own metadata is recreated %d times, want 0", n)
 	}
-	setNewDisk(&o, func(l *drbdlayer.Lower) { l.Meta, l.NoStaleData = leftover, false })
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta, l.NoStaleData = leftover, false })
 	if _, err := drbdlayer.Plan(w, o); err == nil {
 		t.Error("stale metadata is used without a grant")
 	}

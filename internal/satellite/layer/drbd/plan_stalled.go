@@ -22,7 +22,7 @@ func (p *planner) recoverFromStall() error {
 	if p.o.State == nil {
 		return nil
 	}
-	for _, stall := range p.o.Stalled {
+	for _, stall := range p.o.Stalls {
 		switch {
 		case stall == suspendedStall:
 		case p.shouldTolerate(stall):
@@ -96,19 +96,20 @@ func (p *planner) suspendInsteadOfFailing(why string) {
 		"--on-no-data-accessible=suspend-io", "--on-no-quorum=suspend-io")
 }
 
-// reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped and whose
-// configuration has yet to be applied again. Applying it would fail the suspended I/O, so the peers are
-// reconnected first. If no I/O is suspended, the configuration is applied immediately, because it may be the
-// missing piece, for example after an interrupted first adjust. It is also applied if reconnecting does not
-// help.
+// reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped, and whose
+// configuration has yet to be applied again. Applying the configuration would fail the suspended I/O, so the
+// peers are reconnected first. The configuration is applied without waiting in two cases: if no I/O is
+// suspended, for example after an interrupted first adjust, and if I/O has stayed suspended for
+// maxStallTimeout.
 func (p *planner) reconnectSuspended() error {
 	s, linked := p.o.State, p.w.Resource.linkedPeers()
 	if s == nil || !s.InUse() {
 		return nil
 	}
 	suspended := s.Suspended.NoData || s.Suspended.Quorum
-	adjustPending := bytes.Equal(Body(p.o.File), Body(p.text)) && !bytes.Equal(Body(p.o.LastApplied), Body(p.text))
-	if !suspended || !adjustPending || slices.Contains(p.o.Stalled, suspendedStall) {
+	adjustPending := bytes.Equal(Body(p.o.File), Body(p.configText)) &&
+		!bytes.Equal(Body(p.o.LastApplied), Body(p.configText))
+	if !suspended || !adjustPending || slices.Contains(p.o.Stalls, suspendedStall) {
 		return nil
 	}
 	for _, n := range linked {
@@ -164,7 +165,7 @@ func (p *planner) leastNeededPeer() int {
 		case links[id].PeerRole == drbd.RolePrimary:
 			return 3
 		case !hasDisk(links[id]):
-			return 2 // The stalled exchange with a diskful peer would remain.
+			return 2 // Dropping it would not end the stalled exchange with a diskful peer.
 		case !p.hasDataWithout(id):
 			return 1
 		}
@@ -205,8 +206,8 @@ func (p *planner) requestAdjust() {
 // removeLastApplied removes the last-applied file, so that even after a crash it is evident that the
 // configuration must be applied again.
 func (p *planner) removeLastApplied() {
-	if p.o.LastApplied != nil && bytes.Equal(Body(p.o.LastApplied), Body(p.text)) {
+	if p.o.LastApplied != nil && bytes.Equal(Body(p.o.LastApplied), Body(p.configText)) {
 		p.out.Steps = append(p.out.Steps, provider.Step{Remove: p.w.LastAppliedPath(), Effect: provider.EffectModify,
-			Bookkeeping: true, Why: "mark the DRBD configuration as not yet applied"})
+			RecordOnly: true, Why: "mark the DRBD configuration as not yet applied"})
 	}
 }

@@ -18,28 +18,38 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// wantWeb returns the desired state of the first replica of a resource, with the grant to create it.
-func wantWeb() drbdlayer.Wanted {
-	return drbdlayer.Wanted{
+// desiredWebResource returns the desired state of the first replica of the resource "web", with the grant to
+// create it.
+func desiredWebResource() drbdlayer.DesiredState {
+	return drbdlayer.DesiredState{
 		Resource: threeNodes(),
-		Tools:    debian,
+		Tools:    debianTools,
 		Header:   drbdlayer.Header{Program: "holdfast", Version: "1.0"},
 		Dir:      "/var/lib/linstor.d",
-		Meta: map[int]drbdlayer.MetaWanted{
-			0: {Create: &drbdlayer.Create{Start: drbd.StartSkip, Day0: 0xABCDEF0123456780, Random: 0x1122334455667788}},
+		Meta: map[int]drbdlayer.DesiredMetadata{
+			0: {Create: &drbdlayer.CreateGrant{
+				Start:  drbd.StartSkip,
+				Day0:   0xABCDEF0123456780,
+				Random: 0x1122334455667788,
+			}},
 		},
 	}
 }
 
-// emptyDisk returns the observed state before any step has run.
-func emptyDisk() drbdlayer.Observed {
-	return drbdlayer.Observed{
-		Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}},
+// observedEmptyDisk returns the observed state before any step has run.
+func observedEmptyDisk() drbdlayer.ObservedState {
+	return drbdlayer.ObservedState{
+		Lower: map[int]drbdlayer.BackingDevice{0: {
+			Present:        true,
+			SizeKiB:        8192,
+			MetaKnown:      true,
+			SignatureKnown: true,
+		}},
 	}
 }
 
-// running returns the observed state of a resource that is in the desired state.
-func running(t testing.TB, w drbdlayer.Wanted) drbdlayer.Observed {
+// observedRunning returns the observed state of a resource that is in the desired state.
+func observedRunning(t testing.TB, w drbdlayer.DesiredState) drbdlayer.ObservedState {
 	t.Helper()
 	text := renderConfig(t, w.Resource, w.Tools).Text
 	state := drbdlayer.State{
@@ -60,11 +70,11 @@ func running(t testing.TB, w drbdlayer.Wanted) drbdlayer.Observed {
 			},
 		},
 	}
-	return drbdlayer.Observed{
+	return drbdlayer.ObservedState{
 		File:        text,
 		LastApplied: text,
 		State:       &state,
-		Lower:       map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192}},
+		Lower:       map[int]drbdlayer.BackingDevice{0: {Present: true, SizeKiB: 8192}},
 	}
 }
 
@@ -96,69 +106,73 @@ func formatPlan(out drbdlayer.Outcome) []byte {
 }
 
 // setUpGrowth sets up a volume of 8000 KiB on a device that has grown to 16384 KiB.
-func setUpGrowth(w *drbdlayer.Wanted, o *drbdlayer.Observed, step link.GrowStep, moved bool) {
-	w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{Step: step, IsLeader: true, FromKiB: 8000, ToKiB: 16000}}
-	meta := drbdlayer.Metadata{Found: true, MaxPeers: 7, DeviceUUID: 0x77, NeedsMove: moved}
-	o.Lower[0] = drbdlayer.Lower{Present: true, SizeKiB: 16384, MetaKnown: true, Meta: meta.WithNetKiB(16200)}
+func setUpGrowth(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState, step link.GrowStep, needsMove bool) {
+	w.Meta[0] = drbdlayer.DesiredMetadata{Grow: &link.DRBDGrow{Step: step, IsLeader: true, FromKiB: 8000, ToKiB: 16000}}
+	meta := drbdlayer.Metadata{Found: true, MaxPeers: 7, DeviceUUID: 0x77, NeedsMove: needsMove}
+	o.Lower[0] = drbdlayer.BackingDevice{Present: true, SizeKiB: 16384, MetaKnown: true, Meta: meta.WithNetKiB(16200)}
 }
 
 // planCases modify the desired or the observed state of a healthy resource.
-var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
-	"new": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { *o = emptyDisk() },
-	"new-winner": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
+var planCases = map[string]func(*drbdlayer.DesiredState, *drbdlayer.ObservedState){
+	"new": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) { *o = observedEmptyDisk() },
+	"new-winner": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
 		w.Meta[0].Create.Start = drbd.StartWinner
 	},
-	"new-external": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
+	"new-external": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
 		w.Resource.Volumes[0].MetaPath = "/dev/vg/web.meta_00000"
-		w.Meta[0] = drbdlayer.MetaWanted{
-			Create: &drbdlayer.Create{Start: drbd.StartFull},
+		w.Meta[0] = drbdlayer.DesiredMetadata{
+			Create: &drbdlayer.CreateGrant{Start: drbd.StartFull},
 			Layout: drbd.MetaLayout{Peers: 3, ALStripes: 2, ALStripeSizeKiB: 64},
 		}
 	},
-	"restored": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
-		o.Lower[0] = drbdlayer.Lower{
+	"restored": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
+		o.Lower[0] = drbdlayer.BackingDevice{
 			Present:   true,
 			MetaKnown: true,
 			Meta:      drbdlayer.Metadata{Found: true, NodeID: 3, MaxPeers: 7, Current: 0x99, DeviceUUID: 0x77},
 		}
 		w.Meta[0].Create.Replace = &drbdlayer.Identity{Current: 0x98, DeviceUUID: 0x77}
 	},
-	"waits-for-storage": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { *o = drbdlayer.Observed{} },
-	"restart": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"waits-for-storage": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) { *o = drbdlayer.ObservedState{} },
+	"restart": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.State, o.Lower = nil, withOwnMetadata(o.Lower)
 	},
-	"option": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Options = nil },
-	"lost-storage": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"option": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) { w.Resource.Options = nil },
+	"lost-storage": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		delete(o.Lower, 0)
 		d := o.State.Devices[0]
 		d.Disk = drbd.DiskDiskless
 		o.State.Devices[0] = d
 	},
-	"skip-disk":   func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.SkipDisk = true },
-	"to-diskless": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Nodes[1].Diskless = true },
-	"to-diskless-waits": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"skip-disk":   func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) { w.SkipDisk = true },
+	"to-diskless": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) { w.Resource.Nodes[1].Diskless = true },
+	"to-diskless-waits": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Resource.Nodes[1].Diskless = true
 		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: "Connecting"}
 	},
-	"grow": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
-		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+	"grow": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
+		w.Meta[0] = drbdlayer.DesiredMetadata{Grow: &link.DRBDGrow{
 			Step:     link.GrowUse,
 			IsLeader: true,
 			FromKiB:  8000,
 			ToKiB:    16000,
 		}}
 	},
-	"grow-metadata": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { setUpGrowth(w, o, link.GrowMetadata, true) },
-	"grow-zeroing":  func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { setUpGrowth(w, o, link.GrowZeroing, false) },
-	"grow-zeroed": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setUpGrowth(w, o, link.GrowZeroed, false)
-		o.Zeroed = map[int][]byte{0: []byte("note")}
+	"grow-metadata": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setUpGrowth(w, o, link.GrowMetadata, true)
 	},
-	"grow-waits": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+	"grow-zeroing": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setUpGrowth(w, o, link.GrowZeroing, false)
+	},
+	"grow-zeroed": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setUpGrowth(w, o, link.GrowZeroed, false)
+		o.ZeroingRecords = map[int][]byte{0: []byte("note")}
+	},
+	"grow-waits": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		w.Meta[0] = drbdlayer.DesiredMetadata{Grow: &link.DRBDGrow{
 			Step:     link.GrowUse,
 			IsLeader: true,
 			FromKiB:  8000,
@@ -166,36 +180,38 @@ var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		}}
 		o.State.Connections[1].Volumes[0] = drbdlayer.PeerDevice{Disk: "Inconsistent"}
 	},
-	"peer-gone": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"peer-gone": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Resource.Nodes, w.Forget = w.Resource.Nodes[1:], []int{5, 2}
 	},
-	"split-brain": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"split-brain": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: drbd.StandAlone}
 		o.State.Suspended.Quorum = true
 	},
-	"grown-while-down": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"grown-while-down": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.State, o.Lower = nil, withOwnMetadata(o.Lower)
 		l := o.Lower[0]
 		l.Meta.NeedsMove = true
 		o.Lower[0] = l
 	},
-	"down":         func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Down = true },
-	"down-already": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Down, *o = true, drbdlayer.Observed{} },
-	"resync-after": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"down": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) { w.Down = true },
+	"down-already": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		w.Down, *o = true, drbdlayer.ObservedState{}
+	},
+	"resync-after": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Resource.Disk = []drbdlayer.Option{{Name: "resync-after", Value: "other/0"}}
 		o.Others = map[string]drbdlayer.State{"other": {Devices: map[int]drbdlayer.Device{0: {}}}}
 	},
-	"resync-after-gone": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+	"resync-after-gone": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 		w.Resource.Disk = []drbdlayer.Option{{Name: "resync-after", Value: "other/0"}}
 	},
-	"settled": func(*drbdlayer.Wanted, *drbdlayer.Observed) {},
+	"settled": func(*drbdlayer.DesiredState, *drbdlayer.ObservedState) {},
 }
 
 func TestPlanGolden(t *testing.T) {
 	for name, change := range planCases {
 		t.Run(name, func(t *testing.T) {
-			w := wantWeb()
-			o := running(t, w)
+			w := desiredWebResource()
+			o := observedRunning(t, w)
 			change(&w, &o)
 			out, err := drbdlayer.Plan(w, o)
 			if err != nil {
@@ -205,7 +221,7 @@ func TestPlanGolden(t *testing.T) {
 			if strings.Contains(string(text), w.Resource.Secret) {
 				t.Error("the plan contains the secret")
 			}
-			golden(t, "plan-"+name+".txt", text)
+			checkGolden(t, "plan-"+name+".txt", text)
 		})
 	}
 }
@@ -214,29 +230,29 @@ func TestPlanGolden(t *testing.T) {
 // for. Other nodes wait until this node's configuration includes them.
 func TestPlanReportsConfigApplied(t *testing.T) {
 	cases := map[string]struct {
-		change func(*drbdlayer.Wanted, *drbdlayer.Observed)
+		change func(*drbdlayer.DesiredState, *drbdlayer.ObservedState)
 		want   bool
 	}{
-		"settled": {func(*drbdlayer.Wanted, *drbdlayer.Observed) {}, true},
-		"missing disk": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-			o.Lower = map[int]drbdlayer.Lower{}
+		"settled": {func(*drbdlayer.DesiredState, *drbdlayer.ObservedState) {}, true},
+		"missing disk": {func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+			o.Lower = map[int]drbdlayer.BackingDevice{}
 			d := o.State.Devices[0]
 			d.Disk = drbd.DiskDiskless
 			o.State.Devices[0] = d
 		}, true},
-		"peer missing in the kernel": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		"peer missing in the kernel": {func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 			delete(o.State.Connections, 1)
 		}, false},
-		"new option": {func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+		"new option": {func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 			w.Resource.Disk = []drbdlayer.Option{{Name: "al-extents", Value: "1237"}}
 		}, false},
-		"not running": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		"not running": {func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 			o.State, o.Lower = nil, withOwnMetadata(o.Lower)
 		}, false},
 	}
 	for name, tc := range cases {
-		w := wantWeb()
-		o := running(t, w)
+		w := desiredWebResource()
+		o := observedRunning(t, w)
 		tc.change(&w, &o)
 		out, err := drbdlayer.Plan(w, o)
 		if err != nil {
@@ -249,7 +265,7 @@ func TestPlanReportsConfigApplied(t *testing.T) {
 }
 
 // withOwnMetadata adds metadata that belongs to the replica.
-func withOwnMetadata(in map[int]drbdlayer.Lower) map[int]drbdlayer.Lower {
+func withOwnMetadata(in map[int]drbdlayer.BackingDevice) map[int]drbdlayer.BackingDevice {
 	out := maps.Clone(in)
 	for n, l := range out {
 		l.MetaKnown, l.Meta = true, drbdlayer.Metadata{
@@ -276,96 +292,103 @@ func otherResource(change func(*drbdlayer.State)) map[string]drbdlayer.State {
 }
 
 // setNewDisk resets o to a replica that is being created and modifies its backing device.
-func setNewDisk(o *drbdlayer.Observed, change func(*drbdlayer.Lower)) {
-	*o = emptyDisk()
+func setNewDisk(o *drbdlayer.ObservedState, change func(*drbdlayer.BackingDevice)) {
+	*o = observedEmptyDisk()
 	l := o.Lower[0]
 	change(&l)
 	o.Lower[0] = l
 }
 
 // rejectedPlans lists states that must never produce a step, keyed by a substring of the expected error.
-var rejectedPlans = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
-	"it is open on the node": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.InUse = true })
+var rejectedPlans = map[string]func(*drbdlayer.DesiredState, *drbdlayer.ObservedState){
+	"it is open on the node": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) { l.InUse = true })
 	},
-	"DRBD resource 'old' uses": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"DRBD resource 'old' uses": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.Others = otherResource(func(s *drbdlayer.State) {
-			s.Devices[0] = drbdlayer.Device{Minor: 7, Backing: "/dev/vg/web_00000"}
+			s.Devices[0] = drbdlayer.Device{Minor: 7, BackingPath: "/dev/vg/web_00000"}
 		})
 	},
-	"neither starts with": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"neither starts with": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.File = []byte("resource \"web\" {}\n")
 	},
-	"shared secret does not match": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"shared secret does not match": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.File, o.LastApplied = nil, nil
 	},
-	"in the kernel, but": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"in the kernel, but": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Down, o.File, o.LastApplied = true, nil, nil
 	},
-	"runs with node ID 4": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State.NodeID = 4 },
-	"runs with minor": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+	"runs with node ID 4": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) { o.State.NodeID = 4 },
+	"runs with minor": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
 		w.Resource.Volumes[0].Minor = 1001
 	},
-	"resource 'old' uses that minor number": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"resource 'old' uses that minor number": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.Others = otherResource(func(s *drbdlayer.State) { s.Devices[3] = drbdlayer.Device{Minor: 1000} })
 	},
-	"resource 'old' uses it": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"resource 'old' uses it": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		o.Others = otherResource(useSamePort)
 	},
-	"one of its devices is": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"one of its devices is": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Down, o.State.Role = true, drbd.RolePrimary
 	},
-	"could not be checked for DRBD metadata": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.MetaKnown = false })
+	"could not be checked for DRBD metadata": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) { l.MetaKnown = false })
 	},
-	"holds other data: ext4": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.Signature = "ext4" })
+	"holds other data: ext4": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) { l.Signature = "ext4" })
 	},
-	"could not be checked for existing data": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.SignatureKnown = false })
+	"could not be checked for existing data": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) { l.SignatureKnown = false })
 	},
-	"replica is not new": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { *o = emptyDisk(); w.Meta = nil },
-	"metadata has disappeared": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"replica is not new": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
+		w.Meta = nil
+	},
+	"metadata has disappeared": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		file := o.File
-		*o = emptyDisk()
+		*o = observedEmptyDisk()
 		o.File = file
 	},
-	"has foreign metadata": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) {
+	"has foreign metadata": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) {
 			l.Meta = drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: 0x10}
 		})
 	},
-	"written with node ID 9": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.Meta = drbdlayer.Metadata{Found: true, NodeID: 9, MaxPeers: 7} })
+	"written with node ID 9": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) {
+			l.Meta = drbdlayer.Metadata{Found: true, NodeID: 9, MaxPeers: 7}
+		})
 	},
-	"has 0 peer slots": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		setNewDisk(o, func(l *drbdlayer.Lower) { l.Meta = drbdlayer.Metadata{Found: true, NodeID: 0} })
+	"has 0 peer slots": func(_ *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		setNewDisk(o, func(l *drbdlayer.BackingDevice) { l.Meta = drbdlayer.Metadata{Found: true, NodeID: 0} })
 	},
-	"was requested with the UUIDs": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
+	"was requested with the UUIDs": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
 		w.Meta[0].Create.Day0 = 0
 	},
-	"requires drbd-utils": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
-		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{BitmapBlockKiB: 64}}
+	"requires drbd-utils": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
+		w.Meta[0] = drbdlayer.DesiredMetadata{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{BitmapBlockKiB: 64}}
 	},
-	"peer slots were requested": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		*o = emptyDisk()
-		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{Peers: 99}}
+	"peer slots were requested": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
+		*o = observedEmptyDisk()
+		w.Meta[0] = drbdlayer.DesiredMetadata{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{Peers: 99}}
 	},
-	"no volumes": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Volumes = nil },
-	"still a member and": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"no volumes": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) { w.Resource.Volumes = nil },
+	"still a member and": func(w *drbdlayer.DesiredState, o *drbdlayer.ObservedState) {
 		w.Forget = []int{2}
 		delete(o.State.Connections, 2)
 	},
-	"characters other than": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Options[0].Value = "a b" },
+	"characters other than": func(w *drbdlayer.DesiredState, _ *drbdlayer.ObservedState) {
+		w.Resource.Options[0].Value = "a b"
+	},
 }
 
 func TestPlanRejectsUnsafeStates(t *testing.T) {
 	for substr, change := range rejectedPlans {
 		t.Run(substr, func(t *testing.T) {
-			w := wantWeb()
-			o := running(t, w)
+			w := desiredWebResource()
+			o := observedRunning(t, w)
 			change(&w, &o)
 			out, err := drbdlayer.Plan(w, o)
 			f, ok := apierror.As(err)
@@ -382,10 +405,10 @@ func TestPlanRejectsUnsafeStates(t *testing.T) {
 // TestPlanPlaceholderPath checks that a placeholder path for storage that had not been observed yet is not
 // taken as evidence of lost metadata.
 func TestPlanPlaceholderPath(t *testing.T) {
-	w := wantWeb()
-	o := running(t, w)
+	w := desiredWebResource()
+	o := observedRunning(t, w)
 	file := strings.Replace(string(o.File), "/dev/vg/web_00000", "/dev/storage-of/web/0", 1)
-	o = emptyDisk()
+	o = observedEmptyDisk()
 	o.File = []byte(file)
 	if out, err := drbdlayer.Plan(w, o); err != nil || len(out.Steps) == 0 ||
 		!strings.Contains(out.Steps[0].String(), "create-md") {
@@ -404,8 +427,8 @@ func useSamePort(s *drbdlayer.State) {
 }
 
 func TestPlanRecognizesResourceBySecret(t *testing.T) {
-	w := wantWeb()
-	o := running(t, w)
+	w := desiredWebResource()
+	o := observedRunning(t, w)
 	o.File, o.LastApplied, o.RunningSecret = nil, nil, w.Resource.Secret
 	if out, err := drbdlayer.Plan(w, o); err != nil || len(out.Steps) == 0 {
 		t.Errorf("%d steps, %v", len(out.Steps), err)
@@ -414,9 +437,9 @@ func TestPlanRecognizesResourceBySecret(t *testing.T) {
 
 // TestPlanTakesOver checks that a file that other software wrote for the same resource is replaced.
 func TestPlanTakesOver(t *testing.T) {
-	w := wantWeb()
+	w := desiredWebResource()
 	w.Meta = nil
-	o := running(t, w)
+	o := observedRunning(t, w)
 	o.LastApplied, o.File = nil, []byte("# by something else\n\nresource \"web\"\n{\n  net {\n shared-secret   \""+
 		w.Resource.Secret+"\";\n}\n}\n")
 	out, err := drbdlayer.Plan(w, o)
@@ -426,13 +449,13 @@ func TestPlanTakesOver(t *testing.T) {
 }
 
 func TestFallback(t *testing.T) {
-	w := wantWeb()
-	o := running(t, w)
-	if steps := drbdlayer.Fallback(w, o); len(steps) != 0 {
+	w := desiredWebResource()
+	o := observedRunning(t, w)
+	if steps := drbdlayer.PlanFallback(w, o); len(steps) != 0 {
 		t.Errorf("got %d steps for a healthy resource, want none", len(steps))
 	}
 	o.File = slices.Concat(o.File, []byte("# broken"))
-	if steps := drbdlayer.Fallback(w, o); len(steps) != 1 || string(steps[0].Write.Data) != string(o.LastApplied) {
+	if steps := drbdlayer.PlanFallback(w, o); len(steps) != 1 || string(steps[0].Write.Data) != string(o.LastApplied) {
 		t.Errorf("%+v", steps)
 	}
 }
@@ -461,21 +484,21 @@ func TestPlanReal(t *testing.T) {
 	needTool(t, "drbdmeta")
 	for _, start := range []drbd.Start{drbd.StartWinner, drbd.StartSkip, drbd.StartFull} {
 		dir := t.TempDir()
-		w := wantWeb()
+		w := desiredWebResource()
 		w.Dir, w.Tools, w.Meta[0].Create.Start = dir, tools, start
 		disk := filepath.Join(dir, "disk")
 		w.Resource.Volumes[0].BackingPath = disk
 		w.Resource.Volumes[0].Minor, _ = strconv.Atoi(realMinor)
 		mustDo(t, os.WriteFile(disk, nil, 0o600), os.Truncate(disk, 8<<20),
 			os.Mkdir(filepath.Join(dir, ".backup"), 0o700))
-		out, err := drbdlayer.Plan(w, emptyDisk())
+		out, err := drbdlayer.Plan(w, observedEmptyDisk())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range out.Steps {
 			execute(t, s)
 		}
-		o := emptyDisk()
+		o := observedEmptyDisk()
 		l := o.Lower[0]
 		l.Meta = dumpMetadata(t, disk)
 		o.Lower[0] = l
@@ -528,13 +551,13 @@ func execute(t *testing.T, s provider.Step) {
 func TestPlanRealCommands(t *testing.T) {
 	tools := realTools(t)
 	dir := t.TempDir()
-	w := wantWeb()
+	w := desiredWebResource()
 	w.Dir, w.Tools = dir, tools
-	o := running(t, w)
+	o := observedRunning(t, w)
 	mustDo(t, os.Mkdir(filepath.Join(dir, ".backup"), 0o700), os.WriteFile(w.Path(), o.File, 0o600))
 	for _, change := range []func(){
 		func() {
-			w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+			w.Meta[0] = drbdlayer.DesiredMetadata{Grow: &link.DRBDGrow{
 				Step:     link.GrowUse,
 				IsLeader: true,
 				FromKiB:  8000,

@@ -4,15 +4,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 const (
-	// maxString is the maximum length of a quoted string that drbdadm accepts, including escapes.
-	maxString = 255
-	// maxWord is the maximum length of an unquoted value.
-	maxWord = 128
+	// maxQuotedBytes is the maximum length of a quoted string that drbdadm accepts, including escapes.
+	maxQuotedBytes = 255
+	// maxUnquotedBytes is the maximum length of an unquoted value.
+	maxUnquotedBytes = 128
 )
 
 // quote quotes s so that drbdadm reads it back unchanged. If s cannot be represented, reason explains why.
@@ -26,18 +26,19 @@ func quote(s string) (out, reason string) {
 	if strings.ContainsAny(s, `\"`) { // Rare, and building a Replacer is expensive.
 		s = strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s)
 	}
-	if len(s) > maxString {
+	if len(s) > maxQuotedBytes {
 		return "", "it exceeds drbdadm's limit of 255 bytes"
 	}
 	return `"` + s + `"`, ""
 }
 
-// unquoted validates a number, boolean or keyword that is written without quotes.
-func unquoted(s string) (out, reason string) {
+// checkUnquoted validates a number, boolean or keyword that is written without quotes. Like quote, it returns
+// the text to write, or the reason why s is invalid.
+func checkUnquoted(s string) (out, reason string) {
 	if s == "" {
 		return "", "it is empty"
 	}
-	if len(s) > maxWord {
+	if len(s) > maxUnquotedBytes {
 		return "", "it is too long"
 	}
 	for i := range len(s) {

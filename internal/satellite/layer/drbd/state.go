@@ -7,11 +7,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Suspended holds the reasons why I/O is suspended.
-type Suspended struct{ User, NoData, Fencing, Quorum bool }
+// SuspendReasons holds the reasons why I/O is suspended.
+type SuspendReasons struct{ User, NoData, Fencing, Quorum bool }
 
 // Any reports whether I/O is suspended for any reason.
-func (s Suspended) Any() bool { return s != Suspended{} }
+func (s SuspendReasons) Any() bool { return s != SuspendReasons{} }
 
 // State is the kernel's state of one resource.
 type State struct {
@@ -19,7 +19,7 @@ type State struct {
 	// NodeID is -1 if it is not reported.
 	NodeID         int
 	Role           string
-	Suspended      Suspended
+	Suspended      SuspendReasons
 	ForceIOFailure bool
 	WriteOrdering  string
 	MayPromote     drbd.Tristate
@@ -32,19 +32,19 @@ type State struct {
 
 // Device is the kernel's state of one volume.
 type Device struct {
-	Minor     int
-	Disk      string
-	Client    drbd.Tristate
-	Open      drbd.Tristate
-	Quorum    drbd.Tristate
-	Backing   string
-	SizeKiB   int64
-	Read      int64
-	Written   int64
-	ALWrites  int64
-	BMWrites  int64
-	UpperPend int64
-	LowerPend int64
+	Minor        int
+	Disk         string
+	Client       drbd.Tristate
+	Open         drbd.Tristate
+	Quorum       drbd.Tristate
+	BackingPath  string
+	SizeKiB      int64
+	Read         int64
+	Written      int64
+	ALWrites     int64
+	BMWrites     int64
+	UpperPending int64
+	LowerPending int64
 }
 
 // Link is the connection to one peer.

@@ -26,19 +26,19 @@ type statusResource struct {
 }
 
 type statusDevice struct {
-	Volume    int       `json:"volume"`
-	Minor     int       `json:"minor"`
-	Disk      string    `json:"disk-state"`
-	Client    *bool     `json:"client"`
-	Open      *bool     `json:"open"`
-	Quorum    *bool     `json:"quorum"`
-	Size      int64     `json:"size"`
-	Read      statistic `json:"read"`
-	Written   statistic `json:"written"`
-	ALWrites  statistic `json:"al-writes"`
-	BMWrites  statistic `json:"bm-writes"`
-	UpperPend statistic `json:"upper-pending"`
-	LowerPend statistic `json:"lower-pending"`
+	Volume       int       `json:"volume"`
+	Minor        int       `json:"minor"`
+	Disk         string    `json:"disk-state"`
+	Client       *bool     `json:"client"`
+	Open         *bool     `json:"open"`
+	Quorum       *bool     `json:"quorum"`
+	Size         int64     `json:"size"`
+	Read         statistic `json:"read"`
+	Written      statistic `json:"written"`
+	ALWrites     statistic `json:"al-writes"`
+	BMWrites     statistic `json:"bm-writes"`
+	UpperPending statistic `json:"upper-pending"`
+	LowerPending statistic `json:"lower-pending"`
 }
 
 type statusLink struct {
@@ -79,7 +79,7 @@ type statusPeerDevice struct {
 	ResyncDone      statistic `json:"percent-resync-done"`
 }
 
-// statistic is the raw text of a counter, which may be invalid; see fields.statistic.
+// statistic is the raw text of a counter, which may be invalid; see fields.readStatistic.
 type statistic string
 
 // UnmarshalJSON accepts any value.
@@ -122,7 +122,7 @@ func (in *statusResource) state() State {
 		s.NodeID = *in.NodeID
 	}
 	s.Role, s.WriteOrdering, s.ForceIOFailure = in.Role, in.WriteOrdering, in.ForceIOFailures
-	s.Suspended = Suspended{
+	s.Suspended = SuspendReasons{
 		User:    in.SuspendedUser,
 		NoData:  in.SuspendedNoData,
 		Fencing: in.SuspendedFencing,
@@ -130,18 +130,18 @@ func (in *statusResource) state() State {
 	}
 	for _, d := range in.Devices {
 		s.Devices[d.Volume] = Device{
-			Minor:     d.Minor,
-			Disk:      d.Disk,
-			Client:    drbd.TristateOf(d.Client),
-			Open:      drbd.TristateOf(d.Open),
-			Quorum:    drbd.TristateOf(d.Quorum),
-			SizeKiB:   d.Size,
-			Read:      d.Read.value(),
-			Written:   d.Written.value(),
-			ALWrites:  d.ALWrites.value(),
-			BMWrites:  d.BMWrites.value(),
-			UpperPend: d.UpperPend.value(),
-			LowerPend: d.LowerPend.value(),
+			Minor:        d.Minor,
+			Disk:         d.Disk,
+			Client:       drbd.TristateOf(d.Client),
+			Open:         drbd.TristateOf(d.Open),
+			Quorum:       drbd.TristateOf(d.Quorum),
+			SizeKiB:      d.Size,
+			Read:         d.Read.value(),
+			Written:      d.Written.value(),
+			ALWrites:     d.ALWrites.value(),
+			BMWrites:     d.BMWrites.value(),
+			UpperPending: d.UpperPending.value(),
+			LowerPending: d.LowerPending.value(),
 		}
 	}
 	for i := range in.Connections {

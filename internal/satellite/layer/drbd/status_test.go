@@ -27,7 +27,7 @@ func commonFields(in map[string]drbdlayer.State) map[string]drbdlayer.State {
 	for name, s := range in {
 		s.NodeID, s.MayPromote, s.PromotionScore = -1, drbd.Unknown, 0
 		for n, d := range s.Devices {
-			d.Backing = ""
+			d.BackingPath = ""
 			s.Devices[n] = d
 		}
 		for id, l := range s.Connections {
@@ -41,17 +41,17 @@ func commonFields(in map[string]drbdlayer.State) map[string]drbdlayer.State {
 
 // TestEventsMatchStatus checks that both commands describe the same state.
 func TestEventsMatchStatus(t *testing.T) {
-	status, err := drbdlayer.ParseStatus(sample(t, "status-verbose.json"))
+	status, err := drbdlayer.ParseStatus(readRecorded(t, "status-verbose.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree := applyEvents(t, string(sample(t, "events2-now.txt")))
+	tree := applyEvents(t, string(readRecorded(t, "events2-now.txt")))
 	if !tree.Complete {
 		t.Error("the tree is not complete")
 	}
 	r1 := tree.Resources["r1"]
 	promotable := r1.MayPromote == drbd.Yes && r1.PromotionScore == 10102
-	if !promotable || r1.Devices[0].Backing != "/dev/lab/r1_00000" || len(r1.Connections[1].Paths) != 2 {
+	if !promotable || r1.Devices[0].BackingPath != "/dev/lab/r1_00000" || len(r1.Connections[1].Paths) != 2 {
 		t.Errorf("the fields that only the event stream reports are wrong: %+v", r1)
 	}
 	if diff := cmp.Diff(commonFields(status), commonFields(tree.Clone())); diff != "" {
@@ -76,7 +76,7 @@ func TestStatusSamples(t *testing.T) {
 		},
 		"status-one-peer-lost.json": func(s drbdlayer.State) bool { return s.NodeID == 1 },
 	} {
-		got, err := drbdlayer.ParseStatus(sample(t, name))
+		got, err := drbdlayer.ParseStatus(readRecorded(t, name))
 		if err != nil || len(got) != 1 {
 			t.Errorf("%s: %d resources, %v", name, len(got), err)
 			continue
@@ -108,7 +108,7 @@ func TestStatusNewerKeys(t *testing.T) {
 }
 
 func TestEventsHistory(t *testing.T) {
-	text := string(sample(t, "events2-full.txt"))
+	text := string(readRecorded(t, "events2-full.txt"))
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	tree := applyEvents(t, strings.Join(lines[:len(lines)-1], "\n"))
 	before := tree.Clone()
@@ -122,7 +122,7 @@ func TestEventsHistory(t *testing.T) {
 	if len(tree.Resources["r1"].Connections) != 0 || tree.Resources["r1"].Devices[0].Disk != drbd.DiskDiskless {
 		t.Errorf("unexpected final state of r1: %+v", tree.Resources["r1"])
 	}
-	n1 := applyEvents(t, string(sample(t, "events2-partition-n1.txt")))
+	n1 := applyEvents(t, string(readRecorded(t, "events2-partition-n1.txt")))
 	if len(n1.Resources) != 0 {
 		t.Errorf("left over: %+v", n1.Resources)
 	}
@@ -163,15 +163,15 @@ change widget name:r
 	}
 }
 
-func seed(f *testing.F, pattern string) {
-	names, _ := filepath.Glob(filepath.Join(samples, pattern))
+func addSeedCorpus(f *testing.F, pattern string) {
+	names, _ := filepath.Glob(filepath.Join(recordedDir, pattern))
 	for _, n := range names {
-		f.Add(string(sample(f, filepath.Base(n))))
+		f.Add(string(readRecorded(f, filepath.Base(n))))
 	}
 }
 
 func FuzzStatus(f *testing.F) {
-	seed(f, "status-*.json")
+	addSeedCorpus(f, "status-*.json")
 	f.Add(`[{"name":"r"}]`)
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := drbdlayer.ParseStatus([]byte(text))
@@ -182,7 +182,7 @@ func FuzzStatus(f *testing.F) {
 }
 
 func FuzzEvents(f *testing.F) {
-	seed(f, "events2-*.txt")
+	addSeedCorpus(f, "events2-*.txt")
 	f.Add("exists resource name:r role:Primary\nchange connection name:r peer-node-id:1 connection:Connected\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		tree := drbdlayer.NewTree()
@@ -217,12 +217,12 @@ func FuzzDumpMD(f *testing.F) {
 }
 
 func TestVersions(t *testing.T) {
-	text := string(sample(t, "versions.txt"))
+	text := string(readRecorded(t, "versions.txt"))
 	tools, err := drbdlayer.ParseAdmVersion(text)
-	if err != nil || tools != debian {
+	if err != nil || tools != debianTools {
 		t.Errorf("tools %+v, %v", tools, err)
 	}
-	if v, err := drbdlayer.ParseProcDRBD(text); err != nil || v != debian.Kernel {
+	if v, err := drbdlayer.ParseProcDRBD(text); err != nil || v != debianTools.Kernel {
 		t.Errorf("module %v, %v", v, err)
 	}
 }

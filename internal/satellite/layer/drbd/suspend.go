@@ -22,10 +22,10 @@ func (l *Layer) Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool) 
 	return hostio.Command("drbdsetup", "suspend-io", minor), hostio.Command("drbdsetup", "resume-io", minor), true
 }
 
-// Freezes implements layer.Suspender. Since DRBD 9.3.0, suspend-io also freezes the file system. If the file
-// system is already frozen, older kernels reject the request, and drbdsetup exits with 0 although nothing is
-// suspended.
-func (l *Layer) Freezes(ctx context.Context, h hostio.Host) bool {
+// FreezesOnSuspend implements layer.Suspender. Since DRBD 9.3.0, suspend-io also freezes the file system, so
+// the satellite must not freeze it first. If the file system is already frozen, older kernels reject the
+// request, and drbdsetup exits with 0 although nothing is suspended.
+func (l *Layer) FreezesOnSuspend(ctx context.Context, h hostio.Host) bool {
 	text, err := h.ReadFile(ctx, "/proc/drbd")
 	if err != nil {
 		return false
@@ -34,11 +34,11 @@ func (l *Layer) Freezes(ctx context.Context, h hostio.Host) bool {
 	return err == nil && v.AtLeast(drbd.Version{Major: 9, Minor: 3})
 }
 
-// Quiesced reports whether a suspended resource has no more writes in flight, either to the local disk or to
-// a peer. Writes that started before the suspension still complete.
+// CheckQuiesced reports whether a suspended resource has no more writes in flight, either to the local disk
+// or to a peer. Writes that started before the suspension still complete.
 //
 // identical lists the nodes whose disks then hold the same data, according to their kernels.
-func (l *Layer) Quiesced(
+func (l *Layer) CheckQuiesced(
 	ctx context.Context, h hostio.Host, r *link.Resource,
 ) (quiesced bool, identical []string, err error) {
 	res, err := hostio.RunChecked(ctx, h,
@@ -56,7 +56,7 @@ func (l *Layer) Quiesced(
 			"if you have frozen its file system, thaw it", r.Name)
 	}
 	for _, d := range s.Devices {
-		if d.UpperPend > 0 || d.LowerPend > 0 {
+		if d.UpperPending > 0 || d.LowerPending > 0 {
 			return false, nil, nil
 		}
 	}
@@ -65,7 +65,7 @@ func (l *Layer) Quiesced(
 			return false, nil, nil
 		}
 	}
-	return true, nodesInSync(r.DRBD, &s, verifyLogs(ctx, h, &s)), nil
+	return true, nodesInSync(r.DRBD, &s, readVerifyLogs(ctx, h, &s)), nil
 }
 
 // nodesInSync returns the nodes, including the local node, whose disks are known to hold the same data. It
@@ -78,16 +78,16 @@ func nodesInSync(d *link.DRBD, s *State, logs map[peerVolume]verifyLog) []string
 	}
 	var out []string
 	for _, n := range d.Nodes {
-		if n.NodeID == s.NodeID || inSync(s, n.NodeID, d.Volumes, logs) {
+		if n.NodeID == s.NodeID || isPeerInSync(s, n.NodeID, d.Volumes, logs) {
 			out = append(out, n.Name)
 		}
 	}
 	return out
 }
 
-// markPeersInSync reports whether a peer has all data of all volumes. Out-of-sync marks are considered stale unless a
-// verification has found differences or the kernel log cannot be read.
-func inSync(s *State, peer int, volumes []link.DRBDVolume, logs map[peerVolume]verifyLog) bool {
+// isPeerInSync reports whether a peer has all data of all volumes. Out-of-sync marks are considered stale
+// unless a verification has found differences or the kernel log cannot be read.
+func isPeerInSync(s *State, peer int, volumes []link.DRBDVolume, logs map[peerVolume]verifyLog) bool {
 	l := s.Connections[peer]
 	return l.Connection == drbd.Connected && !slices.ContainsFunc(volumes, func(v link.DRBDVolume) bool {
 		p := l.Volumes[v.Number]

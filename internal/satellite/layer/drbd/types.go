@@ -112,8 +112,8 @@ type Override struct {
 // FullName returns the DRBD resource name.
 func (r *Resource) FullName() string { return r.Name + r.Suffix }
 
-// local returns the local node.
-func (r *Resource) local() (Node, bool) { return r.node(r.Local) }
+// localNode returns the local node.
+func (r *Resource) localNode() (Node, bool) { return r.node(r.Local) }
 
 func (r *Resource) node(name string) (Node, bool) {
 	for i := range r.Nodes {
@@ -139,7 +139,7 @@ func (r *Resource) peers() []Node {
 // linkedPeers returns the peers to which the local node has a configured connection. Two diskless nodes are
 // never connected to each other.
 func (r *Resource) linkedPeers() []Node {
-	me, _ := r.local()
+	me, _ := r.localNode()
 	return slices.DeleteFunc(r.peers(), func(n Node) bool { return n.Diskless && me.Diskless })
 }
 

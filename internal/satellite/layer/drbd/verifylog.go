@@ -9,8 +9,8 @@ import (
 )
 
 // verifyLog summarizes the kernel log's messages about online verifications of one volume with one peer. The
-// log is the only source for the result: a verification never clears a mark, so the number of marks does not
-// reveal it.
+// log is the only source for the result. A verification never clears an out-of-sync mark, so the number of
+// marks does not show whether the marked blocks differ.
 type verifyLog struct {
 	// start is the timestamped log line of the last verification that this node started, and previousStart is
 	// the line of the verification before that.
@@ -35,22 +35,23 @@ func parseVerifyLog(log string, s *State, at peerVolume) verifyLog {
 	prefix := fmt.Sprintf("drbd %s/%d drbd%d %s: ",
 		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)
 	var out verifyLog
-	fromStart, found := false, false
+	fromSectorZero, foundDifference := false, false
 	for line := range strings.Lines(log) {
 		_, text, _ := strings.Cut(strings.TrimSpace(line), prefix)
 		switch {
 		case strings.HasPrefix(text, "Starting Online Verify from sector "):
 			out.start, out.previousStart, out.equal = strings.TrimSpace(line), out.start, false
-			fromStart, found = strings.HasSuffix(text, " 0"), false
+			fromSectorZero, foundDifference = strings.HasSuffix(text, " 0"), false
 		case strings.HasPrefix(text, "Out of sync: start="):
-			out.differs, out.equal, found = true, false, true
+			out.differs, out.equal, foundDifference = true, false, true
 		case strings.HasPrefix(text, "Online verify done"):
-			out.differs, out.equal = found, fromStart && !found && !strings.Contains(text, "skipped")
-			fromStart, found = false, false
+			out.differs, out.equal = foundDifference, fromSectorZero && !foundDifference &&
+				!strings.Contains(text, "skipped")
+			fromSectorZero, foundDifference = false, false
 		case strings.HasPrefix(text, "Began resync"):
-			out.differs, out.equal, fromStart, found = false, false, false, false
+			out.differs, out.equal, fromSectorZero, foundDifference = false, false, false, false
 		case strings.Contains(text, "-> Off )"):
-			out.equal, fromStart = false, false
+			out.equal, fromSectorZero = false, false
 		}
 	}
 	return out

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -133,9 +133,9 @@ func resolveID(ctx context.Context, h hostio.Host, key, name string, argv ...str
 	return int64(n), nil
 }
 
-// Plan returns the steps that create the file system, and the signature that is already on the device.
-// Reporting a signature to the controller ends the grant. Existing content is never overwritten. Plan has no
-// side effects.
+// Plan returns the steps that create the file system, or else the signature that is already on the device.
+// Once the controller receives that signature, it withdraws the grant. Existing content is never overwritten.
+// Plan has no side effects.
 func Plan(resource string, v *link.Volume, top layer.Device, st *State) ([]layer.Step, string, error) {
 	if st == nil {
 		return nil, "", nil
@@ -153,7 +153,7 @@ func Plan(resource string, v *link.Volume, top layer.Device, st *State) ([]layer
 	params, err := tool.Parse(v.Props[KeyParams])
 	if err != nil {
 		return nil, "", apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", KeyParams).
-			Because("%v", err).Fix("Use only %s.", tool.Allowed())
+			Because("%v", err).Fix("Use only %s.", tool.AllowedOptions())
 	}
 	var steps []layer.Step
 	add := func(s provider.Step) { steps = append(steps, layer.Step{Step: s, Volume: v.Number}) }

@@ -96,7 +96,7 @@ func TestNothingIsOverwritten(t *testing.T) {
 	})
 	t.Run("signature", func(t *testing.T) {
 		m := newMachine()
-		if err := m.SetMark("/dev/vdb", simhost.MarkFS, "btrfs"); err != nil {
+		if err := m.WriteContent("/dev/vdb", simhost.KeyFSType, "btrfs"); err != nil {
 			t.Fatal(err)
 		}
 		if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 ||

@@ -3,7 +3,7 @@ package luks
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -16,7 +16,7 @@ var knownErrors = []struct {
 	message string
 	fix     string
 }{
-	{cryptNoKey, "", v1.FailInvalidCryptPassphrase, "The volume's passphrase does not open its LUKS device.",
+	{exitWrongPassphrase, "", v1.FailInvalidCryptPassphrase, "The volume's passphrase does not open its LUKS device.",
 		"The passphrase may have been changed manually. Set the correct passphrase with 'volume-definition " +
 			"modify-passphrase'."},
 	{0, "No usable keyslot", v1.FailInvalidCryptPassphrase, "The LUKS header has no keys left.",
@@ -37,8 +37,8 @@ var knownErrors = []struct {
 		"The node does not have enough memory to derive the key from the passphrase.",
 		"Free some memory. The satellite retries automatically.",
 	},
-	{cryptBusy, "", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop the processes that use it."},
-	{cryptNoDevice, "", v1.FailUnknownError, "The device of the encrypted volume is missing.",
+	{exitBusy, "", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop the processes that use it."},
+	{exitNoDevice, "", v1.FailUnknownError, "The device of the encrypted volume is missing.",
 		"Check the storage pool. The satellite retries automatically."},
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/luks"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	lv        = "/dev/vg/web_00000"
-	mapped    = "/dev/mapper/Linstor-Crypt-web_00000"
-	uuid      = "11111111-2222-4333-8444-555555555555"
-	otherUUID = "99999999-2222-4333-8444-555555555555"
-	keyOne    = "hush-one"
-	keyTwo    = "hush-two"
-	lowerKiB  = 128 << 10
-	headerKiB = 16 << 10
+	lvPath     = "/dev/vg/web_00000"
+	mappedPath = "/dev/mapper/Linstor-Crypt-web_00000"
+	uuid       = "11111111-2222-4333-8444-555555555555"
+	otherUUID  = "99999999-2222-4333-8444-555555555555"
+	keyOne     = "hush-one"
+	keyTwo     = "hush-two"
+	lowerKiB   = 128 << 10
+	headerKiB  = 16 << 10
 )
 
 // fixture is a simulated node with one logical volume, and the desired state of that volume.
@@ -80,7 +80,7 @@ func (b *fixture) input() layer.Input {
 		EntireResource: b.down,
 		MayCreate:      map[int]bool{0: b.mayCreate},
 		Lower: map[int]layer.Device{0: {
-			Path:         lv,
+			Path:         lvPath,
 			SizeKiB:      b.lowerKiB,
 			Present:      true,
 			AllocatedKiB: b.lowerKiB,

@@ -1,4 +1,5 @@
-// Package luks implements the layer that encrypts volumes with LUKS2, using cryptsetup.
+// Package luks implements the layer that encrypts volumes with LUKS2, using cryptsetup. A device with a LUKS
+// header is called a container.
 //
 // Invariants:
 //   - Holdfast recognizes a container by the UUID in its header, which is the volume's UUID. A foreign
@@ -14,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/luks"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -19,14 +19,14 @@ func TestLifecycle(t *testing.T) {
 	b := newFixture(t)
 	out := b.mustSettle()
 	d := out.Devices[0]
-	provided := d.Path == mapped && d.SizeKiB == lowerKiB-headerKiB && d.Present
+	provided := d.Path == mappedPath && d.SizeKiB == lowerKiB-headerKiB && d.Present
 	inheritsLower := d.Thin && len(d.Parts) == 1
 	flagsOK := !d.Open && !d.ZeroFilled
 	if !provided || !inheritsLower || !flagsOK {
 		t.Errorf("device %+v", d)
 	}
 	r := out.Volumes[0]
-	reported := r.Opened && r.DevicePath == mapped && r.BackingPath == lv
+	reported := r.Opened && r.DevicePath == mappedPath && r.BackingPath == lvPath
 	if !reported || !out.Created[0] {
 		t.Errorf("report %+v, created %v", r, out.Created)
 	}
@@ -58,7 +58,7 @@ func TestLifecycle(t *testing.T) {
 	b.mustSettle()
 
 	b.down = true
-	if out := b.mustSettle(); !out.Released[0] || b.m.DeviceSize(mapped) >= 0 {
+	if out := b.mustSettle(); !out.Released[0] || b.m.DeviceSize(mappedPath) >= 0 {
 		t.Error("the container was not closed")
 	}
 	b.checkCommandsHaveNoSecret()
@@ -67,14 +67,14 @@ func TestLifecycle(t *testing.T) {
 func TestDataSurvivesReboot(t *testing.T) {
 	b := newFixture(t)
 	b.mustSettle()
-	if err := b.m.SetMark(mapped, simhost.MarkData, "precious"); err != nil {
+	if err := b.m.WriteContent(mappedPath, simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	b.m.PowerLoss(0)
 	b.m.Restart()
 	b.activate()
 	b.mustSettle()
-	if got := b.m.Mark(mapped, simhost.MarkData); got != "precious" {
+	if got := b.m.ReadContent(mappedPath, simhost.KeyUserData); got != "precious" {
 		t.Errorf("data after a reboot: %q", got)
 	}
 }
@@ -82,7 +82,7 @@ func TestDataSurvivesReboot(t *testing.T) {
 func TestBusyDeviceIsExplained(t *testing.T) {
 	b := newFixture(t)
 	b.mustSettle()
-	if err := b.m.Hold(mapped); err != nil {
+	if err := b.m.HoldOpen(mappedPath); err != nil {
 		t.Fatal(err)
 	}
 	if out, _ := b.plan(); out.InUse == nil || !*out.InUse {
@@ -118,7 +118,7 @@ func TestLocked(t *testing.T) {
 	b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"}
 	wantWaiting("Opened")
 	b.volume.Props = nil
-	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mappedPath, "/dev/mapper/"))
 	wantWaiting("Locked")
 	b.volume.LUKS = &link.LUKS{Passphrase: keyOne}
 	b.mustSettle()
@@ -131,7 +131,7 @@ func TestLocked(t *testing.T) {
 func TestWrongKey(t *testing.T) {
 	b := newFixture(t)
 	b.mustSettle()
-	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mappedPath, "/dev/mapper/"))
 	b.volume.LUKS.Passphrase = keyTwo
 	for _, previous := range []string{"", "hush-three"} {
 		b.volume.LUKS.Previous = previous
@@ -147,11 +147,11 @@ func TestPassphraseChange(t *testing.T) {
 	tests := map[string]func(b *fixture){
 		"open": func(*fixture) {},
 		"closed": func(b *fixture) {
-			b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+			b.run("", "cryptsetup", "close", strings.TrimPrefix(mappedPath, "/dev/mapper/"))
 		},
-		"interrupted halfway": func(b *fixture) { b.luks.AddKey(lv, keyTwo) },
+		"interrupted halfway": func(b *fixture) { b.luks.AddKey(lvPath, keyTwo) },
 		"already changed": func(b *fixture) {
-			b.run(keyOne+"\n"+keyTwo+"\n", "cryptsetup", "luksChangeKey", lv)
+			b.run(keyOne+"\n"+keyTwo+"\n", "cryptsetup", "luksChangeKey", lvPath)
 		},
 	}
 	for label, before := range tests {
@@ -163,7 +163,7 @@ func TestPassphraseChange(t *testing.T) {
 			if !b.mustSettle().Devices[0].Present {
 				t.Error("the volume is not open")
 			}
-			if b.luks.UnlockedBy(lv, keyOne) || !b.luks.UnlockedBy(lv, keyTwo) {
+			if b.luks.UnlockedBy(lvPath, keyOne) || !b.luks.UnlockedBy(lvPath, keyTwo) {
 				t.Error("the previous passphrase still opens the volume, or the new passphrase does not")
 			}
 			b.checkCommandsHaveNoSecret()
@@ -176,12 +176,13 @@ func TestPassphraseChange(t *testing.T) {
 func TestForeign(t *testing.T) {
 	setups := map[string]func(b *fixture){
 		"another LUKS header": func(b *fixture) {
-			b.run("k", "cryptsetup", "luksFormat", "--uuid", otherUUID, "--key-file=-", lv)
+			b.run("k", "cryptsetup", "luksFormat", "--uuid", otherUUID, "--key-file=-", lvPath)
 		},
-		"a file system": func(b *fixture) { b.run("", "mkfs.ext4", lv) },
+		"a file system": func(b *fixture) { b.run("", "mkfs.ext4", lvPath) },
 		"another open container of that name": func(b *fixture) {
 			b.m.AddDisk("/dev/vdz", "z", 1<<28)
-			if err := b.luks.PlantLUKS("/dev/vdz", strings.TrimPrefix(mapped, "/dev/mapper/"), "k"); err != nil {
+			if err := b.luks.AddForeignContainer("/dev/vdz", strings.TrimPrefix(mappedPath, "/dev/mapper/"),
+				"k"); err != nil {
 				b.t.Fatal(err)
 			}
 		},
@@ -204,7 +205,7 @@ func TestForeign(t *testing.T) {
 				if got := b.m.Changes(); len(got) != 0 {
 					t.Errorf("changed: %v", got)
 				}
-				if got := b.m.Disturbed(); len(got) != 0 {
+				if got := b.m.ModifiedForeignObjects(); len(got) != 0 {
 					t.Errorf("disturbed: %v", got)
 				}
 			})
@@ -216,16 +217,16 @@ func TestForeign(t *testing.T) {
 func TestLostHeader(t *testing.T) {
 	b := newFixture(t)
 	b.mustSettle()
-	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
-	b.run("", "wipefs", "--all", lv)
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mappedPath, "/dev/mapper/"))
+	b.run("", "wipefs", "--all", lvPath)
 	_, err := b.settle()
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailUUIDVolume {
 		t.Errorf("unexpected error %v", err)
 	}
 	// A header without keys is recreated only while the volume is new.
 	b = newFixture(t)
-	b.run(keyOne, "cryptsetup", "luksFormat", "--uuid", uuid, "--key-file=-", lv)
-	b.run("", "cryptsetup", "--batch-mode", "erase", lv)
+	b.run(keyOne, "cryptsetup", "luksFormat", "--uuid", uuid, "--key-file=-", lvPath)
+	b.run("", "cryptsetup", "--batch-mode", "erase", lvPath)
 	b.mayCreate = false
 	_, err = b.settle()
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailInvalidCryptPassphrase {
@@ -241,8 +242,8 @@ func TestCrash(t *testing.T) {
 		"killed":                         {Kind: simhost.Crash},
 		"lost reply":                     {Kind: simhost.UnknownOutcome},
 		"hung":                           {Kind: simhost.Hang},
-		"power loss":                     {Kind: simhost.Power},
-		"power loss, newest change lost": {Kind: simhost.Power, Lost: 1},
+		"power loss":                     {Kind: simhost.PowerLoss},
+		"power loss, newest change lost": {Kind: simhost.PowerLoss, LostChanges: 1},
 	}
 	operations := map[string]struct{ before, change func(b *fixture) }{
 		"create": {func(*fixture) {}, func(*fixture) {}},
@@ -277,7 +278,7 @@ func TestCrash(t *testing.T) {
 					if b.down != out.Released[0] || b.down == out.Devices[0].Present {
 						t.Errorf("after a fault at change %d: %+v", k, out)
 					}
-					if !b.luks.UnlockedBy(lv, b.volume.LUKS.Passphrase) {
+					if !b.luks.UnlockedBy(lvPath, b.volume.LUKS.Passphrase) {
 						t.Errorf("after a fault at change %d the passphrase does not work", k)
 					}
 					b.checkCommandsHaveNoSecret()

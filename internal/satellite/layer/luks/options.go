@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
@@ -18,9 +18,9 @@ const (
 
 // LUKS2 header sizes, in bytes.
 const (
-	defaultHeader   = 16 << 20
-	defaultMetadata = 16 << 10
-	alignment       = 1 << 20
+	defaultHeaderBytes   = 16 << 20
+	defaultMetadataBytes = 16 << 10
+	alignmentBytes       = 1 << 20
 )
 
 // formatArgs holds the luksFormat arguments and the resulting header size.
@@ -38,15 +38,14 @@ func formatOptions(props map[string]string) (formatArgs, error) {
 	}
 	var fixed []string
 	if !opts.Has("--pbkdf", "--pbkdf-memory") {
-		// A higher value would fail on nodes with little memory.
-		fixed = append(fixed, "--pbkdf-memory", "262144")
+		fixed = append(fixed, "--pbkdf-memory", pbkdfMemoryKiB)
 	}
 	bytes, specified, err := headerBytes(opts)
 	if err != nil {
 		return formatArgs{}, err
 	}
 	if !specified {
-		fixed = append(fixed, "--offset", strconv.Itoa(defaultHeader/512))
+		fixed = append(fixed, "--offset", strconv.Itoa(defaultHeaderBytes/512))
 	}
 	return formatArgs{args: append(fixed, opts.Args()...), headerKiB: bytes / 1024}, nil
 }
@@ -62,7 +61,7 @@ func headerBytes(opts toolopt.Options) (bytes int64, specified bool, err error) 
 		specified = true
 		n, valid := parseSize(value)
 		if !valid || n <= 0 {
-			err = badOption(keyFormat, name+" requires a size, not '"+value+"'",
+			err = invalidOptionError(keyFormat, name+" requires a size, not '"+value+"'",
 				"Specify a number, optionally with the suffix K, M or G, or omit the option.")
 		}
 		return n * unit
@@ -75,15 +74,15 @@ func headerBytes(opts toolopt.Options) (bytes int64, specified bool, err error) 
 	case offset > 0:
 		return offset, true, nil
 	case metadata+slots == 0:
-		return defaultHeader, specified, nil
+		return defaultHeaderBytes, specified, nil
 	}
 	if metadata == 0 {
-		metadata = defaultMetadata
+		metadata = defaultMetadataBytes
 	}
 	if slots == 0 {
-		return max(defaultHeader, 2*metadata), specified, nil
+		return max(defaultHeaderBytes, 2*metadata), specified, nil
 	}
-	return (2*metadata + slots + alignment - 1) / alignment * alignment, specified, nil
+	return (2*metadata + slots + alignmentBytes - 1) / alignmentBytes * alignmentBytes, specified, nil
 }
 
 // openOptions returns the arguments for opening a container, and reports whether they allow discards.
@@ -103,12 +102,12 @@ func openOptions(props map[string]string) (args []string, discards bool, err err
 func userOptions(props map[string]string, key string, tool *toolopt.Grammar) (toolopt.Options, error) {
 	opts, err := tool.Parse(props[key])
 	if err != nil {
-		return nil, badOption(key, err.Error(), "Use only "+tool.Allowed()+".")
+		return nil, invalidOptionError(key, err.Error(), "Use only "+tool.AllowedOptions()+".")
 	}
 	return opts, nil
 }
 
-func badOption(key, cause, fix string) *apierror.Error {
+func invalidOptionError(key, cause, fix string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", key).Because("%s", cause).Fix("%s", fix)
 }
 
@@ -124,3 +123,6 @@ func parseSize(s string) (int64, bool) {
 	n, err := strconv.ParseInt(s, 10, 42)
 	return n * unit, err == nil
 }
+
+// pbkdfMemoryKiB limits the memory for key derivation. A higher value would fail on nodes with little memory.
+const pbkdfMemoryKiB = "262144"

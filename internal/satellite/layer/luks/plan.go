@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -13,13 +13,13 @@ import (
 
 // volumePlanner plans one volume.
 type volumePlanner struct {
-	in    layer.Input
-	v     link.Volume
-	name  string
-	lower layer.Device
-	m     mapping
-	open  bool
-	head  header
+	in      layer.Input
+	v       link.Volume
+	name    string
+	lower   layer.Device
+	mapping mapping
+	isOpen  bool
+	head    header
 	// probed reports that head is valid.
 	probed bool
 	out    *layer.Output
@@ -47,16 +47,16 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 			lower: in.Lower[v.Number],
 			out:   &out,
 		}
-		p.m, p.open = mappings[p.name]
+		p.mapping, p.isOpen = mappings[p.name]
 		p.head, p.probed = headers[v.Number]
-		inUse = inUse || (p.open && p.m.open > 0)
-		willBeCreated := p.lower.Planned && !p.open && in.MayCreate[v.Number]
+		inUse = inUse || (p.isOpen && p.mapping.openCount > 0)
+		willBeCreated := p.lower.Planned && !p.isOpen && in.MayCreate[v.Number]
 		var err error
 		switch {
 		case in.Down:
-			p.down()
+			p.planDown()
 		case p.lower.Present && p.lower.Path != "":
-			err = p.up()
+			err = p.planUp()
 		case willBeCreated && v.From != nil:
 			p.assignUUID()
 			p.previewDevice()
@@ -72,22 +72,22 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 	return out, nil
 }
 
-// down closes the container. A foreign container with the same name is left untouched.
-func (p *volumePlanner) down() {
+// planDown closes the container. A foreign container with the same name is left untouched.
+func (p *volumePlanner) planDown() {
 	switch {
-	case !p.open || p.m.uuid != compactUUID(p.v.UUID):
+	case !p.isOpen || p.mapping.uuid != compactUUID(p.v.UUID):
 		p.out.Released[p.v.Number] = true
 		return
 	case p.in.Preview:
 		p.out.Released[p.v.Number] = true
 	}
 	p.report()
-	p.step(provider.EffectDetach, "close the encrypted volume", nil, "cryptsetup", "close", p.name)
+	p.addStep(provider.EffectDetach, "close the encrypted volume", nil, "cryptsetup", "close", p.name)
 }
 
-// up opens the container, after formatting the device if the grant allows that.
-func (p *volumePlanner) up() error {
-	if p.open {
+// planUp opens the container, after formatting the device if the grant allows that.
+func (p *volumePlanner) planUp() error {
+	if p.isOpen {
 		return p.updateOpen()
 	}
 	owned := p.head.uuid == compactUUID(p.v.UUID)
@@ -102,7 +102,7 @@ func (p *volumePlanner) up() error {
 		return p.foreignError("device " + p.lower.Path + " contains other data (" + p.head.kind + ")")
 	case p.v.LUKS != nil && p.v.LUKS.Corrupt:
 		return p.corruptKeyError()
-	case owned && !p.head.empty:
+	case owned && !p.head.hasNoKeys:
 		p.out.Created[p.v.Number] = true
 		return p.unlock()
 	case !p.in.MayCreate[p.v.Number], p.v.From != nil:
@@ -121,7 +121,7 @@ func (p *volumePlanner) isSnapshotCopy() bool {
 // assignUUID gives a restored device the UUID of its own volume. The passphrase stays the same.
 func (p *volumePlanner) assignUUID() {
 	p.report()
-	p.step(provider.EffectModify, "assign the restored encrypted volume its own UUID", nil,
+	p.addStep(provider.EffectModify, "assign the restored encrypted volume its own UUID", nil,
 		"cryptsetup", "--batch-mode", "luksUUID", "--uuid", p.v.UUID, p.lower.Path)
 }
 
@@ -150,7 +150,8 @@ func (p *volumePlanner) format() error {
 	}
 	argv := []string{"cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--uuid", p.v.UUID}
 	argv = append(argv, o.args...)
-	p.step(provider.EffectCreate, "encrypt the new volume", p.key(), append(argv, "--key-file", "-", p.lower.Path)...)
+	p.addStep(provider.EffectCreate, "encrypt the new volume", p.passphrase(),
+		append(argv, "--key-file", "-", p.lower.Path)...)
 	if p.in.Preview {
 		p.previewDevice()
 		return p.unlock()
@@ -187,7 +188,7 @@ func (p *volumePlanner) unlock() error {
 		return err
 	}
 	argv := append([]string{"cryptsetup", "open", "--type", "luks2", "--tries", "1"}, args...)
-	p.step(provider.EffectAttach, "open the encrypted volume", p.key(),
+	p.addStep(provider.EffectAttach, "open the encrypted volume", p.passphrase(),
 		append(argv, "--key-file", "-", p.lower.Path, p.name)...)
 	return nil
 }
@@ -201,12 +202,12 @@ func (p *volumePlanner) rekey() bool {
 	}
 	switch {
 	case p.head.opensNew && p.head.opensPrevious:
-		p.step(provider.EffectModify, "remove the previous passphrase", []byte(p.v.LUKS.Previous),
+		p.addStep(provider.EffectModify, "remove the previous passphrase", []byte(p.v.LUKS.Previous),
 			"cryptsetup", "--batch-mode", "luksRemoveKey", "--key-file", "-", p.lower.Path)
 	case p.head.opensPrevious:
-		p.step(provider.EffectModify, "change the volume's passphrase",
+		p.addStep(provider.EffectModify, "change the volume's passphrase",
 			[]byte(p.v.LUKS.Previous+"\n"+p.v.LUKS.Passphrase+"\n"),
-			"cryptsetup", "--batch-mode", "luksChangeKey", "--pbkdf-memory", "262144", p.lower.Path)
+			"cryptsetup", "--batch-mode", "luksChangeKey", "--pbkdf-memory", pbkdfMemoryKiB, p.lower.Path)
 	default:
 		// If neither passphrase works, opening the container reports the error.
 		return false
@@ -216,16 +217,16 @@ func (p *volumePlanner) rekey() bool {
 
 // updateOpen brings an open container to the desired state.
 func (p *volumePlanner) updateOpen() error {
-	if p.m.uuid != compactUUID(p.v.UUID) {
+	if p.mapping.uuid != compactUUID(p.v.UUID) {
 		return p.foreignError("device " + mapperDir + p.name + " is open with a different header")
 	}
 	p.out.Created[p.v.Number] = true
 	p.report()
 	p.out.Devices[p.v.Number] = layer.Device{
 		Path:         mapperDir + p.name,
-		SizeKiB:      p.m.sizeKiB,
+		SizeKiB:      p.mapping.sizeKiB,
 		Present:      true,
-		Open:         p.m.open > 0,
+		Open:         p.mapping.openCount > 0,
 		Parts:        p.lower.Parts,
 		Thin:         p.lower.Thin,
 		AllocatedKiB: p.lower.AllocatedKiB,
@@ -238,7 +239,7 @@ func (p *volumePlanner) updateOpen() error {
 	if err != nil {
 		return err
 	}
-	grow, refresh := p.m.sizeKiB < upper, p.m.discards != discards
+	grow, refresh := p.mapping.sizeKiB < upper, p.mapping.discards != discards
 	changingKey := p.v.LUKS != nil && p.v.LUKS.Previous != ""
 	if p.isLocked() {
 		if grow || refresh || changingKey {
@@ -255,20 +256,21 @@ func (p *volumePlanner) updateOpen() error {
 		if p.in.Preview {
 			p.previewDevice()
 		}
-		p.step(provider.EffectModify, "resize the encrypted volume to fill the larger device", p.key(), "cryptsetup",
+		p.addStep(provider.EffectModify, "resize the encrypted volume to fill the larger device", p.passphrase(),
+			"cryptsetup",
 			"resize", "--key-file", "-", p.name)
 	}
 	if refresh {
 		argv := append([]string{"cryptsetup", "refresh"}, args...)
-		p.step(provider.EffectModify, "change whether discards are passed through", p.key(),
+		p.addStep(provider.EffectModify, "change whether discards are passed through", p.passphrase(),
 			append(argv, "--key-file", "-", p.name)...)
 	}
 	return nil
 }
 
-func (p *volumePlanner) key() []byte { return []byte(p.v.LUKS.Passphrase) }
+func (p *volumePlanner) passphrase() []byte { return []byte(p.v.LUKS.Passphrase) }
 
-func (p *volumePlanner) step(e provider.Effect, why string, stdin []byte, argv ...string) {
+func (p *volumePlanner) addStep(e provider.Effect, why string, stdin []byte, argv ...string) {
 	p.out.Steps = append(p.out.Steps, layer.Step{Volume: p.v.Number,
 		Step: provider.Step{Cmd: &hostio.Cmd{Argv: argv, Stdin: stdin}, Why: why, Effect: e}})
 }
@@ -281,8 +283,8 @@ func (p *volumePlanner) report() {
 		DiskState:    "Closed",
 	}
 	switch {
-	case p.open:
-		r.DevicePath, r.UsableKiB, r.DiskState, r.Opened = mapperDir+p.name, p.m.sizeKiB, "Opened", true
+	case p.isOpen:
+		r.DevicePath, r.UsableKiB, r.DiskState, r.Opened = mapperDir+p.name, p.mapping.sizeKiB, "Opened", true
 	case !p.in.Down && p.isLocked():
 		r.DiskState = "Locked"
 	}
@@ -302,7 +304,7 @@ func (p *volumePlanner) foreignError(why string) error {
 
 func (p *volumePlanner) lostHeaderError() error {
 	why := "device " + p.lower.Path + " has no LUKS header"
-	if p.head.empty {
+	if p.head.hasNoKeys {
 		why = "the LUKS header on " + p.lower.Path + " has no keys left"
 	}
 	return apierror.New(v1.FailUUIDVolume, "The LUKS header of %s is lost.", p.describe()).Because("%s", why).

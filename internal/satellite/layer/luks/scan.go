@@ -17,10 +17,10 @@ import (
 // mapping is a device-mapper device.
 type mapping struct {
 	// uuid is the header UUID of an open LUKS container, in compact form. It is empty for all other devices.
-	uuid     string
-	open     int
-	sizeKiB  int64
-	discards bool
+	uuid      string
+	openCount int
+	sizeKiB   int64
+	discards  bool
 }
 
 // scanResult maps names to device-mapper devices.
@@ -43,7 +43,7 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 		if err != nil {
 			open = 1 // A device with an unknown open count is treated as in use.
 		}
-		out[f[2]] = mapping{open: open, uuid: cryptUUID(f[1])}
+		out[f[2]] = mapping{openCount: open, uuid: cryptUUID(f[1])}
 	}
 	if r, err = hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "table", "--target", "crypt")); err != nil {
 		return nil, fmt.Errorf("cannot list the dm-crypt tables: %w", err)
@@ -83,8 +83,8 @@ type header struct {
 	kind string
 	// uuid is the UUID of a LUKS header in compact form, and version is its LUKS version.
 	uuid, version string
-	// empty reports that the header has no keys. It is only determined if the volume may be created.
-	empty bool
+	// hasNoKeys reports that the header has no keys. It is only determined if the volume may be created.
+	hasNoKeys bool
 	// opensNew and opensPrevious report which passphrases open the header. They are only determined during a
 	// passphrase change.
 	opensNew, opensPrevious bool
@@ -119,11 +119,11 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 		}
 		if head.uuid == compactUUID(v.UUID) {
 			if in.MayCreate[v.Number] && !open {
-				if head.empty, err = hasNoKey(ctx, h, lower.Path); err != nil {
+				if head.hasNoKeys, err = hasNoKey(ctx, h, lower.Path); err != nil {
 					return nil, err
 				}
 			}
-			if changingKey && !head.empty {
+			if changingKey && !head.hasNoKeys {
 				if head.opensNew, err = testPassphrase(ctx, h, lower.Path, v.LUKS.Passphrase); err != nil {
 					return nil, err
 				}
@@ -197,10 +197,10 @@ func hasNoKey(ctx context.Context, h hostio.Host, device string) (bool, error) {
 
 // Exit codes of cryptsetup.
 const (
-	cryptFailed   = 1
-	cryptNoKey    = 2
-	cryptNoDevice = 4
-	cryptBusy     = 5
+	exitFailed          = 1
+	exitWrongPassphrase = 2
+	exitNoDevice        = 4
+	exitBusy            = 5
 )
 
 // testPassphrase reports whether a passphrase unlocks the device, without opening it.
@@ -215,7 +215,8 @@ func testPassphrase(ctx context.Context, h hostio.Host, device, passphrase strin
 		return false, fmt.Errorf("cannot test the passphrase of %s: %w", device, err)
 	case r.ExitCode == 0:
 		return true, nil
-	case r.ExitCode == cryptNoKey, r.ExitCode == cryptFailed && strings.Contains(string(r.Stderr), "No usable keyslot"):
+	case r.ExitCode == exitWrongPassphrase, r.ExitCode == exitFailed &&
+		strings.Contains(string(r.Stderr), "No usable keyslot"):
 		return false, nil
 	}
 	return false, fmt.Errorf("cannot test the passphrase of %s: %w", device, &hostio.ExitError{Cmd: c, Result: r})

@@ -5,34 +5,34 @@ import (
 	"strconv"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// initiatorUp connects to the target.
-func (p *planner) initiatorUp() error {
-	c := p.scanned.connected[p.n.Subsystem]
+// planInitiatorUp connects to the target.
+func (p *planner) planInitiatorUp() error {
+	c := p.scanned.connected[p.settings.Subsystem]
 	path, found := p.findController(c)
 	if !found {
-		if !p.scanned.fabrics {
-			p.step(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe",
-				"nvme-"+p.n.Transport)
+		if !p.scanned.initiatorLoaded {
+			p.addStep(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe",
+				"nvme-"+p.settings.Transport)
 		}
-		p.step(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect",
-			"--transport="+p.n.Transport,
-			"--traddr="+p.n.Address, "--trsvcid="+strconv.Itoa(p.n.Port), "--nqn="+p.n.Subsystem)
+		p.addStep(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect",
+			"--transport="+p.settings.Transport,
+			"--traddr="+p.settings.Address, "--trsvcid="+strconv.Itoa(p.settings.Port), "--nqn="+p.settings.Subsystem)
 		for i := range p.in.Volumes {
 			p.previewDevice(&p.in.Volumes[i])
 		}
 		return nil
 	}
 	if path.state != "live" {
-		p.wait("The connection %s to the NVMe target %s is %s.", path.name, p.n.Address, path.state)
+		p.wait("The connection %s to the NVMe target %s is %s.", path.name, p.settings.Address, path.state)
 	}
 	for i := range p.in.Volumes {
-		if err := p.remoteVolume(&p.in.Volumes[i], c); err != nil {
+		if err := p.reportRemoteVolume(&p.in.Volumes[i], c); err != nil {
 			return err
 		}
 	}
@@ -45,14 +45,15 @@ func (p *planner) findController(c *connection) (controller, bool) {
 		return controller{}, false
 	}
 	for _, v := range c.paths {
-		if v.transport == p.n.Transport && v.address == p.n.Address && v.service == strconv.Itoa(p.n.Port) {
+		if v.transport == p.settings.Transport && v.address == p.settings.Address &&
+			v.service == strconv.Itoa(p.settings.Port) {
 			return v, true
 		}
 	}
 	return controller{}, false
 }
 
-func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
+func (p *planner) reportRemoteVolume(v *link.Volume, c *connection) error {
 	r, exists := c.namespaces[nsid(v.Number)]
 	if !exists {
 		p.wait("The NVMe target does not export volume %d yet.", v.Number)
@@ -65,7 +66,7 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 			v.Number, p.in.Resource.Name).
 			Because("its UUID is '%s' instead of '%s'", r.uuid, p.namespaceUUID(v.Number)).
 			Fix("If '%s' is not needed on this node, disconnect it. The satellite reconnects automatically.",
-				p.n.Subsystem).Ref("RscDfn", p.in.Resource.Name)
+				p.settings.Subsystem).Ref("RscDfn", p.in.Resource.Name)
 	}
 	if r.sizeKiB < v.SizeKiB && !v.Gross {
 		p.wait("Volume %d has %d KiB on the NVMe target instead of %d KiB.", v.Number, r.sizeKiB, v.SizeKiB)
@@ -100,14 +101,14 @@ func (p *planner) previewDevice(v *link.Volume) {
 	}
 }
 
-// initiatorDown disconnects from the target when the entire resource is taken down. A single volume
+// planInitiatorDown disconnects from the target when the entire resource is taken down. A single volume
 // disappears when the target removes it.
-func (p *planner) initiatorDown() error {
-	c := p.scanned.connected[p.n.Subsystem]
+func (p *planner) planInitiatorDown() error {
+	c := p.scanned.connected[p.settings.Subsystem]
 	if (c != nil && p.owns(c)) || p.in.Reactivated {
 		for _, v := range p.in.Volumes {
 			r, exists := p.namespace(c, v.Number)
-			if reason := p.busy(r.device); exists && reason != "" && !p.in.Preview {
+			if reason := p.busyReason(r.device); exists && reason != "" && !p.in.Preview {
 				return apierror.New(v1.FailInUse,
 					"Cannot disconnect volume %d of resource '%s' because it is in use on this node.",
 					v.Number, p.in.Resource.Name).
@@ -117,8 +118,8 @@ func (p *planner) initiatorDown() error {
 			}
 		}
 		if p.in.EntireResource {
-			p.step(0, provider.EffectDetach, "disconnect from the NVMe target", "", "nvme", "disconnect",
-				"--nqn="+p.n.Subsystem)
+			p.addStep(0, provider.EffectDetach, "disconnect from the NVMe target", "", "nvme", "disconnect",
+				"--nqn="+p.settings.Subsystem)
 			return nil
 		}
 	}
@@ -148,9 +149,9 @@ func (p *planner) owns(c *connection) bool {
 	return true
 }
 
-func (p *planner) busy(device string) string {
+func (p *planner) busyReason(device string) string {
 	if p.probed == nil {
 		return "its users are unknown"
 	}
-	return p.probed.busy[device]
+	return p.probed.busyReasons[device]
 }

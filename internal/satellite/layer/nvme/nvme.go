@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -31,7 +31,7 @@ func New() *Layer { return &Layer{} }
 var _ layer.Network = (*Layer)(nil)
 
 // AccessesRemotely implements layer.Network. An initiator accesses the target's device.
-func (*Layer) AccessesRemotely(r *link.Resource) bool { return r.Initiator() }
+func (*Layer) AccessesRemotely(r *link.Resource) bool { return r.IsInitiator() }
 
 // Exports implements layer.Network. The layers above a target run on its initiators.
 func (*Layer) Exports(r *link.Resource) bool { return r.NVMe != nil && !r.NVMe.Initiator }
@@ -97,9 +97,9 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 			Because("the controller did not send them").Fix("Use a controller that supports the NVME layer.")
 	}
 	p := &planner{
-		in:      in,
-		n:       n,
-		scanned: s,
+		in:       in,
+		settings: n,
+		scanned:  s,
 		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
 			Released: map[int]bool{}, Created: map[int]bool{}},
 	}
@@ -107,29 +107,37 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 	if err := p.validate(); err != nil && !in.Down {
 		return p.out, err
 	}
-	plan := map[[2]bool]func() error{{false, false}: p.targetUp, {false, true}: p.targetDown,
-		{true, false}: p.initiatorUp, {true, true}: p.initiatorDown}[[2]bool{n.Initiator, in.Down}]
-	err := plan()
+	var err error
+	switch {
+	case n.Initiator && in.Down:
+		err = p.planInitiatorDown()
+	case n.Initiator:
+		err = p.planInitiatorUp()
+	case in.Down:
+		err = p.planTargetDown()
+	default:
+		err = p.planTargetUp()
+	}
 	return p.out, err
 }
 
 type planner struct {
-	in      layer.Input
-	n       *link.NVMe
-	scanned *scanResult
-	probed  *probeResult
-	out     layer.Output
+	in       layer.Input
+	settings *link.NVMe
+	scanned  *scanResult
+	probed   *probeResult
+	out      layer.Output
 }
 
 // validate rejects invalid settings, which would otherwise end up in configfs paths.
 func (p *planner) validate() error {
-	n := p.n
+	n := p.settings
 	var problem string
 	switch {
 	case !nqnPattern.MatchString(n.Subsystem):
 		problem = fmt.Sprintf("the subsystem name '%s' is invalid", n.Subsystem)
 	case n.Identity == "":
-		problem = "the identity is missing"
+		problem = "the controller did not send the UUID of the resource definition"
 	case n.Transport != "tcp" && n.Transport != "rdma" && n.Transport != "loop":
 		problem = fmt.Sprintf("the transport is '%s', but must be tcp or rdma (property NVMe/TRType)", n.Transport)
 	case n.Port < 1 || n.Port > 65535:
@@ -149,7 +157,7 @@ func (p *planner) validate() error {
 
 var nqnPattern = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,223}$`)
 
-func (p *planner) step(volume int, e provider.Effect, why, stdin string, argv ...string) {
+func (p *planner) addStep(volume int, e provider.Effect, why, stdin string, argv ...string) {
 	c := hostio.Command(argv...)
 	if stdin != "" {
 		c.Stdin = []byte(stdin)
@@ -163,12 +171,12 @@ func (p *planner) wait(format string, args ...any) {
 
 // serial returns the serial number of the resource's subsystem.
 func (p *planner) serial() string {
-	return provider.Export{NVMe: p.n}.Serial()
+	return provider.Export{NVMe: p.settings}.Serial()
 }
 
 // namespaceUUID returns the UUID that identifies a volume on the target and on its initiators.
 func (p *planner) namespaceUUID(volume int) string {
-	return provider.Export{NVMe: p.n, Volume: volume}.UUID()
+	return provider.Export{NVMe: p.settings, Volume: volume}.UUID()
 }
 
 // nsid returns the namespace ID of a volume. 0 is not a valid namespace ID.

@@ -22,28 +22,28 @@ const (
 
 // pair is a simulated target and initiator.
 type pair struct {
-	t              *testing.T
-	net            *simhost.Network
-	target, client *simhost.Machine
-	identity       string
-	volumes        int
-	sizeKiB        int64
+	t                 *testing.T
+	net               *simhost.Network
+	target, initiator *simhost.Machine
+	identity          string
+	volumeCount       int
+	sizeKiB           int64
 }
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
 	p := &pair{
-		t:        t,
-		net:      simhost.NewNetwork(),
-		target:   simhost.NewMachine("a"),
-		client:   simhost.NewMachine("b"),
-		identity: testIdentity,
-		volumes:  2,
-		sizeKiB:  1 << 20,
+		t:           t,
+		net:         simhost.NewNetwork(),
+		target:      simhost.NewMachine("a"),
+		initiator:   simhost.NewMachine("b"),
+		identity:    testIdentity,
+		volumeCount: 2,
+		sizeKiB:     1 << 20,
 	}
 	f := simhost.NewFabric(p.net)
 	simhost.NewNVMe(p.target, f)
-	simhost.NewNVMe(p.client, f)
+	simhost.NewNVMe(p.initiator, f)
 	p.target.AddDisk("/dev/vdb", "b", 1<<30)
 	p.target.AddDisk("/dev/vdc", "c", 1<<30)
 	return p
@@ -63,7 +63,7 @@ func (p *pair) input(initiator, down bool) layer.Input {
 		},
 	}
 	in := layer.Input{Resource: r, Down: down, EntireResource: down, Lower: map[int]layer.Device{}}
-	for i := range p.volumes {
+	for i := range p.volumeCount {
 		in.Volumes = append(in.Volumes, link.Volume{Number: i, UUID: "v", SizeKiB: p.sizeKiB})
 		if !initiator {
 			in.Lower[i] = layer.Device{Path: []string{"/dev/vdb", "/dev/vdc"}[i], SizeKiB: p.sizeKiB, Present: true}
@@ -87,7 +87,7 @@ func (p *pair) mustSettle(h hostio.Host, in layer.Input) layer.Output {
 
 func (p *pair) checkData(m *simhost.Machine, dev, want string) {
 	p.t.Helper()
-	if got := m.Mark(dev, simhost.MarkData); got != want {
+	if got := m.ReadContent(dev, simhost.KeyUserData); got != want {
 		p.t.Errorf("%s of %s has %q, want %q", dev, m.Name(), got, want)
 	}
 }
@@ -97,16 +97,16 @@ func (p *pair) checkData(m *simhost.Machine, dev, want string) {
 func TestReadAndWriteOverTheNetwork(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	out := p.mustSettle(p.client, p.input(true, false))
+	out := p.mustSettle(p.initiator, p.input(true, false))
 	if d := out.Devices[1]; d.Path != "/dev/nvme0n2" || !d.Present || d.SizeKiB != 1<<20 {
 		t.Errorf("device of the initiator: %+v", d)
 	}
-	if err := p.client.SetMark("/dev/nvme0n2", simhost.MarkData, "over the wire"); err != nil {
+	if err := p.initiator.WriteContent("/dev/nvme0n2", simhost.KeyUserData, "over the wire"); err != nil {
 		t.Fatal(err)
 	}
 	p.checkData(p.target, "/dev/vdc", "over the wire")
 	for _, initiator := range []bool{true, false} {
-		m := map[bool]*simhost.Machine{true: p.client, false: p.target}[initiator]
+		m := map[bool]*simhost.Machine{true: p.initiator, false: p.target}[initiator]
 		if out := p.mustSettle(m, p.input(initiator, true)); !out.Released[0] || !out.Released[1] {
 			t.Errorf("initiator %v: released %v", initiator, out.Released)
 		}
@@ -116,7 +116,7 @@ func TestReadAndWriteOverTheNetwork(t *testing.T) {
 			t.Errorf("left behind: %v", left)
 		}
 	}
-	if p.client.DeviceSize("/dev/nvme0n1") >= 0 {
+	if p.initiator.DeviceSize("/dev/nvme0n1") >= 0 {
 		t.Error("the initiator still has its device")
 	}
 	p.checkData(p.target, "/dev/vdc", "over the wire")
@@ -124,21 +124,21 @@ func TestReadAndWriteOverTheNetwork(t *testing.T) {
 
 // TestCrashAtEveryStep checks that the next round completes or removes whatever a crash has left.
 func TestCrashAtEveryStep(t *testing.T) {
-	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Power, simhost.UnknownOutcome} {
+	for _, kind := range []simhost.FaultKind{simhost.Crash, simhost.PowerLoss, simhost.UnknownOutcome} {
 		for n := range 20 {
 			p := newPair(t)
 			settleWithFault := func(m *simhost.Machine, in layer.Input) {
-				m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
+				m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, LostChanges: -1}))
 				_, _ = p.settle(m.Process(), in)
 				m.SetFaults(nil)
 				p.mustSettle(m.Process(), in)
 			}
 			settleWithFault(p.target, p.input(false, false))
-			settleWithFault(p.client, p.input(true, false))
-			if err := p.client.SetMark("/dev/nvme0n1", simhost.MarkData, "data"); err != nil {
+			settleWithFault(p.initiator, p.input(true, false))
+			if err := p.initiator.WriteContent("/dev/nvme0n1", simhost.KeyUserData, "data"); err != nil {
 				t.Fatal(err)
 			}
-			settleWithFault(p.client, p.input(true, true))
+			settleWithFault(p.initiator, p.input(true, true))
 			settleWithFault(p.target, p.input(false, true))
 			p.checkData(p.target, "/dev/vdb", "data")
 		}
@@ -150,14 +150,14 @@ func TestCrashAtEveryStep(t *testing.T) {
 func TestForeign(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
+	p.mustSettle(p.initiator, p.input(true, false))
 	p.identity = "99999999-2222-4333-8444-555555555555"
 	_, err := planOnce(p.target, p.input(false, false))
 	layertest.WantError(t, err, "serial")
-	_, err = planOnce(p.client, p.input(true, false))
+	_, err = planOnce(p.initiator, p.input(true, false))
 	layertest.WantError(t, err, "UUID")
 	for _, initiator := range []bool{true, false} {
-		m := map[bool]*simhost.Machine{true: p.client, false: p.target}[initiator]
+		m := map[bool]*simhost.Machine{true: p.initiator, false: p.target}[initiator]
 		if out, err := planOnce(m, p.input(initiator, true)); err != nil || len(out.Steps) > 0 || !out.Released[0] {
 			t.Errorf("taking down with a foreign subsystem: steps %v, released %v, %v", out.Steps, out.Released, err)
 		}
@@ -168,11 +168,11 @@ func TestForeign(t *testing.T) {
 func TestInUse(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
-	if err := p.client.Mount("/dev/nvme0n1", "/mnt"); err != nil {
+	p.mustSettle(p.initiator, p.input(true, false))
+	if err := p.initiator.Mount("/dev/nvme0n1", "/mnt"); err != nil {
 		t.Fatal(err)
 	}
-	_, err := planOnce(p.client, p.input(true, true))
+	_, err := planOnce(p.initiator, p.input(true, true))
 	layertest.WantError(t, err, "mounted")
 }
 
@@ -181,21 +181,21 @@ func TestInUse(t *testing.T) {
 func TestTargetLost(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
+	p.mustSettle(p.initiator, p.input(true, false))
 	p.target.PowerLoss(0)
-	out, err := planOnce(p.client, p.input(true, false))
+	out, err := planOnce(p.initiator, p.input(true, false))
 	waitsForTarget := len(out.Waiting) == 1 && strings.Contains(out.Waiting[0], "connecting")
 	if err != nil || len(out.Steps) > 0 || !waitsForTarget {
 		t.Errorf("steps %v, waiting %q, %v", out.Steps, out.Waiting, err)
 	}
 	p.mustSettle(p.target.Process(), p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
+	p.mustSettle(p.initiator, p.input(true, false))
 }
 
 // TestConnectionRefusedIsExplained checks the explanation for a target that does not exist yet.
 func TestConnectionRefusedIsExplained(t *testing.T) {
 	p := newPair(t)
-	_, err := p.settle(p.client, p.input(true, false))
+	_, err := p.settle(p.initiator, p.input(true, false))
 	if err == nil {
 		t.Fatal("want an error")
 	}
@@ -209,9 +209,9 @@ func TestConnectionRefusedIsExplained(t *testing.T) {
 func TestGrow(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
+	p.mustSettle(p.initiator, p.input(true, false))
 	p.sizeKiB *= 2
-	out, err := planOnce(p.client, p.input(true, false))
+	out, err := planOnce(p.initiator, p.input(true, false))
 	if err != nil || len(out.Waiting) == 0 {
 		t.Errorf("before the target has grown: waiting %q, %v", out.Waiting, err)
 	}
@@ -220,7 +220,7 @@ func TestGrow(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out := p.mustSettle(p.client, p.input(true, false)); out.Devices[0].SizeKiB != p.sizeKiB {
+	if out := p.mustSettle(p.initiator, p.input(true, false)); out.Devices[0].SizeKiB != p.sizeKiB {
 		t.Errorf("size %d KiB", out.Devices[0].SizeKiB)
 	}
 }
@@ -229,14 +229,14 @@ func TestGrow(t *testing.T) {
 func TestDeleteOneVolume(t *testing.T) {
 	p := newPair(t)
 	p.mustSettle(p.target, p.input(false, false))
-	p.mustSettle(p.client, p.input(true, false))
+	p.mustSettle(p.initiator, p.input(true, false))
 	in := p.input(false, true)
 	in.Volumes, in.EntireResource = in.Volumes[1:], false
 	p.mustSettle(p.target, in)
-	p.volumes = 1
+	p.volumeCount = 1
 	p.mustSettle(p.target, p.input(false, false))
-	if out := p.mustSettle(p.client, p.input(true, false)); !out.Devices[0].Present ||
-		p.client.DeviceSize("/dev/nvme0n2") >= 0 {
+	if out := p.mustSettle(p.initiator, p.input(true, false)); !out.Devices[0].Present ||
+		p.initiator.DeviceSize("/dev/nvme0n2") >= 0 {
 		t.Errorf("devices %v", out.Devices)
 	}
 }
@@ -244,7 +244,7 @@ func TestDeleteOneVolume(t *testing.T) {
 // TestCommands checks the exact command lines.
 func TestCommands(t *testing.T) {
 	p := newPair(t)
-	p.volumes = 1
+	p.volumeCount = 1
 	var got []string
 	record := func(m *simhost.Machine, in layer.Input) {
 		for range 3 {
@@ -261,8 +261,8 @@ func TestCommands(t *testing.T) {
 		}
 	}
 	record(p.target, p.input(false, false))
-	record(p.client, p.input(true, false))
-	record(p.client, p.input(true, true))
+	record(p.initiator, p.input(true, false))
+	record(p.initiator, p.input(true, true))
 	record(p.target, p.input(false, true))
 	const sub, port = configDir + "/subsystems/" + testNQN, configDir + "/ports/18500"
 	want := []string{

@@ -24,8 +24,8 @@ const (
 
 // scanResult is the NVMe over Fabrics state of a node.
 type scanResult struct {
-	// loaded reports that the target module is loaded, and fabrics that the initiator module is.
-	loaded, fabrics bool
+	// targetLoaded and initiatorLoaded report that the respective kernel module is loaded.
+	targetLoaded, initiatorLoaded bool
 	// subsystems are the subsystems that this node exports, by name.
 	subsystems map[string]*subsystem
 	ports      map[int]*port
@@ -46,8 +46,8 @@ type namespace struct {
 
 type port struct {
 	transport, address, family, service string
-	// links are the names of the subsystems that are reachable through the port.
-	links []string
+	// linkedSubsystems are the names of the subsystems that are reachable through the port.
+	linkedSubsystems []string
 }
 
 type connection struct {
@@ -71,7 +71,7 @@ func (*Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot check for NVMe over Fabrics: %w", err)
 	}
-	s.fabrics = len(fabrics) > 0
+	s.initiatorLoaded = len(fabrics) > 0
 	if err := s.readTargets(ctx, h); err != nil {
 		return nil, fmt.Errorf("cannot read the state of NVMe targets: %w", err)
 	}
@@ -118,7 +118,7 @@ func (s *scanResult) readTargets(ctx context.Context, h hostio.Host) error {
 	if err != nil || len(top) == 0 {
 		return err
 	}
-	s.loaded = true
+	s.targetLoaded = true
 	v, err := readAttributes(ctx, h,
 		hostio.Command("grep", "-r", "--include=attr_serial", "--include=attr_allow_any_host", "--include=device_path",
 			"--include=device_uuid", "--include=enable", "--include=addr_*", "", configDir))
@@ -181,7 +181,7 @@ func (s *scanResult) readPorts(ctx context.Context, h hostio.Host, v map[string]
 		if err != nil || s.ports[n] == nil {
 			return fmt.Errorf("%s changed during the scan", l)
 		}
-		s.ports[n].links = append(s.ports[n].links, path.Base(l))
+		s.ports[n].linkedSubsystems = append(s.ports[n].linkedSubsystems, path.Base(l))
 	}
 	return nil
 }
@@ -261,13 +261,13 @@ func parseAddress(text string) map[string]string {
 }
 
 // probeResult describes, for each device of a resource on an initiator, what is using it.
-type probeResult struct{ busy map[string]string }
+type probeResult struct{ busyReasons map[string]string }
 
 // Probe applies only to initiators. When taking down, it finds the users of the devices. When bringing up, it
 // makes the kernel rescan for volumes that are missing or have grown on the target.
 func (*Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
 	s, _ := in.Observed.(*scanResult)
-	out := &probeResult{busy: map[string]string{}}
+	out := &probeResult{busyReasons: map[string]string{}}
 	if s == nil || in.Resource.NVMe == nil || !in.Resource.NVMe.Initiator {
 		return out, nil
 	}
@@ -288,10 +288,10 @@ func (*Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, er
 			return nil, fmt.Errorf("cannot list the holders of %s: %w", r.device, err)
 		}
 		if len(holders) > 0 {
-			out.busy[r.device] = path.Base(holders[0]) + " holds it"
+			out.busyReasons[r.device] = path.Base(holders[0]) + " holds it"
 		}
 		if slices.Contains(strings.Fields(string(mounts)), "/dev/"+r.device) {
-			out.busy[r.device] = "it is mounted"
+			out.busyReasons[r.device] = "it is mounted"
 		}
 	}
 	return out, nil

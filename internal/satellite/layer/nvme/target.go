@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -20,49 +20,49 @@ const (
 	lastPort  = 18999
 )
 
-func (p *planner) dir() string { return configDir + "/subsystems/" + p.n.Subsystem }
+func (p *planner) subsystemPath() string { return configDir + "/subsystems/" + p.settings.Subsystem }
 
 // writeAttribute adds a step that writes a configfs attribute. It uses tee because the file must be written
 // in place, whereas a durable write would replace it.
 func (p *planner) writeAttribute(volume int, e provider.Effect, why, file, value string) {
-	p.step(volume, e, why, value+"\n", "tee", file)
+	p.addStep(volume, e, why, value+"\n", "tee", file)
 }
 
 func (p *planner) mkdir(volume int, why, dir string) {
-	p.step(volume, provider.EffectAttach, why, "", "mkdir", dir)
+	p.addStep(volume, provider.EffectAttach, why, "", "mkdir", dir)
 }
 
-// targetUp exports the volumes. It creates missing objects in the order that the kernel requires, and
+// planTargetUp exports the volumes. It creates missing objects in the order that the kernel requires, and
 // completes a partial setup that a crash has left.
-func (p *planner) targetUp() error {
+func (p *planner) planTargetUp() error {
 	// The kernel does not report whether an initiator is using a volume.
 	inUse := false
 	p.out.InUse = &inUse
-	if !p.scanned.loaded {
-		p.step(0, provider.EffectAttach, "load the NVMe target kernel module", "", "modprobe", "nvmet")
+	if !p.scanned.targetLoaded {
+		p.addStep(0, provider.EffectAttach, "load the NVMe target kernel module", "", "modprobe", "nvmet")
 		if !p.in.Preview {
 			return nil
 		}
 	}
-	sub := p.scanned.subsystems[p.n.Subsystem]
+	sub := p.scanned.subsystems[p.settings.Subsystem]
 	if err := p.checkOwnership(sub); err != nil {
 		return err
 	}
 	const why = "export the resource over NVMe"
 	if sub == nil {
-		p.mkdir(0, why, p.dir())
+		p.mkdir(0, why, p.subsystemPath())
 		sub = &subsystem{}
 	}
 	if sub.serial != p.serial() {
-		p.writeAttribute(0, provider.EffectAttach, why, p.dir()+"/attr_serial", p.serial())
+		p.writeAttribute(0, provider.EffectAttach, why, p.subsystemPath()+"/attr_serial", p.serial())
 	}
 	if !sub.anyHost {
-		p.writeAttribute(0, provider.EffectAttach, why, p.dir()+"/attr_allow_any_host", "1")
+		p.writeAttribute(0, provider.EffectAttach, why, p.subsystemPath()+"/attr_allow_any_host", "1")
 	}
 	for i := range p.in.Volumes {
-		p.namespaceUp(&p.in.Volumes[i], sub.namespaces[nsid(p.in.Volumes[i].Number)])
+		p.planNamespaceUp(&p.in.Volumes[i], sub.namespaces[nsid(p.in.Volumes[i].Number)])
 	}
-	return p.portUp()
+	return p.planPortUp()
 }
 
 // checkOwnership rejects a foreign subsystem of the same name. An empty subsystem is accepted, because a
@@ -75,7 +75,7 @@ func (p *planner) checkOwnership(sub *subsystem) error {
 		return nil
 	}
 	return apierror.New(v1.FailExistsResource, "The NVMe subsystem '%s' on this node does not belong to resource '%s'.",
-		p.n.Subsystem, p.in.Resource.Name).
+		p.settings.Subsystem, p.in.Resource.Name).
 		Because("its serial number is '%s' instead of '%s'", sub.serial, p.serial()).
 		Fix("If it is not needed, remove it. Otherwise, use another name for the resource.").
 		Ref("RscDfn", p.in.Resource.Name)
@@ -83,20 +83,20 @@ func (p *planner) checkOwnership(sub *subsystem) error {
 
 func (p *planner) isLinkedToPort() bool {
 	for _, port := range p.scanned.ports {
-		if slices.Contains(port.links, p.n.Subsystem) {
+		if slices.Contains(port.linkedSubsystems, p.settings.Subsystem) {
 			return true
 		}
 	}
 	return false
 }
 
-func (p *planner) namespaceUp(v *link.Volume, have *namespace) {
+func (p *planner) planNamespaceUp(v *link.Volume, have *namespace) {
 	lower := p.in.Lower[v.Number]
 	if !lower.Present && !lower.Planned {
 		p.wait("The device below the NVME layer of volume %d does not exist yet.", v.Number)
 		return
 	}
-	dir := p.dir() + "/namespaces/" + strconv.Itoa(nsid(v.Number))
+	dir := p.subsystemPath() + "/namespaces/" + strconv.Itoa(nsid(v.Number))
 	why := fmt.Sprintf("export volume %d over NVMe", v.Number)
 	if have == nil {
 		p.mkdir(v.Number, why, dir)
@@ -127,16 +127,21 @@ func (p *planner) namespaceUp(v *link.Volume, have *namespace) {
 }
 
 func (p *planner) wantedPort() port {
-	out := port{transport: p.n.Transport, address: p.n.Address, family: "ipv4", service: strconv.Itoa(p.n.Port)}
-	if strings.Contains(p.n.Address, ":") {
+	out := port{
+		transport: p.settings.Transport,
+		address:   p.settings.Address,
+		family:    "ipv4",
+		service:   strconv.Itoa(p.settings.Port),
+	}
+	if strings.Contains(p.settings.Address, ":") {
 		out.family = "ipv6"
 	}
 	return out
 }
 
-// portUp makes the subsystem reachable. Only one port can use a given address, so an existing port is shared
-// regardless of who created it.
-func (p *planner) portUp() error {
+// planPortUp makes the subsystem reachable. Only one port can use a given address, so an existing port is
+// shared regardless of who created it.
+func (p *planner) planPortUp() error {
 	want := p.wantedPort()
 	const why = "make the resource reachable for NVMe initiators"
 	number, have := p.findPort(want)
@@ -158,8 +163,9 @@ func (p *planner) portUp() error {
 			p.writeAttribute(0, provider.EffectAttach, why, dir+"/"+a.file, a.want)
 		}
 	}
-	if !slices.Contains(have.links, p.n.Subsystem) {
-		p.step(0, provider.EffectAttach, why, "", "ln", "-s", p.dir(), dir+"/subsystems/"+p.n.Subsystem)
+	if !slices.Contains(have.linkedSubsystems, p.settings.Subsystem) {
+		p.addStep(0, provider.EffectAttach, why, "", "ln", "-s", p.subsystemPath(),
+			dir+"/subsystems/"+p.settings.Subsystem)
 	}
 	p.unlinkFromPorts(number)
 	return nil
@@ -180,7 +186,7 @@ func (p *planner) findPort(want port) (int, *port) {
 		if have == nil && free < 0 {
 			free = n
 		}
-		if have != nil && len(have.links) == 0 {
+		if have != nil && len(have.linkedSubsystems) == 0 {
 			return n, have
 		}
 	}
@@ -192,30 +198,30 @@ func (p *planner) findPort(want port) (int, *port) {
 func (p *planner) unlinkFromPorts(keep int) {
 	for _, n := range slices.Sorted(maps.Keys(p.scanned.ports)) {
 		have := p.scanned.ports[n]
-		if n == keep || !slices.Contains(have.links, p.n.Subsystem) {
+		if n == keep || !slices.Contains(have.linkedSubsystems, p.settings.Subsystem) {
 			continue
 		}
 		dir := configDir + "/ports/" + strconv.Itoa(n)
 		const why = "stop exporting the resource over NVMe"
-		p.step(0, provider.EffectDetach, why, "", "rm", dir+"/subsystems/"+p.n.Subsystem)
-		if n >= firstPort && n <= lastPort && len(have.links) == 1 {
-			p.step(0, provider.EffectDetach, why, "", "rmdir", dir)
+		p.addStep(0, provider.EffectDetach, why, "", "rm", dir+"/subsystems/"+p.settings.Subsystem)
+		if n >= firstPort && n <= lastPort && len(have.linkedSubsystems) == 1 {
+			p.addStep(0, provider.EffectDetach, why, "", "rmdir", dir)
 		}
 	}
 }
 
-// targetDown stops exporting volumes. A foreign subsystem is left untouched.
-func (p *planner) targetDown() error {
-	sub := p.scanned.subsystems[p.n.Subsystem]
+// planTargetDown stops exporting volumes. A foreign subsystem is left untouched.
+func (p *planner) planTargetDown() error {
+	sub := p.scanned.subsystems[p.settings.Subsystem]
 	if sub != nil && p.checkOwnership(sub) == nil {
 		if p.in.EntireResource {
 			p.unlinkFromPorts(-1)
 		}
 		for _, v := range p.in.Volumes {
-			p.namespaceDown(v.Number, sub.namespaces[nsid(v.Number)])
+			p.planNamespaceDown(v.Number, sub.namespaces[nsid(v.Number)])
 		}
 		if p.in.EntireResource && (len(p.out.Steps) == 0 || p.in.Preview) {
-			p.subsystemDown(sub)
+			p.planSubsystemDown(sub)
 		}
 		if len(p.out.Steps) > 0 {
 			return nil
@@ -227,25 +233,25 @@ func (p *planner) targetDown() error {
 	return nil
 }
 
-func (p *planner) namespaceDown(volume int, have *namespace) {
+func (p *planner) planNamespaceDown(volume int, have *namespace) {
 	if have == nil {
 		return
 	}
-	dir := p.dir() + "/namespaces/" + strconv.Itoa(nsid(volume))
+	dir := p.subsystemPath() + "/namespaces/" + strconv.Itoa(nsid(volume))
 	why := fmt.Sprintf("stop exporting volume %d over NVMe", volume)
 	if have.enabled {
 		p.writeAttribute(volume, provider.EffectDetach, why, dir+"/enable", "0")
 	}
-	p.step(volume, provider.EffectDetach, why, "", "rmdir", dir)
+	p.addStep(volume, provider.EffectDetach, why, "", "rmdir", dir)
 }
 
-// subsystemDown removes the subsystem and its remaining namespaces.
-func (p *planner) subsystemDown(sub *subsystem) {
+// planSubsystemDown removes the subsystem and its remaining namespaces.
+func (p *planner) planSubsystemDown(sub *subsystem) {
 	for _, n := range slices.Sorted(maps.Keys(sub.namespaces)) {
 		known := slices.ContainsFunc(p.in.Volumes, func(v link.Volume) bool { return nsid(v.Number) == n })
 		if !known {
-			p.namespaceDown(n-1, sub.namespaces[n])
+			p.planNamespaceDown(n-1, sub.namespaces[n])
 		}
 	}
-	p.step(0, provider.EffectDetach, "stop exporting the resource over NVMe", "", "rmdir", p.dir())
+	p.addStep(0, provider.EffectDetach, "stop exporting the resource over NVMe", "", "rmdir", p.subsystemPath())
 }

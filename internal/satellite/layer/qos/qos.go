@@ -18,7 +18,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -27,17 +27,17 @@ import (
 
 // The cgroup paths, and the values that mean "no limit".
 const (
-	root        = "/sys/fs/cgroup"
-	blkio       = root + "/blkio/blkio.throttle."
+	cgroupRoot  = "/sys/fs/cgroup"
+	blkioPrefix = cgroupRoot + "/blkio/blkio.throttle."
 	unlimitedV2 = "max"
 	unlimitedV1 = "0"
 )
 
-// limit is one type of limit: its property key and its names in cgroup v1 and v2.
-type limit struct{ key, v1, v2 string }
+// limitType is one type of limit: its property key and its names in cgroup v1 and v2.
+type limitType struct{ key, v1Name, v2Name string }
 
-func limits() []limit {
-	return []limit{
+func limitTypes() []limitType {
+	return []limitType{
 		{"sys/fs/blkio_throttle_read", "read_bps_device", "rbps"},
 		{"sys/fs/blkio_throttle_write", "write_bps_device", "wbps"},
 		{"sys/fs/blkio_throttle_read_iops", "read_iops_device", "riops"},
@@ -59,23 +59,23 @@ const placeholderNumber = "(new device)"
 
 // State is the current I/O limits in the node's cgroups.
 type State struct {
-	// files contains the limits by file, device number and limit name.
-	files map[string]map[string]map[string]string
-	// numbers maps device paths to device numbers, such as 253:4.
-	numbers map[string]string
-	v2      bool
+	// limitsByFile contains the limits by file, device number and limit name.
+	limitsByFile map[string]map[string]map[string]string
+	// deviceNumbers maps device paths to device numbers, such as 253:4.
+	deviceNumbers map[string]string
+	isV2          bool
 }
 
 // Probe reads the current limits. It runs a command only if a limit is set or requested.
 func Probe(ctx context.Context, h hostio.Host, targets []Target) (*State, error) {
-	s := &State{files: map[string]map[string]map[string]string{}, numbers: map[string]string{}}
-	files, err := h.Glob(ctx, blkio+"*_device")
+	s := &State{limitsByFile: map[string]map[string]map[string]string{}, deviceNumbers: map[string]string{}}
+	files, err := h.Glob(ctx, blkioPrefix+"*_device")
 	if err != nil {
 		return nil, fmt.Errorf("cannot list control groups: %w", err)
 	}
 	if len(files) == 0 {
-		s.v2 = true
-		if files, err = h.Glob(ctx, root+"/*/io.max"); err != nil {
+		s.isV2 = true
+		if files, err = h.Glob(ctx, cgroupRoot+"/*/io.max"); err != nil {
 			return nil, fmt.Errorf("cannot list control groups: %w", err)
 		}
 	}
@@ -88,8 +88,8 @@ func Probe(ctx context.Context, h hostio.Host, targets []Target) (*State, error)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read I/O limits: %w", err)
 		}
-		s.files[f] = s.parse(path.Base(f), string(data))
-		hasLimits = hasLimits || len(s.files[f]) > 0
+		s.limitsByFile[f] = s.parse(path.Base(f), string(data))
+		hasLimits = hasLimits || len(s.limitsByFile[f]) > 0
 	}
 	if !hasLimits || len(targets) == 0 {
 		return s, nil
@@ -98,7 +98,7 @@ func Probe(ctx context.Context, h hostio.Host, targets []Target) (*State, error)
 }
 
 func (t Target) isLimited() bool {
-	return slices.ContainsFunc(limits(), func(l limit) bool { return t.Props[l.key] != "" })
+	return slices.ContainsFunc(limitTypes(), func(l limitType) bool { return t.Props[l.key] != "" })
 }
 
 // parse parses lines such as "253:4 1048576" or "253:4 rbps=max wbps=1048576".
@@ -113,7 +113,7 @@ func (s *State) parse(file, text string) map[string]map[string]string {
 		for _, w := range f[1:] {
 			name, value, hasName := strings.Cut(w, "=")
 			if !hasName {
-				name, value = strings.TrimPrefix(file, path.Base(blkio)), w
+				name, value = strings.TrimPrefix(file, path.Base(blkioPrefix)), w
 			}
 			out[f[0]][name] = value
 		}
@@ -127,7 +127,7 @@ func (s *State) resolveNumbers(ctx context.Context, h hostio.Host, targets []Tar
 	var existing []Target
 	for _, t := range targets {
 		if t.Planned {
-			s.numbers[t.Path] = placeholderNumber
+			s.deviceNumbers[t.Path] = placeholderNumber
 			continue
 		}
 		existing = append(existing, t)
@@ -151,7 +151,7 @@ func (s *State) resolveNumbers(ctx context.Context, h hostio.Host, targets []Tar
 		if err := errors.Join(err1, err2); err != nil || a == 0 {
 			return fmt.Errorf("cannot determine device numbers: stat printed '%s' for %s", lines[i], t.Path)
 		}
-		s.numbers[t.Path] = fmt.Sprintf("%d:%d", a, b)
+		s.deviceNumbers[t.Path] = fmt.Sprintf("%d:%d", a, b)
 	}
 	return nil
 }
@@ -161,24 +161,24 @@ func Plan(targets []Target, s *State) ([]layer.Step, error) {
 	var steps []layer.Step
 	for _, t := range targets {
 		want := map[string]string{}
-		for _, l := range limits() {
+		for _, l := range limitTypes() {
 			n, err := strconv.ParseUint(t.Props[l.key], 10, 63)
 			if t.Props[l.key] != "" && err != nil {
 				return nil, apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", l.key).
 					Because("its value is '%s'", t.Props[l.key]).Fix("Set it to a non-negative integer, or remove it.")
 			}
 			if n > 0 {
-				want[l.v2] = strconv.FormatUint(n, 10)
+				want[l.v2Name] = strconv.FormatUint(n, 10)
 			}
 		}
-		if len(want) > 0 && len(s.files) == 0 {
+		if len(want) > 0 && len(s.limitsByFile) == 0 {
 			return nil, apierror.New(v1.FailInvalidProp, "Cannot set the I/O limits of volume %d.", t.Volume).
 				Because("the node has no control groups with I/O limits: neither %s nor %s exists",
-					blkio+"*", root+"/*/io.max").
+					blkioPrefix+"*", cgroupRoot+"/*/io.max").
 				Fix("Enable the 'io' controller in %s/cgroup.subtree_control, "+
-					"or remove the sys/fs/blkio_throttle_* properties.", root)
+					"or remove the sys/fs/blkio_throttle_* properties.", cgroupRoot)
 		}
-		if number := s.numbers[t.Path]; number != "" {
+		if number := s.deviceNumbers[t.Path]; number != "" {
 			steps = append(steps, s.steps(t, number, want)...)
 		}
 	}
@@ -188,12 +188,12 @@ func Plan(targets []Target, s *State) ([]layer.Step, error) {
 func (s *State) steps(t Target, number string, want map[string]string) []layer.Step {
 	var out []layer.Step
 	for _, file := range s.sortedFiles() {
-		have, line, differs := s.files[file][number], number, false
-		for _, l := range limits() {
-			name, wanted, unlimited := l.v2, want[l.v2], unlimitedV2
-			if !s.v2 {
-				name, unlimited = l.v1, unlimitedV1
-				if file != blkio+l.v1 {
+		have, line, differs := s.limitsByFile[file][number], number, false
+		for _, l := range limitTypes() {
+			name, wanted, unlimited := l.v2Name, want[l.v2Name], unlimitedV2
+			if !s.isV2 {
+				name, unlimited = l.v1Name, unlimitedV1
+				if file != blkioPrefix+l.v1Name {
 					continue
 				}
 			}
@@ -205,7 +205,7 @@ func (s *State) steps(t Target, number string, want map[string]string) []layer.S
 				current = unlimited
 			}
 			differs = differs || current != wanted
-			if s.v2 {
+			if s.isV2 {
 				line += " " + name + "=" + wanted
 			} else {
 				line += " " + wanted
@@ -222,8 +222,8 @@ func (s *State) steps(t Target, number string, want map[string]string) []layer.S
 }
 
 func (s *State) sortedFiles() []string {
-	out := make([]string, 0, len(s.files))
-	for f := range s.files {
+	out := make([]string, 0, len(s.limitsByFile))
+	for f := range s.limitsByFile {
 		out = append(out, f)
 	}
 	slices.Sort(out)

@@ -45,15 +45,15 @@ func (k fakeHost) Glob(_ context.Context, pattern string) (out []string, err err
 
 func v1Files(write string) fakeHost {
 	return fakeHost{
-		blkio + "read_bps_device":   "",
-		blkio + "write_bps_device":  write,
-		blkio + "read_iops_device":  "",
-		blkio + "write_iops_device": "8:0 5\n",
+		blkioPrefix + "read_bps_device":   "",
+		blkioPrefix + "write_bps_device":  write,
+		blkioPrefix + "read_iops_device":  "",
+		blkioPrefix + "write_iops_device": "8:0 5\n",
 	}
 }
 
 func TestPlan(t *testing.T) {
-	const system = root + "/system.slice/io.max"
+	const system = cgroupRoot + "/system.slice/io.max"
 	limited := map[string]string{"sys/fs/blkio_throttle_write": "1048576"}
 	for name, c := range map[string]struct {
 		node    fakeHost
@@ -64,15 +64,18 @@ func TestPlan(t *testing.T) {
 		"v1 set": {
 			node:  v1Files(""),
 			props: limited,
-			want:  []string{blkio + "write_bps_device < 253:4 1048576"},
+			want:  []string{blkioPrefix + "write_bps_device < 253:4 1048576"},
 		},
 		"v1 already set": {node: v1Files("253:4 1048576\n"), props: limited},
 		"v1 change": {
 			node:  v1Files("253:4 99\n"),
 			props: limited,
-			want:  []string{blkio + "write_bps_device < 253:4 1048576"},
+			want:  []string{blkioPrefix + "write_bps_device < 253:4 1048576"},
 		},
-		"v1 remove":       {node: v1Files("253:4 99\n8:0 1\n"), want: []string{blkio + "write_bps_device < 253:4 0"}},
+		"v1 remove": {
+			node: v1Files("253:4 99\n8:0 1\n"),
+			want: []string{blkioPrefix + "write_bps_device < 253:4 0"},
+		},
 		"v1 other device": {node: v1Files("8:0 1\n")},
 		"v2 set": {
 			node:  fakeHost{system: ""},

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	suffix   = ".cache"
-	keySize  = "Writecache/Size"
-	keyStart = "Writecache/Options/StartSector"
+	cacheSuffix    = ".cache"
+	keySize        = "Writecache/Size"
+	keyStartSector = "Writecache/Options/StartSector"
 	// blockSize is the cache block size in bytes that the kernel recommends.
 	blockSize = 4096
 	// minCacheKiB is the smallest cache that has useful space beyond its own metadata.
@@ -35,8 +35,8 @@ type Layer struct{ kind devmapper.Kind }
 // New returns the dm-writecache layer.
 func New() *Layer {
 	return &Layer{devmapper.Kind{Layer: v1.LayerTypeWritecache, Target: "writecache", Module: "dm-writecache",
-		Prefix: "linstor_writecache_", UUIDPrefix: "HOLDFAST-WRITECACHE-", Suffixes: []string{suffix},
-		HasMagic: hasMagic, Start: startSector, Table: table, Drain: drain, FailureReason: failureReason}}
+		Prefix: "linstor_writecache_", UUIDPrefix: "HOLDFAST-WRITECACHE-", Suffixes: []string{cacheSuffix},
+		HasMagic: hasMagic, SuperblockSector: startSector, Table: table, Drain: drain, FailureReason: failureReason}}
 }
 
 // Kind returns v1.LayerTypeWritecache.
@@ -80,7 +80,7 @@ func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Par
 	if err != nil {
 		return nil, err
 	}
-	return []link.Part{{Suffix: suffix, SizeKiB: kib}}, nil
+	return []link.Part{{Suffix: cacheSuffix, SizeKiB: kib}}, nil
 }
 
 // Explain interprets the error output of dmsetup.
@@ -95,12 +95,12 @@ func hasMagic(head []byte) bool {
 
 // startSector returns the sector at which the cache starts. It must be aligned to the block size.
 func startSector(v *link.Volume) (int64, error) {
-	n, err := devmapper.IntProperty(v.Props, keyStart, 0)
+	n, err := devmapper.IntProperty(v.Props, keyStartSector, 0)
 	if err != nil {
 		return 0, err
 	}
 	if n%(blockSize/512) != 0 {
-		return 0, devmapper.BadProperty(keyStart, v.Props[keyStart],
+		return 0, devmapper.InvalidPropertyError(keyStartSector, v.Props[keyStartSector],
 			"a multiple of 8, because the cache uses 4 KiB blocks")
 	}
 	return n, nil
@@ -112,7 +112,7 @@ func table(v *link.Volume, lower layer.Device) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	args := []string{"s", lower.Path, lower.Parts[suffix].Path, strconv.Itoa(blockSize), strconv.Itoa(len(opts))}
+	args := []string{"s", lower.Path, lower.Parts[cacheSuffix].Path, strconv.Itoa(blockSize), strconv.Itoa(len(opts))}
 	return strings.Join(append(args, opts...), " "), nil
 }
 
@@ -139,18 +139,19 @@ func options(props map[string]string) ([]string, error) {
 	case "off":
 		out = append(out, "nofua")
 	default:
-		return nil, devmapper.BadProperty("Writecache/Options/Fua", fua, "On or Off")
+		return nil, devmapper.InvalidPropertyError("Writecache/Options/Fua", fua, "On or Off")
 	}
 	extra, err := toolopt.Writecache().Parse(props["Writecache/Options/Additional"])
 	if err != nil {
-		return nil, devmapper.BadProperty("Writecache/Options/Additional", props["Writecache/Options/Additional"],
-			toolopt.Writecache().Allowed()+" ("+err.Error()+")")
+		return nil, devmapper.InvalidPropertyError("Writecache/Options/Additional",
+			props["Writecache/Options/Additional"],
+			toolopt.Writecache().AllowedOptions()+" ("+err.Error()+")")
 	}
 	return append(out, extra.Args()...), nil
 }
 
 // parseStatus parses the fields ERRORS BLOCKS FREE at the start of a device's status.
-func parseStatus(d devmapper.Device) (failed, blocks, free int64, err error) {
+func parseStatus(d devmapper.Device) (errorCode, blocks, free int64, err error) {
 	if len(d.Status) < 3 {
 		return 0, 0, 0, fmt.Errorf("cannot parse the status of %s: '%s'", d.Name, strings.Join(d.Status, " "))
 	}
@@ -164,24 +165,25 @@ func parseStatus(d devmapper.Device) (failed, blocks, free int64, err error) {
 }
 
 func failureReason(d devmapper.Device) string {
-	if failed, _, _, err := parseStatus(d); err == nil && failed != 0 {
-		return fmt.Sprintf("write cache %s reports error %d from an underlying device", d.Name, failed)
+	if errorCode, _, _, err := parseStatus(d); err == nil && errorCode != 0 {
+		return fmt.Sprintf("write cache %s reports error %d from an underlying device", d.Name, errorCode)
 	}
 	return ""
 }
 
-var errFailed = errors.New("the write cache reports an error from an underlying device and may hold data that was " +
+var errCacheFailed = errors.New("the write cache reports an error from an underlying device and may hold " +
+	"data that was " +
 	"not written back")
 
 // drain makes the kernel write the cache back. The flush command returns when the writeback is complete, and
 // fails if it cannot be completed.
 func drain(d devmapper.Device) (devmapper.DrainState, error) {
-	failed, blocks, free, err := parseStatus(d)
+	errorCode, blocks, free, err := parseStatus(d)
 	switch {
 	case err != nil:
 		return devmapper.DrainState{}, err
-	case failed != 0:
-		return devmapper.DrainState{}, errFailed
+	case errorCode != 0:
+		return devmapper.DrainState{}, errCacheFailed
 	}
 	out := devmapper.DrainState{Clean: true}
 	if free < blocks {

@@ -28,7 +28,7 @@ func TestTable(t *testing.T) {
 	} {
 		got, err := table(&link.Volume{Props: props}, layer.Device{
 			Path:  "/dev/slow",
-			Parts: map[string]layer.Device{suffix: {Path: "/dev/fast"}},
+			Parts: map[string]layer.Device{cacheSuffix: {Path: "/dev/fast"}},
 		})
 		if f, ok := apierror.As(err); ok {
 			got = f.Message

@@ -2,8 +2,8 @@ package ctl
 
 import "context"
 
-// Active returns the node that runs the services of the named files, or "" if none is known.
-func Active(ctx context.Context, env Env, names []string) string {
+// ActiveNode returns the node that runs the services of the named files, or "" if none is known.
+func ActiveNode(ctx context.Context, env Env, names []string) string {
 	c := &invocation{Env: env, ctx: ctx}
 	var err error
 	if c.files, err = findFiles(ctx, env.Host, names); err != nil {
@@ -13,5 +13,5 @@ func Active(ctx context.Context, env Env, names []string) string {
 	if err != nil || len(resources) == 0 {
 		return ""
 	}
-	return c.primary(resources[0])
+	return c.primaryNode(resources[0])
 }

@@ -65,19 +65,19 @@ type invocation struct {
 	ctx context.Context
 
 	json, verbose, now, withTargets, force, keepMasked, unmask, disabled bool
-	delay                                                                int
+	delaySeconds                                                         int
 	resources                                                            []string
 	// until is the last entry to start, by name or number.
 	until string
-	// plugin is the section with which a new file starts.
+	// plugin is the drbd-reactor plugin whose section header 'edit' writes into a new file.
 	plugin string
 	// files are the selected files. hasNames is true if they were selected by name.
 	files    []file
 	hasNames bool
 }
 
-// defaultDelay is how long an eviction waits for another node to take over, in seconds.
-const defaultDelay = 20
+// defaultDelaySeconds is how long an eviction waits for another node to take over, in seconds.
+const defaultDelaySeconds = 20
 
 // Run runs one command.
 func Run(ctx context.Context, env Env, args []string) error {
@@ -140,8 +140,8 @@ func (c *invocation) parse(verb string, args []string) (names []string, err erro
 		f.BoolVar(&c.force, "f", false, "")
 		f.BoolVar(&c.disabled, "disabled", false, "")
 	case "evict":
-		f.IntVar(&c.delay, "delay", defaultDelay, "")
-		f.IntVar(&c.delay, "d", defaultDelay, "")
+		f.IntVar(&c.delaySeconds, "delay", defaultDelaySeconds, "")
+		f.IntVar(&c.delaySeconds, "d", defaultDelaySeconds, "")
 		f.BoolVar(&c.force, "force", false, "")
 		f.BoolVar(&c.force, "f", false, "")
 		f.BoolVar(&c.keepMasked, "keep-masked", false, "")
@@ -159,7 +159,7 @@ func (c *invocation) parse(verb string, args []string) (names []string, err erro
 		}
 		names, args = append(names, f.Arg(0)), f.Args()[1:]
 	}
-	if c.delay < 0 || (c.keepMasked && c.unmask) {
+	if c.delaySeconds < 0 || (c.keepMasked && c.unmask) {
 		return nil, &UsageError{
 			verb + ": --delay must not be negative, and --keep-masked and --unmask are mutually exclusive",
 		}

@@ -127,15 +127,15 @@ func (c *invocation) remove() error {
 	return nil
 }
 
-// configuredResources returns the resources of the selected files. If single is true, a file with several
+// configuredResources returns the resources of the selected files. If onePerFile is true, a file with several
 // resources is an error.
-func (c *invocation) configuredResources(single bool) (names []string, err error) {
+func (c *invocation) configuredResources(onePerFile bool) (names []string, err error) {
 	for _, f := range c.files {
 		s, _, err := c.read(f)
 		if err != nil {
 			return nil, err
 		}
-		if single && len(s.Services) > 1 {
+		if onePerFile && len(s.Services) > 1 {
 			return nil, &UsageError{f.path + " has several resources; add --force to evict all of them"}
 		}
 		for _, r := range s.Services {
@@ -165,8 +165,8 @@ func (c *invocation) evictAndRun(names []string, fn func() error) error {
 	}
 	for waited := time.Duration(0); ; waited += time.Second {
 		stillPrimary := slices.DeleteFunc(slices.Clone(names), func(n string) bool {
-			primary, err := promoter.Primary(c.ctx, c.Host, n)
-			return err == nil && primary != c.node()
+			primary, err := promoter.PrimaryNode(c.ctx, c.Host, n)
+			return err == nil && primary != c.localNode()
 		})
 		switch {
 		case len(stillPrimary) == 0:
@@ -204,7 +204,7 @@ func (c *invocation) evict() error {
 
 func (c *invocation) evictOne(name string) (err error) {
 	fmt.Fprintf(c.Out, "Evicting %s\n", name)
-	if primary := c.primary(name); primary != c.node() {
+	if primary := c.primaryNode(name); primary != c.localNode() {
 		fmt.Fprintf(c.Out, "Active on '%s', nothing to do on this node, ignoring\n", primary)
 		return nil
 	}
@@ -212,8 +212,8 @@ func (c *invocation) evictOne(name string) (err error) {
 		defer func() { err = errors.Join(err, c.clearEviction([]string{name})) }()
 	}
 	return c.evictAndRun([]string{name}, func() error {
-		for range c.delay {
-			if primary := c.primary(name); primary != "" {
+		for range c.delaySeconds {
+			if primary := c.primaryNode(name); primary != "" {
 				fmt.Fprintf(c.Out, "Node '%s' took over\n", primary)
 				return nil
 			}

@@ -48,11 +48,11 @@ func unitStatus(running bool) string {
 	return "inactive"
 }
 
-func (c *invocation) node() string { return promoter.NodeName(c.ctx, c.Host) }
+func (c *invocation) localNode() string { return promoter.NodeName(c.ctx, c.Host) }
 
-// primary returns the node on which a resource is Primary, or "".
-func (c *invocation) primary(resource string) string {
-	node, err := promoter.Primary(c.ctx, c.Host, resource)
+// primaryNode returns the node on which a resource is Primary, or "".
+func (c *invocation) primaryNode(resource string) string {
+	node, err := promoter.PrimaryNode(c.ctx, c.Host, resource)
 	if err != nil {
 		fmt.Fprintln(c.Err, err)
 	}
@@ -93,7 +93,7 @@ func (c *invocation) status() error {
 }
 
 func (c *invocation) statusOf(f file, r reactor.Service) promoterStatus {
-	primary, local := c.primary(r.Resource), c.node()
+	primary, local := c.primaryNode(r.Resource), c.localNode()
 	p := promoterStatus{Resource: r.Resource, Path: f.currentPath(), Enabled: f.enabled, PrimaryOn: primary}
 	if primary == "" {
 		p.PrimaryOn = unknownNode
@@ -126,7 +126,7 @@ func (c *invocation) show(p promoterStatus) {
 	switch p.PrimaryOn {
 	case unknownNode:
 		location = "no node visible from this node"
-	case c.node():
+	case c.localNode():
 		location = "this node"
 	}
 	fmt.Fprintf(c.Out, "%s:\nPromoter: Resource %s%s currently active on %s\n",

@@ -13,10 +13,10 @@ import (
 )
 
 // check finds anything that would prevent a target from running on this node.
-func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.ServiceFindings) {
+func (p Installer) check(ctx context.Context, c link.ServiceCheck) (out link.ServiceFindings) {
 	var entries []reactor.Entry
 	for _, line := range c.Entries {
-		e, err := snippet.Entry(line)
+		e, err := snippet.ParseEntry(line)
 		if err != nil {
 			return link.ServiceFindings{Missing: err.Error()}
 		}
@@ -26,7 +26,7 @@ func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.Servic
 	if err := promoter.CheckRequirements(ctx, p.host, entries); err != nil {
 		out.Missing = err.Error()
 	}
-	for _, text := range c.Probe {
+	for _, text := range c.ProbeAddresses {
 		if ip, err := netip.ParseAddr(text); err == nil && ipaddr.IsInUse(ctx, p.host, ip) {
 			out.InUse = append(out.InUse, text)
 		}

@@ -10,17 +10,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// grownPrefix is the path prefix of the files that record the size to which a target's file systems were
+// growMarkerPrefix is the path prefix of the files that record the size to which a target's file systems were
 // grown.
-const grownPrefix = "/run/holdfast-grown."
+const growMarkerPrefix = "/run/holdfast-grown."
 
 // grow resizes the mounted file systems of a target to fill their volumes, once for each size.
-func (p Placer) grow(ctx context.Context, f link.ServiceFile, s reactor.Service) error {
+func (p Installer) grow(ctx context.Context, f link.ServiceFile, s reactor.Service) error {
 	if f.ExportedKiB == 0 {
 		return nil
 	}
 	marker := hostio.File{
-		Path: grownPrefix + s.Resource,
+		Path: growMarkerPrefix + s.Resource,
 		Data: fmt.Appendln(nil, gatewayconf.Checksum(f.Text), f.ExportedKiB),
 	}
 	if recorded, err := p.host.ReadFile(ctx, marker.Path); err == nil && string(recorded) == string(marker.Data) {

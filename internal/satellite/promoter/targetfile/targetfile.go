@@ -20,18 +20,18 @@ import (
 
 var errForeign = errors.New("was not written by Holdfast")
 
-// Placer installs target files on one host.
-type Placer struct{ host hostio.Host }
+// Installer installs the files of gateway targets on one host.
+type Installer struct{ host hostio.Host }
 
-// New returns a Placer.
-func New(h hostio.Host) Placer { return Placer{h} }
+// New returns an Installer.
+func New(h hostio.Host) Installer { return Installer{h} }
 
-// Place writes and removes files. A failure for one file does not affect the others.
-func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
+// Install writes and removes files. A failure for one file does not affect the others.
+func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
 	out := link.ServicesResponse{
-		Problems: map[string]string{},
-		Local:    map[string]string{},
-		Findings: map[string]link.ServiceFindings{},
+		Problems:      map[string]string{},
+		LocalServices: map[string]string{},
+		Findings:      map[string]link.ServiceFindings{},
 	}
 	recordProblem := func(path string, err error) {
 		if err != nil {
@@ -39,32 +39,33 @@ func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.Servic
 		}
 	}
 	for _, f := range req.Files {
-		err := p.write(ctx, f, req.Replaces[f.Path])
+		err := p.write(ctx, f, req.ReplacedChecksums[f.Path])
 		if err == nil {
-			err = p.inspect(ctx, f, out.Local)
+			err = p.inspect(ctx, f, out.LocalServices)
 		}
 		recordProblem(f.Path, err)
 	}
 	for _, path := range req.Remove {
-		recordProblem(path, p.remove(ctx, path, req.Replaces[path]))
+		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
 	}
 	for name, c := range req.Checks {
 		out.Findings[name] = p.check(ctx, c)
 	}
 	var err error
-	out.Services, err = promoter.Configured(ctx, p.host)
+	out.Services, err = promoter.ConfiguredResources(ctx, p.host)
 	recordProblem(promoter.MainFile, err)
 	return out
 }
 
-// inspect determines whether the services of a file are running on this node.
-func (p Placer) inspect(ctx context.Context, f link.ServiceFile, local map[string]string) error {
+// inspect determines whether the services of a file are running on this node. If the node is Primary, it adds
+// the file's path to local, with the name of the first service that is not running, or "" if all are.
+func (p Installer) inspect(ctx context.Context, f link.ServiceFile, local map[string]string) error {
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
 	if err != nil {
 		return err
 	}
 	for _, s := range parsed.Services {
-		primary, err := promoter.Primary(ctx, p.host, s.Resource)
+		primary, err := promoter.PrimaryNode(ctx, p.host, s.Resource)
 		if err != nil || primary != promoter.NodeName(ctx, p.host) {
 			return err
 		}
@@ -83,9 +84,11 @@ func (p Placer) inspect(ctx context.Context, f link.ServiceFile, local map[strin
 }
 
 // readOwned reads a target's file and reports whether it exists. It returns an error for a file that Holdfast
-// must not change.
-func (p Placer) readOwned(ctx context.Context, path, replaces string) (text string, exists bool, err error) {
-	if !gatewayconf.IsPath(path) {
+// must not change. replaceableChecksum identifies a foreign file that the controller allows it to change.
+func (p Installer) readOwned(
+	ctx context.Context, path, replaceableChecksum string,
+) (text string, exists bool, err error) {
+	if !gatewayconf.IsTargetPath(path) {
 		return "", false, fmt.Errorf("%s is not the path of a target file", path)
 	}
 	data, err := p.host.ReadFile(ctx, path)
@@ -96,16 +99,18 @@ func (p Placer) readOwned(ctx context.Context, path, replaces string) (text stri
 		return "", false, fmt.Errorf("read %s: %w", path, err)
 	}
 	switch text := string(data); {
-	case gatewayconf.IsUnmodified(text), gatewayconf.Checksum(text) == replaces:
+	case gatewayconf.IsUnmodified(text), gatewayconf.Checksum(text) == replaceableChecksum:
 		return text, true, nil
 	case gatewayconf.IsGenerated(text):
-		return "", true, fmt.Errorf("%s has been modified; move it away to apply the target's settings", path)
+		return "", true, fmt.Errorf("%s has been modified manually; move it out of its directory so that Holdfast "+
+			"can write the file of the gateway target", path)
 	}
-	return "", true, fmt.Errorf("%s %w; move it away to apply the target's settings", path, errForeign)
+	return "", true, fmt.Errorf("%s %w; move it out of its directory so that Holdfast can write the file of the "+
+		"gateway target", path, errForeign)
 }
 
-func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) error {
-	text, exists, err := p.readOwned(ctx, f.Path, replaces)
+func (p Installer) write(ctx context.Context, f link.ServiceFile, replaceableChecksum string) error {
+	text, exists, err := p.readOwned(ctx, f.Path, replaceableChecksum)
 	if err != nil || (exists && text == f.Text) {
 		return err
 	}
@@ -137,10 +142,10 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) 
 	return nil
 }
 
-// remove removes a target's file. A file that Holdfast never wrote is left alone, because the target does not
-// exist on this node then.
-func (p Placer) remove(ctx context.Context, path, replaces string) error {
-	_, exists, err := p.readOwned(ctx, path, replaces)
+// remove removes a target's file. A file that Holdfast never wrote is left alone without an error, because it
+// shows that Holdfast's target was never installed on this node.
+func (p Installer) remove(ctx context.Context, path, replaceableChecksum string) error {
+	_, exists, err := p.readOwned(ctx, path, replaceableChecksum)
 	if errors.Is(err, errForeign) || (err == nil && !exists) {
 		return nil
 	}

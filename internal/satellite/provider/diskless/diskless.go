@@ -8,7 +8,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -28,23 +28,25 @@ func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: v1.Provi
 func (Provider) Scan(_ context.Context, _ hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   map[string]provider.PoolState{},
-		Devices: map[string]map[string]provider.Observed{},
+		Devices: map[string]map[string]provider.ObservedDevice{},
 	}
 	for _, p := range pools {
 		obs.Pools[p.Name] = provider.PoolState{Space: provider.Space{
 			TotalKiB: math.MaxInt64, FreeKiB: math.MaxInt64, DataPercent: -1, MetaPercent: -1, GranularityKiB: 1,
 		}}
-		obs.Devices[p.Name] = map[string]provider.Observed{}
+		obs.Devices[p.Name] = map[string]provider.ObservedDevice{}
 	}
 	return obs, nil
 }
 
 // Plan returns no steps.
-func (Provider) Plan(provider.Pool, provider.PoolState, provider.Volume, *provider.Observed) ([]provider.Step, error) {
+func (Provider) Plan(
+	provider.Pool, provider.PoolState, provider.Volume, *provider.ObservedDevice,
+) ([]provider.Step, error) {
 	return nil, nil
 }
 
 // PlanDelete returns no steps.
-func (Provider) PlanDelete(provider.Pool, provider.Volume, *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanDelete(provider.Pool, provider.Volume, *provider.ObservedDevice) ([]provider.Step, error) {
 	return nil, nil
 }

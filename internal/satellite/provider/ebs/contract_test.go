@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/providertest"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func pool() provider.Pool {
+func testPool() provider.Pool {
 	return provider.Pool{
 		Name:    "cloud",
 		Kind:    v1.ProviderKindEbsInit,
@@ -29,10 +29,11 @@ func pool() provider.Pool {
 }
 
 func TestContract(t *testing.T) {
-	clouds := map[*simhost.Machine]*simhost.EBS{}
-	plant := func(uuid string) func(*simhost.Machine, provider.Pool, string) error {
+	ebsByMachine := map[*simhost.Machine]*simhost.EBS{}
+	// addForeignVolume returns a function that creates a volume with the given ownership tag outside Holdfast.
+	addForeignVolume := func(uuid string) func(*simhost.Machine, provider.Pool, string) error {
 		return func(m *simhost.Machine, p provider.Pool, name string) error {
-			clouds[m].Plant(p.Name, name, uuid, 1)
+			ebsByMachine[m].AddForeignVolume(p.Name, name, uuid, 1)
 			return nil
 		}
 	}
@@ -41,19 +42,19 @@ func TestContract(t *testing.T) {
 		Provider: New(),
 		Setup: func(testing.TB) (*simhost.Machine, provider.Pool) {
 			m := simhost.NewMachine("n1")
-			clouds[m] = simhost.NewEBS(m)
-			return m, pool()
+			ebsByMachine[m] = simhost.NewEBS(m)
+			return m, testPool()
 		},
-		Missing: func(p provider.Pool) provider.Pool { p.Remote = nil; return p },
-		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
-			"volume without UUID": plant(""),
-			"different UUID":      plant("other"),
+		WithMissingBacking: func(p provider.Pool) provider.Pool { p.Remote = nil; return p },
+		ForeignObjects: map[string]func(*simhost.Machine, provider.Pool, string) error{
+			"volume without UUID": addForeignVolume(""),
+			"different UUID":      addForeignVolume("other"),
 		},
-		Linstor: func(p provider.Pool, name string, _ int64) []hostio.Cmd {
+		LinstorCreateCommands: func(p provider.Pool, name string, _ int64) []hostio.Cmd {
 			return []hostio.Cmd{command(p, "create", "--name", name, "--gib", "1")}
 		},
-		GuardsTakeOver: true,
-		UnitKiB:        gibKiB,
+		TakeOverRechecksTag: true,
+		UnitKiB:             kibPerGiB,
 	})
 }
 
@@ -65,7 +66,7 @@ func TestCommands(t *testing.T) {
 		SizeKiB: 5<<20 + 1,
 		Props:   map[string]string{"EBS/VolumeType": "gp3", "EBS/Tags/owner": "shop"},
 	}
-	steps, err := New().Plan(pool(), provider.PoolState{}, want, nil)
+	steps, err := New().Plan(testPool(), provider.PoolState{}, want, nil)
 	if err != nil || len(steps) != 1 {
 		t.Fatalf("%v, %v", steps, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -24,7 +24,7 @@ import (
 
 const (
 	satelliteBinary = "holdfast-satellite"
-	gibKiB          = 1 << 20
+	kibPerGiB       = 1 << 20
 	// maxGiB is the maximum size of the common volume types.
 	maxGiB = 16 << 10
 )
@@ -56,21 +56,21 @@ func (Provider) Kinds() []provider.Kind {
 
 // volume is one entry in the output of the list command.
 type volume struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	UUID      string `json:"uuid"`
-	GiB       int64  `json:"gib"`
-	Path      string `json:"path"`
-	Open      bool   `json:"open"`
-	Elsewhere string `json:"elsewhere"`
-	Borrowed  bool   `json:"borrowed"`
+	ID            string `json:"id"`
+	Name          string `json:"name"`
+	UUID          string `json:"uuid"`
+	GiB           int64  `json:"gib"`
+	Path          string `json:"path"`
+	Open          bool   `json:"open"`
+	OtherInstance string `json:"elsewhere"`
+	OwnedByTarget bool   `json:"borrowed"`
 }
 
 // Scan queries EC2 once per pool. A pool whose query is rejected does not affect the other pools.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   map[string]provider.PoolState{},
-		Devices: map[string]map[string]provider.Observed{},
+		Devices: map[string]map[string]provider.ObservedDevice{},
 	}
 	for _, p := range pools {
 		list, err := listVolumes(ctx, h, p)
@@ -78,14 +78,14 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 			return provider.Observation{}, err
 		}
 		space := provider.Space{
-			TotalKiB:       maxGiB * gibKiB,
-			FreeKiB:        maxGiB * gibKiB,
+			TotalKiB:       maxGiB * kibPerGiB,
+			FreeKiB:        maxGiB * kibPerGiB,
 			DataPercent:    -1,
 			MetaPercent:    -1,
-			GranularityKiB: gibKiB,
+			GranularityKiB: kibPerGiB,
 		}
 		obs.Pools[p.Name] = provider.PoolState{Space: space, Err: err}
-		obs.Devices[p.Name] = devices(p, list)
+		obs.Devices[p.Name] = devicesByName(p, list)
 	}
 	return obs, nil
 }
@@ -113,33 +113,35 @@ func listVolumes(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume,
 	return list, nil
 }
 
-// devices returns the volumes by name. If several volumes have the same name, all of them count as foreign.
-func devices(p provider.Pool, list []volume) map[string]provider.Observed {
-	out := map[string]provider.Observed{}
+// devicesByName returns the volumes by name. If several volumes have the same name, all of them count as
+// foreign.
+func devicesByName(p provider.Pool, list []volume) map[string]provider.ObservedDevice {
+	out := map[string]provider.ObservedDevice{}
 	for _, v := range list {
-		d := provider.Observed{
+		d := provider.ObservedDevice{
 			Pool:         p.Name,
 			Name:         v.Name,
 			UUID:         v.UUID,
-			SizeKiB:      v.GiB * gibKiB,
-			AllocatedKiB: v.GiB * gibKiB,
+			SizeKiB:      v.GiB * kibPerGiB,
+			AllocatedKiB: v.GiB * kibPerGiB,
 			Path:         v.Path,
 			Open:         v.Open,
 			Notes:        map[string]string{noteID: v.ID},
 		}
-		if v.Elsewhere != "" {
-			d.Notes[noteElsewhere] = v.Elsewhere
+		if v.OtherInstance != "" {
+			d.Notes[noteOtherInstance] = v.OtherInstance
 		}
 		if p.Kind == v1.ProviderKindEbsTarget {
 			d.Path = "ebs:" + v.ID
 		}
-		if v.Borrowed {
-			// Key by UUID, because the volumes of targets do not occupy names in this pool.
-			d.Notes[noteBorrowed] = "true"
+		if v.OwnedByTarget {
+			// Key by UUID, because a volume that belongs to an EBS target may have the same name as a volume
+			// of this pool.
+			d.Notes[noteOwnedByTarget] = "true"
 			out[v.UUID] = d
 			continue
 		}
-		if v.UUID == "" && v.Elsewhere == "" {
+		if v.UUID == "" && v.OtherInstance == "" {
 			d.Notes[provider.NoteUntagged] = v.ID
 		}
 		if first, duplicate := out[v.Name]; duplicate {
@@ -163,7 +165,7 @@ func command(p provider.Pool, verb string, args ...string) hostio.Cmd {
 	return hostio.Cmd{Argv: append([]string{satelliteBinary, "ebs", verb, "--pool", p.Name}, args...), Stdin: input}
 }
 
-func gib(sizeKiB int64) int64 { return (sizeKiB + gibKiB - 1) / gibKiB }
+func roundUpToGiB(sizeKiB int64) int64 { return (sizeKiB + kibPerGiB - 1) / kibPerGiB }
 
 // createArgs returns the type, tag and size arguments for a new volume. The volume's properties override the
 // pool's.
@@ -184,5 +186,5 @@ func createArgs(pool provider.Pool, want provider.Volume) []string {
 	for _, t := range tags {
 		out = append(out, "--tag", t)
 	}
-	return append(out, "--gib", strconv.FormatInt(gib(want.SizeKiB), 10))
+	return append(out, "--gib", strconv.FormatInt(roundUpToGiB(want.SizeKiB), 10))
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/providertest"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -25,71 +25,71 @@ func setup(kind v1.ProviderKind) func(testing.TB) (*simhost.Machine, provider.Po
 func harness(kind v1.ProviderKind) providertest.Harness {
 	h := providertest.Harness{
 		Kind: kind, Provider: New(), Setup: setup(kind),
-		Missing: func(p provider.Pool) provider.Pool {
+		WithMissingBacking: func(p provider.Pool) provider.Pool {
 			p.Backing = "/srv/nothing"
 			return p
 		},
-		Foreign: foreign,
-		Fill:    func(m *simhost.Machine, _ provider.Pool) { m.Fill(poolDir, 0) },
-		Linstor: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
+		ForeignObjects: foreignObjects,
+		FillPool:       func(m *simhost.Machine, _ provider.Pool) { m.Fill(poolDir, 0) },
+		LinstorCreateCommands: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
 			img := imagePath(p.Backing, name)
 			return []hostio.Cmd{hostio.Command("truncate", fmt.Sprintf("--size=%d", sizeKiB<<10), img),
 				hostio.Command("losetup", "--find", "--show", img)}
 		},
-		GuardsTakeOver: true,
+		TakeOverRechecksTag: true,
 	}
 	if kind == v1.ProviderKindFileThin {
-		h.Fill = nil
+		h.FillPool = nil
 	}
 	return h
 }
 
-// foreign lists ways to plant a foreign object under a volume's name.
-var foreign = map[string]func(m *simhost.Machine, p provider.Pool, name string) error{
+// foreignObjects lists ways to create a foreign object under a volume's name.
+var foreignObjects = map[string]func(m *simhost.Machine, p provider.Pool, name string) error{
 	"file without sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
-		return m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20)
+		return m.AddForeignFile(imagePath(p.Backing, name), 'f', 1<<20)
 	},
 	"empty file without sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
-		return m.PlantFile(imagePath(p.Backing, name), 'f', 0)
+		return m.AddForeignFile(imagePath(p.Backing, name), 'f', 0)
 	},
 	"attached file without sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
-		if err := m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
+		if err := m.AddForeignFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
 			return err
 		}
-		_, err := m.PlantLoop(imagePath(p.Backing, name), 0)
+		_, err := m.AddForeignLoop(imagePath(p.Backing, name), 0)
 		return err
 	},
 	"directory": func(m *simhost.Machine, p provider.Pool, name string) error {
-		return m.PlantFile(imagePath(p.Backing, name), 'd', 0)
+		return m.AddForeignFile(imagePath(p.Backing, name), 'd', 0)
 	},
 	"symbolic link": func(m *simhost.Machine, p provider.Pool, name string) error {
-		return m.PlantFile(imagePath(p.Backing, name), 'l', 12)
+		return m.AddForeignFile(imagePath(p.Backing, name), 'l', 12)
 	},
 	"sidecar of another volume": func(m *simhost.Machine, p provider.Pool, name string) error {
-		if err := m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
+		if err := m.AddForeignFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
 			return err
 		}
-		return m.PlantData(sidecarPath(p.Backing, name), sidecar{
+		return m.AddForeignFileWithData(sidecarPath(p.Backing, name), sidecar{
 			UUID:    "other",
 			Phase:   phaseReady,
 			SizeKiB: 1024,
 		}.file("").Data)
 	},
 	"broken sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
-		if err := m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
+		if err := m.AddForeignFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
 			return err
 		}
-		return m.PlantData(sidecarPath(p.Backing, name), []byte(`{"uuid":`))
+		return m.AddForeignFileWithData(sidecarPath(p.Backing, name), []byte(`{"uuid":`))
 	},
 	"directory in place of the sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
-		return m.PlantFile(sidecarPath(p.Backing, name), 'd', 0)
+		return m.AddForeignFile(sidecarPath(p.Backing, name), 'd', 0)
 	},
 	"deleted file on a loop device": func(m *simhost.Machine, p provider.Pool, name string) error {
 		img := imagePath(p.Backing, name)
 		if err := m.WriteFile(context.Background(), hostio.File{Path: img, Data: make([]byte, 8192)}); err != nil {
 			return err
 		}
-		_, err := m.PlantLoop(img, 0)
+		_, err := m.AddForeignLoop(img, 0)
 		m.Unlink(img)
 		return err
 	},
@@ -102,7 +102,7 @@ func TestContractThin(t *testing.T) { providertest.Run(t, harness(v1.ProviderKin
 func TestSnapshotContract(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindFile, v1.ProviderKindFileThin} {
 		t.Run(string(kind), func(t *testing.T) {
-			providertest.Snapshots(t, providertest.SnapshotHarness{
+			providertest.RunSnapshots(t, providertest.SnapshotHarness{
 				Harness: providertest.Harness{
 					Kind:     kind,
 					Provider: New(),
@@ -117,10 +117,10 @@ func TestSnapshotContract(t *testing.T) {
 						return m, provider.Pool{Name: "p1", Kind: kind, Backing: poolDir}
 					},
 				},
-				Data: func(m *simhost.Machine, p provider.Pool, name string) string {
-					return m.FileMark(imagePath(p.Backing, name), simhost.MarkData)
+				ReadData: func(m *simhost.Machine, p provider.Pool, name string) string {
+					return m.ReadFileContent(imagePath(p.Backing, name), simhost.KeyUserData)
 				},
-				Plant: foreign["file without sidecar"],
+				CreateForeign: foreignObjects["file without sidecar"],
 			})
 		})
 	}

@@ -10,7 +10,9 @@ import (
 // PlanDelete removes a volume in two rounds. Detaching gets its own round because the kernel reports success
 // for a loop device that is in use and only marks it to be detached after its last user closes it
 // (LO_FLAGS_AUTOCLEAR). The next scan shows such a device as AutoClear, and its image is kept.
-func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanDelete(
+	pool provider.Pool, want provider.Volume, have *provider.ObservedDevice,
+) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
 		return nil, err
@@ -26,7 +28,7 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 	if a := im.openLoop(); a != nil {
 		return nil, inUseError(v.img, a.Device)
 	}
-	if a := im.deletedLoop(); a != nil && im.Kind != "" {
+	if a := im.deletedLoop(); a != nil && im.FileType != "" {
 		// The file that is now at the image path is not the file that Holdfast created.
 		return nil, imageReplacedError(v.img, a.Device)
 	}
@@ -49,7 +51,7 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 // PreviewDelete returns both rounds of PlanDelete. If have.Open is false, the device is assumed to be
 // released by then, regardless of its current users.
 func (Provider) PreviewDelete(
-	pool provider.Pool, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
@@ -76,7 +78,7 @@ func removalSteps(v volume, im image) []provider.Step {
 	if im.Phase == phaseAllocating {
 		steps = append(steps, v.removePartial())
 	}
-	if im.Kind != "" {
+	if im.FileType != "" {
 		steps = append(steps, provider.Step{Remove: v.img, Why: "remove the image",
 			Effect: provider.EffectDestroy, Destructive: true})
 	}

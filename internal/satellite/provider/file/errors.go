@@ -3,7 +3,7 @@ package file
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -55,12 +55,12 @@ func unreadableDirectoryError(p provider.Pool, dir, cause string) error {
 }
 
 func invalidVolumeError(want provider.Volume, cause string) error {
-	return apierror.New(v1.FailImplError, "Cannot store volume '%s' in a file.", want.Name).
+	return apierror.New(v1.FailImplementationError, "Cannot store volume '%s' in a file.", want.Name).
 		Because("%s", cause).Fix("Report this as a bug. The request should have been rejected earlier.")
 }
 
-func invalidObservationError(o *provider.Observed) error {
-	return apierror.New(v1.FailImplError, "The state of volume '%s' is unknown.", o.Name).
+func invalidObservationError(o *provider.ObservedDevice) error {
+	return apierror.New(v1.FailImplementationError, "The state of volume '%s' is unknown.", o.Name).
 		Because("the observation was not created by this provider").Fix("Report this as a bug.")
 }
 
@@ -70,7 +70,7 @@ func foreignFileError(img, cause string) error {
 		Fix("If it is needed, move it elsewhere; otherwise remove it. The volume is then created automatically.")
 }
 
-func uuidMismatchError(img, sidecarFile string, have *provider.Observed, want provider.Volume) error {
+func uuidMismatchError(img, sidecarFile string, have *provider.ObservedDevice, want provider.Volume) error {
 	return apierror.New(v1.FailUUIDVolume, "%s belongs to another volume and was left untouched.", img).
 		Because("its sidecar %s contains the UUID %s instead of %s", sidecarFile, have.UUID, want.UUID).
 		Fix("If the image is no longer needed, remove it and then its sidecar.")

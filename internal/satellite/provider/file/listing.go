@@ -13,11 +13,11 @@ import (
 
 // entry is a relevant file in a pool directory.
 type entry struct {
-	name      string
-	kind      string
-	bytes     int64
-	allocated int64
-	dev, ino  uint64
+	name           string
+	kind           string
+	bytes          int64
+	allocatedBytes int64
+	dev, ino       uint64
 	// unreadable reports that the type, size or inode could not be parsed.
 	unreadable bool
 }
@@ -43,7 +43,7 @@ func listCommand(dirs []string) hostio.Cmd {
 		"-printf", listFormat)...)
 }
 
-func list(ctx context.Context, h hostio.Host, dirs []string) (listing, error) {
+func listDirectories(ctx context.Context, h hostio.Host, dirs []string) (listing, error) {
 	res, err := h.Run(ctx, listCommand(dirs))
 	if err != nil {
 		return listing{}, fmt.Errorf("cannot list pool directories: %w", err)
@@ -107,7 +107,7 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 	if cmp.Or(badSize, badDev, badIno) != nil || size < 0 || len(f[2]) != 1 {
 		return f[0], f[1], entry{name: name, kind: f[2], unreadable: true}, nil
 	}
-	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocated: blocks * 512, dev: dev, ino: ino}, nil
+	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocatedBytes: blocks * 512, dev: dev, ino: ino}, nil
 }
 
 // errorsByDirectory returns, for each directory, the first line of stderr about the directory or its content.

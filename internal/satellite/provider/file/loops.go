@@ -25,8 +25,8 @@ type loopDevice struct {
 	SizeLimit number    `json:"sizelimit"`
 	AutoClear boolean   `json:"autoclear"`
 	ReadOnly  boolean   `json:"ro"`
-	// Unreadable reports that a value could not be parsed. NoInode reports that this value is BackIno or
-	// BackDev, so that only the path identifies the file.
+	// Unreadable reports that a value could not be parsed. NoInode reports that BackIno or BackDev could not
+	// be parsed, so that only the path identifies the file.
 	Unreadable, NoInode bool `json:"-"`
 }
 
@@ -39,7 +39,7 @@ type (
 
 // UnmarshalJSON accepts 7, "7" and null.
 func (n *number) UnmarshalJSON(data []byte) error {
-	text := unquoted(data)
+	text := trimQuotes(data)
 	if len(text) == 0 || string(text) == "null" {
 		return nil
 	}
@@ -48,11 +48,11 @@ func (n *number) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-func unquoted(data []byte) []byte { return bytes.TrimSpace(bytes.Trim(data, `"`)) }
+func trimQuotes(data []byte) []byte { return bytes.TrimSpace(bytes.Trim(data, `"`)) }
 
 // UnmarshalJSON accepts true, "1" and similar values.
 func (b *boolean) UnmarshalJSON(data []byte) error {
-	switch text := unquoted(data); string(text) {
+	switch text := trimQuotes(data); string(text) {
 	case "true", "1":
 		*b = true
 	case "false", "0", "", "null":
@@ -65,7 +65,7 @@ func (b *boolean) UnmarshalJSON(data []byte) error {
 
 // UnmarshalJSON accepts "254:0", with optional surrounding spaces.
 func (d *devNumber) UnmarshalJSON(data []byte) error {
-	text := unquoted(data)
+	text := trimQuotes(data)
 	if len(text) == 0 || string(text) == "null" {
 		return nil
 	}
@@ -143,8 +143,8 @@ func parseLoop(line []byte) (loopDevice, error) {
 
 const deletedSuffix = " (deleted)"
 
-// backing returns the path of the backing file and reports whether that file has been deleted.
-func (l loopDevice) backing() (file string, deleted bool) {
+// backingFile returns the path of the backing file and reports whether that file has been deleted.
+func (l loopDevice) backingFile() (file string, deleted bool) {
 	return strings.CutSuffix(l.BackFile, deletedSuffix)
 }
 
@@ -166,14 +166,14 @@ func inspectLoop(ctx context.Context, h hostio.Host, l loopDevice, users map[str
 	if err != nil || sectors < 0 {
 		return &attachment{Device: l.Name, Err: provider.UnparsableError("cat "+file, l.Name)}, nil
 	}
-	_, deleted := l.backing()
+	_, deleted := l.backingFile()
 	return &attachment{Device: l.Name, SizeKiB: sectors / 2, Deleted: deleted, AutoClear: bool(l.AutoClear),
 		Restricted: l.Offset != 0 || l.SizeLimit != 0 || bool(l.ReadOnly), Open: users[l.Name]}, nil
 }
 
-// loopUsers returns the loop devices that are used by another device or by a mount. It cannot detect a
-// process that has a device open; in that case, detaching only marks the device (see PlanDelete).
-func loopUsers(ctx context.Context, h hostio.Host) (map[string]bool, error) {
+// loopsInUse returns the loop devices that are used by another device or by a mount. It cannot detect a
+// process that has a device open. Detaching such a device only marks it for autoclear; see PlanDelete.
+func loopsInUse(ctx context.Context, h hostio.Host) (map[string]bool, error) {
 	users := map[string]bool{}
 	holders, err := h.Glob(ctx, "/sys/class/block/loop*/holders/*")
 	if err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// mountInfo lists the mounted file systems, one per line.
-const mountInfo = "/proc/self/mountinfo"
+// mountInfoPath is the file that lists the mounted file systems, one per line.
+const mountInfoPath = "/proc/self/mountinfo"
 
 // listMounts returns the mount points, or nil if the system does not provide them.
 func listMounts(ctx context.Context, h hostio.Host) ([]string, error) {
-	data, err := h.ReadFile(ctx, mountInfo)
+	data, err := h.ReadFile(ctx, mountInfoPath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

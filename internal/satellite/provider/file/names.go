@@ -13,9 +13,9 @@ const (
 	imageSuffix   = ".img"
 	sidecarSuffix = ".img.holdfast"
 	partialSuffix = ".img.partial"
-	// maxName keeps the sidecar's name within the 255-byte limit for file names, with room for the temporary
-	// names used while a file is written.
-	maxName = 200
+	// maxNameBytes keeps the sidecar's name within the 255-byte limit for file names, with room for the
+	// temporary names used while a file is written.
+	maxNameBytes = 200
 )
 
 func imagePath(dir, name string) string   { return path.Join(dir, name+imageSuffix) }
@@ -43,14 +43,14 @@ func dirOf(p provider.Pool) (string, error) {
 	if !path.IsAbs(p.Backing) || strings.ContainsFunc(p.Backing, unicode.IsControl) {
 		return "", invalidBackingError(p)
 	}
-	if toolopt.IsSystemDirectory(p.Backing) {
+	if toolopt.IsInSystemDirectory(p.Backing) {
 		return "", systemDirectoryError(p)
 	}
 	return path.Clean(p.Backing), nil
 }
 
 func isValidName(name string) bool {
-	if name == "" || len(name) > maxName {
+	if name == "" || len(name) > maxNameBytes {
 		return false
 	}
 	return name[0] != '.' && name[0] != '-' &&

@@ -95,8 +95,8 @@ func TestParseListing(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string][]entry{
-		"/srv/pool": {{name: ".x.img.holdfast", kind: "f", bytes: 2, allocated: 4096, dev: 65024, ino: 101},
-			{name: "a\tb\n.img", kind: "f", bytes: 1 << 20, allocated: 8192, dev: 65024, ino: 102}},
+		"/srv/pool": {{name: ".x.img.holdfast", kind: "f", bytes: 2, allocatedBytes: 4096, dev: 65024, ino: 101},
+			{name: "a\tb\n.img", kind: "f", bytes: 1 << 20, allocatedBytes: 8192, dev: 65024, ino: 102}},
 		"/srv/empty": {},
 	}
 	if d := cmp.Diff(want, got.entries, cmp.AllowUnexported(entry{})); d != "" {
@@ -176,7 +176,7 @@ func FuzzParsers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if loops, err := parseLoops(data); err == nil {
 			for _, l := range loops {
-				if file, deleted := l.backing(); deleted != (file != l.BackFile) {
+				if file, deleted := l.backingFile(); deleted != (file != l.BackFile) {
 					t.Errorf("backing file of %+v is %q, deleted %v", l, file, deleted)
 				}
 			}

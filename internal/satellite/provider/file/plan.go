@@ -38,7 +38,7 @@ import (
 
 // Plan implements provider.Provider.
 func (Provider) Plan(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil {
@@ -51,7 +51,7 @@ func (Provider) Plan(
 		if err := v.checkSpace(state, v.sizeKiB); err != nil {
 			return nil, err
 		}
-		return v.create(state), nil
+		return v.createSteps(state), nil
 	}
 	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
 		return v.takeOverSteps(have, takeOver), err
@@ -60,7 +60,7 @@ func (Provider) Plan(
 	if err != nil {
 		return nil, err
 	}
-	imageRemoved := im.Phase == phaseReady && im.Kind == "" && im.deletedLoop() == nil
+	imageRemoved := im.Phase == phaseReady && im.FileType == "" && im.deletedLoop() == nil
 	if imageRemoved && v.MayCreate {
 		// A deletion was canceled after the image was removed but before the sidecar was.
 		im.Phase = phaseAllocating
@@ -78,7 +78,7 @@ type volume struct {
 	sizeKiB     int64 // Rounded up to granularityKiB.
 	img         string
 	sidecarFile string
-	partial     string // The temporary file of an incomplete full copy.
+	partialFile string // The temporary file of an incomplete full copy.
 }
 
 func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
@@ -100,27 +100,27 @@ func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
 		sizeKiB:     max(roundUpKiB(want.SizeKiB), granularityKiB),
 		img:         imagePath(dir, want.Name),
 		sidecarFile: sidecarPath(dir, want.Name),
-		partial:     partialPath(dir, want.Name),
+		partialFile: partialPath(dir, want.Name),
 	}, nil
 }
 
 // checkOwnership returns the observed image if it belongs to this volume, and an error otherwise.
-func (v volume) checkOwnership(have *provider.Observed) (image, error) {
+func (v volume) checkOwnership(have *provider.ObservedDevice) (image, error) {
 	im, err := imageOf(have)
 	switch {
 	case err != nil:
 		return im, err
-	case im.BadSidecar != "":
-		return im, invalidSidecarError(v.img, v.sidecarFile, im.BadSidecar)
-	case have.UUID == "" && im.Kind == "" && im.deletedLoop() != nil:
+	case im.SidecarProblem != "":
+		return im, invalidSidecarError(v.img, v.sidecarFile, im.SidecarProblem)
+	case have.UUID == "" && im.FileType == "" && im.deletedLoop() != nil:
 		return im, orphanLoopError(v.img, im.deletedLoop().Device)
 	case have.UUID == "":
 		return im, foreignFileError(v.img, "there is no sidecar "+v.sidecarFile+", so Holdfast did not create it")
 	case have.UUID != v.UUID:
 		return im, uuidMismatchError(v.img, v.sidecarFile, have, v.Volume)
-	case im.Kind != "" && im.Kind != "f":
+	case im.FileType != "" && im.FileType != "f":
 		return im, foreignFileError(v.img, "it is not a regular file")
-	case im.Phase == phaseReserved && im.Kind != "" && im.Bytes != 0:
+	case im.Phase == phaseReserved && im.FileType != "" && im.Bytes != 0:
 		return im, foreignFileError(v.img, "it appeared before Holdfast created its own image of that name")
 	}
 	return im, nil
@@ -138,18 +138,18 @@ func (v volume) resumeCreation(state provider.PoolState, im image) ([]provider.S
 		return v.removeUnfinished(im), nil
 	}
 	var steps []provider.Step
-	if im.Kind == "" && im.Phase == phaseAllocating {
+	if im.FileType == "" && im.Phase == phaseAllocating {
 		// Return to the "reserved" phase, in which a file that appears in the meantime is not adopted.
 		im.Phase = phaseReserved
 		steps = append(steps, v.writeSidecar(phaseReserved, 0))
 	}
-	return append(steps, v.complete(state, im)...), nil
+	return append(steps, v.remainingSteps(state, im)...), nil
 }
 
 // removeUnfinished removes a partially created volume that cannot be completed.
 func (v volume) removeUnfinished(im image) []provider.Step {
 	var steps []provider.Step
-	if im.Kind != "" {
+	if im.FileType != "" {
 		steps = append(steps, provider.Step{Remove: v.img, Effect: provider.EffectDestroy,
 			Why: "remove the unfinished image because the pool is full"})
 	}
@@ -163,7 +163,7 @@ func (v volume) reconcileReady(state provider.PoolState, im image) ([]provider.S
 		return nil, imageReplacedError(v.img, a.Device)
 	}
 	switch {
-	case im.Kind == "":
+	case im.FileType == "":
 		return nil, missingImageError(v.img)
 	case im.Bytes/1024 < im.SizeKiB:
 		return nil, truncatedImageError(v.img, im)

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
@@ -20,19 +20,19 @@ var _ = flag.Bool("update", false, "rewrite golden files")
 const testUUID = "0195a7b0-0000-7000-8000-000000000001"
 
 var (
-	thick = provider.Pool{Name: "fast", Kind: v1.ProviderKindFile, Backing: "/srv/pool"}
-	thin  = provider.Pool{Name: "thin", Kind: v1.ProviderKindFileThin, Backing: "/srv/pool/"}
+	thickPool = provider.Pool{Name: "fast", Kind: v1.ProviderKindFile, Backing: "/srv/pool"}
+	thinPool  = provider.Pool{Name: "thin", Kind: v1.ProviderKindFileThin, Backing: "/srv/pool/"}
 )
 
-func healthy(freeKiB int64) provider.PoolState {
+func healthyPoolState(freeKiB int64) provider.PoolState {
 	return provider.PoolState{
 		Space: provider.Space{TotalKiB: 1 << 30, FreeKiB: freeKiB, GranularityKiB: granularityKiB},
 		Notes: map[string]string{noteFileSystem: "ext4"},
 	}
 }
 
-func observedImage(uuid string, im image) *provider.Observed {
-	return &provider.Observed{Name: "rsc_00000", UUID: uuid, Private: &im}
+func observedImage(uuid string, im image) *provider.ObservedDevice {
+	return &provider.ObservedDevice{Name: "rsc_00000", UUID: uuid, Private: &im}
 }
 
 func attachedTo(devices ...string) (out []attachment) {
@@ -44,13 +44,13 @@ func attachedTo(devices ...string) (out []attachment) {
 
 // readyImage returns a complete image of 1 MiB.
 func readyImage(loops ...attachment) image {
-	return image{Kind: "f", Bytes: 1 << 20, Phase: phaseReady, SizeKiB: 1024, Loops: loops}
+	return image{FileType: "f", Bytes: 1 << 20, Phase: phaseReady, SizeKiB: 1024, Loops: loops}
 }
 
 // planCases lists all states in which a plan may find a volume.
 var planCases = []struct {
 	name    string
-	have    *provider.Observed
+	have    *provider.ObservedDevice
 	sizeKiB int64
 	freeKiB int64
 	fs      string
@@ -67,19 +67,19 @@ var planCases = []struct {
 	},
 	{
 		name:    "interrupted after the image was created",
-		have:    observedImage(testUUID, image{Kind: "f", Phase: phaseReserved}),
+		have:    observedImage(testUUID, image{FileType: "f", Phase: phaseReserved}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
 	},
 	{
 		name:    "interrupted before the image reached its size",
-		have:    observedImage(testUUID, image{Kind: "f", Phase: phaseAllocating}),
+		have:    observedImage(testUUID, image{FileType: "f", Phase: phaseAllocating}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
 	},
 	{
 		name:    "interrupted before the size was recorded",
-		have:    observedImage(testUUID, image{Kind: "f", Bytes: 1 << 20, Phase: phaseAllocating}),
+		have:    observedImage(testUUID, image{FileType: "f", Bytes: 1 << 20, Phase: phaseAllocating}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
 	},
@@ -91,7 +91,7 @@ var planCases = []struct {
 	},
 	{
 		name:    "unfinished, pool full now",
-		have:    observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseAllocating}),
+		have:    observedImage(testUUID, image{FileType: "f", Bytes: 4096, Phase: phaseAllocating}),
 		sizeKiB: 1024,
 		freeKiB: 100,
 	},
@@ -104,10 +104,10 @@ var planCases = []struct {
 	{
 		name: "unfinished and attached externally",
 		have: observedImage(testUUID, image{
-			Kind:  "f",
-			Bytes: 4096,
-			Phase: phaseAllocating,
-			Loops: attachedTo("/dev/loop3"),
+			FileType: "f",
+			Bytes:    4096,
+			Phase:    phaseAllocating,
+			Loops:    attachedTo("/dev/loop3"),
 		}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
@@ -140,11 +140,11 @@ var planCases = []struct {
 	{
 		name: "grow, image already grown",
 		have: observedImage(testUUID, image{
-			Kind:    "f",
-			Bytes:   2 << 20,
-			Phase:   phaseReady,
-			SizeKiB: 1024,
-			Loops:   attachedTo("/dev/loop3"),
+			FileType: "f",
+			Bytes:    2 << 20,
+			Phase:    phaseReady,
+			SizeKiB:  1024,
+			Loops:    attachedTo("/dev/loop3"),
 		}),
 		sizeKiB: 2048,
 		freeKiB: 1 << 20,
@@ -152,11 +152,11 @@ var planCases = []struct {
 	{
 		name: "grow, only the loop device is too small",
 		have: observedImage(testUUID, image{
-			Kind:    "f",
-			Bytes:   2 << 20,
-			Phase:   phaseReady,
-			SizeKiB: 2048,
-			Loops:   attachedTo("/dev/loop3"),
+			FileType: "f",
+			Bytes:    2 << 20,
+			Phase:    phaseReady,
+			SizeKiB:  2048,
+			Loops:    attachedTo("/dev/loop3"),
 		}),
 		sizeKiB: 2048,
 	},
@@ -169,33 +169,41 @@ var planCases = []struct {
 	{
 		name: "odd size",
 		have: observedImage(testUUID, image{
-			Kind:    "f",
-			Bytes:   1<<20 + 100,
-			Phase:   phaseReady,
-			SizeKiB: 1024,
-			Loops:   attachedTo("/dev/loop3"),
+			FileType: "f",
+			Bytes:    1<<20 + 100,
+			Phase:    phaseReady,
+			SizeKiB:  1024,
+			Loops:    attachedTo("/dev/loop3"),
 		}),
 		sizeKiB: 1024,
 	},
-	{name: "no sidecar", have: observedImage("", image{Kind: "f", Bytes: 1 << 20}), sizeKiB: 1024, freeKiB: 1 << 20},
+	{
+		name:    "no sidecar",
+		have:    observedImage("", image{FileType: "f", Bytes: 1 << 20}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
 	{
 		name:    "sidecar of another volume",
 		have:    observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()),
 		sizeKiB: 1024,
 	},
 	{
-		name:    "unreadable sidecar",
-		have:    observedImage("", image{Kind: "f", BadSidecar: "invalid sidecar: unexpected end of JSON input"}),
+		name: "unreadable sidecar",
+		have: observedImage("", image{
+			FileType:       "f",
+			SidecarProblem: "invalid sidecar: unexpected end of JSON input",
+		}),
 		sizeKiB: 1024,
 	},
 	{
 		name:    "directory in place of the image",
-		have:    observedImage(testUUID, image{Kind: "d", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
+		have:    observedImage(testUUID, image{FileType: "d", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
 		sizeKiB: 1024,
 	},
 	{
 		name:    "foreign image under a reserved name",
-		have:    observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}),
+		have:    observedImage(testUUID, image{FileType: "f", Bytes: 1, Phase: phaseReserved}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
 	},
@@ -222,7 +230,7 @@ var planCases = []struct {
 	},
 	{
 		name:    "image truncated externally",
-		have:    observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
+		have:    observedImage(testUUID, image{FileType: "f", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
 		sizeKiB: 1024,
 		freeKiB: 1 << 20,
 	},
@@ -280,7 +288,7 @@ var planCases = []struct {
 	},
 	{name: "delete, never finished", have: observedImage(testUUID, image{Phase: phaseReserved}), delete: true},
 	{name: "delete, already deleted", delete: true},
-	{name: "delete, no sidecar", have: observedImage("", image{Kind: "f", Bytes: 1 << 20}), delete: true},
+	{name: "delete, no sidecar", have: observedImage("", image{FileType: "f", Bytes: 1 << 20}), delete: true},
 	{
 		name:   "delete, sidecar of another volume",
 		have:   observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()),
@@ -288,17 +296,17 @@ var planCases = []struct {
 	},
 	{
 		name:   "delete, foreign image under a reserved name",
-		have:   observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}),
+		have:   observedImage(testUUID, image{FileType: "f", Bytes: 1, Phase: phaseReserved}),
 		delete: true,
 	},
 }
 
 func TestPlans(t *testing.T) {
-	for _, pool := range []provider.Pool{thick, thin} {
+	for _, pool := range []provider.Pool{thickPool, thinPool} {
 		t.Run(string(pool.Kind), func(t *testing.T) {
 			var b strings.Builder
 			for _, c := range planCases {
-				state := healthy(c.freeKiB)
+				state := healthyPoolState(c.freeKiB)
 				if c.fs != "" {
 					state.Notes[noteFileSystem] = c.fs
 				}
@@ -308,21 +316,21 @@ func TestPlans(t *testing.T) {
 					plan = func() ([]provider.Step, error) { return New().PlanDelete(pool, want, c.have) }
 				}
 				steps, err := plan()
-				fmt.Fprintf(&b, "# %s\n%s\n", c.name, show(steps, err))
+				fmt.Fprintf(&b, "# %s\n%s\n", c.name, formatSteps(steps, err))
 			}
-			plantest.Golden(t, strings.ToLower(string(pool.Kind)), b.String())
+			plantest.CheckGolden(t, strings.ToLower(string(pool.Kind)), b.String())
 		})
 	}
 }
 
-// show is like plantest.Show, but also lists the files that are written and removed.
-func show(steps []provider.Step, err error) string {
+// formatSteps is like plantest.FormatPlan, but also lists the files that are written and removed.
+func formatSteps(steps []provider.Step, err error) string {
 	if err != nil || len(steps) == 0 {
-		return plantest.Show(steps, err)
+		return plantest.FormatPlan(steps, err)
 	}
 	var b strings.Builder
 	for _, s := range steps {
-		b.WriteString(plantest.Show([]provider.Step{s}, nil))
+		b.WriteString(plantest.FormatPlan([]provider.Step{s}, nil))
 		switch {
 		case s.Write != nil && s.Write.Exclusive:
 			fmt.Fprintf(&b, "  create %s: %q\n", s.Write.Path, s.Write.Data)
@@ -341,18 +349,18 @@ func TestPlanRejectsInvalidVolumes(t *testing.T) {
 		pool provider.Pool
 		want provider.Volume
 	}{
-		"no UUID":           {thick, provider.Volume{Name: "rsc_00000", SizeKiB: 4}},
-		"path in the name":  {thick, provider.Volume{UUID: testUUID, Name: "../etc", SizeKiB: 4}},
-		"hidden name":       {thick, provider.Volume{UUID: testUUID, Name: ".rsc", SizeKiB: 4}},
-		"option as name":    {thick, provider.Volume{UUID: testUUID, Name: "-rsc", SizeKiB: 4}},
-		"name too long":     {thick, provider.Volume{UUID: testUUID, Name: strings.Repeat("r", 201), SizeKiB: 4}},
-		"negative size":     {thick, provider.Volume{UUID: testUUID, Name: "rsc_00000", SizeKiB: -1}},
+		"no UUID":           {thickPool, provider.Volume{Name: "rsc_00000", SizeKiB: 4}},
+		"path in the name":  {thickPool, provider.Volume{UUID: testUUID, Name: "../etc", SizeKiB: 4}},
+		"hidden name":       {thickPool, provider.Volume{UUID: testUUID, Name: ".rsc", SizeKiB: 4}},
+		"option as name":    {thickPool, provider.Volume{UUID: testUUID, Name: "-rsc", SizeKiB: 4}},
+		"name too long":     {thickPool, provider.Volume{UUID: testUUID, Name: strings.Repeat("r", 201), SizeKiB: 4}},
+		"negative size":     {thickPool, provider.Volume{UUID: testUUID, Name: "rsc_00000", SizeKiB: -1}},
 		"no directory":      {provider.Pool{Name: "p", Kind: v1.ProviderKindFile}, good},
 		"relative path":     {provider.Pool{Name: "p", Kind: v1.ProviderKindFile, Backing: "pool"}, good},
 		"control character": {provider.Pool{Name: "p", Kind: v1.ProviderKindFile, Backing: "/a\nb"}, good},
 	} {
 		t.Run(name, func(t *testing.T) {
-			steps, err := New().Plan(c.pool, healthy(1<<20), c.want, nil)
+			steps, err := New().Plan(c.pool, healthyPoolState(1<<20), c.want, nil)
 			if f, ok := apierror.As(err); !ok || f.Correction == "" || len(steps) != 0 {
 				t.Errorf("Plan = %v, %v, want an API error", steps, err)
 			}
@@ -364,9 +372,9 @@ func TestPlanRejectsInvalidVolumes(t *testing.T) {
 func TestPlanIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		im := image{
-			Kind:  rapid.SampledFrom([]string{"", "f", "d", "l"}).Draw(t, "kind"),
-			Bytes: rapid.Int64Range(0, 1<<22).Draw(t, "bytes"),
-			Phase: rapid.SampledFrom([]phase{"", phaseReserved, phaseAllocating, phaseReady}).Draw(t, "phase"),
+			FileType: rapid.SampledFrom([]string{"", "f", "d", "l"}).Draw(t, "kind"),
+			Bytes:    rapid.Int64Range(0, 1<<22).Draw(t, "bytes"),
+			Phase:    rapid.SampledFrom([]phase{"", phaseReserved, phaseAllocating, phaseReady}).Draw(t, "phase"),
 		}
 		if im.Phase == phaseReady {
 			im.SizeKiB = rapid.Int64Range(1, 4096).Draw(t, "noted")
@@ -381,9 +389,9 @@ func TestPlanIsSafe(t *testing.T) {
 			})
 		}
 		uuid := rapid.SampledFrom([]string{"", testUUID, "other"}).Draw(t, "uuid")
-		pool := rapid.SampledFrom([]provider.Pool{thick, thin}).Draw(t, "pool")
+		pool := rapid.SampledFrom([]provider.Pool{thickPool, thinPool}).Draw(t, "pool")
 		want := provider.Volume{UUID: testUUID, Name: "rsc_00000", SizeKiB: rapid.Int64Range(0, 8192).Draw(t, "size")}
-		steps, err := New().Plan(pool, healthy(rapid.Int64Range(0, 1<<14).Draw(t, "free")), want,
+		steps, err := New().Plan(pool, healthyPoolState(rapid.Int64Range(0, 1<<14).Draw(t, "free")), want,
 			observedImage(uuid, im))
 		deleteSteps, derr := New().PlanDelete(pool, want, observedImage(uuid, im))
 		rejected := len(steps)+len(deleteSteps) == 0 && err != nil && derr != nil
@@ -431,7 +439,7 @@ func TestExplain(t *testing.T) {
 func TestPreviewDeleteDoesNotModifyObservation(t *testing.T) {
 	have := observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", SizeKiB: 1024, Open: true}))
 	want := provider.Volume{Name: "rsc_00000", UUID: testUUID, SizeKiB: 1024}
-	if _, err := New().PreviewDelete(thick, want, have); err != nil {
+	if _, err := New().PreviewDelete(thickPool, want, have); err != nil {
 		t.Fatal(err)
 	}
 	if im := have.Private.(*image); !im.Loops[0].Open {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/test/tools"
@@ -28,16 +28,16 @@ func mountReal(t *testing.T, kind string, mkfs ...string) string {
 	if len(mkfs) > 0 {
 		tools.Need(t, mkfs[0])
 		img := filepath.Join(dir, "fs")
-		command(t, "truncate", "--size=512M", img)
-		command(t, append(mkfs, img)...)
-		dev := command(t, "losetup", "--find", "--show", img)
-		t.Cleanup(func() { command(t, "losetup", "--detach", dev) })
+		mustRun(t, "truncate", "--size=512M", img)
+		mustRun(t, append(mkfs, img)...)
+		dev := mustRun(t, "losetup", "--find", "--show", img)
+		t.Cleanup(func() { mustRun(t, "losetup", "--detach", dev) })
 		argv = []string{"mount", "-t", kind, dev, mnt}
 	}
 	if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
 		t.Skipf("cannot mount %s here: %s", kind, out)
 	}
-	t.Cleanup(func() { command(t, "umount", mnt) })
+	t.Cleanup(func() { mustRun(t, "umount", mnt) })
 	return mnt
 }
 
@@ -64,14 +64,14 @@ func TestRealFileSystems(t *testing.T) {
 				p.converge(volume0(5000), true)
 			}
 			if fs.reflink {
-				newRealPool(t, v1.ProviderKindFileThin, dir).snapshot()
+				newRealPool(t, v1.ProviderKindFileThin, dir).checkSnapshot()
 			}
 		})
 	}
 }
 
-// snapshot takes a snapshot and checks that it preserves the volume's content.
-func (p *realPool) snapshot() {
+// checkSnapshot takes a snapshot and checks that it preserves the volume's content.
+func (p *realPool) checkSnapshot() {
 	t := p.t
 	t.Helper()
 	p.converge(volume0(1024), false)
@@ -103,9 +103,9 @@ func (p *realPool) snapshot() {
 	}
 	// After a reboot the volume is attached again, and its content requires the sector size that it was
 	// created with.
-	command(t, "losetup", "--detach", d.Path)
+	mustRun(t, "losetup", "--detach", d.Path)
 	p.converge(volume0(1024), false)
-	if _, d = p.scan(); command(t, "blockdev", "--getss", d.Path) != "512" {
+	if _, d = p.scan(); mustRun(t, "blockdev", "--getss", d.Path) != "512" {
 		t.Error("the sector size of a volume with a snapshot changed when it was reattached")
 	}
 	deleteSteps, err := New().PlanDelete(p.pool, snap, &have)
@@ -127,7 +127,7 @@ func TestRealFullPool(t *testing.T) {
 		t.Fatal(err)
 	}
 	hog := filepath.Join(p.pool.Backing, "hog")
-	command(t, "fallocate", "--length=380M", hog)
+	mustRun(t, "fallocate", "--length=380M", hog)
 	var failed error
 	for _, s := range steps {
 		if failed = provider.Execute(t.Context(), p.h, s); failed != nil {

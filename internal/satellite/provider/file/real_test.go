@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -67,7 +67,7 @@ func detachBelow(t *testing.T, dir string) {
 	}
 }
 
-func (p *realPool) scan() (provider.PoolState, *provider.Observed) {
+func (p *realPool) scan() (provider.PoolState, *provider.ObservedDevice) {
 	p.t.Helper()
 	obs, err := New().Scan(p.t.Context(), p.h, []provider.Pool{p.pool})
 	if err != nil {
@@ -119,7 +119,7 @@ func (p *realPool) wantError(want provider.Volume, remove bool) {
 	}
 }
 
-func command(t *testing.T, argv ...string) string {
+func mustRun(t *testing.T, argv ...string) string {
 	t.Helper()
 	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
 	if err != nil {
@@ -139,7 +139,7 @@ func TestRealLifecycle(t *testing.T) {
 			p := newRealPool(t, kind, t.TempDir())
 			p.converge(volume0(1022), false)
 			_, d := p.scan()
-			if d == nil || d.SizeKiB != 1024 || command(t, "blockdev", "--getsize64", d.Path) != "1048576" {
+			if d == nil || d.SizeKiB != 1024 || mustRun(t, "blockdev", "--getsize64", d.Path) != "1048576" {
 				t.Fatalf("device = %+v", d)
 			}
 			if thick := d.AllocatedKiB >= 1024; thick != (kind == v1.ProviderKindFile) {
@@ -152,11 +152,11 @@ func TestRealLifecycle(t *testing.T) {
 			if _, d = p.scan(); d.SizeKiB != 4096 || d.Path != first {
 				t.Errorf("grown device = %+v, was %s", d, first)
 			}
-			if size := command(t, "blockdev", "--getsize64", d.Path); size != fmt.Sprint(4096<<10) {
+			if size := mustRun(t, "blockdev", "--getsize64", d.Path); size != fmt.Sprint(4096<<10) {
 				t.Errorf("grown device has %s bytes", size)
 			}
 
-			command(t, "losetup", "--detach", d.Path) // Simulate a reboot.
+			mustRun(t, "losetup", "--detach", d.Path) // Simulate a reboot.
 			p.converge(volume0(4096), false)
 			if _, d = p.scan(); readDevice(t, d.Path, 8) != "precious" {
 				t.Error("the data was lost")
@@ -207,9 +207,9 @@ func TestRealExternalChanges(t *testing.T) {
 	})
 	t.Run("two loop devices", func(t *testing.T) {
 		p, _, img := start(t)
-		second := command(t, "losetup", "--find", "--show", img)
+		second := mustRun(t, "losetup", "--find", "--show", img)
 		p.wantError(volume0(1024), false)
-		command(t, "losetup", "--detach", second)
+		mustRun(t, "losetup", "--detach", second)
 		if steps, err := p.plan(volume0(1024), false); err != nil || len(steps) != 0 {
 			t.Errorf("after detaching the second device: %v, %v", steps, err)
 		}

@@ -20,7 +20,7 @@ import (
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   map[string]provider.PoolState{},
-		Devices: map[string]map[string]provider.Observed{},
+		Devices: map[string]map[string]provider.ObservedDevice{},
 	}
 	dirs := map[string]string{}
 	var all []string
@@ -53,9 +53,9 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 // scannedImage is one volume as found in its directory.
 type scannedImage struct {
 	image
-	uuid      string
-	allocated int64
-	dev, ino  uint64
+	uuid           string
+	allocatedBytes int64
+	dev, ino       uint64
 	// err is set if the state of the image or of one of its loop devices is unknown.
 	err error
 }
@@ -77,14 +77,14 @@ func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err e
 		return err
 	}
 	slices.SortFunc(loops, func(a, b loopDevice) int { return strings.Compare(a.Name, b.Name) })
-	users, err := loopUsers(ctx, h)
+	users, err := loopsInUse(ctx, h)
 	if err != nil {
 		return err
 	}
-	if s.list, err = list(ctx, h, dirs); err != nil {
+	if s.list, err = listDirectories(ctx, h, dirs); err != nil {
 		return err
 	}
-	if s.space, err = measure(ctx, h, dirs); err != nil {
+	if s.space, err = measureSpace(ctx, h, dirs); err != nil {
 		return err
 	}
 	if s.mounts, err = listMounts(ctx, h); err != nil {
@@ -118,7 +118,7 @@ func (s *scan) addEntries(ctx context.Context, h hostio.Host, dir string, entrie
 		}
 		if name, ok := volumeOfImage(e.name); ok {
 			f := s.imageAt(dir, name)
-			f.Kind, f.Bytes, f.allocated, f.dev, f.ino = e.kind, e.bytes, e.allocated, e.dev, e.ino
+			f.FileType, f.Bytes, f.allocatedBytes, f.dev, f.ino = e.kind, e.bytes, e.allocatedBytes, e.dev, e.ino
 			if e.unreadable {
 				f.err = provider.UnparsableError("find", path.Join(dir, e.name))
 			}
@@ -141,7 +141,7 @@ func readSidecar(ctx context.Context, h hostio.Host, file string, s *scan, dir, 
 		sc, err = parseSidecar(data)
 	}
 	if err != nil {
-		f.BadSidecar = err.Error()
+		f.SidecarProblem = err.Error()
 		return nil
 	}
 	f.uuid, f.Phase, f.SizeKiB = sc.UUID, sc.Phase, sc.SizeKiB
@@ -156,7 +156,7 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 	byInode := map[key][]*scannedImage{}
 	for _, images := range s.images {
 		for _, f := range images {
-			if f.Kind == "f" && f.err == nil {
+			if f.FileType == "f" && f.err == nil {
 				byInode[key{f.dev, f.ino}] = append(byInode[key{f.dev, f.ino}], f)
 			}
 		}
@@ -165,7 +165,7 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 		owners := byInode[key{uint64(l.BackDev), uint64(l.BackIno)}]
 		replaced := false
 		if len(owners) == 0 || l.NoInode {
-			owners, replaced = s.byPath(l)
+			owners, replaced = s.findByPath(l)
 		}
 		if len(owners) == 0 && l.NoInode {
 			// It may be attached to any image under another path.
@@ -189,10 +189,10 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 	return nil
 }
 
-// byPath finds the volume of a loop device by the path of its backing file. replaced reports that the path
-// now refers to a different file, or to none.
-func (s *scan) byPath(l loopDevice) (owners []*scannedImage, replaced bool) {
-	file, deleted := l.backing()
+// findByPath finds the volume of a loop device by the path of its backing file. replaced reports that the
+// path now refers to a different file, or to none.
+func (s *scan) findByPath(l loopDevice) (owners []*scannedImage, replaced bool) {
+	file, deleted := l.backingFile()
 	images, inPool := s.images[path.Dir(file)]
 	name, isImage := volumeOfImage(path.Base(file))
 	if !inPool || !isImage {
@@ -237,25 +237,31 @@ func (s *scan) poolState(p provider.Pool, dir string) provider.PoolState {
 	return st
 }
 
-func (s *scan) devices(pool, dir string) map[string]provider.Observed {
-	out := make(map[string]provider.Observed, len(s.images[dir]))
+func (s *scan) devices(pool, dir string) map[string]provider.ObservedDevice {
+	out := make(map[string]provider.ObservedDevice, len(s.images[dir]))
 	for name, f := range s.images[dir] {
 		if f.err != nil {
-			out[name] = provider.Observed{Pool: pool, Name: name, UUID: f.uuid, UUIDUnknown: f.uuid == "", Err: f.err}
+			out[name] = provider.ObservedDevice{
+				Pool:        pool,
+				Name:        name,
+				UUID:        f.uuid,
+				UUIDUnknown: f.uuid == "",
+				Err:         f.err,
+			}
 			continue
 		}
-		hasSidecar := f.uuid != "" || f.BadSidecar != ""
-		if f.Kind == "" && !hasSidecar && len(f.Loops) == 0 {
+		hasSidecar := f.uuid != "" || f.SidecarProblem != ""
+		if f.FileType == "" && !hasSidecar && len(f.Loops) == 0 {
 			continue
 		}
-		o := provider.Observed{
+		o := provider.ObservedDevice{
 			Pool:         pool,
 			Name:         name,
 			UUID:         f.uuid,
 			SizeKiB:      f.Bytes / 1024,
-			AllocatedKiB: f.allocated / 1024,
+			AllocatedKiB: f.allocatedBytes / 1024,
 			Private:      &f.image,
-			UUIDUnknown:  f.BadSidecar != "",
+			UUIDUnknown:  f.SidecarProblem != "",
 			Remnant:      f.isRemnant(),
 		}
 		if d := f.device(); d != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -29,7 +29,7 @@ func newNode(t *testing.T, f simhost.FileSystem) *node {
 	return &node{t: t, m: m, pool: provider.Pool{Name: "p", Kind: v1.ProviderKindFileThin, Backing: poolDir}}
 }
 
-func (n *node) scan() (provider.PoolState, map[string]provider.Observed) {
+func (n *node) scan() (provider.PoolState, map[string]provider.ObservedDevice) {
 	n.t.Helper()
 	obs, err := New().Scan(context.Background(), n.m, []provider.Pool{n.pool})
 	if err != nil {
@@ -41,7 +41,7 @@ func (n *node) scan() (provider.PoolState, map[string]provider.Observed) {
 func (n *node) plan(name string, remove bool) ([]provider.Step, error) {
 	n.t.Helper()
 	state, devices := n.scan()
-	var have *provider.Observed
+	var have *provider.ObservedDevice
 	if d, found := devices[name]; found {
 		have = &d
 	}
@@ -94,20 +94,20 @@ func TestScanDetectsExternalChanges(t *testing.T) {
 		"image deleted while attached": {func(n *node, _ string) { n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
 		"image deleted while in use": {func(n *node, dev string) {
 			n.m.Unlink(img)
-			n.must(n.m.HoldAs(dev, "drbd1000"))
+			n.must(n.m.AddHolder(dev, "drbd1000"))
 		}, v1.FailNotFoundVolume, v1.FailInUse},
 		"image replaced while attached": {func(n *node, _ string) {
 			n.m.Unlink(img)
-			n.must(n.m.PlantFile(img, 'f', 1<<20))
+			n.must(n.m.AddForeignFile(img, 'f', 1<<20))
 		}, v1.FailNotFoundVolume, v1.FailNotFoundVolume},
 		"image truncated": {func(n *node, _ string) {
 			n.must(n.m.ResizeFile(img, 1000))
 		}, v1.FailInvalidVolumeSize, 0},
-		"second loop device": {func(n *node, _ string) { n.plantLoop(img, 0) }, v1.FailInUse, 0},
+		"second loop device": {func(n *node, _ string) { n.addForeignLoop(img, 0) }, v1.FailInUse, 0},
 		"loop device on a part of the image": {func(n *node, _ string) {
 			n.m.PowerLoss(0)
 			n.m.Restart()
-			n.plantLoop(img, 4096)
+			n.addForeignLoop(img, 4096)
 		}, v1.FailInUse, 0},
 		"mounted": {func(n *node, dev string) {
 			n.must(n.m.Mount(dev, "/mnt"))
@@ -144,9 +144,9 @@ func (n *node) must(err error) {
 	}
 }
 
-func (n *node) plantLoop(img string, offset int64) {
+func (n *node) addForeignLoop(img string, offset int64) {
 	n.t.Helper()
-	_, err := n.m.PlantLoop(img, offset)
+	_, err := n.m.AddForeignLoop(img, offset)
 	n.must(err)
 }
 
@@ -158,17 +158,17 @@ func TestRemnant(t *testing.T) {
 		want bool
 	}{
 		{"only the sidecar", image{Phase: phaseReady, SizeKiB: 1024}, true},
-		{"an empty image", image{Kind: "f", Phase: phaseReserved}, true},
-		{"an image that is being allocated", image{Kind: "f", Phase: phaseAllocating, Bytes: 4096}, true},
-		{"a complete image", image{Kind: "f", Phase: phaseReady, SizeKiB: 1024, Bytes: 1 << 20}, false},
-		{"a truncated image", image{Kind: "f", Phase: phaseReady, SizeKiB: 1024}, false},
-		{"a foreign file under a reserved name", image{Kind: "f", Phase: phaseReserved, Bytes: 4096}, false},
-		{"a file without a sidecar", image{Kind: "f"}, false},
-		{"a sidecar that cannot be read", image{BadSidecar: "it is empty"}, false},
+		{"an empty image", image{FileType: "f", Phase: phaseReserved}, true},
+		{"an image that is being allocated", image{FileType: "f", Phase: phaseAllocating, Bytes: 4096}, true},
+		{"a complete image", image{FileType: "f", Phase: phaseReady, SizeKiB: 1024, Bytes: 1 << 20}, false},
+		{"a truncated image", image{FileType: "f", Phase: phaseReady, SizeKiB: 1024}, false},
+		{"a foreign file under a reserved name", image{FileType: "f", Phase: phaseReserved, Bytes: 4096}, false},
+		{"a file without a sidecar", image{FileType: "f"}, false},
+		{"a sidecar that cannot be read", image{SidecarProblem: "it is empty"}, false},
 		{"an attached image", image{
-			Kind:  "f",
-			Phase: phaseAllocating,
-			Loops: []attachment{{Device: "/dev/loop0"}},
+			FileType: "f",
+			Phase:    phaseAllocating,
+			Loops:    []attachment{{Device: "/dev/loop0"}},
 		}, false},
 	} {
 		if got := tt.im.isRemnant(); got != tt.want {
@@ -285,7 +285,7 @@ func TestSnapshot(t *testing.T) {
 	source := provider.Volume{UUID: testUUID, Name: "r_00000"}
 	plan := func(n *node) ([]provider.Step, error) {
 		state, devices := n.scan()
-		var from, have *provider.Observed
+		var from, have *provider.ObservedDevice
 		if d, found := devices[source.Name]; found {
 			from = &d
 		}
@@ -298,10 +298,10 @@ func TestSnapshot(t *testing.T) {
 		t.Run(fmt.Sprintf("crash after change %d", k), func(t *testing.T) {
 			n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: true})
 			dev := n.create("r_00000")
-			n.must(n.m.SetMark(dev, simhost.MarkData, "at snapshot"))
+			n.must(n.m.WriteContent(dev, simhost.KeyUserData, "at snapshot"))
 			steps, err := plan(n)
 			n.must(err)
-			n.m.SetFaults(simhost.AfterChange(k, simhost.Fault{Kind: simhost.Power, Lost: -1}))
+			n.m.SetFaults(simhost.AfterChange(k, simhost.Fault{Kind: simhost.PowerLoss, LostChanges: -1}))
 			for _, s := range steps {
 				if err := provider.Execute(context.Background(), n.m, s); err != nil {
 					break
@@ -316,10 +316,10 @@ func TestSnapshot(t *testing.T) {
 			if steps, err = plan(n); err != nil || len(steps) != 0 {
 				t.Errorf("second plan = %v, %v", steps, err)
 			}
-			n.must(n.m.SetMark(dev, simhost.MarkData, "later"))
-			clone, err := n.m.PlantLoop(imagePath(poolDir, snap.Name), 0)
+			n.must(n.m.WriteContent(dev, simhost.KeyUserData, "later"))
+			clone, err := n.m.AddForeignLoop(imagePath(poolDir, snap.Name), 0)
 			n.must(err)
-			if got := n.m.Mark(clone, simhost.MarkData); got != "at snapshot" {
+			if got := n.m.ReadContent(clone, simhost.KeyUserData); got != "at snapshot" {
 				t.Errorf("data of the snapshot = %q", got)
 			}
 		})
@@ -327,11 +327,11 @@ func TestSnapshot(t *testing.T) {
 	t.Run("foreign file", func(t *testing.T) {
 		n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: true})
 		n.create("r_00000")
-		n.must(n.m.PlantFile(imagePath(poolDir, snap.Name), 'f', 100))
+		n.must(n.m.AddForeignFile(imagePath(poolDir, snap.Name), 'f', 100))
 		if steps, err := plan(n); err == nil || len(steps) != 0 {
 			t.Errorf("plan = %v, %v", steps, err)
 		}
-		if d := n.m.Disturbed(); len(d) != 0 {
+		if d := n.m.ModifiedForeignObjects(); len(d) != 0 {
 			t.Error(d)
 		}
 	})

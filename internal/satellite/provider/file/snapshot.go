@@ -21,8 +21,8 @@ func (Provider) SnapshotName(volume, snapshot string) string { return volume + "
 // complete one. The kernel blocks writes to the image during the copy; data that processes still buffer is
 // not in the snapshot.
 func (Provider) PlanSnapshot(
-	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
-	snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
+	snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	src, err := newVolume(pool, source)
 	if err != nil {
@@ -60,8 +60,9 @@ func (Provider) PlanSnapshot(
 // PlanRestore returns the steps that copy a snapshot's image to a new volume, sharing its blocks, or no steps
 // if that volume is complete. The phases are the same as for a snapshot.
 func (Provider) PlanRestore(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
-	haveSnap *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
+	snap provider.Volume,
+	haveSnap *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	dst, err := newVolume(pool, want)
 	if err != nil {
@@ -92,12 +93,12 @@ func (Provider) PlanRestore(
 
 // checkSnapshotIntact returns an error if the image of a completed snapshot is missing or truncated.
 func (v volume) checkSnapshotIntact(im image) error {
-	if im.Kind != "" && im.Bytes/1024 < im.SizeKiB {
+	if im.FileType != "" && im.Bytes/1024 < im.SizeKiB {
 		return apierror.New(v1.FailNotFoundSnapshot, "The snapshot image %s is truncated.", v.img).
 			Because("it has %d KiB instead of %d KiB", im.Bytes/1024, im.SizeKiB).
 			Fix("Restore the file from a backup, or delete the snapshot on this node.")
 	}
-	if im.Kind != "" {
+	if im.FileType != "" {
 		return nil
 	}
 	return apierror.New(v1.FailNotFoundSnapshot, "The snapshot image %s has disappeared.", v.img).
@@ -106,7 +107,7 @@ func (v volume) checkSnapshotIntact(im image) error {
 }
 
 // checkSpaceForCopy rejects a full copy that would not fit in the pool, before it starts.
-func checkSpaceForCopy(pool provider.Pool, state provider.PoolState, source *provider.Observed) error {
+func checkSpaceForCopy(pool provider.Pool, state provider.PoolState, source *provider.ObservedDevice) error {
 	if state.FullCopyReason == "" || source.AllocatedKiB <= state.Space.FreeKiB {
 		return nil
 	}
@@ -126,7 +127,7 @@ const copyRateKiB = 100 << 10
 // A full copy is written to a new temporary file, which then replaces the empty image. The image therefore
 // never holds partial data, and a cp that outlives a killed satellite writes to a file that has been
 // unlinked.
-func (v volume) copyDataSteps(state provider.PoolState, from string, source *provider.Observed) []provider.Step {
+func (v volume) copyDataSteps(state provider.PoolState, from string, source *provider.ObservedDevice) []provider.Step {
 	if state.FullCopyReason == "" {
 		cmd := hostio.Command("cp", "--reflink=always", "--no-target-directory", from, v.img)
 		return []provider.Step{{Cmd: &cmd, Why: "copy the image, sharing its blocks", Effect: provider.EffectModify}}
@@ -134,8 +135,8 @@ func (v volume) copyDataSteps(state provider.PoolState, from string, source *pro
 	seconds := time.Duration(max(1, source.AllocatedKiB/copyRateKiB)) * time.Second
 	why := fmt.Sprintf("copy all %d MiB of the image, which takes about %s because %s",
 		source.AllocatedKiB>>10, seconds, state.FullCopyReason)
-	cp := hostio.Command("cp", "--sparse=always", "--no-target-directory", from, v.partial)
-	mv := hostio.Command("mv", "--no-target-directory", v.partial, v.img)
+	cp := hostio.Command("cp", "--sparse=always", "--no-target-directory", from, v.partialFile)
+	mv := hostio.Command("mv", "--no-target-directory", v.partialFile, v.img)
 	return []provider.Step{
 		v.removePartial(),
 		{Cmd: &cp, Why: why, Effect: provider.EffectModify, CopySource: source.Path},
@@ -145,23 +146,24 @@ func (v volume) copyDataSteps(state provider.PoolState, from string, source *pro
 
 // removePartial removes the temporary file of an interrupted copy.
 func (v volume) removePartial() provider.Step {
-	return provider.Step{Remove: v.partial, Why: "remove any interrupted copy", Effect: provider.EffectModify}
+	return provider.Step{Remove: v.partialFile, Why: "remove any interrupted copy", Effect: provider.EffectModify}
 }
 
 // copySteps returns the steps that create an image as a copy of another image, resuming from its current
 // phase.
 func (v volume) copySteps(
-	state provider.PoolState, img string, source *provider.Observed, from image, im image, isNew bool, noun string,
+	state provider.PoolState, img string, source *provider.ObservedDevice, from image, im image, isNew bool,
+	noun string,
 ) []provider.Step {
 	var steps []provider.Step
 	switch {
 	case isNew:
 		steps = append(steps, v.reserve())
-	case im.Kind == "" && im.Phase == phaseAllocating:
+	case im.FileType == "" && im.Phase == phaseAllocating:
 		im.Phase = phaseReserved
 		steps = append(steps, v.writeSidecar(phaseReserved, 0))
 	}
-	if im.Kind == "" {
+	if im.FileType == "" {
 		steps = append(steps, v.createEmpty("create the empty image of the "+noun))
 	}
 	if im.Phase == phaseReserved {
@@ -175,7 +177,7 @@ func (v volume) copySteps(
 
 // PlanSnapshotDelete removes a snapshot in the same way as a volume.
 func (p Provider) PlanSnapshotDelete(
-	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	return p.PlanDelete(pool, snap, have)
 }
@@ -192,7 +194,7 @@ func noReflinkReason(kind string) string {
 }
 
 // checkComplete returns the image of a volume if it belongs to the volume and is complete.
-func (v volume) checkComplete(have *provider.Observed) (image, error) {
+func (v volume) checkComplete(have *provider.ObservedDevice) (image, error) {
 	if have == nil {
 		return image{}, incompleteError(v, "it does not exist")
 	}
@@ -203,7 +205,7 @@ func (v volume) checkComplete(have *provider.Observed) (image, error) {
 	if im.Phase != phaseReady {
 		return im, incompleteError(v, "it is not complete")
 	}
-	if im.Kind == "" || im.Bytes/1024 < im.SizeKiB {
+	if im.FileType == "" || im.Bytes/1024 < im.SizeKiB {
 		return im, apierror.New(v1.FailInvalidResourceState, "Cannot copy %s.", v.img).
 			Because("something other than Holdfast has removed or truncated it").
 			Fix("Restore the file from a backup, or use another snapshot.")

@@ -16,8 +16,8 @@ type fileSystem struct {
 	space provider.Space
 }
 
-// measure determines the space of all directories with a single command.
-func measure(ctx context.Context, h hostio.Host, dirs []string) (map[string]fileSystem, error) {
+// measureSpace determines the space of all directories with a single command.
+func measureSpace(ctx context.Context, h hostio.Host, dirs []string) (map[string]fileSystem, error) {
 	c := hostio.Command(append([]string{"df", "--block-size=1K", "--output=fstype,size,avail,file"}, dirs...)...)
 	res, err := h.Run(ctx, c)
 	if err != nil {
@@ -54,8 +54,9 @@ func parseSpace(out string) map[string]fileSystem {
 	return found
 }
 
-// canPreallocate reports whether a type of file system supports preallocation. The list contains the types
-// whose Linux drivers do not implement fallocate. For any other unsupported type, creating a volume fails.
+// canPreallocate reports whether a type of file system supports preallocation. It returns false for the types
+// whose Linux drivers are known not to implement fallocate. If another type does not implement it either,
+// that shows only when creating a volume fails.
 func canPreallocate(kind string) bool {
 	switch kind {
 	case "zfs", "nfs", "9p", "exfat", "ecryptfs", "jfs", "reiserfs", "minix", "hfs", "hfsplus", "udf", "ufs":

@@ -2,16 +2,16 @@ package file
 
 import "github.com/holdfast-storage/holdfast/internal/satellite/provider"
 
-// image is the scan result for one volume. It is stored in provider.Observed.Private.
+// image is the scan result for one volume. It is stored in provider.ObservedDevice.Private.
 type image struct {
-	// Kind is the file type as find prints it, such as f, d or l. It is empty if there is no image.
-	Kind  string
-	Bytes int64
-	// BadSidecar explains why the sidecar is invalid.
-	BadSidecar string
-	Phase      phase
-	SizeKiB    int64
-	Loops      []attachment
+	// FileType is the file type as find prints it, such as f, d or l. It is empty if there is no image.
+	FileType string
+	Bytes    int64
+	// SidecarProblem explains why the sidecar is invalid.
+	SidecarProblem string
+	Phase          phase
+	SizeKiB        int64
+	Loops          []attachment
 }
 
 // attachment is a loop device on a volume's image.
@@ -31,7 +31,7 @@ type attachment struct {
 	Err error
 }
 
-func imageOf(o *provider.Observed) (image, error) {
+func imageOf(o *provider.ObservedDevice) (image, error) {
 	if o.Err != nil {
 		return image{}, o.Err
 	}
@@ -46,8 +46,8 @@ func imageOf(o *provider.Observed) (image, error) {
 // an image that was never ready.
 func (im image) isRemnant() bool {
 	unfinished := im.Phase == phaseAllocating || (im.Phase == phaseReserved && im.Bytes == 0)
-	hasNoData := im.Kind == "" || unfinished
-	return hasNoData && im.BadSidecar == "" && len(im.Loops) == 0
+	hasNoData := im.FileType == "" || unfinished
+	return hasNoData && im.SidecarProblem == "" && len(im.Loops) == 0
 }
 
 // device returns the loop device through which the volume is used, or nil if there is none.

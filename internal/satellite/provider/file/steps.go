@@ -49,9 +49,9 @@ func (v volume) checkSpace(state provider.PoolState, moreKiB int64) error {
 	return nil
 }
 
-// create returns all steps that create and attach a new volume.
-func (v volume) create(state provider.PoolState) []provider.Step {
-	return append([]provider.Step{v.reserve()}, v.complete(state, image{Phase: phaseReserved})...)
+// createSteps returns all steps that create and attach a new volume.
+func (v volume) createSteps(state provider.PoolState) []provider.Step {
+	return append([]provider.Step{v.reserve()}, v.remainingSteps(state, image{Phase: phaseReserved})...)
 }
 
 // reserve creates the sidecar. The step fails if the sidecar exists.
@@ -68,10 +68,10 @@ func (v volume) createEmpty(why string) provider.Step {
 		Why: why, Effect: provider.EffectCreate}
 }
 
-// complete returns the remaining steps for a volume that is not ready.
-func (v volume) complete(state provider.PoolState, im image) []provider.Step {
+// remainingSteps returns the remaining steps for a volume that is not ready.
+func (v volume) remainingSteps(state provider.PoolState, im image) []provider.Step {
 	steps := make([]provider.Step, 0, 6)
-	if im.Kind == "" {
+	if im.FileType == "" {
 		steps = append(steps, v.createEmpty("create the empty image"))
 	}
 	if im.Phase == phaseReserved {

@@ -41,7 +41,7 @@ func TestBlockSize(t *testing.T) {
 		obs, err := lvm.New().Scan(context.Background(), sysfs{
 			Host:  recordedHost(t),
 			files: tc.files,
-		}, []provider.Pool{thick(), thin()})
+		}, []provider.Pool{thickPool(), thinPool()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +56,7 @@ func TestBlockSize(t *testing.T) {
 		files: map[string]string{c: ""},
 		err:   errors.New("input/output error"),
 	},
-		[]provider.Pool{thick()}); err == nil {
+		[]provider.Pool{thickPool()}); err == nil {
 		t.Error("want an error for an unreadable block size")
 	}
 }

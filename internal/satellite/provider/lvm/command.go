@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -20,7 +20,7 @@ func command(tool string, args ...string) hostio.Cmd {
 	return hostio.Command(append([]string{tool, "--config", drbdFilter}, args...)...)
 }
 
-func step(effect provider.Effect, why string, c hostio.Cmd) provider.Step {
+func newStep(effect provider.Effect, why string, c hostio.Cmd) provider.Step {
 	return provider.Step{Cmd: &c, Why: why, Effect: effect}
 }
 
@@ -40,7 +40,7 @@ func createType(pool provider.Pool, want provider.Volume) (string, error) {
 		return "", nil
 	}
 	if !slices.Contains(createTypes(), t) {
-		return "", badProperty(KeyCreateType, fmt.Sprintf("%q is not a logical volume type", t),
+		return "", invalidPropertyError(KeyCreateType, fmt.Sprintf("%q is not a logical volume type", t),
 			fmt.Sprintf("Use one of %v.", createTypes()))
 	}
 	return t, nil
@@ -58,11 +58,11 @@ func firstProperty(key string, props ...map[string]string) string {
 func parseOptions(key string, tool *toolopt.Grammar, props ...map[string]string) (toolopt.Options, error) {
 	opts, err := tool.Parse(firstProperty(key, props...))
 	if err != nil {
-		return nil, badProperty(key, err.Error(), "Use only "+tool.Allowed()+".")
+		return nil, invalidPropertyError(key, err.Error(), "Use only "+tool.AllowedOptions()+".")
 	}
 	return opts, nil
 }
 
-func badProperty(key, cause, fix string) error {
+func invalidPropertyError(key, cause, fix string) error {
 	return apierror.New(v1.FailInvalidProp, "property %s is invalid", key).Because("%s", cause).Fix("%s", fix)
 }

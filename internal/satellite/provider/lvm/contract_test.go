@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
@@ -16,10 +16,10 @@ import (
 
 const drbdFilter = `devices { filter=["r|^/dev/drbd.*|"] }`
 
-// lvmOf maps each simulated machine to its simulated LVM.
-type lvmOf map[*simhost.Machine]*simhost.LVM
+// lvmByMachine maps each simulated machine to its simulated LVM.
+type lvmByMachine map[*simhost.Machine]*simhost.LVM
 
-func (l lvmOf) setup(t testing.TB, pool provider.Pool) (*simhost.Machine, provider.Pool) {
+func (l lvmByMachine) setup(t testing.TB, pool provider.Pool) (*simhost.Machine, provider.Pool) {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", providertest.PoolKiB<<9)
 	m.AddDisk("/dev/vdc", "c", providertest.PoolKiB<<9)
@@ -35,59 +35,63 @@ func (l lvmOf) setup(t testing.TB, pool provider.Pool) (*simhost.Machine, provid
 	return m, pool
 }
 
-func (l lvmOf) plant(thin string, tags ...string) func(*simhost.Machine, provider.Pool, string) error {
+func (l lvmByMachine) foreignVolumeCreator(
+	thin string, tags ...string,
+) func(*simhost.Machine, provider.Pool, string) error {
 	return func(m *simhost.Machine, _ provider.Pool, name string) error {
-		return l[m].PlantLV("lab", thin, name, 8<<20, tags...)
+		return l[m].AddForeignLV("lab", thin, name, 8<<20, tags...)
 	}
 }
 
 func TestContractThick(t *testing.T) {
-	l := lvmOf{}
+	l := lvmByMachine{}
 	providertest.Run(t, providertest.Harness{
 		Kind: v1.ProviderKindLvm, Provider: lvm.New(),
-		Setup:   func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thick()) },
-		Missing: func(p provider.Pool) provider.Pool { p.Backing = "gone"; return p },
-		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
-			"volume without tag":     l.plant(""),
-			"volume with other tags": l.plant("", "backup", "holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
-			"volume with two tags": l.plant("", "holdfast.uuid.11111111-2222-4333-8444-000000000007r_00000",
+		Setup:              func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thickPool()) },
+		WithMissingBacking: func(p provider.Pool) provider.Pool { p.Backing = "gone"; return p },
+		ForeignObjects: map[string]func(*simhost.Machine, provider.Pool, string) error{
+			"volume without tag": l.foreignVolumeCreator(""),
+			"volume with other tags": l.foreignVolumeCreator("", "backup",
+				"holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
+			"volume with two tags": l.foreignVolumeCreator("",
+				"holdfast.uuid.11111111-2222-4333-8444-000000000007r_00000",
 				"holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
 		},
-		Fill: func(m *simhost.Machine, _ provider.Pool) { l[m].FillVG("lab") },
-		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
+		FillPool: func(m *simhost.Machine, _ provider.Pool) { l[m].FillVG("lab") },
+		LinstorCreateCommands: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
 			return []hostio.Cmd{
 				hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--size", fmt.Sprintf("%dk", sizeKiB),
 					"--name", name, "lab"),
 			}
 		},
-		GuardsTakeOver: true,
+		TakeOverRechecksTag: true,
 	})
 }
 
 func TestContractThin(t *testing.T) {
-	l := lvmOf{}
+	l := lvmByMachine{}
 	providertest.Run(t, providertest.Harness{
 		Kind: v1.ProviderKindLvmThin, Provider: lvm.New(),
-		Setup:   func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thin()) },
-		Missing: func(p provider.Pool) provider.Pool { p.Backing = "lab/gone"; return p },
-		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
-			"volume without tag": l.plant("pool"),
-			"other identity":     l.plant("pool", "holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
+		Setup:              func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thinPool()) },
+		WithMissingBacking: func(p provider.Pool) provider.Pool { p.Backing = "lab/gone"; return p },
+		ForeignObjects: map[string]func(*simhost.Machine, provider.Pool, string) error{
+			"volume without tag": l.foreignVolumeCreator("pool"),
+			"other identity":     l.foreignVolumeCreator("pool", "holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
 		},
-		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
+		LinstorCreateCommands: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
 			return []hostio.Cmd{
 				hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--virtualsize", fmt.Sprintf("%dk",
 					sizeKiB), "--thinpool", "pool", "--name", name, "lab"),
 			}
 		},
-		GuardsTakeOver: true,
+		TakeOverRechecksTag: true,
 	})
 }
 
 // A scan takes two commands and creating a volume takes one, for both kinds of pool.
 func TestCommandCount(t *testing.T) {
-	for _, pool := range []provider.Pool{thick(), thin()} {
-		l := lvmOf{}
+	for _, pool := range []provider.Pool{thickPool(), thinPool()} {
+		l := lvmByMachine{}
 		m, pool := l.setup(t, pool)
 		obs, err := lvm.New().Scan(context.Background(), m, []provider.Pool{pool})
 		if err != nil {
@@ -112,8 +116,8 @@ func TestCommandCount(t *testing.T) {
 
 // A stale signature in the space of a new volume must not become visible.
 func TestNewVolumeHasNoSignature(t *testing.T) {
-	l := lvmOf{}
-	m, pool := l.setup(t, thick())
+	l := lvmByMachine{}
+	m, pool := l.setup(t, thickPool())
 	create := func(name, uuid string) {
 		t.Helper()
 		obs := observe(t, m, pool)
@@ -124,7 +128,7 @@ func TestNewVolumeHasNoSignature(t *testing.T) {
 		executeSteps(t, m, steps)
 	}
 	create("old_00000", uuidA)
-	if err := m.SetMark("/dev/lab/old_00000", "drbd-md", "stale"); err != nil {
+	if err := m.WriteContent("/dev/lab/old_00000", "drbd-md", "stale"); err != nil {
 		t.Fatal(err)
 	}
 	obs := observe(t, m, pool)
@@ -134,7 +138,7 @@ func TestNewVolumeHasNoSignature(t *testing.T) {
 	}
 	executeSteps(t, m, steps)
 	create("new_00000", uuidB)
-	if got := m.Mark("/dev/lab/new_00000", "drbd-md"); got != "" {
+	if got := m.ReadContent("/dev/lab/new_00000", "drbd-md"); got != "" {
 		t.Errorf("the new volume has DRBD metadata: %s", got)
 	}
 }
@@ -158,21 +162,23 @@ func executeSteps(t *testing.T, m *simhost.Machine, steps []provider.Step) {
 }
 
 func TestSnapshotContract(t *testing.T) {
-	l := lvmOf{}
-	providertest.Snapshots(t, providertest.SnapshotHarness{
+	l := lvmByMachine{}
+	providertest.RunSnapshots(t, providertest.SnapshotHarness{
 		Harness: providertest.Harness{Kind: v1.ProviderKindLvmThin, Provider: lvm.New(),
-			Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thin()) }},
-		Data: func(m *simhost.Machine, _ provider.Pool, name string) string {
-			return l[m].VolumeMark("lab", name, simhost.MarkData)
+			Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) { return l.setup(t, thinPool()) }},
+		ReadData: func(m *simhost.Machine, _ provider.Pool, name string) string {
+			return l[m].ReadVolumeContent("lab", name, simhost.KeyUserData)
 		},
-		Plant: func(m *simhost.Machine, p provider.Pool, name string) error { return l.plant("pool")(m, p, name) },
+		CreateForeign: func(m *simhost.Machine, p provider.Pool, name string) error {
+			return l.foreignVolumeCreator("pool")(m, p, name)
+		},
 	})
 }
 
 // A snapshot of a thick volume would need its own space and time, so the error recommends a thin pool
 // instead.
 func TestNoThickSnapshots(t *testing.T) {
-	steps, err := lvm.New().PlanSnapshot(thick(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil,
+	steps, err := lvm.New().PlanSnapshot(thickPool(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil,
 		vol("r_00000_s1", uuidB, 1), nil)
 	f, ok := apierror.As(err)
 	explained := ok && f.Code == v1.FailSnapshotsNotSupported && f.Correction != ""
@@ -184,8 +190,8 @@ func TestNoThickSnapshots(t *testing.T) {
 // TestSnapshotCommand checks that the snapshot is created inactive, with its ownership tag and the user's
 // options.
 func TestSnapshotCommand(t *testing.T) {
-	obs := scan(t, recordedHost(t), thin())
-	pool := thin(lvm.KeySnapshotOptions, "--permission r")
+	obs := scan(t, recordedHost(t), thinPool())
+	pool := thinPool(lvm.KeySnapshotOptions, "--permission r")
 	steps, err := lvm.New().PlanSnapshot(pool, obs.Pools["slim"], vol("r0_00000", uuidA, 1),
 		findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil)
 	if err != nil || len(steps) != 1 {
@@ -198,7 +204,7 @@ func TestSnapshotCommand(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for _, bad := range []string{"-k n", "--setactivationskip n", "--name x", "'"} {
-		if _, err := lvm.New().PlanSnapshot(thin(lvm.KeySnapshotOptions, bad), obs.Pools["slim"],
+		if _, err := lvm.New().PlanSnapshot(thinPool(lvm.KeySnapshotOptions, bad), obs.Pools["slim"],
 			vol("r0_00000", uuidA, 1),
 			findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil); err == nil {
 			t.Errorf("options %q were accepted", bad)

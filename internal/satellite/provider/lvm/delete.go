@@ -3,7 +3,7 @@ package lvm
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -12,10 +12,11 @@ import (
 // lost in a crash, it is planned again. Neither step wipes the volume, because lvcreate clears signatures
 // when the space is reused.
 //
-// lvremove is called with --yes rather than --force. --yes is needed if lvm.conf sets issue_discards, and the
-// selection prevents it from confirming the removal of a volume that has become a snapshot origin.
+// lvremove is called with --yes rather than --force. --yes is needed if lvm.conf sets issue_discards. It
+// would also confirm the removal of a volume that has become a snapshot origin since the scan, so --select
+// excludes such volumes.
 func (*Provider) PlanDelete(
-	pool provider.Pool, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -30,7 +31,7 @@ func (*Provider) PlanDelete(
 	if err := checkOwnership(b, want, have); err != nil {
 		return nil, err
 	}
-	name := b.lv(want.Name)
+	name := b.qualifiedName(want.Name)
 	if have.Notes[noteOrigin] != "" {
 		return nil, apierror.New(v1.FailInUse, "cannot remove logical volume %s", name).
 			Because("it has snapshots that Holdfast did not create, which would be removed with it").
@@ -46,10 +47,10 @@ func (*Provider) PlanDelete(
 	}
 	var steps []provider.Step
 	if have.Path != "" {
-		steps = append(steps, step(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", name),
+		steps = append(steps, newStep(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", name),
 			command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(want.UUID), name)))
 	}
-	remove := step(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name),
+	remove := newStep(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name),
 		command("lvremove", "--yes", "--select", selectByUUID(want.UUID)+` && lv_role!={"thickorigin"}`, name))
 	remove.Destructive = true
 	return append(steps, remove), nil

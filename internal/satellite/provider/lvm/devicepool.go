@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -21,21 +21,21 @@ const noteThin = "thin"
 // both, as GROUP/POOL.
 func poolNames(kind v1.ProviderKind, name string) backing {
 	if vg, thin, _ := strings.Cut(name, "/"); thin != "" && kind == v1.ProviderKindLvmThin {
-		return backing{vg: vg, thin: thin}
+		return backing{vg: vg, thinPool: thin}
 	}
 	if kind == v1.ProviderKindLvmThin {
-		return backing{vg: "linstor_" + name, thin: name}
+		return backing{vg: "linstor_" + name, thinPool: name}
 	}
 	return backing{vg: name}
 }
 
-// Backing returns the value of StorDriver/StorPoolName for a device pool.
-func (*Provider) Backing(kind v1.ProviderKind, name string) string {
+// BackingName returns the value of StorDriver/StorPoolName for a device pool.
+func (*Provider) BackingName(kind v1.ProviderKind, name string) string {
 	b := poolNames(kind, name)
-	if b.thin == "" {
+	if b.thinPool == "" {
 		return b.vg
 	}
-	return b.lv(b.thin)
+	return b.qualifiedName(b.thinPool)
 }
 
 // ScanDevicePool checks whether the volume group and its thin pool exist.
@@ -61,9 +61,9 @@ func (*Provider) ScanDevicePool(
 	}
 	s = provider.DevicePoolState{Exists: true, Devices: g.pvs}
 	for _, t := range g.Tags {
-		s.Owned = s.Owned || t == tagPool+name
+		s.Owned = s.Owned || t == poolTagPrefix+name
 	}
-	if l, ok := f.lvs[b.vg][b.thin]; ok && b.thin != "" {
+	if l, ok := f.lvs[b.vg][b.thinPool]; ok && b.thinPool != "" {
 		s.Notes = map[string]string{noteThin: "other"}
 		if l.isThinPool() {
 			s.Notes[noteThin] = "pool"
@@ -86,45 +86,46 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	b := poolNames(want.Kind, want.Name)
 	if have.Exists && !have.Owned {
 		return nil, apierror.New(v1.FailExistsStoragePool, "volume group %s already exists", b.vg).
-			Because("it has no tag %s%s, so it was not created by this request", tagPool, want.Name).
+			Because("it has no tag %s%s, so it was not created by this request", poolTagPrefix, want.Name).
 			Fix("Use another pool name, or create the storage pool on the existing volume group.")
 	}
 	var steps []provider.Step
 	if !have.Exists {
-		argv := []string{"-qq", "--addtag", tagPool + want.Name}
+		argv := []string{"-qq", "--addtag", poolTagPrefix + want.Name}
 		argv = append(append(argv, args.pv.Args()...), args.vg.Args()...)
 		argv = append(argv, b.vg)
 		for _, d := range want.Devices {
 			argv = append(argv, d.Path)
 		}
-		steps = append(steps, step(provider.EffectCreate,
+		steps = append(steps, newStep(provider.EffectCreate,
 			"create volume group "+b.vg, command("vgcreate", argv...)))
 	}
-	if b.thin == "" || have.Notes[noteThin] == "pool" {
+	if b.thinPool == "" || have.Notes[noteThin] == "pool" {
 		return steps, nil
 	}
 	if have.Notes[noteThin] == "other" {
-		return nil, apierror.New(v1.FailExistsStoragePool, "cannot create thin pool %s", b.lv(b.thin)).
+		return nil, apierror.New(v1.FailExistsStoragePool, "cannot create thin pool %s", b.qualifiedName(b.thinPool)).
 			Because("a logical volume of that name exists and is not a thin pool").
 			Fix("If its data is not needed, remove it with lvremove %s. Otherwise, use another pool name.",
-				b.lv(b.thin))
+				b.qualifiedName(b.thinPool))
 	}
 	return append(steps, createThinPool(want, args.lv, b)), nil
 }
 
 func createThinPool(want provider.DevicePool, opts toolopt.Options, b backing) provider.Step {
-	args := []string{"--yes", "--type", "thin-pool", "--addtag", tagPool + want.Name, "--name", b.thin}
+	args := []string{"--yes", "--type", "thin-pool", "--addtag", poolTagPrefix + want.Name, "--name", b.thinPool}
 	if !opts.Has("--extents", "--size") {
 		args = append(args, "--extents", "100%FREE")
 	}
 	if !opts.Has("--poolmetadatasize") {
-		args = append(args, "--poolmetadatasize", kib(metadataKiB(want.Devices)))
+		args = append(args, "--poolmetadatasize", formatKiB(metadataKiB(want.Devices)))
 	}
 	if n := stripeCount(want.Devices); n > 1 && !opts.Has("--stripes", "--stripesize", "--mirrors") {
 		args = append(args, "--stripes", strconv.Itoa(n), "--stripesize", "64k")
 	}
 	args = append(append(args, opts.Args()...), b.vg)
-	return step(provider.EffectCreate, fmt.Sprintf("create thin pool %s", b.lv(b.thin)), command("lvcreate", args...))
+	return newStep(provider.EffectCreate, fmt.Sprintf("create thin pool %s", b.qualifiedName(b.thinPool)),
+		command("lvcreate", args...))
 }
 
 // stripeCount returns the number of devices to stripe the thin pool across. It uses all devices if they have
@@ -158,8 +159,8 @@ func metadataKiB(devices []provider.BlockDevice) int64 {
 func checkPoolName(kind v1.ProviderKind, name string) error {
 	b := poolNames(kind, name)
 	reason := invalidNameReason(b.vg)
-	if reason == "" && b.thin != "" {
-		reason = invalidVolumeNameReason(b.thin)
+	if reason == "" && b.thinPool != "" {
+		reason = invalidVolumeNameReason(b.thinPool)
 	}
 	if reason == "" {
 		return nil
@@ -187,20 +188,20 @@ func parsePoolArgs(want provider.DevicePool) (poolArgs, error) {
 	} {
 		var err error
 		if *a.into, err = a.tool.ParseWords(a.words); err != nil {
-			return out, badArgs(a.field, err.Error(), "Use only "+a.tool.Allowed()+
+			return out, invalidArgumentsError(a.field, err.Error(), "Use only "+a.tool.AllowedOptions()+
 				"; specify devices in device_paths, and clear a device whose data is not needed with wipefs -a.")
 		}
 	}
 	if want.Kind == v1.ProviderKindLvm && len(want.Args.LV) > 0 {
-		return out, badArgs("lv_create_arguments", "a pool of kind LVM has no logical volume of its own",
+		return out, invalidArgumentsError("lv_create_arguments", "a pool of kind LVM has no logical volume of its own",
 			"Omit it and set "+KeyCreateOptions+" or "+KeyCreateType+" on the storage pool.")
 	}
 	if len(want.Args.Zpool) > 0 {
-		return out, badArgs("zpool_create_arguments", "the pool is not of kind ZFS", "Omit it.")
+		return out, invalidArgumentsError("zpool_create_arguments", "the pool is not of kind ZFS", "Omit it.")
 	}
 	return out, nil
 }
 
-func badArgs(field, cause, fix string) error {
+func invalidArgumentsError(field, cause, fix string) error {
 	return apierror.New(v1.FailInvalidRequest, "field %s is invalid", field).Because("%s", cause).Fix("%s", fix)
 }

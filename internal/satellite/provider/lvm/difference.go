@@ -21,7 +21,7 @@ const sectorBytes = 512
 // While the tools run, the kernel holds a metadata snapshot for them. A pool can have only one metadata
 // snapshot, and a snapshot that another process reserved is left alone.
 func (*Provider) Differences(
-	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.Observed,
+	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.ObservedDevice,
 ) (out []hostio.Extent, err error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -31,11 +31,12 @@ func (*Provider) Differences(
 	if err != nil {
 		return nil, err
 	}
-	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thin) + "-tpool"
+	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thinPool) + "-tpool"
 	if _, err := hostio.RunChecked(ctx, h,
 		hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
 		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, "+
-			"release it with 'dmsetup message %s 0 release_metadata_snap': %w", b.lv(b.thin), target, err)
+			"release it with 'dmsetup message %s 0 release_metadata_snap': %w",
+			b.qualifiedName(b.thinPool), target, err)
 	}
 	defer func() {
 		_, releaseErr := hostio.RunChecked(context.WithoutCancel(ctx), h,
@@ -44,7 +45,7 @@ func (*Provider) Differences(
 	}()
 	r, err := hostio.RunChecked(ctx, h, tool)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the metadata of thin pool %s: %w", b.lv(b.thin), err)
+		return nil, fmt.Errorf("cannot read the metadata of thin pool %s: %w", b.qualifiedName(b.thinPool), err)
 	}
 	return parseDifferences(r.Stdout)
 }
@@ -52,9 +53,9 @@ func (*Provider) Differences(
 // differenceCommand returns the command that lists the blocks of one snapshot, or that compares two
 // snapshots.
 func differenceCommand(
-	ctx context.Context, h hostio.Host, b backing, snap, base *provider.Observed,
+	ctx context.Context, h hostio.Host, b backing, snap, base *provider.ObservedDevice,
 ) (hostio.Cmd, error) {
-	metadata := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thin) + "_tmeta"
+	metadata := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thinPool) + "_tmeta"
 	id, err := thinID(ctx, h, b, snap)
 	if err != nil || base == nil {
 		return hostio.Command("thin_dump", "--metadata-snap", "--dev-id", id, metadata), err
@@ -64,15 +65,15 @@ func differenceCommand(
 }
 
 // thinID returns the device ID of a volume in its thin pool.
-func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.Observed) (string, error) {
+func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.ObservedDevice) (string, error) {
 	r, err := hostio.RunChecked(ctx, h,
-		command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
+		command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.qualifiedName(v.Name)))
 	if err != nil {
 		return "", err
 	}
 	id := strings.TrimSpace(string(r.Stdout))
 	if id == "" || strings.Trim(id, "0123456789") != "" {
-		return "", fmt.Errorf("logical volume %s has the invalid thin ID %q", b.lv(v.Name), id)
+		return "", fmt.Errorf("logical volume %s has the invalid thin ID %q", b.qualifiedName(v.Name), id)
 	}
 	return id, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -40,10 +40,10 @@ func TestRealDifferences(t *testing.T) {
 		sh(t, "dd", "if=/dev/urandom", "of=/dev/"+vg+"/vol", "bs=64k", "seek="+at, "count="+blocks, "oflag=direct",
 			"status=none")
 	}
-	take := func(name string) *provider.Observed {
+	take := func(name string) *provider.ObservedDevice {
 		id := uuid.NewString()
 		sh(t, "lvcreate", "--yes", "--snapshot", "--addtag", "holdfast.uuid."+id, "--name", name, vg+"/vol")
-		return &provider.Observed{Name: name, UUID: id}
+		return &provider.ObservedDevice{Name: name, UUID: id}
 	}
 	write("0", "16")
 	old := take("old")
@@ -54,7 +54,7 @@ func TestRealDifferences(t *testing.T) {
 	pool := provider.Pool{Name: "p", Kind: v1.ProviderKindLvmThin, Backing: vg + "/the-pool"}
 	const block = 64 << 10
 	for _, c := range []struct {
-		base *provider.Observed
+		base *provider.ObservedDevice
 		want []hostio.Extent
 	}{
 		{nil, []hostio.Extent{{Offset: 0, Length: 16 * block}, {Offset: 100 * block, Length: block}}},

@@ -12,18 +12,18 @@ import (
 
 // Sentinel errors that Explain wraps, for use with errors.Is.
 var (
-	ErrExists    = errors.New("logical volume exists")
-	ErrInUse     = errors.New("logical volume in use")
-	ErrNoSpace   = errors.New("volume group full")
-	ErrPoolFull  = errors.New("thin pool full")
-	ErrNotFound  = errors.New("logical volume or group not found")
-	ErrPVMissing = errors.New("physical volume missing")
-	ErrSignature = errors.New("signature on device")
-	ErrDeviceUse = errors.New("device in use")
-	ErrNoDriver  = errors.New("no device-mapper in the kernel")
-	ErrLocked    = errors.New("lvm lock not available")
-	ErrOptions   = errors.New("option not accepted")
-	ErrSameSize  = errors.New("size not larger than the current size")
+	ErrExists      = errors.New("logical volume exists")
+	ErrInUse       = errors.New("logical volume in use")
+	ErrNoSpace     = errors.New("volume group full")
+	ErrPoolFull    = errors.New("thin pool full")
+	ErrNotFound    = errors.New("logical volume or group not found")
+	ErrPVMissing   = errors.New("physical volume missing")
+	ErrSignature   = errors.New("signature on device")
+	ErrDeviceInUse = errors.New("device in use")
+	ErrNoDriver    = errors.New("no device-mapper in the kernel")
+	ErrLocked      = errors.New("lvm lock not available")
+	ErrOptions     = errors.New("option not accepted")
+	ErrSameSize    = errors.New("size not larger than the current size")
 )
 
 type knownError struct {
@@ -35,11 +35,13 @@ type knownError struct {
 }
 
 func knownErrors() []knownError {
-	inUse := "Stop whatever is using the device; lsblk shows what is stacked on it."
-	space := "Add a physical volume with vgextend, or free space in the volume group."
-	full := "Extend the data or the metadata (--poolmetadatasize) of the thin pool with lvextend, or free space in it."
-	repair := "Deactivate the volumes of the thin pool and run lvconvert --repair."
-	disk := "Attach the missing disks and run vgextend --restoremissing, or remove them with vgreduce --removemissing."
+	fixInUse := "Stop whatever is using the device; lsblk shows what is stacked on it."
+	fixNoSpace := "Add a physical volume with vgextend, or free space in the volume group."
+	fixPoolFull := "Extend the data or the metadata (--poolmetadatasize) of the thin pool with lvextend, " +
+		"or free space in it."
+	fixByRepair := "Deactivate the volumes of the thin pool and run lvconvert --repair."
+	fixMissingDisk := "Attach the missing disks and run vgextend --restoremissing, " +
+		"or remove them with vgreduce --removemissing."
 	return []knownError{
 		{"/dev/mapper/control: open failed", ErrNoDriver, v1.FailSatelliteDoesNotSupportProvider,
 			"Load the kernel module dm_mod."},
@@ -47,10 +49,10 @@ func knownErrors() []knownError {
 			"Load the kernel module dm_mod."},
 		{"Required device-mapper target(s) not detected", ErrNoDriver, v1.FailSatelliteDoesNotSupportProvider,
 			"Load the kernel module of the target, such as dm_thin_pool."},
-		{"while PVs are missing", ErrPVMissing, v1.FailStoragePoolConfigurationError, disk},
-		{"is used by another device", ErrInUse, v1.FailInUse, inUse},
-		{"contains a filesystem in use", ErrInUse, v1.FailInUse, inUse},
-		{" in use.", ErrInUse, v1.FailInUse, inUse},
+		{"while PVs are missing", ErrPVMissing, v1.FailStoragePoolConfigurationError, fixMissingDisk},
+		{"is used by another device", ErrInUse, v1.FailInUse, fixInUse},
+		{"contains a filesystem in use", ErrInUse, v1.FailInUse, fixInUse},
+		{" in use.", ErrInUse, v1.FailInUse, fixInUse},
 		{
 			"Failed to suspend", ErrInUse, v1.FailInUse,
 			"If you have frozen the file system, thaw it with fsfreeze --unfreeze. " +
@@ -60,21 +62,21 @@ func knownErrors() []knownError {
 			"If the data is not needed, clear the device with wipefs -a."},
 		{"signatures left on the device", ErrSignature, v1.FailInUse,
 			"If the data is not needed, clear the device with wipefs -a."},
-		{"is already in volume group", ErrDeviceUse, v1.FailInUse,
+		{"is already in volume group", ErrDeviceInUse, v1.FailInUse,
 			"Use another device, or remove it from its volume group with vgreduce and pvremove."},
-		{"Can't open", ErrDeviceUse, v1.FailInUse, inUse},
+		{"Can't open", ErrDeviceInUse, v1.FailInUse, fixInUse},
 		{"already exists in volume group", ErrExists, v1.FailExistsVolume,
 			"Repeat the operation; the node is scanned again first."},
 		{"A volume group called", ErrExists, v1.FailExistsStoragePool, "Use another pool name."},
 		{"already exists in filesystem", ErrExists, v1.FailExistsStoragePool,
 			"Use another pool name, because /dev already has an entry with this name."},
-		{"insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, space},
-		{"Insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, space},
-		{"Insufficient suitable", ErrNoSpace, v1.FailNotEnoughFreeSpace, space},
-		{"reached threshold", ErrPoolFull, v1.FailNotEnoughFreeSpace, full},
-		{"out of data space", ErrPoolFull, v1.FailNotEnoughFreeSpace, full},
-		{"needs_check", ErrPoolFull, v1.FailStoragePoolConfigurationError, repair},
-		{"Check of pool", ErrPoolFull, v1.FailStoragePoolConfigurationError, repair},
+		{"insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
+		{"Insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
+		{"Insufficient suitable", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
+		{"reached threshold", ErrPoolFull, v1.FailNotEnoughFreeSpace, fixPoolFull},
+		{"out of data space", ErrPoolFull, v1.FailNotEnoughFreeSpace, fixPoolFull},
+		{"needs_check", ErrPoolFull, v1.FailStoragePoolConfigurationError, fixByRepair},
+		{"Check of pool", ErrPoolFull, v1.FailStoragePoolConfigurationError, fixByRepair},
 		{"matches existing size", ErrSameSize, v1.FailInvalidVolumeSize,
 			"Repeat the operation; the node is scanned again first."},
 		{"not larger than existing size", ErrSameSize, v1.FailInvalidVolumeSize,

@@ -22,11 +22,11 @@ func FuzzReports(f *testing.F) {
 			Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}},
 		}
 		p := lvm.New()
-		obs, err := p.Scan(context.Background(), h, []provider.Pool{thick(), thin()})
+		obs, err := p.Scan(context.Background(), h, []provider.Pool{thickPool(), thinPool()})
 		if err != nil {
 			return
 		}
-		for _, pool := range []provider.Pool{thick(), thin()} {
+		for _, pool := range []provider.Pool{thickPool(), thinPool()} {
 			d, found := obs.Devices[pool.Name][name]
 			if !found {
 				continue
@@ -67,10 +67,10 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 			T:         t,
 			Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: string(lvs)}},
 		}
-		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thick()})
-		devices := obs.Devices[thick().Name]
+		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thickPool()})
+		devices := obs.Devices[thickPool().Name]
 		goodIntact := devices["good"].SizeKiB == 4 && devices["good"].Err == nil
-		if err != nil || obs.Pools[thick().Name].Err != nil || !goodIntact {
+		if err != nil || obs.Pools[thickPool().Name].Err != nil || !goodIntact {
 			t.Fatalf("other objects are affected: %+v, %v", obs, err)
 		}
 		d, listed := devices["bad"]

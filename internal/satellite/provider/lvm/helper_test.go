@@ -6,7 +6,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
+// The -update flag rewrites the golden files. plantest.CheckGolden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
-func result(stderr string) hostio.Result { return hostio.Result{ExitCode: 5, Stderr: []byte(stderr)} }
+func failedResult(stderr string) hostio.Result {
+	return hostio.Result{ExitCode: 5, Stderr: []byte(stderr)}
+}

@@ -3,8 +3,8 @@
 //
 // Invariant: Holdfast owns a logical volume only if it has exactly one tag holdfast.uuid.<uuid>, which is set
 // by the same command that creates the volume. A volume of the same name with a different tag, or with none,
-// is never changed. Removal commands repeat the tag as a selection, so that LVM itself rejects a volume that
-// was swapped after the scan.
+// is never changed. Removal commands also pass the tag to --select, so that LVM itself skips a volume that
+// was replaced after the scan.
 //
 // The package must not override LVM's checks with --force, and must not wipe existing data. Only lvcreate
 // wipes old signatures, and only inside the volume that it creates.
@@ -13,7 +13,7 @@ package lvm
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -25,11 +25,11 @@ const (
 	KeyPVSelection   = "StorDriver/LvcreatePvSelection"
 )
 
-// tagUUID and tagPool are the prefixes of Holdfast's ownership tags. Tags may contain letters, digits and
-// _+.-/=!:&#, which is sufficient for both a UUID and a pool name.
+// uuidTagPrefix and poolTagPrefix are the prefixes of Holdfast's ownership tags. Tags may contain letters,
+// digits and _+.-/=!:&#, which is sufficient for both a UUID and a pool name.
 const (
-	tagUUID = "holdfast.uuid."
-	tagPool = "holdfast.pool."
+	uuidTagPrefix = "holdfast.uuid."
+	poolTagPrefix = "holdfast.pool."
 )
 
 // Provider manages all LVM pools of a node. The zero value is ready to use.
@@ -48,35 +48,36 @@ var (
 func (*Provider) Kinds() []provider.Kind {
 	return []provider.Kind{{
 		Kind:  v1.ProviderKindLvm,
-		Tools: tools(),
-	}, {Kind: v1.ProviderKindLvmThin, Tools: append(tools(), thinCheck())}}
+		Tools: requiredTools(),
+	}, {Kind: v1.ProviderKindLvmThin, Tools: append(requiredTools(), thinCheckTool())}}
 }
 
 // backing identifies the storage behind a pool.
 type backing struct {
 	vg string
-	// thin is the name of the thin pool. It is empty for a plain volume group.
-	thin string
+	// thinPool is the name of the thin pool. It is empty for a plain volume group.
+	thinPool string
 }
 
-func (b backing) lv(name string) string { return b.vg + "/" + name }
+// qualifiedName returns VG/name, which is how LVM commands address a logical volume.
+func (b backing) qualifiedName(name string) string { return b.vg + "/" + name }
 
 func parseBacking(p provider.Pool) (backing, error) {
 	vg, thin, slash := strings.Cut(p.Backing, "/")
-	b := backing{vg: vg, thin: thin}
+	b := backing{vg: vg, thinPool: thin}
 	if p.Kind == v1.ProviderKindLvmThin {
 		if !slash || invalidNameReason(vg) != "" || invalidNameReason(thin) != "" {
-			return b, badBacking(p, "a volume group and a thin pool, as in vg/thinpool")
+			return b, invalidBackingError(p, "a volume group and a thin pool, as in vg/thinpool")
 		}
 		return b, nil
 	}
 	if slash || invalidNameReason(vg) != "" {
-		return b, badBacking(p, "the name of a volume group")
+		return b, invalidBackingError(p, "the name of a volume group")
 	}
 	return b, nil
 }
 
-func badBacking(p provider.Pool, want string) error {
+func invalidBackingError(p provider.Pool, want string) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError,
 		"storage pool %s has an invalid StorDriver/StorPoolName", p.Name).
 		Because("%q is not %s", p.Backing, want).

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
 const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+_.-"
 
-// maxName is the length limit of a device-mapper name, which has the form VG-LV with every hyphen doubled.
-// LVM itself checks the combined length.
-const maxName = 127
+// maxNameLength is the length limit of a device-mapper name, which has the form VG-LV with every hyphen
+// doubled. LVM itself checks the combined length.
+const maxNameLength = 127
 
 // invalidNameReason returns the reason why name is not a valid VG or LV name (see VALID NAMES in lvm(8)), or
 // "" if it is valid.
@@ -25,8 +25,8 @@ func invalidNameReason(name string) string {
 		return "it names a directory"
 	case name[0] == '-':
 		return "it starts with a hyphen"
-	case len(name) > maxName:
-		return fmt.Sprintf("it is longer than %d characters", maxName)
+	case len(name) > maxNameLength:
+		return fmt.Sprintf("it is longer than %d characters", maxNameLength)
 	case strings.Trim(name, nameChars) != "":
 		return "it contains characters other than letters, digits and +_.-"
 	}
@@ -57,7 +57,7 @@ func invalidVolumeNameReason(name string) string {
 // read back.
 func validateVolume(pool provider.Pool, b backing, want provider.Volume) error {
 	reason := invalidVolumeNameReason(want.Name)
-	if reason == "" && want.Name == b.thin {
+	if reason == "" && want.Name == b.thinPool {
 		reason = "the thin pool has this name"
 	}
 	if reason != "" {
@@ -65,7 +65,7 @@ func validateVolume(pool provider.Pool, b backing, want provider.Volume) error {
 			Because("%s", reason).Fix("Use another resource name.").Ref("StorPool", pool.Name)
 	}
 	if !isValidUUID(want.UUID) {
-		return apierror.New(v1.FailImplError, "volume %s has an invalid UUID", want.Name).
+		return apierror.New(v1.FailImplementationError, "volume %s has an invalid UUID", want.Name).
 			Because("%q is not a UUID", want.UUID).
 			Fix("Report this as a bug. Nothing was changed.")
 	}
@@ -85,7 +85,7 @@ func isValidUUID(s string) bool {
 // because choosing one would be a guess.
 func uuidOf(tags []string) (uuid string, several bool) {
 	for _, t := range tags {
-		u, ok := strings.CutPrefix(t, tagUUID)
+		u, ok := strings.CutPrefix(t, uuidTagPrefix)
 		switch {
 		case !ok || !isValidUUID(u):
 		case uuid != "":

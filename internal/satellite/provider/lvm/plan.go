@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
 // Plan creates the volume, or activates and grows it. It never shrinks a volume.
 func (*Provider) Plan(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -23,7 +23,7 @@ func (*Provider) Plan(
 	}
 	size := roundUp(want.SizeKiB, state.Space.GranularityKiB)
 	if have == nil {
-		return create(pool, b, state, want, size)
+		return planCreate(pool, b, state, want, size)
 	}
 	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
 		return takeOverSteps(b, want, have, takeOver), err
@@ -36,7 +36,7 @@ func (*Provider) Plan(
 		if pool.Props[link.KeyExternalLocking] != "" && state.Err != nil {
 			return nil, state.Err
 		}
-		steps = append(steps, activate(b, want))
+		steps = append(steps, activateStep(b, want))
 	}
 	if have.SizeKiB >= want.SizeKiB {
 		return steps, nil
@@ -44,20 +44,20 @@ func (*Provider) Plan(
 	if err := checkNotSuspended(b, have); err != nil {
 		return nil, err
 	}
-	grow, err := extend(pool, b, state, want, size, size-have.SizeKiB)
+	grow, err := extendStep(pool, b, state, want, size, size-have.SizeKiB)
 	if err != nil {
 		return nil, err
 	}
 	return append(steps, grow), nil
 }
 
-func create(
+func planCreate(
 	pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB int64,
 ) ([]provider.Step, error) {
 	if state.Notes[noteInactive] != "" {
 		// Once the pool is active, the next scan can determine its free space.
-		return []provider.Step{step(provider.EffectAttach, "activate thin pool "+b.lv(b.thin),
-			command("lvchange", "-qq", "--activate", "y", "--ignoreactivationskip", b.lv(b.thin)))}, nil
+		return []provider.Step{newStep(provider.EffectAttach, "activate thin pool "+b.qualifiedName(b.thinPool),
+			command("lvchange", "-qq", "--activate", "y", "--ignoreactivationskip", b.qualifiedName(b.thinPool)))}, nil
 	}
 	if state.Err != nil {
 		return nil, state.Err
@@ -66,12 +66,12 @@ func create(
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"--yes", "--addtag", tagUUID + want.UUID, "--name", want.Name}
-	if b.thin != "" {
-		args = append(args, "--virtualsize", kib(sizeKiB), "--thinpool", b.thin)
+	args := []string{"--yes", "--addtag", uuidTagPrefix + want.UUID, "--name", want.Name}
+	if b.thinPool != "" {
+		args = append(args, "--virtualsize", formatKiB(sizeKiB), "--thinpool", b.thinPool)
 		args = append(append(args, opts.Args()...), b.vg)
-		return []provider.Step{step(provider.EffectCreate,
-			fmt.Sprintf("create thin volume %s of %d KiB in %s", want.Name, sizeKiB, b.lv(b.thin)),
+		return []provider.Step{newStep(provider.EffectCreate,
+			fmt.Sprintf("create thin volume %s of %d KiB in %s", want.Name, sizeKiB, b.qualifiedName(b.thinPool)),
 			command("lvcreate", args...))}, nil
 	}
 	if err := checkSpace(pool, b, state, want, sizeKiB); err != nil {
@@ -89,26 +89,26 @@ func create(
 	if typ != "" && !opts.Has("--type") {
 		args = append(args, "--type", typ)
 	}
-	args = append(append(args, "--size", kib(sizeKiB)), opts.Args()...)
+	args = append(append(args, "--size", formatKiB(sizeKiB)), opts.Args()...)
 	args = append(append(args, b.vg), strings.Fields(state.Notes[notePVs])...)
-	return []provider.Step{step(provider.EffectCreate,
+	return []provider.Step{newStep(provider.EffectCreate,
 		fmt.Sprintf("create volume %s of %d KiB in %s", want.Name, sizeKiB, b.vg), command("lvcreate", args...))}, nil
 }
 
-func activate(b backing, want provider.Volume) provider.Step {
-	return step(provider.EffectAttach, fmt.Sprintf("activate volume %s", b.lv(want.Name)),
+func activateStep(b backing, want provider.Volume) provider.Step {
+	return newStep(provider.EffectAttach, fmt.Sprintf("activate volume %s", b.qualifiedName(want.Name)),
 		command("lvchange", "-qq", "--activate", "y", "--ignoreactivationskip", "--select", selectByUUID(want.UUID),
-			b.lv(want.Name)))
+			b.qualifiedName(want.Name)))
 }
 
-func extend(
+func extendStep(
 	pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB, moreKiB int64,
 ) (provider.Step, error) {
 	if state.Err != nil {
 		return provider.Step{}, state.Err
 	}
-	args := []string{"-qq", "--size", kib(sizeKiB), b.lv(want.Name)}
-	if b.thin == "" {
+	args := []string{"-qq", "--size", formatKiB(sizeKiB), b.qualifiedName(want.Name)}
+	if b.thinPool == "" {
 		if err := checkSpace(pool, b, state, want, moreKiB); err != nil {
 			return provider.Step{}, err
 		}
@@ -117,7 +117,7 @@ func extend(
 		}
 	}
 	// Unlike lvresize, lvextend rejects a size below the current size.
-	return step(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB", b.lv(want.Name), sizeKiB),
+	return newStep(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB", b.qualifiedName(want.Name), sizeKiB),
 		command("lvextend", args...)), nil
 }
 
@@ -134,17 +134,17 @@ func checkSpace(pool provider.Pool, b backing, state provider.PoolState, want pr
 
 // checkNotSuspended rejects changing a volume whose I/O is suspended, because LVM would resume it in the
 // middle of a snapshot.
-func checkNotSuspended(b backing, have *provider.Observed) error {
+func checkNotSuspended(b backing, have *provider.ObservedDevice) error {
 	if have.Notes[noteSuspended] == "" {
 		return nil
 	}
-	return apierror.New(v1.FailResourceBusy, "cannot change logical volume %s now", b.lv(have.Name)).
+	return apierror.New(v1.FailResourceBusy, "cannot change logical volume %s now", b.qualifiedName(have.Name)).
 		Because("its I/O is suspended").
-		Fix("If no snapshot is being taken, run dmsetup resume /dev/%s.", b.lv(have.Name))
+		Fix("If no snapshot is being taken, run dmsetup resume /dev/%s.", b.qualifiedName(have.Name))
 }
 
 // checkOwnership returns an error if have is not the desired volume.
-func checkOwnership(b backing, want provider.Volume, have *provider.Observed) error {
+func checkOwnership(b backing, want provider.Volume, have *provider.ObservedDevice) error {
 	if have.UUID != "" && have.UUID == want.UUID && have.Name == want.Name {
 		return nil
 	}
@@ -153,14 +153,14 @@ func checkOwnership(b backing, want provider.Volume, have *provider.Observed) er
 		cause = fmt.Sprintf("its UUID tag is %s instead of %s", have.UUID, want.UUID)
 	}
 	return apierror.New(v1.FailUUIDVolume, "logical volume %s is not the volume that Holdfast created",
-		b.lv(have.Name)).
+		b.qualifiedName(have.Name)).
 		Because("%s", cause).
 		Fix("Rename it with lvrename, or use another resource name. Remove %s only if its data is not needed.",
-			b.lv(have.Name))
+			b.qualifiedName(have.Name))
 }
 
-// selectByUUID returns an LVM selection for the volume's ownership tag, so that LVM checks the tag again when
-// it runs the command.
-func selectByUUID(uuid string) string { return `lv_tags={"` + tagUUID + uuid + `"}` }
+// selectByUUID returns a --select expression for the volume's ownership tag, so that LVM checks the tag again
+// when it runs the command.
+func selectByUUID(uuid string) string { return `lv_tags={"` + uuidTagPrefix + uuid + `"}` }
 
-func kib(n int64) string { return fmt.Sprintf("%dk", n) }
+func formatKiB(n int64) string { return fmt.Sprintf("%dk", n) }

@@ -10,18 +10,20 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 )
 
 func vol(name, uuid string, sizeKiB int64, props ...string) provider.Volume {
-	return provider.Volume{Name: name, UUID: uuid, SizeKiB: sizeKiB, Props: pairs(props)}
+	return provider.Volume{Name: name, UUID: uuid, SizeKiB: sizeKiB, Props: propsFromPairs(props)}
 }
 
 // findDevice returns a modified copy of a device from the recorded scan, or nil if there is no such device.
-func findDevice(obs provider.Observation, pool, name string, change ...func(*provider.Observed)) *provider.Observed {
+func findDevice(
+	obs provider.Observation, pool, name string, change ...func(*provider.ObservedDevice),
+) *provider.ObservedDevice {
 	o, ok := obs.Devices[pool][name]
 	if !ok {
 		return nil
@@ -33,127 +35,141 @@ func findDevice(obs provider.Observation, pool, name string, change ...func(*pro
 	return &o
 }
 
-func inactive(o *provider.Observed)  { o.Path = "" }
-func closed(o *provider.Observed)    { o.Open = false }
-func suspended(o *provider.Observed) { o.Notes["suspended"] = "true" }
+func setInactive(o *provider.ObservedDevice)  { o.Path = "" }
+func setClosed(o *provider.ObservedDevice)    { o.Open = false }
+func setSuspended(o *provider.ObservedDevice) { o.Notes["suspended"] = "true" }
 
 func TestPlan(t *testing.T) {
-	obs := scan(t, recordedHost(t), thick(), thin())
+	obs := scan(t, recordedHost(t), thickPool(), thinPool())
 	var b strings.Builder
 	for _, tc := range []struct {
 		name   string
 		pool   provider.Pool
 		want   provider.Volume
-		change []func(*provider.Observed)
+		change []func(*provider.ObservedDevice)
 	}{
-		{name: "new thin volume", pool: thin(), want: vol("db_00000", uuidA, 10241)},
-		{name: "new thin volume with options", pool: thin(lvm.KeyCreateOptions, "--readahead 512"),
+		{name: "new thin volume", pool: thinPool(), want: vol("db_00000", uuidA, 10241)},
+		{name: "new thin volume with options", pool: thinPool(lvm.KeyCreateOptions, "--readahead 512"),
 			want: vol("db_00000", uuidA, 4096, lvm.KeyCreateOptions, "--errorwhenfull 'y'")},
-		{name: "new thick volume", pool: thick(), want: vol("db.meta_00000", uuidA, 10241)},
+		{name: "new thick volume", pool: thickPool(), want: vol("db.meta_00000", uuidA, 10241)},
 		{
 			name: "new thick volume with type",
-			pool: thick(lvm.KeyCreateType, "raid1"),
+			pool: thickPool(lvm.KeyCreateType, "raid1"),
 			want: vol("db_00000", uuidA, 4096),
 		},
 		{
 			name: "wiping and type set in options",
-			pool: thick(lvm.KeyCreateType, "raid1", lvm.KeyCreateOptions, "-Wn -Zn --type raid10 -i 2"),
+			pool: thickPool(lvm.KeyCreateType, "raid1", lvm.KeyCreateOptions, "-Wn -Zn --type raid10 -i 2"),
 			want: vol("db_00000", uuidA, 4096),
 		},
-		{name: "exists", pool: thin(), want: vol("r0_00000", uuidA, 262144)},
-		{name: "larger than requested", pool: thin(), want: vol("r0_00000", uuidA, 1000)},
+		{name: "exists", pool: thinPool(), want: vol("r0_00000", uuidA, 262144)},
+		{name: "larger than requested", pool: thinPool(), want: vol("r0_00000", uuidA, 1000)},
 		{
 			name:   "inactive",
-			pool:   thin(),
+			pool:   thinPool(),
 			want:   vol("r0_00000", uuidA, 262144),
-			change: []func(*provider.Observed){inactive},
+			change: []func(*provider.ObservedDevice){setInactive},
 		},
-		{name: "grow", pool: thin(), want: vol("r0_00000", uuidA, 262145)},
+		{name: "grow", pool: thinPool(), want: vol("r0_00000", uuidA, 262145)},
 		{
 			name:   "grow inactive thick",
-			pool:   thick(),
+			pool:   thickPool(),
 			want:   vol("fat_00000", uuidB, 20000),
-			change: []func(*provider.Observed){inactive},
+			change: []func(*provider.ObservedDevice){setInactive},
 		},
 		{
 			name:   "grow suspended",
-			pool:   thick(),
+			pool:   thickPool(),
 			want:   vol("fat_00000", uuidB, 20000),
-			change: []func(*provider.Observed){suspended},
+			change: []func(*provider.ObservedDevice){setSuspended},
 		},
-		{name: "foreign without tag", pool: thin(), want: vol("luks0", uuidA, 4096)},
-		{name: "foreign UUID", pool: thin(), want: vol("r0_00000", uuidB, 999999)},
-		{name: "two tags", pool: thick(), want: vol("two_00000", uuidB, 4096)},
-		{name: "same name in other pool of the group", pool: thick(), want: vol("r0_00000", uuidA, 4096)},
-		{name: "thin pool of that name", pool: thin(), want: vol("pool", uuidA, 4096)},
-		{name: "no space", pool: thick(), want: vol("db_00000", uuidA, 1<<30)},
-		{name: "no space to grow", pool: thick(), want: vol("fat_00000", uuidB, 1<<30)},
-		{name: "reserved prefix", pool: thin(), want: vol("snapshot1_00000", uuidA, 4096)},
-		{name: "reserved substring", pool: thin(), want: vol("db_tmeta_00000", uuidA, 4096)},
-		{name: "option as name", pool: thin(), want: vol("-y", uuidA, 4096)},
-		{name: "no UUID", pool: thin(), want: vol("db_00000", "", 4096)},
-		{name: "no size", pool: thin(), want: vol("db_00000", uuidA, 0)},
-		{name: "options that rename", pool: thin(lvm.KeyCreateOptions, "-n x"), want: vol("db_00000", uuidA, 4096)},
-		{name: "options that retag", pool: thin(lvm.KeyCreateOptions, "--addt=x"), want: vol("db_00000", uuidA, 4096)},
+		{name: "foreign without tag", pool: thinPool(), want: vol("luks0", uuidA, 4096)},
+		{name: "foreign UUID", pool: thinPool(), want: vol("r0_00000", uuidB, 999999)},
+		{name: "two tags", pool: thickPool(), want: vol("two_00000", uuidB, 4096)},
+		{name: "same name in other pool of the group", pool: thickPool(), want: vol("r0_00000", uuidA, 4096)},
+		{name: "thin pool of that name", pool: thinPool(), want: vol("pool", uuidA, 4096)},
+		{name: "no space", pool: thickPool(), want: vol("db_00000", uuidA, 1<<30)},
+		{name: "no space to grow", pool: thickPool(), want: vol("fat_00000", uuidB, 1<<30)},
+		{name: "reserved prefix", pool: thinPool(), want: vol("snapshot1_00000", uuidA, 4096)},
+		{name: "reserved substring", pool: thinPool(), want: vol("db_tmeta_00000", uuidA, 4096)},
+		{name: "option as name", pool: thinPool(), want: vol("-y", uuidA, 4096)},
+		{name: "no UUID", pool: thinPool(), want: vol("db_00000", "", 4096)},
+		{name: "no size", pool: thinPool(), want: vol("db_00000", uuidA, 0)},
+		{name: "options that rename", pool: thinPool(lvm.KeyCreateOptions, "-n x"), want: vol("db_00000", uuidA, 4096)},
 		{
-			name: "options with an unterminated quote",
-			pool: thin(lvm.KeyCreateOptions, "-x 'y"),
+			name: "options that retag",
+			pool: thinPool(lvm.KeyCreateOptions, "--addt=x"),
 			want: vol("db_00000", uuidA, 4096),
 		},
-		{name: "unknown type", pool: thick(lvm.KeyCreateType, "thin-pool"), want: vol("db_00000", uuidA, 4096)},
+		{
+			name: "options with an unterminated quote",
+			pool: thinPool(lvm.KeyCreateOptions, "-x 'y"),
+			want: vol("db_00000", uuidA, 4096),
+		},
+		{name: "unknown type", pool: thickPool(lvm.KeyCreateType, "thin-pool"), want: vol("db_00000", uuidA, 4096)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(lvm.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want,
+		b.WriteString(plantest.FormatPlan(lvm.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want,
 			findDevice(obs, tc.pool.Name, tc.want.Name, tc.change...))))
 	}
-	plantest.Golden(t, "plan", b.String())
+	plantest.CheckGolden(t, "plan", b.String())
 }
 
 func TestPlanDelete(t *testing.T) {
-	obs := scan(t, recordedHost(t), thick(), thin())
+	obs := scan(t, recordedHost(t), thickPool(), thinPool())
 	var b strings.Builder
 	for _, tc := range []struct {
 		name   string
 		pool   provider.Pool
 		want   provider.Volume
-		change []func(*provider.Observed)
+		change []func(*provider.ObservedDevice)
 	}{
-		{name: "already deleted", pool: thin(), want: vol("db_00000", uuidA, 0)},
-		{name: "active", pool: thin(), want: vol("r0_00000", uuidA, 0), change: []func(*provider.Observed){closed}},
+		{name: "already deleted", pool: thinPool(), want: vol("db_00000", uuidA, 0)},
+		{
+			name:   "active",
+			pool:   thinPool(),
+			want:   vol("r0_00000", uuidA, 0),
+			change: []func(*provider.ObservedDevice){setClosed},
+		},
 		{
 			name:   "inactive",
-			pool:   thick(),
+			pool:   thickPool(),
 			want:   vol("fat_00000", uuidB, 0),
-			change: []func(*provider.Observed){inactive},
+			change: []func(*provider.ObservedDevice){setInactive},
 		},
-		{name: "open", pool: thin(), want: vol("r0_00000", uuidA, 0)},
+		{name: "open", pool: thinPool(), want: vol("r0_00000", uuidA, 0)},
 		{
 			name:   "suspended",
-			pool:   thick(),
+			pool:   thickPool(),
 			want:   vol("fat_00000", uuidB, 0),
-			change: []func(*provider.Observed){suspended},
+			change: []func(*provider.ObservedDevice){setSuspended},
 		},
-		{name: "origin of foreign snapshots", pool: thick(), want: vol("base_00000", uuidA, 0)},
+		{name: "origin of foreign snapshots", pool: thickPool(), want: vol("base_00000", uuidA, 0)},
 		{
 			name:   "foreign without tag",
-			pool:   thin(),
+			pool:   thinPool(),
 			want:   vol("luks0", uuidA, 0),
-			change: []func(*provider.Observed){closed},
+			change: []func(*provider.ObservedDevice){setClosed},
 		},
-		{name: "foreign UUID", pool: thick(), want: vol("fat_00000", uuidA, 0)},
+		{name: "foreign UUID", pool: thickPool(), want: vol("fat_00000", uuidA, 0)},
 		{
 			name:   "in another pool",
-			pool:   thick(),
+			pool:   thickPool(),
 			want:   vol("r0_00000", uuidA, 0),
-			change: []func(*provider.Observed){closed},
+			change: []func(*provider.ObservedDevice){setClosed},
 		},
-		{name: "no UUID", pool: thin(), want: vol("luks0", "", 0), change: []func(*provider.Observed){closed}},
+		{
+			name:   "no UUID",
+			pool:   thinPool(),
+			want:   vol("luks0", "", 0),
+			change: []func(*provider.ObservedDevice){setClosed},
+		},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(lvm.New().
+		b.WriteString(plantest.FormatPlan(lvm.New().
 			PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name, tc.change...))))
 	}
-	plantest.Golden(t, "delete", b.String())
+	plantest.CheckGolden(t, "delete", b.String())
 }
 
 // A broken pool blocks only the operations that need it.
@@ -161,7 +177,7 @@ func TestPlanInBrokenPool(t *testing.T) {
 	h := recordedHost(t)
 	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_missing_pv_count":"0"`,
 		`"vg_missing_pv_count":"1"`)
-	obs := scan(t, h, thin())
+	obs := scan(t, h, thinPool())
 	for _, tc := range []struct {
 		want  provider.Volume
 		steps int
@@ -172,7 +188,7 @@ func TestPlanInBrokenPool(t *testing.T) {
 		{want: vol("r0_00000", uuidA, 999999), fails: true},
 		{want: vol("snap1", uuidB, 4096), steps: 1},
 	} {
-		steps, err := lvm.New().Plan(thin(), obs.Pools["slim"], tc.want, findDevice(obs, "slim", tc.want.Name))
+		steps, err := lvm.New().Plan(thinPool(), obs.Pools["slim"], tc.want, findDevice(obs, "slim", tc.want.Name))
 		if len(steps) != tc.steps || (err != nil) != tc.fails {
 			t.Errorf("%s of %d KiB: %d steps, error %v", tc.want.Name, tc.want.SizeKiB, len(steps), err)
 		}
@@ -184,7 +200,7 @@ func TestDifferentVolumeGroupWithSameName(t *testing.T) {
 	h := recordedHost(t)
 	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_name":"lab"`,
 		`"vg_name":"lab", "vg_uuid":"new"`)
-	pool := thick(provider.KeyIdentity, "old")
+	pool := thickPool(provider.KeyIdentity, "old")
 	obs := scan(t, h, pool)
 	steps, err := lvm.New().Plan(pool, obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)
 	namesUUID := err != nil && strings.Contains(err.Error(), "new")
@@ -201,41 +217,41 @@ func TestPVSelection(t *testing.T) {
 		"-o pv_all", "--config x", "--sort", "'"} {
 		h := recordedHost(t)
 		h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: pvs})
-		obs := scan(t, h, thick(lvm.KeyPVSelection, line))
+		obs := scan(t, h, thickPool(lvm.KeyPVSelection, line))
 		fmt.Fprintf(&b, "== %s\n", line)
 		if len(h.Commands) == 3 {
 			fmt.Fprintf(&b, "ran: %s\n", h.Commands[2])
 		}
-		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"],
+		b.WriteString(plantest.FormatPlan(lvm.New().Plan(thickPool(lvm.KeyPVSelection, line), obs.Pools["fat"],
 			vol("db_00000", uuidA, 4096), nil)))
-		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"],
+		b.WriteString(plantest.FormatPlan(lvm.New().Plan(thickPool(lvm.KeyPVSelection, line), obs.Pools["fat"],
 			vol("fat_00000", uuidB, 20000), findDevice(obs, "fat", "fat_00000"))))
 	}
 	h := recordedHost(t)
 	h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: `{"report":[{"pv":[]}]}`})
-	obs := scan(t, h, thick(lvm.KeyPVSelection, "--select pv_tags=x"))
+	obs := scan(t, h, thickPool(lvm.KeyPVSelection, "--select pv_tags=x"))
 	b.WriteString("== selects nothing\n")
-	b.WriteString(plantest.Show(lvm.New().Plan(thick(), obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)))
-	plantest.Golden(t, "pv-selection", b.String())
+	b.WriteString(plantest.FormatPlan(lvm.New().Plan(thickPool(), obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)))
+	plantest.CheckGolden(t, "pv-selection", b.String())
 }
 
 func TestExplain(t *testing.T) {
 	var b strings.Builder
 	for stderr := range strings.SplitSeq(readTestdata(t, "complaints.txt"), "\n--\n") {
-		steps, err := lvm.New().Plan(thin(), provider.PoolState{Space: provider.Space{GranularityKiB: 4096}},
+		steps, err := lvm.New().Plan(thinPool(), provider.PoolState{Space: provider.Space{GranularityKiB: 4096}},
 			vol("db_00000", uuidA, 1), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = lvm.New().Explain(*steps[0].Cmd, result(stderr))
+		err = lvm.New().Explain(*steps[0].Cmd, failedResult(stderr))
 		fmt.Fprintf(&b, "== %s\n", strings.TrimSpace(stderr))
 		if err == nil {
 			b.WriteString("unknown\n")
 			continue
 		}
-		plantest.ShowErr(&b, err)
+		plantest.WriteError(&b, err)
 	}
-	plantest.Golden(t, "complaints", b.String())
+	plantest.CheckGolden(t, "complaints", b.String())
 }
 
 // TestPropertyKeys checks that the keys that this package uses exist in the property catalog.
@@ -402,9 +418,9 @@ func TestDevicePool(t *testing.T) {
 		},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(lvm.New().PlanDevicePool(tc.want, tc.have)))
+		b.WriteString(plantest.FormatPlan(lvm.New().PlanDevicePool(tc.want, tc.have)))
 	}
-	plantest.Golden(t, "device-pool", b.String())
+	plantest.CheckGolden(t, "device-pool", b.String())
 }
 
 func TestScanDevicePool(t *testing.T) {
@@ -466,10 +482,10 @@ func TestScanDevicePool(t *testing.T) {
 			t.Errorf("%s: error %v, %s", tc.name, err, d)
 		}
 	}
-	if b := p.Backing(v1.ProviderKindLvmThin, "x"); b != "linstor_x/x" {
+	if b := p.BackingName(v1.ProviderKindLvmThin, "x"); b != "linstor_x/x" {
 		t.Errorf("backing %s", b)
 	}
-	if b := p.Backing(v1.ProviderKindLvm, "x"); b != "x" {
+	if b := p.BackingName(v1.ProviderKindLvm, "x"); b != "x" {
 		t.Errorf("backing %s", b)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -77,7 +77,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	}
 	loop := sh(t, "losetup", "--find", "--show", image)
 	name := "hft" + uuid.NewString()[:8]
-	vg, _, _ := strings.Cut(p.Backing(kind, name), "/")
+	vg, _, _ := strings.Cut(p.BackingName(kind, name), "/")
 	t.Cleanup(func() {
 		for _, c := range [][]string{{"vgremove", "-f", "-y", vg}, {"losetup", "-d", loop}} {
 			if _, err := h.Run(ctx, hostio.Command(c...)); err != nil {
@@ -93,7 +93,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 		}
 		return p.PlanDevicePool(dp, have)
 	})
-	pool := provider.Pool{Name: "p", Kind: kind, Backing: p.Backing(kind, name)}
+	pool := provider.Pool{Name: "p", Kind: kind, Backing: p.BackingName(kind, name)}
 	want := provider.Volume{Name: "r_00000", UUID: uuid.NewString(), SizeKiB: 10000}
 	volume := func(remove bool) func() ([]provider.Step, error) {
 		return func() ([]provider.Step, error) {
@@ -101,7 +101,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 			if err != nil {
 				return nil, err
 			}
-			var have *provider.Observed
+			var have *provider.ObservedDevice
 			if d, found := obs.Devices["p"][want.Name]; found {
 				have = &d
 			}

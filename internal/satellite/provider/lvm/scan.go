@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -26,8 +26,8 @@ type scanResult struct {
 	lvs map[string]map[string]lvRow
 	// vgsErrors is the error output of vgs about the groups that it omitted.
 	vgsErrors string
-	// selected maps each LvcreatePvSelection to the PVs that it selects, in order.
-	selected map[string][]pvRow
+	// selectedPVs maps each LvcreatePvSelection to the PVs that it selects, in order.
+	selectedPVs map[string][]pvRow
 }
 
 type volumeGroup struct {
@@ -43,7 +43,7 @@ type volumeGroup struct {
 func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   make(map[string]provider.PoolState, len(pools)),
-		Devices: make(map[string]map[string]provider.Observed, len(pools)),
+		Devices: make(map[string]map[string]provider.ObservedDevice, len(pools)),
 	}
 	var valid []provider.Pool
 	var names []string
@@ -73,7 +73,7 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 	for _, p := range valid {
 		b, _ := parseBacking(p)
 		obs.Pools[p.Name] = poolState(p, b, f)
-		obs.Devices[p.Name] = devices(p, b, f)
+		obs.Devices[p.Name] = observedDevices(p, b, f)
 	}
 	return obs, nil
 }
@@ -93,7 +93,7 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 		return f, fmt.Errorf("cannot list volume groups: %w", preferExitError(r, c, err))
 	}
 	f.vgsErrors = errorText(r.Stderr)
-	f.vgs = groups(rows)
+	f.vgs = mergeVolumeGroups(rows)
 	var known []string
 	for _, n := range names {
 		if _, ok := f.vgs[n]; ok {
@@ -131,8 +131,8 @@ func preferExitError(r hostio.Result, c hostio.Cmd, err error) error {
 	return err
 }
 
-// groups merges the rows of vgs, one per physical volume, into volume groups.
-func groups(rows []vgRow) map[string]volumeGroup {
+// mergeVolumeGroups merges the rows of vgs, one per physical volume, into volume groups.
+func mergeVolumeGroups(rows []vgRow) map[string]volumeGroup {
 	slices.SortStableFunc(rows, func(a, b vgRow) int {
 		return cmp.Or(cmp.Compare(a.PVUsed, b.PVUsed), strings.Compare(a.PV, b.PV))
 	})
@@ -162,19 +162,20 @@ func errorText(stderr []byte) string {
 	return strings.Join(lines, "; ")
 }
 
-// devices lists every logical volume in the pool's volume group, because all pools in a group share one
-// namespace. A volume outside this pool must never be changed through it, so it is reported without a UUID.
-func devices(p provider.Pool, b backing, f scanResult) map[string]provider.Observed {
-	out := make(map[string]provider.Observed, len(f.lvs[b.vg]))
+// observedDevices lists every logical volume in the pool's volume group, because a volume name must be unique
+// across all pools in the group. A volume outside this pool must never be changed through this pool, so it is
+// reported without a UUID.
+func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provider.ObservedDevice {
+	out := make(map[string]provider.ObservedDevice, len(f.lvs[b.vg]))
 	for name, l := range f.lvs[b.vg] {
-		if name != b.thin || !l.isThinPool() {
-			out[name] = observed(p, b, l)
+		if name != b.thinPool || !l.isThinPool() {
+			out[name] = observedDevice(p, b, l)
 		}
 	}
 	return out
 }
 
-// Keys of the notes on observed volumes and pools.
+// Keys of ObservedDevice.Notes and PoolState.Notes.
 const (
 	// noteForeign explains why a volume is foreign.
 	noteForeign = "foreign"
@@ -188,9 +189,9 @@ const (
 	noteInactive = "inactive"
 )
 
-func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
-	o := provider.Observed{
-		Pool: p.Name, Name: l.Name, SizeKiB: l.Size.kib(), AllocatedKiB: allocated(l),
+func observedDevice(p provider.Pool, b backing, l lvRow) provider.ObservedDevice {
+	o := provider.ObservedDevice{
+		Pool: p.Name, Name: l.Name, SizeKiB: l.Size.kib(), AllocatedKiB: allocatedKiB(l),
 		Open: l.Open == "open" || attr(l.Attr, 5) == 'o', Notes: map[string]string{},
 	}
 	if l.isActive() {
@@ -205,15 +206,15 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 	uuid, several := uuidOf(l.Tags)
 	switch {
 	case several:
-		o.Notes[noteForeign] = "it has several " + tagUUID + "* tags"
+		o.Notes[noteForeign] = "it has several " + uuidTagPrefix + "* tags"
 	case l.isThinPool():
 		o.Notes[noteForeign] = "it is a thin pool"
-	case p.Kind == v1.ProviderKindLvmThin && l.Pool != b.thin:
-		o.Notes[noteForeign] = "it is not in the thin pool " + b.thin
+	case p.Kind == v1.ProviderKindLvmThin && l.Pool != b.thinPool:
+		o.Notes[noteForeign] = "it is not in the thin pool " + b.thinPool
 	case p.Kind == v1.ProviderKindLvm && l.Pool != "":
 		o.Notes[noteForeign] = "it is in the pool " + l.Pool
 	case uuid == "":
-		o.Notes[noteForeign] = "it has no tag " + tagUUID + "*"
+		o.Notes[noteForeign] = "it has no tag " + uuidTagPrefix + "*"
 		if isAdoptable(p.Kind, l) {
 			o.Notes[provider.NoteUntagged] = selectAsScanned(l)
 		}
@@ -222,12 +223,12 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 	}
 	o.UUIDUnknown = several
 	if l.Size < 0 {
-		o.Err = provider.UnparsableError("lvs", b.lv(l.Name))
+		o.Err = provider.UnparsableError("lvs", b.qualifiedName(l.Name))
 	}
 	return o
 }
 
-func allocated(l lvRow) int64 {
+func allocatedKiB(l lvRow) int64 {
 	if l.Pool == "" {
 		return l.Size.kib()
 	}

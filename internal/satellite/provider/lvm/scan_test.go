@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
@@ -20,15 +20,15 @@ const (
 	uuidB = "11111111-b7bb-4a7b-9fd3-1f1c1a2b3c4d"
 )
 
-func thick(props ...string) provider.Pool {
-	return provider.Pool{Name: "fat", Kind: v1.ProviderKindLvm, Backing: "lab", Props: pairs(props)}
+func thickPool(props ...string) provider.Pool {
+	return provider.Pool{Name: "fat", Kind: v1.ProviderKindLvm, Backing: "lab", Props: propsFromPairs(props)}
 }
 
-func thin(props ...string) provider.Pool {
-	return provider.Pool{Name: "slim", Kind: v1.ProviderKindLvmThin, Backing: "lab/pool", Props: pairs(props)}
+func thinPool(props ...string) provider.Pool {
+	return provider.Pool{Name: "slim", Kind: v1.ProviderKindLvmThin, Backing: "lab/pool", Props: propsFromPairs(props)}
 }
 
-func pairs(kv []string) map[string]string {
+func propsFromPairs(kv []string) map[string]string {
 	m := map[string]string{}
 	for p := range slices.Chunk(kv, 2) {
 		m[p[0]] = p[1]
@@ -63,12 +63,12 @@ func scan(t testing.TB, h *plantest.Host, pools ...provider.Pool) provider.Obser
 
 func TestScan(t *testing.T) {
 	h := recordedHost(t)
-	obs := scan(t, h, thick(), thin())
+	obs := scan(t, h, thickPool(), thinPool())
 	got, err := json.MarshalIndent(obs, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	plantest.Golden(t, "scan", strings.Join(h.Commands, "\n")+"\n"+string(got)+"\n")
+	plantest.CheckGolden(t, "scan", strings.Join(h.Commands, "\n")+"\n"+string(got)+"\n")
 }
 
 func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
@@ -84,13 +84,13 @@ func TestScanMissingGroup(t *testing.T) {
 	h.Responses[0].Exit = 5
 	h.Responses[0].Stderr = "  Volume group \"gone\" not found\n  Cannot process volume group gone\n"
 	missing := provider.Pool{Name: "gone", Kind: v1.ProviderKindLvm, Backing: "gone"}
-	obs := scan(t, h, thick(), missing)
+	obs := scan(t, h, thickPool(), missing)
 	if obs.Pools["fat"].Err != nil {
 		t.Errorf("the other pool is affected: %v", obs.Pools["fat"].Err)
 	}
 	var b strings.Builder
-	plantest.ShowErr(&b, obs.Pools["gone"].Err)
-	plantest.Golden(t, "scan-missing", b.String())
+	plantest.WriteError(&b, obs.Pools["gone"].Err)
+	plantest.CheckGolden(t, "scan-missing", b.String())
 	if strings.Contains(h.Commands[1], "gone") {
 		t.Errorf("lvs was run for the missing group: %s", h.Commands[1])
 	}
@@ -109,7 +109,7 @@ func TestScanUnknown(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		change(h)
-		if obs, err := lvm.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil ||
+		if obs, err := lvm.New().Scan(context.Background(), h, []provider.Pool{thickPool()}); err == nil ||
 			obs.Devices != nil {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
 		}
@@ -140,15 +140,15 @@ func TestScanPoolErrors(t *testing.T) {
 			t.Fatalf("%s: the sample does not contain %s", tc.name, tc.old)
 		}
 		h.Responses[i].Stdout = strings.ReplaceAll(h.Responses[i].Stdout, tc.old, tc.new)
-		err := scan(t, h, thin()).Pools["slim"].Err
+		err := scan(t, h, thinPool()).Pools["slim"].Err
 		if err == nil {
 			t.Errorf("%s: want an error", tc.name)
 			continue
 		}
 		b.WriteString("== " + tc.name + "\n")
-		plantest.ShowErr(&b, err)
+		plantest.WriteError(&b, err)
 	}
-	plantest.Golden(t, "scan-faults", b.String())
+	plantest.CheckGolden(t, "scan-faults", b.String())
 }
 
 func TestBadBacking(t *testing.T) {
@@ -170,9 +170,9 @@ func TestInactiveThinPool(t *testing.T) {
 	h := recordedHost(t)
 	h.Responses[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`,
 		`"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Responses[1].Stdout)
-	state := scan(t, h, thin()).Pools["slim"]
-	plantest.Golden(t, "inactive-pool",
-		plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
+	state := scan(t, h, thinPool()).Pools["slim"]
+	plantest.CheckGolden(t, "inactive-pool",
+		plantest.FormatPlan(lvm.New().Plan(thinPool(), state, vol("new_00000", uuidA, 4096), nil)))
 }
 
 // TestReceiveIntoPoolThatDoesNotZero checks that the writer of a backup is given the pool's chunk size.
@@ -180,14 +180,14 @@ func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
 	for attr, unzeroed := range map[string]bool{"twi-aotz--": false, "twi-aot---": true} {
 		h := recordedHost(t)
 		h.Responses[1].Stdout = strings.ReplaceAll(h.Responses[1].Stdout, "twi-aotz--", attr)
-		state := scan(t, h, thin()).Pools[thin().Name]
-		access, err := lvm.New().PlanReceive(thin(), state, provider.Volume{
+		state := scan(t, h, thinPool()).Pools[thinPool().Name]
+		access, err := lvm.New().PlanReceive(thinPool(), state, provider.Volume{
 			UUID:    "11111111-2222-4333-8444-555555555555",
 			Name:    "db_00000_back",
 			SizeKiB: 4096,
 		}, nil)
-		if err != nil || (access.UnzeroedChunk >= 64<<10) != unzeroed {
-			t.Errorf("%s: chunks of %d bytes, %v", attr, access.UnzeroedChunk, err)
+		if err != nil || (access.UnzeroedChunkBytes >= 64<<10) != unzeroed {
+			t.Errorf("%s: chunks of %d bytes, %v", attr, access.UnzeroedChunkBytes, err)
 		}
 	}
 }

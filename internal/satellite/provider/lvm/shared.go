@@ -2,7 +2,7 @@ package lvm
 
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -10,19 +10,19 @@ import (
 var _ provider.Releaser = (*Provider)(nil)
 
 // PlanRelease deactivates a volume, which releases its exclusive lvmlockd lock.
-func (*Provider) PlanRelease(pool provider.Pool, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanRelease(pool provider.Pool, have *provider.ObservedDevice) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	ownedAndActive := have != nil && have.UUID != "" && have.Path != ""
 	if err != nil || !ownedAndActive {
 		return nil, err
 	}
-	name := b.lv(have.Name)
+	name := b.qualifiedName(have.Name)
 	if have.Open {
 		return nil, apierror.New(v1.FailInUse, "cannot release logical volume %s to another node", name).
 			Because("it is open on the node").
 			Fix("Run lsblk /dev/%s to find out what is using it, and stop that.", name)
 	}
-	return []provider.Step{step(provider.EffectDetach, "deactivate shared volume "+name,
+	return []provider.Step{newStep(provider.EffectDetach, "deactivate shared volume "+name,
 		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(have.UUID), name))}, nil
 }
 

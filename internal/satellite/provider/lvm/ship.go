@@ -3,7 +3,7 @@ package lvm
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -11,35 +11,37 @@ import (
 var _ provider.IncrementalReceiver = (*Provider)(nil)
 
 // PlanRead activates a snapshot only while it is read, so that it is not visible on the node at other times.
-func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+func (*Provider) PlanRead(
+	pool provider.Pool, snap provider.Volume, have *provider.ObservedDevice,
+) (provider.Access, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return provider.Access{}, err
 	}
 	if have == nil {
 		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "cannot read logical volume %s",
-			b.lv(snap.Name)).
+			b.qualifiedName(snap.Name)).
 			Because("it does not exist").Fix("Take a new snapshot.")
 	}
 	if err := checkOwnership(b, snap, have); err != nil {
 		return provider.Access{}, err
 	}
 	return provider.Access{
-		Path:  "/dev/" + b.lv(snap.Name),
-		Open:  []provider.Step{activate(b, snap)},
-		Close: []provider.Step{deactivate(b, snap)},
+		Path:  "/dev/" + b.qualifiedName(snap.Name),
+		Open:  []provider.Step{activateStep(b, snap)},
+		Close: []provider.Step{deactivateStep(b, snap)},
 	}, nil
 }
 
-func deactivate(b backing, v provider.Volume) provider.Step {
-	return step(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", b.lv(v.Name)),
-		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
+func deactivateStep(b backing, v provider.Volume) provider.Step {
+	return newStep(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", b.qualifiedName(v.Name)),
+		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(v.UUID), b.qualifiedName(v.Name)))
 }
 
 // PlanReceive creates a thin volume, which reads as zeros. After the transfer it is left like a snapshot:
 // inactive, with the activation skip flag set.
 func (p *Provider) PlanReceive(
-	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.ObservedDevice,
 ) (provider.Access, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -59,8 +61,9 @@ func (p *Provider) PlanReceive(
 
 // PlanReceiveIncremental creates a thin volume that shares the blocks of an earlier snapshot.
 func (p *Provider) PlanReceiveIncremental(
-	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume,
-	haveBase *provider.Observed,
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.ObservedDevice,
+	base provider.Volume,
+	haveBase *provider.ObservedDevice,
 ) (provider.Access, error) {
 	if have != nil {
 		return p.PlanReceive(pool, state, snap, have)
@@ -78,12 +81,14 @@ func (p *Provider) PlanReceiveIncremental(
 
 // receiveAccess returns the Access for writing to a snapshot that the given steps create.
 func receiveAccess(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
-	skip := step(provider.EffectModify, fmt.Sprintf("set the activation skip flag on %s", b.lv(snap.Name)),
-		command("lvchange", "-qq", "--setactivationskip", "y", "--select", selectByUUID(snap.UUID), b.lv(snap.Name)))
+	skip := newStep(provider.EffectModify, fmt.Sprintf("set the activation skip flag on %s",
+		b.qualifiedName(snap.Name)),
+		command("lvchange", "-qq", "--setactivationskip", "y", "--select", selectByUUID(snap.UUID),
+			b.qualifiedName(snap.Name)))
 	return provider.Access{
-		Path:          "/dev/" + b.lv(snap.Name),
-		Open:          steps,
-		Close:         []provider.Step{skip, deactivate(b, snap)},
-		UnzeroedChunk: state.UnzeroedChunkKiB * 1024,
+		Path:               "/dev/" + b.qualifiedName(snap.Name),
+		Open:               steps,
+		Close:              []provider.Step{skip, deactivateStep(b, snap)},
+		UnzeroedChunkBytes: state.UnzeroedChunkKiB * 1024,
 	}
 }

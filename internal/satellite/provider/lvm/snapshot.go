@@ -3,7 +3,7 @@ package lvm
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
@@ -20,8 +20,8 @@ func (*Provider) SnapshotName(volume, snapshot string) string { return volume + 
 // PlanSnapshot takes a snapshot of a thin volume. The snapshot is left inactive, with the activation skip
 // flag set, so that nothing on the node mistakes it for the original.
 func (*Provider) PlanSnapshot(
-	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
-	snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
+	snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -43,7 +43,7 @@ func (*Provider) PlanSnapshot(
 	}
 	if haveSource == nil {
 		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of logical volume %s",
-			b.lv(source.Name)).
+			b.qualifiedName(source.Name)).
 			Because("it does not exist").Fix("Wait until the volume has been created, then take the snapshot again.")
 	}
 	if err := checkOwnership(b, source, haveSource); err != nil {
@@ -59,25 +59,26 @@ func (*Provider) PlanSnapshot(
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", tagUUID + snap.UUID,
+	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", uuidTagPrefix + snap.UUID,
 		"--name", snap.Name}, opts.Args()...)
-	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s of volume %s",
-		snap.Name, b.lv(source.Name)),
-		command("lvcreate", append(args, b.lv(source.Name))...))}, nil
+	return []provider.Step{newStep(provider.EffectCreate, fmt.Sprintf("take snapshot %s of volume %s",
+		snap.Name, b.qualifiedName(source.Name)),
+		command("lvcreate", append(args, b.qualifiedName(source.Name))...))}, nil
 }
 
 // PlanSnapshotDelete removes a snapshot in the same way as a volume. Thin snapshots have no dependencies in
 // either direction.
 func (p *Provider) PlanSnapshotDelete(
-	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	return p.PlanDelete(pool, snap, have)
 }
 
 // PlanRestore creates a thin volume that shares the blocks of a snapshot. Neither depends on the other.
 func (*Provider) PlanRestore(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
-	haveSnap *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
+	snap provider.Volume,
+	haveSnap *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -90,8 +91,9 @@ func (*Provider) PlanRestore(
 		return nil, checkOwnership(b, want, have)
 	}
 	if haveSnap == nil {
-		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create logical volume %s", b.lv(want.Name)).
-			Because("its source snapshot %s does not exist", b.lv(snap.Name)).
+		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create logical volume %s",
+			b.qualifiedName(want.Name)).
+			Because("its source snapshot %s does not exist", b.qualifiedName(snap.Name)).
 			Fix("Make the storage available again, or delete the resource on this node.")
 	}
 	if err := checkOwnership(b, snap, haveSnap); err != nil {
@@ -100,8 +102,9 @@ func (*Provider) PlanRestore(
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s",
-		want.Name, b.lv(snap.Name)),
-		command("lvcreate", "--yes", "--snapshot", "--setactivationskip", "n", "--addtag", tagUUID+want.UUID, "--name",
-			want.Name, b.lv(snap.Name)))}, nil
+	return []provider.Step{newStep(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s",
+		want.Name, b.qualifiedName(snap.Name)),
+		command("lvcreate", "--yes", "--snapshot", "--setactivationskip", "n", "--addtag",
+			uuidTagPrefix+want.UUID, "--name",
+			want.Name, b.qualifiedName(snap.Name)))}, nil
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -23,7 +23,7 @@ func poolState(p provider.Pool, b backing, f scanResult) provider.PoolState {
 	if min(g.Size, g.Free, g.Extent) < 0 || g.MissingPV < 0 {
 		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.UnparsableError("vgs", b.vg)}
 	}
-	if b.thin != "" {
+	if b.thinPool != "" {
 		return thinState(p, b, g, f)
 	}
 	s := provider.PoolState{
@@ -44,13 +44,13 @@ func poolState(p provider.Pool, b backing, f scanResult) provider.PoolState {
 }
 
 func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider.PoolState {
-	l, ok := f.lvs[b.vg][b.thin]
+	l, ok := f.lvs[b.vg][b.thinPool]
 	if !ok || !l.isThinPool() {
 		return provider.PoolState{Space: unknownSpace(), Err: missingThinPoolError(p, b, ok)}
 	}
 	if l.Size < 0 || l.Chunk < 0 {
 		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID,
-			Err: provider.UnparsableError("lvs", b.lv(b.thin))}
+			Err: provider.UnparsableError("lvs", b.qualifiedName(b.thinPool))}
 	}
 	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: checkVolumeGroup(p, g)}
 	s.Space.TotalKiB = l.Size.kib()
@@ -116,7 +116,7 @@ func missingThinPoolError(p provider.Pool, b backing, nameTaken bool) error {
 		cause = "the logical volume of that name is not a thin pool"
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use thin pool %s of storage pool %s",
-		b.lv(b.thin), p.Name).
+		b.qualifiedName(b.thinPool), p.Name).
 		Because("%s", cause).
 		Fix("Create it with lvcreate --type thin-pool, or correct StorDriver/StorPoolName.").
 		Ref("StorPool", p.Name)
@@ -145,7 +145,7 @@ func checkVolumeGroup(p provider.Pool, g volumeGroup) error {
 // exhaustion" and "Metadata check and repair" in lvmthin(7). dataFull reports that only the data space is
 // exhausted. Deleting a volume requires writable metadata.
 func checkThinPool(p provider.Pool, b backing, l lvRow) (dataFull bool, err error) {
-	name := b.lv(b.thin)
+	name := b.qualifiedName(b.thinPool)
 	f := apierror.New(v1.FailStoragePoolConfigurationError, "cannot use thin pool %s of storage pool %s", name, p.Name).
 		Ref("StorPool", p.Name)
 	full := apierror.New(v1.FailNotEnoughFreeSpace, "thin pool %s of storage pool %s is full", name, p.Name).
@@ -162,7 +162,7 @@ func checkThinPool(p provider.Pool, b backing, l lvRow) (dataFull bool, err erro
 		return false, f.Because("its metadata needs a check, which happens after the metadata space was exhausted").
 			Fix("Stop the satellite and all users of the pool's volumes. Run 'drbdadm down' for their resources, "+
 				"then 'lvchange -an --select pool_lv=%s %s', 'lvchange -an %s', 'lvconvert --yes --repair %[3]s' "+
-				"and %s. Start the satellite again.", b.thin, b.vg, name, extendMeta)
+				"and %s. Start the satellite again.", b.thinPool, b.vg, name, extendMeta)
 	case health == 'F' || l.Health == "failed":
 		return false, f.Because("it has failed and cannot perform I/O").
 			Fix("Check the kernel log for disk errors, deactivate the pool's volumes and run lvconvert --repair %s.",
@@ -186,8 +186,9 @@ func checkThinPool(p provider.Pool, b backing, l lvRow) (dataFull bool, err erro
 
 func inactiveThinPoolError(p provider.Pool, b backing) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError, "thin pool %s of storage pool %s is not active",
-		b.lv(b.thin), p.Name).
+		b.qualifiedName(b.thinPool), p.Name).
 		Because("its usage is unknown while it is inactive").
-		Fix("Activate it with lvchange -ay -K %s. Creating a volume in it also activates it.", b.lv(b.thin)).
+		Fix("Activate it with lvchange -ay -K %s. Creating a volume in it also activates it.",
+			b.qualifiedName(b.thinPool)).
 		Ref("StorPool", p.Name)
 }

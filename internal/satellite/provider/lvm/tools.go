@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-func tools() []provider.Tool {
+func requiredTools() []provider.Tool {
 	argv := []string{"lvm", "version"}
 	return []provider.Tool{
 		{
@@ -25,8 +25,8 @@ func tools() []provider.Tool {
 	}
 }
 
-// thinCheck returns the tool that LVM runs before it activates a thin pool.
-func thinCheck() provider.Tool {
+// thinCheckTool returns the tool that LVM runs before it activates a thin pool.
+func thinCheckTool() provider.Tool {
 	return provider.Tool{
 		Name:    "thin_check",
 		Argv:    []string{"thin_check", "--version"},

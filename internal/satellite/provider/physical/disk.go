@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// minBytes is the size of the smallest device that is listed.
-const minBytes = 1 << 30
+// minDeviceBytes is the size of the smallest device that is listed.
+const minDeviceBytes = 1 << 30
 
 // majorDRBD is the major device number of DRBD.
 const majorDRBD = "147"
@@ -24,7 +24,7 @@ const majorDRBD = "147"
 // Disk is one block device of a node.
 type Disk struct {
 	Path       string
-	KName      string
+	KernelName string
 	SizeBytes  int64
 	Rotational bool
 	Model      string
@@ -32,32 +32,32 @@ type Disk struct {
 	WWN        string
 	// Children are the paths of the devices directly on top of the disk, such as partitions.
 	Children []string
-	// Unsuitable lists the reasons why this type of device cannot be used for a pool, and Contents describes
-	// what is already on it. Both are empty for an unused disk.
-	Unsuitable []string
-	Contents   []string
+	// UnsuitableReasons lists the reasons why this type of device cannot be used for a pool, and Contents
+	// describes what is already on it. Both are empty for an unused disk.
+	UnsuitableReasons []string
+	Contents          []string
 }
 
-// Unused reports whether a pool may be created on the disk.
-func (d Disk) Unused() bool { return len(d.Unsuitable)+len(d.Contents) == 0 }
+// IsUnused reports whether a pool may be created on the disk.
+func (d Disk) IsUnused() bool { return len(d.UnsuitableReasons)+len(d.Contents) == 0 }
 
-// Node returns the API representation of the disk.
-func (d Disk) Node() v1.PhysicalStorageNode {
+// ToAPI returns the API representation of the disk.
+func (d Disk) ToAPI() v1.PhysicalStorageNode {
 	return v1.PhysicalStorageNode{Size: d.SizeBytes, Rotational: d.Rotational, Device: d.Path,
 		Model: d.Model, Serial: d.Serial, WWN: d.WWN}
 }
 
-// List returns the unused block devices.
-func List(ctx context.Context, h hostio.Host) ([]Disk, error) {
+// ListUnused returns the unused block devices.
+func ListUnused(ctx context.Context, h hostio.Host) ([]Disk, error) {
 	disks, err := scan(ctx, h)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(disks, func(d Disk) bool { return !d.Unused() }), nil
+	return slices.DeleteFunc(disks, func(d Disk) bool { return !d.IsUnused() }), nil
 }
 
 // unsuitableReasons returns the reasons why a device cannot be used for a pool, regardless of its content.
-func unsuitableReasons(n node) []string {
+func unsuitableReasons(n lsblkEntry) []string {
 	var reasons []string
 	major, _, _ := strings.Cut(n.MajMin, ":")
 	switch {
@@ -70,8 +70,9 @@ func unsuitableReasons(n node) []string {
 	case isVirtualDisk(n.KName):
 		reasons = append(reasons, "it is a RAM disk, a network device or a ZFS volume")
 	}
-	if n.Size < minBytes {
-		reasons = append(reasons, fmt.Sprintf("it has %d bytes, but at least %d are required", n.Size, int64(minBytes)))
+	if n.Size < minDeviceBytes {
+		reasons = append(reasons, fmt.Sprintf("it has %d bytes, but at least %d are required",
+			n.Size, int64(minDeviceBytes)))
 	}
 	if n.ReadOnly {
 		reasons = append(reasons, "it is read-only")
@@ -80,7 +81,7 @@ func unsuitableReasons(n node) []string {
 }
 
 // contentsOf describes what is on a device.
-func contentsOf(n node, children []string) []string {
+func contentsOf(n lsblkEntry, children []string) []string {
 	var contents []string
 	if n.Mountpoint != "" {
 		contents = append(contents, "it is mounted on "+n.Mountpoint)

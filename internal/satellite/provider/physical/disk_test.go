@@ -10,12 +10,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/physical"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 )
 
-// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
+// The -update flag rewrites the golden files. plantest.CheckGolden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
 func readTestdata(t testing.TB, name string) string {
@@ -28,7 +28,7 @@ func readTestdata(t testing.TB, name string) string {
 }
 
 func list(t testing.TB, output string) ([]physical.Disk, error) {
-	return physical.List(context.Background(), &plantest.Host{
+	return physical.ListUnused(context.Background(), &plantest.Host{
 		T:         t,
 		Responses: []plantest.Response{{Tool: "lsblk", Stdout: output}},
 	})
@@ -41,7 +41,7 @@ func TestList(t *testing.T) {
 	}
 	var got []v1.PhysicalStorageNode
 	for _, d := range disks {
-		got = append(got, d.Node())
+		got = append(got, d.ToAPI())
 	}
 	want := []v1.PhysicalStorageNode{
 		{

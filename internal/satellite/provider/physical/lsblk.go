@@ -13,23 +13,23 @@ import (
 
 const columns = "NAME,KNAME,PATH,TYPE,SIZE,ROTA,RO,MODEL,SERIAL,WWN,FSTYPE,PTTYPE,MOUNTPOINT,PKNAME,MAJ:MIN"
 
-// node is one entry in the device tree of lsblk.
-type node struct {
-	KName      string `json:"kname"`
-	Path       string `json:"path"`
-	Type       string `json:"type"`
-	Size       number `json:"size"`
-	Rotational flag   `json:"rota"`
-	ReadOnly   flag   `json:"ro"`
-	Model      string `json:"model"`
-	Serial     string `json:"serial"`
-	WWN        string `json:"wwn"`
-	FSType     string `json:"fstype"`
-	PTType     string `json:"pttype"`
-	Mountpoint string `json:"mountpoint"`
-	Parent     string `json:"pkname"`
-	MajMin     string `json:"maj:min"`
-	Children   []node `json:"children"`
+// lsblkEntry is one entry in the device tree of lsblk.
+type lsblkEntry struct {
+	KName      string       `json:"kname"`
+	Path       string       `json:"path"`
+	Type       string       `json:"type"`
+	Size       number       `json:"size"`
+	Rotational flag         `json:"rota"`
+	ReadOnly   flag         `json:"ro"`
+	Model      string       `json:"model"`
+	Serial     string       `json:"serial"`
+	WWN        string       `json:"wwn"`
+	FSType     string       `json:"fstype"`
+	PTType     string       `json:"pttype"`
+	Mountpoint string       `json:"mountpoint"`
+	Parent     string       `json:"pkname"`
+	MajMin     string       `json:"maj:min"`
+	Children   []lsblkEntry `json:"children"`
 }
 
 // scan lists all block devices, whether they are used or not.
@@ -49,7 +49,7 @@ func scan(ctx context.Context, h hostio.Host) ([]Disk, error) {
 // several parents appears several times.
 func parse(out []byte) ([]Disk, error) {
 	var doc struct {
-		Devices []node `json:"blockdevices"`
+		Devices []lsblkEntry `json:"blockdevices"`
 	}
 	if err := json.Unmarshal(out, &doc); err != nil {
 		return nil, fmt.Errorf("cannot parse lsblk output: %w", err)
@@ -75,22 +75,22 @@ func parse(out []byte) ([]Disk, error) {
 		}
 		seen[n.KName] = true
 		disks = append(disks, Disk{
-			Path:       n.Path,
-			KName:      n.KName,
-			SizeBytes:  int64(n.Size),
-			Rotational: bool(n.Rotational),
-			Model:      strings.TrimSpace(n.Model),
-			Serial:     strings.TrimSpace(n.Serial),
-			WWN:        n.WWN,
-			Children:   children[n.KName],
-			Unsuitable: unsuitableReasons(n),
-			Contents:   contentsOf(n, children[n.KName]),
+			Path:              n.Path,
+			KernelName:        n.KName,
+			SizeBytes:         int64(n.Size),
+			Rotational:        bool(n.Rotational),
+			Model:             strings.TrimSpace(n.Model),
+			Serial:            strings.TrimSpace(n.Serial),
+			WWN:               n.WWN,
+			Children:          children[n.KName],
+			UnsuitableReasons: unsuitableReasons(n),
+			Contents:          contentsOf(n, children[n.KName]),
 		})
 	}
 	return disks, nil
 }
 
-func flatten(to, list []node, parent string) []node {
+func flatten(to, list []lsblkEntry, parent string) []lsblkEntry {
 	for _, n := range list {
 		if parent != "" {
 			n.Parent = parent

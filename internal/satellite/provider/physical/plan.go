@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -34,8 +34,8 @@ func NewCreator(providers ...provider.Provider) *Creator {
 	return m
 }
 
-// Observed is the state of a node that is relevant to one request.
-type Observed struct {
+// ObservedState is the state of a node that is relevant to one request.
+type ObservedState struct {
 	Disks []Disk
 	// Links maps the requested paths that are symlinks to their devices.
 	Links map[string]string
@@ -51,18 +51,18 @@ func PoolName(req v1.PhysicalStorageCreate) string {
 	return "linstor_" + path.Base(req.DevicePaths[0])
 }
 
-// Backing returns the value of StorDriver/StorPoolName for a storage pool on the device pool.
-func (m *Creator) Backing(req v1.PhysicalStorageCreate) (string, error) {
+// BackingName returns the value of StorDriver/StorPoolName for a storage pool on the device pool.
+func (m *Creator) BackingName(req v1.PhysicalStorageCreate) (string, error) {
 	creator, err := m.check(req)
 	if err != nil {
 		return "", err
 	}
-	return creator.Backing(req.ProviderKind, PoolName(req)), nil
+	return creator.BackingName(req.ProviderKind, PoolName(req)), nil
 }
 
 // Observe inspects the devices and anything that already has the pool's name.
-func (m *Creator) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalStorageCreate) (Observed, error) {
-	o := Observed{Links: map[string]string{}}
+func (m *Creator) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalStorageCreate) (ObservedState, error) {
+	o := ObservedState{Links: map[string]string{}}
 	creator, err := m.check(req)
 	if err != nil {
 		return o, err
@@ -97,7 +97,7 @@ func resolve(ctx context.Context, h hostio.Host, p string) (string, error) {
 		return "", nil
 	}
 	var doc struct {
-		Devices []node `json:"blockdevices"`
+		Devices []lsblkEntry `json:"blockdevices"`
 	}
 	if err := json.Unmarshal(r.Stdout, &doc); err != nil {
 		return "", fmt.Errorf("cannot resolve device %s: cannot parse lsblk output: %w", p, err)
@@ -108,7 +108,7 @@ func resolve(ctx context.Context, h hostio.Host, p string) (string, error) {
 	return doc.Devices[0].Path, nil
 }
 
-func (o Observed) find(p string) *Disk {
+func (o ObservedState) find(p string) *Disk {
 	if to, ok := o.Links[p]; ok {
 		p = to
 	}
@@ -122,7 +122,7 @@ func (o Observed) find(p string) *Disk {
 
 // PlanCreate returns the steps that create the device pool or complete a creation that a crash interrupted.
 // It returns no steps if the pool is complete, and has no side effects.
-func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider.Step, error) {
+func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o ObservedState) ([]provider.Step, error) {
 	creator, err := m.check(req)
 	if err != nil {
 		return nil, err
@@ -131,25 +131,25 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provid
 	if want.Args, err = splitArgs(req); err != nil {
 		return nil, err
 	}
-	started := o.Pool.Exists && o.Pool.Owned
+	createdEarlier := o.Pool.Exists && o.Pool.Owned
 	taken := map[string]string{}
 	for _, p := range req.DevicePaths {
 		d := o.find(p)
 		switch {
 		case d == nil:
-			return nil, badDevice(p, "there is no such block device").
+			return nil, invalidDeviceError(p, "there is no such block device").
 				Fix("Specify a device from the list of physical storage.")
 		case taken[d.Path] != "":
-			return nil, badDevice(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).
+			return nil, invalidDeviceError(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).
 				Fix("Specify each device only once.")
-		case !o.Pool.Exists && !d.Unused():
+		case !o.Pool.Exists && !d.IsUnused():
 			return nil, unavailableDeviceError(p, d)
 		}
 		taken[d.Path] = p
 		want.Devices = append(want.Devices, provider.BlockDevice{Path: p, SizeBytes: d.SizeBytes,
 			Aliases: append([]string{d.Path}, d.Children...)})
 	}
-	if started {
+	if createdEarlier {
 		if err := checkSameDevices(want, o.Pool); err != nil {
 			return nil, err
 		}
@@ -182,14 +182,14 @@ func deviceMismatchError(want provider.DevicePool, have provider.DevicePoolState
 // unavailableDeviceError explains why a device cannot be used. It says how to clear the device only if that
 // would help.
 func unavailableDeviceError(p string, d *Disk) error {
-	f := badDevice(p, strings.Join(slices.Concat(d.Unsuitable, d.Contents), "; "))
-	if len(d.Unsuitable) > 0 {
+	f := invalidDeviceError(p, strings.Join(slices.Concat(d.UnsuitableReasons, d.Contents), "; "))
+	if len(d.UnsuitableReasons) > 0 {
 		return f.Fix("Specify a device from the list of physical storage.")
 	}
 	return f.Fix("Specify another device. If nothing on this device is needed, "+
 		"unmount and remove everything on top of it, then clear it with wipefs -a %s.", p)
 }
 
-func badDevice(p, cause string) *apierror.Error {
+func invalidDeviceError(p, cause string) *apierror.Error {
 	return apierror.New(v1.FailInvalidRequest, "cannot use device %s in device_paths", p).Because("%s", cause)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
@@ -20,11 +20,11 @@ import (
 
 func newCreator() *physical.Creator { return physical.NewCreator(lvm.New(), zfs.New()) }
 
-func req(kind v1.ProviderKind, devices ...string) v1.PhysicalStorageCreate {
+func newRequest(kind v1.ProviderKind, devices ...string) v1.PhysicalStorageCreate {
 	return v1.PhysicalStorageCreate{ProviderKind: kind, PoolName: "tank", DevicePaths: devices}
 }
 
-func with(r v1.PhysicalStorageCreate, change func(r *v1.PhysicalStorageCreate)) v1.PhysicalStorageCreate {
+func modified(r v1.PhysicalStorageCreate, change func(r *v1.PhysicalStorageCreate)) v1.PhysicalStorageCreate {
 	change(&r)
 	return r
 }
@@ -50,57 +50,61 @@ func TestPlanCreate(t *testing.T) {
 		name string
 		req  v1.PhysicalStorageCreate
 	}{
-		{"LVM", req(v1.ProviderKindLvm, "/dev/sda")},
-		{"LVM_THIN", req(lvmThin, "/dev/sda", "/dev/nvme0n1")},
+		{"LVM", newRequest(v1.ProviderKindLvm, "/dev/sda")},
+		{"LVM_THIN", newRequest(lvmThin, "/dev/sda", "/dev/nvme0n1")},
 		{"ZFS mirror by links",
-			with(req(zfsKind, "/dev/disk/by-id/ata-1", "/dev/sde"), func(r *v1.PhysicalStorageCreate) {
+			modified(newRequest(zfsKind, "/dev/disk/by-id/ata-1", "/dev/sde"), func(r *v1.PhysicalStorageCreate) {
 				r.ZpoolCreateArguments = []string{"-o ashift=12", "mirror"}
 			})},
-		{"default name", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.PoolName = "" })},
-		{"arguments", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+		{"default name", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+			r.PoolName = ""
+		})},
+		{"arguments", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
 			r.PVCreateArguments, r.VGCreateArguments, r.LVCreateArguments = []string{"--dataalignment", "4m"},
 				[]string{"-s 8m"}, []string{"--chunksize=128k"}
 		})},
-		{"missing device", req(lvmThin, "/dev/sdx")},
-		{"twice", req(lvmThin, "/dev/sda", "/dev/disk/by-id/ata-1")},
-		{"file system", req(lvmThin, "/dev/vda")},
-		{"physical volume in use", req(lvmThin, "/dev/vdb")},
-		{"partition", req(lvmThin, "/dev/sdb1")},
-		{"partitioned disk", req(zfsKind, "/dev/sdb")},
-		{"empty partition table", req(zfsKind, "/dev/sdc")},
-		{"too small", req(lvmThin, "/dev/sdd")},
-		{"read-only", req(lvmThin, "/dev/sdf")},
-		{"DRBD", req(lvmThin, "/dev/drbd1001")},
-		{"loop", req(lvmThin, "/dev/loop0")},
-		{"zvol", req(lvmThin, "/dev/zd0")},
-		{"zram swap", req(lvmThin, "/dev/zram0")},
-		{"one usable and one unusable device", req(lvmThin, "/dev/sda", "/dev/vda")},
-		{"no device", req(lvmThin)},
-		{"relative path", req(lvmThin, "sda")},
-		{"path with parent", req(lvmThin, "/dev/../sda")},
-		{"other kind", req(v1.ProviderKindSpdk, "/dev/sda")},
-		{"RAID level", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.RaidLevel = "RAID5" })},
-		{"VDO", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VDOEnable = true })},
-		{"SED", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.Sed = true })},
-		{"force", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+		{"missing device", newRequest(lvmThin, "/dev/sdx")},
+		{"twice", newRequest(lvmThin, "/dev/sda", "/dev/disk/by-id/ata-1")},
+		{"file system", newRequest(lvmThin, "/dev/vda")},
+		{"physical volume in use", newRequest(lvmThin, "/dev/vdb")},
+		{"partition", newRequest(lvmThin, "/dev/sdb1")},
+		{"partitioned disk", newRequest(zfsKind, "/dev/sdb")},
+		{"empty partition table", newRequest(zfsKind, "/dev/sdc")},
+		{"too small", newRequest(lvmThin, "/dev/sdd")},
+		{"read-only", newRequest(lvmThin, "/dev/sdf")},
+		{"DRBD", newRequest(lvmThin, "/dev/drbd1001")},
+		{"loop", newRequest(lvmThin, "/dev/loop0")},
+		{"zvol", newRequest(lvmThin, "/dev/zd0")},
+		{"zram swap", newRequest(lvmThin, "/dev/zram0")},
+		{"one usable and one unusable device", newRequest(lvmThin, "/dev/sda", "/dev/vda")},
+		{"no device", newRequest(lvmThin)},
+		{"relative path", newRequest(lvmThin, "sda")},
+		{"path with parent", newRequest(lvmThin, "/dev/../sda")},
+		{"other kind", newRequest(v1.ProviderKindSpdk, "/dev/sda")},
+		{"RAID level", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+			r.RaidLevel = "RAID5"
+		})},
+		{"VDO", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VDOEnable = true })},
+		{"SED", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.Sed = true })},
+		{"force", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
 			r.VGCreateArguments = []string{"--metadatasize 1m -f"}
 		})},
-		{"unterminated quote", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+		{"unterminated quote", modified(newRequest(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
 			r.VGCreateArguments = []string{"'"}
 		})},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
 		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), tc.req)
 		if err != nil {
-			plantest.ShowErr(&b, err)
+			plantest.WriteError(&b, err)
 			continue
 		}
-		b.WriteString(plantest.Show(newCreator().PlanCreate(tc.req, o)))
-		if backing, err := newCreator().Backing(tc.req); err == nil {
+		b.WriteString(plantest.FormatPlan(newCreator().PlanCreate(tc.req, o)))
+		if backing, err := newCreator().BackingName(tc.req); err == nil {
 			fmt.Fprintf(&b, "backing: %s\n", backing)
 		}
 	}
-	plantest.Golden(t, "plan", b.String())
+	plantest.CheckGolden(t, "plan", b.String())
 }
 
 // createPool plans and executes steps until there is nothing left to do.
@@ -149,11 +153,11 @@ func TestCreateAndUse(t *testing.T) {
 	for _, kind := range kinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			m := newMachine()
-			r := req(kind, "/dev/vdb", "/dev/disk/by-id/virtio-c")
+			r := newRequest(kind, "/dev/vdb", "/dev/disk/by-id/virtio-c")
 			if err := createPool(m, r); err != nil {
 				t.Fatal(err)
 			}
-			backing, err := newCreator().Backing(r)
+			backing, err := newCreator().BackingName(r)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -165,7 +169,7 @@ func TestCreateAndUse(t *testing.T) {
 			if total := obs.Pools["p"].Space.TotalKiB; total < 3<<20 {
 				t.Errorf("the pool has only %d KiB", total)
 			}
-			left, err := physical.List(context.Background(), m)
+			left, err := physical.ListUnused(context.Background(), m)
 			if err != nil || len(left) != 1 || left[0].Path != "/dev/vdd" {
 				t.Errorf("still listed as unused: %v, %v", left, err)
 			}
@@ -173,7 +177,7 @@ func TestCreateAndUse(t *testing.T) {
 			if err := createPool(m, r); err != nil || len(m.Changes()) != 0 {
 				t.Errorf("second run: %v, changes %v", err, m.Changes())
 			}
-			other := with(r, func(r *v1.PhysicalStorageCreate) { r.DevicePaths = []string{"/dev/vdb", "/dev/vdd"} })
+			other := modified(r, func(r *v1.PhysicalStorageCreate) { r.DevicePaths = []string{"/dev/vdb", "/dev/vdd"} })
 			if _, isAPIError := apierror.As(createPool(m, other)); !isAPIError {
 				t.Error("want an error for the same pool name on different devices")
 			}
@@ -185,16 +189,16 @@ func TestCrash(t *testing.T) {
 	for _, kind := range kinds() {
 		for name, f := range map[string]simhost.Fault{
 			"killed":     {Kind: simhost.Crash},
-			"power loss": {Kind: simhost.Power, Lost: -1},
+			"power loss": {Kind: simhost.PowerLoss, LostChanges: -1},
 			"lost reply": {Kind: simhost.UnknownOutcome},
 		} {
 			t.Run(string(kind)+" "+name, func(t *testing.T) {
 				for k := range 3 {
 					m := newMachine()
 					m.SetFaults(simhost.AfterChange(k, f))
-					_ = createPool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc"))
+					_ = createPool(m.Process(), newRequest(kind, "/dev/vdb", "/dev/vdc"))
 					m.SetFaults(nil)
-					if err := createPool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc")); err != nil {
+					if err := createPool(m.Process(), newRequest(kind, "/dev/vdb", "/dev/vdc")); err != nil {
 						t.Errorf("after a fault at change %d: %v", k, err)
 					}
 				}
@@ -206,29 +210,29 @@ func TestCrash(t *testing.T) {
 // Existing data on a disk is never overwritten, whatever it is and whenever it appeared.
 func TestDataIsSafe(t *testing.T) {
 	signatures := map[string]string{
-		"file system": simhost.MarkFS,
+		"file system": simhost.KeyFSType,
 		"LUKS":        "luks",
 		"DRBD":        "drbd-md",
 		"LVM":         "lvm",
 		"ZFS":         "zfs",
-		"partitions":  simhost.MarkPartitions,
+		"partitions":  simhost.KeyPartitionTable,
 	}
 	for _, kind := range kinds() {
 		for name, mark := range signatures {
 			m := newMachine()
-			if err := m.SetMark("/dev/vdc", mark, "ext4"); err != nil {
+			if err := m.WriteContent("/dev/vdc", mark, "ext4"); err != nil {
 				t.Fatal(err)
 			}
-			if _, isAPIError := apierror.As(createPool(m, req(kind, "/dev/vdb", "/dev/vdc"))); !isAPIError {
+			if _, isAPIError := apierror.As(createPool(m, newRequest(kind, "/dev/vdb", "/dev/vdc"))); !isAPIError {
 				t.Errorf("%s over %s: want an error", kind, name)
 			}
-			if len(m.Changes()) != 0 || m.Mark("/dev/vdc", mark) != "ext4" {
+			if len(m.Changes()) != 0 || m.ReadContent("/dev/vdc", mark) != "ext4" {
 				t.Errorf("%s over %s: changed by %v", kind, name, m.Changes())
 			}
 		}
 		// Between the scan and the command, the tool's own check protects the data.
 		m := newMachine()
-		r := req(kind, "/dev/vdb")
+		r := newRequest(kind, "/dev/vdb")
 		o, err := newCreator().Observe(context.Background(), m, r)
 		if err != nil {
 			t.Fatal(err)
@@ -237,11 +241,11 @@ func TestDataIsSafe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.SetMark("/dev/vdb", simhost.MarkFS, "xfs"); err != nil {
+		if err := m.WriteContent("/dev/vdb", simhost.KeyFSType, "xfs"); err != nil {
 			t.Fatal(err)
 		}
 		if err := provider.Execute(context.Background(), m, steps[0]); err == nil ||
-			m.Mark("/dev/vdb", simhost.MarkFS) != "xfs" {
+			m.ReadContent("/dev/vdb", simhost.KeyFSType) != "xfs" {
 			t.Errorf("%s over a new file system: %v", kind, err)
 		}
 	}
@@ -260,7 +264,7 @@ func TestForeignPoolWithSameName(t *testing.T) {
 	}
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindZfs} {
 		for _, dev := range []string{"/dev/vdb", "/dev/vdc"} {
-			f, isAPIError := apierror.As(createPool(m, req(kind, dev)))
+			f, isAPIError := apierror.As(createPool(m, newRequest(kind, dev)))
 			if !isAPIError || f.Code != v1.FailExistsStoragePool {
 				t.Errorf("%s on %s: %v", kind, dev, f)
 			}
@@ -273,7 +277,7 @@ func TestForeignPoolWithSameName(t *testing.T) {
 
 func TestDevicesAreNeverForced(t *testing.T) {
 	for _, kind := range kinds() {
-		r := req(kind, "/dev/sda", "/dev/nvme0n1")
+		r := newRequest(kind, "/dev/sda", "/dev/nvme0n1")
 		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), r)
 		if err != nil {
 			t.Fatal(err)

@@ -73,11 +73,11 @@ func (h *Host) Remove(_ context.Context, path string) error {
 // Glob never returns a match.
 func (h *Host) Glob(context.Context, string) ([]string, error) { return nil, nil }
 
-// Show formats a plan or its error as text.
-func Show(steps []provider.Step, err error) string {
+// FormatPlan formats a plan or its error as text.
+func FormatPlan(steps []provider.Step, err error) string {
 	var b strings.Builder
 	if err != nil {
-		ShowErr(&b, err)
+		WriteError(&b, err)
 	}
 	if err == nil && len(steps) == 0 {
 		b.WriteString("nothing to do\n")
@@ -95,8 +95,8 @@ func Show(steps []provider.Step, err error) string {
 	return b.String()
 }
 
-// ShowErr writes the code, message, cause and correction of an error.
-func ShowErr(b *strings.Builder, err error) {
+// WriteError writes the code, message, cause and correction of an error.
+func WriteError(b *strings.Builder, err error) {
 	f, ok := apierror.As(err)
 	if !ok {
 		fmt.Fprintf(b, "error: %v\n", err)
@@ -105,9 +105,9 @@ func ShowErr(b *strings.Builder, err error) {
 	fmt.Fprintf(b, "error %d: %s\n  cause: %s\n  fix: %s\n", f.Code.Number(), f.Message, f.Cause, f.Correction)
 }
 
-// Golden compares got with testdata/<name>.golden. If the test binary has an -update flag and it is set,
-// Golden rewrites the file.
-func Golden(t *testing.T, name, got string) {
+// CheckGolden compares got with testdata/<name>.golden. If the test binary has an -update flag and it is set,
+// CheckGolden rewrites the file.
+func CheckGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name+".golden")
 	if f := flag.Lookup("update"); f != nil && f.Value.String() == "true" {

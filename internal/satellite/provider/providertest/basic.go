@@ -41,7 +41,7 @@ func testIdempotent(t *testing.T, h Harness) {
 	}
 }
 
-func testPure(t *testing.T, h Harness) {
+func testPlanIsPure(t *testing.T, h Harness) {
 	b := newFixture(t, h)
 	want := vol("r_00000", smallKiB)
 	for range 2 { // First the volume is absent, then it is present.
@@ -91,13 +91,13 @@ func testGrow(t *testing.T, h Harness) {
 	b := newFixture(t, h)
 	b.mustConverge(vol("r_00000", smallKiB), false)
 	small := b.wantReady(vol("r_00000", smallKiB))
-	if err := b.m.SetMark(small.Path, simhost.MarkData, "precious"); err != nil {
+	if err := b.m.WriteContent(small.Path, simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	want := vol("r_00000", largeKiB)
 	b.mustConverge(want, false)
 	large := b.wantReady(want)
-	if got := b.m.Mark(large.Path, simhost.MarkData); got != "precious" {
+	if got := b.m.ReadContent(large.Path, simhost.KeyUserData); got != "precious" {
 		t.Errorf("data after growing = %q", got)
 	}
 	if large.Path != small.Path {
@@ -105,7 +105,7 @@ func testGrow(t *testing.T, h Harness) {
 	}
 }
 
-func testSmaller(t *testing.T, h Harness) {
+func testSmallerSizeIsIgnored(t *testing.T, h Harness) {
 	b := newFixture(t, h)
 	b.mustConverge(vol("r_00000", largeKiB), false)
 	b.m.ForgetCommands()
@@ -146,8 +146,8 @@ func testDelete(t *testing.T, h Harness) {
 func testInUse(t *testing.T, h Harness) {
 	for name, hold := range map[string]func(m *simhost.Machine, path string) error{
 		"mounted":             func(m *simhost.Machine, path string) error { return m.Mount(path, "/mnt") },
-		"held by a layer":     func(m *simhost.Machine, path string) error { return m.HoldAs(path, "drbd1000") },
-		"opened by a process": func(m *simhost.Machine, path string) error { return m.Hold(path) },
+		"held by a layer":     func(m *simhost.Machine, path string) error { return m.AddHolder(path, "drbd1000") },
+		"opened by a process": func(m *simhost.Machine, path string) error { return m.HoldOpen(path) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t, h)
@@ -163,14 +163,14 @@ func testInUse(t *testing.T, h Harness) {
 					t.Error("a volume in use was deleted")
 				}
 			}
-			if got := b.m.Mark(path, simhost.MarkData); got != "precious" {
+			if got := b.m.ReadContent(path, simhost.KeyUserData); got != "precious" {
 				t.Errorf("data of a volume in use = %q", got)
 			}
 			if err := b.m.Release(path); err != nil {
 				t.Fatal(err)
 			}
 			b.mustConverge(want, false) // The deletion was canceled.
-			if d := b.wantReady(want); b.m.Mark(d.Path, simhost.MarkData) != "precious" {
+			if d := b.wantReady(want); b.m.ReadContent(d.Path, simhost.KeyUserData) != "precious" {
 				t.Error("the data was lost after a rejected deletion")
 			}
 		})
@@ -181,13 +181,13 @@ func testReboot(t *testing.T, h Harness) {
 	b := newFixture(t, h)
 	want := vol("r_00000", smallKiB)
 	b.mustConverge(want, false)
-	if err := b.m.SetMark(b.wantReady(want).Path, simhost.MarkData, "precious"); err != nil {
+	if err := b.m.WriteContent(b.wantReady(want).Path, simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	b.m.PowerLoss(-1)
 	b.restart()
 	b.mustConverge(want, false)
-	if d := b.wantReady(want); b.m.Mark(d.Path, simhost.MarkData) != "precious" {
+	if d := b.wantReady(want); b.m.ReadContent(d.Path, simhost.KeyUserData) != "precious" {
 		t.Error("the data was lost after a reboot")
 	}
 }

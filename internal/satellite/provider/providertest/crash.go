@@ -16,34 +16,36 @@ func testCrash(t *testing.T, h Harness) {
 		"killed":                         {Kind: simhost.Crash},
 		"lost reply":                     {Kind: simhost.UnknownOutcome},
 		"hung":                           {Kind: simhost.Hang},
-		"power loss":                     {Kind: simhost.Power},
-		"power loss, newest change lost": {Kind: simhost.Power, Lost: 1},
-		"power loss, unsynced lost":      {Kind: simhost.Power, Lost: -1},
+		"power loss":                     {Kind: simhost.PowerLoss},
+		"power loss, newest change lost": {Kind: simhost.PowerLoss, LostChanges: 1},
+		"power loss, unsynced lost":      {Kind: simhost.PowerLoss, LostChanges: -1},
 	}
 	for name, f := range faults {
 		t.Run(name, func(t *testing.T) {
 			t.Run("create", func(t *testing.T) {
-				crashEverywhere(t, h, f, nil, vol("r_00000", smallKiB), false)
+				crashAfterEachChange(t, h, f, nil, vol("r_00000", smallKiB), false)
 			})
 			t.Run("grow", func(t *testing.T) {
-				crashEverywhere(t, h, f, []provider.Volume{vol("r_00000", smallKiB)}, vol("r_00000", largeKiB), false)
+				crashAfterEachChange(t, h, f, []provider.Volume{vol("r_00000", smallKiB)},
+					vol("r_00000", largeKiB), false)
 			})
 			t.Run("delete", func(t *testing.T) {
-				crashEverywhere(t, h, f, []provider.Volume{vol("r_00000", smallKiB)}, vol("r_00000", smallKiB), true)
+				crashAfterEachChange(t, h, f, []provider.Volume{vol("r_00000", smallKiB)},
+					vol("r_00000", smallKiB), true)
 			})
 			t.Run("delete after interrupted create", func(t *testing.T) { crashThenDelete(t, h, f) })
 		})
 	}
 }
 
-// maxSteps limits the number of changes in one operation.
-const maxSteps = 60
+// maxChanges limits the number of changes in one operation.
+const maxChanges = 60
 
-// crashEverywhere runs an operation with a fault after its kth change, for every k, and then resumes it.
-func crashEverywhere(
+// crashAfterEachChange runs an operation with a fault after its kth change, for every k, and then resumes it.
+func crashAfterEachChange(
 	t *testing.T, h Harness, f simhost.Fault, existing []provider.Volume, want provider.Volume, remove bool,
 ) {
-	for k := range maxSteps {
+	for k := range maxChanges {
 		b := newFixture(t, h)
 		b.prepare(existing)
 		injected, err := b.convergeWithFault(k, f, want, remove)
@@ -62,13 +64,13 @@ func crashEverywhere(
 		}
 		b.checkResult(want, remove, len(existing) > 0, fmt.Sprintf("after a fault at change %d", k))
 	}
-	t.Fatalf("more than %d changes", maxSteps)
+	t.Fatalf("more than %d changes", maxChanges)
 }
 
 // crashThenDelete deletes a volume whose creation was interrupted.
 func crashThenDelete(t *testing.T, h Harness, f simhost.Fault) {
 	want := vol("r_00000", smallKiB)
-	for k := range maxSteps {
+	for k := range maxChanges {
 		b := newFixture(t, h)
 		free, _, err := b.scan()
 		if err != nil {
@@ -97,7 +99,7 @@ func (b *fixture) prepare(existing []provider.Volume) {
 	b.t.Helper()
 	for _, v := range existing {
 		b.mustConverge(v, false)
-		if err := b.m.SetMark(b.wantReady(v).Path, simhost.MarkData, "precious"); err != nil {
+		if err := b.m.WriteContent(b.wantReady(v).Path, simhost.KeyUserData, "precious"); err != nil {
 			b.t.Fatal(err)
 		}
 	}
@@ -111,7 +113,7 @@ func (b *fixture) convergeWithFault(
 	schedule := simhost.AfterChange(k, f)
 	b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 		out := schedule.At(p)
-		injected = injected || out.Kind != simhost.None
+		injected = injected || out.Kind != simhost.NoFault
 		return out
 	}))
 	err = b.converge(want, remove)
@@ -119,7 +121,7 @@ func (b *fixture) convergeWithFault(
 }
 
 // checkResult checks the final state after an operation.
-func (b *fixture) checkResult(want provider.Volume, remove, data bool, when string) {
+func (b *fixture) checkResult(want provider.Volume, remove, hadData bool, when string) {
 	b.t.Helper()
 	if remove {
 		if d := b.find(want.Name); d != nil {
@@ -128,7 +130,7 @@ func (b *fixture) checkResult(want provider.Volume, remove, data bool, when stri
 		return
 	}
 	d := b.wantReady(want)
-	if got := b.m.Mark(d.Path, simhost.MarkData); data && got != "precious" {
+	if got := b.m.ReadContent(d.Path, simhost.KeyUserData); hadData && got != "precious" {
 		b.t.Errorf("%s: data = %q", when, got)
 	}
 }

@@ -47,7 +47,7 @@ func (b *fixture) restart() {
 	b.host = b.m.Process()
 }
 
-func (b *fixture) scan() (provider.PoolState, map[string]provider.Observed, error) {
+func (b *fixture) scan() (provider.PoolState, map[string]provider.ObservedDevice, error) {
 	obs, err := b.h.Provider.Scan(context.Background(), b.host, []provider.Pool{b.pool})
 	if err != nil {
 		return provider.PoolState{}, nil, err
@@ -61,7 +61,7 @@ func (b *fixture) planOne(want provider.Volume, remove bool) ([]provider.Step, e
 	if err != nil {
 		return nil, err
 	}
-	var have *provider.Observed
+	var have *provider.ObservedDevice
 	if d, found := devices[want.Name]; found {
 		have = &d
 	}
@@ -95,7 +95,7 @@ func (b *fixture) mustConverge(want provider.Volume, remove bool) {
 }
 
 // find returns the observed device, or nil if there is none.
-func (b *fixture) find(name string) *provider.Observed {
+func (b *fixture) find(name string) *provider.ObservedDevice {
 	b.t.Helper()
 	_, devices, err := b.scan()
 	if err != nil {
@@ -108,7 +108,7 @@ func (b *fixture) find(name string) *provider.Observed {
 }
 
 // wantReady checks that a volume exists in the desired state.
-func (b *fixture) wantReady(want provider.Volume) *provider.Observed {
+func (b *fixture) wantReady(want provider.Volume) *provider.ObservedDevice {
 	b.t.Helper()
 	d := b.find(want.Name)
 	switch {
@@ -126,7 +126,7 @@ func (b *fixture) wantReady(want provider.Volume) *provider.Observed {
 
 func (b *fixture) wantUndisturbed() {
 	b.t.Helper()
-	for _, d := range b.m.Disturbed() {
+	for _, d := range b.m.ModifiedForeignObjects() {
 		b.t.Errorf("a foreign object was modified: %s", d)
 	}
 }

@@ -13,7 +13,7 @@ func testOtherUUID(t *testing.T, h Harness) {
 	owned := vol("r_00000", smallKiB)
 	b.mustConverge(owned, false)
 	path := b.wantReady(owned).Path
-	if err := b.m.SetMark(path, simhost.MarkData, "precious"); err != nil {
+	if err := b.m.WriteContent(path, simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	other := vol("r_00000", largeKiB)
@@ -29,19 +29,19 @@ func testOtherUUID(t *testing.T, h Harness) {
 	if c := b.m.Changes(); len(c) != 0 {
 		t.Errorf("a volume with a different UUID was changed: %v", c)
 	}
-	if b.m.Mark(b.wantReady(owned).Path, simhost.MarkData) != "precious" {
+	if b.m.ReadContent(b.wantReady(owned).Path, simhost.KeyUserData) != "precious" {
 		t.Error("the data of a volume with a different UUID was lost")
 	}
 }
 
 func testForeign(t *testing.T, h Harness) {
-	if len(h.Foreign) == 0 {
+	if len(h.ForeignObjects) == 0 {
 		t.Fatal("the harness defines no foreign objects")
 	}
-	for name, plant := range h.Foreign {
+	for name, createForeign := range h.ForeignObjects {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t, h)
-			if err := plant(b.m, b.pool, "r_00000"); err != nil {
+			if err := createForeign(b.m, b.pool, "r_00000"); err != nil {
 				t.Fatal(err)
 			}
 			for _, want := range []int64{smallKiB, largeKiB} {
@@ -64,14 +64,14 @@ func testForeign(t *testing.T, h Harness) {
 
 // testForeignRace creates a foreign object with the volume's name between planning and execution.
 func testForeignRace(t *testing.T, h Harness) {
-	for name, plant := range h.Foreign {
+	for name, createForeign := range h.ForeignObjects {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t, h)
 			steps, err := b.planOne(vol("r_00000", smallKiB), false)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := plant(b.m, b.pool, "r_00000"); err != nil {
+			if err := createForeign(b.m, b.pool, "r_00000"); err != nil {
 				t.Fatal(err)
 			}
 			before, err := b.planOne(vol("r_00000", smallKiB), false)
@@ -88,10 +88,10 @@ func testForeignRace(t *testing.T, h Harness) {
 	}
 }
 
-func testMissing(t *testing.T, h Harness) {
+func testMissingPool(t *testing.T, h Harness) {
 	b := newFixture(t, h)
 	good := b.pool
-	b.pool = h.Missing(b.pool)
+	b.pool = h.WithMissingBacking(b.pool)
 	state, _, err := b.scan()
 	if err != nil {
 		t.Fatalf("one missing pool fails the entire scan: %v", err)

@@ -9,7 +9,7 @@ package providertest
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -30,22 +30,22 @@ type Harness struct {
 	Provider provider.Provider
 	// Setup creates a machine with one healthy, empty pool of about PoolKiB.
 	Setup func(t testing.TB) (*simhost.Machine, provider.Pool)
-	// Missing returns a pool whose backing storage does not exist on that machine.
-	Missing func(pool provider.Pool) provider.Pool
-	// Foreign lists ways to plant a foreign object under the on-disk name of a volume, protected with
-	// simhost's Guard. Each runs on its own machine.
-	Foreign map[string]func(m *simhost.Machine, pool provider.Pool, name string) error
-	// Linstor returns the commands with which LINSTOR creates a volume of the given size.
-	Linstor func(pool provider.Pool, name string, sizeKiB int64) []hostio.Cmd
-	// GuardsTakeOver reports that the tool itself skips a volume that has received a different ownership tag
-	// between the scan and the step.
-	GuardsTakeOver bool
+	// WithMissingBacking returns a copy of the pool whose backing storage does not exist on that machine.
+	WithMissingBacking func(pool provider.Pool) provider.Pool
+	// ForeignObjects lists ways to create an object that Holdfast does not own under the on-disk name of a
+	// volume. The simulated host records any change to such an object. Each function runs on its own machine.
+	ForeignObjects map[string]func(m *simhost.Machine, pool provider.Pool, name string) error
+	// LinstorCreateCommands returns the commands with which LINSTOR creates a volume of the given size.
+	LinstorCreateCommands func(pool provider.Pool, name string, sizeKiB int64) []hostio.Cmd
+	// TakeOverRechecksTag reports that the takeover step itself skips a volume that has received a different
+	// ownership tag since the scan.
+	TakeOverRechecksTag bool
 	// UnitKiB is the unit to which sizes are rounded up. It must be set if it is larger than the suite's
 	// volumes.
 	UnitKiB int64
-	// Fill uses up all free space in the pool. It is nil for thin pools, where the provider cannot detect
+	// FillPool uses up all free space in the pool. It is nil for thin pools, where the provider cannot detect
 	// that the pool is full before a volume is written.
-	Fill func(m *simhost.Machine, pool provider.Pool)
+	FillPool func(m *simhost.Machine, pool provider.Pool)
 }
 
 // Run runs the entire suite.
@@ -55,13 +55,13 @@ func Run(t *testing.T, h Harness) {
 		name string
 		run  func(t *testing.T, h Harness)
 	}{
-		{"traits", testTraits},
+		{"traits", testKindIsListed},
 		{"create", testCreate},
 		{"create is idempotent", testIdempotent},
-		{"plan is pure", testPure},
+		{"plan is pure", testPlanIsPure},
 		{"scan is read-only and runs a fixed number of commands", testScan},
 		{"grow keeps data", testGrow},
-		{"smaller size is ignored", testSmaller},
+		{"smaller size is ignored", testSmallerSizeIsIgnored},
 		{"delete", testDelete},
 		{"volume in use is kept", testInUse},
 		{"reboot", testReboot},
@@ -70,7 +70,7 @@ func Run(t *testing.T, h Harness) {
 		{"foreign object appears after planning", testForeignRace},
 		{"takeover from LINSTOR", testTakeOver},
 		{"takeover of a foreign volume", testTakeOverForeign},
-		{"missing pool", testMissing},
+		{"missing pool", testMissingPool},
 		{"missing tool", testMissingTool},
 		{"too large", testTooLarge},
 		{"pool fills up during creation", testFullDuringCreation},
@@ -81,7 +81,7 @@ func Run(t *testing.T, h Harness) {
 	}
 }
 
-func testTraits(t *testing.T, h Harness) {
+func testKindIsListed(t *testing.T, h Harness) {
 	for _, k := range h.Provider.Kinds() {
 		if k.Kind == h.Kind {
 			if !capability.Of(k.Kind).Has(capability.Implemented) {

@@ -25,22 +25,22 @@ func testRandom(t *testing.T, h Harness) {
 
 func runRandomOperations(t *testing.T, h Harness, seed uint64) {
 	b := newFixture(t, h)
-	for i, kind := range slices.Sorted(maps.Keys(h.Foreign)) {
-		if uint64(i) != seed%uint64(len(h.Foreign)) {
+	for i, kind := range slices.Sorted(maps.Keys(h.ForeignObjects)) {
+		if uint64(i) != seed%uint64(len(h.ForeignObjects)) {
 			continue
 		}
-		if err := h.Foreign[kind](b.m, b.pool, "foreign_00000"); err != nil {
+		if err := h.ForeignObjects[kind](b.m, b.pool, "foreign_00000"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	rnd := rand.New(rand.NewPCG(seed, 7))
-	faults := simhost.Seeded(seed, simhost.Rates{
+	faults := simhost.RandomFaults(seed, simhost.FaultRates{
 		Fail:           .04,
-		Full:           .02,
+		DiskFull:       .02,
 		Hang:           .03,
 		UnknownOutcome: .05,
 		Crash:          .04,
-		Power:          .02,
+		PowerLoss:      .02,
 	})
 	sizes := map[string]int64{}
 	written := map[string]bool{}
@@ -70,7 +70,7 @@ func runRandomOperations(t *testing.T, h Harness, seed uint64) {
 	for name, size := range sizes {
 		want := vol(name, size)
 		b.mustConverge(want, false)
-		if d := b.wantReady(want); written[name] && b.m.Mark(d.Path, simhost.MarkData) != name {
+		if d := b.wantReady(want); written[name] && b.m.ReadContent(d.Path, simhost.KeyUserData) != name {
 			t.Errorf("%s lost its data", name)
 		}
 	}
@@ -79,7 +79,7 @@ func runRandomOperations(t *testing.T, h Harness, seed uint64) {
 
 func (b *fixture) write(v provider.Volume) {
 	b.t.Helper()
-	if err := b.m.SetMark(b.wantReady(v).Path, simhost.MarkData, v.Name); err != nil {
+	if err := b.m.WriteContent(b.wantReady(v).Path, simhost.KeyUserData, v.Name); err != nil {
 		b.t.Fatal(err)
 	}
 }

@@ -30,7 +30,7 @@ func (b *restoreFixture) planRestore() ([]provider.Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	device := func(name string) *provider.Observed {
+	device := func(name string) *provider.ObservedDevice {
 		if d, found := devices[name]; found {
 			return &d
 		}
@@ -68,7 +68,7 @@ func (b *restoreFixture) checkData(name, want string) {
 	if d == nil || d.Path == "" {
 		b.t.Fatalf("%s is not usable: %+v", name, d)
 	}
-	if got := b.m.Mark(d.Path, simhost.MarkData); got != want {
+	if got := b.m.ReadContent(d.Path, simhost.KeyUserData); got != want {
 		b.t.Errorf("%s holds %q, want %q", name, got, want)
 	}
 }
@@ -99,7 +99,7 @@ func (h SnapshotHarness) testRestore(t *testing.T) {
 
 // testInterruptedRestore injects a fault after each change of a restore.
 func (h SnapshotHarness) testInterruptedRestore(t *testing.T, f simhost.Fault) {
-	for k := range maxSteps {
+	for k := range maxChanges {
 		b := h.newRestoreFixture(t)
 		b.m.SetFaults(simhost.AfterChange(k, f))
 		firstErr := b.restore()

@@ -31,7 +31,7 @@ func (h SnapshotHarness) testShip(t *testing.T) {
 		}
 		b.transfer(access, true, data, complete)
 	}
-	if got := h.Data(b.m, b.pool, target.Name); got != "at snapshot" {
+	if got := h.ReadData(b.m, b.pool, target.Name); got != "at snapshot" {
 		t.Errorf("the copy holds %q", got)
 	}
 	foreign := target

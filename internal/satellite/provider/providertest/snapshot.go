@@ -12,15 +12,15 @@ import (
 // SnapshotHarness adapts the snapshot tests to a kind of pool that supports snapshots.
 type SnapshotHarness struct {
 	Harness
-	// Data returns the user data of the snapshot with the given on-disk name, or "" if it does not exist.
-	Data func(m *simhost.Machine, pool provider.Pool, name string) string
-	// Plant creates a foreign object under the on-disk name of a snapshot, protected with simhost's Guard if
-	// possible.
-	Plant func(m *simhost.Machine, pool provider.Pool, name string) error
+	// ReadData returns the user data of the snapshot with the given on-disk name, or "" if it does not exist.
+	ReadData func(m *simhost.Machine, pool provider.Pool, name string) string
+	// CreateForeign creates an object that Holdfast does not own under the on-disk name of a snapshot. If
+	// possible, the simulated host records any change to the object.
+	CreateForeign func(m *simhost.Machine, pool provider.Pool, name string) error
 }
 
-// Snapshots runs the conformance tests for provider.Snapshotter.
-func Snapshots(t *testing.T, h SnapshotHarness) {
+// RunSnapshots runs the conformance tests for provider.Snapshotter.
+func RunSnapshots(t *testing.T, h SnapshotHarness) {
 	t.Helper()
 	t.Run("take and remove", h.testTakeAndRemove)
 	t.Run("foreign", h.testForeignSnapshot)
@@ -28,7 +28,7 @@ func Snapshots(t *testing.T, h SnapshotHarness) {
 	for name, f := range map[string]simhost.Fault{
 		"killed":     {Kind: simhost.Crash},
 		"lost reply": {Kind: simhost.UnknownOutcome},
-		"power loss": {Kind: simhost.Power, Lost: -1},
+		"power loss": {Kind: simhost.PowerLoss, LostChanges: -1},
 	} {
 		t.Run(name, func(t *testing.T) { h.testInterrupted(t, f) })
 		t.Run("restore "+name, func(t *testing.T) { h.testInterruptedRestore(t, f) })
@@ -54,12 +54,17 @@ type snapshotFixture struct {
 
 func (h SnapshotHarness) newSnapshotFixture(t *testing.T) *snapshotFixture {
 	t.Helper()
-	taker, ok := h.Provider.(provider.Snapshotter)
+	snapshotter, ok := h.Provider.(provider.Snapshotter)
 	if !ok {
 		t.Fatalf("%s: the provider does not support snapshots", h.Kind)
 	}
-	b := &snapshotFixture{fixture: newFixture(t, h.Harness), h: h, snapshotter: taker, source: vol("r_00000", smallKiB)}
-	b.snap = provider.Volume{UUID: snapUUID(1), Name: taker.SnapshotName(b.source.Name, "s1"), SizeKiB: 1}
+	b := &snapshotFixture{
+		fixture:     newFixture(t, h.Harness),
+		h:           h,
+		snapshotter: snapshotter,
+		source:      vol("r_00000", smallKiB),
+	}
+	b.snap = provider.Volume{UUID: snapUUID(1), Name: snapshotter.SnapshotName(b.source.Name, "s1"), SizeKiB: 1}
 	b.mustConverge(b.source, false)
 	b.write("at snapshot")
 	return b
@@ -68,7 +73,7 @@ func (h SnapshotHarness) newSnapshotFixture(t *testing.T) *snapshotFixture {
 func (b *snapshotFixture) write(data string) {
 	b.t.Helper()
 	b.mustConverge(b.source, false)
-	if err := b.m.SetMark(b.wantReady(b.source).Path, simhost.MarkData, data); err != nil {
+	if err := b.m.WriteContent(b.wantReady(b.source).Path, simhost.KeyUserData, data); err != nil {
 		b.t.Fatal(err)
 	}
 }
@@ -78,7 +83,7 @@ func (b *snapshotFixture) plan(remove bool) ([]provider.Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	device := func(name string) *provider.Observed {
+	device := func(name string) *provider.ObservedDevice {
 		if d, found := devices[name]; found {
 			return &d
 		}
@@ -108,7 +113,7 @@ func (b *snapshotFixture) convergeSnapshot(remove bool) error {
 
 func (b *snapshotFixture) wantData(want string) {
 	b.t.Helper()
-	if got := b.h.Data(b.m, b.pool, b.snap.Name); got != want {
+	if got := b.h.ReadData(b.m, b.pool, b.snap.Name); got != want {
 		b.t.Errorf("the snapshot holds %q, want %q", got, want)
 	}
 }
@@ -148,7 +153,7 @@ func (h SnapshotHarness) testTakeAndRemove(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.wantData("")
-	if b.find(b.snap.Name) != nil || b.m.Mark(b.wantReady(b.source).Path, simhost.MarkData) != "later" {
+	if b.find(b.snap.Name) != nil || b.m.ReadContent(b.wantReady(b.source).Path, simhost.KeyUserData) != "later" {
 		t.Error("the snapshot still exists, or the volume was removed with it")
 	}
 	if err := b.convergeSnapshot(true); err != nil {
@@ -158,7 +163,7 @@ func (h SnapshotHarness) testTakeAndRemove(t *testing.T) {
 
 func (h SnapshotHarness) testForeignSnapshot(t *testing.T) {
 	b := h.newSnapshotFixture(t)
-	if err := h.Plant(b.m, b.pool, b.snap.Name); err != nil {
+	if err := h.CreateForeign(b.m, b.pool, b.snap.Name); err != nil {
 		t.Fatal(err)
 	}
 	for _, remove := range []bool{false, true} {
@@ -206,7 +211,7 @@ func (h SnapshotHarness) testWrongSource(t *testing.T) {
 // testInterrupted injects a fault after each change of taking and of removing a snapshot.
 func (h SnapshotHarness) testInterrupted(t *testing.T, f simhost.Fault) {
 	for _, remove := range []bool{false, true} {
-		for k := range maxSteps {
+		for k := range maxChanges {
 			b := h.newSnapshotFixture(t)
 			if remove {
 				if err := b.convergeSnapshot(false); err != nil {
@@ -237,7 +242,7 @@ func (h SnapshotHarness) testFullPool(t *testing.T) {
 		if p.After {
 			return simhost.Fault{}
 		}
-		return simhost.Fault{Kind: simhost.Full}
+		return simhost.Fault{Kind: simhost.DiskFull}
 	}))
 	if err := b.convergeSnapshot(false); err == nil {
 		t.Error("a snapshot was taken in a full pool")

@@ -3,12 +3,12 @@ package providertest
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func testTooLarge(t *testing.T, h Harness) {
-	if h.Fill == nil {
+	if h.FillPool == nil {
 		t.Skip("a thin pool accepts volumes of any size")
 	}
 	b := newFixture(t, h)
@@ -32,7 +32,7 @@ func testTooLarge(t *testing.T, h Harness) {
 // testFullDuringCreation makes the pool fill up after each change of a creation. The volume must end up
 // either complete or completely removed.
 func testFullDuringCreation(t *testing.T, h Harness) {
-	if h.Fill == nil {
+	if h.FillPool == nil {
 		t.Skip("the provider cannot detect that a thin pool is full")
 	}
 	want := vol("r_00000", smallKiB)
@@ -40,13 +40,13 @@ func testFullDuringCreation(t *testing.T, h Harness) {
 		b := newFixture(t, h)
 		injected, changes := false, 0
 		b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
-			if p.After && p.Changing {
+			if p.After && p.Modified {
 				changes++
 			}
 			needsSpace := p.Op == simhost.OpWrite || p.Op == simhost.OpRun
 			if !p.After && changes >= k && needsSpace {
 				injected = true
-				return simhost.Fault{Kind: simhost.Full}
+				return simhost.Fault{Kind: simhost.DiskFull}
 			}
 			return simhost.Fault{}
 		}))
@@ -59,7 +59,7 @@ func testFullDuringCreation(t *testing.T, h Harness) {
 			return
 		}
 		b.restart()
-		h.Fill(b.m, b.pool)
+		h.FillPool(b.m, b.pool)
 		if err := b.converge(want, false); err == nil {
 			b.wantReady(want)
 			continue

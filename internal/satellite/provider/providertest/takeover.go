@@ -12,12 +12,12 @@ import (
 func newLinstorFixture(t *testing.T, h Harness) *fixture {
 	t.Helper()
 	b := newFixture(t, h)
-	for _, c := range h.Linstor(b.pool, "r_00000", smallKiB) {
+	for _, c := range h.LinstorCreateCommands(b.pool, "r_00000", smallKiB) {
 		if _, err := hostio.RunChecked(t.Context(), b.m, c); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := b.m.SetMark(b.find("r_00000").Path, simhost.MarkData, "precious"); err != nil {
+	if err := b.m.WriteContent(b.find("r_00000").Path, simhost.KeyUserData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	b.m.ForgetCommands()
@@ -39,7 +39,7 @@ func testTakeOver(t *testing.T, h Harness) {
 	b.mustConverge(want, false)
 	after := b.wantReady(want)
 	if after.Path != before.Path || after.SizeKiB != before.SizeKiB ||
-		b.m.Mark(after.Path, simhost.MarkData) != "precious" {
+		b.m.ReadContent(after.Path, simhost.KeyUserData) != "precious" {
 		t.Errorf("the volume changed from %+v to %+v", before, after)
 	}
 	if c := b.m.Changes(); len(c) > 1 {
@@ -72,7 +72,7 @@ func testTakeOverForeign(t *testing.T, h Harness) {
 		t.Errorf("got steps for a device that another volume owns: %v", steps)
 	}
 	wantAPIError(t, err)
-	if h.GuardsTakeOver {
+	if h.TakeOverRechecksTag {
 		for _, s := range staleSteps {
 			_ = provider.Execute(t.Context(), b.m, s) // The tool may or may not report an error.
 		}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -18,7 +18,7 @@ const changeTimeout = 5 * time.Minute
 // Plan creates or grows the volume and exports it. It also restores the export after a restart of SPDK, which
 // does not persist exports.
 func (Provider) Plan(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	found, err := checkOwnership(want, have)
 	if err := cmp.Or(state.Err, err); err != nil {
@@ -33,15 +33,15 @@ func (Provider) Plan(
 	var steps []provider.Step
 	switch mib := strconv.FormatInt((want.SizeKiB+1023)>>10, 10); {
 	case have == nil:
-		steps = append(steps, step(pool, want, provider.EffectCreate, "create", "--mib", mib))
+		steps = append(steps, newStep(pool, want, provider.EffectCreate, "create", "--mib", mib))
 	case found.KiB < want.SizeKiB:
-		steps = append(steps, step(pool, want, provider.EffectModify, "grow", "--mib", mib))
+		steps = append(steps, newStep(pool, want, provider.EffectModify, "grow", "--mib", mib))
 	}
 	switch x := want.Export; {
 	case x == nil && found.NQN != "":
-		steps = append(steps, step(pool, want, provider.EffectDetach, "unexport"))
+		steps = append(steps, newStep(pool, want, provider.EffectDetach, "unexport"))
 	case x != nil && !slices.Contains(found.Listeners, fmt.Sprintf("%s %s %d", x.Transport, x.Address, x.Port)):
-		steps = append(steps, step(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial",
+		steps = append(steps, newStep(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial",
 			x.Serial(), "--nsid", strconv.Itoa(x.NSID()),
 			"--uuid", x.UUID(), "--transport", x.Transport, "--address", x.Address, "--port", strconv.Itoa(x.Port)))
 	}
@@ -49,7 +49,9 @@ func (Provider) Plan(
 }
 
 // PlanDelete unexports the volume and deletes it.
-func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanDelete(
+	pool provider.Pool, want provider.Volume, have *provider.ObservedDevice,
+) ([]provider.Step, error) {
 	if _, err := checkOwnership(want, have); err != nil || have == nil {
 		return nil, err
 	}
@@ -57,13 +59,13 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 		return nil, apierror.New(v1.FailInUse, "Cannot delete volume %s.", have.Path).
 			Because("another SPDK component has claimed it").Fix("Remove that subsystem or device first.")
 	}
-	remove := step(pool, want, provider.EffectDestroy, "delete")
+	remove := newStep(pool, want, provider.EffectDestroy, "delete")
 	remove.Destructive = true
-	return []provider.Step{step(pool, want, provider.EffectDetach, "unexport"), remove}, nil
+	return []provider.Step{newStep(pool, want, provider.EffectDetach, "unexport"), remove}, nil
 }
 
-func step(pool provider.Pool, want provider.Volume, e provider.Effect, verb string, args ...string) provider.Step {
-	name := want.Name[:min(len(want.Name), maxNamePrefix)] + "@" + want.UUID
+func newStep(pool provider.Pool, want provider.Volume, e provider.Effect, verb string, args ...string) provider.Step {
+	name := want.Name[:min(len(want.Name), maxNamePrefixLength)] + "@" + want.UUID
 	c := command(pool, verb, append([]string{"--name", name}, args...)...)
 	c.Timeout = changeTimeout
 	return provider.Step{Cmd: &c, Why: verb + " volume " + want.Name, Effect: e}
@@ -71,7 +73,7 @@ func step(pool provider.Pool, want provider.Volume, e provider.Effect, verb stri
 
 // checkOwnership returns the scanned state of the desired volume, or an error if a foreign volume has its
 // name.
-func checkOwnership(want provider.Volume, have *provider.Observed) (volume, error) {
+func checkOwnership(want provider.Volume, have *provider.ObservedDevice) (volume, error) {
 	if have == nil {
 		return volume{}, nil
 	}

@@ -14,7 +14,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -22,9 +22,9 @@ import (
 
 const (
 	satelliteBinary = "holdfast-satellite"
-	// maxNamePrefix is the length of the part of the volume name that fits before the UUID. SPDK allows 63
-	// characters in total.
-	maxNamePrefix = 26
+	// maxNamePrefixLength is the length of the part of the volume name that fits before the UUID. SPDK allows
+	// 63 characters in total.
+	maxNamePrefixLength = 26
 )
 
 // Provider manages SPDK and REMOTE_SPDK pools.
@@ -64,7 +64,7 @@ type volume struct {
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   map[string]provider.PoolState{},
-		Devices: map[string]map[string]provider.Observed{},
+		Devices: map[string]map[string]provider.ObservedDevice{},
 	}
 	for _, p := range pools {
 		var s store
@@ -86,10 +86,10 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 				MetaPercent:    -1,
 			},
 		}
-		obs.Devices[p.Name] = map[string]provider.Observed{}
+		obs.Devices[p.Name] = map[string]provider.ObservedDevice{}
 		for _, v := range s.Volumes {
 			name, id, _ := strings.Cut(v.Name, "@")
-			obs.Devices[p.Name][cmp.Or(id, name)] = provider.Observed{
+			obs.Devices[p.Name][cmp.Or(id, name)] = provider.ObservedDevice{
 				Pool:         p.Name,
 				Name:         name,
 				UUID:         id,

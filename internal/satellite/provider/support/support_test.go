@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/support"

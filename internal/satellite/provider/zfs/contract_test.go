@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/providertest"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
@@ -31,29 +31,29 @@ func TestContract(t *testing.T) {
 					zfsOf[m].AddDataset("tank/volumes", nil)
 					return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank/volumes"}
 				},
-				Missing: func(p provider.Pool) provider.Pool { p.Backing = "gone"; return p },
-				Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
+				WithMissingBacking: func(p provider.Pool) provider.Pool { p.Backing = "gone"; return p },
+				ForeignObjects: map[string]func(*simhost.Machine, provider.Pool, string) error{
 					"volume without property": func(m *simhost.Machine, p provider.Pool, name string) error {
-						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
+						zfsOf[m].AddForeignVolume(p.Backing+"/"+name, 8<<20, nil)
 						return nil
 					},
 					"volume with a different UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
-						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20,
+						zfsOf[m].AddForeignVolume(p.Backing+"/"+name, 8<<20,
 							map[string]string{"holdfast:uuid": "aaaaaaaa-2222-4333-8444-555555555555"})
 						return nil
 					},
 					"volume that inherits the UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
 						zfsOf[m].AddDataset(p.Backing,
 							map[string]string{"holdfast:uuid": "11111111-2222-4333-8444-000000000007" + name})
-						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
+						zfsOf[m].AddForeignVolume(p.Backing+"/"+name, 8<<20, nil)
 						return nil
 					},
 					"file system": func(m *simhost.Machine, p provider.Pool, name string) error {
-						zfsOf[m].PlantDataset(p.Backing + "/" + name)
+						zfsOf[m].AddForeignDataset(p.Backing + "/" + name)
 						return nil
 					},
 				},
-				Linstor: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
+				LinstorCreateCommands: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
 					return []hostio.Cmd{
 						hostio.Command("zfs", "create", "-V", fmt.Sprint(sizeKiB<<10), p.Backing+"/"+name),
 						hostio.Command("udevadm", "settle"),
@@ -61,7 +61,7 @@ func TestContract(t *testing.T) {
 				},
 			}
 			if kind == v1.ProviderKindZfs {
-				h.Fill = func(m *simhost.Machine, _ provider.Pool) { zfsOf[m].Fill("tank") }
+				h.FillPool = func(m *simhost.Machine, _ provider.Pool) { zfsOf[m].Fill("tank") }
 			}
 			providertest.Run(t, h)
 		})
@@ -75,14 +75,14 @@ func TestCommandCount(t *testing.T) {
 	if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdb"); err != nil {
 		t.Fatal(err)
 	}
-	obs, err := zfs.New().Scan(context.Background(), m, []provider.Pool{thick()})
+	obs, err := zfs.New().Scan(context.Background(), m, []provider.Pool{thickPool()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if c := m.Commands(); len(c) != 2 {
 		t.Errorf("a scan ran %v", c)
 	}
-	steps, err := zfs.New().Plan(thick(), obs.Pools["fat"], vol("r_00000", uuidA, 8192), nil)
+	steps, err := zfs.New().Plan(thickPool(), obs.Pools["fat"], vol("r_00000", uuidA, 8192), nil)
 	if err != nil || len(steps) != 2 {
 		t.Errorf("creating a volume takes %v, %v", steps, err)
 	}
@@ -96,8 +96,8 @@ func TestSnapshotIsKept(t *testing.T) {
 	if err := z.AddPool("tank", "/dev/vdb"); err != nil {
 		t.Fatal(err)
 	}
-	z.PlantVolume("tank/r_00000", 8<<20, map[string]string{"holdfast:uuid": uuidA})
-	pool := thick(zfs.KeyDeleteStrategy, "Delete")
+	z.AddForeignVolume("tank/r_00000", 8<<20, map[string]string{"holdfast:uuid": uuidA})
+	pool := thickPool(zfs.KeyDeleteStrategy, "Delete")
 	planDelete := func() ([]provider.Step, error) {
 		obs, err := zfs.New().Scan(context.Background(), m, []provider.Pool{pool})
 		if err != nil {
@@ -145,19 +145,19 @@ func TestRemoveWhileUdevProbes(t *testing.T) {
 	}
 	scanPool := func() provider.Observation {
 		t.Helper()
-		obs, err := p.Scan(ctx, m, []provider.Pool{thick()})
+		obs, err := p.Scan(ctx, m, []provider.Pool{thickPool()})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return obs
 	}
 	want := vol("r_00000", uuidA, 8192)
-	execute(p.Plan(thick(), scanPool().Pools["fat"], want, nil))
+	execute(p.Plan(thickPool(), scanPool().Pools["fat"], want, nil))
 	r, err := m.Run(ctx, hostio.Command("zfs", "destroy", "tank/r_00000"))
 	if err != nil || !errors.Is(p.Explain(hostio.Command("zfs", "destroy", "tank/r_00000"), r), zfs.ErrInUse) {
 		t.Fatalf("without waiting: %v, %s", err, r.Stderr)
 	}
-	execute(p.PlanDelete(thick(), want, findDevice(scanPool(), "fat", "r_00000")))
+	execute(p.PlanDelete(thickPool(), want, findDevice(scanPool(), "fat", "r_00000")))
 	if d := findDevice(scanPool(), "fat", "r_00000"); d != nil {
 		t.Errorf("left behind: %+v", d)
 	}
@@ -167,7 +167,7 @@ func TestSnapshotContract(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) {
 			zfsOf := map[*simhost.Machine]*simhost.ZFS{}
-			providertest.Snapshots(t, providertest.SnapshotHarness{
+			providertest.RunSnapshots(t, providertest.SnapshotHarness{
 				Harness: providertest.Harness{
 					Kind:     kind,
 					Provider: zfs.New(),
@@ -181,15 +181,16 @@ func TestSnapshotContract(t *testing.T) {
 						return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank"}
 					},
 				},
-				Data: func(m *simhost.Machine, p provider.Pool, name string) string {
+				ReadData: func(m *simhost.Machine, p provider.Pool, name string) string {
 					obs, err := zfs.New().Scan(context.Background(), m.Process(), []provider.Pool{p})
 					if err != nil {
 						return err.Error()
 					}
-					return zfsOf[m].SnapshotMark(p.Backing+"/"+obs.Devices[p.Name][name].Name, simhost.MarkData)
+					return zfsOf[m].ReadSnapshotContent(p.Backing+"/"+obs.Devices[p.Name][name].Name,
+						simhost.KeyUserData)
 				},
 				// The snapshot inherits the UUID of its volume.
-				Plant: func(m *simhost.Machine, p provider.Pool, name string) error {
+				CreateForeign: func(m *simhost.Machine, p provider.Pool, name string) error {
 					volume, snap, _ := strings.Cut(name, "@")
 					zfsOf[m].Snapshot(p.Backing+"/"+volume, snap)
 					return nil
@@ -201,10 +202,10 @@ func TestSnapshotContract(t *testing.T) {
 
 // Options that affect other datasets or override the UUID are rejected.
 func TestSnapshotOptions(t *testing.T) {
-	want, have := vol("r_00000", uuidA, 1), &provider.Observed{Pool: "fat", Name: "r_00000", UUID: uuidA}
+	want, have := vol("r_00000", uuidA, 1), &provider.ObservedDevice{Pool: "fat", Name: "r_00000", UUID: uuidA}
 	snap := provider.Volume{Name: "r_00000@s1", UUID: "77777777-2222-4333-8444-555555555555"}
 	for _, bad := range []string{"-r", "-R", "-o holdfast:uuid=x", "-oholdfast:uuid=x", "tank/other@s1", "'"} {
-		pool := thick()
+		pool := thickPool()
 		pool.Props = map[string]string{zfs.KeySnapshotOptions: bad}
 		if steps, err := zfs.New().PlanSnapshot(pool, provider.PoolState{}, want, have, snap, nil); err == nil {
 			t.Errorf("options %q were accepted: %v", bad, steps)
@@ -213,7 +214,7 @@ func TestSnapshotOptions(t *testing.T) {
 	for _, name := range []string{"r_00000", "r_00000@", "r_00000@a,b", "r_00000@%", "r_00000@-r"} {
 		invalid := snap
 		invalid.Name = name
-		if steps, err := zfs.New().PlanSnapshotDelete(thick(), invalid, &provider.Observed{
+		if steps, err := zfs.New().PlanSnapshotDelete(thickPool(), invalid, &provider.ObservedDevice{
 			Name: name,
 			UUID: snap.UUID,
 		}); err == nil {

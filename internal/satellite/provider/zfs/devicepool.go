@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// Backing returns the name of the pool.
-func (*Provider) Backing(_ v1.ProviderKind, name string) string { return name }
+// BackingName returns the name of the pool.
+func (*Provider) BackingName(_ v1.ProviderKind, name string) string { return name }
 
 // ScanDevicePool checks whether the pool exists, and reads its ownership property and its devices.
 func (*Provider) ScanDevicePool(
@@ -76,7 +76,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	for _, d := range want.Devices {
 		args = append(args, d.Path)
 	}
-	return []provider.Step{step(provider.EffectCreate,
+	return []provider.Step{newStep(provider.EffectCreate,
 		"create ZFS pool "+want.Name, args...)}, nil
 }
 
@@ -99,7 +99,7 @@ func splitArgs(want provider.DevicePool) (layout []string, opts toolopt.Options,
 	for field, words := range map[string][]string{"pv_create_arguments": want.Args.PV,
 		"vg_create_arguments": want.Args.VG, "lv_create_arguments": want.Args.LV} {
 		if len(words) > 0 {
-			return nil, nil, badArgs(field, "the pool is not of kind LVM", "Omit it.")
+			return nil, nil, invalidArgumentsError(field, "the pool is not of kind LVM", "Omit it.")
 		}
 	}
 	var rest []string
@@ -111,11 +111,13 @@ func splitArgs(want provider.DevicePool) (layout []string, opts toolopt.Options,
 		}
 	}
 	if len(layout) > 1 {
-		return nil, nil, badArgs("zpool_create_arguments", fmt.Sprintf("it specifies several RAID levels: %v", layout),
+		return nil, nil, invalidArgumentsError("zpool_create_arguments",
+			fmt.Sprintf("it specifies several RAID levels: %v", layout),
 			"Specify only one RAID level.")
 	}
 	if opts, err = toolopt.ZpoolCreate().ParseWords(rest); err != nil {
-		return nil, nil, badArgs("zpool_create_arguments", err.Error(), "Use only "+toolopt.ZpoolCreate().Allowed()+
+		return nil, nil, invalidArgumentsError("zpool_create_arguments", err.Error(), "Use only "+toolopt.ZpoolCreate().
+			AllowedOptions()+
 			" and a RAID level; specify devices in device_paths, and clear a device whose data is not needed "+
 			"with wipefs -a.")
 	}
@@ -123,7 +125,7 @@ func splitArgs(want provider.DevicePool) (layout []string, opts toolopt.Options,
 }
 
 func checkPoolName(name string) error {
-	if poolNamePattern.MatchString(name) && !reservedNamePattern.MatchString(name) && len(name) < maxDataset {
+	if poolNamePattern.MatchString(name) && !reservedNamePattern.MatchString(name) && len(name) < maxDatasetLength {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidStoragePoolName, "pool_name %q is invalid", name).
@@ -132,6 +134,6 @@ func checkPoolName(name string) error {
 		Fix("Use another pool name.")
 }
 
-func badArgs(field, cause, fix string) error {
+func invalidArgumentsError(field, cause, fix string) error {
 	return apierror.New(v1.FailInvalidRequest, "field %s is invalid", field).Because("%s", cause).Fix("%s", fix)
 }

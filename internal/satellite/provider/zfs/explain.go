@@ -4,23 +4,23 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // Sentinel errors that Explain wraps, for use with errors.Is.
 var (
-	ErrExists     = errors.New("dataset or pool exists")
-	ErrNoSpace    = errors.New("dataset full")
-	ErrInUse      = errors.New("dataset in use")
-	ErrDependents = errors.New("snapshots or clones depend on the dataset")
-	ErrNotFound   = errors.New("dataset or pool not found")
-	ErrReadOnly   = errors.New("pool read-only")
-	ErrSuspended  = errors.New("pool suspended")
-	ErrDeviceUse  = errors.New("device in use")
-	ErrNoModule   = errors.New("no ZFS in the kernel")
-	ErrOptions    = errors.New("option not accepted")
+	ErrExists      = errors.New("dataset or pool exists")
+	ErrNoSpace     = errors.New("dataset full")
+	ErrInUse       = errors.New("dataset in use")
+	ErrDependents  = errors.New("snapshots or clones depend on the dataset")
+	ErrNotFound    = errors.New("dataset or pool not found")
+	ErrReadOnly    = errors.New("pool read-only")
+	ErrSuspended   = errors.New("pool suspended")
+	ErrDeviceInUse = errors.New("device in use")
+	ErrNoModule    = errors.New("no ZFS in the kernel")
+	ErrOptions     = errors.New("option not accepted")
 )
 
 type knownError struct {
@@ -32,35 +32,36 @@ type knownError struct {
 }
 
 func knownErrors() []knownError {
-	module := "Load the kernel module with modprobe zfs."
-	retry := "Repeat the operation; the node is scanned again first."
-	device := "Use another device. If the data on this device is not needed, " +
+	fixNoModule := "Load the kernel module with modprobe zfs."
+	fixByRetry := "Repeat the operation; the node is scanned again first."
+	fixDeviceInUse := "Use another device. If the data on this device is not needed, " +
 		"clear it with wipefs -a or zpool labelclear."
-	deps := "Delete the snapshots and clones first. zfs promote makes a clone independent of its origin."
+	fixDependents := "Delete the snapshots and clones first. zfs promote makes a clone independent of its origin."
 	return []knownError{
-		{"ZFS modules cannot be auto-loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
-		{"ZFS modules are not loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
-		{"/dev/zfs and /proc/self/mounts are required", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
-		{"initialize the libzfs library", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
+		{"ZFS modules cannot be auto-loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, fixNoModule},
+		{"ZFS modules are not loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, fixNoModule},
+		{"/dev/zfs and /proc/self/mounts are required", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider,
+			fixNoModule},
+		{"initialize the libzfs library", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, fixNoModule},
 		{"pool I/O is currently suspended", ErrSuspended, v1.FailStoragePoolConfigurationError,
 			"Reattach the disks and run zpool clear."},
-		{"dataset already exists", ErrExists, v1.FailExistsVolume, retry},
+		{"dataset already exists", ErrExists, v1.FailExistsVolume, fixByRetry},
 		{"pool already exists", ErrExists, v1.FailExistsStoragePool, "Use another pool name."},
 		{"out of space", ErrNoSpace, v1.FailNotEnoughFreeSpace,
 			"Add disks with zpool add, or delete volumes or snapshots of the pool."},
 		{"size is greater than available space", ErrNoSpace, v1.FailNotEnoughFreeSpace,
 			"Add disks with zpool add, or delete volumes or snapshots of the pool."},
-		{"has dependent clones", ErrDependents, v1.FailInUse, deps},
-		{"has children", ErrDependents, v1.FailInUse, deps},
+		{"has dependent clones", ErrDependents, v1.FailInUse, fixDependents},
+		{"has children", ErrDependents, v1.FailInUse, fixDependents},
 		{
 			"dataset is busy", ErrInUse, v1.FailInUse,
 			"Stop whatever is using the device; lsblk shows what is stacked on it.",
 		},
-		{"is in use and contains", ErrDeviceUse, v1.FailInUse, device},
-		{"is part of", ErrDeviceUse, v1.FailInUse, device},
-		{"contains a", ErrDeviceUse, v1.FailInUse, device},
-		{"is busy", ErrDeviceUse, v1.FailInUse, device},
-		{"does not exist", ErrNotFound, v1.FailNotFoundVolume, retry},
+		{"is in use and contains", ErrDeviceInUse, v1.FailInUse, fixDeviceInUse},
+		{"is part of", ErrDeviceInUse, v1.FailInUse, fixDeviceInUse},
+		{"contains a", ErrDeviceInUse, v1.FailInUse, fixDeviceInUse},
+		{"is busy", ErrDeviceInUse, v1.FailInUse, fixDeviceInUse},
+		{"does not exist", ErrNotFound, v1.FailNotFoundVolume, fixByRetry},
 		{"no such pool", ErrNotFound, v1.FailStoragePoolConfigurationError,
 			"Attach the disks and run zpool import, or correct StorDriver/StorPoolName."},
 		{"must be a multiple of volume block size", ErrOptions, v1.FailInvalidVolumeSize,

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 )
 
-// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
+// The -update flag rewrites the golden files. plantest.CheckGolden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
 const (
@@ -22,7 +22,7 @@ const (
 	uuidC = "22222222-b7bb-4a7b-9fd3-1f1c1a2b3c4d"
 )
 
-func pairs(kv []string) map[string]string {
+func propsFromPairs(kv []string) map[string]string {
 	m := map[string]string{}
 	for p := range slices.Chunk(kv, 2) {
 		m[p[0]] = p[1]
@@ -30,16 +30,16 @@ func pairs(kv []string) map[string]string {
 	return m
 }
 
-func thick(props ...string) provider.Pool {
-	return provider.Pool{Name: "fat", Kind: v1.ProviderKindZfs, Backing: "tank", Props: pairs(props)}
+func thickPool(props ...string) provider.Pool {
+	return provider.Pool{Name: "fat", Kind: v1.ProviderKindZfs, Backing: "tank", Props: propsFromPairs(props)}
 }
 
-func thin(props ...string) provider.Pool {
-	return provider.Pool{Name: "slim", Kind: v1.ProviderKindZfsThin, Backing: "tank/home", Props: pairs(props)}
+func thinPool(props ...string) provider.Pool {
+	return provider.Pool{Name: "slim", Kind: v1.ProviderKindZfsThin, Backing: "tank/home", Props: propsFromPairs(props)}
 }
 
 func vol(name, uuid string, sizeKiB int64, props ...string) provider.Volume {
-	return provider.Volume{Name: name, UUID: uuid, SizeKiB: sizeKiB, Props: pairs(props)}
+	return provider.Volume{Name: name, UUID: uuid, SizeKiB: sizeKiB, Props: propsFromPairs(props)}
 }
 
 func readTestdata(t testing.TB, name string) string {
@@ -71,7 +71,7 @@ func scan(t testing.TB, h *plantest.Host, pools ...provider.Pool) provider.Obser
 }
 
 // findDevice returns a copy of a device from a scan, or nil if there is no such device.
-func findDevice(obs provider.Observation, pool, name string) *provider.Observed {
+func findDevice(obs provider.Observation, pool, name string) *provider.ObservedDevice {
 	o, ok := obs.Devices[pool][name]
 	if !ok {
 		return nil

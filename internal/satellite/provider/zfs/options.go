@@ -6,14 +6,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// defaultBlock is the volblocksize that is assumed if the user specifies none. The ZFS default is 16 KiB
+// defaultBlockBytes is the volblocksize that is assumed if the user specifies none. The ZFS default is 16 KiB
 // since 2.2 and was 8 KiB before, so multiples of 16 KiB work with both.
-const defaultBlock = 16 << 10
+const defaultBlockBytes = 16 << 10
 
 // createOptions returns the user's options for zfs create from the volume's property, or else from the
 // pool's.
@@ -24,7 +24,7 @@ func createOptions(pool, volume map[string]string) (toolopt.Options, error) {
 func parseOptions(key string, tool *toolopt.Grammar, pool, volume map[string]string) (toolopt.Options, error) {
 	opts, err := tool.Parse(cmp.Or(volume[key], pool[key]))
 	if err != nil {
-		return nil, badProperty(key, err.Error(), "Use only "+tool.Allowed()+".")
+		return nil, invalidPropertyError(key, err.Error(), "Use only "+tool.AllowedOptions()+".")
 	}
 	return opts, nil
 }
@@ -33,9 +33,9 @@ func parseOptions(key string, tool *toolopt.Grammar, pool, volume map[string]str
 func blockSize(pool, volume map[string]string) (int64, error) {
 	opts, err := createOptions(pool, volume)
 	if err != nil {
-		return defaultBlock, err
+		return defaultBlockBytes, err
 	}
-	size := int64(defaultBlock)
+	size := int64(defaultBlockBytes)
 	for _, o := range opts {
 		value, isProperty := strings.CutPrefix(o.Value, "volblocksize=")
 		if !isProperty && o.Name != "-b" {
@@ -44,7 +44,8 @@ func blockSize(pool, volume map[string]string) (int64, error) {
 		n, valid := parseSize(value)
 		inRange := n >= 512 && n <= 16<<20
 		if !valid || !inRange || n&(n-1) != 0 {
-			return defaultBlock, badProperty(KeyCreateOptions, fmt.Sprintf("%q is not a valid volblocksize", value),
+			return defaultBlockBytes, invalidPropertyError(KeyCreateOptions,
+				fmt.Sprintf("%q is not a valid volblocksize", value),
 				"Use a power of two from 512 to 16M, such as 16K.")
 		}
 		size = n
@@ -65,6 +66,6 @@ func parseSize(s string) (int64, bool) {
 	return n << shift, err == nil && n > 0
 }
 
-func badProperty(key, cause, fix string) error {
+func invalidPropertyError(key, cause, fix string) error {
 	return apierror.New(v1.FailInvalidProp, "property %s is invalid", key).Because("%s", cause).Fix("%s", fix)
 }

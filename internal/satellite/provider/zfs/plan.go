@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -12,7 +12,7 @@ import (
 
 // Plan creates or grows the volume. It never shrinks a volume.
 func (*Provider) Plan(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func (*Provider) Plan(
 		return nil, err
 	}
 	if have == nil {
-		return create(pool, state, want)
+		return planCreate(pool, state, want)
 	}
 	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
 		return takeOverSteps(pool, want, takeOver), err
@@ -31,7 +31,7 @@ func (*Provider) Plan(
 	}
 	if have.Notes[noteLocked] != "" {
 		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "ZFS volume %s has no device",
-			dataset(pool, want)).
+			datasetName(pool, want)).
 			Because("its encryption key is not loaded").
 			Fix("Run zfs load-key -r %s.", pool.Backing).Ref("StorPool", pool.Name)
 	}
@@ -43,20 +43,21 @@ func (*Provider) Plan(
 	}
 	block, err := strconv.ParseInt(have.Notes[noteBlockSize], 10, 64)
 	if err != nil || block <= 0 {
-		block = defaultBlock
+		block = defaultBlockBytes
 	}
 	size := roundUp(want.SizeKiB<<10, block)
 	if err := checkSpace(pool, state, want,
-		(footprint(size, block)-footprint(have.SizeKiB<<10, block))>>10); err != nil {
+		(footprintBytes(size, block)-footprintBytes(have.SizeKiB<<10, block))>>10); err != nil {
 		return nil, err
 	}
-	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB",
-		dataset(pool, want), size>>10),
-		"zfs", "set", fmt.Sprintf("volsize=%d", size), dataset(pool, want))}, nil
+	return []provider.Step{newStep(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB",
+		datasetName(pool, want), size>>10),
+		"zfs", "set", fmt.Sprintf("volsize=%d", size), datasetName(pool, want))}, nil
 }
 
-// create creates a volume. props are additional user properties in the form key=value.
-func create(
+// planCreate returns the steps that create a volume. props are additional user properties in the form
+// key=value.
+func planCreate(
 	pool provider.Pool, state provider.PoolState, want provider.Volume, props ...string,
 ) ([]provider.Step, error) {
 	if state.Err != nil {
@@ -71,7 +72,7 @@ func create(
 		return nil, err
 	}
 	size := roundUp(roundUp(want.SizeKiB, state.Space.GranularityKiB)<<10, block)
-	if err := checkSpace(pool, state, want, footprint(size, block)>>10); err != nil {
+	if err := checkSpace(pool, state, want, footprintBytes(size, block)>>10); err != nil {
 		return nil, err
 	}
 	args := []string{"zfs", "create", "-o", propUUID + "=" + want.UUID}
@@ -82,27 +83,27 @@ func create(
 	if pool.Kind == v1.ProviderKindZfsThin {
 		args, noun = append(args, "-s"), "thin volume"
 	}
-	args = append(append(args, opts.Args()...), "-V", strconv.FormatInt(size, 10), dataset(pool, want))
-	createStep := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB",
-		noun, dataset(pool, want), size>>10), args...)
+	args = append(append(args, opts.Args()...), "-V", strconv.FormatInt(size, 10), datasetName(pool, want))
+	createStep := newStep(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB",
+		noun, datasetName(pool, want), size>>10), args...)
 	// zfs exits before udev has created the device link, which the next layer opens.
-	waitStep := settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
-		"--exit-if-exists=/dev/zvol/"+dataset(pool, want))
+	waitStep := udevSettleStep(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", datasetName(pool, want)),
+		"--exit-if-exists=/dev/zvol/"+datasetName(pool, want))
 	return []provider.Step{createStep, waitStep}, nil
 }
 
-// settle returns a step that waits for udev. A timeout of udevadm is not an error, because the next step
-// finds out whether there was anything to wait for.
-func settle(effect provider.Effect, why string, args ...string) provider.Step {
-	s := step(effect, why, append([]string{"udevadm", "settle", "--timeout=30"}, args...)...)
-	s.OKExit = []int{1}
+// udevSettleStep returns a step that waits for udev. A timeout of udevadm is not an error, because the next
+// step finds out whether there was anything to wait for.
+func udevSettleStep(effect provider.Effect, why string, args ...string) provider.Step {
+	s := newStep(effect, why, append([]string{"udevadm", "settle", "--timeout=30"}, args...)...)
+	s.OKExitCodes = []int{1}
 	return s
 }
 
-// footprint returns the number of bytes that a thick volume of the given size occupies. ZFS adds two copies
-// of the indirect blocks, which have 1024 entries and up to 128 KiB each. RAIDZ may need more, in which case
-// zfs itself rejects the request.
-func footprint(size, block int64) int64 {
+// footprintBytes returns the number of bytes that a thick volume of the given size occupies. ZFS adds two
+// copies of the indirect blocks, which have 1024 entries and up to 128 KiB each. RAIDZ may need more, in
+// which case zfs itself rejects the request.
+func footprintBytes(size, block int64) int64 {
 	const entries, levels, indexBytes, copies = 1024, 7, 128 << 10, 2
 	index := int64(levels)
 	for n := (size + block - 1) / block; n > 1; {
@@ -126,9 +127,9 @@ func checkSpace(pool provider.Pool, state provider.PoolState, want provider.Volu
 }
 
 // PlanDelete destroys the zvol, but never the snapshots and clones that depend on it, because they hold user
-// data. A zvol with dependents is set aside or kept.
+// data. For a zvol with dependents, the deletion is deferred or fails; see KeyDeleteStrategy.
 func (*Provider) PlanDelete(
-	pool provider.Pool, want provider.Volume, have *provider.Observed,
+	pool provider.Pool, want provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
@@ -142,19 +143,19 @@ func (*Provider) PlanDelete(
 	if err := checkOwnership(pool, want, have); err != nil {
 		return nil, err
 	}
-	name := dataset(pool, want)
+	name := datasetName(pool, want)
 	if have.Notes[noteDependents] != "" {
-		return setAside(pool, want, have)
+		return deferDeletion(pool, want, have)
 	}
 	// udev probes a device after it is created or written, and zfs reports the device as busy until then.
-	waitStep := settle(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name))
-	s := step(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name), "zfs", "destroy", name)
+	waitStep := udevSettleStep(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name))
+	s := newStep(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name), "zfs", "destroy", name)
 	s.Destructive = true
 	return []provider.Step{waitStep, s}, nil
 }
 
 // checkOwnership returns an error if have is not the desired volume.
-func checkOwnership(pool provider.Pool, want provider.Volume, have *provider.Observed) error {
+func checkOwnership(pool provider.Pool, want provider.Volume, have *provider.ObservedDevice) error {
 	nameMatches := have.Name == want.Name || have.Notes[noteFormerName] == want.Name
 	if have.UUID != "" && have.UUID == want.UUID && nameMatches {
 		return nil
@@ -169,9 +170,11 @@ func checkOwnership(pool provider.Pool, want provider.Volume, have *provider.Obs
 		Fix("Rename it with zfs rename, or use another resource name. Destroy %s only if its data is not needed.", name)
 }
 
-func dataset(pool provider.Pool, want provider.Volume) string { return pool.Backing + "/" + want.Name }
+func datasetName(pool provider.Pool, want provider.Volume) string {
+	return pool.Backing + "/" + want.Name
+}
 
-func step(effect provider.Effect, why string, argv ...string) provider.Step {
+func newStep(effect provider.Effect, why string, argv ...string) provider.Step {
 	c := hostio.Command(argv...)
 	return provider.Step{Cmd: &c, Why: why, Effect: effect}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
@@ -18,53 +18,53 @@ import (
 
 func TestPlan(t *testing.T) {
 	const key = zfs.KeyCreateOptions
-	obs := scan(t, recordedHost(t), thick(), thin())
+	obs := scan(t, recordedHost(t), thickPool(), thinPool())
 	var b strings.Builder
 	for _, tc := range []struct {
 		name string
 		pool provider.Pool
 		want provider.Volume
 	}{
-		{name: "new thick volume", pool: thick(), want: vol("new_00000", uuidA, 10241)},
-		{name: "new thin volume", pool: thin(), want: vol("new_00000", uuidA, 10241)},
-		{name: "options", pool: thin(key, "-b 64k -o compression=lz4"), want: vol("new_00000", uuidA, 10241)},
+		{name: "new thick volume", pool: thickPool(), want: vol("new_00000", uuidA, 10241)},
+		{name: "new thin volume", pool: thinPool(), want: vol("new_00000", uuidA, 10241)},
+		{name: "options", pool: thinPool(key, "-b 64k -o compression=lz4"), want: vol("new_00000", uuidA, 10241)},
 		{
 			name: "volume options override pool options",
-			pool: thin(key, "-b 64k"),
+			pool: thinPool(key, "-b 64k"),
 			want: vol("new_00000", uuidA, 10241, key, "-o volblocksize=1M"),
 		},
 		{
 			name: "attached option values",
-			pool: thin(),
+			pool: thinPool(),
 			want: vol("new_00000", uuidA, 10241, key, "-ovolblocksize=128K -ocompression=off"),
 		},
-		{name: "exists", pool: thick(), want: vol("db_00000", uuidA, 131072)},
-		{name: "larger than requested", pool: thick(), want: vol("db_00000", uuidA, 1)},
-		{name: "grow, rounded to the volume's block size", pool: thick(), want: vol("db_00000", uuidA, 131073)},
-		{name: "grow thin", pool: thin(), want: vol("own", uuidA, 1<<30)},
-		{name: "no space", pool: thick(), want: vol("new_00000", uuidA, 1<<30)},
-		{name: "no space to grow", pool: thick(), want: vol("db_00000", uuidA, 1<<30)},
-		{name: "foreign without property", pool: thick(), want: vol("plain", uuidA, 1)},
-		{name: "foreign UUID", pool: thick(), want: vol("db_00000", uuidC, 999999)},
-		{name: "inherited UUID", pool: thin(), want: vol("inherits", uuidC, 999999)},
-		{name: "file system with that name", pool: thick(), want: vol("home", uuidC, 1)},
-		{name: "key not loaded", pool: thick(), want: vol("vault_00000", uuidA, 1)},
-		{name: "bad name", pool: thick(), want: vol("a/b", uuidA, 1)},
-		{name: "snapshot as name", pool: thick(), want: vol("v0@s1", uuidA, 1)},
-		{name: "long name", pool: thick(), want: vol(strings.Repeat("x", 251), uuidA, 1)},
-		{name: "no UUID", pool: thick(), want: vol("new_00000", "", 1)},
-		{name: "no size", pool: thick(), want: vol("new_00000", uuidA, 0)},
-		{name: "options with size", pool: thin(key, "-V 5g"), want: vol("new_00000", uuidA, 1)},
-		{name: "options with UUID", pool: thin(key, "-o holdfast:uuid=x"), want: vol("new_00000", uuidA, 1)},
-		{name: "options with dataset", pool: thin(key, "tank/other"), want: vol("new_00000", uuidA, 1)},
-		{name: "options with bad block size", pool: thin(key, "-b 9000"), want: vol("new_00000", uuidA, 1)},
-		{name: "options with an unterminated quote", pool: thin(key, "'"), want: vol("new_00000", uuidA, 1)},
+		{name: "exists", pool: thickPool(), want: vol("db_00000", uuidA, 131072)},
+		{name: "larger than requested", pool: thickPool(), want: vol("db_00000", uuidA, 1)},
+		{name: "grow, rounded to the volume's block size", pool: thickPool(), want: vol("db_00000", uuidA, 131073)},
+		{name: "grow thin", pool: thinPool(), want: vol("own", uuidA, 1<<30)},
+		{name: "no space", pool: thickPool(), want: vol("new_00000", uuidA, 1<<30)},
+		{name: "no space to grow", pool: thickPool(), want: vol("db_00000", uuidA, 1<<30)},
+		{name: "foreign without property", pool: thickPool(), want: vol("plain", uuidA, 1)},
+		{name: "foreign UUID", pool: thickPool(), want: vol("db_00000", uuidC, 999999)},
+		{name: "inherited UUID", pool: thinPool(), want: vol("inherits", uuidC, 999999)},
+		{name: "file system with that name", pool: thickPool(), want: vol("home", uuidC, 1)},
+		{name: "key not loaded", pool: thickPool(), want: vol("vault_00000", uuidA, 1)},
+		{name: "bad name", pool: thickPool(), want: vol("a/b", uuidA, 1)},
+		{name: "snapshot as name", pool: thickPool(), want: vol("v0@s1", uuidA, 1)},
+		{name: "long name", pool: thickPool(), want: vol(strings.Repeat("x", 251), uuidA, 1)},
+		{name: "no UUID", pool: thickPool(), want: vol("new_00000", "", 1)},
+		{name: "no size", pool: thickPool(), want: vol("new_00000", uuidA, 0)},
+		{name: "options with size", pool: thinPool(key, "-V 5g"), want: vol("new_00000", uuidA, 1)},
+		{name: "options with UUID", pool: thinPool(key, "-o holdfast:uuid=x"), want: vol("new_00000", uuidA, 1)},
+		{name: "options with dataset", pool: thinPool(key, "tank/other"), want: vol("new_00000", uuidA, 1)},
+		{name: "options with bad block size", pool: thinPool(key, "-b 9000"), want: vol("new_00000", uuidA, 1)},
+		{name: "options with an unterminated quote", pool: thinPool(key, "'"), want: vol("new_00000", uuidA, 1)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(zfs.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want,
+		b.WriteString(plantest.FormatPlan(zfs.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want,
 			findDevice(obs, tc.pool.Name, tc.want.Name))))
 	}
-	plantest.Golden(t, "plan", b.String())
+	plantest.CheckGolden(t, "plan", b.String())
 }
 
 // The computed footprint of a thick volume matches the refreservation that ZFS sets, to the KiB.
@@ -78,7 +78,7 @@ func TestThickVolumeTakesMoreThanItsSize(t *testing.T) {
 		{"8K", 64 << 10, 71303168 >> 10},
 		{"64K", 64 << 10, 69206016 >> 10},
 	} {
-		pool := thick(zfs.KeyCreateOptions, "-b "+tc.block)
+		pool := thickPool(zfs.KeyCreateOptions, "-b "+tc.block)
 		plan := func(freeKiB int64) error {
 			state := provider.PoolState{Space: provider.Space{TotalKiB: 1 << 30, FreeKiB: freeKiB, GranularityKiB: 8}}
 			_, err := zfs.New().Plan(pool, state, vol("new_00000", uuidA, tc.sizeKiB), nil)
@@ -94,47 +94,47 @@ func TestThickVolumeTakesMoreThanItsSize(t *testing.T) {
 }
 
 func TestPlanDelete(t *testing.T) {
-	obs := scan(t, recordedHost(t), thick(), thin())
+	obs := scan(t, recordedHost(t), thickPool(), thinPool())
 	var b strings.Builder
 	for _, tc := range []struct {
 		name string
 		pool provider.Pool
 		want provider.Volume
 	}{
-		{name: "already deleted", pool: thick(), want: vol("new_00000", uuidA, 0)},
-		{name: "exists", pool: thick(), want: vol("db_00000", uuidA, 0)},
-		{name: "snapshots and clones", pool: thick(), want: vol("v0", uuidA, 0)},
+		{name: "already deleted", pool: thickPool(), want: vol("new_00000", uuidA, 0)},
+		{name: "exists", pool: thickPool(), want: vol("db_00000", uuidA, 0)},
+		{name: "snapshots and clones", pool: thickPool(), want: vol("v0", uuidA, 0)},
 		{
 			name: "snapshots and clones, strategy Delete",
-			pool: thick(zfs.KeyDeleteStrategy, "Delete"),
+			pool: thickPool(zfs.KeyDeleteStrategy, "Delete"),
 			want: vol("v0", uuidA, 0),
 		},
 		{
 			name: "the definition's strategy takes precedence",
-			pool: thick(zfs.KeyDeleteStrategy, "Delete"),
+			pool: thickPool(zfs.KeyDeleteStrategy, "Delete"),
 			want: vol("v0", uuidA, 0, zfs.KeyDeleteStrategy, "Rename"),
 		},
-		{name: "foreign without property", pool: thick(), want: vol("plain", uuidA, 0)},
-		{name: "foreign UUID", pool: thick(), want: vol("db_00000", uuidC, 0)},
-		{name: "inherited UUID", pool: thin(), want: vol("inherits", uuidC, 0)},
-		{name: "file system", pool: thick(), want: vol("home", uuidC, 0)},
-		{name: "no UUID", pool: thick(), want: vol("plain", "", 0)},
+		{name: "foreign without property", pool: thickPool(), want: vol("plain", uuidA, 0)},
+		{name: "foreign UUID", pool: thickPool(), want: vol("db_00000", uuidC, 0)},
+		{name: "inherited UUID", pool: thinPool(), want: vol("inherits", uuidC, 0)},
+		{name: "file system", pool: thickPool(), want: vol("home", uuidC, 0)},
+		{name: "no UUID", pool: thickPool(), want: vol("plain", "", 0)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(zfs.New().
+		b.WriteString(plantest.FormatPlan(zfs.New().
 			PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name))))
 	}
-	plantest.Golden(t, "delete", b.String())
+	plantest.CheckGolden(t, "delete", b.String())
 }
 
 func TestPoolGranularity(t *testing.T) {
 	for line, want := range map[string]int64{"": 16, "-b 8K": 8, "-o volblocksize=131072": 128} {
-		if got := scan(t, recordedHost(t), thin(zfs.KeyCreateOptions, line)).
+		if got := scan(t, recordedHost(t), thinPool(zfs.KeyCreateOptions, line)).
 			Pools["slim"].Space.GranularityKiB; got != want {
 			t.Errorf("%q: granularity %d KiB, want %d", line, got, want)
 		}
 	}
-	if err := scan(t, recordedHost(t), thin(zfs.KeyCreateOptions, "-b x")).Pools["slim"].Err; err == nil {
+	if err := scan(t, recordedHost(t), thinPool(zfs.KeyCreateOptions, "-b x")).Pools["slim"].Err; err == nil {
 		t.Error("want a pool error for invalid options")
 	}
 }
@@ -151,9 +151,9 @@ func TestExplain(t *testing.T) {
 			b.WriteString("unknown\n")
 			continue
 		}
-		plantest.ShowErr(&b, err)
+		plantest.WriteError(&b, err)
 	}
-	plantest.Golden(t, "complaints", b.String())
+	plantest.CheckGolden(t, "complaints", b.String())
 }
 
 func TestPropertyKey(t *testing.T) {
@@ -205,9 +205,9 @@ func TestDevicePool(t *testing.T) {
 		{name: "bad name", want: pool("1tank")},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(zfs.New().PlanDevicePool(tc.want, tc.have)))
+		b.WriteString(plantest.FormatPlan(zfs.New().PlanDevicePool(tc.want, tc.have)))
 	}
-	plantest.Golden(t, "device-pool", b.String())
+	plantest.CheckGolden(t, "device-pool", b.String())
 }
 
 func TestScanDevicePool(t *testing.T) {
@@ -256,11 +256,11 @@ func FuzzReports(f *testing.F) {
 			Responses: []plantest.Response{{Tool: "zpool", Stdout: zpool}, {Tool: "zfs", Stdout: list}},
 		}
 		p := zfs.New()
-		obs, err := p.Scan(context.Background(), h, []provider.Pool{thick(), thin()})
+		obs, err := p.Scan(context.Background(), h, []provider.Pool{thickPool(), thinPool()})
 		if err != nil {
 			return
 		}
-		for _, pool := range []provider.Pool{thick(), thin()} {
+		for _, pool := range []provider.Pool{thickPool(), thinPool()} {
 			d, found := obs.Devices[pool.Name][name]
 			if !found {
 				continue

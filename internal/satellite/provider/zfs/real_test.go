@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -112,7 +112,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	if steps, err := volume(kept, true)(); err == nil {
 		t.Errorf("a volume with a snapshot would be removed: %v", steps)
 	}
-	settle(t, h, volume(want, true)) // The volume is set aside.
+	settle(t, h, volume(want, true)) // The deletion is deferred.
 	sweep := func() ([]provider.Step, error) {
 		obs, err := p.Scan(ctx, h, []provider.Pool{pool})
 		return slices.Concat(p.PlanSweep([]provider.Pool{pool}, obs)...), err

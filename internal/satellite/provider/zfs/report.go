@@ -9,7 +9,7 @@ import (
 
 const (
 	poolFields = "name,size,allocated,free,health,readonly"
-	listFields = "name,type,used,available,volsize,volblocksize,origin,keystatus," + propUUID + "," + propAside
+	listFields = "name,type,used,available,volsize,volblocksize,origin,keystatus," + propUUID + "," + propFormerName
 )
 
 type poolRow struct {
@@ -18,17 +18,17 @@ type poolRow struct {
 	readOnly bool
 }
 
-type row struct {
-	name      string
-	kind      string
-	used      int64
-	available int64
-	volsize   int64
-	blockSize int64
-	origin    string
-	locked    bool
-	uuid      string
-	aside     string
+type datasetRow struct {
+	name       string
+	kind       string
+	used       int64
+	available  int64
+	volsize    int64
+	blockSize  int64
+	origin     string
+	locked     bool
+	uuid       string
+	formerName string
 }
 
 // parsePools parses the output of zpool list -H -p -o poolFields. A malformed line hides only its own pool.
@@ -45,19 +45,19 @@ func parsePools(out []byte) ([]poolRow, error) {
 
 // parseList parses the output of zfs list -H -p -o listFields. malformed lists the names on the lines that it
 // skips.
-func parseList(out []byte) (rows []row, malformed []string, err error) {
+func parseList(out []byte) (rows []datasetRow, malformed []string, err error) {
 	malformed, err = forEachLine(out, 10, func(f []string) {
-		rows = append(rows, row{
-			name:      f[0],
-			kind:      f[1],
-			used:      parseNumber(f[2]),
-			available: parseNumber(f[3]),
-			volsize:   parseNumber(f[4]),
-			blockSize: parseNumber(f[5]),
-			origin:    emptyIfDash(f[6]),
-			locked:    f[7] == "unavailable",
-			uuid:      emptyIfDash(f[8]),
-			aside:     emptyIfDash(f[9]),
+		rows = append(rows, datasetRow{
+			name:       f[0],
+			kind:       f[1],
+			used:       parseNumber(f[2]),
+			available:  parseNumber(f[3]),
+			volsize:    parseNumber(f[4]),
+			blockSize:  parseNumber(f[5]),
+			origin:     emptyIfDash(f[6]),
+			locked:     f[7] == "unavailable",
+			uuid:       emptyIfDash(f[8]),
+			formerName: emptyIfDash(f[9]),
 		})
 	})
 	return rows, malformed, err

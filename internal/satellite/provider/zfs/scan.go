@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -17,16 +17,16 @@ import (
 // scanResult is everything that one scan has found.
 type scanResult struct {
 	pools map[string]poolRow
-	rows  map[string]row
+	rows  map[string]datasetRow
 	// children maps a dataset to the names of its direct children.
 	children map[string][]string
 	// snapshots is keyed by zvol.
 	snapshots map[string][]string
-	// clones maps a zvol to the clones of its snapshots.
-	clones map[string][]string
-	// clonesOf maps a snapshot to its clones.
-	clonesOf    map[string][]string
-	zpoolErrors string
+	// clonesByVolume maps a zvol to the clones of its snapshots.
+	clonesByVolume map[string][]string
+	// clonesBySnapshot maps a snapshot to its clones.
+	clonesBySnapshot map[string][]string
+	zpoolErrors      string
 	// malformed lists the datasets whose lines could not be split into fields.
 	malformed []string
 }
@@ -36,7 +36,7 @@ type scanResult struct {
 func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   make(map[string]provider.PoolState, len(pools)),
-		Devices: make(map[string]map[string]provider.Observed, len(pools)),
+		Devices: make(map[string]map[string]provider.ObservedDevice, len(pools)),
 	}
 	var valid []provider.Pool
 	for _, p := range pools {
@@ -55,7 +55,7 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 	}
 	for _, p := range valid {
 		obs.Pools[p.Name] = poolState(p, f)
-		obs.Devices[p.Name] = devices(p, f)
+		obs.Devices[p.Name] = observedDevices(p, f)
 	}
 	return obs, nil
 }
@@ -66,8 +66,14 @@ func zpoolOf(p provider.Pool) string {
 }
 
 func readState(ctx context.Context, h hostio.Host, pools []provider.Pool) (scanResult, error) {
-	f := scanResult{pools: map[string]poolRow{}, rows: map[string]row{}, children: map[string][]string{},
-		snapshots: map[string][]string{}, clones: map[string][]string{}, clonesOf: map[string][]string{}}
+	f := scanResult{
+		pools:            map[string]poolRow{},
+		rows:             map[string]datasetRow{},
+		children:         map[string][]string{},
+		snapshots:        map[string][]string{},
+		clonesByVolume:   map[string][]string{},
+		clonesBySnapshot: map[string][]string{},
+	}
 	zpools, datasets := map[string]bool{}, map[string]bool{}
 	for _, p := range pools {
 		zpools[zpoolOf(p)] = true
@@ -120,7 +126,7 @@ func (f *scanResult) readDatasets(ctx context.Context, h hostio.Host, names []st
 	return nil
 }
 
-func (f *scanResult) add(r row) {
+func (f *scanResult) add(r datasetRow) {
 	if _, duplicate := f.rows[r.name]; duplicate {
 		return
 	}
@@ -131,8 +137,8 @@ func (f *scanResult) add(r row) {
 	}
 	if r.origin != "" {
 		volume, _, _ := strings.Cut(r.origin, "@")
-		f.clones[volume] = append(f.clones[volume], r.name)
-		f.clonesOf[r.origin] = append(f.clonesOf[r.origin], r.name)
+		f.clonesByVolume[volume] = append(f.clonesByVolume[volume], r.name)
+		f.clonesBySnapshot[r.origin] = append(f.clonesBySnapshot[r.origin], r.name)
 	}
 	if i := strings.LastIndexByte(r.name, '/'); i > 0 {
 		f.children[r.name[:i]] = append(f.children[r.name[:i]], r.name)
@@ -161,7 +167,7 @@ func errorText(stderr []byte) string {
 	}), "; ")
 }
 
-// Keys of the notes on an observed volume.
+// Keys of ObservedDevice.Notes.
 const (
 	noteForeign    = "foreign"
 	noteDependents = "dependents"
@@ -169,21 +175,21 @@ const (
 	noteLocked     = "locked"
 )
 
-func devices(p provider.Pool, f scanResult) map[string]provider.Observed {
-	out := map[string]provider.Observed{}
+func observedDevices(p provider.Pool, f scanResult) map[string]provider.ObservedDevice {
+	out := map[string]provider.ObservedDevice{}
 	for _, full := range f.children[p.Backing] {
 		r := f.rows[full]
 		name := full[len(p.Backing)+1:]
-		if _, ok := carriedSnapshot(p, name, r, f); ok {
+		if _, ok := receivedSnapshot(p, name, r, f); ok {
 			continue
 		}
-		out[name] = observed(p, name, r, f)
+		out[name] = observedDevice(p, name, r, f)
 		if out[name].Notes[noteFormerName] == "" {
 			maps.Copy(out, snapshotsOf(p, r, f))
 		}
 	}
 	for _, full := range f.children[p.Backing] {
-		if o, ok := carriedSnapshot(p, full[len(p.Backing)+1:], f.rows[full], f); ok {
+		if o, ok := receivedSnapshot(p, full[len(p.Backing)+1:], f.rows[full], f); ok {
 			key := o.Notes[noteFormerName]
 			if out[key].UUID != "" {
 				key = o.Name
@@ -198,13 +204,13 @@ func devices(p provider.Pool, f scanResult) map[string]provider.Observed {
 	return out
 }
 
-func observed(p provider.Pool, name string, r row, f scanResult) provider.Observed {
-	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024,
+func observedDevice(p provider.Pool, name string, r datasetRow, f scanResult) provider.ObservedDevice {
+	o := provider.ObservedDevice{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024,
 		AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.parseError()}
 	if r.blockSize > 0 {
 		o.Notes[noteBlockSize] = strconv.FormatInt(r.blockSize, 10)
 	}
-	if deps := slices.Concat(f.snapshots[r.name], f.clones[r.name]); len(deps) > 0 {
+	if deps := slices.Concat(f.snapshots[r.name], f.clonesByVolume[r.name]); len(deps) > 0 {
 		slices.Sort(deps)
 		o.Notes[noteDependents] = strings.Join(deps, ", ")
 	}
@@ -222,7 +228,7 @@ func observed(p provider.Pool, name string, r row, f scanResult) provider.Observ
 	if former := formerName(name, r, o.UUID); former != "" {
 		o.Notes[noteFormerName] = former
 	} else if o.UUID != "" && o.Notes[noteDependents] != "" {
-		o.Notes[noteAside] = asideName(p, name, o.UUID, f)
+		o.Notes[noteDeletedName] = deletedName(p, name, o.UUID, f)
 	}
 	if r.locked {
 		o.Notes[noteLocked] = "true"
@@ -234,7 +240,7 @@ func observed(p provider.Pool, name string, r row, f scanResult) provider.Observ
 
 // parseError returns an error if the dataset's line has invalid values, in which case nothing can be planned
 // for it.
-func (r row) parseError() error {
+func (r datasetRow) parseError() error {
 	if r.volsize < 0 || r.blockSize < 0 {
 		return provider.UnparsableError("zfs list", r.name)
 	}

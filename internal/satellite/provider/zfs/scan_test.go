@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
@@ -16,12 +16,12 @@ import (
 
 func TestScan(t *testing.T) {
 	h := recordedHost(t)
-	obs := scan(t, h, thick(), thin())
+	obs := scan(t, h, thickPool(), thinPool())
 	got, err := json.MarshalIndent(obs, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	plantest.Golden(t, "scan", strings.Join(h.Commands, "\n")+"\n"+string(got)+"\n")
+	plantest.CheckGolden(t, "scan", strings.Join(h.Commands, "\n")+"\n"+string(got)+"\n")
 }
 
 func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
@@ -51,7 +51,7 @@ func TestScanUnknown(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		change(h)
-		if obs, err := zfs.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil ||
+		if obs, err := zfs.New().Scan(context.Background(), h, []provider.Pool{thickPool()}); err == nil ||
 			obs.Devices != nil {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
 		}
@@ -69,11 +69,11 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 		if strings.Contains(value, "\n") {
 			return
 		}
-		want, h := scan(t, recordedHost(t), thick()), recordedHost(t)
+		want, h := scan(t, recordedHost(t), thickPool()), recordedHost(t)
 		line := []string{"tank/bad", "volume", "1", "1", "4096", "512", "-", "-", uuidC, "-"}
 		line[2+column%4] = value
 		h.Responses[1].Stdout += strings.Join(line, "\t") + "\n"
-		got := scan(t, h, thick(), thin())
+		got := scan(t, h, thickPool(), thinPool())
 		if err := got.Pools["slim"].Err; err != nil {
 			t.Errorf("another pool is affected: %v", err)
 		}
@@ -132,28 +132,28 @@ func TestScanPoolErrors(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		tc.change(h)
-		err := scan(t, h, thin()).Pools["slim"].Err
+		err := scan(t, h, thinPool()).Pools["slim"].Err
 		b.WriteString("== " + tc.name + "\n")
 		if err == nil {
 			b.WriteString("no error\n")
 		} else {
-			plantest.ShowErr(&b, err)
+			plantest.WriteError(&b, err)
 		}
 		if len(h.Commands) != tc.wantCommands {
 			t.Errorf("%s: ran %q", tc.name, h.Commands)
 		}
 	}
-	plantest.Golden(t, "scan-faults", b.String())
+	plantest.CheckGolden(t, "scan-faults", b.String())
 }
 
 func TestDegradedPoolIsReported(t *testing.T) {
 	h := recordedHost(t)
-	if got := scan(t, h, thin()).Pools["slim"].Degraded; got != "" {
+	if got := scan(t, h, thinPool()).Pools["slim"].Degraded; got != "" {
 		t.Errorf("a healthy pool is reported as degraded: %s", got)
 	}
 	h = recordedHost(t)
 	h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "ONLINE", "DEGRADED", 1)
-	if got := scan(t, h, thin()).Pools["slim"].Degraded; !strings.Contains(got, "zpool status tank") {
+	if got := scan(t, h, thinPool()).Pools["slim"].Degraded; !strings.Contains(got, "zpool status tank") {
 		t.Errorf("the advice for a degraded pool is %q", got)
 	}
 }

@@ -15,7 +15,7 @@ var _ provider.Sender = (*Provider)(nil)
 // SendCommand returns "zfs send" without feature options, so that every version of ZFS can receive the
 // stream.
 func (*Provider) SendCommand(
-	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.Observed,
+	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.ObservedDevice,
 ) (*hostio.Cmd, int64, error) {
 	args := []string{pool.Backing + "/" + snap.Name}
 	if base != nil {

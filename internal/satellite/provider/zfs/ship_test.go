@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 )
 
-// TestReceivedSnapshotLeavesNothing checks that the carrier volume is removed together with its received
+// TestReceivedSnapshotLeavesNothing checks that the receive volume is removed together with its received
 // snapshot, even if a volume was restored from the snapshot or the data never arrived.
 func TestReceivedSnapshotLeavesNothing(t *testing.T) {
 	snap, copied := vol("db_00000@back", uuidSnap, 8192), vol("copy_00000", uuidA, 8192)
@@ -23,9 +23,9 @@ func TestReceivedSnapshotLeavesNothing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			b := newFixture(t)
 			access, err := zfs.New().PlanReceive(b.pool, b.scan().Pools["fat"], snap, nil)
-			b.execute(9, access.Open, err)
+			b.execute(allSteps, access.Open, err)
 			if c.complete {
-				b.execute(9, access.Close, nil)
+				b.execute(allSteps, access.Close, nil)
 			}
 			received := findDevice(b.scan(), "fat", snap.Name)
 			if received == nil || received.UUID != uuidSnap || received.SizeKiB != 8192 {
@@ -39,10 +39,10 @@ func TestReceivedSnapshotLeavesNothing(t *testing.T) {
 				t.Fatalf("restore: %v", err)
 			}
 			if c.restored {
-				b.execute(9, steps, nil)
+				b.execute(allSteps, steps, nil)
 			}
 			steps, err = zfs.New().PlanSnapshotDelete(b.pool, snap, findDevice(b.scan(), "fat", snap.Name))
-			b.execute(9, steps, err)
+			b.execute(allSteps, steps, err)
 			if left := findDevice(b.scan(), "fat", snap.Name); left != nil {
 				t.Errorf("the deleted snapshot still exists: %+v", left)
 			}
@@ -50,7 +50,7 @@ func TestReceivedSnapshotLeavesNothing(t *testing.T) {
 				t.Errorf("%d volumes were swept, want %d", n, c.swept)
 			}
 			if c.restored {
-				b.remove(copied, 9)
+				b.remove(copied, allSteps)
 				b.sweep()
 			}
 			var left []string

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
@@ -21,8 +21,8 @@ func (*Provider) SnapshotName(volume, snapshot string) string { return volume + 
 // PlanSnapshot takes a snapshot of a zvol and gives it its own UUID in place of the UUID that it would
 // inherit.
 func (*Provider) PlanSnapshot(
-	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
-	snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
+	snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (*Provider) PlanSnapshot(
 	}
 	if haveSource == nil {
 		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of ZFS volume %s",
-			dataset(pool, source)).
+			datasetName(pool, source)).
 			Because("it does not exist").Fix("Wait until the volume has been created, then take the snapshot again.")
 	}
 	if err := checkOwnership(pool, source, haveSource); err != nil {
@@ -50,8 +50,8 @@ func (*Provider) PlanSnapshot(
 	}
 	args := append([]string{"zfs", "snapshot", "-o", propUUID + "=" + snap.UUID}, opts.Args()...)
 	return []provider.Step{
-		step(provider.EffectCreate, fmt.Sprintf("take snapshot %s", dataset(pool, snap)),
-			append(args, dataset(pool, snap))...),
+		newStep(provider.EffectCreate, fmt.Sprintf("take snapshot %s", datasetName(pool, snap)),
+			append(args, datasetName(pool, snap))...),
 	}, nil
 }
 
@@ -59,18 +59,18 @@ func (*Provider) PlanSnapshot(
 // that its name can be reused in the meantime.
 func deferSnapshotDestroy(name, uuid, clones string) ([]provider.Step, error) {
 	volume, snap, _ := strings.Cut(name, "@")
-	to := volume + "@" + asidePrefix + uuid
-	if len(to) > maxDataset {
+	to := volume + "@" + deletedPrefix + uuid
+	if len(to) > maxDatasetLength {
 		return nil, apierror.New(v1.FailInUse, "cannot remove ZFS snapshot %s", name).
 			Because("it has clones (%s) and cannot be renamed, because the new name would be longer than %d characters",
-				clones, maxDataset).Fix("Delete the clones first.")
+				clones, maxDatasetLength).Fix("Delete the clones first.")
 	}
-	destroy := step(provider.EffectDestroy,
+	destroy := newStep(provider.EffectDestroy,
 		fmt.Sprintf("remove snapshot %s as soon as its clones have been deleted: %s", name, clones), "zfs",
 		"destroy", "-d", name)
 	destroy.Destructive = true
 	return []provider.Step{
-		destroy, step(provider.EffectModify, fmt.Sprintf("release the name of snapshot '%s'", snap), "zfs",
+		destroy, newStep(provider.EffectModify, fmt.Sprintf("release the name of snapshot '%s'", snap), "zfs",
 			"rename", name, to),
 	}, nil
 }
@@ -78,8 +78,9 @@ func deferSnapshotDestroy(name, uuid, clones string) ([]provider.Step, error) {
 // PlanRestore creates a clone of a snapshot. The blocks that they share stay allocated until both are
 // deleted, in either order.
 func (*Provider) PlanRestore(
-	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
-	haveSnap *provider.Observed,
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.ObservedDevice,
+	snap provider.Volume,
+	haveSnap *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return nil, err
@@ -91,8 +92,8 @@ func (*Provider) PlanRestore(
 		return nil, checkOwnership(pool, want, have)
 	}
 	if haveSnap == nil {
-		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create ZFS volume %s", dataset(pool, want)).
-			Because("its source snapshot %s does not exist", dataset(pool, snap)).
+		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create ZFS volume %s", datasetName(pool, want)).
+			Because("its source snapshot %s does not exist", datasetName(pool, snap)).
 			Fix("Make the storage available again, or delete the resource on this node.")
 	}
 	if err := checkComplete(pool, snap, haveSnap); err != nil {
@@ -104,28 +105,30 @@ func (*Provider) PlanRestore(
 	var args []string
 	if pool.Kind != v1.ProviderKindZfsThin {
 		size := haveSnap.SizeKiB << 10
-		if err := checkSpace(pool, state, want, footprint(size, defaultBlock)>>10); err != nil {
+		if err := checkSpace(pool, state, want, footprintBytes(size, defaultBlockBytes)>>10); err != nil {
 			return nil, err
 		}
 		args = append(args, "-o", fmt.Sprintf("refreservation=%d", size))
 	}
-	return clone(pool, want, haveSnap, args...), nil
+	return cloneSteps(pool, want, haveSnap, args...), nil
 }
 
-func clone(pool provider.Pool, want provider.Volume, snap *provider.Observed, options ...string) []provider.Step {
+func cloneSteps(
+	pool provider.Pool, want provider.Volume, snap *provider.ObservedDevice, options ...string,
+) []provider.Step {
 	args := append([]string{"zfs", "clone", "-o", propUUID + "=" + want.UUID}, options...)
 	from := pool.Backing + "/" + snap.Name
 	return []provider.Step{
-		step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s", dataset(pool, want), from),
-			append(args, from, dataset(pool, want))...),
-		settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
-			"--exit-if-exists=/dev/zvol/"+dataset(pool, want)),
+		newStep(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s", datasetName(pool, want), from),
+			append(args, from, datasetName(pool, want))...),
+		udevSettleStep(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", datasetName(pool, want)),
+			"--exit-if-exists=/dev/zvol/"+datasetName(pool, want)),
 	}
 }
 
 // PlanSnapshotDelete destroys the snapshot, but never anything that depends on it.
 func (*Provider) PlanSnapshotDelete(
-	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+	pool provider.Pool, snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil || have == nil {
 		return nil, err
@@ -133,17 +136,17 @@ func (*Provider) PlanSnapshotDelete(
 	if err := checkOwnership(pool, snap, have); err != nil {
 		return nil, err
 	}
-	name, carrierSteps := pool.Backing+"/"+have.Name, releaseCarrier(pool, snap, have)
+	name, releaseSteps := pool.Backing+"/"+have.Name, releaseReceiveVolume(pool, snap, have)
 	if !strings.Contains(have.Name, "@") {
-		return carrierSteps, nil
+		return releaseSteps, nil
 	}
 	if deps := have.Notes[noteDependents]; deps != "" {
 		steps, err := deferSnapshotDestroy(name, snap.UUID, deps)
-		return append(carrierSteps, steps...), err
+		return append(releaseSteps, steps...), err
 	}
-	s := step(provider.EffectDestroy, fmt.Sprintf("remove snapshot %s", name), "zfs", "destroy", name)
+	s := newStep(provider.EffectDestroy, fmt.Sprintf("remove snapshot %s", name), "zfs", "destroy", name)
 	s.Destructive = true
-	return append(carrierSteps, s), nil
+	return append(releaseSteps, s), nil
 }
 
 // checkSnapshot rejects names that zfs would reject or interpret as several snapshots.
@@ -153,7 +156,7 @@ func checkSnapshot(pool provider.Pool, snap provider.Volume) error {
 	}
 	volume, name, hasAt := strings.Cut(snap.Name, "@")
 	if reason := invalidComponentReason(name); !hasAt || reason != "" ||
-		len(pool.Backing)+1+len(snap.Name) > maxDataset {
+		len(pool.Backing)+1+len(snap.Name) > maxDatasetLength {
 		if reason == "" {
 			reason = "its full name is longer than 255 characters or contains no '@'"
 		}
@@ -164,14 +167,14 @@ func checkSnapshot(pool provider.Pool, snap provider.Volume) error {
 }
 
 // snapshotsOf returns the snapshots of a volume by name.
-func snapshotsOf(p provider.Pool, r row, f scanResult) map[string]provider.Observed {
-	out := map[string]provider.Observed{}
+func snapshotsOf(p provider.Pool, r datasetRow, f scanResult) map[string]provider.ObservedDevice {
+	out := map[string]provider.ObservedDevice{}
 	for _, full := range f.snapshots[r.name] {
 		s := f.rows[full]
 		name := full[len(p.Backing)+1:]
-		o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, s.volsize) / 1024,
+		o := provider.ObservedDevice{Pool: p.Name, Name: name, SizeKiB: max(0, s.volsize) / 1024,
 			AllocatedKiB: max(0, s.used) / 1024, Notes: map[string]string{}, Err: s.parseError()}
-		if clones := f.clonesOf[full]; len(clones) > 0 {
+		if clones := f.clonesBySnapshot[full]; len(clones) > 0 {
 			o.Notes[noteDependents] = strings.Join(clones, ", ")
 		}
 		switch s.uuid {

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -72,8 +72,9 @@ func invalidComponentReason(name string) string {
 	return ""
 }
 
-// maxDataset is the maximum length of a dataset name: ZFS_MAX_DATASET_NAME_LEN without the terminating NUL.
-const maxDataset = 255
+// maxDatasetLength is the maximum length of a dataset name: ZFS_MAX_DATASET_NAME_LEN without the terminating
+// NUL.
+const maxDatasetLength = 255
 
 func checkBacking(p provider.Pool) error {
 	reason := ""
@@ -96,7 +97,7 @@ func checkBacking(p provider.Pool) error {
 // read back.
 func validateVolume(pool provider.Pool, want provider.Volume) error {
 	reason := invalidComponentReason(want.Name)
-	if full := pool.Backing + "/" + want.Name; reason == "" && len(full) > maxDataset {
+	if full := pool.Backing + "/" + want.Name; reason == "" && len(full) > maxDatasetLength {
 		reason = "its full name is longer than 255 characters"
 	}
 	if reason != "" {
@@ -104,7 +105,7 @@ func validateVolume(pool provider.Pool, want provider.Volume) error {
 			Because("%s", reason).Fix("Use another resource name.").Ref("StorPool", pool.Name)
 	}
 	if len(want.UUID) < 8 || len(want.UUID) > 128 || strings.Trim(want.UUID, nameChars) != "" {
-		return apierror.New(v1.FailImplError, "volume %s has an invalid UUID", want.Name).
+		return apierror.New(v1.FailImplementationError, "volume %s has an invalid UUID", want.Name).
 			Because("%q is not a UUID", want.UUID).
 			Fix("Report this as a bug. Nothing was changed.")
 	}

@@ -84,8 +84,8 @@ func (a Authority) Encode() (certificate, key []byte, err error) {
 	return a.cert.Raw, key, nil
 }
 
-// Cluster returns the fingerprint of the CA, by which nodes identify the cluster.
-func (a Authority) Cluster() string { return Fingerprint(a.cert) }
+// ClusterFingerprint returns the fingerprint of the CA, by which nodes identify the cluster.
+func (a Authority) ClusterFingerprint() string { return Fingerprint(a.cert) }
 
 // IssueController creates a key and a certificate for the controller that is the leader in the given epoch.
 func (a Authority) IssueController(now time.Time, epoch uint64) (*tls.Certificate, error) {

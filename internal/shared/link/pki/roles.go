@@ -16,7 +16,7 @@ const (
 	scheme         = "holdfast"
 	roleController = "controller"
 	roleSatellite  = "satellite"
-	roleCandidate  = "candidate"
+	roleCandidate  = "candidate" // a satellite that belongs to no cluster yet
 )
 
 func roleName(parts ...string) *url.URL {
@@ -29,8 +29,8 @@ func controllerName(epoch uint64) *url.URL {
 
 func satelliteName() *url.URL { return roleName(roleSatellite) }
 
-// role returns the role of a certificate and the remaining parts of its name.
-func role(c *x509.Certificate) (role string, rest []string) {
+// parseRole returns the role of a certificate and the remaining parts of its name.
+func parseRole(c *x509.Certificate) (role string, rest []string) {
 	if len(c.URIs) != 1 || c.URIs[0].Scheme != scheme {
 		return "", nil
 	}
@@ -47,7 +47,7 @@ type ControllerInfo struct {
 }
 
 // IdentifyController verifies the chain that a client has presented: its own certificate and the CA
-// certificate. The satellite must check separately that the CA is the expected CA.
+// certificate. The satellite must check separately that this CA belongs to its own cluster.
 func IdentifyController(chain []*x509.Certificate, now time.Time) (ControllerInfo, error) {
 	if len(chain) != 2 {
 		return ControllerInfo{}, errors.New("the client did not present a cluster certificate")
@@ -61,7 +61,7 @@ func IdentifyController(chain []*x509.Certificate, now time.Time) (ControllerInf
 		return ControllerInfo{}, fmt.Errorf("the client certificate expired at %s; the time on this host is %s",
 			leaf.NotAfter.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
-	certRole, rest := role(leaf)
+	certRole, rest := parseRole(leaf)
 	if certRole != roleController || len(rest) != 1 || !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
 		return ControllerInfo{}, errors.New("the client certificate is not a controller certificate")
 	}
@@ -92,8 +92,8 @@ type SatelliteInfo struct {
 	Affiliation Affiliation
 	// Cluster is the fingerprint of the CA that a foreign satellite presents.
 	Cluster string
-	// Renew is set if the certificate is due for renewal.
-	Renew bool
+	// NeedsRenewal is set if the certificate is due for renewal.
+	NeedsRenewal bool
 	// Certificate is the certificate that the satellite presented.
 	Certificate *x509.Certificate
 }
@@ -105,20 +105,20 @@ func (a Authority) IdentifySatellite(chain []*x509.Certificate, now time.Time) (
 		return SatelliteInfo{}, errors.New("the satellite did not present a certificate")
 	}
 	leaf := chain[0]
-	m := SatelliteInfo{Identity: Fingerprint(leaf), Certificate: leaf}
-	certRole, _ := role(leaf)
+	info := SatelliteInfo{Identity: Fingerprint(leaf), Certificate: leaf}
+	certRole, _ := parseRole(leaf)
 	switch {
 	case certRole == roleCandidate:
-		m.Affiliation = Unclaimed
+		info.Affiliation = Unclaimed
 	case certRole != roleSatellite:
 		return SatelliteInfo{}, errors.New("the server's certificate is not a satellite certificate")
 	case leaf.CheckSignatureFrom(a.cert) != nil:
-		m.Affiliation = Foreign
+		info.Affiliation = Foreign
 		if len(chain) > 1 {
-			m.Cluster = Fingerprint(chain[1])
+			info.Cluster = Fingerprint(chain[1])
 		}
 	default:
-		m.Affiliation, m.Renew = Member, now.After(leaf.NotBefore.Add(backdate+renewAfter))
+		info.Affiliation, info.NeedsRenewal = Member, now.After(leaf.NotBefore.Add(backdate+renewAfter))
 	}
-	return m, nil
+	return info, nil
 }

@@ -22,9 +22,9 @@ import (
 // other host. Tokens are not stored, because the secret is derived from the CA key.
 type Token struct {
 	// Cluster is the fingerprint of the cluster's CA.
-	Cluster string
-	until   uint32
-	secret  []byte
+	Cluster      string
+	expiryMinute uint32
+	secret       []byte
 }
 
 const tokenPrefix = "hfjoin1-"
@@ -33,7 +33,7 @@ var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithP
 
 // NewJoinToken returns a join token for the node with the given UUID that is valid until the given time.
 func (a Authority) NewJoinToken(node string, until time.Time) (string, error) {
-	cluster, err := hex.DecodeString(a.Cluster())
+	cluster, err := hex.DecodeString(a.ClusterFingerprint())
 	if err != nil {
 		return "", fmt.Errorf("encode the fingerprint: %w", err)
 	}
@@ -69,9 +69,9 @@ func ReadToken(text string) (Token, error) {
 			tokenPrefix + " prefix")
 	}
 	return Token{
-		Cluster: hex.EncodeToString(data[:16]),
-		until:   binary.BigEndian.Uint32(data[16:20]),
-		secret:  data[20:],
+		Cluster:      hex.EncodeToString(data[:16]),
+		expiryMinute: binary.BigEndian.Uint32(data[16:20]),
+		secret:       data[20:],
 	}, nil
 }
 
@@ -84,7 +84,7 @@ func CandidateCertificate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byt
 		if err != nil {
 			return nil, err
 		}
-		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.until), 10),
+		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.expiryMinute), 10),
 			hex.EncodeToString(mac(t.secret, identity)))
 	}
 	tmpl := &x509.Certificate{URIs: []*url.URL{name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
@@ -106,8 +106,8 @@ func keyFingerprint(key *ecdsa.PrivateKey) (string, error) {
 
 // VerifyJoinToken returns an error unless the satellite has proved that it has a valid join token for the
 // node.
-func (a Authority) VerifyJoinToken(m SatelliteInfo, node string, now time.Time) error {
-	certRole, rest := role(m.Certificate)
+func (a Authority) VerifyJoinToken(info SatelliteInfo, node string, now time.Time) error {
+	certRole, rest := parseRole(info.Certificate)
 	if certRole != roleCandidate || len(rest) != 2 {
 		return errors.New("the host has no join token")
 	}
@@ -123,7 +123,7 @@ func (a Authority) VerifyJoinToken(m SatelliteInfo, node string, now time.Time) 
 		return err
 	}
 	proof, err := hex.DecodeString(rest[1])
-	if err != nil || !hmac.Equal(proof, mac(secret, m.Identity)) {
+	if err != nil || !hmac.Equal(proof, mac(secret, info.Identity)) {
 		return errors.New("the host's join token is for another node")
 	}
 	return nil

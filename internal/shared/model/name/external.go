@@ -53,9 +53,9 @@ func sanitize(external string) string {
 	if !hasLetter {
 		out = "rsc" + out
 	}
-	// If the only letters are near the end, a suffix could replace them.
-	if cut := out[:min(len(out), resourceSyntax.max-len("_")-len(strconv.Itoa(maxCounter)))]; !strings.ContainsFunc(cut,
-		isLetter) {
+	// A counter suffix overwrites the end of a long name. Add a prefix if that could remove the only letters.
+	maxSuffixLength := len("_") + len(strconv.Itoa(maxCounter))
+	if kept := out[:min(len(out), resourceSyntax.max-maxSuffixLength)]; !strings.ContainsFunc(kept, isLetter) {
 		out = "rsc" + out
 	}
 	return out[:min(len(out), resourceSyntax.max)]

@@ -5,17 +5,17 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 const (
-	minHostName  = 2
-	maxHostName  = 255
-	maxHostLabel = 63
-	hostRule     = "2 to 255 letters, digits, '-' and '.' that form a valid host name: " +
+	minHostNameLength    = 2
+	maxHostNameLength    = 255
+	maxHostLabelLength   = 63
+	hostNameRequirements = "2 to 255 letters, digits, '-' and '.' that form a valid host name: " +
 		"each label has 1 to 63 characters and neither starts nor ends with '-'"
-	maxFilePath = 1024
+	maxFilePathBytes = 1024
 )
 
 // CheckNode validates the name of a node.
@@ -36,7 +36,7 @@ func CheckSchedule(s string) *apierror.Error {
 // checkHost validates a name that must follow the rules for host names.
 func checkHost(code v1.Code, kind, field, example, s string) *apierror.Error {
 	if reason := hostNameProblem(s); reason != "" {
-		return invalidName(code, kind, field, s, reason, hostRule, example)
+		return invalidName(code, kind, field, s, reason, hostNameRequirements, example)
 	}
 	return nil
 }
@@ -45,9 +45,9 @@ func hostNameProblem(s string) string {
 	switch {
 	case s == "":
 		return "it is empty"
-	case len(s) < minHostName:
+	case len(s) < minHostNameLength:
 		return "it is shorter than 2 characters"
-	case len(s) > maxHostName:
+	case len(s) > maxHostNameLength:
 		return "it is longer than 255 characters"
 	}
 	for _, c := range s {
@@ -56,20 +56,20 @@ func hostNameProblem(s string) string {
 			return "it contains " + quote(c)
 		}
 	}
-	for label := range strings.SplitSeq(s, ".") {
+	for part := range strings.SplitSeq(s, ".") {
 		switch {
-		case label == "" && strings.HasPrefix(s, "."):
+		case part == "" && strings.HasPrefix(s, "."):
 			return "it starts with '.'"
-		case label == "" && strings.HasSuffix(s, "."):
+		case part == "" && strings.HasSuffix(s, "."):
 			return "it ends with '.'"
-		case label == "":
+		case part == "":
 			return "it has two dots in a row"
-		case len(label) > maxHostLabel:
-			return "the part '" + label[:20] + "…' is longer than 63 characters"
-		case label[0] == '-':
-			return "the part '" + label + "' starts with '-'"
-		case label[len(label)-1] == '-':
-			return "the part '" + label + "' ends with '-'"
+		case len(part) > maxHostLabelLength:
+			return "the part '" + part[:20] + "…' is longer than 63 characters"
+		case part[0] == '-':
+			return "the part '" + part + "' starts with '-'"
+		case part[len(part)-1] == '-':
+			return "the part '" + part + "' ends with '-'"
 		}
 	}
 	return ""
@@ -81,7 +81,7 @@ func CheckExternalFile(s string) *apierror.Error {
 	switch {
 	case s == "":
 		reason = "it is empty"
-	case len(s) > maxFilePath:
+	case len(s) > maxFilePathBytes:
 		reason = "it is longer than 1024 bytes"
 	case s[0] != '/':
 		reason = "it does not start with '/'"
@@ -107,8 +107,9 @@ func CheckExternalFile(s string) *apierror.Error {
 		"the absolute path of a file without '.' and '..' parts, at most 1024 bytes long", "/etc/example/app.conf")
 }
 
-// count formats n followed by noun, in the plural unless n is 1.
-func count(n int, noun string) string {
+// formatCount formats n followed by noun, in the plural unless n is 1. If noun is empty, it returns only the
+// number.
+func formatCount(n int, noun string) string {
 	out := strconv.Itoa(n)
 	switch {
 	case noun == "":

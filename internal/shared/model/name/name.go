@@ -23,8 +23,8 @@ type syntax struct {
 	example    string
 }
 
-// MaxSnapshot is the maximum length of a snapshot name, in characters.
-const MaxSnapshot = 48
+// MaxSnapshotLength is the maximum length of a snapshot name, in characters.
+const MaxSnapshotLength = 48
 
 var (
 	resourceSyntax = syntax{code: v1.FailInvalidResourceName, kind: "resource name", field: "name", min: 2, max: 48,
@@ -44,7 +44,7 @@ var (
 		kind:       "snapshot name",
 		field:      "name",
 		min:        2,
-		max:        MaxSnapshot,
+		max:        MaxSnapshotLength,
 		firstChars: "_",
 		otherChars: "_-",
 		example:    "before-upgrade",
@@ -99,7 +99,7 @@ func CheckSharedSpace(s string) *apierror.Error { return sharedSpaceSyntax.check
 
 func (r *syntax) check(s string) *apierror.Error {
 	if reason := r.problem(s); reason != "" {
-		return invalidName(r.code, r.kind, r.field, s, reason, r.rule(), r.example)
+		return invalidName(r.code, r.kind, r.field, s, reason, r.requirements(), r.example)
 	}
 	return nil
 }
@@ -110,9 +110,9 @@ func (r *syntax) problem(s string) string {
 	case s == "":
 		return "it is empty"
 	case len(s) < r.min:
-		return "it is shorter than " + count(r.min, "character")
+		return "it is shorter than " + formatCount(r.min, "character")
 	case len(s) > r.max:
-		return "it is longer than " + count(r.max, "character")
+		return "it is longer than " + formatCount(r.max, "character")
 	}
 	hasLetter := false
 	for i, c := range s {
@@ -140,7 +140,7 @@ func (r *syntax) problem(s string) string {
 	return ""
 }
 
-func (r *syntax) rule() string {
+func (r *syntax) requirements() string {
 	first := "a letter or '_'"
 	if r.digitFirst {
 		first = "a letter, a digit or '_'"
@@ -149,15 +149,16 @@ func (r *syntax) rule() string {
 	for _, c := range r.otherChars {
 		others = append(others, "'"+string(c)+"'")
 	}
-	return count(r.min, "") + " to " + count(r.max, "character") + ": letters, digits, " + strings.Join(others, ", ") +
+	return formatCount(r.min, "") + " to " + formatCount(r.max, "character") + ": letters, digits, " +
+		strings.Join(others, ", ") +
 		"; starting with " + first + " and containing at least one letter"
 }
 
 // invalidName returns the error for an invalid name of any kind.
-func invalidName(code v1.Code, kind, field, s, reason, rule, example string) *apierror.Error {
+func invalidName(code v1.Code, kind, field, s, reason, requirements, example string) *apierror.Error {
 	return apierror.New(code, "'%s' is not a valid %s.", printable(s), kind).
 		Because("field '%s': %s", field, reason).
-		Fix("Use %s, such as '%s'.", rule, example)
+		Fix("Use %s, such as '%s'.", requirements, example)
 }
 
 // printable truncates s and replaces unprintable characters, so that arbitrary input can be quoted in a

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
@@ -32,8 +32,8 @@ func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror
 			Cause:      "Every stack ends with the layer STORAGE.",
 			Correction: "Specify STORAGE last in the layer list."})
 	}
-	if f := checkOrder(out); f != nil {
-		return nil, nil, f
+	if apiErr := checkOrder(out); apiErr != nil {
+		return nil, nil, apiErr
 	}
 	return out, warnings, nil
 }
@@ -50,8 +50,8 @@ func checkOrder(stack []v1.LayerType) *apierror.Error {
 			return invalidStack(stack, "the layer %s is not the last one", "Put it at the end.", l)
 		}
 		if next := stack[i+1]; !slices.Contains(layer.Below, next) {
-			f := invalidStack(stack, "the layer "+string(next)+" cannot be directly below %s", "", l)
-			return f.Fix("Below %s use one of: %s.", l, JoinLayers(layer.Below, ", "))
+			apiErr := invalidStack(stack, "the layer "+string(next)+" cannot be directly below %s", "", l)
+			return apiErr.Fix("Below %s use one of: %s.", l, JoinLayers(layer.Below, ", "))
 		}
 	}
 	return nil

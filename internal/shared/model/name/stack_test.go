@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func layers(s string) []v1.LayerType {
@@ -84,14 +84,15 @@ func TestChooseStack(t *testing.T) {
 
 func TestMixing(t *testing.T) {
 	for pair, want := range map[string]Mixing{
-		"LVM LVM": MixFree, "LVM LVM_THIN": MixAllowed, "ZFS ZFS_THIN": MixFree, "LVM_THIN ZFS": MixAllowed,
-		"FILE FILE_THIN": MixFree,
-		"FILE LVM":       MixNever, "DISKLESS SPDK": MixFree, "SPDK LVM": MixNever, "STORAGE_SPACES ZFS": MixFree,
-		"SPDK SPDK": MixFree,
+		"LVM LVM": MixAlways, "LVM LVM_THIN": MixIfEnabled, "ZFS ZFS_THIN": MixAlways, "LVM_THIN ZFS": MixIfEnabled,
+		"FILE FILE_THIN": MixAlways,
+		"FILE LVM":       MixNever, "DISKLESS SPDK": MixAlways, "SPDK LVM": MixNever, "STORAGE_SPACES ZFS": MixAlways,
+		"SPDK SPDK": MixAlways,
 	} {
 		a, b, _ := strings.Cut(pair, " ")
-		if Mix(v1.ProviderKind(a), v1.ProviderKind(b)) != want || Mix(v1.ProviderKind(b), v1.ProviderKind(a)) != want {
-			t.Errorf("Mix(%s) is not %d", pair, want)
+		if MixingOf(v1.ProviderKind(a), v1.ProviderKind(b)) != want ||
+			MixingOf(v1.ProviderKind(b), v1.ProviderKind(a)) != want {
+			t.Errorf("MixingOf(%s) is not %d", pair, want)
 		}
 	}
 	mixed := []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindDiskless, v1.ProviderKindZfs}

@@ -11,25 +11,27 @@ import (
 // Property is one entry of the property catalog.
 type Property struct {
 	// Key is the full key. The key of a namespace entry ends with '/' and matches all keys below it.
-	Key  string
-	Rule Rule
+	Key        string
+	Constraint Constraint
 	// Default is the value that applies if the property is not set, or a description of that value.
 	Default string
 	Unit    string
 	// Help describes the property to users.
 	Help string
-	// ReadOnly is set if only Holdfast itself sets the property. The text says what the user can do instead.
+	// ReadOnly is not empty if only Holdfast itself sets the property. The text says what the user can do
+	// instead.
 	ReadOnly string
 	// Secret is set if the value must never be shown.
 	Secret bool
-	// Deprecated marks a property that is stored but has no effect, and says why or what to do
-	// instead. Setting the property returns it as a warning.
+	// Deprecated is not empty for a property that is stored but has no effect. The text says why, or what to
+	// do instead. Setting the property returns this text as a warning.
 	Deprecated string
-	// Rejected is set if the key is known but cannot be set, so that an unimplemented property does not
+	// Rejected is not empty if the key is known but cannot be set, so that an unimplemented property does not
 	// appear to work. The text says what the user can do instead.
 	Rejected string
-	// Only is the one value that is accepted despite Rejected, because it describes the actual behavior.
-	Only string
+	// OnlyAcceptedValue is the one value that is accepted despite Rejected, because it describes the actual
+	// behavior.
+	OnlyAcceptedValue string
 	// ReplacedBy is the current name of a renamed key. Values are stored under that name.
 	ReplacedBy string
 
@@ -50,8 +52,8 @@ type catalog struct {
 	namespaces []*Property
 }
 
-// index returns the catalog, which is built on first use.
-var index = sync.OnceValue(buildCatalog)
+// loadCatalog returns the catalog, which is built on first use.
+var loadCatalog = sync.OnceValue(buildCatalog)
 
 func tables() [][]Property {
 	return [][]Property{
@@ -91,13 +93,13 @@ func buildCatalog() *catalog {
 	return c
 }
 
-// compile fills in an entry's default rule and compiles its pattern, which must match the entire value.
+// compile fills in an entry's default constraint and compiles its pattern, which must match the entire value.
 func compile(p *Property) *Property {
-	if p.Rule.Kind == "" {
-		p.Rule = word()
+	if p.Constraint.Kind == "" {
+		p.Constraint = word()
 	}
-	if p.Rule.Pattern != "" && !p.Rule.ranges {
-		p.Rule.pattern = regexp.MustCompile(`^(?:` + p.Rule.Pattern + `)$`)
+	if p.Constraint.Pattern != "" && !p.Constraint.isRangeList {
+		p.Constraint.pattern = regexp.MustCompile(`^(?:` + p.Constraint.Pattern + `)$`)
 	}
 	return p
 }
@@ -105,7 +107,7 @@ func compile(p *Property) *Property {
 // Find returns the entry for a key of the given class, or else the entry of the namespace that contains the
 // key. The key must be normalized.
 func Find(class Class, key string) (*Property, bool) {
-	c := index()
+	c := loadCatalog()
 	if p, ok := c.byClass[class][key]; ok {
 		return p, true
 	}
@@ -119,7 +121,7 @@ func Find(class Class, key string) (*Property, bool) {
 
 // IsSecret reports whether the value of a key must be hidden, regardless of the object class.
 func IsSecret(key string) bool {
-	c := index()
+	c := loadCatalog()
 	if p, ok := c.byKey[key]; ok {
 		return p.Secret
 	}
@@ -131,8 +133,8 @@ func IsSecret(key string) bool {
 // Keys returns the sorted keys that can be set on a class, excluding namespaces.
 func Keys(class Class) []string {
 	var out []string
-	for key, p := range index().byClass[class] {
-		if p.ReadOnly == "" && (p.Rejected == "" || p.Only != "") {
+	for key, p := range loadCatalog().byClass[class] {
+		if p.ReadOnly == "" && (p.Rejected == "" || p.OnlyAcceptedValue != "") {
 			out = append(out, key)
 		}
 	}
@@ -142,7 +144,7 @@ func Keys(class Class) []string {
 
 // List returns the entries of a class sorted by key, excluding namespaces.
 func List(class Class) []Property {
-	entries := index().byClass[class]
+	entries := loadCatalog().byClass[class]
 	out := make([]Property, 0, len(entries))
 	for _, key := range slices.Sorted(maps.Keys(entries)) {
 		out = append(out, *entries[key])

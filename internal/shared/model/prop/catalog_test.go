@@ -39,7 +39,7 @@ func TestDefaultsAreValidValues(t *testing.T) {
 				strings.HasSuffix(p.Key, "/discard-granularity") {
 				continue
 			}
-			if normalized, problem := p.Rule.accept(p.Default); problem != "" || normalized != p.Default {
+			if normalized, problem := p.Constraint.accept(p.Default); problem != "" || normalized != p.Default {
 				t.Errorf("%s: default %s is normalized to %q, problem: %s", p.Key, p.Default, normalized, problem)
 			}
 		}
@@ -78,9 +78,9 @@ func TestClassBits(t *testing.T) {
 func TestInfos(t *testing.T) {
 	infos := Infos(VolumeDefinition)
 	got := infos["DrbdOptions/Disk/disk-timeout"]
-	ruleMatches := got.PropType == "range" && got.Value == "(0 - 6000)"
+	constraintMatches := got.PropType == "range" && got.Value == "(0 - 6000)"
 	defaultMatches := got.Dflt == "0" && got.Unit == "1/10 seconds"
-	if !ruleMatches || !defaultMatches || got.Info == "" {
+	if !constraintMatches || !defaultMatches || got.Info == "" {
 		t.Errorf("disk-timeout is %+v", got)
 	}
 	if got := infos["StorDriver/LvcreateType"].Value; got !=

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestCheckAccepts(t *testing.T) {
@@ -44,9 +44,9 @@ func TestCheckAccepts(t *testing.T) {
 		{VolumeGroup, "Cache/Policy/migration_threshold", "100", "100"},
 		{Controller, "BackupShipping/MaxConcurrentBackupsPerNode", "-1", "-1"},
 	} {
-		kept, f := Check(tt.class, tt.key, tt.value)
-		if f != nil || kept != tt.normalized {
-			t.Errorf("Check(%s, %s, %q) = %q, %v", tt.class, tt.key, tt.value, kept, f)
+		normalized, f := Check(tt.class, tt.key, tt.value)
+		if f != nil || normalized != tt.normalized {
+			t.Errorf("Check(%s, %s, %q) = %q, %v", tt.class, tt.key, tt.value, normalized, f)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func TestCheckRejects(t *testing.T) {
 			"true or false"},
 		{Controller, "TcpPortAutoRange", "7999-7000", "", "ends before it starts", "7000-7999"},
 		{Controller, "TcpPortAutoRange", "0-10", "", "between 1 and 65535", ""},
-		{Controller, "MinorNrAutoRange", "1-2,5-6", "", "more than one range", ""},
+		{Controller, "MinorNrAutoRange", "1-2,5-6", "", "several ranges, but only one", ""},
 		{Controller, "MaxOversubscriptionRatio", "NaN", "", "out of range", "0 to 1000"},
 		{Controller, "MaxOversubscriptionRatio", "lots", "", "not a number", ""},
 		{StoragePool, "StorDriver/StorPoolName", "-vg", "'-vg'", "expected format", "not starting with '-'"},

@@ -63,7 +63,7 @@ func TestDRBDOptionsAreValidated(t *testing.T) {
 }
 
 func invalidValues(p *Property) []string {
-	switch r := p.Rule; r.Kind {
+	switch r := p.Constraint; r.Kind {
 	case KindYesNo:
 		return []string{"maybe", "1", ""}
 	case KindSymbol:
@@ -81,7 +81,7 @@ func invalidValues(p *Property) []string {
 }
 
 func validValues(p *Property) []string {
-	switch r := p.Rule; r.Kind {
+	switch r := p.Constraint; r.Kind {
 	case KindYesNo:
 		return []string{"yes", "no", "YES"}
 	case KindSymbol:

@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// passedThrough lists the namespaces whose keys take effect although the code does not name them
+// passThroughNamespaces lists the namespaces whose keys take effect although the code does not name them
 // individually.
-var passedThrough = []string{
+var passThroughNamespaces = []string{
 	// Read by users and by clients such as CSI drivers.
 	"Aux/",
 	// Written to DRBD's configuration.
@@ -29,9 +29,11 @@ func TestNoPropertyIsIgnored(t *testing.T) {
 	files := productLiterals(t)
 	for _, p := range allEntries() {
 		declared := p.Deprecated != "" || p.Rejected != "" || p.ReadOnly != ""
-		passed := slices.ContainsFunc(passedThrough, func(ns string) bool { return strings.HasPrefix(p.Key, ns) })
+		passed := slices.ContainsFunc(passThroughNamespaces, func(ns string) bool {
+			return strings.HasPrefix(p.Key, ns)
+		})
 		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.containsKey(p.Key) }) {
-			t.Errorf("no code reads %s: implement it, set Deprecated, or add it to passedThrough", p.Key)
+			t.Errorf("no code reads %s: implement it, set Deprecated, or add it to passThroughNamespaces", p.Key)
 		}
 	}
 }

@@ -1,18 +1,18 @@
 package prop
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // Infos describes the properties that can be set on a class, for the properties/info endpoints.
 func Infos(class Class) map[string]v1.PropsInfo {
 	out := map[string]v1.PropsInfo{}
-	for key, p := range index().byClass[class] {
-		if p.ReadOnly != "" || (p.Rejected != "" && p.Only == "") {
+	for key, p := range loadCatalog().byClass[class] {
+		if p.ReadOnly != "" || (p.Rejected != "" && p.OnlyAcceptedValue == "") {
 			continue
 		}
 		out[key] = v1.PropsInfo{
 			Info:     p.info(),
-			PropType: string(p.Rule.Kind),
-			Value:    p.Rule.Value(),
+			PropType: string(p.Constraint.Kind),
+			Value:    p.Constraint.APINotation(),
 			Dflt:     p.Default,
 			Unit:     p.Unit,
 		}

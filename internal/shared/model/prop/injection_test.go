@@ -6,9 +6,10 @@ import (
 	"testing"
 )
 
-// harmless lists the properties that accept any text, with the reason why that is safe: the text never
-// becomes a command-line argument or a line of a file. Give a new property a rule instead of adding it here.
-var harmless = map[string]string{
+// harmlessKeys lists the properties that accept any text, with the reason why that is safe: the text never
+// becomes a command-line argument or a line of a file. Give a new property a constraint instead of adding it
+// here.
+var harmlessKeys = map[string]string{
 	"Aux/x": "only stored for other software",
 	"DrbdOptions/auto-verify-algo-allowed-user-list": "only algorithms that the nodes' kernels support are used",
 	"EBS/Tags/x":                            "not used",
@@ -26,10 +27,10 @@ var harmless = map[string]string{
 // TestNoPropertyAllowsInjection checks that no user-settable property that reaches a tool or a file on a node
 // accepts a device path, an option or a command.
 func TestNoPropertyAllowsInjection(t *testing.T) {
-	unused := maps.Clone(harmless)
+	unused := maps.Clone(harmlessKeys)
 	for _, class := range Classes() {
 		for _, key := range slices.Concat(Keys(class), namespaceKeys(class)) {
-			if _, ok := harmless[key]; ok {
+			if _, ok := harmlessKeys[key]; ok {
 				delete(unused, key)
 				continue
 			}

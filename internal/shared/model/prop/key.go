@@ -3,13 +3,13 @@ package prop
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// MaxKey is the maximum length of a key in bytes, including its namespaces.
-const MaxKey = 256
+// MaxKeyBytes is the maximum length of a key in bytes, including its namespaces.
+const MaxKeyBytes = 256
 
 // NormalizeKey returns the key in the form in which it is stored: without leading, trailing or repeated
 // slashes.
@@ -23,7 +23,7 @@ func NormalizeKey(key string) (string, *apierror.Error) {
 	switch {
 	case out == "":
 		problem = "it is empty"
-	case len(out) > MaxKey:
+	case len(out) > MaxKeyBytes:
 		problem = "it is longer than 256 bytes"
 	case strings.ContainsFunc(out, toolopt.IsControl):
 		problem = "it contains a control character"

@@ -11,8 +11,8 @@ import (
 
 // linstorProperty is a property as LINSTOR defines it.
 type linstorProperty struct {
-	key, kind, rule, scale string
-	objects                []string
+	key, kind, constraint, scale string
+	objects                      []string
 }
 
 // readLinstorProperties reads the table of LINSTOR's properties.
@@ -26,11 +26,11 @@ func readLinstorProperties(t *testing.T) []linstorProperty {
 	for line := range strings.Lines(string(data)) {
 		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); len(f) == 6 {
 			out = append(out, linstorProperty{
-				key:     f[0],
-				kind:    f[1],
-				rule:    f[2],
-				scale:   f[3],
-				objects: strings.Split(f[5], ","),
+				key:        f[0],
+				kind:       f[1],
+				constraint: f[2],
+				scale:      f[3],
+				objects:    strings.Split(f[5], ","),
 			})
 		}
 	}
@@ -50,9 +50,9 @@ var linstorClasses = map[string][]Class{
 	"rsc-conn":        {ResourceConnection}, "node-conn": {NodeConnection},
 }
 
-// deviatingKeys lists the keys whose rule deliberately differs from LINSTOR's: ranges may be lists, the names
-// of backing storage may contain dots but no leading dash, and text that represents a boolean must be a valid
-// boolean.
+// deviatingKeys lists the keys whose constraint deliberately differs from LINSTOR's: ranges may be lists, the
+// names of backing storage may contain dots but no leading dash, and text that represents a boolean must be a
+// valid boolean.
 var deviatingKeys = []string{
 	"TcpPortAutoRange", "MinorNrAutoRange", "SpecStltPortAutoRange", "Autoplacer/MinThinFreeSpace",
 	"StorDriver/StorPoolName", "StorDriver/LvmVg", "StorDriver/ThinPool", "StorDriver/ZPool", "StorDriver/ZPoolThin",
@@ -69,21 +69,21 @@ func TestCatalogCoversLinstorProperties(t *testing.T) {
 				t.Errorf("unknown object class %s", object)
 			}
 			for _, class := range classes {
-				p, ok := index().byClass[class][f.key]
+				p, ok := loadCatalog().byClass[class][f.key]
 				switch {
 				case !ok:
 					t.Errorf("%s: %s is missing", class, f.key)
 				case p.ReadOnly != "":
 					t.Errorf("%s: %s is read-only", class, f.key)
 				default:
-					compareRule(t, p, f)
+					compareConstraint(t, p, f)
 				}
 			}
 		}
 	}
 }
 
-func compareRule(t *testing.T, p *Property, f linstorProperty) {
+func compareConstraint(t *testing.T, p *Property, f linstorProperty) {
 	t.Helper()
 	if p.Help == "" {
 		t.Errorf("%s has no help text", f.key)
@@ -91,26 +91,26 @@ func compareRule(t *testing.T, p *Property, f linstorProperty) {
 	if slices.Contains(deviatingKeys, f.key) {
 		return
 	}
-	r := p.Rule
+	r := p.Constraint
 	if string(r.Kind) != f.kind {
 		t.Errorf("%s has kind %s, want %s", f.key, r.Kind, f.kind)
 	}
-	if got := ruleText(r); got != strings.Trim(f.rule, "^$") {
-		t.Errorf("%s has rule %s, want %s", f.key, got, f.rule)
+	if got := constraintText(r); got != strings.Trim(f.constraint, "^$") {
+		t.Errorf("%s has constraint %s, want %s", f.key, got, f.constraint)
 	}
 	if f.scale != "" && r.Scale != f.scale[0] {
 		t.Errorf("%s has scale %c, want %s", f.key, r.Scale, f.scale)
 	}
 }
 
-// ruleText formats a rule in the notation of the table.
-func ruleText(r Rule) string {
+// constraintText formats a constraint in the notation of the table.
+func constraintText(r Constraint) string {
 	symbols := strings.Join(slices.Sorted(slices.Values(r.Symbols)), "|")
 	switch r.Kind {
 	case KindPattern:
 		return strings.Trim(r.Pattern, "^$")
-	case KindFraction:
-		return fmt.Sprintf("0.0..%.1f", r.MaxFraction)
+	case KindFloat:
+		return fmt.Sprintf("0.0..%.1f", r.MaxFloat)
 	case KindRange:
 		return strconv.FormatInt(r.Min, 10) + ".." + strconv.FormatInt(r.Max, 10)
 	case KindNumberOrSymbols:

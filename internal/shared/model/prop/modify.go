@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -15,13 +15,13 @@ import (
 func Modify(
 	class Class, current, override map[string]string, deleteKeys, deleteNamespaces []string,
 ) (map[string]string, []Change, *apierror.Error) {
-	values, warnings, f := checkAll(class, current, override)
-	if f != nil {
-		return nil, nil, f
+	values, warnings, apiErr := checkAll(class, current, override)
+	if apiErr != nil {
+		return nil, nil, apiErr
 	}
-	toDelete, f := checkDeletions(class, current, deleteKeys)
-	if f != nil {
-		return nil, nil, f
+	toDelete, apiErr := checkDeletions(class, current, deleteKeys)
+	if apiErr != nil {
+		return nil, nil, apiErr
 	}
 	next := maps.Clone(current)
 	if next == nil {
@@ -32,9 +32,9 @@ func Modify(
 		delete(next, key)
 	}
 	for _, namespace := range deleteNamespaces {
-		prefix, f := NormalizeKey(namespace)
-		if f != nil {
-			return nil, nil, f
+		prefix, apiErr := NormalizeKey(namespace)
+		if apiErr != nil {
+			return nil, nil, apiErr
 		}
 		maps.DeleteFunc(next, func(key, _ string) bool {
 			return strings.HasPrefix(key, prefix+"/") && !isReadOnly(class, key)
@@ -49,20 +49,21 @@ func checkAll(class Class, current, override map[string]string) (map[string]stri
 	values := make(map[string]string, len(override))
 	rawKeys := make(map[string]string, len(override))
 	var warnings []Change
-	var first *apierror.Error
-	var others []string
+	var firstErr *apierror.Error
+	var otherRejectedKeys []string
 	for _, raw := range slices.Sorted(maps.Keys(override)) {
-		key, value, warning, f := checkOne(class, current, raw, override[raw])
-		if f == nil && rawKeys[key] != "" && values[key] != value {
-			f = apierror.New(v1.FailInvalidProp, "Property '%s' is given twice with different values.", printable(key)).
+		key, value, warning, apiErr := checkOne(class, current, raw, override[raw])
+		if apiErr == nil && rawKeys[key] != "" && values[key] != value {
+			apiErr = apierror.New(v1.FailInvalidProp, "Property '%s' is given twice with different values.",
+				printable(key)).
 				Because("'%s' and '%s' refer to the same key", printable(rawKeys[key]), printable(raw)).
 				Fix("Specify it only once.")
 		}
 		switch {
-		case f != nil && first == nil:
-			first = f
-		case f != nil:
-			others = append(others, "'"+printable(raw)+"'")
+		case apiErr != nil && firstErr == nil:
+			firstErr = apiErr
+		case apiErr != nil:
+			otherRejectedKeys = append(otherRejectedKeys, "'"+printable(raw)+"'")
 		default:
 			values[key], rawKeys[key] = value, raw
 			if warning != nil {
@@ -70,19 +71,19 @@ func checkAll(class Class, current, override map[string]string) (map[string]stri
 			}
 		}
 	}
-	if first != nil && len(others) > 0 {
-		first.Detail("Also rejected: %s. Nothing was changed.", strings.Join(others, ", "))
+	if firstErr != nil && len(otherRejectedKeys) > 0 {
+		firstErr.Detail("Also rejected: %s. Nothing was changed.", strings.Join(otherRejectedKeys, ", "))
 	}
-	if first != nil {
-		return nil, nil, first
+	if firstErr != nil {
+		return nil, nil, firstErr
 	}
 	return values, warnings, nil
 }
 
 func checkOne(class Class, current map[string]string, raw, value string) (string, string, *Change, *apierror.Error) {
-	key, f := NormalizeKey(raw)
-	if f != nil {
-		return "", "", nil, f
+	key, apiErr := NormalizeKey(raw)
+	if apiErr != nil {
+		return "", "", nil, apiErr
 	}
 	p, ok := Find(class, key)
 	if ok && (p.ReadOnly != "" || p.Rejected != "") {
@@ -90,8 +91,8 @@ func checkOne(class Class, current map[string]string, raw, value string) (string
 			return key, value, nil, nil
 		}
 	}
-	if value, f = Check(class, key, value); f != nil {
-		return "", "", nil, f
+	if value, apiErr = Check(class, key, value); apiErr != nil {
+		return "", "", nil, apiErr
 	}
 	warning := p.warning(key)
 	if p.ReplacedBy != "" {
@@ -108,8 +109,8 @@ func (p *Property) warning(key string) *Change {
 	return &Change{Op: Deprecated, Key: key, advice: p.Deprecated}
 }
 
-// Warnings returns the warnings of Modify for the properties of a new object, whose response does
-// not list the changes.
+// Warnings returns the warnings that Modify would report for the properties of a new object. It is needed
+// because the response to a creation does not list property changes.
 func Warnings(class Class, props map[string]string) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
 	for _, raw := range slices.Sorted(maps.Keys(props)) {
@@ -124,8 +125,8 @@ func Warnings(class Class, props map[string]string) []v1.ApiCallRc {
 func checkDeletions(class Class, current map[string]string, keys []string) ([]string, *apierror.Error) {
 	var out []string
 	for _, raw := range keys {
-		key, f := NormalizeKey(raw)
-		if f != nil {
+		key, apiErr := NormalizeKey(raw)
+		if apiErr != nil {
 			continue
 		}
 		out = append(out, key)

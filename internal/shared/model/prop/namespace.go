@@ -11,14 +11,14 @@ import (
 func namespaceTable() []Property {
 	return []Property{
 		{
-			Key:  "Aux/",
-			Rule: Rule{Kind: KindText, description: "text, which may span several lines", multiline: true},
-			in:   objects,
-			Help: "Custom data of users and other software",
+			Key:        "Aux/",
+			Constraint: Constraint{Kind: KindText, description: "text, which may span several lines", multiline: true},
+			in:         objects,
+			Help:       "Custom data of users and other software",
 		},
 		{
 			Key:         "Autoplacer/Weights/",
-			Rule:        weight(),
+			Constraint:  weight(),
 			in:          ctrl,
 			Help:        "Weight of a placement strategy: Autoplacer/Weights/<strategy>",
 			checkSubkey: checkSingleLevel,
@@ -26,14 +26,14 @@ func namespaceTable() []Property {
 		},
 		{
 			Key:         "Paths/",
-			Rule:        netInterface(),
+			Constraint:  netInterface(),
 			in:          conn,
 			Help:        "A network path consists of two keys, one per node: Paths/<path>/<node>",
 			checkSubkey: checkPathSubkey,
 		},
 		{
 			Key:         "files/",
-			Rule:        trueFalse(),
+			Constraint:  trueFalse(),
 			in:          def,
 			Help:        "An external file that is deployed with the resource: files/<path>",
 			checkSubkey: checkFileSubkey,
@@ -46,13 +46,13 @@ func namespaceTable() []Property {
 		},
 		{
 			Key:         "Cache/Policy/",
-			Rule:        integer(),
+			Constraint:  integer(),
 			in:          cacheClasses,
 			Help:        "A policy argument of dm-cache: Cache/Policy/<name>",
 			checkSubkey: checkCacheKeyword,
 		},
-		{Key: "EBS/Tags/", Rule: text(), in: backingClasses, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
-		{Key: "NetCom/", Rule: text(), in: ctrl, Help: "Network connectors of earlier releases; has no effect",
+		{Key: "EBS/Tags/", Constraint: text(), in: backingClasses, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
+		{Key: "NetCom/", Constraint: text(), in: ctrl, Help: "Network connectors of earlier releases; has no effect",
 			Deprecated: "It has no effect: listeners are set up in the controller's configuration file."},
 	}
 }
@@ -65,7 +65,7 @@ func checkSingleLevel(rest string) string {
 }
 
 func checkCacheKeyword(rest string) string {
-	if !toolopt.IsKeyword(rest) {
+	if !toolopt.IsDeviceMapperKeyword(rest) {
 		return "it must consist of lowercase letters, digits and '_'"
 	}
 	return ""

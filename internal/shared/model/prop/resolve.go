@@ -18,16 +18,16 @@ type Level struct {
 	Props  map[string]string
 }
 
-// Found is a property value and the object on which it is set.
-type Found struct {
+// Setting is a property value and the object on which it is set.
+type Setting struct {
 	Value string
 	Level
 }
 
 // Effective is the effective value of a property and the values that it overrides, most specific first.
 type Effective struct {
-	Found
-	Overridden []Found
+	Setting
+	Overridden []Setting
 }
 
 // Get returns the effective value of key, which is the value of the first level that has the key.
@@ -70,9 +70,9 @@ func Resolve(key string, levels ...Level) (Effective, bool) {
 		if !ok {
 			continue
 		}
-		f := Found{Value: v, Level: levels[i]}
+		f := Setting{Value: v, Level: levels[i]}
 		if !found {
-			out.Found, found = f, true
+			out.Setting, found = f, true
 			continue
 		}
 		out.Overridden = append(out.Overridden, f)
@@ -80,8 +80,8 @@ func Resolve(key string, levels ...Level) (Effective, bool) {
 	return out, found
 }
 
-// NonEmpty is like Get but skips levels whose value is empty. It returns "" if no level has a value.
-func NonEmpty(key string, levels ...Level) string {
+// FirstNonEmpty is like Get but skips levels whose value is empty. It returns "" if no level has a value.
+func FirstNonEmpty(key string, levels ...Level) string {
 	for i := range levels {
 		if v := levels[i].Props[key]; v != "" {
 			return v

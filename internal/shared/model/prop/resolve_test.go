@@ -24,7 +24,7 @@ func TestResolve(t *testing.T) {
 		ResourceGroup:      level(ResourceGroup, "fast"),
 	}
 	got, ok := Resolve(key, s.ResourceOptions()...)
-	want := Effective{Found: Found{"off", s.ResourceDefinition}, Overridden: []Found{{"majority", s.Controller}}}
+	want := Effective{Setting: Setting{"off", s.ResourceDefinition}, Overridden: []Setting{{"majority", s.Controller}}}
 	if d := cmp.Diff(want, got); !ok || d != "" {
 		t.Error(ok, d)
 	}
@@ -107,10 +107,10 @@ func TestResolvePrefersFirstLevel(t *testing.T) {
 		}
 		all := Merge([]string{"n/"}, levels...)
 		for _, key := range []string{"n/a", "n/b", "m/c"} {
-			var want []Found
+			var want []Setting
 			for _, l := range levels {
 				if v, ok := l.Props[key]; ok {
-					want = append(want, Found{Value: v, Level: l})
+					want = append(want, Setting{Value: v, Level: l})
 				}
 			}
 			got, ok := Resolve(key, levels...)
@@ -124,7 +124,7 @@ func TestResolvePrefersFirstLevel(t *testing.T) {
 			if !ok {
 				continue
 			}
-			if d := cmp.Diff(want, append([]Found{got.Found}, got.Overridden...)); d != "" {
+			if d := cmp.Diff(want, append([]Setting{got.Setting}, got.Overridden...)); d != "" {
 				t.Fatal(d)
 			}
 		}

@@ -5,22 +5,23 @@ const fixedTimeouts = "It has no effect: the timeouts of external commands are n
 // commandTable returns the timeouts for external commands on nodes.
 func commandTable() []Property {
 	return []Property{
-		{Key: "ExtCmd/WaitTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "ExtCmd/WaitTimeout", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "Timeout for an external command",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/TermTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "ExtCmd/TermTimeout", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "How long a command may take to exit after it was asked to terminate",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/KillTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "ExtCmd/KillTimeout", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "How long a command may take to exit after it was killed",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/IoStallTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "ExtCmd/IoStallTimeout", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "How long a monitored command may perform no I/O before it is aborted",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/IoPollInterval", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "ExtCmd/IoPollInterval", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "Interval at which the I/O of a monitored command is polled",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmdWaitTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl, ReplacedBy: "ExtCmd/WaitTimeout",
+		{Key: "ExtCmdWaitTimeout", Constraint: integer(), Unit: "milliseconds",
+			in: ctrl, ReplacedBy: "ExtCmd/WaitTimeout",
 			Help: "Former name of ExtCmd/WaitTimeout", Deprecated: fixedTimeouts},
 	}
 }

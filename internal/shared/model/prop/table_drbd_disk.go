@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// volumeName returns a rule for a value of the form RESOURCE/VOLUME.
-func volumeName() Rule {
+// volumeName returns a constraint for a value of the form RESOURCE/VOLUME.
+func volumeName() Constraint {
 	r := text()
 	r.description = "RESOURCE/VOLUME, such as web/0"
 	r.validate = func(value string) error {
@@ -26,44 +26,45 @@ func volumeName() Rule {
 func drbdDiskTable() []Property {
 	const ns, in = "DrbdOptions/Disk/", ctrl | node | def | res | volume | vol
 	return []Property{
-		{Key: ns + "al-extents", Rule: drbdNumber(67, 65534, '1'), Default: "1237", in: in,
+		{Key: ns + "al-extents", Constraint: drbdNumber(67, 65534, '1'), Default: "1237", in: in,
 			Help: "Size of the activity log: the number of 4 MiB extents that can be active at the same time"},
-		{Key: ns + "al-updates", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "al-updates", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether the activity log is updated; without it, a crash requires a full resync"},
-		{Key: ns + "block-size", Rule: drbdNumber(512, 4096, '1'), Default: "512", in: in,
+		{Key: ns + "block-size", Constraint: drbdNumber(512, 4096, '1'), Default: "512", in: in,
 			Help: "Logical block size of the DRBD device"},
-		{Key: ns + "disable-write-same", Rule: yesNo(), Default: "no", in: in,
+		{Key: ns + "disable-write-same", Constraint: yesNo(), Default: "no", in: in,
 			Help: "Whether WRITE SAME is disabled even if all backing disks support it"},
-		{Key: ns + "discard-granularity", Rule: drbdNumber(0, 134217728, '1'), Default: "4294967295", in: in,
+		{Key: ns + "discard-granularity", Constraint: drbdNumber(0, 134217728, '1'), Default: "4294967295", in: in,
 			Help: "Discard granularity of the DRBD device"},
-		{Key: ns + "discard-zeroes-if-aligned", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "discard-zeroes-if-aligned", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether aligned discards are assumed to zero the data on disks that do not guarantee it"},
-		{Key: ns + "disk-barrier", Rule: yesNo(), Default: "no", in: in,
+		{Key: ns + "disk-barrier", Constraint: yesNo(), Default: "no", in: in,
 			Help: "Whether barrier requests are used for write ordering"},
-		{Key: ns + "disk-drain", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "disk-drain", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether in-flight writes are drained for write ordering"},
-		{Key: ns + "disk-flushes", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "disk-flushes", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether cache flushes are used for write ordering"},
-		{Key: ns + "disk-timeout", Rule: drbdNumber(0, 6000, '1'), Default: "0", Unit: "1/10 seconds", in: in,
+		{Key: ns + "disk-timeout", Constraint: drbdNumber(0, 6000, '1'), Default: "0", Unit: "1/10 seconds", in: in,
 			Help: "Time after which a pending request marks the backing disk as failed; 0 waits forever"},
-		{Key: ns + "diskless", Rule: yesNo(), Default: "no", in: in,
+		{Key: ns + "diskless", Constraint: yesNo(), Default: "no", in: in,
 			Help: "Whether the replica is intentionally diskless"},
-		{Key: ns + "max-bio-size", Rule: drbdNumber(512, 1048576, '1'), Default: "1048576", in: in,
+		{Key: ns + "max-bio-size", Constraint: drbdNumber(512, 1048576, '1'), Default: "1048576", in: in,
 			Help: "Maximum size of a request to the backing disk"},
-		{Key: ns + "md-flushes", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "md-flushes", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether metadata writes are followed by a cache flush"},
-		{Key: ns + "on-io-error", Rule: oneOf("pass_on", "call-local-io-error", "detach"), in: in,
+		{Key: ns + "on-io-error", Constraint: oneOf("pass_on", "call-local-io-error", "detach"), in: in,
 			Help: "Policy for I/O errors of the backing disk"},
 		{
 			Key: ns + "read-balancing",
-			Rule: oneOf("prefer-local", "prefer-remote", "round-robin", "least-pending", "when-congested-remote",
+			Constraint: oneOf("prefer-local", "prefer-remote", "round-robin", "least-pending", "when-congested-remote",
 				"32K-striping", "64K-striping", "128K-striping", "256K-striping", "512K-striping", "1M-striping"),
 			in:   in,
 			Help: "Policy for distributing reads across replicas",
 		},
-		{Key: ns + "resync-after", Rule: volumeName(), in: in,
+		{Key: ns + "resync-after", Constraint: volumeName(), in: in,
 			Help: "Volume whose resync must finish first"},
-		{Key: ns + "rs-discard-granularity", Rule: drbdNumber(0, 1048576, '1'), Default: "0", Unit: "bytes", in: in,
+		{Key: ns + "rs-discard-granularity", Constraint: drbdNumber(0, 1048576, '1'), Default: "0", Unit: "bytes",
+			in:   in,
 			Help: "Minimum size of a zeroed area that a resync discards instead of writing; 0 always writes"},
 	}
 }

@@ -4,23 +4,24 @@ package prop
 func drbdPeerDeviceTable() []Property {
 	const ns, in = "DrbdOptions/PeerDevice/", ctrl | def | conn
 	return []Property{
-		{Key: ns + "bitmap", Rule: yesNo(), Default: "yes", in: in | volume | vol,
+		{Key: ns + "bitmap", Constraint: yesNo(), Default: "yes", in: in | volume | vol,
 			Help: "Whether a bitmap tracks the changes that the peer misses"},
-		{Key: ns + "c-delay-target", Rule: drbdNumber(1, 100, '1'), Default: "10", Unit: "1/10 seconds", in: in,
+		{Key: ns + "c-delay-target", Constraint: drbdNumber(1, 100, '1'), Default: "10", Unit: "1/10 seconds", in: in,
 			Help: "Target delay of the resync controller if c-fill-target is 0"},
-		{Key: ns + "c-fill-target", Rule: drbdNumber(0, 1048576, 's'), Default: "100", Unit: "bytes", in: in,
+		{Key: ns + "c-fill-target", Constraint: drbdNumber(0, 1048576, 's'), Default: "100", Unit: "bytes", in: in,
 			Help: "Target amount of in-flight resync data; 0 uses c-delay-target instead"},
-		{Key: ns + "c-max-rate", Rule: drbdNumber(0, 4194304, 'k'), Default: "102400", Unit: "bytes/second", in: in,
+		{Key: ns + "c-max-rate", Constraint: drbdNumber(0, 4194304, 'k'), Default: "102400", Unit: "bytes/second",
+			in:   in,
 			Help: "Maximum resync rate"},
-		{Key: ns + "c-min-rate", Rule: drbdNumber(0, 4194304, 'k'), Default: "250", Unit: "bytes/second", in: in,
+		{Key: ns + "c-min-rate", Constraint: drbdNumber(0, 4194304, 'k'), Default: "250", Unit: "bytes/second", in: in,
 			Help: "Minimum resync rate under application I/O; 0 disables throttling"},
-		{Key: ns + "c-plan-ahead", Rule: drbdNumber(0, 300, '1'), Default: "20", Unit: "1/10 seconds", in: in,
+		{Key: ns + "c-plan-ahead", Constraint: drbdNumber(0, 300, '1'), Default: "20", Unit: "1/10 seconds", in: in,
 			Help: "How far the resync controller plans ahead; 0 uses a fixed rate"},
-		{Key: ns + "peer-tiebreaker", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "peer-tiebreaker", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether the peer counts as a tiebreaker for quorum"},
-		{Key: ns + "resync-rate", Rule: drbdNumber(1, 8388608, 'k'), Default: "250", Unit: "bytes/second", in: in,
+		{Key: ns + "resync-rate", Constraint: drbdNumber(1, 8388608, 'k'), Default: "250", Unit: "bytes/second", in: in,
 			Help: "Initial resync rate, or the fixed rate if c-plan-ahead is 0"},
-		{Key: ns + "resync-without-replication", Rule: yesNo(), Default: "yes", in: in,
+		{Key: ns + "resync-without-replication", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether two nodes may resync although they do not replicate to each other"},
 	}
 }

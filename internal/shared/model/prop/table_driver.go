@@ -10,13 +10,13 @@ import (
 // backingClasses is the set of classes on which options for backing volumes are set.
 const backingClasses = ctrl | node | pool | def | volume
 
-// backing returns a rule for the name of a volume group, thin pool, dataset or directory. A leading '-' is
-// not allowed, because the tools would parse the name as an option.
-func backing() Rule {
+// backing returns a constraint for the name of a volume group, thin pool, dataset or directory. A leading '-'
+// is not allowed, because the tools would parse the name as an option.
+func backing() Constraint {
 	r := pattern(`[a-zA-Z0-9_/.+:][a-zA-Z0-9_/.+:@-]*`,
 		"letters, digits and _ / . + : @ -, not starting with '-' and not a system directory")
 	r.validate = func(name string) error {
-		if strings.HasPrefix(name, "/") && toolopt.IsSystemDirectory(name) {
+		if strings.HasPrefix(name, "/") && toolopt.IsInSystemDirectory(name) {
 			return errors.New("it is a system directory")
 		}
 		return nil
@@ -24,11 +24,11 @@ func backing() Rule {
 	return r
 }
 
-// directory returns a rule for the directory in which a pool stores its files.
-func directory() Rule {
+// directory returns a constraint for the directory in which a pool stores its files.
+func directory() Constraint {
 	r := pattern(".*", "an absolute path outside the system directories, such as /srv/pool")
 	r.validate = func(dir string) error {
-		if dir != "" && (dir[0] != '/' || toolopt.IsSystemDirectory(dir)) {
+		if dir != "" && (dir[0] != '/' || toolopt.IsInSystemDirectory(dir)) {
 			return errors.New("it is not absolute, or it is a system directory")
 		}
 		return nil
@@ -39,22 +39,22 @@ func directory() Rule {
 // driverTable returns the options of the storage providers.
 func driverTable() []Property {
 	return []Property{
-		{Key: "StorDriver/StorPoolName", Rule: backing(), in: pool,
+		{Key: "StorDriver/StorPoolName", Constraint: backing(), in: pool,
 			Help: "Backing storage of the pool: volume group, volume group/thin pool, dataset or directory"},
-		{Key: "StorDriver/LvmVg", Rule: backing(), in: pool, Help: "Volume group of the pool"},
+		{Key: "StorDriver/LvmVg", Constraint: backing(), in: pool, Help: "Volume group of the pool"},
 		{
-			Key:  "StorDriver/ThinPool",
-			Rule: backing(),
-			in:   pool,
-			Help: "LVM thin pool of the storage pool, without its volume group",
+			Key:        "StorDriver/ThinPool",
+			Constraint: backing(),
+			in:         pool,
+			Help:       "LVM thin pool of the storage pool, without its volume group",
 		},
-		{Key: "StorDriver/ZPool", Rule: backing(), in: pool, Help: "ZFS dataset of a thick pool"},
-		{Key: "StorDriver/ZPoolThin", Rule: backing(), in: pool, Help: "ZFS dataset of a thin pool"},
-		{Key: "StorDriver/FileDir", Rule: directory(), in: pool, Help: "Directory of the pool"},
+		{Key: "StorDriver/ZPool", Constraint: backing(), in: pool, Help: "ZFS dataset of a thick pool"},
+		{Key: "StorDriver/ZPoolThin", Constraint: backing(), in: pool, Help: "ZFS dataset of a thin pool"},
+		{Key: "StorDriver/FileDir", Constraint: directory(), in: pool, Help: "Directory of the pool"},
 		{
-			Key:  "StorDriver/Identity",
-			Rule: text(),
-			in:   pool,
+			Key:        "StorDriver/Identity",
+			Constraint: text(),
+			in:         pool,
 			Help: "Mount point or volume group UUID on which the pool was first found; " +
 				"delete it to accept the storage that is present now",
 		},
@@ -62,36 +62,38 @@ func driverTable() []Property {
 			Key:     "StorDriver/LvcreateType",
 			in:      pool | def | volume,
 			Default: "linear",
-			Rule: oneOf("linear", "striped", "mirror", "raid0", "raid1", "raid4", "raid5", "raid6", "raid10",
+			Constraint: oneOf("linear", "striped", "mirror", "raid0", "raid1", "raid4", "raid5", "raid6", "raid10",
 				"lzma", "lz4"),
 			Help: "LVM segment type of new volumes",
 		},
-		{Key: "StorDriver/LvcreateOptions", Rule: optionsOf(toolopt.Lvcreate()), in: backingClasses,
+		{Key: "StorDriver/LvcreateOptions", Constraint: optionsOf(toolopt.Lvcreate()), in: backingClasses,
 			Help: "Additional arguments for lvcreate"},
 		{
-			Key:     "StorDriver/LvcreatePvSelection",
-			Rule:    optionsOf(toolopt.Pvs()).asText(),
-			Default: "--sort pv_used",
-			in:      backingClasses,
-			Help:    "Arguments for pvs that select the physical volumes for lvcreate",
+			Key:        "StorDriver/LvcreatePvSelection",
+			Constraint: optionsOf(toolopt.Pvs()).asText(),
+			Default:    "--sort pv_used",
+			in:         backingClasses,
+			Help:       "Arguments for pvs that select the physical volumes for lvcreate",
 		},
-		{Key: "StorDriver/LvcreateSnapshotOptions", Rule: optionsOf(toolopt.LvcreateSnapshot()), in: backingClasses,
+		{Key: "StorDriver/LvcreateSnapshotOptions", Constraint: optionsOf(toolopt.LvcreateSnapshot()),
+			in:   backingClasses,
 			Help: "Additional arguments for lvcreate --snapshot"},
-		{Key: "StorDriver/SizesCacheTime", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+		{Key: "StorDriver/SizesCacheTime", Constraint: integer(), Unit: "milliseconds", in: ctrl | node,
 			Help:       "How long the output of lvs and vgs is cached",
 			Deprecated: "It has no effect: the satellite decides when to scan its pools."},
-		{Key: "StorDriver/DMStats", Rule: trueFalse(), in: ctrl,
+		{Key: "StorDriver/DMStats", Constraint: trueFalse(), in: ctrl,
 			Help:       "Whether dmstats regions are created for new LVM volumes",
 			Deprecated: "It has no effect: no dmstats regions are created."},
 		{
 			Key:        "StorDriver/WaitTimeoutAfterCreate",
-			Rule:       pattern(`[0-9]+`, "an integer"),
+			Constraint: pattern(`[0-9]+`, "an integer"),
 			Unit:       "milliseconds",
 			in:         ctrl | pool,
 			Help:       "How long a new device may take to appear",
 			Deprecated: "It has no effect: the satellite retries until a new device appears.",
 		},
-		{Key: "StorDriver/EBS/Remote", Rule: pattern("^"+poolNamePattern+"$", "the name of an EBS remote"), in: pool,
+		{Key: "StorDriver/EBS/Remote", Constraint: pattern("^"+poolNamePattern+"$", "the name of an EBS remote"),
+			in:   pool,
 			Help: "EBS remote of the pool"},
 		{Key: "EBS/VolumeType", Default: "gp2", in: backingClasses,
 			Help: "Type of new EBS volumes"},
@@ -101,24 +103,24 @@ func driverTable() []Property {
 // zfsTable returns the options of ZFS pools.
 func zfsTable() []Property {
 	return []Property{
-		{Key: "StorDriver/ZfscreateOptions", Rule: optionsOf(toolopt.ZfsCreate()), in: backingClasses,
+		{Key: "StorDriver/ZfscreateOptions", Constraint: optionsOf(toolopt.ZfsCreate()), in: backingClasses,
 			Help: "Additional arguments for zfs create"},
-		{Key: "StorDriver/ZfsSnapshotOptions", Rule: optionsOf(toolopt.ZfsSnapshot()), in: backingClasses,
+		{Key: "StorDriver/ZfsSnapshotOptions", Constraint: optionsOf(toolopt.ZfsSnapshot()), in: backingClasses,
 			Help: "Additional arguments for zfs snapshot"},
 		{
-			Key:     "StorDriver/Zfs/RollbackStrategy",
-			Rule:    oneOf("Rollback", "Clone", "Dynamic"),
-			Default: "Dynamic",
-			in:      ctrl | def,
+			Key:        "StorDriver/Zfs/RollbackStrategy",
+			Constraint: oneOf("Rollback", "Clone", "Dynamic"),
+			Default:    "Dynamic",
+			in:         ctrl | def,
 			Help: "Whether a rollback uses zfs rollback, a clone of the snapshot, " +
 				"or the first of the two that is possible",
 			Deprecated: "It has no effect: the rollback method cannot be chosen.",
 		},
 		{
-			Key:     "StorDriver/Zfs/DeleteStrategy",
-			Rule:    oneOf("Delete", "Rename", "Dynamic"),
-			Default: "Dynamic",
-			in:      ctrl | def,
+			Key:        "StorDriver/Zfs/DeleteStrategy",
+			Constraint: oneOf("Delete", "Rename", "Dynamic"),
+			Default:    "Dynamic",
+			in:         ctrl | def,
 			Help: "How a volume with snapshots is deleted: Delete fails, " +
 				"Rename keeps the volume under another name, and Dynamic deletes if possible and renames otherwise",
 		},
@@ -129,37 +131,38 @@ func zfsTable() []Property {
 func remoteSpdkTable() []Property {
 	const in = ctrl | node | pool
 	return []Property{
-		{Key: "StorDriver/RemoteSpdk/ApiHost", Rule: pattern(".+", "a host"), in: in, Help: "Host of the SPDK API"},
+		{Key: "StorDriver/RemoteSpdk/ApiHost", Constraint: pattern(".+", "a host"), in: in,
+			Help: "Host of the SPDK API"},
 		{
-			Key:  "StorDriver/RemoteSpdk/ApiPort",
-			Rule: pattern(`[0-9]+`, "a TCP port"),
-			in:   in,
-			Help: "Port of the SPDK API",
+			Key:        "StorDriver/RemoteSpdk/ApiPort",
+			Constraint: pattern(`[0-9]+`, "a TCP port"),
+			in:         in,
+			Help:       "Port of the SPDK API",
 		},
 		{
-			Key:  "StorDriver/RemoteSpdk/UserName",
-			Rule: pattern(".+", "a name"),
-			in:   in,
-			Help: "User name for the SPDK API",
+			Key:        "StorDriver/RemoteSpdk/UserName",
+			Constraint: pattern(".+", "a name"),
+			in:         in,
+			Help:       "User name for the SPDK API",
 		},
 		{
-			Key:  "StorDriver/RemoteSpdk/UserNameEnv",
-			Rule: pattern(".+", "a name"),
-			in:   in,
-			Help: "Environment variable that contains the user name for the SPDK API",
+			Key:        "StorDriver/RemoteSpdk/UserNameEnv",
+			Constraint: pattern(".+", "a name"),
+			in:         in,
+			Help:       "Environment variable that contains the user name for the SPDK API",
 		},
 		{
-			Key:    "StorDriver/RemoteSpdk/UserPassword",
-			Rule:   pattern(".+", "a password"),
-			in:     in,
-			Secret: true,
-			Help:   "Password for the SPDK API",
+			Key:        "StorDriver/RemoteSpdk/UserPassword",
+			Constraint: pattern(".+", "a password"),
+			in:         in,
+			Secret:     true,
+			Help:       "Password for the SPDK API",
 		},
 		{
-			Key:  "StorDriver/RemoteSpdk/UserPasswordEnv",
-			Rule: pattern(".+", "a name"),
-			in:   in,
-			Help: "Environment variable that contains the password for the SPDK API",
+			Key:        "StorDriver/RemoteSpdk/UserPasswordEnv",
+			Constraint: pattern(".+", "a name"),
+			in:         in,
+			Help:       "Environment variable that contains the password for the SPDK API",
 		},
 	}
 }

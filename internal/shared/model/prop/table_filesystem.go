@@ -2,12 +2,12 @@ package prop
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 
-// mkfsOptions returns a rule that accepts the mkfs options of any supported file system, because the type is
-// set by a separate property.
-func mkfsOptions() Rule {
+// mkfsOptions returns a constraint that accepts the mkfs options of any supported file system, because the
+// type is set by a separate property.
+func mkfsOptions() Constraint {
 	r := text()
-	r.description = "options of mkfs.ext4 (" + toolopt.MkfsExt4().Allowed() + ") or mkfs.xfs (" + toolopt.MkfsXfs().
-		Allowed() + ")"
+	ext4, xfs := toolopt.MkfsExt4().AllowedOptions(), toolopt.MkfsXfs().AllowedOptions()
+	r.description = "options of mkfs.ext4 (" + ext4 + ") or mkfs.xfs (" + xfs + ")"
 	r.validate = toolopt.CheckMkfs
 	return r
 }
@@ -16,8 +16,9 @@ func mkfsOptions() Rule {
 func fileSystemTable() []Property {
 	const in = def | res | volume
 	return []Property{
-		{Key: "FileSystem/Type", Rule: oneOf("ext4", "xfs"), in: in, Help: "File system to create on a new volume"},
-		{Key: "FileSystem/MkfsParams", Rule: mkfsOptions(), in: in, Help: "Additional arguments for mkfs"},
+		{Key: "FileSystem/Type", Constraint: oneOf("ext4", "xfs"), in: in,
+			Help: "File system to create on a new volume"},
+		{Key: "FileSystem/MkfsParams", Constraint: mkfsOptions(), in: in, Help: "Additional arguments for mkfs"},
 		{Key: "FileSystem/User", Default: "user of the satellite, or 'nobody' if a group is given", in: in,
 			Help: "Owner of the file system's root directory, by name or ID"},
 		{Key: "FileSystem/Group", Default: "group of the owner", in: in,
@@ -30,25 +31,25 @@ func luksTable() []Property {
 	const in = ctrl | node | pool | def | res | volume
 	return []Property{
 		{
-			Key:  "StorDriver/LuksFormatOptions",
-			Rule: optionsOf(toolopt.LuksFormat()).asText(),
-			in:   in,
-			Help: "Additional arguments for cryptsetup luksFormat",
+			Key:        "StorDriver/LuksFormatOptions",
+			Constraint: optionsOf(toolopt.LuksFormat()).asText(),
+			in:         in,
+			Help:       "Additional arguments for cryptsetup luksFormat",
 		},
 		{
-			Key:  "StorDriver/LuksOpenOptions",
-			Rule: optionsOf(toolopt.LuksOpen()).asText(),
-			in:   in,
-			Help: "Additional arguments for cryptsetup open",
+			Key:        "StorDriver/LuksOpenOptions",
+			Constraint: optionsOf(toolopt.LuksOpen()).asText(),
+			in:         in,
+			Help:       "Additional arguments for cryptsetup open",
 		},
-		{Key: "Luks/AllowDiscards", Rule: trueFalse(), Default: "false", in: in,
+		{Key: "Luks/AllowDiscards", Constraint: trueFalse(), Default: "false", in: in,
 			Help: "Whether discards pass through the encryption layer, which reveals which blocks are free"},
 		{
-			Key:    "Encryption/Passphrase",
-			Rule:   text(),
-			in:     volume,
-			Secret: true,
-			Help:   "Passphrase of the volume, instead of a generated passphrase",
+			Key:        "Encryption/Passphrase",
+			Constraint: text(),
+			in:         volume,
+			Secret:     true,
+			Help:       "Passphrase of the volume, instead of a generated passphrase",
 		},
 	}
 }

@@ -4,11 +4,11 @@ package prop
 func poolTable() []Property {
 	const in = node | def | res | volume | vol
 	return []Property{
-		{Key: "StorPoolName", Rule: poolName(), in: in,
+		{Key: "StorPoolName", Constraint: poolName(), in: in,
 			Help: "Storage pool for the data"},
 		{Key: "StorPoolNameDrbdMeta", in: in,
-			Rule: pattern("^|.internal|"+poolNamePattern+"$", "the name of a storage pool, or .internal"),
-			Help: "Storage pool for DRBD's metadata; if not set, the metadata is stored with the data"},
+			Constraint: pattern("^|.internal|"+poolNamePattern+"$", "the name of a storage pool, or .internal"),
+			Help:       "Storage pool for DRBD's metadata; if not set, the metadata is stored with the data"},
 	}
 }
 
@@ -16,11 +16,11 @@ func poolTable() []Property {
 func oversubscriptionTable() []Property {
 	const in = ctrl | poolDef | pool
 	return []Property{
-		{Key: "MaxOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
+		{Key: "MaxOversubscriptionRatio", Constraint: floatUpTo(1000), Default: "20", in: in,
 			Help: "Default for the free capacity and total capacity oversubscription ratios"},
-		{Key: "MaxFreeCapacityOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
+		{Key: "MaxFreeCapacityOversubscriptionRatio", Constraint: floatUpTo(1000), Default: "20", in: in,
 			Help: "Maximum size of a new volume in a thin pool, as a multiple of the pool's free space"},
-		{Key: "MaxTotalCapacityOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
+		{Key: "MaxTotalCapacityOversubscriptionRatio", Constraint: floatUpTo(1000), Default: "20", in: in,
 			Help: "Maximum total size of the volumes in a thin pool, as a multiple of the pool's capacity"},
 	}
 }
@@ -30,32 +30,32 @@ func throttleTable() []Property {
 	const in = ctrl | node | poolDef | pool | def | res | volume | vol
 	return []Property{
 		{
-			Key:  "sys/fs/blkio_throttle_read",
-			Rule: integer(),
-			Unit: "bytes/second",
-			in:   in,
-			Help: "Read bandwidth limit of a device",
+			Key:        "sys/fs/blkio_throttle_read",
+			Constraint: integer(),
+			Unit:       "bytes/second",
+			in:         in,
+			Help:       "Read bandwidth limit of a device",
 		},
 		{
-			Key:  "sys/fs/blkio_throttle_write",
-			Rule: integer(),
-			Unit: "bytes/second",
-			in:   in,
-			Help: "Write bandwidth limit of a device",
+			Key:        "sys/fs/blkio_throttle_write",
+			Constraint: integer(),
+			Unit:       "bytes/second",
+			in:         in,
+			Help:       "Write bandwidth limit of a device",
 		},
 		{
-			Key:  "sys/fs/blkio_throttle_read_iops",
-			Rule: integer(),
-			Unit: "operations/second",
-			in:   in,
-			Help: "Read IOPS limit of a device",
+			Key:        "sys/fs/blkio_throttle_read_iops",
+			Constraint: integer(),
+			Unit:       "operations/second",
+			in:         in,
+			Help:       "Read IOPS limit of a device",
 		},
 		{
-			Key:  "sys/fs/blkio_throttle_write_iops",
-			Rule: integer(),
-			Unit: "operations/second",
-			in:   in,
-			Help: "Write IOPS limit of a device",
+			Key:        "sys/fs/blkio_throttle_write_iops",
+			Constraint: integer(),
+			Unit:       "operations/second",
+			in:         in,
+			Help:       "Write IOPS limit of a device",
 		},
 	}
 }

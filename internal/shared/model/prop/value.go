@@ -10,38 +10,38 @@ import (
 )
 
 // accept returns the normalized form of a value, or the reason why it is invalid.
-func (r *Rule) accept(value string) (normalized, problem string) {
-	if normalized, problem = r.acceptKind(value); problem != "" || r.validate == nil {
+func (c *Constraint) accept(value string) (normalized, problem string) {
+	if normalized, problem = c.acceptKind(value); problem != "" || c.validate == nil {
 		return normalized, problem
 	}
-	if err := r.validate(normalized); err != nil {
+	if err := c.validate(normalized); err != nil {
 		return "", err.Error()
 	}
 	return normalized, ""
 }
 
-func (r *Rule) acceptKind(value string) (normalized, problem string) {
+func (c *Constraint) acceptKind(value string) (normalized, problem string) {
 	trimmed := strings.TrimSpace(value)
-	switch r.Kind {
+	switch c.Kind {
 	case KindPattern:
-		return r.acceptPattern(value)
+		return c.acceptPattern(value)
 	case KindInteger, KindRange:
-		return r.acceptNumber(trimmed)
-	case KindFraction:
-		return r.acceptFraction(trimmed)
+		return c.acceptNumber(trimmed)
+	case KindFloat:
+		return c.acceptFloat(trimmed)
 	case KindSymbol:
-		return r.acceptSymbol(trimmed)
+		return c.acceptSymbol(trimmed)
 	case KindNumberOrSymbols:
-		if normalized, problem = r.acceptSymbol(trimmed); problem == "" {
+		if normalized, problem = c.acceptSymbol(trimmed); problem == "" {
 			return normalized, ""
 		}
-		return r.acceptNumber(trimmed)
+		return c.acceptNumber(trimmed)
 	case KindTrueFalse:
 		return acceptBool(trimmed, "true", "false")
 	case KindYesNo:
 		return acceptBool(trimmed, "yes", "no")
 	}
-	if r.multiline {
+	if c.multiline {
 		return acceptLines(value)
 	}
 	return acceptText(value)
@@ -85,33 +85,33 @@ func acceptLines(value string) (normalized, problem string) {
 	return value, ""
 }
 
-func (r *Rule) acceptPattern(value string) (normalized, problem string) {
-	if r.ranges {
-		list, err := name.ParseRanges(value, int(r.Min), int(r.Max))
+func (c *Constraint) acceptPattern(value string) (normalized, problem string) {
+	if c.isRangeList {
+		list, err := name.ParseRanges(value, int(c.Min), int(c.Max))
 		if err != nil {
 			return "", err.Error()
 		}
-		if r.single && len(list) != 1 {
-			return "", "it is more than one range"
+		if c.singleRange && len(list) != 1 {
+			return "", "it lists several ranges, but only one is allowed"
 		}
 		return list.String(), ""
 	}
 	if normalized, problem = acceptText(value); problem != "" {
 		return "", problem
 	}
-	if r.pattern != nil && !r.pattern.MatchString(value) {
+	if c.pattern != nil && !c.pattern.MatchString(value) {
 		return "", "it does not have the expected format"
 	}
 	return normalized, ""
 }
 
-func (r *Rule) acceptSymbol(value string) (normalized, problem string) {
-	for _, s := range r.Symbols {
+func (c *Constraint) acceptSymbol(value string) (normalized, problem string) {
+	for _, s := range c.Symbols {
 		if s == value {
 			return s, ""
 		}
 	}
-	for _, s := range r.Symbols {
+	for _, s := range c.Symbols {
 		if strings.EqualFold(s, value) {
 			return s, ""
 		}
@@ -119,20 +119,20 @@ func (r *Rule) acceptSymbol(value string) (normalized, problem string) {
 	return "", "it is not one of the allowed values"
 }
 
-func (r *Rule) acceptFraction(value string) (normalized, problem string) {
+func (c *Constraint) acceptFloat(value string) (normalized, problem string) {
 	f, err := strconv.ParseFloat(value, 64)
 	switch {
 	case err != nil:
 		return "", "it is not a number"
-	case !(f >= 0 && f <= r.MaxFraction):
+	case !(f >= 0 && f <= c.MaxFloat):
 		return "", "it is out of range"
 	}
 	return value, ""
 }
 
-func (r *Rule) acceptNumber(value string) (normalized, problem string) {
-	if r.Scale != 0 {
-		return r.acceptScaled(value)
+func (c *Constraint) acceptNumber(value string) (normalized, problem string) {
+	if c.Scale != 0 {
+		return c.acceptScaled(value)
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	switch {
@@ -140,7 +140,7 @@ func (r *Rule) acceptNumber(value string) (normalized, problem string) {
 		return "", "it is out of range"
 	case err != nil:
 		return "", "it is not an integer"
-	case n < r.Min || n > r.Max:
+	case n < c.Min || n > c.Max:
 		return "", "it is out of range"
 	}
 	return strconv.FormatInt(n, 10), ""
@@ -148,7 +148,7 @@ func (r *Rule) acceptNumber(value string) (normalized, problem string) {
 
 // acceptScaled accepts a number with an optional unit, as the DRBD tools do. The normalized value keeps its
 // unit.
-func (r *Rule) acceptScaled(value string) (normalized, problem string) {
+func (c *Constraint) acceptScaled(value string) (normalized, problem string) {
 	digits := strings.TrimRight(value, "sSkKmMgG")
 	if len(value)-len(digits) > 1 {
 		return "", "it has more than one unit"
@@ -157,14 +157,14 @@ func (r *Rule) acceptScaled(value string) (normalized, problem string) {
 	if err != nil {
 		return "", "it is not an integer with an optional unit s, k, M or G"
 	}
-	base := scaleBytes(r.Scale)
+	base := scaleBytes(c.Scale)
 	unit := base
 	if suffix := value[len(digits):]; suffix != "" {
-		unit = scaleBytes(suffix[0] | 0x20)
+		unit = scaleBytes(suffix[0] | 0x20) // 0x20 converts the letter to lower case
 	}
 	high, low := bits.Mul64(n, unit)
-	minHigh, minLow := bits.Mul64(uint64(r.Min), base)
-	maxHigh, maxLow := bits.Mul64(uint64(r.Max), base)
+	minHigh, minLow := bits.Mul64(uint64(c.Min), base)
+	maxHigh, maxLow := bits.Mul64(uint64(c.Max), base)
 	tooSmall := high < minHigh || (high == minHigh && low < minLow)
 	tooLarge := high > maxHigh || (high == maxHigh && low > maxLow)
 	if tooSmall || tooLarge {

@@ -25,7 +25,7 @@ type Grammar struct {
 type option struct {
 	names []string
 	// value is nil if the option takes no value.
-	value *value
+	value *valueType
 }
 
 // Option is a parsed option, identified by its canonical name.
@@ -103,13 +103,13 @@ func (g *Grammar) next(words []string) (parsed Options, used int, err error) {
 	}
 	// Short options can be combined, and the value of the last option can be attached.
 	if w == "-" {
-		return nil, 0, g.notAllowed(w)
+		return nil, 0, g.notAllowedError(w)
 	}
 	for i := 1; i < len(w); i++ {
 		name, rest := "-"+w[i:i+1], w[i+1:]
 		o := g.find(name)
 		if o == nil {
-			return nil, 0, g.notAllowed(name)
+			return nil, 0, g.notAllowedError(name)
 		}
 		if o.value == nil {
 			parsed = append(parsed, Option{Name: o.names[0]})
@@ -126,7 +126,7 @@ func (g *Grammar) parseOption(name, value string, attached bool, after []string)
 	o := g.find(name)
 	switch {
 	case o == nil:
-		return Option{}, 0, g.notAllowed(name)
+		return Option{}, 0, g.notAllowedError(name)
 	case o.value == nil && attached:
 		return Option{}, 0, fmt.Errorf("the option %s of %s takes no value", name, g.Tool)
 	case o.value == nil:
@@ -155,15 +155,15 @@ func (g *Grammar) find(name string) *option {
 	return nil
 }
 
-func (g *Grammar) notAllowed(word string) error {
+func (g *Grammar) notAllowedError(word string) error {
 	if !strings.HasPrefix(word, "-") {
 		return fmt.Errorf("%q is not an allowed option of %s", word, g.Tool)
 	}
 	return fmt.Errorf("the option %s of %s is not allowed", word, g.Tool)
 }
 
-// Allowed returns the allowed options as a comma-separated list.
-func (g *Grammar) Allowed() string {
+// AllowedOptions returns the allowed options as a comma-separated list.
+func (g *Grammar) AllowedOptions() string {
 	names := make([]string, len(g.options))
 	for i, o := range g.options {
 		names[i] = o.names[0]
@@ -176,9 +176,9 @@ func newGrammar(tool string, groups ...[]option) *Grammar {
 	return &Grammar{Tool: tool, options: slices.Concat(groups...)}
 }
 
-// taking returns options whose values have type v, or options without a value if v is nil. Aliases of the
-// same option are separated by '|'.
-func taking(v *value, names ...string) []option {
+// optionsTaking returns options whose values have type v, or options without a value if v is nil. Aliases of
+// the same option are separated by '|'.
+func optionsTaking(v *valueType, names ...string) []option {
 	out := make([]option, len(names))
 	for i, n := range names {
 		out[i] = option{names: strings.Split(n, "|"), value: v}

@@ -85,7 +85,7 @@ func TestDangerousOptionsAreRejected(t *testing.T) {
 func TestNamesAreUnique(t *testing.T) {
 	for tool, g := range grammars() {
 		seen := map[string]bool{}
-		for name := range strings.SplitSeq(g.Allowed(), ", ") {
+		for name := range strings.SplitSeq(g.AllowedOptions(), ", ") {
 			if seen[name] {
 				t.Errorf("%s defines %s twice", tool, name)
 			}
@@ -98,7 +98,7 @@ func TestSystemDirectory(t *testing.T) {
 	for dir, want := range map[string]bool{"/": true, "/etc": true, "/etc/cron.d": true, "/srv/../etc": true,
 		"/dev/shm": true, "/var": true, "/var/spool/cron": true,
 		"/srv/pool": false, "/var/lib/linstor-pools/a": false, "/mnt": false, "/etcetera": false} {
-		if got := toolopt.IsSystemDirectory(dir); got != want {
+		if got := toolopt.IsInSystemDirectory(dir); got != want {
 			t.Errorf("%s: %v", dir, got)
 		}
 	}
@@ -111,12 +111,12 @@ func TestHandler(t *testing.T) {
 		"/bin/x > /etc/passwd": "", "/bin/../x": "", "/bin/x a&b": "",
 		"/bin/x\treboot": "", "/usr/lib/drbd/notify-split-brain.sh --exec=reboot": "",
 		"/usr/lib/drbd/crm-fence-peer.9.sh --timeout=30": "/usr/lib/drbd/crm-fence-peer.9.sh"} {
-		if got, err := toolopt.Handler(line); got != want || (err == nil) != (want != "") {
+		if got, err := toolopt.ParseHandler(line); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", line, got, err)
 		}
 	}
-	for _, executable := range toolopt.Handlers() {
-		if got, err := toolopt.Handler(executable + " root"); got != executable || err != nil {
+	for _, executable := range toolopt.BuiltinHandlers() {
+		if got, err := toolopt.ParseHandler(executable + " root"); got != executable || err != nil {
 			t.Errorf("%s: %v", executable, err)
 		}
 	}

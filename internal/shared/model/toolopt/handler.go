@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Handlers returns the drbd-utils scripts that DRBD may run on any node without being listed in the
+// BuiltinHandlers returns the drbd-utils scripts that DRBD may run on any node without being listed in the
 // satellite's configuration. They send notifications or fence a peer in Pacemaker. None of them reboots the
 // node or modifies a volume.
-func Handlers() []string {
+func BuiltinHandlers() []string {
 	const dir = "/usr/lib/drbd/"
 	return []string{dir + "notify-io-error.sh", dir + "notify-out-of-sync.sh", dir + "notify-pri-lost-after-sb.sh",
 		dir + "notify-pri-lost.sh",
@@ -19,9 +19,9 @@ func Handlers() []string {
 		dir + "crm-unfence-peer.sh", dir + "crm-unfence-peer.9.sh"}
 }
 
-// Handler validates a handler's command line and returns its executable. DRBD passes the line to a shell, so
+// ParseHandler validates a handler's command line and returns its executable. DRBD passes the line to a shell, so
 // only plain words may follow the path.
-func Handler(line string) (executable string, err error) {
+func ParseHandler(line string) (executable string, err error) {
 	words := strings.Split(line, " ")
 	executable = words[0]
 	switch {
@@ -30,7 +30,7 @@ func Handler(line string) (executable string, err error) {
 	case slices.ContainsFunc(words[1:], func(w string) bool { return !allRunes(w, isPlain) }):
 		return "", errors.New("the arguments contain characters other than letters, digits and _ . : , + = @ -; " +
 			"put them into a script on the nodes")
-	case slices.Contains(Handlers(), executable) && strings.HasPrefix(path.Base(executable), "notify-") &&
+	case slices.Contains(BuiltinHandlers(), executable) && strings.HasPrefix(path.Base(executable), "notify-") &&
 		strings.Contains(line, " -"):
 		// The scripts pass their argument to mail, and some implementations of mail have options that run
 		// commands.

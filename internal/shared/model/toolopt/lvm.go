@@ -11,46 +11,47 @@ var (
 // size, tags or volume group are excluded.
 func lvLayoutOptions() [][]option {
 	return [][]option{
-		taking(number(), "--stripes|-i", "--mirrors|-m"),
-		taking(size(), "--stripesize|-I", "--regionsize|-R", "--chunksize|-c", "--minrecoveryrate",
+		optionsTaking(number(), "--stripes|-i", "--mirrors|-m"),
+		optionsTaking(size(), "--stripesize|-I", "--regionsize|-R", "--chunksize|-c", "--minrecoveryrate",
 			"--maxrecoveryrate"),
-		taking(yesNo, "--contiguous|-C", "--errorwhenfull", "--autobackup|-A", "--setautoactivation"),
-		taking(alloc, "--alloc"),
-		taking(oneOf("passdown", "nopassdown", "ignore"), "--discards"),
-		taking(oneOf("core", "disk", "mirrored"), "--mirrorlog"),
-		taking(word(), "--readahead|-r", "--metadataprofile", "--profile"),
-		taking(nil, "--nosync", "--noudevsync", "--quiet|-q", "--verbose|-v"),
+		optionsTaking(yesNo, "--contiguous|-C", "--errorwhenfull", "--autobackup|-A", "--setautoactivation"),
+		optionsTaking(alloc, "--alloc"),
+		optionsTaking(oneOf("passdown", "nopassdown", "ignore"), "--discards"),
+		optionsTaking(oneOf("core", "disk", "mirrored"), "--mirrorlog"),
+		optionsTaking(word(), "--readahead|-r", "--metadataprofile", "--profile"),
+		optionsTaking(nil, "--nosync", "--noudevsync", "--quiet|-q", "--verbose|-v"),
 	}
 }
 
 // Lvcreate returns the grammar for creating a volume.
 func Lvcreate() *Grammar {
-	return newGrammar("lvcreate", append(lvLayoutOptions(), taking(yesNo, "--wipesignatures|-W", "--zero|-Z"),
-		taking(layouts, "--type"))...)
+	return newGrammar("lvcreate", append(lvLayoutOptions(), optionsTaking(yesNo, "--wipesignatures|-W", "--zero|-Z"),
+		optionsTaking(layouts, "--type"))...)
 }
 
 // LvcreateSnapshot returns the grammar for creating a snapshot of a thin volume.
 func LvcreateSnapshot() *Grammar {
-	return newGrammar("lvcreate --snapshot", append(lvLayoutOptions(), taking(oneOf("r", "rw"), "--permission|-p"))...)
+	return newGrammar("lvcreate --snapshot",
+		append(lvLayoutOptions(), optionsTaking(oneOf("r", "rw"), "--permission|-p"))...)
 }
 
 // LvcreatePool returns the grammar for creating a thin pool on new devices.
 func LvcreatePool() *Grammar {
 	return newGrammar("lvcreate --type thin-pool",
-		append(lvLayoutOptions(), taking(yesNo, "--zero|-Z", "--poolmetadataspare"),
-			taking(size(), "--extents|-l", "--size|-L", "--poolmetadatasize"))...)
+		append(lvLayoutOptions(), optionsTaking(yesNo, "--zero|-Z", "--poolmetadataspare"),
+			optionsTaking(size(), "--extents|-l", "--size|-L", "--poolmetadatasize"))...)
 }
 
 // Pvs returns the grammar for selecting and sorting physical volumes.
-func Pvs() *Grammar { return newGrammar("pvs", taking(anyText(), "--sort|-O", "--select|-S")) }
+func Pvs() *Grammar { return newGrammar("pvs", optionsTaking(anyText(), "--sort|-O", "--select|-S")) }
 
 // pvLayoutOptions returns the options for new physical volumes, which vgcreate also accepts.
 func pvLayoutOptions() [][]option {
 	return [][]option{
-		taking(size(), "--dataalignment", "--dataalignmentoffset", "--metadatasize", "--bootloaderareasize"),
-		taking(number(), "--pvmetadatacopies", "--labelsector"),
-		taking(yesNo, "--metadataignore", "--zero|-Z"),
-		taking(nil, "--quiet|-q", "--verbose|-v"),
+		optionsTaking(size(), "--dataalignment", "--dataalignmentoffset", "--metadatasize", "--bootloaderareasize"),
+		optionsTaking(number(), "--pvmetadatacopies", "--labelsector"),
+		optionsTaking(yesNo, "--metadataignore", "--zero|-Z"),
+		optionsTaking(nil, "--quiet|-q", "--verbose|-v"),
 	}
 }
 
@@ -60,7 +61,7 @@ func Pvcreate() *Grammar { return newGrammar("pvcreate", pvLayoutOptions()...) }
 // Vgcreate returns the grammar for creating the volume group of a new device pool.
 func Vgcreate() *Grammar {
 	return newGrammar("vgcreate", append(pvLayoutOptions(),
-		taking(size(), "--physicalextentsize|-s"),
-		taking(word(), "--maxlogicalvolumes|-l", "--maxphysicalvolumes|-p", "--vgmetadatacopies"),
-		taking(yesNo, "--autobackup|-A", "--setautoactivation"), taking(alloc, "--alloc"))...)
+		optionsTaking(size(), "--physicalextentsize|-s"),
+		optionsTaking(word(), "--maxlogicalvolumes|-l", "--maxphysicalvolumes|-p", "--vgmetadatacopies"),
+		optionsTaking(yesNo, "--autobackup|-A", "--setautoactivation"), optionsTaking(alloc, "--alloc"))...)
 }

@@ -6,31 +6,34 @@ import "fmt"
 // populate the file system from files or put the journal on another device.
 func MkfsExt4() *Grammar {
 	return newGrammar("mkfs.ext4",
-		taking(size(), "-b", "-C", "-G", "-g", "-I", "-i", "-N"),
-		taking(pairs("encoding", "encoding_flags", "hash_seed", "lazy_itable_init", "lazy_journal_init",
+		optionsTaking(size(), "-b", "-C", "-G", "-g", "-I", "-i", "-N"),
+		optionsTaking(pairs("encoding", "encoding_flags", "hash_seed", "lazy_itable_init", "lazy_journal_init",
 			"mmp_update_interval", "stride", "stripe_width",
 			"stripe-width", "resize", "packed_meta_blocks", "num_backup_sb", "root_owner", "root_perms",
 			"assume_storage_prezeroed", "discard", "nodiscard",
 			"quotatype", "orphan_file_size"), "-E"),
-		taking(pairs("size", "location", "fast_commit_size"), "-J"),
-		taking(&value{"a percentage", func(s string) bool { return size().valid(s) }}, "-m"),
-		taking(label(), "-L"), taking(word(), "-O", "-T", "-U", "-e"), taking(nil, "-j", "-K", "-q", "-v"))
+		optionsTaking(pairs("size", "location", "fast_commit_size"), "-J"),
+		optionsTaking(&valueType{"a percentage", func(s string) bool { return size().valid(s) }}, "-m"),
+		optionsTaking(label(), "-L"), optionsTaking(word(), "-O", "-T", "-U", "-e"),
+		optionsTaking(nil, "-j", "-K", "-q", "-v"))
 }
 
 // MkfsXfs returns the grammar for creating an XFS file system, with the same exclusions as MkfsExt4.
 func MkfsXfs() *Grammar {
 	return newGrammar("mkfs.xfs",
-		taking(pairs("size", "log"), "-b", "-s"),
-		taking(pairs("agcount", "agsize", "concurrency", "cowextsize", "daxinherit", "extszinherit", "noalign",
+		optionsTaking(pairs("size", "log"), "-b", "-s"),
+		optionsTaking(pairs("agcount", "agsize", "concurrency", "cowextsize", "daxinherit", "extszinherit", "noalign",
 			"projinherit", "rtinherit", "su", "sunit",
 			"sw", "swidth"), "-d"),
-		taking(pairs("align", "attr", "exchange", "maxpct", "nrext64", "perblock", "projid32bit", "size", "sparse"),
+		optionsTaking(pairs("align", "attr", "exchange", "maxpct", "nrext64", "perblock", "projid32bit",
+			"size", "sparse"),
 			"-i"),
-		taking(pairs("agnum", "concurrency", "internal", "lazy-count", "size", "su", "sunit", "version"), "-l"),
-		taking(pairs("autofsck", "bigtime", "crc", "finobt", "inobtcount", "metadir", "reflink", "rmapbt", "uuid"),
+		optionsTaking(pairs("agnum", "concurrency", "internal", "lazy-count", "size", "su", "sunit", "version"), "-l"),
+		optionsTaking(pairs("autofsck", "bigtime", "crc", "finobt", "inobtcount", "metadir", "reflink",
+			"rmapbt", "uuid"),
 			"-m"),
-		taking(pairs("ftype", "size", "version", "parent"), "-n"),
-		taking(label(), "-L"), taking(nil, "-K", "-q"))
+		optionsTaking(pairs("ftype", "size", "version", "parent"), "-n"),
+		optionsTaking(label(), "-L"), optionsTaking(nil, "-K", "-q"))
 }
 
 // Mkfs returns the grammar for a file system type. ok is false if the type is not supported.

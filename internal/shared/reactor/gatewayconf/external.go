@@ -12,15 +12,15 @@ import (
 // nodes.
 func attachmentKey(t *model.Target) string { return "files" + Path(t) }
 
-// External is a target that LINSTOR Gateway stores as an external file.
-type External struct {
+// ExternalTarget is a target that LINSTOR Gateway stores as an external file.
+type ExternalTarget struct {
 	*model.Target
 	// Err is why the target cannot be adopted; nil if it can.
 	Err error
 }
 
-// Externals returns the targets in the cluster's external files, including targets whose file is invalid.
-func Externals(w *model.World) (out []External) {
+// ExternalTargets returns the targets in the cluster's external files, including targets whose file is invalid.
+func ExternalTargets(w *model.World) (out []ExternalTarget) {
 	for f := range w.Files.All {
 		t, err := Read(f.Path, f.Content)
 		if t == nil {
@@ -32,7 +32,7 @@ func Externals(w *model.World) (out []External) {
 			err = fmt.Errorf("resource definition %s of %s does not exist", t.Definition, f.Path)
 		}
 		t.Stopped = !ok || !strings.EqualFold(d.Props[attachmentKey(t)], "true")
-		out = append(out, External{t, err})
+		out = append(out, ExternalTarget{t, err})
 	}
 	return out
 }
@@ -40,24 +40,24 @@ func Externals(w *model.World) (out []External) {
 // Adopt replaces an external file with the target that was read from it.
 func Adopt(tx *model.Tx, t *model.Target) {
 	tx.DeleteFile(Path(t))
-	attach(tx, t, false, SuspendIO)
+	setAttachment(tx, t, false, SetSuspendIOPolicy)
 	tx.PutTarget(t)
 }
 
-// Revert replaces a target with an external file, which returns it to LINSTOR Gateway. The nodes already have
-// exactly this content, so nothing is restarted.
+// Revert replaces a target with an external file, which returns the target to LINSTOR Gateway. The nodes
+// already have exactly this content, so nothing is restarted.
 func Revert(tx *model.Tx, t *model.Target) {
 	d, ok := tx.Definitions.Get(t.Definition)
 	if !ok {
 		return
 	}
-	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(File(t, d, Ready(t, d)))})
-	attach(tx, t, t.ShouldRun(), failIO)
+	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(FileContent(t, d, ReadyVolumes(t, d)))})
+	setAttachment(tx, t, t.ShouldRun(), setIOErrorPolicy)
 	tx.DeleteTarget(t.Kind, t.ID)
 }
 
-// Ready returns the numbers of the volumes that can be served.
-func Ready(t *model.Target, d *model.Definition) (numbers []int) {
+// ReadyVolumes returns the numbers of the volumes that can be served.
+func ReadyVolumes(t *model.Target, d *model.Definition) (numbers []int) {
 	for _, v := range t.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil && v.Ready {
 			numbers = append(numbers, v.Number)
@@ -66,14 +66,15 @@ func Ready(t *model.Target, d *model.Definition) (numbers []int) {
 	return numbers
 }
 
-// SuspendIO sets the properties with which a node that loses its quorum or its data suspends I/O.
+// SetSuspendIOPolicy sets the properties with which a node that loses its quorum or its data suspends I/O.
 // The satellite then disconnects the clients before it fails the I/O, so that they see no error.
-func SuspendIO(props map[string]string) { setIOPolicy(props, "suspend-io") }
+func SetSuspendIOPolicy(props map[string]string) { setIOPolicy(props, "suspend-io") }
 
-// failIO sets the properties that drbd-reactor needs: it cannot stop services whose I/O is suspended.
-func failIO(props map[string]string) { setIOPolicy(props, "io-error") }
+// setIOErrorPolicy sets the properties that drbd-reactor needs: it cannot stop services whose I/O is
+// suspended.
+func setIOErrorPolicy(props map[string]string) { setIOPolicy(props, "io-error") }
 
-// SuspendsIO reports whether the properties of SuspendIO are in effect for a definition.
+// SuspendsIO reports whether the properties of SetSuspendIOPolicy are in effect for a definition.
 func SuspendsIO(w *model.World, d *model.Definition) bool {
 	quorum, _ := w.Prop(d, keyNoQuorum)
 	data, _ := w.Prop(d, keyNoData)
@@ -90,7 +91,9 @@ func setIOPolicy(props map[string]string, policy string) {
 	props[keyNoQuorum], props[keyNoData] = policy, policy
 }
 
-func attach(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props map[string]string)) {
+// setAttachment attaches the target's external file to its resource definition or detaches it, and applies ioPolicy to
+// the properties of the definition.
+func setAttachment(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props map[string]string)) {
 	d, ok := tx.Definitions.Get(t.Definition)
 	if !ok {
 		return

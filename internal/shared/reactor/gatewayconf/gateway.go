@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-// PrivateKiB is the size of volume 0, which holds the state that a server needs after a failover.
-const PrivateKiB = 64 << 10
+// PrivateVolumeKiB is the size of volume 0, which holds the state that a server needs after a failover.
+const PrivateVolumeKiB = 64 << 10
 
 // PrivateFileSystem is the file system of volume 0.
 const PrivateFileSystem = "ext4"
@@ -47,8 +47,8 @@ func Path(t *model.Target) string {
 	return Dir + "linstor-gateway-" + kind + "-" + t.Definition + ".toml"
 }
 
-// device returns the device path of a volume, which is the same on every node.
-type device func(number int) string
+// devicePathFunc returns the device path of a volume, which is the same on every node.
+type devicePathFunc func(number int) string
 
 // agent is one entry of the start list.
 type agent struct {
@@ -64,9 +64,9 @@ func (a agent) String() string {
 	return snippet.Join(words...)
 }
 
-// File returns the content of a target's file. Volumes that are not listed in numbers are not ready and are
-// omitted.
-func File(t *model.Target, d *model.Definition, numbers []int) string {
+// FileContent returns the content of a target's file. Volumes that are not listed in numbers are not ready
+// and are omitted.
+func FileContent(t *model.Target, d *model.Definition, numbers []int) string {
 	dev := func(number int) string {
 		if tv, _ := t.Volume(number); tv.Device != "" {
 			return tv.Device
@@ -86,27 +86,27 @@ func File(t *model.Target, d *model.Definition, numbers []int) string {
 	fmt.Fprintf(&b, "\n[[promoter]]\n\n[promoter.metadata]\n%s = 1\n\n[promoter.resources.%s]\n",
 		snippet.GatewayKey, d.Name)
 	fmt.Fprintf(&b, "runner = \"systemd\"\nstop-services-on-exit = true\n"+
-		"on-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoted(targetAs))
+		"on-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoteTOML(targetAs))
 	for _, a := range agents(&served, dev) {
-		fmt.Fprintf(&b, "  %s,\n", quoted(a.String()))
+		fmt.Fprintf(&b, "  %s,\n", quoteTOML(a.String()))
 	}
 	b.WriteString("]\n")
-	return Sealed(t.ID, b.String())
+	return WithChecksumHeader(t.ID, b.String())
 }
 
-func agents(t *model.Target, dev device) []agent {
+func agents(t *model.Target, dev devicePathFunc) []agent {
 	switch t.Kind {
 	case model.TargetISCSI:
-		return iscsi(t, dev)
+		return iscsiAgents(t, dev)
 	case model.TargetNVMe:
-		return nvme(t, dev)
+		return nvmeAgents(t, dev)
 	}
-	return nfs(t, dev)
+	return nfsAgents(t, dev)
 }
 
-// Entries returns the start list of a target without device paths, so that nodes can validate it before the
+// StartEntries returns the start list of a target without device paths, so that nodes can validate it before the
 // target exists.
-func Entries(t *model.Target) (out []string) {
+func StartEntries(t *model.Target) (out []string) {
 	for _, a := range agents(t, func(int) string { return "" }) {
 		out = append(out, a.String())
 	}
@@ -122,15 +122,15 @@ func perAddress(t *model.Target, build func(suffix, cidr string) agent) (out []a
 	return out
 }
 
-// network returns the agents that block a port, add the addresses and unblock the port.
-func network(t *model.Target, port int) (blocks, addresses, unblocks []agent) {
-	return perAddress(t, func(n, cidr string) agent { return block("portblock"+n, cidr, port) }),
-		perAddress(t, func(n, cidr string) agent { return serviceIP("service_ip"+n, cidr) }),
-		perAddress(t, func(n, cidr string) agent { return unblock(t, "portunblock"+n, cidr, port) })
+// networkAgents returns the agents that block a port, add the addresses and unblock the port.
+func networkAgents(t *model.Target, port int) (blocks, addresses, unblocks []agent) {
+	return perAddress(t, func(n, cidr string) agent { return blockAgent("portblock"+n, cidr, port) }),
+		perAddress(t, func(n, cidr string) agent { return serviceIPAgent("service_ip"+n, cidr) }),
+		perAddress(t, func(n, cidr string) agent { return unblockAgent(t, "portunblock"+n, cidr, port) })
 }
 
-// quoted returns s as a TOML string, with every character escaped that could terminate it.
-func quoted(s string) string {
+// quoteTOML returns s as a TOML string, with every character escaped that could terminate it.
+func quoteTOML(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
 	for _, r := range s {
@@ -148,21 +148,22 @@ func quoted(s string) string {
 	return b.String()
 }
 
-const sealPrefix = "# Holdfast writes this file for target "
+const headerPrefix = "# Holdfast writes this file for target "
 
-// Sealed prepends a header with a checksum to the text of a file, so that manual changes can be detected.
-func Sealed(id, text string) string {
-	return sealPrefix + id + "; change the target instead. Seal: " + Checksum(text) + "\n" + text
+// WithChecksumHeader prepends a header with a checksum to the text of a file, so that manual changes can be
+// detected.
+func WithChecksumHeader(id, text string) string {
+	return headerPrefix + id + "; change the target instead. Seal: " + Checksum(text) + "\n" + text
 }
 
 // IsUnmodified reports whether a file was written by Holdfast and has not been changed since.
 func IsUnmodified(content string) bool {
 	head, text, _ := strings.Cut(content, "\n")
-	return strings.HasPrefix(head, sealPrefix) && strings.HasSuffix(head, " "+Checksum(text))
+	return strings.HasPrefix(head, headerPrefix) && strings.HasSuffix(head, " "+Checksum(text))
 }
 
 // IsGenerated reports whether a file was written by Holdfast, even if it has been changed since.
-func IsGenerated(content string) bool { return strings.HasPrefix(content, sealPrefix) }
+func IsGenerated(content string) bool { return strings.HasPrefix(content, headerPrefix) }
 
 // Checksum returns a hash that identifies the content of a file.
 func Checksum(text string) string {
@@ -176,8 +177,8 @@ func splitCIDR(cidr string) (ip, bits string) {
 	return ip, bits
 }
 
-// mountPrivate returns the agent that mounts volume 0.
-func mountPrivate(t *model.Target, dev device) agent {
+// privateMountAgent returns the agent that mounts volume 0.
+func privateMountAgent(t *model.Target, dev devicePathFunc) agent {
 	return agent{"Filesystem", "fs_cluster_private", map[string]string{
 		"device":    dev(0),
 		"directory": privateDir + t.Definition,
@@ -186,9 +187,9 @@ func mountPrivate(t *model.Target, dev device) agent {
 	}}
 }
 
-// block returns the agent that blocks a port during a failover. The agent that unblock returns opens the port
-// and sends TCP tickle ACKs, so that waiting clients reconnect.
-func block(name, cidr string, port int) agent {
+// blockAgent returns the agent that blocks a port during a failover. Its counterpart, unblockAgent, opens the
+// port and sends TCP tickle ACKs, so that waiting clients reconnect.
+func blockAgent(name, cidr string, port int) agent {
 	ip, _ := splitCIDR(cidr)
 	return agent{"portblock", name, map[string]string{
 		"ip":       ip,
@@ -198,13 +199,13 @@ func block(name, cidr string, port int) agent {
 	}}
 }
 
-func unblock(t *model.Target, name, cidr string, port int) agent {
-	a := block(name, cidr, port)
+func unblockAgent(t *model.Target, name, cidr string, port int) agent {
+	a := blockAgent(name, cidr, port)
 	a.params["action"], a.params["tickle_dir"] = "unblock", privateDir+t.Definition
 	return a
 }
 
-func serviceIP(name, cidr string) agent {
+func serviceIPAgent(name, cidr string) agent {
 	ip, bits := splitCIDR(cidr)
 	return agent{"IPaddr2", name, map[string]string{"ip": ip, "cidr_netmask": bits}}
 }

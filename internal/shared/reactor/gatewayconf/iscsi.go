@@ -18,15 +18,15 @@ func SerialOf(iqn string, number int) string {
 	return fmt.Sprintf("%x", md5.Sum([]byte(iqn+"-"+strconv.Itoa(number))))[:8]
 }
 
-func iscsi(t *model.Target, dev device) []agent {
-	out := []agent{mountPrivate(t, dev)}
+func iscsiAgents(t *model.Target, dev devicePathFunc) []agent {
+	out := []agent{privateMountAgent(t, dev)}
 	var portals []string
 	for i, ip := range t.Addresses {
-		out = append(out, block(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
+		out = append(out, blockAgent(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
 		portals = append(portals, portal(ip, iscsiPort))
 	}
 	for i, ip := range t.Addresses {
-		out = append(out, serviceIP(fmt.Sprintf("service_ip%d", i), ip))
+		out = append(out, serviceIPAgent(fmt.Sprintf("service_ip%d", i), ip))
 	}
 	target := agent{"iSCSITarget", "target", map[string]string{
 		"iqn":                t.ID,
@@ -50,7 +50,7 @@ func iscsi(t *model.Target, dev device) []agent {
 			}}))
 	}
 	for i, ip := range t.Addresses {
-		out = append(out, unblock(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))
+		out = append(out, unblockAgent(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))
 	}
 	return out
 }

@@ -18,10 +18,10 @@ const nfsPort = 2049
 // targets. The kernel provides only a single NFS server.
 const Ganesha = "ganesha"
 
-func nfs(t *model.Target, dev device) []agent {
-	blocks, addresses, unblocks := network(t, nfsPort)
+func nfsAgents(t *model.Target, dev devicePathFunc) []agent {
+	blocks, addresses, unblocks := networkAgents(t, nfsPort)
 	exports := slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return v.Number == 0 })
-	mounts := []agent{mountPrivate(t, dev)}
+	mounts := []agent{privateMountAgent(t, dev)}
 	for _, v := range exports {
 		mounts = append(mounts, agent{"Filesystem", fmt.Sprintf("fs_%d", v.Number), map[string]string{
 			"device":    dev(v.Number),

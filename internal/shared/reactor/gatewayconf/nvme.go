@@ -56,7 +56,7 @@ func PortIDs(t *model.Target) (out []string) {
 	if t.Kind != model.TargetNVMe {
 		return nil
 	}
-	for _, a := range nvme(t, func(int) string { return "" }) {
+	for _, a := range nvmeAgents(t, func(int) string { return "" }) {
 		if id := a.params["port_id"]; id != "" {
 			out = append(out, id)
 		}
@@ -64,10 +64,10 @@ func PortIDs(t *model.Target) (out []string) {
 	return out
 }
 
-func nvme(t *model.Target, dev device) []agent {
+func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
-	blocks, addresses, unblocks := network(t, nvmePort)
-	out := slices.Concat(blocks, []agent{mountPrivate(t, dev)}, addresses,
+	blocks, addresses, unblocks := networkAgents(t, nvmePort)
+	out := slices.Concat(blocks, []agent{privateMountAgent(t, dev)}, addresses,
 		[]agent{{"nvmet-subsystem", "subsys", map[string]string{
 			"nqn":    t.ID,
 			"serial": hex.EncodeToString(serial[:8]),
@@ -90,8 +90,8 @@ func nvme(t *model.Target, dev device) []agent {
 		if strings.Contains(ip, ":") {
 			family = "ipv6"
 		}
-		// An NQN never contains a space, so the input for an additional port cannot equal the name of another
-		// target.
+		// An additional port derives its ID from the NQN, a space and a number. An NQN never contains a
+		// space, so this text cannot equal the NQN of another target.
 		id := portID(strings.TrimSpace(t.ID + " " + n))
 		return agent{"nvmet-port", "port" + n, map[string]string{
 			"nqns":     t.ID,

@@ -19,23 +19,24 @@ import (
 var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Dir) +
 	`linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
 
-// IsPath reports whether file is the path of a target's file.
-func IsPath(file string) bool { return fileName.MatchString(file) }
+// IsTargetPath reports whether file is the path of a target's file.
+func IsTargetPath(file string) bool { return fileName.MatchString(file) }
 
-// Read parses a file that LINSTOR Gateway wrote into a target, preserving the identifiers that its clients
-// know. The target is nil if the path is not that of a target's file. If Read returns both a target and an
-// error, the file is invalid or has settings that would be lost, and the target is incomplete and suitable
-// only for listings.
+// Read converts a LINSTOR Gateway file into a target. The target keeps the identifiers that its clients know.
+//
+// If the path is not that of a target's file, the target is nil. If the file is invalid, or has settings that
+// a target cannot represent, Read returns an error together with an incomplete target. Such a target may be
+// listed but must not be adopted.
 func Read(file string, content []byte) (*model.Target, error) {
 	m := fileName.FindStringSubmatch(file)
 	if m == nil {
-		return nil, fmt.Errorf("%s is not a target file", file)
+		return nil, fmt.Errorf("%s is not the configuration file of a gateway target", file)
 	}
 	t := &model.Target{
-		Kind:       model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)),
-		ID:         m[2],
-		Definition: m[2],
-		Replaces:   Checksum(string(content)),
+		Kind:             model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)),
+		ID:               m[2],
+		Definition:       m[2],
+		ReplacedChecksum: Checksum(string(content)),
 	}
 	parsed, err := snippet.Parse(file, content)
 	if err != nil {
@@ -65,7 +66,7 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 	case "IPaddr2":
 		t.Addresses = append(t.Addresses, a.Param("ip")+"/"+a.Param("cidr_netmask"))
 	case "Filesystem":
-		v := volume(t, strings.TrimPrefix(a.Instance, "fs_"))
+		v := findOrAddVolume(t, strings.TrimPrefix(a.Instance, "fs_"))
 		v.Device, v.FileSystem = a.Param("device"), a.Param("fstype")
 		if v.Number != 0 {
 			v.Path = path.Clean("/" + strings.TrimPrefix(a.Param("directory"), exportDir+t.Definition))
@@ -75,38 +76,38 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 			strings.Fields(a.Param("allowed_initiators"))
 		t.Username, t.Password = a.Param("incoming_username"), a.Param("incoming_password")
 	case "iSCSILogicalUnit":
-		v := volume(t, a.Param("lun"))
+		v := findOrAddVolume(t, a.Param("lun"))
 		v.Device, v.Identity, v.Product = a.Param("path"), a.Param("scsi_sn"), a.Param("product_id")
 	case "nvmet-subsystem":
 		t.ID = a.Param("nqn")
 	case "nvmet-namespace":
-		v := volume(t, a.Param("namespace_id"))
+		v := findOrAddVolume(t, a.Param("namespace_id"))
 		v.Device, v.Identity = a.Param("backing_path"), a.Param("uuid")
 	case "exportfs":
 		number, _, _ := strings.Cut(strings.TrimPrefix(a.Instance, "export_"), "_")
-		volume(t, number).Identity = a.Param("fsid")
-		if c := prefixOf(a.Param("clientspec")); !slices.Contains(t.Allowed, c) {
+		findOrAddVolume(t, number).Identity = a.Param("fsid")
+		if c := clientSpecToCIDR(a.Param("clientspec")); !slices.Contains(t.Allowed, c) {
 			t.Allowed = append(t.Allowed, c)
 		}
 	case "ganesha-nfs":
 		t.Implementation = Ganesha
 		for c := range strings.SplitSeq(a.Param("clients"), ",") {
-			t.Allowed = append(t.Allowed, prefixOf(c))
+			t.Allowed = append(t.Allowed, clientSpecToCIDR(c))
 		}
 	}
 }
 
-// prefixOf converts an NFS server's client specification to CIDR notation.
-func prefixOf(clients string) string {
+// clientSpecToCIDR converts an NFS server's client specification to CIDR notation.
+func clientSpecToCIDR(clients string) string {
 	if strings.Contains(clients, ":") && !strings.Contains(clients, "/") {
 		return clients + "/128"
 	}
 	return strings.NewReplacer("[", "", "]", "", "/0.0.0.0", "/0", "*", "0.0.0.0/0").Replace(clients)
 }
 
-// volume returns the target's volume with the given number, adding it if necessary. A name that is not a
-// number refers to volume 0.
-func volume(t *model.Target, number string) *model.TargetVolume {
+// findOrAddVolume returns the target's volume with the given number, adding it if necessary. A string that is
+// not a number, such as "cluster_private", refers to volume 0.
+func findOrAddVolume(t *model.Target, number string) *model.TargetVolume {
 	n, _ := strconv.Atoi(number)
 	i := slices.IndexFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
 	if i < 0 {
@@ -115,34 +116,38 @@ func volume(t *model.Target, number string) *model.TargetVolume {
 	return &t.Volumes[i]
 }
 
-// checkLossless verifies that the file generated for a target is equivalent to the file that was read. Errors
-// name parameters but not their values, which may be secrets.
-func checkLossless(t *model.Target, read reactor.Service) error {
+// checkLossless verifies that the file that Holdfast would generate for a target is equivalent to the
+// original file. Errors name parameters but not their values, which may be secrets.
+func checkLossless(t *model.Target, original reactor.Service) error {
 	var numbers []int
 	for _, v := range t.Volumes {
 		numbers = append(numbers, v.Number)
 	}
-	generated, err := snippet.Parse(read.Path, []byte(File(t, &model.Definition{Name: t.Definition}, numbers)))
+	generated, err := snippet.Parse(original.Path,
+		[]byte(FileContent(t, &model.Definition{Name: t.Definition}, numbers)))
 	if err != nil {
 		return err
 	}
-	written := generated.Services[0]
-	have, want := parameters(read), parameters(written)
+	regenerated := generated.Services[0]
+	have, want := agentParameters(original), agentParameters(regenerated)
 	for _, key := range slices.Concat(slices.Sorted(maps.Keys(have)), slices.Sorted(maps.Keys(want))) {
 		name, _, _ := strings.Cut(key, " ")
-		added := have[key] == "" && slices.Contains([]string{"port_id", "addr_fam", "tickle_dir"}, name)
-		if have[key] != want[key] && !added {
-			return fmt.Errorf("%s differs from the value that a target would have", key)
+		// Holdfast may add these parameters to a file that does not have them.
+		isAllowedAddition := have[key] == "" && slices.Contains([]string{"port_id", "addr_fam", "tickle_dir"}, name)
+		if have[key] != want[key] && !isAllowedAddition {
+			return fmt.Errorf("%s differs from the value that Holdfast would generate for this gateway target", key)
 		}
 	}
-	read.Start, written.Start, read.StopOnExit = nil, nil, written.StopOnExit
-	if !reflect.DeepEqual(read, written) {
-		return errors.New("it has promoter settings that targets do not support")
+	// Compare the remaining settings. The start lists were compared above, and StopOnExit does not apply to targets.
+	original.Start, regenerated.Start = nil, nil
+	original.StopOnExit = regenerated.StopOnExit
+	if !reflect.DeepEqual(original, regenerated) {
+		return errors.New("it has promoter settings that Holdfast's gateway targets do not support")
 	}
 	return nil
 }
 
-func parameters(s reactor.Service) map[string]string {
+func agentParameters(s reactor.Service) map[string]string {
 	out := map[string]string{}
 	for _, e := range s.Start {
 		out["agent "+e.Agent.Instance] = e.Agent.Vendor + ":" + e.Agent.Type

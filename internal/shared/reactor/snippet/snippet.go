@@ -116,7 +116,7 @@ func Parse(path string, data []byte) (File, error) {
 			}
 			if _, target := p.Metadata[GatewayKey]; target {
 				// A target keeps serving its clients while the satellite restarts.
-				s.StopOnExit, s.Target = false, true
+				s.StopOnExit, s.IsGatewayTarget = false, true
 			}
 			out.Services = append(out.Services, s)
 		}
@@ -136,9 +136,9 @@ func (d *document) otherPlugins() (names []string) {
 
 // Defaults and limits of the settings.
 const (
-	defaultFactor = 1
-	defaultGrace  = 5
-	maxSeconds    = 3600
+	defaultDelayFactor  = 1
+	defaultGraceSeconds = 5
+	maxSeconds          = 3600
 )
 
 func parseService(path, name string, r resource) (reactor.Service, error) {
@@ -148,12 +148,12 @@ func parseService(path, name string, r resource) (reactor.Service, error) {
 		StopOnExit:     r.StopOnExit,
 		StopOnRemoval:  r.StopOnExit,
 		ForceSecondary: valueOr(r.SecondaryForce, true),
-		Preferred:      r.Preferred,
-		DelayFactor:    valueOr(r.SleepFactor, defaultFactor),
-		Adjust:         valueOr(r.Adjust, true),
+		PreferredNodes: r.Preferred,
+		DelayFactor:    valueOr(r.SleepFactor, defaultDelayFactor),
+		AdjustOnStart:  valueOr(r.Adjust, true),
 	}
-	grace := valueOr(r.FencingDelay, defaultGrace)
-	s.Grace = time.Duration(grace) * time.Second
+	grace := valueOr(r.FencingDelay, defaultGraceSeconds)
+	s.GracePeriod = time.Duration(grace) * time.Second
 	if !resourceName.MatchString(name) {
 		return s, errors.New("invalid DRBD resource name; use letters, digits, dots, underscores and dashes")
 	}
@@ -163,12 +163,13 @@ func parseService(path, name string, r resource) (reactor.Service, error) {
 	if grace < 0 || grace > maxSeconds {
 		return s, fmt.Errorf("fencing-promote-delay is %d; use a number of seconds from 0 to %d", grace, maxSeconds)
 	}
-	s.Failure = reactor.FailureAction(stringOr(r.OnDemoteFailure, string(reactor.FailureNone)))
-	if !slices.Contains(reactor.FailureActions(), s.Failure) {
+	s.DemoteFailureAction = reactor.FailureAction(stringOr(r.OnDemoteFailure, string(reactor.FailureNone)))
+	if !slices.Contains(reactor.FailureActions(), s.DemoteFailureAction) {
 		return s, fmt.Errorf("on-drbd-demote-failure is %q; use one of %v", r.OnDemoteFailure, reactor.FailureActions())
 	}
 	dependencies := []string{"Requires", "Wants", "Requisite", "BindsTo"}
 	var runner int
+	// The first allowed value of each setting is its default. set receives the index of the chosen value.
 	for _, c := range []struct {
 		key, value string
 		allowed    []string
@@ -180,7 +181,9 @@ func parseService(path, name string, r resource) (reactor.Service, error) {
 		{"preferred-nodes-policy", r.PreferredPolicy, []string{"always", "start-only"}, func(i int) {
 			s.PreferAtStart = i == 1
 		}},
-		{"on-quorum-loss", r.OnQuorumLoss, []string{"shutdown", "freeze"}, func(i int) { s.Freeze = i == 1 }},
+		{"on-quorum-loss", r.OnQuorumLoss, []string{"shutdown", "freeze"}, func(i int) {
+			s.FreezeOnQuorumLoss = i == 1
+		}},
 		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) {
 			s.FailOverOnDetach = i == 1
 		}},
@@ -228,7 +231,7 @@ func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, 
 	for i, line := range lines {
 		e := reactor.Entry{Script: line}
 		if !shell {
-			e, err = Entry(line)
+			e, err = ParseEntry(line)
 		}
 		if err == nil && strings.TrimSpace(line) == "" {
 			err = errors.New("it is empty; remove it")
@@ -241,9 +244,9 @@ func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, 
 	return out, nil
 }
 
-// Entry parses a unit name or "ocf:VENDOR:AGENT INSTANCE key=value ...". Errors never include values, which
+// ParseEntry parses a unit name or "ocf:VENDOR:AGENT INSTANCE key=value ...". Errors never include values, which
 // may be secrets.
-func Entry(line string) (reactor.Entry, error) {
+func ParseEntry(line string) (reactor.Entry, error) {
 	words, err := Split(line)
 	if err != nil {
 		return reactor.Entry{}, err

@@ -35,15 +35,15 @@ func TestParse(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []reactor.Service{{
-		Resource:        "linstor_db",
-		Path:            "/etc/x.toml",
-		Failure:         reactor.FailureReboot,
-		DelayFactor:     1,
-		Preferred:       []string{"a", "b"},
-		PreferAtStart:   true,
-		Grace:           5 * time.Second,
-		Adjust:          true,
-		TolerateFailure: true,
+		Resource:            "linstor_db",
+		Path:                "/etc/x.toml",
+		DemoteFailureAction: reactor.FailureReboot,
+		DelayFactor:         1,
+		PreferredNodes:      []string{"a", "b"},
+		PreferAtStart:       true,
+		GracePeriod:         5 * time.Second,
+		AdjustOnStart:       true,
+		TolerateFailure:     true,
 		Start: []reactor.Entry{
 			{Unit: "var-lib-linstor.mount"}, {Unit: "linstor-controller.service"},
 			{Agent: &reactor.Agent{

@@ -17,14 +17,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-func badEndpoint(endpoint string) error {
-	return permanent(apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid S3 endpoint.", endpoint).
+func invalidEndpointError(endpoint string) error {
+	return markPermanent(apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid S3 endpoint.", endpoint).
 		Because("field 'endpoint' must be a host name, or a URL with http or https and without a path").
 		Fix("Use an endpoint such as s3.eu-central-1.amazonaws.com or https://s3.example.com:9000."))
 }
 
-func badCA() error {
-	return permanent(apierror.New(v1.FailInvalidBackupConfig,
+func invalidCAError() error {
+	return markPermanent(apierror.New(v1.FailInvalidBackupConfig,
 		"The certificate authority of the remote cannot be used.").
 		Because("field 'ca_certificate' must contain PEM certificates and no private key").
 		Fix("Pass a file to --ca-file that contains only blocks starting with -----BEGIN CERTIFICATE-----."))
@@ -65,38 +65,40 @@ func (b *Bucket) explain(operation string, err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	f := apierror.New(v1.FailInvalidBackupConfig, "Bucket '%s' at %s: cannot %s.",
+	apiErr := apierror.New(v1.FailInvalidBackupConfig, "Bucket '%s' at %s: cannot %s.",
 		b.remote.Bucket, b.remote.Endpoint, operation).Wrap(err)
 	r := minio.ToErrorResponse(err)
 	if advice, ok := knownErrors()[r.Code]; ok {
-		return permanent(f.Because("%s", advice[0]).Fix("%s", advice[1]))
+		return markPermanent(apiErr.Because("%s", advice[0]).Fix("%s", advice[1]))
 	}
 	switch r.Code {
 	case minio.NoSuchKey, minio.NoSuchUpload:
-		return notFoundError{f.Because("it does not exist")}
+		return notFoundError{apiErr.Because("it does not exist")}
 	}
 	var dns *net.DNSError
 	var cert *tls.CertificateVerificationError
 	var syntax *xml.SyntaxError
 	switch {
 	case errors.As(err, &syntax):
-		return f.Because("its response is not valid S3 XML").
+		return apiErr.Because("its response is not valid S3 XML").
 			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console.")
 	case errors.As(err, &cert):
-		return permanent(f.Because("its certificate is not trusted: %v", cert.Err).
+		return markPermanent(apiErr.Because("its certificate is not trusted: %v", cert.Err).
 			Fix("Specify its certificate authority with --ca-file (field 'ca_certificate')."))
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return permanent(f.Because("the host name cannot be resolved: %s", dns.Name).
-			Fix("Correct field 'endpoint', or use path style."))
+		return markPermanent(apiErr.Because("the host name cannot be resolved: %s", dns.Name).
+			Fix("Correct field 'endpoint'. If the service has no host name for each bucket, enable path-style access."))
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return permanent(f.Because("it does not support TLS").Fix("Start the endpoint with http://."))
+		return markPermanent(apiErr.Because("it does not support TLS").
+			Fix("Prefix the endpoint with http:// to connect without TLS."))
 	case r.StatusCode == http.StatusForbidden:
-		return permanent(f.Because("it rejects the credentials").Fix("Correct fields 'access_key' and 'secret_key'."))
+		return markPermanent(apiErr.Because("it rejects the credentials").
+			Fix("Correct fields 'access_key' and 'secret_key'."))
 	case isPermanentStatus(r.StatusCode):
-		return permanent(f.Because("it responds with HTTP status %d: %s", r.StatusCode, errorText(r)).
+		return markPermanent(apiErr.Because("it responds with HTTP status %d: %s", r.StatusCode, errorText(r)).
 			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console."))
 	}
-	return f.Because("%v", withoutURL(err)).
+	return apiErr.Because("%v", withoutURL(err)).
 		Fix("Check that field 'endpoint' is the address of a running S3 service that is reachable from this host.")
 }
 
@@ -124,10 +126,10 @@ func withoutURL(err error) error {
 	return err
 }
 
-// permanent marks an error as one that a retry cannot fix.
-func permanent(f *apierror.Error) error {
-	f.Err = fmt.Errorf("%w: %w", shipping.ErrPermanent, orBadInput(f.Err))
-	return f
+// markPermanent marks an error as one that a retry cannot fix.
+func markPermanent(apiErr *apierror.Error) error {
+	apiErr.Err = fmt.Errorf("%w: %w", shipping.ErrPermanent, orBadInput(apiErr.Err))
+	return apiErr
 }
 
 func orBadInput(err error) error {

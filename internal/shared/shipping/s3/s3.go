@@ -48,7 +48,7 @@ func New(r link.Remote) (*Bucket, error) {
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || !isEndpointURL(u) {
-		return nil, badEndpoint(r.Endpoint)
+		return nil, invalidEndpointError(r.Endpoint)
 	}
 	lookup := minio.BucketLookupAuto
 	if r.PathStyle {
@@ -58,7 +58,7 @@ func New(r link.Remote) (*Bucket, error) {
 	if r.CA != "" {
 		tlsConfig.RootCAs = x509.NewCertPool()
 		if !tlsConfig.RootCAs.AppendCertsFromPEM([]byte(r.CA)) || strings.Contains(r.CA, "PRIVATE KEY") {
-			return nil, badCA()
+			return nil, invalidCAError()
 		}
 	}
 	core, err := minio.NewCore(u.Host, &minio.Options{
@@ -70,7 +70,7 @@ func New(r link.Remote) (*Bucket, error) {
 		MaxRetries:   1,
 	})
 	if err != nil {
-		return nil, badEndpoint(r.Endpoint)
+		return nil, invalidEndpointError(r.Endpoint)
 	}
 	return &Bucket{core: core, bucket: r.Bucket, remote: r}, nil
 }

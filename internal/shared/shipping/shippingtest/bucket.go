@@ -77,8 +77,8 @@ func (b *Bucket) Set(key string, data []byte) {
 	b.objects[key] = data
 }
 
-// Uploads returns the number of unfinished uploads.
-func (b *Bucket) Uploads() int {
+// UploadCount returns the number of unfinished uploads.
+func (b *Bucket) UploadCount() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.uploads)

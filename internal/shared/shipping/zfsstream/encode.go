@@ -7,8 +7,9 @@ import "encoding/binary"
 func Encode(incremental bool, changes ...Change) []byte {
 	var out []byte
 	var sum fletcher4
+	// put appends a record. fields maps byte offsets in the record to their values.
 	put := func(fields map[int]uint64, payload []byte) {
-		record := make([]byte, checksumAt, recordBytes+len(payload))
+		record := make([]byte, checksumOffset, recordBytes+len(payload))
 		for at, value := range fields {
 			binary.LittleEndian.PutUint64(record[at:], value)
 		}
@@ -17,7 +18,7 @@ func Encode(incremental bool, changes ...Change) []byte {
 			record = binary.LittleEndian.AppendUint64(record, word)
 		}
 		record = append(record, payload...)
-		sum.add(record[checksumAt:])
+		sum.add(record[checksumOffset:])
 		out = append(out, record...)
 	}
 	begin := map[int]uint64{8: magic, 16: singleSnapshot, 32: volumeDataset}

@@ -18,10 +18,10 @@ const (
 	// MagicBytes is the number of bytes that HasMagic needs.
 	MagicBytes = 16
 
-	magic       = 0x2F5BACBAC
-	recordBytes = 312
-	checksumAt  = recordBytes - 32
-	maxPayload  = 16 << 20
+	magic           = 0x2F5BACBAC
+	recordBytes     = 312
+	checksumOffset  = recordBytes - 32
+	maxPayloadBytes = 16 << 20
 	// singleSnapshot is the header type of a stream created without "zfs send -R". plainFeatures are the
 	// feature flags that do not affect write records: spill blocks, large blocks and large dnodes.
 	singleSnapshot = 1
@@ -76,7 +76,7 @@ type Reader struct {
 // in.
 func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{in: in}
-	if err := r.fill(r.record[:]); err != nil {
+	if err := r.readFull(r.record[:]); err != nil {
 		return nil, err
 	}
 	r.sum.add(r.record[:])
@@ -101,16 +101,16 @@ func (r *Reader) Next() (Change, error) {
 		}
 		switch kind, isData := r.field32(0), r.field64(8) == dataObject; kind {
 		case typeEnd:
-			return Change{}, r.end()
+			return Change{}, r.checkEndOfStream()
 		case typeObject:
 			err = r.readPayload((r.field32(28) + 7) &^ 7)
 		case typeWrite:
 			if err = r.readPayload(r.field64(32)); err == nil && isData {
-				return change(r.field64(24), r.field64(32), r.payload), nil
+				return newChange(r.field64(24), r.field64(32), r.payload), nil
 			}
 		case typeFree:
 			if isData {
-				return change(r.field64(16), r.field64(24), nil), nil
+				return newChange(r.field64(16), r.field64(24), nil), nil
 			}
 		case typeFreeObjects: // the two objects of a volume are never freed
 		default:
@@ -122,9 +122,9 @@ func (r *Reader) Next() (Change, error) {
 	}
 }
 
-// change limits offset and length so that their sum cannot overflow. ZFS encodes "to the end" as a length
+// newChange limits offset and length so that their sum cannot overflow. ZFS encodes "to the end" as a length
 // with all bits set.
-func change(offset, length uint64, data []byte) Change {
+func newChange(offset, length uint64, data []byte) Change {
 	const limit = math.MaxInt64 / 2
 	return Change{Offset: int64(min(offset, limit)), Length: int64(min(length, limit)), Data: data}
 }
@@ -132,42 +132,42 @@ func change(offset, length uint64, data []byte) Change {
 // readRecord reads a record and verifies its trailing checksum, which covers all preceding bytes of the
 // stream.
 func (r *Reader) readRecord() error {
-	if err := r.fill(r.record[:]); err != nil {
+	if err := r.readFull(r.record[:]); err != nil {
 		return err
 	}
-	r.sum.add(r.record[:checksumAt])
+	r.sum.add(r.record[:checksumOffset])
 	for i, want := range r.sum {
-		if r.field64(checksumAt+8*i) != want {
+		if r.field64(checksumOffset+8*i) != want {
 			return fmt.Errorf("%w: the checksum of a record is wrong", ErrDamaged)
 		}
 	}
-	r.sum.add(r.record[checksumAt:])
+	r.sum.add(r.record[checksumOffset:])
 	return nil
 }
 
 func (r *Reader) readPayload(n uint64) error {
-	if n > maxPayload || n%8 != 0 {
+	if n > maxPayloadBytes || n%8 != 0 {
 		return fmt.Errorf("%w: a record claims %d bytes", ErrDamaged, n)
 	}
 	if uint64(cap(r.payload)) < n {
 		r.payload = make([]byte, n)
 	}
 	r.payload = r.payload[:n]
-	if err := r.fill(r.payload); err != nil {
+	if err := r.readFull(r.payload); err != nil {
 		return err
 	}
 	r.sum.add(r.payload)
 	return nil
 }
 
-func (r *Reader) end() error {
+func (r *Reader) checkEndOfStream() error {
 	if _, err := io.ReadFull(r.in, r.record[:1]); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: it has data after its end record", ErrDamaged)
 }
 
-func (r *Reader) fill(b []byte) error {
+func (r *Reader) readFull(b []byte) error {
 	_, err := io.ReadFull(r.in, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: it ends before its end record", ErrDamaged)

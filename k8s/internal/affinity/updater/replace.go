@@ -10,14 +10,14 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
-// replace replaces a persistent volume with next. It first saves next in a property on the storage
-// controller, so that a crash between the deletion and the creation loses nothing.
+// replace replaces a persistent volume with the object next. It first saves next in a property of the volume
+// definition, so that a crash between the deletion and the creation loses nothing.
 func (c *Controller) replace(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
 	data, err := json.Marshal(next)
 	if err != nil {
@@ -28,11 +28,11 @@ func (c *Controller) replace(ctx context.Context, resource string, next *corev1.
 	if err != nil {
 		return fmt.Errorf("cannot save the persistent volume: %w", err)
 	}
-	return c.finish(ctx, resource, next)
+	return c.finishReplacement(ctx, resource, next)
 }
 
-// resume completes replacements that were interrupted.
-func (c *Controller) resume(ctx context.Context) error {
+// resumeReplacements completes replacements that were interrupted.
+func (c *Controller) resumeReplacements(ctx context.Context) error {
 	all, err := c.cfg.Storage.ResourceDefinitions.List(ctx, storage.WithVolumeDefinitions())
 	if err != nil {
 		return fmt.Errorf("cannot list interrupted replacements of persistent volumes: %w", err)
@@ -48,23 +48,23 @@ func (c *Controller) resume(ctx context.Context) error {
 				errs = append(errs, fmt.Errorf("volume %s: property %s: %w", d.Name, savedVolumeProp, err))
 				continue
 			}
-			// Clones inherit the property, and a user who can set it must not be able to create arbitrary
-			// persistent volumes.
+			// The saved object must refer to this resource. Clones inherit the property from their source,
+			// and a user who can set the property must not be able to create arbitrary persistent volumes.
 			if csi := next.Spec.CSI; csi != nil && csi.Driver == handle.Driver &&
 				handle.Resource(csi.VolumeHandle) == d.Name {
-				errs = append(errs, c.finish(ctx, d.Name, next))
+				errs = append(errs, c.finishReplacement(ctx, d.Name, next))
 			}
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// finish deletes the old persistent volume if it still exists, and creates the new one.
-func (c *Controller) finish(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
+// finishReplacement deletes the old persistent volume if it still exists, and creates the new one.
+func (c *Controller) finishReplacement(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
 	current := &corev1.PersistentVolume{}
 	err := c.cfg.Kube.Get(ctx, client.ObjectKey{Name: next.Name}, current)
 	if err == nil && current.UID == next.UID {
-		if err = c.remove(ctx, current); err == nil {
+		if err = c.deleteRetainingData(ctx, current); err == nil {
 			err = apierrors.NewNotFound(corev1.Resource("persistentvolumes"), next.Name)
 		}
 	}
@@ -84,8 +84,9 @@ func (c *Controller) finish(ctx context.Context, resource string, next *corev1.P
 	return err
 }
 
-// remove deletes a persistent volume from Kubernetes. The data is retained regardless of the reclaim policy.
-func (c *Controller) remove(ctx context.Context, pv *corev1.PersistentVolume) error {
+// deleteRetainingData deletes a persistent volume from Kubernetes. The data is retained regardless of the
+// reclaim policy.
+func (c *Controller) deleteRetainingData(ctx context.Context, pv *corev1.PersistentVolume) error {
 	if pv.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
 		before := pv.DeepCopy()
 		pv.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain

@@ -32,8 +32,8 @@ type Config struct {
 	Kube    client.Client
 	Storage *storage.Client
 	Log     *slog.Logger
-	// Namespace is the namespace of the node properties that are topology keys.
-	Namespace string
+	// TopologyPrefix is the key prefix of the storage node properties that form the topology.
+	TopologyPrefix string
 	// Interval is the time between polls of the storage cluster. Resync is the time after which persistent
 	// volumes are checked even if no replica has moved.
 	Interval, Resync time.Duration
@@ -73,14 +73,14 @@ const (
 // Reconcile compares all persistent volumes with their replicas once, and replaces those whose affinity is
 // outdated.
 func (c *Controller) Reconcile(ctx context.Context, now time.Time) error {
-	replicas, placement, err := c.replicas(ctx)
+	replicas, placement, err := c.replicaTopologies(ctx)
 	if err != nil {
 		return err
 	}
 	if placement == c.lastPlacement && now.Sub(c.lastSync) < c.cfg.Resync {
 		return nil
 	}
-	if err := c.resume(ctx); err != nil {
+	if err := c.resumeReplacements(ctx); err != nil {
 		return err
 	}
 	volumes := &corev1.PersistentVolumeList{}
@@ -114,16 +114,16 @@ func isManaged(pv *corev1.PersistentVolume) bool {
 	return pv.DeletionTimestamp == nil && pv.Annotations[affinity.SkipAnnotation] == "" && !unclaimed
 }
 
-// replicas returns the topology of the diskful replicas of each resource, and the same data as a string for
+// replicaTopologies returns the topology of the diskful replicas of each resource, and the same data as a string for
 // detecting changes.
-func (c *Controller) replicas(ctx context.Context) (map[string][]access.Segments, string, error) {
+func (c *Controller) replicaTopologies(ctx context.Context) (map[string][]access.Segments, string, error) {
 	nodes, err := c.cfg.Storage.Nodes.List(ctx)
 	if err != nil {
 		return nil, "", fmt.Errorf("cannot list nodes: %w", err)
 	}
 	topologyByNode := map[string]access.Segments{}
 	for _, n := range nodes {
-		topologyByNode[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.Namespace, nil)
+		topologyByNode[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.TopologyPrefix, nil)
 	}
 	all, err := c.cfg.Storage.Resources.View(ctx)
 	if err != nil {
@@ -175,7 +175,7 @@ func (c *Controller) classPolicy(ctx context.Context, name string) (access.Polic
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the access policy from the storage class: %w", err)
 	}
-	p, err := class.Parse(class.Config{Namespace: c.cfg.Namespace}, sc.Parameters)
+	p, err := class.Parse(class.Config{TopologyPrefix: c.cfg.TopologyPrefix}, sc.Parameters)
 	if err != nil {
 		return nil, fmt.Errorf("storage class %s: %w", name, err)
 	}

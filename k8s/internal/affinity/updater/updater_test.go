@@ -16,13 +16,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
-const volume = `
+const volumeYAML = `
 metadata: {name: pv, uid: old, finalizers: [kubernetes.io/pv-protection], annotations: {pv.kubernetes.io/provisioned-by: linstor.csi.linbit.com}}
 spec:
   persistentVolumeReclaimPolicy: Delete
@@ -54,46 +54,46 @@ func TestAffinityFollowsMovedReplica(t *testing.T) {
 	}
 	for failingStep := range 6 {
 		calls := 0
-		step := func() error {
+		injectFailure := func() error {
 			if calls++; calls == failingStep {
 				return errors.New("the API is unavailable")
 			}
 			return nil
 		}
 		pv := &corev1.PersistentVolume{}
-		if err := yaml.UnmarshalStrict([]byte(volume), pv); err != nil {
+		if err := yaml.UnmarshalStrict([]byte(volumeYAML), pv); err != nil {
 			t.Fatal(err)
 		}
 		kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects(pv).
 			WithInterceptorFuncs(interceptor.Funcs{
 				Create: func(ctx context.Context, c client.WithWatch, o client.Object,
 					opts ...client.CreateOption) error {
-					if err := step(); err != nil {
+					if err := injectFailure(); err != nil {
 						return err
 					}
 					return c.Create(ctx, o, opts...)
 				},
 				Delete: func(ctx context.Context, c client.WithWatch, o client.Object,
 					opts ...client.DeleteOption) error {
-					if err := step(); err != nil {
+					if err := injectFailure(); err != nil {
 						return err
 					}
 					return c.Delete(ctx, o, opts...)
 				},
 				Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch,
 					opts ...client.PatchOption) error {
-					if err := step(); err != nil {
+					if err := injectFailure(); err != nil {
 						return err
 					}
 					return c.Patch(ctx, o, p, opts...)
 				},
 			}).Build()
 		ctl := New(Config{
-			Kube:      kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"),
-			Storage:   s,
-			Log:       slog.New(slog.DiscardHandler),
-			Namespace: "Aux/topology",
-			Resync:    time.Hour,
+			Kube:           kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"),
+			Storage:        s,
+			Log:            slog.New(slog.DiscardHandler),
+			TopologyPrefix: "Aux/topology",
+			Resync:         time.Hour,
 		})
 		for range 2 {
 			if err := ctl.Reconcile(t.Context(), time.Now()); err != nil && failingStep == 0 {

@@ -79,8 +79,8 @@ func (p Policy) equal(q Policy) bool {
 	return slices.EqualFunc(p, q, func(a, b Rule) bool { return slices.Equal(a.FromSame, b.FromSame) })
 }
 
-// From returns the topologies from which a replica on the given node can be used.
-func (p Policy) From(node Segments) []Segments {
+// ReplicaTopologies returns the topologies from which a replica on the given node can be used.
+func (p Policy) ReplicaTopologies(node Segments) []Segments {
 	out := make([]Segments, 0, len(p))
 	for _, r := range p {
 		s := Segments{}
@@ -96,15 +96,15 @@ func (p Policy) From(node Segments) []Segments {
 
 // Allows reports whether the consumer node may use a replica on the replica node.
 func (p Policy) Allows(consumer, replica Segments) bool {
-	return slices.ContainsFunc(p.From(replica), func(s Segments) bool { return s.SubsetOf(consumer) })
+	return slices.ContainsFunc(p.ReplicaTopologies(replica), func(s Segments) bool { return s.SubsetOf(consumer) })
 }
 
-// Accessible returns the topologies from which a volume with the given replicas can be used, or nil if it can
-// be used everywhere. It omits topologies that a broader topology covers.
-func (p Policy) Accessible(replicas []Segments) []Segments {
+// VolumeTopologies returns the topologies from which a volume with the given replicas can be used, or nil if
+// it can be used everywhere. It omits topologies that a broader topology covers.
+func (p Policy) VolumeTopologies(replicas []Segments) []Segments {
 	var all []Segments
 	for _, n := range replicas {
-		all = append(all, p.From(n)...)
+		all = append(all, p.ReplicaTopologies(n)...)
 	}
 	slices.SortStableFunc(all, func(a, b Segments) int { return len(a) - len(b) })
 	var out []Segments

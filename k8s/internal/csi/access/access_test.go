@@ -34,7 +34,7 @@ func TestPolicy(t *testing.T) {
 		if p.String() != tt.formatted {
 			t.Errorf("%q is formatted as %q, want %q", tt.text, p, tt.formatted)
 		}
-		if got := p.Accessible(tt.replicas); !reflect.DeepEqual(got, tt.want) {
+		if got := p.VolumeTopologies(tt.replicas); !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%q: accessible from %v, want %v", tt.text, got, tt.want)
 		}
 		if got := p.Allows(c, a); got != tt.allowsC {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Changes holds the parameters of a volume attributes class, which can be applied to a volume while it is in
@@ -20,8 +20,8 @@ type Changes struct {
 // ParseChanges parses the parameters of a volume attributes class. They have the same names as in a storage
 // class.
 func ParseChanges(params map[string]string) (Changes, error) {
-	c := Class{Props: map[string]string{}, Limits: map[string]string{}}
-	known := map[string]setter{"autoplace": placeCount, "placementcount": placeCount}
+	c := Class{Props: map[string]string{}, IOLimits: map[string]string{}}
+	known := map[string]setter{"autoplace": setPlaceCount, "placementcount": setPlaceCount}
 	for _, key := range slices.Sorted(maps.Keys(params)) {
 		if err := c.setParameter(known, key, params[key]); err != nil {
 			return Changes{}, fmt.Errorf("parameter %s: %w (and qos.linbit.com/…, DrbdOptions/…, "+
@@ -29,18 +29,18 @@ func ParseChanges(params map[string]string) (Changes, error) {
 		}
 	}
 	out := Changes{Props: c.Props}
-	maps.Copy(out.Props, c.Limits)
+	maps.Copy(out.Props, c.IOLimits)
 	if n := c.Filter.PlaceCount; n != nil {
 		out.Replicas = int(*n)
 	}
 	return out, nil
 }
 
-// Surplus returns the nodes whose replicas should be deleted so that keep replicas remain. It chooses
-// replicas that are not IsUpToDate first. It returns an error if a replica in use would be deleted, or if a
-// remaining replica is not IsUpToDate.
-func Surplus(diskful []v1.ResourceWithVolumes, keep int) ([]string, error) {
-	n := len(diskful) - keep
+// SurplusNodes returns the nodes whose replicas should be deleted so that keepCount replicas remain. It
+// chooses replicas that are not UpToDate first. It returns an error if a replica in use would be deleted, or
+// if a remaining replica is not UpToDate.
+func SurplusNodes(diskful []v1.ResourceWithVolumes, keepCount int) ([]string, error) {
+	n := len(diskful) - keepCount
 	if n <= 0 {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func Surplus(diskful []v1.ResourceWithVolumes, keep int) ([]string, error) {
 	return out, nil
 }
 
-// IsUpToDate reports whether all volumes of a replica are IsUpToDate.
+// IsUpToDate reports whether all volumes of a replica are UpToDate.
 func IsUpToDate(r v1.ResourceWithVolumes) bool {
 	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
 		return v.State == nil || v.State.DiskState != "UpToDate"

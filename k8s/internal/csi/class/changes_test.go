@@ -7,7 +7,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestParseChanges(t *testing.T) {
@@ -34,9 +34,9 @@ func TestParseChanges(t *testing.T) {
 	}
 }
 
-// TestSurplus uses a replica that is in use (n1), an IsUpToDate replica (n2), and two replicas without current
-// data (n3, n4).
-func TestSurplus(t *testing.T) {
+// TestSurplusNodes uses a replica that is in use (n1), an UpToDate replica (n2), and two replicas without
+// current data (n3, n4).
+func TestSurplusNodes(t *testing.T) {
 	const (
 		n1 = `{node_name: n1, state: {in_use: true}, volumes: [{state: {disk_state: UpToDate}}]}`
 		n2 = `{node_name: n2, volumes: [{state: {disk_state: UpToDate}}]}`
@@ -59,9 +59,9 @@ func TestSurplus(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte("["+tt.replicas+"]"), &all); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Surplus(all, tt.keep)
+		got, err := SurplusNodes(all, tt.keep)
 		if !reflect.DeepEqual(got, tt.want) || !errorMatches(err, tt.wantErr) {
-			t.Errorf("Surplus(%s, %d) = %v, %v; want %v, %q", tt.replicas, tt.keep, got, err, tt.want, tt.wantErr)
+			t.Errorf("SurplusNodes(%s, %d) = %v, %v; want %v, %q", tt.replicas, tt.keep, got, err, tt.want, tt.wantErr)
 		}
 	}
 }

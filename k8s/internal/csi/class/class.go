@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
@@ -25,9 +25,9 @@ type Class struct {
 	Filter v1.AutoSelectFilter
 	// Props are the properties of the resource group. Limits are the I/O limits, which are set on each
 	// volume.
-	Props, Limits map[string]string
-	Layers        []v1.LayerType
-	Access        access.Policy
+	Props, IOLimits map[string]string
+	Layers          []v1.LayerType
+	Access          access.Policy
 	// Nodes get a diskful replica and Clients a diskless replica. If either is set, automatic placement is
 	// disabled.
 	Nodes, Clients []string
@@ -50,8 +50,8 @@ type Class struct {
 
 // Config holds the driver's settings that affect the parsing of classes.
 type Config struct {
-	// Namespace is the prefix that turns a topology key into the name of a node property.
-	Namespace string
+	// TopologyPrefix is the prefix that turns a topology key into the key of a storage node property.
+	TopologyPrefix string
 	// Access is the default remote access policy.
 	Access access.Policy
 }
@@ -69,13 +69,13 @@ const (
 func Parse(cfg Config, params map[string]string) (Class, error) {
 	c := Class{
 		Props:          map[string]string{},
-		Limits:         map[string]string{},
+		IOLimits:       map[string]string{},
 		NFS:            NFS{Squash: "no_root_squash", StateKiB: 300 << 10},
 		Layers:         []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 		ClaimName:      params[claimNameKey],
 		ClaimNamespace: params[claimNamespaceKey],
 	}
-	known := parameters(cfg)
+	known := parameterSetters(cfg)
 	for _, key := range slices.Sorted(maps.Keys(params)) {
 		if err := c.setParameter(known, key, params[key]); err != nil {
 			return Class{}, fmt.Errorf("parameter %s: %w", key, err)
@@ -117,9 +117,9 @@ func (c *Class) resolve(cfg Config) error {
 		c.Layers = slices.Insert(slices.Clone(c.Layers), at, v1.LayerTypeLuks)
 		c.Filter.LayerStack = layerNames(c.Layers)
 	}
-	remote := c.SupportsRemoteAccess()
+	remoteAccess := c.SupportsRemoteAccess()
 	switch {
-	case !remote:
+	case !remoteAccess:
 		c.Access = access.Local()
 	case c.Access != nil:
 	case cfg.Access != nil:
@@ -127,12 +127,12 @@ func (c *Class) resolve(cfg Config) error {
 	default:
 		c.Access = access.Anywhere()
 	}
-	if !remote && len(c.Clients) > 0 {
+	if !remoteAccess && len(c.Clients) > 0 {
 		return fmt.Errorf("parameter clientList: volumes with the layers %s cannot be used without a local replica; "+
 			"add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
-	severalPlaced := c.Filter.PlaceCount != nil && *c.Filter.PlaceCount > 1
-	if !remote && (severalPlaced || len(c.Nodes) > 1) {
+	severalReplicas := c.Filter.PlaceCount != nil && *c.Filter.PlaceCount > 1
+	if !remoteAccess && (severalReplicas || len(c.Nodes) > 1) {
 		return fmt.Errorf("parameter autoPlace: volumes with the layers %s are not replicated, "+
 			"so there can be only one replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
@@ -147,14 +147,14 @@ func (c *Class) resolve(cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("cannot compute the name of the resource group: %w", err)
 	}
-	c.Group = "sc-" + handle.Hashed(handle.Driver, string(settings))
+	c.Group = "sc-" + handle.HashUUID(handle.Driver, string(settings))
 	return nil
 }
 
 // NewGroup returns the resource group to create for the class.
 func (c Class) NewGroup() v1.ResourceGroup {
 	f := c.Filter
-	if f.PlaceCount == nil && !c.IsManual() {
+	if f.PlaceCount == nil && !c.HasManualPlacement() {
 		f.PlaceCount = new(v1.FlexInt(1))
 	}
 	if f.LayerStack == nil {
@@ -169,12 +169,12 @@ func (c Class) SupportsRemoteAccess() bool {
 	return slices.Contains(c.Layers, v1.LayerTypeDrbd) || slices.Contains(c.Layers, v1.LayerTypeNvme)
 }
 
-// IsManual reports whether the class lists the nodes explicitly.
-func (c Class) IsManual() bool { return len(c.Nodes)+len(c.Clients) > 0 }
+// HasManualPlacement reports whether the class lists the nodes explicitly.
+func (c Class) HasManualPlacement() bool { return len(c.Nodes)+len(c.Clients) > 0 }
 
 // GroupChanges returns the modification that makes an existing resource group match the class, or nil if none
-// is needed. It compares only the settings that the parameters specify. A property with a conflicting value
-// is an error, because existing volumes depend on it.
+// is needed. It compares only the settings that the parameters specify. A property that has a different value
+// in the group is an error, because the group's existing volumes inherit it.
 func (c Class) GroupChanges(g v1.ResourceGroup) (*v1.ResourceGroupModify, error) {
 	m := v1.ResourceGroupModify{OverrideProps: map[string]string{}}
 	for k, want := range c.Props {

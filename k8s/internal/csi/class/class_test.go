@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 )
 
-func config() Config { return Config{Namespace: "Aux/topology"} }
+func config() Config { return Config{TopologyPrefix: "Aux/topology"} }
 
 // TestParameters checks, for each parameter, that its value ends up in the right field.
 func TestParameters(t *testing.T) {
@@ -40,7 +40,7 @@ func TestParameters(t *testing.T) {
 		{"xReplicasOnDifferent", "zone: 2", func(c Class) any {
 			return c.Filter.XReplicasOnDifferentMap
 		}, map[string]v1.FlexInt{"Aux/topology/zone": 2}},
-		{"nodeList", "a b", func(c Class) any { return c.IsManual() }, true},
+		{"nodeList", "a b", func(c Class) any { return c.HasManualPlacement() }, true},
 		{"DrbdOptions/Net/max-buffers", "36k", func(c Class) any {
 			return c.Props["DrbdOptions/Net/max-buffers"]
 		}, "36k"},
@@ -48,7 +48,7 @@ func TestParameters(t *testing.T) {
 			return c.Props["StorPoolNameDrbdMeta"]
 		}, "meta"},
 		{"qos.linbit.com/rbps", "20Mi", func(c Class) any {
-			return c.Limits["sys/fs/blkio_throttle_read"]
+			return c.IOLimits["sys/fs/blkio_throttle_read"]
 		}, "20971520"},
 		{"nfsSquash", "ROOT_squash", func(c Class) any { return c.NFS.Squash }, "root_squash"},
 		{"nfsRecoveryVolumeSize", "100M", func(c Class) any { return c.NFS.StateKiB }, int64(97657)},
@@ -126,7 +126,8 @@ func TestResourceGroup(t *testing.T) {
 	}
 }
 
-// TestContradictions covers classes that would provide less protection than they request.
+// TestContradictions checks that a class is rejected if its parameters contradict each other, so that it
+// would get fewer replicas or backups than it requests.
 func TestContradictions(t *testing.T) {
 	for _, params := range []map[string]string{{
 		"autoPlace":      "2",
@@ -137,7 +138,7 @@ func TestContradictions(t *testing.T) {
 		}
 	}
 	for _, key := range []string{snapshotPrefix + "s3-bucket", driverPrefix + "type", "type"} {
-		if _, err := ParseSnapshots(map[string]string{key: "S3"}); err == nil ||
+		if _, err := ParseSnapshotClass(map[string]string{key: "S3"}); err == nil ||
 			!strings.Contains(err.Error(), "type") {
 			t.Errorf("snapshot class with only %s: %v", key, err)
 		}

@@ -23,7 +23,7 @@ type NFS struct {
 // minStateBytes is the space needed for the smallest ext4 journal and a few files.
 const minStateBytes = 64 << 20
 
-func nfsSquash(c *Class, v string) error {
+func setNFSSquash(c *Class, v string) error {
 	known := []string{"no_root_squash", "root_squash", "root_id_squash", "all_squash"}
 	if !slices.Contains(known, strings.ToLower(v)) {
 		return fmt.Errorf("unknown squash mode %q; valid modes are %s", v, strings.Join(known, ", "))
@@ -32,14 +32,14 @@ func nfsSquash(c *Class, v string) error {
 	return nil
 }
 
-var configPath = regexp.MustCompile(`^/etc/[A-Za-z0-9._/-]+$`)
+var configPathPattern = regexp.MustCompile(`^/etc/[A-Za-z0-9._/-]+$`)
 
 // defaultTemplate is the path of the default template in LINSTOR's CSI driver. Holdfast has this template
 // built in.
 const defaultTemplate = "/etc/nfs-helper/default-config.tmpl"
 
-func nfsConfig(c *Class, v string) error {
-	if !configPath.MatchString(v) || path.Clean(v) != v {
+func setNFSConfigTemplate(c *Class, v string) error {
+	if !configPathPattern.MatchString(v) || path.Clean(v) != v {
 		return fmt.Errorf("%q is not the path of a file below /etc in the server pods; "+
 			"mount the file there with nfsServer.podTemplate of the LinstorCluster", v)
 	}

@@ -11,48 +11,48 @@ import (
 	"go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
 )
 
-// Names returns the sorted names of all storage class parameters, in lower case.
-func Names() []string { return slices.Sorted(maps.Keys(parameters(Config{}))) }
+// ParameterNames returns the sorted names of all storage class parameters, in lower case.
+func ParameterNames() []string { return slices.Sorted(maps.Keys(parameterSetters(Config{}))) }
 
 // setter applies the value of one parameter to a class.
 type setter func(*Class, string) error
 
-// parameters returns the setters of all storage class parameters by lower-case name. Parameter names are
+// parameterSetters returns the setters of all storage class parameters by lower-case name. Parameter names are
 // case-insensitive.
-func parameters(cfg Config) map[string]setter {
+func parameterSetters(cfg Config) map[string]setter {
 	ignore := func(*Class, string) error { return nil }
 	return map[string]setter{
-		"autoplace":       placeCount,
-		"placementcount":  placeCount,
+		"autoplace":       setPlaceCount,
+		"placementcount":  setPlaceCount,
 		"storagepool":     listParam(func(c *Class, v []string) { c.Filter.StoragePoolList = v }),
 		"resourcegroup":   stringParam(func(c *Class, v string) { c.Group = v }),
-		"layerlist":       layerList,
-		"placementpolicy": placementPolicy,
-		"replicasonsame":  listParam(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.properties(v) }),
+		"layerlist":       setLayerList,
+		"placementpolicy": setPlacementPolicy,
+		"replicasonsame":  listParam(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.propertyKeys(v) }),
 		"replicasondifferent": listParam(func(c *Class, v []string) {
-			c.Filter.ReplicasOnDifferent = cfg.properties(v)
+			c.Filter.ReplicasOnDifferent = cfg.propertyKeys(v)
 		}),
-		"xreplicasondifferent": cfg.xReplicasOnDifferent,
+		"xreplicasondifferent": cfg.setXReplicasOnDifferent,
 		"nodelist":             listParam(func(c *Class, v []string) { c.Nodes = v }),
 		"clientlist":           listParam(func(c *Class, v []string) { c.Clients = v }),
-		"donotplacewithregex":  doNotPlaceWith,
+		"donotplacewithregex":  setDoNotPlaceWithRegex,
 		"disklessonremaining":  boolParam(func(c *Class, v bool) { c.Filter.DisklessOnRemaining = &v }),
 		"disklessstoragepool":  ignore, // the controller selects the node's diskless pool
 		"encryption":           boolParam(func(c *Class, v bool) { c.encrypted = v }),
 		"fsopts":               stringParam(func(c *Class, v string) { c.FSOpts = v }),
 		"mountopts":            stringParam(func(c *Class, v string) { c.MountOpts = v }),
-		"postmountxfsopts":     xfsSettings,
+		"postmountxfsopts":     setXFSCommands,
 		"usepvcname":           boolParam(func(c *Class, v bool) { c.NameByClaim = v }),
 		"sizekib":              ignore, // the claim determines the size
-		"overprovision":        overProvision,
+		"overprovision":        setOverProvision,
 		"nfsservicename":       ignore, // every shared volume has its own Service
-		"nfsconfigtemplate":    nfsConfig,
-		"nfssquash":            nfsSquash,
+		"nfsconfigtemplate":    setNFSConfigTemplate,
+		"nfssquash":            setNFSSquash,
 		"nfsrecoveryvolumesize": func(c *Class, v string) error {
 			q, err := resource.ParseQuantity(v)
 			if err != nil || q.Value() < minStateBytes {
@@ -97,7 +97,7 @@ func boolParam(set func(*Class, bool)) setter {
 	}
 }
 
-func placeCount(c *Class, v string) error {
+func setPlaceCount(c *Class, v string) error {
 	if v == "" {
 		return nil
 	}
@@ -113,13 +113,13 @@ func placeCount(c *Class, v string) error {
 	return nil
 }
 
-func xfsSettings(c *Class, v string) error {
+func setXFSCommands(c *Class, v string) error {
 	c.XFSCommands = v
 	_, err := mount.XFSSettings(v)
 	return err
 }
 
-func overProvision(c *Class, v string) error {
+func setOverProvision(c *Class, v string) error {
 	factor, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(factor > 0 && factor <= 1e6) {
 		return fmt.Errorf("%q must be a factor greater than 0, such as 1.5", v)
@@ -128,7 +128,7 @@ func overProvision(c *Class, v string) error {
 	return nil
 }
 
-func layerList(c *Class, v string) error {
+func setLayerList(c *Class, v string) error {
 	known := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage, v1.LayerTypeLuks, v1.LayerTypeNvme,
 		v1.LayerTypeCache, v1.LayerTypeWritecache}
 	var out []v1.LayerType
@@ -147,7 +147,7 @@ func layerList(c *Class, v string) error {
 	return nil
 }
 
-func placementPolicy(c *Class, v string) error {
+func setPlacementPolicy(c *Class, v string) error {
 	switch strings.ToLower(v) {
 	case "autoplace":
 		c.IgnoreTopology = true
@@ -159,7 +159,7 @@ func placementPolicy(c *Class, v string) error {
 	return nil
 }
 
-func doNotPlaceWith(c *Class, v string) error {
+func setDoNotPlaceWithRegex(c *Class, v string) error {
 	if _, err := regexp.Compile(v); err != nil {
 		return fmt.Errorf("%q is not a regular expression: %w", v, err)
 	}
@@ -167,30 +167,31 @@ func doNotPlaceWith(c *Class, v string) error {
 	return nil
 }
 
-// properties prepends the property namespace to names that have no namespace.
-func (cfg Config) properties(names []string) []string {
+// propertyKeys converts topology keys to the keys of storage node properties. A name that starts with "Aux/"
+// is already a property key.
+func (cfg Config) propertyKeys(names []string) []string {
 	out := make([]string, len(names))
 	for i, n := range names {
-		out[i] = cfg.property(n)
+		out[i] = cfg.propertyKey(n)
 	}
 	return out
 }
 
-func (cfg Config) property(name string) string {
+func (cfg Config) propertyKey(name string) string {
 	if strings.HasPrefix(name, "Aux/") {
 		return name
 	}
-	return cfg.Namespace + "/" + name
+	return cfg.TopologyPrefix + "/" + name
 }
 
-func (cfg Config) xReplicasOnDifferent(c *Class, v string) error {
+func (cfg Config) setXReplicasOnDifferent(c *Class, v string) error {
 	var in map[string]int64
 	if err := yaml.Unmarshal([]byte(v), &in); err != nil || len(in) == 0 {
 		return fmt.Errorf("%q is not a map of topology keys to numbers, such as \"topology.kubernetes.io/zone: 2\"", v)
 	}
 	c.Filter.XReplicasOnDifferentMap = map[string]v1.FlexInt{}
 	for k, n := range in {
-		c.Filter.XReplicasOnDifferentMap[cfg.property(k)] = v1.FlexInt(n)
+		c.Filter.XReplicasOnDifferentMap[cfg.propertyKey(k)] = v1.FlexInt(n)
 	}
 	return nil
 }
@@ -206,7 +207,7 @@ func (c *Class) setLimit(key, v string) error {
 	if err != nil || q.Value() < 0 {
 		return fmt.Errorf("%q is not a number such as 500 or 20Mi", v)
 	}
-	c.Limits["Aux/"+key] = v
-	c.Limits["sys/fs/blkio_throttle_"+name] = strconv.FormatInt(q.Value(), 10)
+	c.IOLimits["Aux/"+key] = v
+	c.IOLimits["sys/fs/blkio_throttle_"+name] = strconv.FormatInt(q.Value(), 10)
 	return nil
 }

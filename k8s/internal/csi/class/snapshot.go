@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Snapshots holds the parsed parameters of a volume snapshot class.
-type Snapshots struct {
+// SnapshotClass holds the parsed parameters of a volume snapshot class.
+type SnapshotClass struct {
 	// Kind selects where snapshots are stored: handle.InCluster, handle.S3 or handle.Linstor.
 	Kind string
 	// Remote is the bucket for snapshots of the kind S3, without its credentials.
@@ -33,9 +33,9 @@ type Snapshots struct {
 
 const snapshotPrefix = "snap." + handle.Driver + "/"
 
-// ParseSnapshots parses the parameters of a volume snapshot class.
-func ParseSnapshots(params map[string]string) (Snapshots, error) {
-	s := Snapshots{Kind: handle.InCluster}
+// ParseSnapshotClass parses the parameters of a volume snapshot class.
+func ParseSnapshotClass(params map[string]string) (SnapshotClass, error) {
+	s := SnapshotClass{Kind: handle.InCluster}
 	var err error
 	for key, v := range params {
 		name, hasPrefix := strings.CutPrefix(key, snapshotPrefix)
@@ -47,7 +47,7 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 		}
 		switch name {
 		case "type":
-			s.Kind, err = snapshotKind(v)
+			s.Kind, err = parseSnapshotKind(v)
 		case "remote-name":
 			s.Remote.RemoteName, s.Target.RemoteName = v, v
 		case "linstor-target-url":
@@ -93,7 +93,7 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 	return s, nil
 }
 
-func snapshotKind(v string) (string, error) {
+func parseSnapshotKind(v string) (string, error) {
 	for _, known := range []string{handle.InCluster, handle.S3, handle.Linstor} {
 		if strings.EqualFold(v, known) {
 			return known, nil
@@ -104,7 +104,7 @@ func snapshotKind(v string) (string, error) {
 
 // AllowsIncremental reports whether the next backup of a volume may be incremental, given its existing
 // backups.
-func (s Snapshots) AllowsIncremental(backups []v1.Backup, now time.Time) bool {
+func (s SnapshotClass) AllowsIncremental(backups []v1.Backup, now time.Time) bool {
 	if !s.Incremental || len(backups) == 0 {
 		return s.Incremental
 	}

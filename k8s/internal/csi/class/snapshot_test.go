@@ -26,7 +26,7 @@ func TestSnapshotParameters(t *testing.T) {
 		{map[string]string{prefix + "s3-buckt": "b"}, "", "s3-buckt: unknown"},
 		{map[string]string{prefix + "allow-incremental": "perhaps"}, "", "allow-incremental"},
 	} {
-		s, err := ParseSnapshots(tt.params)
+		s, err := ParseSnapshotClass(tt.params)
 		if !errorMatches(err, tt.err) || (err == nil && s.Kind != tt.kind) {
 			t.Errorf("%v: %+v, %v; want %s %s", tt.params, s, err, tt.kind, tt.err)
 		}
@@ -39,27 +39,27 @@ func TestFullBackups(t *testing.T) {
 		return v1.Backup{StartTimestamp: now.UnixMilli() - hours*3600*1000, BasedOnID: basedOn}
 	}
 	for name, tt := range map[string]struct {
-		s    Snapshots
+		s    SnapshotClass
 		have []v1.Backup
 		want bool
 	}{
-		"always full": {Snapshots{}, []v1.Backup{backupHoursAgo(1, "")}, false},
-		"no limits": {Snapshots{Incremental: true},
+		"always full": {SnapshotClass{}, []v1.Backup{backupHoursAgo(1, "")}, false},
+		"no limits": {SnapshotClass{Incremental: true},
 			[]v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, true},
-		"first": {Snapshots{Incremental: true, MaxIncrements: 1}, nil, true},
-		"below the maximum count": {Snapshots{
+		"first": {SnapshotClass{Incremental: true, MaxIncrements: 1}, nil, true},
+		"below the maximum count": {SnapshotClass{
 			Incremental:   true,
 			MaxIncrements: 2,
 		}, []v1.Backup{backupHoursAgo(1, "a"), backupHoursAgo(9, "")}, true},
-		"maximum count reached": {Snapshots{
+		"maximum count reached": {SnapshotClass{
 			Incremental:   true,
 			MaxIncrements: 1,
 		}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
-		"full backup too old": {Snapshots{
+		"full backup too old": {SnapshotClass{
 			Incremental: true,
 			FullAfter:   8 * time.Hour,
 		}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
-		"full backup deleted": {Snapshots{Incremental: true}, []v1.Backup{backupHoursAgo(1, "a")}, false},
+		"full backup deleted": {SnapshotClass{Incremental: true}, []v1.Backup{backupHoursAgo(1, "a")}, false},
 	} {
 		if got := tt.s.AllowsIncremental(tt.have, now); got != tt.want {
 			t.Errorf("%s: AllowsIncremental = %v", name, got)

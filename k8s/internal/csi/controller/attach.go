@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
@@ -40,7 +40,7 @@ func (s *Server) ControllerPublishVolume(
 		return nil, err
 	}
 	defer release()
-	if r.GetVolumeContext()[share.Export] != "" && !isServer {
+	if r.GetVolumeContext()[share.ExportAttribute] != "" && !isServer {
 		return s.publishToClient(ctx, id, node)
 	}
 	if err := s.checkReachable(ctx, id, node); err != nil {
@@ -97,13 +97,13 @@ func (s *Server) checkReachable(ctx context.Context, id, node string) error {
 			diskfulNodes = append(diskfulNodes, r.NodeName)
 		}
 	}
-	remote := slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
+	remoteAccess := slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
 		return l.Type == v1.LayerTypeDrbd || l.Type == v1.LayerTypeNvme
 	})
 	switch {
 	case len(diskfulNodes) == 0:
 		return status.Errorf(codes.FailedPrecondition, "volume %s has no diskful replica on any node", id)
-	case !remote && !slices.ContainsFunc(diskfulNodes, func(s string) bool { return strings.EqualFold(s, node) }):
+	case !remoteAccess && !slices.ContainsFunc(diskfulNodes, func(s string) bool { return strings.EqualFold(s, node) }):
 		return status.Errorf(codes.FailedPrecondition,
 			"volume %s is not replicated and its data is on node %s, so it cannot be used on node %s",
 			id, diskfulNodes[0], node)
@@ -141,8 +141,8 @@ func (s *Server) ControllerUnpublishVolume(
 			continue
 		}
 		_, err := s.cfg.Client.Resources.Delete(ctx, id, res.NodeName, client.KeepTieBreaker())
-		// A replica that is still in use is not an error here. The node reports it to the user, and the
-		// storage layer rejects the next attachment on another node.
+		// A replica that is still in use is not an error here. The node reports the problem to the user, and
+		// the storage controller rejects the next attachment on another node.
 		if err != nil && !client.IsNotFound(err) && !client.HasCode(err, v1.FailInUse) {
 			return nil, rpcError(err, "cannot detach volume %s from node %s", id, res.NodeName)
 		}

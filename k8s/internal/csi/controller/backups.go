@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
@@ -19,7 +19,7 @@ import (
 // createBackup takes a snapshot and ships it to a bucket or to another cluster. The snapshot is ready when
 // the transfer is complete.
 func (s *Server) createBackup(
-	ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.Snapshots,
+	ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.SnapshotClass,
 ) (*csi.CreateSnapshotResponse, error) {
 	if err := s.ensureRemote(ctx, c, r.GetSecrets()); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (s *Server) createBackup(
 		reply, err = s.cfg.Client.Backups.Ship(ctx, remote, v1.BackupShip{
 			SrcRscName:       volume,
 			SrcSnapName:      name,
-			DstRscName:       handle.Volume("backup-" + volume),
+			DstRscName:       handle.VolumeName("backup-" + volume),
 			DstStorPool:      c.TargetPool,
 			DownloadOnly:     true,
 			AllowIncremental: &incremental,
@@ -77,7 +77,7 @@ func (s *Server) listBackups(ctx context.Context, remote string, filters ...clie
 }
 
 func (s *Server) backupResponse(
-	ctx context.Context, c class.Snapshots, b v1.Backup,
+	ctx context.Context, c class.SnapshotClass, b v1.Backup,
 ) (*csi.CreateSnapshotResponse, error) {
 	out, err := s.backupToCSI(ctx, c.Kind, c.Remote.RemoteName, b)
 	if err != nil {
@@ -134,7 +134,8 @@ func (s *Server) listBackup(ctx context.Context, h handle.SnapshotID) (*csi.List
 	return &csi.ListSnapshotsResponse{Entries: []*csi.ListSnapshotsResponse_Entry{{Snapshot: snap}}}, nil
 }
 
-// findBackup returns the backup that a handle refers to. For a bare name, it searches all buckets.
+// findBackup returns the backup that a handle refers to. If the handle is only a snapshot name, it searches
+// all buckets.
 func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote string, b v1.Backup, err error) {
 	remotes := []string{h.Remote}
 	switch h.Kind {
@@ -159,8 +160,11 @@ func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote st
 		if client.IsNotFound(err) || status.Code(err) == codes.NotFound {
 			continue
 		}
-		if err != nil || len(backups) > 0 {
-			return r, append(backups, b)[0], err
+		if err != nil {
+			return r, b, err
+		}
+		if len(backups) > 0 {
+			return r, backups[0], nil
 		}
 	}
 	return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name in %s",
@@ -168,9 +172,10 @@ func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote st
 }
 
 // downloadBackup starts downloading a backup to a node, as a snapshot of the resource it was taken from. That
-// resource may have been deleted, or may never have existed in this cluster.
-func (s *Server) downloadBackup(ctx context.Context, o volumeSpec, nodes nodeList) error {
-	h, err := handle.ParseSnapshot(o.source.GetSnapshot().GetSnapshotId())
+// resource may have been deleted, or may never have existed in this cluster. downloadBackup always returns an
+// error: once the download has started, the code Unavailable makes Kubernetes retry.
+func (s *Server) downloadBackup(ctx context.Context, spec volumeSpec, nodes nodeList) error {
+	h, err := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId())
 	if err != nil {
 		return status.Errorf(codes.NotFound, "%v", err)
 	}
@@ -186,24 +191,26 @@ func (s *Server) downloadBackup(ctx context.Context, o volumeSpec, nodes nodeLis
 	for _, n := range nodes {
 		all = append(all, n.name)
 	}
-	candidates := nodes.byPreference(o, all)
+	candidates := nodes.byPreference(spec, all)
 	if len(candidates) == 0 {
-		return status.Errorf(codes.ResourceExhausted, "no node in the requested topology of volume %s is ONLINE", o.id)
+		return status.Errorf(codes.ResourceExhausted, "no node in the requested topology of volume %s is ONLINE",
+			spec.id)
 	}
 	in := v1.BackupRestore{LastBackup: b.ID, TargetRscName: b.OriginRsc, NodeName: candidates[0], DownloadOnly: true}
-	if pools := o.class.Filter.StoragePoolList; len(pools) > 0 {
+	if pools := spec.class.Filter.StoragePoolList; len(pools) > 0 {
 		in.StorPoolMap = map[string]string{"*": pools[0]}
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Get(ctx, b.OriginRsc)
-	absent := client.IsNotFound(err)
-	if err != nil && !absent {
+	definitionMissing := client.IsNotFound(err)
+	if err != nil && !definitionMissing {
 		return rpcError(err, "cannot get volume %s", b.OriginRsc)
 	}
 	if _, err := s.cfg.Client.Backups.Restore(ctx, remote, in); err != nil {
 		return rpcError(err, "cannot download backup %s from %s", b.ID, remote)
 	}
-	if absent {
-		// A definition that was created only for the snapshot is deleted together with the snapshot.
+	if definitionMissing {
+		// The restore created the resource definition only to hold the snapshot. Marking it as deleted makes
+		// it go away together with the snapshot.
 		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, b.OriginRsc, v1.ResourceDefinitionModify{
 			OverrideProps: map[string]string{propDeleted: "true"},
 			DeleteProps:   []string{propCompleted, propStarted},

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
@@ -26,14 +26,14 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "storage class: %v", err)
 	}
-	ns, err := s.listNodes(ctx)
+	nodes, err := s.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	requested := access.Segments(r.GetAccessibleTopology().GetSegments())
 	var nodeNames []string
-	for _, n := range ns {
-		if slices.ContainsFunc(ns, func(consumer nodeInfo) bool {
+	for _, n := range nodes {
+		if slices.ContainsFunc(nodes, func(consumer nodeInfo) bool {
 			return requested.SubsetOf(consumer.segments) && c.Access.Allows(consumer.segments, n.segments)
 		}) {
 			nodeNames = append(nodeNames, n.name)
@@ -65,8 +65,8 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	}, nil
 }
 
-// unreservedKiB returns the size of the class's pools on the given nodes, multiplied by overProvision, minus
-// the size of their volumes.
+// unreservedKiB returns the size of the class's pools on the given nodes, multiplied by the class's
+// OverProvision factor, minus the size of the volumes in those pools.
 func (s *Server) unreservedKiB(ctx context.Context, c class.Class, nodeNames []string) (int64, error) {
 	filters := []client.Option{client.Filter("nodes", nodeNames...),
 		client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}

@@ -12,13 +12,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// The claims of a consistency group are volumes of one resource, so that DRBD preserves the write order
-// across all of them.
+// The claims of a consistency group, its members, are volumes of one resource, so that DRBD preserves the
+// write order across all of them.
 const (
 	// propMember is set on each volume definition of a group and holds the name that Kubernetes requested.
 	propMember = "Aux/csi-volume-name"
@@ -37,7 +37,7 @@ func isConsistencyGroup(resource string) bool { return consistencyGroupName.Matc
 
 // withConsistencyGroup redirects a volume spec to the resource of the claim's consistency group, if the claim
 // belongs to a group.
-func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requested string) (volumeSpec, error) {
+func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requestedName string) (volumeSpec, error) {
 	group := ""
 	if s.cfg.ConsistencyGroups && spec.class.ClaimName != "" {
 		var err error
@@ -45,7 +45,7 @@ func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requ
 			return spec, status.Errorf(codes.Unavailable, "cannot get the claim's consistency group: %v", err)
 		}
 	}
-	// an invalid ID is rejected when it is looked up
+	// The error can be ignored here, because an invalid ID is rejected later, when the snapshot is looked up.
 	from, _ := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId())
 	switch {
 	case group == "" && isConsistencyGroup(spec.id):
@@ -62,8 +62,8 @@ func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requ
 			"a file system with the access mode ReadWriteMany cannot be in a consistency group; "+
 				"remove the claim's label")
 	}
-	spec.id, spec.member, spec.number = handle.ConsistencyGroup(spec.class.ClaimNamespace, group),
-		requested, from.Number
+	spec.id, spec.memberName, spec.number = handle.ConsistencyGroup(spec.class.ClaimNamespace, group),
+		requestedName, from.Number
 	if spec.source != nil {
 		spec.origin = from.Resource + "/" + from.Name
 	}
@@ -84,7 +84,8 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 		return 0, status.Errorf(codes.FailedPrecondition,
 			"consistency group %s was created from a different source; restore all claims from one group snapshot, "+
 				"with a new label", spec.id)
-	// linstor-csi derives different group names
+	// A group that linstor-csi created (propStarted is not set) has a different generated "sc-" name for the
+	// same class, so that mismatch is accepted.
 	case rd.ResourceGroupName != spec.class.Group &&
 		(rd.Props[propStarted] != "" || !strings.HasPrefix(spec.class.Group, "sc-")):
 		return 0, status.Errorf(codes.InvalidArgument,
@@ -92,7 +93,7 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 			spec.id)
 	}
 	if spec.source == nil {
-		spec.number = memberNumber(rd.VolumeDefinitions, spec.member)
+		spec.number = memberNumber(rd.VolumeDefinitions, spec.memberName)
 	}
 	switch {
 	case !complete:
@@ -101,7 +102,7 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 		err = s.createEmpty(ctx, *spec, true)
 	}
 	if err == nil {
-		err = s.claimMember(ctx, *spec)
+		err = s.assignMember(ctx, *spec)
 	}
 	if err != nil {
 		return 0, err
@@ -109,8 +110,9 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 	return s.ensureSize(ctx, *spec)
 }
 
-// memberNumber derives the volume number of a new member from its name. Sequential numbers could reuse the
-// handle of a deleted member, and Kubernetes may repeat that deletion.
+// memberNumber derives the volume number of a new member from its name. With sequential numbers, a new member
+// could get the handle of a deleted member. If Kubernetes then repeated that deletion, it would delete the
+// new member.
 func memberNumber(have []v1.VolumeDefinition, member string) int32 {
 	taken := map[int32]bool{}
 	for _, vd := range have {
@@ -126,20 +128,21 @@ func memberNumber(have []v1.VolumeDefinition, member string) int32 {
 	return n
 }
 
-// claimMember assigns a restored volume to exactly one claim.
-func (s *Server) claimMember(ctx context.Context, spec volumeSpec) error {
+// assignMember assigns a volume of a consistency group to the claim, unless it already belongs to another
+// claim.
+func (s *Server) assignMember(ctx context.Context, spec volumeSpec) error {
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
 	switch owner := vd.Props[propMember]; {
 	case err != nil:
 	case owner == "":
 		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number,
-			v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.member}})
-	case owner != spec.member:
+			v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.memberName}})
+	case owner != spec.memberName:
 		return status.Errorf(codes.AlreadyExists,
 			"the snapshot was already restored in this consistency group as %s; use a new label", owner)
 	}
 	if err != nil {
-		return rpcError(err, "cannot claim volume %d of consistency group %s", spec.number, spec.id)
+		return rpcError(err, "cannot assign volume %d of consistency group %s to the claim", spec.number, spec.id)
 	}
 	return nil
 }
@@ -168,8 +171,8 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 }
 
 // deleteMember deletes one volume of a resource. If it is the last member, deleteMember deletes nothing and
-// returns true, and the caller must delete the resource. Restored volumes that were never claimed do not
-// count as members.
+// returns true, and the caller must delete the resource. Restored volumes that were never assigned to a claim
+// do not count as members.
 func (s *Server) deleteMember(ctx context.Context, resource string, number int32) (last bool, err error) {
 	rd, err := s.getDefinitionWithVolumes(ctx, resource)
 	if err != nil || !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
@@ -213,8 +216,8 @@ func (s *Server) recordAttachment(
 	}), nil
 }
 
-// splitByVolume returns one copy of a snapshot for each of its CSI volumes, with that volume's definition
-// first.
+// splitByVolume returns one snapshot value for each CSI volume in a snapshot. The first volume definition of
+// each value is that CSI volume.
 func splitByVolume(snap v1.Snapshot) []v1.Snapshot {
 	if !isConsistencyGroup(snap.ResourceName) {
 		return []v1.Snapshot{snap}
@@ -227,8 +230,8 @@ func splitByVolume(snap v1.Snapshot) []v1.Snapshot {
 	return out
 }
 
-// sourceOf returns the handle of the source volume for an element returned by splitByVolume.
-func sourceOf(snap v1.Snapshot) string {
+// sourceVolumeID returns the handle of the source volume for an element returned by splitByVolume.
+func sourceVolumeID(snap v1.Snapshot) string {
 	if len(snap.VolumeDefinitions) == 0 {
 		return snap.ResourceName
 	}

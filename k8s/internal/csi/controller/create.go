@@ -17,21 +17,22 @@ import (
 
 // volumeSpec describes the volume that a CreateVolume request asks for.
 type volumeSpec struct {
-	id       string
-	class    class.Class
-	size     *csi.CapacityRange
-	sizeKiB  int64
-	fs       string
-	source   *csi.VolumeContentSource
-	topology *csi.TopologyRequirement
+	id            string
+	class         class.Class
+	capacityRange *csi.CapacityRange
+	sizeKiB       int64
+	fs            string
+	source        *csi.VolumeContentSource
+	topology      *csi.TopologyRequirement
 	// shared is set if several nodes use the file system at the same time.
 	shared bool
 	// changes holds the parameters of the volume attributes class, if any.
 	changes class.Changes
-	// member is the requested name of a volume in a consistency group; id is then the resource of the group.
-	// number is the member's volume number, and origin is the snapshot from which the group is restored.
-	member, origin string
-	number         int32
+	// memberName is the requested name of a volume in a consistency group. For such a volume, id is the
+	// resource of the group and number is the volume number. origin is the snapshot from which the group is
+	// restored, if any.
+	memberName, origin string
+	number             int32
 }
 
 // CreateVolume creates a volume that is empty or has the content of a snapshot or of another volume.
@@ -52,7 +53,7 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	}
 	defer release()
 	var size int64
-	if spec.member != "" {
+	if spec.memberName != "" {
 		size, err = s.ensureMember(ctx, &spec)
 	} else if err = s.checkNameAvailable(ctx, spec, r.GetName()); err == nil {
 		size, err = s.ensureVolume(ctx, spec)
@@ -87,7 +88,7 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 		s.addShareContext(spec, out.VolumeContext)
 		return &csi.CreateVolumeResponse{Volume: out}, nil // every node can reach the NFS server
 	}
-	for _, seg := range spec.class.Access.Accessible(nodes.diskfulTopology(replicas)) {
+	for _, seg := range spec.class.Access.VolumeTopologies(nodes.diskfulTopology(replicas)) {
 		out.AccessibleTopology = append(out.AccessibleTopology, &csi.Topology{Segments: seg})
 	}
 	return &csi.CreateVolumeResponse{Volume: out}, nil
@@ -95,9 +96,9 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 
 func (s *Server) parseVolumeSpec(r *csi.CreateVolumeRequest) (volumeSpec, error) {
 	spec := volumeSpec{
-		size:     r.GetCapacityRange(),
-		source:   r.GetVolumeContentSource(),
-		topology: r.GetAccessibilityRequirements(),
+		capacityRange: r.GetCapacityRange(),
+		source:        r.GetVolumeContentSource(),
+		topology:      r.GetAccessibilityRequirements(),
 	}
 	if r.GetName() == "" {
 		return spec, status.Error(codes.InvalidArgument, "volume name is missing")
@@ -113,11 +114,12 @@ func (s *Server) parseVolumeSpec(r *csi.CreateVolumeRequest) (volumeSpec, error)
 	if spec.class, err = class.Parse(s.cfg.Class, r.GetParameters()); err != nil {
 		return spec, status.Errorf(codes.InvalidArgument, "storage class: %v", err)
 	}
-	if spec.sizeKiB, err = sizeKiB(spec.size, spec.fs); err != nil {
+	if spec.sizeKiB, err = sizeKiB(spec.capacityRange, spec.fs); err != nil {
 		return spec, err
 	}
-	spec.id = handle.Volume(r.GetName())
-	if claim := spec.class.ClaimNamespace + "-" + spec.class.ClaimName; spec.class.NameByClaim && handle.Valid(claim) {
+	spec.id = handle.VolumeName(r.GetName())
+	if claim := spec.class.ClaimNamespace + "-" + spec.class.ClaimName; spec.class.NameByClaim &&
+		handle.IsValidName(claim) {
 		spec.id = claim
 	}
 	return spec, nil
@@ -159,7 +161,7 @@ func (s *Server) checkExisting(ctx context.Context, spec volumeSpec, rd v1.Resou
 	}
 	isGenerated := func(group string) bool { return strings.HasPrefix(group, "sc-") }
 	switch {
-	case !satisfiesRange(vd.SizeKiB, spec.size, spec.fs):
+	case !satisfiesRange(vd.SizeKiB, spec.capacityRange, spec.fs):
 		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with %d KiB, but %d KiB were requested",
 			spec.id, vd.SizeKiB, spec.sizeKiB)
 	case vd.Props[propFS] != spec.fs && vd.Props[propFS] != "":
@@ -181,7 +183,7 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 	if spec.class.ClaimName != "" {
 		props[propClaim], props[propClaimNamespace] = spec.class.ClaimName, spec.class.ClaimNamespace
 	}
-	maps.Copy(props, spec.class.Limits)
+	maps.Copy(props, spec.class.IOLimits)
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: props})
 	if err != nil {
 		return rpcError(err, "cannot complete volume %s", spec.id)
@@ -189,8 +191,8 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 	return nil
 }
 
-// rollBack deletes a volume that cannot be created. The volume was never returned to Kubernetes, so it holds
-// no data. After a transient error the volume is kept, so that a retry can resume.
+// rollBack deletes a volume whose creation has failed. The volume was never returned to Kubernetes, so it
+// holds no data. After a transient error the volume is kept, so that a retry can resume.
 func (s *Server) rollBack(ctx context.Context, spec volumeSpec, cause error) {
 	switch status.Code(cause) {
 	case codes.ResourceExhausted, codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.AlreadyExists:

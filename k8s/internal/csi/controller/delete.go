@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
@@ -68,8 +68,8 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 }
 
 // CleanUpDeleted removes the resource definitions of deleted volumes whose last snapshot or replica
-// disappeared without a CSI request. This happens if the node was offline at the time, or if another client
-// deleted it.
+// disappeared without a CSI request. This happens if a node was offline when the volume was deleted, or if
+// another client deleted the snapshot.
 func (s *Server) CleanUpDeleted(ctx context.Context) error {
 	all, err := s.cfg.Client.ResourceDefinitions.List(ctx)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
@@ -34,7 +34,7 @@ func (s *Server) CreateVolumeGroupSnapshot(
 	if r.GetName() == "" || len(r.GetSourceVolumeIds()) == 0 {
 		return nil, status.Error(codes.InvalidArgument, "group snapshot name or source volume IDs are missing")
 	}
-	if c, err := class.ParseSnapshots(r.GetParameters()); err != nil || c.Kind != handle.InCluster {
+	if c, err := class.ParseSnapshotClass(r.GetParameters()); err != nil || c.Kind != handle.InCluster {
 		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v",
 			cmp.Or(err, errors.New("group snapshots cannot be sent to remotes; use the type InCluster")))
 	}
@@ -43,7 +43,7 @@ func (s *Server) CreateVolumeGroupSnapshot(
 		resources = append(resources, handle.Resource(id))
 	}
 	resources = slices.Compact(slices.Sorted(slices.Values(resources)))
-	name := handle.Snapshot(r.GetName())
+	name := handle.SnapshotName(r.GetName())
 	release, err := s.busy.Acquire("snapshot " + name)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (s *Server) CreateVolumeGroupSnapshot(
 			name, sources)
 	}
 	snaps = slices.DeleteFunc(snaps, func(snap v1.Snapshot) bool {
-		return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap))
+		return !slices.Contains(r.GetSourceVolumeIds(), sourceVolumeID(snap))
 	})
 	out, err := groupSnapshotToCSI(name, snaps)
 	if err != nil {
@@ -139,7 +139,7 @@ func (s *Server) groupMembers(ctx context.Context, group string, ids []string) (
 		return nil, err
 	}
 	for _, snap := range snaps {
-		id := localID(snap)
+		id := inClusterSnapshotID(snap)
 		if len(ids) > 0 && !isConsistencyGroup(snap.ResourceName) && !slices.Contains(ids, id) {
 			return nil, status.Errorf(codes.InvalidArgument,
 				"snapshot %s belongs to group snapshot %s but is not listed in the request", id, group)

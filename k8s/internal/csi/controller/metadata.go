@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
@@ -67,13 +67,13 @@ func (s *Server) extents(ctx context.Context, id, baseID string) (out v1.Snapsho
 		if err != nil {
 			return out, err
 		}
-		if sourceOf(base) != sourceOf(snap) {
+		if sourceVolumeID(base) != sourceVolumeID(snap) {
 			return out, status.Errorf(codes.InvalidArgument, "the snapshots belong to different volumes, %s and %s",
-				sourceOf(base), sourceOf(snap))
+				sourceVolumeID(base), sourceVolumeID(snap))
 		}
 		options = append(options, client.Query("base", base.Name))
 	}
-	_, number := handle.Split(sourceOf(snap))
+	_, number := handle.Split(sourceVolumeID(snap))
 	if out, err = s.cfg.Client.Snapshots.Extents(ctx, snap.ResourceName, snap.Name, number, options...); err != nil {
 		return out, rpcError(err, "cannot read the block metadata of snapshot %s", id)
 	}

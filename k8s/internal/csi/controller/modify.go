@@ -10,14 +10,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// propClassKeys lists the properties that a volume got from its volume attributes class, so that the next
-// class can remove the properties that it does not set.
+// propClassKeys lists the properties that a volume got from its volume attributes class. When another class
+// is applied, the listed properties that it does not set are removed.
 const propClassKeys = "Aux/csi-volume-attributes-class"
 
 // ControllerModifyVolume applies a volume attributes class to a volume, which may be in use.
@@ -72,9 +72,10 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 		}
 		return nil
 	}
-	surplus, err := class.Surplus(all, c.Replicas)
+	surplus, err := class.SurplusNodes(all, c.Replicas)
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "volume %s keeps its %d replicas for now: %v", rd.Name, len(all), err)
+		return status.Errorf(codes.Unavailable, "cannot reduce the %[2]d replicas of volume %[1]s yet: %[3]v",
+			rd.Name, len(all), err)
 	}
 	for _, node := range surplus {
 		if _, err := s.cfg.Client.Resources.Delete(ctx, rd.Name, node); err != nil && !client.IsNotFound(err) {

@@ -10,8 +10,9 @@ import (
 )
 
 // checkNameAvailable rejects a volume that is named after its claim if that name already refers to other
-// data. Tenants choose these names, and the claims shop/db-1 and shop-db/1 map to the same name.
-func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, requested string) error {
+// data. Tenants choose the names of claims, and different claims can collide: db-1 in the namespace shop and
+// 1 in the namespace shop-db both map to shop-db-1.
+func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, requestedName string) error {
 	if !spec.class.NameByClaim {
 		return nil
 	}
@@ -36,7 +37,7 @@ func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, reques
 		return status.Errorf(codes.Unavailable, "cannot list the persistent volumes of volume %s: %v", spec.id, err)
 	}
 	for _, pv := range volumes {
-		if pv.Name != requested && pv.Policy == "Delete" {
+		if pv.Name != requestedName && pv.ReclaimPolicy == "Delete" {
 			return status.Errorf(codes.FailedPrecondition,
 				"parameter usePvcName: volume %s will be deleted with persistent volume %s of an earlier claim; "+
 					"Kubernetes will retry after the deletion", spec.id, pv.Name)

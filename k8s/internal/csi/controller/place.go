@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
@@ -35,12 +35,12 @@ func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 		if err != nil {
 			return nil, rpcError(err, "cannot list the storage pools")
 		}
-		pools = topology.Pools(all)
+		pools = topology.PoolsByNode(all)
 	}
 	var out nodeList
 	for _, n := range list {
 		out = append(out, nodeInfo{name: n.Name, online: n.ConnectionStatus == "ONLINE",
-			segments: topology.Of(n, s.cfg.Class.Namespace, pools[strings.ToLower(n.Name)])})
+			segments: topology.Of(n, s.cfg.Class.TopologyPrefix, pools[strings.ToLower(n.Name)])})
 	}
 	return out, nil
 }
@@ -118,28 +118,28 @@ func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error 
 		// Replicas placed now would be empty.
 		return status.Errorf(codes.Internal, "volume %s has no replica with the data of its source", spec.id)
 	}
-	if spec.class.IsManual() {
+	if spec.class.HasManualPlacement() {
 		return s.placeManually(ctx, spec)
 	}
 	groups := ns.candidateGroups(spec)
 	if len(groups) > 0 && !spec.class.IgnoreTopology {
-		if err := s.placeFirst(ctx, spec, groups, have); err != nil {
+		if err := s.placeFirstReplica(ctx, spec, groups, have); err != nil {
 			return err
 		}
 	}
-	count := &v1.AutoSelectFilter{}
+	filter := &v1.AutoSelectFilter{}
 	wouldBeEmpty := spec.source != nil && !spec.isReplicated() // a second replica would not get the source's data
 	if !spec.class.SupportsRemoteAccess() || wouldBeEmpty {
-		count.PlaceCount = new(v1.FlexInt(1)) // nothing would keep further replicas in sync
+		filter.PlaceCount = new(v1.FlexInt(1)) // nothing would keep further replicas in sync
 	}
-	if _, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{SelectFilter: count}); err != nil {
+	if _, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{SelectFilter: filter}); err != nil {
 		return rpcError(err, "cannot place the replicas of volume %s", spec.id)
 	}
 	return nil
 }
 
-// placeFirst ensures that one replica is in the requested topology.
-func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]string, have []v1.Resource) error {
+// placeFirstReplica ensures that one replica is in the requested topology.
+func (s *Server) placeFirstReplica(ctx context.Context, spec volumeSpec, groups [][]string, have []v1.Resource) error {
 	for _, r := range have {
 		if slices.ContainsFunc(groups, func(g []string) bool {
 			return topology.HasDisk(r) && slices.Contains(g, r.NodeName)

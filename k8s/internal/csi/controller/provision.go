@@ -9,12 +9,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-const cloneInterval = 500 * time.Millisecond
+const clonePollInterval = 500 * time.Millisecond
 
 // provision creates the resource definition unless it exists, then the volume and its replicas. It returns
 // the size in KiB.
@@ -80,8 +80,8 @@ func (s *Server) createEmpty(ctx context.Context, spec volumeSpec, exists bool) 
 		}
 	}
 	props := map[string]string{}
-	if spec.member != "" {
-		props[propMember] = spec.member
+	if spec.memberName != "" {
+		props[propMember] = spec.memberName
 	}
 	if spec.fs != "" {
 		props[propFS] = spec.fs
@@ -114,8 +114,8 @@ func (s *Server) definitionCreator(ctx context.Context, spec volumeSpec) func(ma
 	}
 }
 
-// restoreSnapshot restores a snapshot on nodes that hold it, preferred nodes first. It uses as many nodes as
-// the class requests replicas, because restored data does not have to be synchronized.
+// restoreSnapshot restores a snapshot on nodes that hold it, preferred nodes first. It restores on as many
+// nodes as the class has replicas, which avoids a resync.
 func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bool, nodes nodeList) error {
 	snap, err := s.findSnapshot(ctx, spec.source.GetSnapshot().GetSnapshotId())
 	if status.Code(err) == codes.NotFound {
@@ -192,7 +192,7 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 			return err
 		}
 	}
-	tick := time.NewTicker(cloneInterval)
+	tick := time.NewTicker(clonePollInterval)
 	defer tick.Stop()
 	for {
 		st, err := s.cfg.Client.ResourceDefinitions.CloneStatus(ctx, source, spec.id)
@@ -224,7 +224,8 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 	}
 	r := v1.ResourceDefinitionCloneRequest{Name: spec.id, ResourceGroup: spec.class.Group, LayerList: spec.class.Layers}
 	if len(targetNodes) < len(disks) {
-		r.Node = targetNodes[0] // the class excludes some source replicas; DRBD syncs the rest
+		// the class excludes some nodes of the source: clone on one node, and DRBD syncs the others
+		r.Node = targetNodes[0]
 	}
 	err = s.defineInGroup(ctx, spec, func(props map[string]string) error {
 		// The properties that describe the owner and the use of the source do not apply to the clone.
@@ -242,7 +243,7 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 
 // checkSourceFits rejects a volume that is smaller than its source.
 func checkSourceFits(spec volumeSpec, sourceKiB int64, source string) error {
-	if spec.size.GetRequiredBytes() > 0 && spec.sizeKiB < sourceKiB {
+	if spec.capacityRange.GetRequiredBytes() > 0 && spec.sizeKiB < sourceKiB {
 		return status.Errorf(codes.OutOfRange, "%s has %d KiB, but only %d KiB were requested for the new volume; "+
 			"request at least the size of the source", source, sourceKiB, spec.sizeKiB)
 	}
@@ -274,7 +275,8 @@ func (spec volumeSpec) replicaCount() int {
 	return 1
 }
 
-// findSnapshot returns the snapshot with the given handle. For a bare name, it searches all resources.
+// findSnapshot returns the snapshot with the given handle. If the handle is only a snapshot name, it searches
+// all resources.
 func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, error) {
 	h, err := handle.ParseSnapshot(id)
 	if err != nil {
@@ -286,17 +288,18 @@ func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, erro
 	}
 	for _, snap := range all {
 		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 &&
-			sourceOf(snap) == handle.Join(snap.ResourceName, h.Number) {
+			sourceVolumeID(snap) == handle.Join(snap.ResourceName, h.Number) {
 			return snap, nil
 		}
 	}
-	// This is where linstor-csi records the local name of a snapshot that was taken for another cluster.
-	renamed, err := s.cfg.Client.KeyValues.Get(ctx, "csi-backup-mapping")
+	// linstor-csi uses this key-value store to record the local name of a snapshot that was taken for another
+	// cluster.
+	localNames, err := s.cfg.Client.KeyValues.Get(ctx, "csi-backup-mapping")
 	if err != nil && !client.IsNotFound(err) {
 		return v1.Snapshot{}, rpcError(err, "cannot get snapshot %s", id)
 	}
 	for _, snap := range all {
-		if renamed.Props[h.Name] == snap.ResourceName+"/"+snap.Name && len(snap.VolumeDefinitions) > 0 {
+		if localNames.Props[h.Name] == snap.ResourceName+"/"+snap.Name && len(snap.VolumeDefinitions) > 0 {
 			return snap, nil
 		}
 	}

@@ -12,22 +12,23 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
 // ensureRemote creates the remote for the bucket or cluster of a volume snapshot class. For an existing
 // bucket, it keeps the credentials in sync with the class.
-func (s *Server) ensureRemote(ctx context.Context, c class.Snapshots, secrets map[string]string) error {
+func (s *Server) ensureRemote(ctx context.Context, c class.SnapshotClass, secrets map[string]string) error {
 	name := c.Remote.RemoteName
 	all, err := s.cfg.Client.Remotes.List(ctx)
 	if err != nil {
 		return rpcError(err, "cannot list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
-	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"],
-		secrets["passphrase"]
+	c.Target.Token = secrets["token"]
+	c.Target.Fingerprint = secrets["fingerprint"]
+	c.Target.Passphrase = secrets["passphrase"]
 	if ca := secrets["ca.crt"]; ca != "" && c.Remote.CACertificate == nil {
 		c.Remote.CACertificate = &ca
 	}
@@ -82,18 +83,18 @@ func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) 
 		return rpcError(err, "cannot compare the credentials of remote %s", have.RemoteName)
 	}
 	sum := sha256.Sum256(text)
-	if last, ok := s.credentials.Load(have.RemoteName); ok && last == sum {
+	if last, ok := s.credentialHashes.Load(have.RemoteName); ok && last == sum {
 		return nil
 	}
 	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
 		return rpcError(err, "cannot update the credentials of remote %s", have.RemoteName)
 	}
-	s.credentials.Store(have.RemoteName, sum)
+	s.credentialHashes.Store(have.RemoteName, sum)
 	return nil
 }
 
-// checkSameLocation rejects a class that describes a different bucket than its remote, because the remote
-// would get the wrong keys.
+// checkSameLocation rejects a class that describes a different bucket than the existing remote of the same
+// name. Otherwise the remote would be given the keys of another bucket.
 func checkSameLocation(have, want v1.S3Remote) error {
 	for _, p := range []struct{ name, have, want string }{
 		{"s3-endpoint", strings.TrimSuffix(have.Endpoint, "/"), strings.TrimSuffix(want.Endpoint, "/")},
@@ -122,7 +123,7 @@ func (s *Server) EnsureRemotes(ctx context.Context) error {
 }
 
 func (s *Server) ensureClassRemote(ctx context.Context, parameters map[string]string) error {
-	c, err := class.ParseSnapshots(parameters)
+	c, err := class.ParseSnapshotClass(parameters)
 	if err != nil || c.Kind == handle.InCluster {
 		return err
 	}

@@ -52,7 +52,7 @@ func (s *Server) checkAccessMode(c *csi.VolumeCapability) error {
 		csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY:
 		return nil
 	case csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER:
-		if c.GetBlock() != nil && (s.cfg.SharedBlocks || s.cfg.Kube != nil) {
+		if c.GetBlock() != nil && (s.cfg.SkipRWXBlockValidation || s.cfg.Kube != nil) {
 			return nil
 		}
 		if c.GetBlock() != nil {

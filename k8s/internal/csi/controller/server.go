@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/busy"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
@@ -30,13 +30,14 @@ type Config struct {
 	Class  class.Config
 	// Kube reads claims, pods and classes. It is nil outside Kubernetes.
 	Kube *kubeapi.Client
-	// ConsistencyGroups provisions claims with the same label as volumes of one resource. It requires Kube.
+	// ConsistencyGroups provisions claims with the same consistency group label as volumes of one resource.
+	// It requires Kube.
 	ConsistencyGroups bool
 	// PoolLabels adds a topology key for every storage pool of a node.
 	PoolLabels bool
-	// SharedBlocks allows any pods on two nodes to write to a raw block volume, not only the pods of a
-	// migrating virtual machine.
-	SharedBlocks bool
+	// SkipRWXBlockValidation allows any pods on two nodes to write to a raw block volume, not only the pods
+	// of a migrating virtual machine.
+	SkipRWXBlockValidation bool
 	// NFSNamespace is the namespace of the NFS servers for ReadWriteMany file systems. It is empty if they
 	// are disabled.
 	NFSNamespace string
@@ -54,9 +55,9 @@ type Server struct {
 	busy busy.Set
 	// groupMu prevents a resource group from being deleted between its lookup and its use.
 	groupMu sync.Mutex
-	// credentials holds a hash of the credentials last sent for each remote, because the API does not return
+	// credentialHashes holds a hash of the credentials last sent for each remote, because the API does not return
 	// them.
-	credentials sync.Map
+	credentialHashes sync.Map
 }
 
 // New returns a Server.

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
@@ -17,9 +17,9 @@ import (
 // attached there for the NFS server.
 const propExportNode = "Aux/csi-nfs-served-on"
 
-// ContextState is the key in the publish context of an NFS server for the device that holds its client
-// recovery state.
-const ContextState = "linstor.csi.linbit.com/state-device-path"
+// ContextStateDevice is a key in the publish context of an NFS server. Its value is the device that holds the
+// server's client recovery state.
+const ContextStateDevice = "linstor.csi.linbit.com/state-device-path"
 
 // isShared reports whether several nodes need to write to one file system, which requires an NFS server.
 func isShared(caps ...*csi.VolumeCapability) bool {
@@ -34,10 +34,10 @@ func isShared(caps ...*csi.VolumeCapability) bool {
 
 // addShareContext adds the class settings that the NFS server and its clients need to a volume context.
 func (s *Server) addShareContext(spec volumeSpec, volumeContext map[string]string) {
-	volumeContext[share.Export] = share.URL(s.cfg.NFSNamespace, spec.id)
-	volumeContext[share.Squash] = spec.class.NFS.Squash
+	volumeContext[share.ExportAttribute] = share.URL(s.cfg.NFSNamespace, spec.id)
+	volumeContext[share.SquashAttribute] = spec.class.NFS.Squash
 	if spec.class.NFS.ConfigTemplate != "" {
-		volumeContext[share.ConfigTemplate] = spec.class.NFS.ConfigTemplate
+		volumeContext[share.ConfigTemplateAttribute] = spec.class.NFS.ConfigTemplate
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *Server) publishToServer(ctx context.Context, resource, node string, pub
 		return status.Errorf(codes.Unavailable, "the NFS state volume of volume %s has no device on node %s yet",
 			resource, node)
 	}
-	publishContext[ContextState] = v.DevicePath
+	publishContext[ContextStateDevice] = v.DevicePath
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource,
 		v1.ResourceDefinitionModify{OverrideProps: map[string]string{propExportNode: node}})
 	if err != nil {
@@ -90,9 +90,9 @@ func (s *Server) publishToServer(ctx context.Context, resource, node string, pub
 	return nil
 }
 
-// prepareDetach reports whether a node may lose its access to a volume. The node that exports the volume
-// keeps its access when an NFS client on it is detached. When the server itself is detached, prepareDetach
-// clears propExportNode.
+// prepareDetach reports whether a node's replica may be removed when a volume is detached there. It may not
+// if an NFS client is detached from the node that also runs the NFS server. When the server itself is
+// detached, prepareDetach clears propExportNode.
 func (s *Server) prepareDetach(ctx context.Context, resource, node string, isServer bool) (bool, error) {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, resource)
 	if client.IsNotFound(err) {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
@@ -23,7 +23,7 @@ func (s *Server) CreateSnapshot(
 	ctx context.Context, r *csi.CreateSnapshotRequest,
 ) (*csi.CreateSnapshotResponse, error) {
 	volume := r.GetSourceVolumeId()
-	c, err := class.ParseSnapshots(r.GetParameters())
+	c, err := class.ParseSnapshotClass(r.GetParameters())
 	switch {
 	case r.GetName() == "":
 		return nil, status.Error(codes.InvalidArgument, "snapshot name is missing")
@@ -35,7 +35,7 @@ func (s *Server) CreateSnapshot(
 	case err != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "volume snapshot class: %v", err)
 	}
-	name := handle.Snapshot(r.GetName())
+	name := handle.SnapshotName(r.GetName())
 	release, err := s.busy.Acquire("snapshot " + name)
 	if err != nil {
 		return nil, err
@@ -98,8 +98,8 @@ func snapshotToCSI(snap v1.Snapshot) (*csi.Snapshot, bool) {
 	}) {
 		return nil, false
 	}
-	out := &csi.Snapshot{SourceVolumeId: sourceOf(snap), SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
-		SnapshotId: localID(snap),
+	out := &csi.Snapshot{SourceVolumeId: sourceVolumeID(snap), SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
+		SnapshotId: inClusterSnapshotID(snap),
 		ReadyToUse: slices.Contains(snap.Flags, "SUCCESSFUL"), CreationTime: timestamppb.New(time.UnixMilli(0))}
 	if len(snap.Snapshots) > 0 {
 		out.CreationTime = timestamppb.New(time.UnixMilli(snap.Snapshots[0].CreateTimestamp))
@@ -107,8 +107,8 @@ func snapshotToCSI(snap v1.Snapshot) (*csi.Snapshot, bool) {
 	return out, true
 }
 
-func localID(snap v1.Snapshot) string {
-	resource, number := handle.Split(sourceOf(snap))
+func inClusterSnapshotID(snap v1.Snapshot) string {
+	resource, number := handle.Split(sourceVolumeID(snap))
 	return handle.SnapshotID{Kind: handle.InCluster, Resource: resource, Number: number, Name: snap.Name}.String()
 }
 
@@ -121,7 +121,8 @@ func (s *Server) DeleteSnapshot(
 		return nil, status.Error(codes.InvalidArgument, "snapshot ID is missing")
 	}
 	h, err := handle.ParseSnapshot(r.GetSnapshotId())
-	// a snapshot shipped to another cluster belongs to that cluster
+	// Only backups in buckets are deleted. A snapshot that was shipped to another cluster belongs to that
+	// cluster.
 	if err == nil && (h.Kind == handle.S3 || h.Kind == "") {
 		if err := s.deleteBackup(ctx, h); err != nil {
 			return nil, err

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
@@ -158,8 +158,8 @@ func replicaPools(replicas []v1.ResourceWithVolumes) map[string][]string {
 }
 
 // verifyAgainstClass reads back a restored or cloned volume and compares it with its class. It runs before
-// replicas are added, because without DRBD they would be empty. It also catches volumes that an older driver
-// started to create.
+// replicas are added, because if the volume has no DRBD layer, added replicas would be empty. It also catches
+// volumes that an older driver started to create.
 func (s *Server) verifyAgainstClass(ctx context.Context, spec volumeSpec) error {
 	disks, err := s.listDiskful(ctx, spec.id)
 	if err != nil {

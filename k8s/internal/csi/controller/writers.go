@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
@@ -21,14 +21,14 @@ func (s *Server) allowTwoPrimaries(ctx context.Context, id, node string) error {
 	if err := s.checkSingleConsumer(ctx, id); err != nil {
 		return err
 	}
-	users, err := s.nodesInUse(ctx, handle.Resource(id))
+	nodesInUse, err := s.nodesInUse(ctx, handle.Resource(id))
 	if err != nil {
 		return err
 	}
-	if len(users) > 1 && !slices.Contains(users, node) {
+	if len(nodesInUse) > 1 && !slices.Contains(nodesInUse, node) {
 		return status.Errorf(codes.FailedPrecondition,
 			"volume %s is in use on the nodes %s, and DRBD does not allow a third writer",
-			id, strings.Join(users, " and "))
+			id, strings.Join(nodesInUse, " and "))
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id),
 		v1.ResourceDefinitionModify{OverrideProps: map[string]string{propTwoPrimaries: "yes"}})
@@ -40,21 +40,21 @@ func (s *Server) allowTwoPrimaries(ctx context.Context, id, node string) error {
 
 // checkSingleConsumer rejects a volume that unrelated pods would write to at the same time.
 func (s *Server) checkSingleConsumer(ctx context.Context, id string) error {
-	if s.cfg.SharedBlocks {
+	if s.cfg.SkipRWXBlockValidation {
 		return nil
 	}
-	var users []string
+	var writers []string
 	volumes, err := s.cfg.Kube.Volumes(ctx, id)
 	if len(volumes) > 0 && volumes[0].Claim != "" {
-		users, err = s.cfg.Kube.Writers(ctx, volumes[0].Namespace, volumes[0].Claim)
+		writers, err = s.cfg.Kube.Writers(ctx, volumes[0].Namespace, volumes[0].Claim)
 	}
 	if err != nil {
 		return status.Errorf(codes.Unavailable, "cannot determine which pods use volume %s: %v", id, err)
 	}
-	if len(users) > 1 {
+	if len(writers) > 1 {
 		return status.Errorf(codes.FailedPrecondition,
 			"raw volume %s is used by %s, whose concurrent writes would corrupt its data; only the pods of one "+
-				"virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(users, " and "))
+				"virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(writers, " and "))
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (s *Server) disallowTwoPrimaries(ctx context.Context, id string) error {
 	if err != nil {
 		return rpcError(err, "cannot get volume %s", id)
 	}
-	if users, err := s.nodesInUse(ctx, id); err != nil || len(users) > 1 {
+	if nodesInUse, err := s.nodesInUse(ctx, id); err != nil || len(nodesInUse) > 1 {
 		return err
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id,

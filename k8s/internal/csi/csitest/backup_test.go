@@ -7,18 +7,19 @@ import (
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TestBackup ships a snapshot to a bucket and, after the volume and the local snapshot are deleted, restores
-// a volume from the snapshot's bare name. Deleting the snapshot also deletes what was downloaded for the
-// restore.
+// TestBackup ships a snapshot to a bucket and deletes the volume and the local snapshot. It then restores a
+// volume, using only the snapshot's name as the handle. Deleting the snapshot also deletes what was
+// downloaded for the restore.
 func TestBackup(t *testing.T) {
 	c := newFixture(t)
 	if _, err := c.storage.Encryption.Create(t.Context(), "hush"); err != nil {
@@ -95,7 +96,7 @@ func TestSnapshotToCluster(t *testing.T) {
 	defer target.Close()
 	target.AddNode("f1", 10*gib)
 	target.Register("f1")
-	c.sim.Others = map[string]*cluster.Cluster{"far.example.com": target}
+	c.sim.OtherClusters = map[string]*cluster.Cluster{"far.example.com": target}
 	c.create(newRequest("pvc-1", "n1", nil))
 	req := &csi.CreateSnapshotRequest{
 		Name:           "snapshot-1",
@@ -121,9 +122,9 @@ func TestSnapshotToCluster(t *testing.T) {
 	}
 }
 
-// TestRemoteFollowsItsSecret checks that a rotated key is applied to the remote, and that a class cannot
+// TestRemoteIsUpdatedFromSecret checks that a rotated key is applied to the remote, and that a class cannot
 // point the remote to another bucket.
-func TestRemoteFollowsItsSecret(t *testing.T) {
+func TestRemoteIsUpdatedFromSecret(t *testing.T) {
 	const prefix = "snap.linstor.csi.linbit.com/"
 	c := newFixture(t)
 	if _, err := c.storage.Encryption.Create(t.Context(), "hush"); err != nil {
@@ -147,8 +148,8 @@ func TestRemoteFollowsItsSecret(t *testing.T) {
 			t.Fatal(err)
 		}
 		stored, _ := c.sim.World().Remotes.Get("far")
-		if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != key ||
-			opened.CA != "CA "+key {
+		if settings, err := remote.S3Settings(c.sim.World(), stored); err != nil || settings.SecretKey != key ||
+			settings.CA != "CA "+key {
 			t.Errorf("the remote does not have the key %s (%v)", key, err)
 		}
 	}
@@ -161,7 +162,7 @@ func TestRemoteFollowsItsSecret(t *testing.T) {
 		req.Parameters[prefix+name] = before
 	}
 	stored, _ := c.sim.World().Remotes.Get("far")
-	if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != "rotated" {
+	if settings, err := remote.S3Settings(c.sim.World(), stored); err != nil || settings.SecretKey != "rotated" {
 		t.Errorf("a rejected class changed the remote's key (%v)", err)
 	}
 }

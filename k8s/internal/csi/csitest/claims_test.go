@@ -71,7 +71,7 @@ func TestConsistencyGroup(t *testing.T) {
 	}
 	for i, want := range []string{"n1 n2*", "n1"} {
 		must(c.ControllerUnpublishVolume(ctx, &csi.ControllerUnpublishVolumeRequest{VolumeId: ids[i], NodeId: "n2"}))
-		if got := c.replicas(group); got != want || len(devices) != 2 {
+		if got := c.replicaNodes(group); got != want || len(devices) != 2 {
 			t.Errorf("with %d members detached the replicas are %s, want %s; the devices were %v",
 				i+1, got, want, devices)
 		}

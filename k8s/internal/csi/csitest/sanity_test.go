@@ -66,12 +66,12 @@ func startDriver(t *testing.T, c *client.Client, kube ...*kubeapi.Client) string
 		Client:            c,
 		Kube:              cmp.Or(kube...),
 		ConsistencyGroups: len(kube) > 0,
-		Class:             class.Config{Namespace: "Aux/topology"},
+		Class:             class.Config{TopologyPrefix: "Aux/topology"},
 		NFSNamespace:      "storage",
 		Version:           "test",
 		Log:               log,
 	})
-	nodeServer := node.New(node.Config{Client: c, Mounter: &fakeMounter{}, Node: "n1", Namespace: "Aux/topology"})
+	nodeServer := node.New(node.Config{Client: c, Mounter: &fakeMounter{}, Node: "n1", TopologyPrefix: "Aux/topology"})
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() {

@@ -25,8 +25,8 @@ func TestSharedVolume(t *testing.T) {
 	r.VolumeCapabilities = []*csi.VolumeCapability{rwx}
 	v := c.create(r)
 	if len(v.GetAccessibleTopology()) > 0 ||
-		v.GetVolumeContext()[share.Export] != "nfs://nfs-pvc-1.storage.svc:12049/pvc-1" ||
-		v.GetVolumeContext()[share.Squash] != "root_squash" {
+		v.GetVolumeContext()[share.ExportAttribute] != "nfs://nfs-pvc-1.storage.svc:12049/pvc-1" ||
+		v.GetVolumeContext()[share.SquashAttribute] != "root_squash" {
 		t.Errorf("unexpected volume: %v", v)
 	}
 	vds, err := c.storage.VolumeDefinitions.List(t.Context(), "pvc-1")
@@ -34,7 +34,7 @@ func TestSharedVolume(t *testing.T) {
 	if err != nil || !hasStateVolume {
 		t.Fatalf("volume definitions: %v, %v", vds, err)
 	}
-	placed := c.replicas("pvc-1")
+	placed := c.replicaNodes("pvc-1")
 	other := "n1"
 	if strings.Contains(placed, other) {
 		other = "n2"
@@ -57,8 +57,8 @@ func TestSharedVolume(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := attach("pvc-1", rwx, v.GetVolumeContext()); err != nil || c.replicas("pvc-1") != placed {
-		t.Errorf("attaching an NFS client must not add a replica: replicas are on %s, %v", c.replicas("pvc-1"), err)
+	if _, err := attach("pvc-1", rwx, v.GetVolumeContext()); err != nil || c.replicaNodes("pvc-1") != placed {
+		t.Errorf("attaching an NFS client must not add a replica: replicas are on %s, %v", c.replicaNodes("pvc-1"), err)
 	}
 	devices, err := attach(share.ServerHandle("pvc-1"), mountCapability(), nil)
 	data, state := devices["linstor.csi.linbit.com/device-path"], devices["linstor.csi.linbit.com/state-device-path"]
@@ -75,13 +75,13 @@ func TestSharedVolume(t *testing.T) {
 		t.Errorf("cannot delete the clone of an exported volume: %v", err)
 	}
 	detach("pvc-1")
-	if got := c.replicas("pvc-1"); !strings.Contains(got, other+"*") {
+	if got := c.replicaNodes("pvc-1"); !strings.Contains(got, other+"*") {
 		t.Errorf("detaching the client also detached the server on %s: replicas are on %s", other, got)
 	}
 	_, err = c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: "pvc-1"})
 	c.expectError(err, codes.FailedPrecondition, "still exported over NFS on node "+other)
 	detach(share.ServerHandle("pvc-1"))
-	if got := c.replicas("pvc-1"); got != placed {
+	if got := c.replicaNodes("pvc-1"); got != placed {
 		t.Errorf("after detaching the server, replicas are on %s, want %s", got, placed)
 	}
 	if _, err := c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: "pvc-1"}); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -18,30 +18,30 @@ import (
 // sampleClass is a storage class with the expected attributes of its volumes.
 type sampleClass struct {
 	parameters            map[string]string
-	disks                 int
+	diskfulReplicas       int
 	replicated, encrypted bool
 }
 
 func sampleClasses() map[string]sampleClass {
 	return map[string]sampleClass{
-		"plain": {parameters: map[string]string{"layerList": "storage", "storagePool": "pool"}, disks: 1},
+		"plain": {parameters: map[string]string{"layerList": "storage", "storagePool": "pool"}, diskfulReplicas: 1},
 		"double": {
-			parameters: map[string]string{"autoPlace": "2", "storagePool": "pool"},
-			disks:      2,
-			replicated: true,
+			parameters:      map[string]string{"autoPlace": "2", "storagePool": "pool"},
+			diskfulReplicas: 2,
+			replicated:      true,
 		},
 		"secret": {
-			parameters: map[string]string{"layerList": "storage", "encryption": "true"},
-			disks:      1,
-			encrypted:  true,
+			parameters:      map[string]string{"layerList": "storage", "encryption": "true"},
+			diskfulReplicas: 1,
+			encrypted:       true,
 		},
 		"secret-pair": {
-			parameters: map[string]string{"autoPlace": "2", "encryption": "true"},
-			disks:      2,
-			replicated: true,
-			encrypted:  true,
+			parameters:      map[string]string{"autoPlace": "2", "encryption": "true"},
+			diskfulReplicas: 2,
+			replicated:      true,
+			encrypted:       true,
 		},
-		"by-group": {parameters: map[string]string{"resourceGroup": "encrypted"}, disks: 1, encrypted: true},
+		"by-group": {parameters: map[string]string{"resourceGroup": "encrypted"}, diskfulReplicas: 1, encrypted: true},
 	}
 }
 
@@ -52,7 +52,7 @@ func (c fixture) createSources(r *csi.CreateVolumeRequest) map[string]*csi.Volum
 	name := c.create(r).GetVolumeId()
 	v, err := c.storage.Resources.Volume(c.t.Context(), name, "n1", 0)
 	if err == nil {
-		err = c.sim.Node("n1").Machine.SetMark(v.DevicePath, simhost.MarkData, name)
+		err = c.sim.Node("n1").Machine.WriteContent(v.DevicePath, simhost.KeyUserData, name)
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -128,12 +128,14 @@ func (c fixture) expectCleanRejection(r *csi.CreateVolumeRequest, wantMessage st
 	}
 }
 
-// checkSatisfies checks a volume on the simulated nodes rather than in the driver's response.
+// checkSatisfies checks that a volume satisfies its class and holds data. It inspects the simulated nodes
+// rather than the driver's response.
 func (c fixture) checkSatisfies(v *csi.Volume, class sampleClass, data string) {
 	c.t.Helper()
-	nodes := strings.Fields(c.replicas(v.GetVolumeId()))
-	if len(nodes) != class.disks || class.replicated != (len(v.GetAccessibleTopology()) == 0) {
-		c.t.Fatalf("disks on %v, accessible from %v; want %d disks", nodes, v.GetAccessibleTopology(), class.disks)
+	nodes := strings.Fields(c.replicaNodes(v.GetVolumeId()))
+	if len(nodes) != class.diskfulReplicas || class.replicated != (len(v.GetAccessibleTopology()) == 0) {
+		c.t.Fatalf("disks on %v, accessible from %v; want %d disks",
+			nodes, v.GetAccessibleTopology(), class.diskfulReplicas)
 	}
 	for _, n := range nodes {
 		volume, err := c.storage.Resources.Volume(c.t.Context(), v.GetVolumeId(), n, 0)
@@ -143,7 +145,7 @@ func (c fixture) checkSatisfies(v *csi.Volume, class sampleClass, data string) {
 		if class.replicated != strings.HasPrefix(volume.DevicePath, "/dev/drbd") {
 			c.t.Errorf("the device on %s is %s", n, volume.DevicePath)
 		}
-		if got := c.sim.Node(n).Machine.Mark(volume.DevicePath, simhost.MarkData); got != data {
+		if got := c.sim.Node(n).Machine.ReadContent(volume.DevicePath, simhost.KeyUserData); got != data {
 			c.t.Errorf("%s on %s holds %q, want %q", volume.DevicePath, n, got, data)
 		}
 	}

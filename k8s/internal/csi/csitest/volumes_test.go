@@ -33,13 +33,13 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, kube ...*kubeapi.Client) fixture {
-	machines, c := startCluster(t)
+	sim, c := startCluster(t)
 	conn, err := grpc.NewClient(startDriver(t, c, kube...), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return fixture{t, csi.NewControllerClient(conn), c, machines, conn}
+	return fixture{t, csi.NewControllerClient(conn), c, sim, conn}
 }
 
 func mountCapability() *csi.VolumeCapability {
@@ -76,9 +76,9 @@ func (c fixture) create(r *csi.CreateVolumeRequest) *csi.Volume {
 	return out.GetVolume()
 }
 
-// replicas lists the nodes that have a replica of a volume. Diskless replicas are marked with "*", and
+// replicaNodes lists the nodes that have a replica of a volume. Diskless replicas are marked with "*", and
 // tiebreakers are omitted.
-func (c fixture) replicas(id string) string {
+func (c fixture) replicaNodes(id string) string {
 	c.t.Helper()
 	list, err := c.storage.Resources.List(c.t.Context(), id)
 	if err != nil {
@@ -116,7 +116,7 @@ func TestReplicatedVolume(t *testing.T) {
 	if len(v.GetAccessibleTopology()) > 0 || v.GetVolumeId() != "pvc-1" {
 		t.Errorf("got volume %v, want pvc-1 without topology constraints", v)
 	}
-	placed := c.replicas("pvc-1")
+	placed := c.replicaNodes("pvc-1")
 	if !strings.Contains(placed, "n3") || len(strings.Fields(placed)) != 2 {
 		t.Fatalf("replicas are on %s, want two with one on n3", placed)
 	}
@@ -132,7 +132,7 @@ func TestReplicatedVolume(t *testing.T) {
 	if err != nil || !strings.HasPrefix(out.GetPublishContext()["linstor.csi.linbit.com/device-path"], "/dev/drbd") {
 		t.Fatalf("attached to %s: %v, %v", other, out, err)
 	}
-	if got := c.replicas("pvc-1"); !strings.Contains(got, other+"*") {
+	if got := c.replicaNodes("pvc-1"); !strings.Contains(got, other+"*") {
 		t.Errorf("after attaching, replicas are on %s", got)
 	}
 	if _, err := c.ControllerUnpublishVolume(t.Context(), &csi.ControllerUnpublishVolumeRequest{
@@ -141,7 +141,7 @@ func TestReplicatedVolume(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if got := c.replicas("pvc-1"); got != placed {
+	if got := c.replicaNodes("pvc-1"); got != placed {
 		t.Errorf("after detaching, replicas are on %s, want %s", got, placed)
 	}
 }
@@ -243,7 +243,7 @@ func TestLocalVolume(t *testing.T) {
 		VolumeCapability: mountCapability(),
 	})
 	c.expectError(err, codes.FailedPrecondition, "its data is on node n2")
-	if got := c.replicas("pvc-1"); got != "n2" {
+	if got := c.replicaNodes("pvc-1"); got != "n2" {
 		t.Errorf("replicas are on %s", got)
 	}
 }
@@ -266,7 +266,7 @@ func TestLocalClone(t *testing.T) {
 	c.expectError(err, codes.ResourceExhausted, "is on node n2")
 	c.create(clone("pvc-3", "n2"))
 	all, err := c.storage.ResourceDefinitions.List(t.Context())
-	if err != nil || len(all) != 2 || c.replicas("pvc-3") != "n2" {
+	if err != nil || len(all) != 2 || c.replicaNodes("pvc-3") != "n2" {
 		t.Errorf("resource definitions: %v, %v", all, err)
 	}
 }
@@ -323,7 +323,7 @@ func TestVolumeAttributesClass(t *testing.T) {
 		if err != nil || rd.Props[buffers] != tt.buffers {
 			t.Errorf("%v: max-buffers is %q, %v", tt.params, rd.Props[buffers], err)
 		}
-		if got := c.replicas("pvc-1"); len(strings.Fields(got)) != tt.replicas {
+		if got := c.replicaNodes("pvc-1"); len(strings.Fields(got)) != tt.replicas {
 			t.Errorf("%v: replicas are on %s", tt.params, got)
 		}
 	}
@@ -348,7 +348,7 @@ func TestDetachFromDeadNode(t *testing.T) {
 	dead, volumes := c.sim.Node("n4"), map[string]string{"two": "n1 n2", "three": "n1 n2 n3"}
 	for id, nodes := range volumes {
 		c.create(newRequest(id, "n1", map[string]string{"nodeList": nodes}))
-		must(id, dead.Machine.Hold(attach(id, "n4")))
+		must(id, dead.Machine.HoldOpen(attach(id, "n4")))
 	}
 	dead.Stop()
 	dead.Machine.PowerLoss(0)
@@ -356,7 +356,7 @@ func TestDetachFromDeadNode(t *testing.T) {
 	for id := range volumes {
 		must(c.ControllerUnpublishVolume(ctx, &csi.ControllerUnpublishVolumeRequest{VolumeId: id, NodeId: "n4"}))
 		device := attach(id, "n5")
-		kubetest.Eventually(t, "<nil>", func() string { return fmt.Sprint(c.sim.Node("n5").Machine.Hold(device)) })
+		kubetest.Eventually(t, "<nil>", func() string { return fmt.Sprint(c.sim.Node("n5").Machine.HoldOpen(device)) })
 	}
 }
 

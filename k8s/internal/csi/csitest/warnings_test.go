@@ -10,7 +10,7 @@ import (
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
 )
@@ -19,7 +19,7 @@ func TestSnapshotWarningIsLogged(t *testing.T) {
 	c := newFixture(t)
 	c.create(newRequest("pvc-1", "n1", nil))
 	api := c.sim.Controller().API()
-	warning := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	warningProxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {
 			api.ServeHTTP(w, r)
 			return
@@ -31,11 +31,11 @@ func TestSnapshotWarningIsLogged(t *testing.T) {
 			Cause:   "freeze timed out",
 		}})
 	}))
-	defer warning.Close()
+	defer warningProxy.Close()
 
 	var log strings.Builder
 	server := controller.New(controller.Config{
-		Client: must(client.New(client.Config{Controllers: []string{warning.URL}})),
+		Client: must(client.New(client.Config{Controllers: []string{warningProxy.URL}})),
 		Log:    slog.New(slog.NewTextHandler(&log, nil)),
 	})
 	created := must(server.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{

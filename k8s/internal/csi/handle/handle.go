@@ -20,8 +20,10 @@ const Driver = "linstor.csi.linbit.com"
 
 var validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9\-_]{1,47}$`)
 
-// Valid reports whether name is a valid name for a resource or snapshot.
-func Valid(name string) bool { return validName.MatchString(name) && !strings.EqualFold(name, "all") }
+// IsValidName reports whether name is a valid name for a resource or snapshot.
+func IsValidName(name string) bool {
+	return validName.MatchString(name) && !strings.EqualFold(name, "all")
+}
 
 // Resource returns the resource name of a volume handle, which is the part before the first slash.
 func Resource(volume string) string {
@@ -48,27 +50,27 @@ func Join(resource string, number int32) string {
 	return resource + "/" + fmt.Sprint(number)
 }
 
-// ConsistencyGroup returns the name of the resource for the claims in a namespace that have the label of a
-// group.
+// ConsistencyGroup returns the name of the resource that holds the claims of a consistency group in a
+// namespace.
 func ConsistencyGroup(namespace, group string) string {
-	return "cg-" + Hashed(Driver, namespace+"/"+group)
+	return "cg-" + HashUUID(Driver, namespace+"/"+group)
 }
 
-// Volume returns the resource name for a requested name. A valid name is returned unchanged.
-func Volume(requested string) string { return validOrHashed("vol-", requested) }
+// VolumeName returns the resource name for a requested name. A valid name is returned unchanged.
+func VolumeName(requested string) string { return validOrHashed("vol-", requested) }
 
-// Snapshot returns the snapshot name for a requested name. A valid name is returned unchanged.
-func Snapshot(requested string) string { return validOrHashed("snapshot-", requested) }
+// SnapshotName returns the snapshot name for a requested name. A valid name is returned unchanged.
+func SnapshotName(requested string) string { return validOrHashed("snapshot-", requested) }
 
 func validOrHashed(prefix, requested string) string {
-	if Valid(requested) {
+	if IsValidName(requested) {
 		return requested
 	}
-	return prefix + Hashed(Driver, requested)
+	return prefix + HashUUID(Driver, requested)
 }
 
-// Hashed returns a version 5 UUID for text, in a namespace that is a string rather than a UUID.
-func Hashed(namespace, text string) string {
+// HashUUID returns a version 5 UUID for text, in a namespace that is a string rather than a UUID.
+func HashUUID(namespace, text string) string {
 	sum := sha1.Sum([]byte(namespace + text)) //nolint:gosec // version 5 UUIDs are defined with SHA-1
 	id := uuid.UUID(sum[:16])
 	id[6] = id[6]&0x0f | 0x50
@@ -86,7 +88,8 @@ const (
 	Linstor = "Linstor"
 )
 
-// SnapshotID is a parsed snapshot handle.
+// SnapshotID is a parsed snapshot handle. A handle is KIND://REMOTE/VOLUME/SNAPSHOT, or only the snapshot's
+// name (a bare name).
 type SnapshotID struct {
 	// Kind is InCluster, S3 or Linstor. It is empty for a bare name.
 	Kind string
@@ -111,7 +114,7 @@ func (s SnapshotID) String() string {
 func ParseSnapshot(id string) (SnapshotID, error) {
 	kind, rest, ok := strings.Cut(id, "://")
 	if !ok {
-		if !Valid(id) {
+		if !IsValidName(id) {
 			return SnapshotID{}, fmt.Errorf("%q is not a valid snapshot name", id)
 		}
 		return SnapshotID{Name: id}, nil

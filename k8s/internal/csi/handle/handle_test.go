@@ -5,17 +5,17 @@ import (
 	"testing"
 )
 
-// TestVolume pins the resource names by which the volumes of existing installations are found.
-func TestVolume(t *testing.T) {
+// TestVolumeName pins the resource names by which the volumes of existing installations are found.
+func TestVolumeName(t *testing.T) {
 	for requested, want := range map[string]string{
 		"pvc-0c3a1a4e-4b0b-4b0e-9d1f-0d4f4a3d2a11": "pvc-0c3a1a4e-4b0b-4b0e-9d1f-0d4f4a3d2a11",
 		"_x":                    "_x",
-		"all":                   "vol-" + Hashed(Driver, "all"),
-		"a.b":                   "vol-" + Hashed(Driver, "a.b"),
-		strings.Repeat("a", 49): "vol-" + Hashed(Driver, strings.Repeat("a", 49)),
+		"all":                   "vol-" + HashUUID(Driver, "all"),
+		"a.b":                   "vol-" + HashUUID(Driver, "a.b"),
+		strings.Repeat("a", 49): "vol-" + HashUUID(Driver, strings.Repeat("a", 49)),
 	} {
-		if got := Volume(requested); got != want || !Valid(got) {
-			t.Errorf("Volume(%q) = %q, want %q", requested, got, want)
+		if got := VolumeName(requested); got != want || !IsValidName(got) {
+			t.Errorf("VolumeName(%q) = %q, want %q", requested, got, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
@@ -61,7 +61,7 @@ func blockedReason(r v1.ResourceWithVolumes) string {
 		return ""
 	case r.State.NoQuorum:
 		return "no quorum"
-	// snapshots suspend I/O with the reason "user"
+	// The reason "user" is ignored, because taking a snapshot briefly suspends I/O with that reason.
 	case slices.ContainsFunc(r.State.Suspended, func(reason string) bool { return reason != "user" }):
 		return "I/O is suspended"
 	}

@@ -51,8 +51,8 @@ func InCluster() (*Client, error) {
 	return New(cfg)
 }
 
-// core starts a GET request in the core API group.
-func (c *Client) core() *rest.Request { return c.rest.Get().AbsPath("/api/v1") }
+// coreRequest starts a GET request in the core API group.
+func (c *Client) coreRequest() *rest.Request { return c.rest.Get().AbsPath("/api/v1") }
 
 // fetch sends a request and decodes the JSON response into out. It does not retry, because the CSI sidecars do.
 func fetch(ctx context.Context, req *rest.Request, out any) error {

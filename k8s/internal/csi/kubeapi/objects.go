@@ -20,7 +20,7 @@ type metadata struct {
 // ConsistencyGroup returns the consistency group from the label of a claim, or "" if it has none.
 func (c *Client) ConsistencyGroup(ctx context.Context, namespace, claim string) (string, error) {
 	var pvc struct{ Metadata metadata }
-	err := fetch(ctx, c.core().Namespace(namespace).Resource("persistentvolumeclaims").Name(claim), &pvc)
+	err := fetch(ctx, c.coreRequest().Namespace(namespace).Resource("persistentvolumeclaims").Name(claim), &pvc)
 	return pvc.Metadata.Labels[handle.Driver+"/consistency-group"], err
 }
 
@@ -42,7 +42,7 @@ func (c *Client) Writers(ctx context.Context, namespace, claim string) ([]string
 			Status   struct{ Phase string }
 		}
 	}
-	if err := fetch(ctx, c.core().Namespace(namespace).Resource("pods"), &pods); err != nil {
+	if err := fetch(ctx, c.coreRequest().Namespace(namespace).Resource("pods"), &pods); err != nil {
 		return nil, err
 	}
 	vmByPod, writers := map[string]string{}, map[string]bool{}
@@ -68,7 +68,7 @@ func (c *Client) Writers(ctx context.Context, namespace, claim string) ([]string
 }
 
 // Volume describes a persistent volume: its name, its reclaim policy, and its claim, if any.
-type Volume struct{ Name, Policy, Namespace, Claim string }
+type Volume struct{ Name, ReclaimPolicy, Namespace, Claim string }
 
 // Volumes returns the persistent volumes of this driver that have the given volume handle.
 func (c *Client) Volumes(ctx context.Context, volumeHandle string) ([]Volume, error) {
@@ -82,15 +82,15 @@ func (c *Client) Volumes(ctx context.Context, volumeHandle string) ([]Volume, er
 			}
 		}
 	}
-	err := fetch(ctx, c.core().Resource("persistentvolumes"), &all)
+	err := fetch(ctx, c.coreRequest().Resource("persistentvolumes"), &all)
 	var out []Volume
 	for _, pv := range all.Items {
 		if s := pv.Spec; s.CSI.Driver == handle.Driver && s.CSI.VolumeHandle == volumeHandle {
 			out = append(out, Volume{
-				Name:      pv.Metadata.Name,
-				Policy:    s.PersistentVolumeReclaimPolicy,
-				Namespace: s.ClaimRef.Namespace,
-				Claim:     s.ClaimRef.Name,
+				Name:          pv.Metadata.Name,
+				ReclaimPolicy: s.PersistentVolumeReclaimPolicy,
+				Namespace:     s.ClaimRef.Namespace,
+				Claim:         s.ClaimRef.Name,
 			})
 		}
 	}
@@ -128,7 +128,7 @@ func (c *Client) SnapshotSecret(ctx context.Context, parameters map[string]strin
 		return nil, nil
 	}
 	var secret struct{ Data map[string][]byte }
-	req := c.core().Namespace(parameters[key+"namespace"]).Resource("secrets").Name(parameters[key+"name"])
+	req := c.coreRequest().Namespace(parameters[key+"namespace"]).Resource("secrets").Name(parameters[key+"name"])
 	err := fetch(ctx, req, &secret)
 	out := map[string]string{}
 	for k, v := range secret.Data {

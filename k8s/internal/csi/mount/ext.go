@@ -3,16 +3,16 @@ package mount
 import "encoding/binary"
 
 const (
-	extSuperblock = 1024 // offset of the superblock
-	extLength     = 0x154
+	extSuperblockOffset = 1024 // offset of the superblock
+	extSuperblockLength = 0x154
 )
 
-// extBytes returns the size of an ext2, ext3 or ext4 file system from its superblock, or 0 if sb is not an
+// extSizeBytes returns the size of an ext2, ext3 or ext4 file system from its superblock, or 0 if sb is not an
 // ext superblock. The field offsets are from the kernel's ext4 documentation.
-func extBytes(sb []byte) int64 {
+func extSizeBytes(sb []byte) int64 {
 	const magic, incompat64Bit = 0xEF53, 0x80
 	le := binary.LittleEndian
-	if len(sb) < extLength || le.Uint16(sb[0x38:]) != magic {
+	if len(sb) < extSuperblockLength || le.Uint16(sb[0x38:]) != magic {
 		return 0
 	}
 	blocks := uint64(le.Uint32(sb[0x4:]))
@@ -25,5 +25,5 @@ func extBytes(sb []byte) int64 {
 // extNeedsRecovery reports whether a superblock has the flag INCOMPAT_RECOVER.
 func extNeedsRecovery(sb []byte) bool {
 	const recoverFlag = 0x4
-	return extBytes(sb) > 0 && binary.LittleEndian.Uint32(sb[0x60:])&recoverFlag != 0
+	return extSizeBytes(sb) > 0 && binary.LittleEndian.Uint32(sb[0x60:])&recoverFlag != 0
 }

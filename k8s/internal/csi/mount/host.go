@@ -87,11 +87,11 @@ func (Host) Source(target string) (string, error) {
 
 // Mount implements Mounter.
 func (h Host) Mount(ctx context.Context, r Request) error {
-	o, err := h.observe(ctx, r)
+	o, err := h.inspectDevice(ctx, r)
 	if err != nil {
 		return err
 	}
-	if !r.ReadOnly || o.dirty {
+	if !r.ReadOnly || o.needsReplay {
 		if err := clearReadOnly(r.Device); err != nil {
 			return err
 		}
@@ -115,26 +115,26 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 			return err
 		}
 	}
-	if r.FS != "xfs" || r.ReadOnly || r.Staged != "" {
+	if r.FS != "xfs" || r.ReadOnly || r.StagingPath != "" {
 		return nil
 	}
-	return h.afterXFS(ctx, r.Target, settings)
+	return h.finishXFSMount(ctx, r.Target, settings)
 }
 
-func (h Host) observe(ctx context.Context, r Request) (observed, error) {
+func (h Host) inspectDevice(ctx context.Context, r Request) (deviceState, error) {
 	targets, err := h.Targets(r.Device)
-	o := observed{inUse: len(targets) > 0}
+	o := deviceState{inUse: len(targets) > 0}
 	switch {
 	case err != nil, r.FS == "", o.inUse:
 	case r.ReadOnly:
-		o.dirty, err = needsReplay(ctx, r.FS, r.Device)
+		o.needsReplay, err = needsReplay(ctx, r.FS, r.Device)
 	default:
-		o.larger, err = needsGrow(r.Device)
+		o.needsGrow, err = needsGrow(r.Device)
 	}
 	return o, err
 }
 
-func (h Host) afterXFS(ctx context.Context, target string, settings []string) error {
+func (h Host) finishXFSMount(ctx context.Context, target string, settings []string) error {
 	if err := h.Grow(ctx, target); err != nil {
 		return err
 	}
@@ -174,10 +174,11 @@ func clearReadOnly(device string) error {
 	return nil
 }
 
-// needsGrow reports whether an ext file system is smaller than its device by at least one block.
+// needsGrow reports whether an ext file system is smaller than its device by at least 64 KiB, the largest
+// block size.
 func needsGrow(device string) (bool, error) {
 	sb, size, err := readSuperblock(device)
-	have := extBytes(sb)
+	have := extSizeBytes(sb)
 	return have > 0 && size-have >= 64<<10, err
 }
 
@@ -188,8 +189,8 @@ func readSuperblock(device string) (sb []byte, size int64, err error) {
 		return nil, 0, fmt.Errorf("cannot open the device: %w", err)
 	}
 	defer f.Close()
-	sb = make([]byte, extLength)
-	if _, err := f.ReadAt(sb, extSuperblock); err != nil {
+	sb = make([]byte, extSuperblockLength)
+	if _, err := f.ReadAt(sb, extSuperblockOffset); err != nil {
 		return nil, 0, fmt.Errorf("cannot read the superblock on %s: %w", device, err)
 	}
 	if size, err = f.Seek(0, 2); err != nil {
@@ -200,14 +201,14 @@ func readSuperblock(device string) (sb []byte, size int64, err error) {
 
 // Unmount implements Mounter.
 func (h Host) Unmount(ctx context.Context, target string) error {
-	below, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
+	submounts, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
 		return !strings.HasPrefix(m.Mountpoint, target+"/"), false
 	})
 	if err != nil {
 		return fmt.Errorf("cannot read the mount table: %w", err)
 	}
-	if len(below) > 0 {
-		if err := h.Unmount(ctx, below[len(below)-1].Mountpoint); err != nil {
+	if len(submounts) > 0 {
+		if err := h.Unmount(ctx, submounts[len(submounts)-1].Mountpoint); err != nil {
 			return err
 		}
 		return h.Unmount(ctx, target)

@@ -19,9 +19,9 @@ type Request struct {
 	FS       string
 	Options  []string
 	ReadOnly bool
-	// Staged is a path at which the file system is already mounted. If it is set, Target becomes a bind mount
+	// StagingPath is a path at which the file system is already mounted. If it is set, Target becomes a bind mount
 	// of it.
-	Staged string
+	StagingPath string
 	// XFSCommands are xfs_io commands, separated by ';', that run after the mount.
 	XFSCommands string
 }
@@ -56,28 +56,28 @@ type command struct {
 	okCodes []int
 }
 
-// observed is the state of a device before it is mounted.
-type observed struct {
+// deviceState is the state of a device before it is mounted.
+type deviceState struct {
 	// inUse is set if the device is mounted elsewhere on the node.
 	inUse bool
-	// larger is set if the device has grown beyond its ext file system.
-	larger bool
-	// dirty is set if the journal has to be replayed. It is determined only for read-only mounts.
-	dirty bool
+	// needsGrow is set if the device has grown beyond its ext file system.
+	needsGrow bool
+	// needsReplay is set if the journal has to be replayed. It is determined only for read-only mounts.
+	needsReplay bool
 }
 
 // mountCommands returns the commands that mount a file system. An ext4 file system that is smaller than its
 // device is grown before it is mounted, which requires no kernel privilege.
-func mountCommands(r Request, o observed) ([]command, error) {
-	if strings.HasPrefix(r.Device, "-") || strings.HasPrefix(r.Target, "-") || strings.HasPrefix(r.Staged, "-") {
-		return nil, fmt.Errorf("the paths %q, %q and %q must be absolute", r.Device, r.Target, r.Staged)
+func mountCommands(r Request, o deviceState) ([]command, error) {
+	if strings.HasPrefix(r.Device, "-") || strings.HasPrefix(r.Target, "-") || strings.HasPrefix(r.StagingPath, "-") {
+		return nil, fmt.Errorf("the paths %q, %q and %q must be absolute", r.Device, r.Target, r.StagingPath)
 	}
-	if r.Staged != "" {
+	if r.StagingPath != "" {
 		bind := "bind"
 		if r.ReadOnly {
 			bind = "bind,ro"
 		}
-		return []command{{args: []string{"mount", "-o", bind, r.Staged, r.Target}}}, nil
+		return []command{{args: []string{"mount", "-o", bind, r.StagingPath, r.Target}}}, nil
 	}
 	opts := append([]string{"_netdev"}, r.Options...)
 	if r.FS == "xfs" {
@@ -91,19 +91,20 @@ func mountCommands(r Request, o observed) ([]command, error) {
 	}
 	var out []command
 	if r.ReadOnly {
-		// The kernel cannot replay a journal on a read-only mount of DRBD, which stays Secondary.
-		if o.dirty {
+		// With a read-only mount, DRBD stays Secondary, so the kernel cannot replay the journal. It is
+		// replayed beforehand.
+		if o.needsReplay {
 			out = replayCommands(r, mount("-w"))
 		}
 		return append(out, mount("-r", "ro", "norecovery")), nil
 	}
 	if strings.HasPrefix(r.FS, "ext") && !o.inUse {
 		check := []string{"e2fsck", "-p", r.Device}
-		if o.larger {
+		if o.needsGrow {
 			check = []string{"e2fsck", "-f", "-p", r.Device}
 		}
 		out = append(out, command{args: check, okCodes: []int{0, 1}})
-		if o.larger {
+		if o.needsGrow {
 			out = append(out, command{args: []string{"resize2fs", r.Device}})
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func TestMountCommands(t *testing.T) {
 	for name, tt := range map[string]struct {
 		r    Request
-		o    observed
+		o    deviceState
 		want string
 	}{
 		"ext4": {
@@ -23,22 +23,22 @@ func TestMountCommands(t *testing.T) {
 		},
 		"device has grown": {
 			r:    Request{FS: "ext4"},
-			o:    observed{larger: true},
+			o:    deviceState{needsGrow: true},
 			want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod",
 		},
 		"second pod": {
 			r:    Request{FS: "ext4"},
-			o:    observed{inUse: true, larger: true},
+			o:    deviceState{inUse: true, needsGrow: true},
 			want: "mount -t ext4 -o _netdev -w /dev/x /pod",
 		},
 		"read-only": {
 			r:    Request{FS: "ext4", ReadOnly: true},
-			o:    observed{larger: true},
+			o:    deviceState{needsGrow: true},
 			want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod",
 		},
 		"xfs, maybe a clone": {r: Request{FS: "xfs"}, want: "mount -t xfs -o _netdev,nouuid -w /dev/x /pod"},
 		"staged": {
-			r:    Request{FS: "xfs", Staged: "/stage", ReadOnly: true},
+			r:    Request{FS: "xfs", StagingPath: "/stage", ReadOnly: true},
 			want: "mount -o bind,ro /stage /pod",
 		},
 	} {
@@ -67,12 +67,12 @@ func loopDevice(t *testing.T, file string, size int64) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	device := strings.TrimSpace(output(t, "losetup", "-f", "--show", file))
-	t.Cleanup(func() { output(t, "losetup", "-d", device) })
+	device := strings.TrimSpace(mustRun(t, "losetup", "-f", "--show", file))
+	t.Cleanup(func() { mustRun(t, "losetup", "-d", device) })
 	return device
 }
 
-func output(t *testing.T, args ...string) string {
+func mustRun(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	if err != nil {
@@ -90,7 +90,7 @@ func TestHost(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	output(t, "mkfs.ext4", "-q", file, "32M")
+	mustRun(t, "mkfs.ext4", "-q", file, "32M")
 	device := loopDevice(t, file, 64<<20)
 	for _, r := range []Request{
 		{Device: device, Target: filepath.Join(dir, "fs"), FS: "ext4"},
@@ -132,11 +132,11 @@ func mountForTest(t *testing.T, r Request) {
 	if err := (Host{}).Mount(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { output(t, "umount", r.Target) })
+	t.Cleanup(func() { mustRun(t, "umount", r.Target) })
 }
 
-// TestReadOnlyMounts checks that readers see all synced files, both beside the writer and in a snapshot
-// of the mounted file system, where the files are only in the journal.
+// TestReadOnlyMounts checks that readers see all synced files. One reader shares the mount with a writer. The
+// other mounts a snapshot of the mounted file system, in which the files are only in the journal.
 func TestReadOnlyMounts(t *testing.T) {
 	tools.Need(t, "losetup", "mkfs.ext4", "mkfs.xfs", "e2fsck", "xfs_logprint", "mount")
 	for _, fs := range []string{"ext4", "xfs"} {
@@ -145,22 +145,22 @@ func TestReadOnlyMounts(t *testing.T) {
 			dir := t.TempDir()
 			inDir := func(name string) string { return filepath.Join(dir, name) }
 			device := loopDevice(t, inDir("disk"), size)
-			output(t, "mkfs."+fs, "-q", device)
+			mustRun(t, "mkfs."+fs, "-q", device)
 			mountForTest(t, Request{Device: device, Target: inDir("stage"), FS: fs})
-			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`,
+			mustRun(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`,
 				inDir("stage"))
-			output(t, "cp", "--sparse=always", inDir("disk"), inDir("snapshot"))
+			mustRun(t, "cp", "--sparse=always", inDir("disk"), inDir("snapshot"))
 			snapshot := loopDevice(t, inDir("snapshot"), size)
 			mountForTest(t, Request{
-				Device:   device,
-				Target:   inDir("reader"),
-				FS:       fs,
-				Staged:   inDir("stage"),
-				ReadOnly: true,
+				Device:      device,
+				Target:      inDir("reader"),
+				FS:          fs,
+				StagingPath: inDir("stage"),
+				ReadOnly:    true,
 			})
 			mountForTest(t, Request{Device: snapshot, Target: inDir("restored"), FS: fs, ReadOnly: true})
 			for _, target := range []string{"reader", "restored"} {
-				if got := output(t, "sh", "-c", `cat "$0"/f*`, inDir(target)); got != strings.Repeat("row\n", 20) {
+				if got := mustRun(t, "sh", "-c", `cat "$0"/f*`, inDir(target)); got != strings.Repeat("row\n", 20) {
 					t.Errorf("%s has %q", target, got)
 				}
 				if err := os.WriteFile(inDir(target+"/new"), nil, 0o600); err == nil {

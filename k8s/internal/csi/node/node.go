@@ -32,9 +32,9 @@ type Config struct {
 	Mounter mount.Mounter
 	// Node is the name of this node.
 	Node string
-	// Namespace is the namespace of the node properties that are topology keys.
-	Namespace  string
-	PoolLabels bool
+	// TopologyPrefix is the key prefix of the storage node properties that form the topology.
+	TopologyPrefix string
+	PoolLabels     bool
 }
 
 // Server implements the CSI node service.
@@ -83,10 +83,10 @@ func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*c
 			return nil, status.Errorf(codes.Unavailable, "cannot list the storage pools of node %s: %v",
 				s.cfg.Node, err)
 		}
-		pools = topology.Pools(all)[strings.ToLower(n.Name)]
+		pools = topology.PoolsByNode(all)[strings.ToLower(n.Name)]
 	}
 	return &csi.NodeGetInfoResponse{NodeId: n.Name, MaxVolumesPerNode: maxVolumes,
-		AccessibleTopology: &csi.Topology{Segments: topology.Of(n, s.cfg.Namespace, pools)}}, nil
+		AccessibleTopology: &csi.Topology{Segments: topology.Of(n, s.cfg.TopologyPrefix, pools)}}, nil
 }
 
 // NodePublishVolume mounts a volume at the target path of a pod.
@@ -108,7 +108,7 @@ func (s *Server) NodePublishVolume(
 	if resource, ok := share.ParseServerHandle(r.GetVolumeId()); ok {
 		return s.publishServer(ctx, r, resource)
 	}
-	if r.GetVolumeContext()[share.Export] != "" {
+	if r.GetVolumeContext()[share.ExportAttribute] != "" {
 		return s.publishClient(ctx, r)
 	}
 	return &csi.NodePublishVolumeResponse{}, s.publishDevice(ctx, r)
@@ -138,13 +138,14 @@ func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequ
 		if err := requireFields("staging path", r.GetStagingTargetPath()); err != nil {
 			return err
 		}
-		// The kubelet does not stage a volume that was in use before the driver supported staging.
-		// A bind mount of the empty directory would put the pod's data on the node's root disk.
+		// The kubelet does not stage a volume that was in use before the driver supported staging, so it is
+		// staged here if necessary. Otherwise the empty staging directory would be bind-mounted, and the
+		// pod's data would end up on the node's root disk.
 		staged := stagingMount(r, device)
 		if err := s.ensureMounted(ctx, id, staged); err != nil {
 			return err
 		}
-		m.FS, m.Staged = staged.FS, staged.Target
+		m.FS, m.StagingPath = staged.FS, staged.Target
 	}
 	return s.ensureMounted(ctx, id, m)
 }
@@ -236,7 +237,7 @@ func (s *Server) NodeExpandVolume(
 		path = r.GetStagingTargetPath() // the pod's mount may be read-only
 	}
 	if _, ok := share.ParseServerHandle(r.GetVolumeId()); ok {
-		path = filepath.Join(r.GetVolumePath(), share.Data)
+		path = filepath.Join(r.GetVolumePath(), share.DataDir)
 	}
 	if err := s.cfg.Mounter.Grow(ctx, path); err != nil {
 		return nil, status.Errorf(codes.Internal, "cannot grow the file system of volume %s: %v", r.GetVolumeId(), err)

@@ -22,7 +22,7 @@ func (s *Server) publishClient(
 		return nil, status.Errorf(codes.InvalidArgument,
 			"volume %s is exported over NFS and cannot be used as a raw device", r.GetVolumeId())
 	}
-	server, err := share.Address(r.GetVolumeContext()[share.Export], r.GetVolumeId())
+	server, err := share.Address(r.GetVolumeContext()[share.ExportAttribute], r.GetVolumeId())
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "volume %s: %v", r.GetVolumeId(), err)
 	}
@@ -51,14 +51,14 @@ func (s *Server) publishClient(
 func (s *Server) publishServer(
 	ctx context.Context, r *csi.NodePublishVolumeRequest, resource string,
 ) (*csi.NodePublishVolumeResponse, error) {
-	data, state := r.GetPublishContext()[controller.ContextDevice], r.GetPublishContext()[controller.ContextState]
+	data, state := r.GetPublishContext()[controller.ContextDevice], r.GetPublishContext()[controller.ContextStateDevice]
 	if data == "" || state == "" {
 		return nil, status.Errorf(codes.InvalidArgument,
 			"volume %s: the publish context is missing the data or state device", r.GetVolumeId())
 	}
 	outer := mount.Request{Device: state, Target: r.GetTargetPath(), FS: controller.DefaultFS}
 	inner := stagingMount(r, data)
-	inner.Target = filepath.Join(r.GetTargetPath(), share.Data)
+	inner.Target = filepath.Join(r.GetTargetPath(), share.DataDir)
 	for _, m := range []mount.Request{outer, inner} {
 		targets, err := s.cfg.Mounter.Targets(m.Device)
 		if err == nil && !slices.Contains(targets, m.Target) {

@@ -24,8 +24,8 @@ type volumeRequest interface {
 	GetPublishContext() map[string]string
 }
 
-// NodeStageVolume mounts a file system once for all pods of the node, which get bind mounts of it.
-// Raw volumes and both ends of an NFS export are mounted when they are published.
+// NodeStageVolume mounts a file system once for all pods of the node, which get bind mounts of it. Raw
+// volumes, NFS clients and NFS servers are not staged; they are mounted when they are published.
 func (s *Server) NodeStageVolume(
 	ctx context.Context, r *csi.NodeStageVolumeRequest,
 ) (*csi.NodeStageVolumeResponse, error) {
@@ -36,7 +36,7 @@ func (s *Server) NodeStageVolume(
 		return nil, status.Error(codes.InvalidArgument, "volume capability is missing")
 	}
 	_, isServer := share.ParseServerHandle(r.GetVolumeId())
-	if isServer || r.GetVolumeContext()[share.Export] != "" || r.GetVolumeCapability().GetMount() == nil {
+	if isServer || r.GetVolumeContext()[share.ExportAttribute] != "" || r.GetVolumeCapability().GetMount() == nil {
 		return &csi.NodeStageVolumeResponse{}, nil
 	}
 	release, err := s.busy.Acquire(r.GetVolumeId())

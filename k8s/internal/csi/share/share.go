@@ -20,12 +20,12 @@ import (
 
 // Volume attributes of a persistent volume.
 const (
-	// Export holds the URL at which a shared volume is exported.
-	Export = handle.Driver + "/nfs-export"
-	// Squash holds the squash mode of the export. ConfigTemplate holds the path of the configuration template
-	// in the server's pod.
-	Squash         = handle.Driver + "/nfs-squash"
-	ConfigTemplate = handle.Driver + "/nfs-config-template"
+	// ExportAttribute holds the URL at which a shared volume is exported.
+	ExportAttribute = handle.Driver + "/nfs-export"
+	// SquashAttribute holds the squash mode of the export. ConfigTemplateAttribute holds the path of the
+	// configuration template in the server's pod.
+	SquashAttribute         = handle.Driver + "/nfs-squash"
+	ConfigTemplateAttribute = handle.Driver + "/nfs-config-template"
 )
 
 // Port and directory layout of an NFS server.
@@ -33,10 +33,10 @@ const (
 	// Port is the port on which every server listens in its pod. It is not the standard NFS port, because any
 	// tenant can make a node mount from that port with a pod volume of type nfs.
 	Port = 12049
-	// Data is the directory for user data.
-	Data = "data"
-	// State is the directory for the client recovery state, which a server needs when it starts on another node.
-	State = "state"
+	// DataDir is the directory for user data.
+	DataDir = "data"
+	// StateDir is the directory for the client recovery state, which a server needs when it starts on another node.
+	StateDir = "state"
 )
 
 const serverSuffix = "/nfs"
@@ -57,7 +57,7 @@ func Name(resource string) string {
 	if dnsLabel.MatchString(resource) {
 		return "nfs-" + resource
 	}
-	return "nfs-" + handle.Hashed(handle.Driver, resource)
+	return "nfs-" + handle.HashUUID(handle.Driver, resource)
 }
 
 // URL returns the NFS URL of a resource.
@@ -73,18 +73,19 @@ func URL(namespace, resource string) string {
 func Namespace(export string) (string, error) {
 	u, err := url.Parse(export)
 	if err != nil {
-		return "", fmt.Errorf("attribute %s: %w", Export, err)
+		return "", fmt.Errorf("attribute %s: %w", ExportAttribute, err)
 	}
 	parts := strings.Split(u.Hostname(), ".")
 	if u.Scheme != "nfs" || len(parts) < 2 {
-		return "", fmt.Errorf("attribute %s: %q is not of the form nfs://SERVICE.NAMESPACE.svc/VOLUME", Export, export)
+		return "", fmt.Errorf("attribute %s: %q is not of the form nfs://SERVICE.NAMESPACE.svc/VOLUME",
+			ExportAttribute, export)
 	}
 	return parts[1], nil
 }
 
-// Address returns the address at which a node reaches a volume. LINSTOR's driver exports all volumes through
-// one Service, with one port per volume. Such volumes are mapped to the per-volume Service that Holdfast
-// uses.
+// Address returns the address at which a node reaches a volume, given its export URL. LINSTOR's driver
+// exports all volumes through one Service, with one port per volume. Its URLs are mapped to the per-volume
+// Service that Holdfast uses.
 func Address(export, resource string) (string, error) {
 	namespace, err := Namespace(export)
 	if err != nil {

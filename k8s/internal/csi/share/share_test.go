@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestAddress checks that the volumes of both drivers resolve to a per-volume address.
+// TestAddress checks that the export URLs written by Holdfast's CSI driver and by LINSTOR's both resolve to
+// the address of a per-volume Service.
 func TestAddress(t *testing.T) {
 	const id = "pvc-0b1a3c54-5a3f-4c77-9d5a-3e1f2a4b5c6d"
 	for export, want := range map[string]string{

@@ -6,15 +6,15 @@ package topology
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 )
 
-// Of returns the topology of a node: its name, its properties in the namespace, and its pools.
-func Of(n v1.Node, namespace string, pools []string) access.Segments {
+// Of returns the topology of a node: its name, its properties whose keys start with prefix, and its pools.
+func Of(n v1.Node, prefix string, pools []string) access.Segments {
 	out := access.Segments{}
 	for key, value := range n.Props {
-		if name, ok := strings.CutPrefix(key, namespace+"/"); ok && name != "" {
+		if name, ok := strings.CutPrefix(key, prefix+"/"); ok && name != "" {
 			out[name] = value
 		}
 	}
@@ -25,8 +25,8 @@ func Of(n v1.Node, namespace string, pools []string) access.Segments {
 	return out
 }
 
-// Pools returns the names of the diskful storage pools by lower-case node name.
-func Pools(all []v1.StoragePool) map[string][]string {
+// PoolsByNode returns the names of the diskful storage pools by lower-case node name.
+func PoolsByNode(all []v1.StoragePool) map[string][]string {
 	out := map[string][]string{}
 	for _, p := range all {
 		if p.ProviderKind != v1.ProviderKindDiskless {

@@ -25,8 +25,8 @@ type Config struct {
 	Log     *slog.Logger
 	// Node is the name of the local node, both in Kubernetes and in the storage cluster.
 	Node string
-	// Timeout is how long a peer must be unreachable before its pods are evicted.
-	Timeout time.Duration
+	// FailoverTimeout is how long a peer must be unreachable before its pods are evicted.
+	FailoverTimeout time.Duration
 	// Resync is the interval between passes when there are no events.
 	Resync time.Duration
 	// NoTaints prevents the agent from changing the taints of nodes.
@@ -38,25 +38,26 @@ type Config struct {
 type Agent struct {
 	cfg Config
 	// disconnectedSince records when each connection to a peer was first seen as lost.
-	disconnectedSince map[link]time.Time
-	// reported is the set of events already recorded for pods that are not evicted.
-	reported map[string]bool
-	// maybeTainted is set while other agents may have tainted the local node.
+	disconnectedSince map[peerConnection]time.Time
+	// reportedSkips is the set of events already recorded for pods that are not evicted.
+	reportedSkips map[string]bool
+	// maybeTainted is set while other agents may have tainted the local node, so its taints have to be
+	// checked.
 	maybeTainted atomic.Bool
 }
 
-// link identifies the connection of a resource to a peer.
-type link struct{ node, resource string }
+// peerConnection identifies the connection of a resource to a peer.
+type peerConnection struct{ node, resource string }
 
 const (
 	activeInterval = time.Second     // while pods are being evicted
-	retryInterval  = 5 * time.Second // after an error, and while the nodes' reports settle
-	settlePeriod   = 2 * time.Minute // how long the reports may take to settle
+	retryInterval  = 5 * time.Second // after an error, and during settlePeriod
+	settlePeriod   = 2 * time.Minute // how long after a disconnect the nodes' reports may be incomplete
 )
 
 // New returns an Agent.
 func New(cfg Config) *Agent {
-	a := &Agent{cfg: cfg, disconnectedSince: map[link]time.Time{}, reported: map[string]bool{}}
+	a := &Agent{cfg: cfg, disconnectedSince: map[peerConnection]time.Time{}, reportedSkips: map[string]bool{}}
 	a.maybeTainted.Store(true)
 	return a
 }
@@ -84,7 +85,7 @@ func (a *Agent) Run(ctx context.Context) {
 // starts with the current state, so nothing is missed between streams.
 func (a *Agent) watchEvents(ctx context.Context, wake chan<- struct{}) {
 	for ctx.Err() == nil {
-		for e, err := range a.cfg.Storage.Events.Promotion(ctx, true) {
+		for e, err := range a.cfg.Storage.Events.MayPromoteChanges(ctx, true) {
 			if err != nil {
 				a.cfg.Log.Debug("event stream of the storage controller ended", "error", err)
 				break

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
@@ -146,13 +146,13 @@ func (b *fixture) runAgent(node string) (stop func()) {
 	}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	a := New(Config{
-		Kube:    kubetest.EnforceRBAC(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"),
-		Storage: s,
-		Log:     slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Node:    node,
-		Timeout: 5 * time.Second,
-		Resync:  15 * time.Second,
-		Pods:    evict.Options{Grace: 10 * time.Second},
+		Kube:            kubetest.EnforceRBAC(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"),
+		Storage:         s,
+		Log:             slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Node:            node,
+		FailoverTimeout: 5 * time.Second,
+		Resync:          15 * time.Second,
+		Pods:            evict.Options{Grace: 10 * time.Second},
 	})
 	done := make(chan struct{})
 	go func() { a.Run(ctx); close(done) }()
@@ -261,7 +261,7 @@ func TestStorageNetworkFails(t *testing.T) {
 // controller has lost contact with the node.
 func TestNoFailover(t *testing.T) {
 	for name, injectFault := range map[string]func(*cluster.Cluster){
-		"only the controller has lost the node": func(c *cluster.Cluster) { c.Node("n1").Cut(true) },
+		"only the controller has lost the node": func(c *cluster.Cluster) { c.Node("n1").Disconnect() },
 		"all nodes are isolated": func(c *cluster.Cluster) {
 			for _, n := range []string{"n1", "n2", "n3"} {
 				c.Network.Isolate(n)

@@ -12,24 +12,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
 const (
-	// taintLostQuorum keeps new pods off a node while its volumes are in use on other nodes.
+	// taintLostQuorum keeps new pods off a node that has lost quorum for some of its volumes.
 	taintLostQuorum = "drbd.linbit.com/lost-quorum"
-	// taintOwner is the value of the out-of-service taint that the agents set. It distinguishes that taint
-	// from one set by another party.
+	// taintOwner is the value of the out-of-service taint that the agents set. It distinguishes their taint
+	// from one that an administrator or another tool has set.
 	taintOwner = "holdfast"
 )
 
 // execute carries out the eviction plan for a lost node.
 func (a *Agent) execute(ctx context.Context, n *corev1.Node, p evict.Plan) error {
 	for _, s := range p.Skip {
-		if key := string(s.Pod.UID) + s.Reason; !a.reported[key] {
-			a.reported[key] = true
+		if key := string(s.Pod.UID) + s.Reason; !a.reportedSkips[key] {
+			a.reportedSkips[key] = true
 			a.recordEvent(ctx, s.Pod, "EvictionSkipped",
 				"node "+n.Name+" has lost access to a volume of this pod, but the pod is not evicted: "+s.Reason)
 		}
@@ -47,10 +47,11 @@ func (a *Agent) execute(ctx context.Context, n *corev1.Node, p evict.Plan) error
 	var errs []error
 	for _, d := range p.Delete {
 		a.cfg.Log.Info("evicting a pod that has lost its volume", "namespace", d.Pod.Namespace, "pod", d.Pod.Name,
-			"node", n.Name, "grace", d.Grace)
+			"node", n.Name, "grace", d.GraceSeconds)
 		a.recordEvent(ctx, d.Pod, "VolumeWithoutQuorum",
 			"node "+n.Name+" has lost access to a volume of this pod, so the pod is restarted on another node")
-		err := a.cfg.Kube.Delete(ctx, d.Pod, client.GracePeriodSeconds(d.Grace), client.Preconditions{UID: &d.Pod.UID})
+		err := a.cfg.Kube.Delete(ctx, d.Pod, client.GracePeriodSeconds(d.GraceSeconds),
+			client.Preconditions{UID: &d.Pod.UID})
 		if client.IgnoreNotFound(err) != nil {
 			errs = append(errs, fmt.Errorf("cannot delete pod %s/%s: %w", d.Pod.Namespace, d.Pod.Name, err))
 		}
@@ -166,7 +167,7 @@ func (a *Agent) untaintSelf(ctx context.Context, local []v1.ResourceWithVolumes)
 			return err
 		}
 		a.recordEvent(ctx, n, "NodeStorageQuorumRegained", "the node has regained access to its volumes")
-		return nil // recheck next pass: a concurrent taint update by Kubernetes may have won
+		return nil // check again in the next pass, because the patch may have lost a conflict
 	}
 	a.maybeTainted.Store(false)
 	return nil

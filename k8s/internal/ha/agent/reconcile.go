@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
@@ -21,7 +21,7 @@ import (
 )
 
 // Reconcile runs one pass and returns the delay until the next pass.
-func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duration, err error) {
+func (a *Agent) Reconcile(ctx context.Context, now time.Time) (nextPass time.Duration, err error) {
 	local, err := a.cfg.Storage.Resources.View(ctx, storage.Filter("nodes", a.cfg.Node))
 	if err != nil {
 		return 0, fmt.Errorf("cannot list the volumes of node %s: %w", a.cfg.Node, err)
@@ -30,12 +30,12 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 		return 0, err
 	}
 	candidates, waiting := a.failoverCandidates(local, now)
-	next = a.cfg.Resync
+	nextPass = a.cfg.Resync
 	if waiting {
-		next = activeInterval
+		nextPass = activeInterval
 	}
 	if len(candidates) == 0 {
-		return next, nil
+		return nextPass, nil
 	}
 	attached := &storagev1.VolumeAttachmentList{}
 	if err := a.cfg.Kube.List(ctx, attached); err != nil {
@@ -47,7 +47,7 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 	if !slices.ContainsFunc(attached.Items, func(v storagev1.VolumeAttachment) bool {
 		return v.Spec.Attacher == handle.Driver
 	}) {
-		return next, a.clearOutOfService(ctx, candidates)
+		return nextPass, a.clearOutOfService(ctx, candidates)
 	}
 	volumes := &corev1.PersistentVolumeList{}
 	if err := a.cfg.Kube.List(ctx, volumes); err != nil {
@@ -56,9 +56,9 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 	var errs []error
 	for node, resources := range candidates {
 		delay, err := a.reconcileNode(ctx, now, node, resources, attachmentsOn(node, attached.Items, volumes.Items))
-		next, errs = min(next, delay), append(errs, err)
+		nextPass, errs = min(nextPass, delay), append(errs, err)
 	}
-	return next, errors.Join(errs...)
+	return nextPass, errors.Join(errs...)
 }
 
 // failoverCandidates returns, by lost node, the resources that the local node can take over and whose
@@ -67,20 +67,20 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 func (a *Agent) failoverCandidates(
 	local []v1.ResourceWithVolumes, now time.Time,
 ) (candidates map[string][]string, waiting bool) {
-	candidates, disconnected := map[string][]string{}, map[link]time.Time{}
+	candidates, disconnected := map[string][]string{}, map[peerConnection]time.Time{}
 	for i := range local {
 		r := &local[i].Resource
 		if !fence.CanTakeOver(r) {
 			continue
 		}
 		for _, peer := range fence.DisconnectedPeers(r) {
-			l := link{peer, r.Name}
+			l := peerConnection{peer, r.Name}
 			since, known := a.disconnectedSince[l]
 			if !known {
 				since = now
 			}
 			disconnected[l] = since
-			if now.Sub(since) < a.cfg.Timeout {
+			if now.Sub(since) < a.cfg.FailoverTimeout {
 				waiting = true
 				continue
 			}
@@ -89,7 +89,7 @@ func (a *Agent) failoverCandidates(
 	}
 	a.disconnectedSince = disconnected
 	if len(disconnected) == 0 {
-		clear(a.reported)
+		clear(a.reportedSkips)
 	}
 	return candidates, waiting
 }
@@ -115,7 +115,7 @@ func attachmentsOn(node string, attached []storagev1.VolumeAttachment, volumes [
 			att.claim = types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
 		}
 		if c := volumes[i].Spec.CSI; c != nil && c.Driver == handle.Driver {
-			att.shared = c.VolumeAttributes[share.Export] != ""
+			att.shared = c.VolumeAttributes[share.ExportAttribute] != ""
 			if !att.shared {
 				att.resource = handle.Resource(c.VolumeHandle)
 			}
@@ -141,7 +141,7 @@ func (a *Agent) reconcileNode(
 	state.Reachable = online && isReady(n)
 	next = a.cfg.Resync
 	if slices.ContainsFunc(resources, func(r string) bool {
-		return now.Sub(a.disconnectedSince[link{name, r}]) < settlePeriod
+		return now.Sub(a.disconnectedSince[peerConnection{name, r}]) < settlePeriod
 	}) {
 		next = retryInterval // the nodes' reports may still be incomplete
 	}
@@ -166,8 +166,8 @@ func isReady(n *corev1.Node) bool {
 	})
 }
 
-// evaluateVolumes determines for each attached volume whether the node is fenced off from it. It also reports
-// whether the node's satellite is online.
+// evaluateVolumes determines for each attached volume whether DRBD prevents the node from writing to it. It
+// also reports whether the node's satellite is online.
 func (a *Agent) evaluateVolumes(
 	ctx context.Context, node string, candidates []string, attached []attachment,
 ) (out []evict.Volume, online bool, err error) {

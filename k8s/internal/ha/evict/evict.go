@@ -22,8 +22,8 @@ type Volume struct {
 	Attachment string
 	// Claim is the claim to which the volume is bound.
 	Claim types.NamespacedName
-	// Lost is set if the storage prevents the node from writing to the volume. Otherwise, Reason may explain
-	// why the volume cannot fail over.
+	// Lost is set if the node has lost write access to the volume, because DRBD has no quorum there. If it is
+	// not set, Reason may explain why the volume cannot fail over.
 	Lost   bool
 	Reason string
 	// Shared is set if the node mounts the volume over NFS, so other nodes may write to it at the same time.
@@ -49,8 +49,8 @@ type Options struct {
 
 // Deletion is a pod to delete, with its grace period in seconds.
 type Deletion struct {
-	Pod   *corev1.Pod
-	Grace int64
+	Pod          *corev1.Pod
+	GraceSeconds int64
 }
 
 // Skip is a pod that is not evicted, with the reason.
@@ -67,8 +67,8 @@ type Plan struct {
 	Waiting bool
 	// Detach lists the VolumeAttachments of lost volumes that no pod uses any more.
 	Detach []string
-	// OutOfService is set if nothing on the node depends on other storage, so Kubernetes may detach its
-	// volumes without waiting for the node.
+	// OutOfService is set if every volume on the node is lost or shared, and no pod is terminating.
+	// Kubernetes may then detach the volumes without waiting for the node.
 	OutOfService bool
 }
 
@@ -96,7 +96,7 @@ func Decide(n Node, o Options, now time.Time) Plan {
 			p.Skip = append(p.Skip, Skip{pod, reason})
 			continue
 		}
-		p.remove(pod, n.Reachable, o.Grace, now)
+		p.addEviction(pod, n.Reachable, o.Grace, now)
 	}
 	onlyLostOrShared := true
 	for _, v := range n.Volumes {
@@ -109,11 +109,11 @@ func Decide(n Node, o Options, now time.Time) Plan {
 	return p
 }
 
-// terminationSlack is how long after its deadline a terminating pod is considered stuck, because its
-// processes are blocked on the volume.
+// terminationSlack is how long after its deadline a terminating pod is considered stuck. Its processes are
+// then presumably blocked on the volume, and the pod is deleted by force.
 const terminationSlack = 5 * time.Second
 
-func (p *Plan) remove(pod *corev1.Pod, reachable bool, grace time.Duration, now time.Time) {
+func (p *Plan) addEviction(pod *corev1.Pod, reachable bool, grace time.Duration, now time.Time) {
 	deadline := pod.DeletionTimestamp
 	switch {
 	case !reachable, deadline != nil && now.After(deadline.Add(terminationSlack)):
@@ -174,8 +174,8 @@ func skipReason(pod *corev1.Pod, claims map[types.NamespacedName]bool, volumes [
 	return ""
 }
 
-// isEvictable reports whether a volume type is safe for two pods to have at the same time, or is a claim,
-// which is checked separately.
+// isEvictable reports whether a pod's volume allows an eviction. That is the case if the old and the new pod
+// can safely have such a volume at the same time. Claims pass here and are checked separately.
 func isEvictable(v corev1.Volume) bool {
 	configuration := v.ConfigMap != nil || v.Secret != nil || v.Image != nil
 	generated := v.Projected != nil || v.DownwardAPI != nil

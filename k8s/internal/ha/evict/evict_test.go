@@ -23,9 +23,10 @@ func volume(claim string, lost bool, reason string) Volume {
 }
 
 const (
-	owned = `metadata: {name: db-0, namespace: ns, ownerReferences: [{controller: true, kind: StatefulSet, name: db, ` +
+	ownedPodMetadata = `metadata: {name: db-0, namespace: ns, ownerReferences: [{controller: true, kind: ` +
+		`StatefulSet, name: db, ` +
 		`apiVersion: apps/v1, uid: "1"}]}`
-	data = `{name: data, persistentVolumeClaim: {claimName: data}}`
+	dataVolume = `{name: data, persistentVolumeClaim: {claimName: data}}`
 )
 
 // TestDecide compares a text form of the plan: the deleted pods with their grace periods, the skipped pods,
@@ -39,57 +40,69 @@ func TestDecide(t *testing.T) {
 		volumes   []Volume
 		want      string
 	}{
-		"dead node":                {owned + `, spec: {volumes: [` + data + `]}`, false, lost, "delete 0"},
-		"node without its storage": {owned + `, spec: {volumes: [` + data + `]}`, true, lost, "delete 10"},
+		"dead node": {ownedPodMetadata + `, spec: {volumes: [` + dataVolume + `]}`, false, lost,
+			"delete 0"},
+		"node without its storage": {ownedPodMetadata + `, spec: {volumes: [` + dataVolume + `]}`, true, lost,
+			"delete 10"},
 		"terminating pod": {
-			strings.Replace(owned, "name: db-0", `name: db-0, deletionTimestamp: "2030-01-01T00:00:58Z"`, 1) +
-				`, spec: {volumes: [` + data + `]}`, true, lost, "wait",
+			strings.Replace(ownedPodMetadata, "name: db-0", `name: db-0, deletionTimestamp: "2030-01-01T00:00:58Z"`,
+				1) +
+				`, spec: {volumes: [` + dataVolume + `]}`, true, lost, "wait",
 		},
 		"stuck pod": {
-			strings.Replace(owned, "name: db-0", `name: db-0, deletionTimestamp: "2030-01-01T00:00:50Z"`, 1) +
-				`, spec: {volumes: [` + data + `]}`, true, lost, "delete 0",
+			strings.Replace(ownedPodMetadata, "name: db-0", `name: db-0, deletionTimestamp: "2030-01-01T00:00:50Z"`,
+				1) +
+				`, spec: {volumes: [` + dataVolume + `]}`, true, lost, "delete 0",
 		},
-		"pod already deleted": {owned + `, spec: {volumes: [{name: a, emptyDir: {}}]}`, false, lost,
+		"pod already deleted": {ownedPodMetadata + `, spec: {volumes: [{name: a, emptyDir: {}}]}`, false, lost,
 			"detach csi-data out-of-service"},
-		"completed pod": {owned + `, spec: {volumes: [` + data + `]}, status: {phase: Succeeded}`,
+		"completed pod": {ownedPodMetadata + `, spec: {volumes: [` + dataVolume + `]}, status: {phase: Succeeded}`,
 			false, lost, "detach csi-data out-of-service"},
-		"other storage on the node": {owned + `, spec: {volumes: [{name: a, emptyDir: {}}]}`, false,
+		"other storage on the node": {ownedPodMetadata + `, spec: {volumes: [{name: a, emptyDir: {}}]}`, false,
 			[]Volume{lost[0], volume("x", false, "")}, "detach csi-data"},
-		"ephemeral volume": {owned + `, spec: {volumes: [{name: data, ephemeral: {}}]}`, false,
+		"ephemeral volume": {ownedPodMetadata + `, spec: {volumes: [{name: data, ephemeral: {}}]}`, false,
 			[]Volume{volume("db-0-data", true, "")}, "delete 0"},
-		"nothing is lost": {owned + `, spec: {volumes: [` + data + `]}`, false,
+		"nothing is lost": {ownedPodMetadata + `, spec: {volumes: [` + dataVolume + `]}`, false,
 			[]Volume{volume("data", false, "x")}, ""},
-		"pod without owner": {`metadata: {name: a, namespace: ns}, spec: {volumes: [` + data + `]}`, false,
+		"pod without owner": {`metadata: {name: a, namespace: ns}, spec: {volumes: [` + dataVolume + `]}`, false,
 			lost, "skip: it has no owner and would not be recreated"},
 		"pod with the ignore annotation": {
-			strings.Replace(owned, "name: db-0", `name: db-0, annotations: {drbd.linbit.com/ignore-fail-over: ""}`, 1) +
-				`, spec: {volumes: [` + data + `]}`, false, lost, "skip: it has the annotation " + IgnoreAnnotation,
+			strings.Replace(ownedPodMetadata, "name: db-0",
+				`name: db-0, annotations: {drbd.linbit.com/ignore-fail-over: ""}`, 1) +
+				`, spec: {volumes: [` + dataVolume + `]}`, false, lost,
+			"skip: it has the annotation " + IgnoreAnnotation,
 		},
 		"DaemonSet pod": {
-			strings.Replace(owned, "StatefulSet", "DaemonSet", 1) + `, spec: {volumes: [` + data + `]}`, false, lost,
+			strings.Replace(ownedPodMetadata, "StatefulSet", "DaemonSet", 1) + `, spec: {volumes: [` + dataVolume +
+				`]}`, false, lost,
 			"skip: it belongs to a DaemonSet",
 		},
-		"hostPath volume": {owned + `, spec: {volumes: [` + data + `, {name: h, hostPath: {path: /x}}]}`,
+		"hostPath volume": {ownedPodMetadata + `, spec: {volumes: [` + dataVolume +
+			`, {name: h, hostPath: {path: /x}}]}`,
 			false, lost, "skip: its volume h is local to the node, or on storage that may still be written to"},
 		"claim on other storage": {
-			owned + `, spec: {volumes: [` + data + `, {name: o, persistentVolumeClaim: {claimName: other}}]}`, false,
+			ownedPodMetadata + `, spec: {volumes: [` + dataVolume +
+				`, {name: o, persistentVolumeClaim: {claimName: other}}]}`, false,
 			lost, "skip: its claim other is on other storage, which may still be written to",
 		},
 		"read-only claim": {
-			owned + `, spec: {volumes: [` + data + `, {name: o, persistentVolumeClaim: {claimName: other, readOnly: ` +
+			ownedPodMetadata + `, spec: {volumes: [` + dataVolume + `, {name: o, persistentVolumeClaim: {claimName: ` +
+				`other, readOnly: ` +
 				`true}}]}`, false, lost, "delete 0",
 		},
 		"one of two volumes is not lost": {
-			owned + `, spec: {volumes: [` + data + `, {name: o, persistentVolumeClaim: {claimName: local}}]}`, false,
+			ownedPodMetadata + `, spec: {volumes: [` + dataVolume +
+				`, {name: o, persistentVolumeClaim: {claimName: local}}]}`, false,
 			[]Volume{lost[0], volume("local", false, "it is not replicated")},
 			"skip: its claim local cannot fail over: it is not replicated",
 		},
 		"shared claim": {
-			owned + `, spec: {volumes: [` + data + `, {name: o, persistentVolumeClaim: {claimName: many}}]}`, false,
+			ownedPodMetadata + `, spec: {volumes: [` + dataVolume +
+				`, {name: o, persistentVolumeClaim: {claimName: many}}]}`, false,
 			[]Volume{lost[0], shared}, "delete 0",
 		},
 		"only a shared claim": {
-			owned + `, spec: {volumes: [{name: o, persistentVolumeClaim: {claimName: many}}]}`, false,
+			ownedPodMetadata + `, spec: {volumes: [{name: o, persistentVolumeClaim: {claimName: many}}]}`, false,
 			[]Volume{lost[0], shared}, "detach csi-data out-of-service",
 		},
 	} {
@@ -104,7 +117,7 @@ func TestDecide(t *testing.T) {
 		}, Options{Grace: 10 * time.Second}, now)
 		var got []string
 		for _, d := range p.Delete {
-			got = append(got, fmt.Sprint("delete ", d.Grace))
+			got = append(got, fmt.Sprint("delete ", d.GraceSeconds))
 		}
 		for _, s := range p.Skip {
 			got = append(got, "skip: "+s.Reason)
@@ -127,7 +140,7 @@ func TestDecide(t *testing.T) {
 // TestUnsafe checks that the Unsafe option evicts every pod except those with the ignore annotation.
 func TestUnsafe(t *testing.T) {
 	var pod corev1.Pod
-	if err := yaml.UnmarshalStrict([]byte(`{metadata: {name: a, namespace: ns}, spec: {volumes: [`+data+
+	if err := yaml.UnmarshalStrict([]byte(`{metadata: {name: a, namespace: ns}, spec: {volumes: [`+dataVolume+
 		`, {name: h, hostPath: {path: /x}}]}}`), &pod); err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // State is the known state of a volume and of a node that its peers cannot reach.
@@ -22,20 +22,20 @@ type State struct {
 	NodeOnline bool
 }
 
-// CheckFenced returns nil if node can no longer write to the volume and the node next can take it over.
+// CheckFenced returns nil if node can no longer write to the volume and successorNode can take it over.
 // Otherwise, the error explains what prevents a failover.
-func (f State) CheckFenced(node, next string) error {
-	lost, successor := replicaOn(f.Replicas, node), replicaOn(f.Replicas, next)
+func (f State) CheckFenced(node, successorNode string) error {
+	lost, successor := replicaOn(f.Replicas, node), replicaOn(f.Replicas, successorNode)
 	switch {
 	case lost == nil:
 		return fmt.Errorf("it is not on node %s", node)
 	case successor == nil || drbdLayer(successor) == nil:
 		return errors.New("it is not replicated")
 	case f.Quorum != "majority" && f.Quorum != "all":
-		return fmt.Errorf("it has no quorum, so node %s may still write to it; add a third replica, "+
+		return fmt.Errorf("DRBD quorum is not enabled for it, so node %s may still write to it; add a third replica, "+
 			"diskful or diskless, to enable quorum", node)
-	case f.NodeOnline && !lostQuorum(lost):
-		// The node may just be starting to attach the volume.
+	case f.NodeOnline && !hasLostQuorum(lost):
+		// The node may be disconnected only because it is just starting to attach the volume.
 		return fmt.Errorf("node %s is online and does not report that it has lost quorum", node)
 	}
 	disconnected := false
@@ -54,7 +54,7 @@ func (f State) CheckFenced(node, next string) error {
 	case !disconnected:
 		return fmt.Errorf("no node reports the state of its connection to node %s", node)
 	case !CanTakeOver(successor):
-		return fmt.Errorf("node %s cannot use it now", next)
+		return fmt.Errorf("node %s cannot use it now", successorNode)
 	}
 	return nil
 }
@@ -87,8 +87,8 @@ func DisconnectedPeers(r *v1.Resource) []string {
 	return out
 }
 
-// lostQuorum reports whether a node says that it cannot write because it has no quorum.
-func lostQuorum(r *v1.Resource) bool {
+// hasLostQuorum reports whether a replica's node reports that it cannot write because it has no quorum.
+func hasLostQuorum(r *v1.Resource) bool {
 	return r.State != nil && (r.State.NoQuorum || slices.Contains(r.State.Suspended, "quorum"))
 }
 

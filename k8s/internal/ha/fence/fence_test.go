@@ -6,28 +6,29 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // States that the replicas of a volume report. The volume was in use on n1.
 const (
-	unreachable = `{node_name: n1, layer_object: {drbd: {}}}`
-	isolated    = `{node_name: n1, state: {in_use: true, no_quorum: true, suspended: [quorum]}, layer_object: {drbd: ` +
+	n1Unreachable = `{node_name: n1, layer_object: {drbd: {}}}`
+	n1LostQuorum  = `{node_name: n1, state: {in_use: true, no_quorum: true, suspended: [quorum]}, ` +
+		`layer_object: {drbd: ` +
 		`{connections: {n2: {connected: false}, n3: {connected: false}}}}}`
-	writing = `{node_name: n1, state: {in_use: true}, layer_object: {drbd: {connections: {n2: ` +
+	n1Writing = `{node_name: n1, state: {in_use: true}, layer_object: {drbd: {connections: {n2: ` +
 		`{connected: false}}}}}`
-	attaching = `{node_name: n1, layer_object: {drbd: {}}}`
-	ready     = `{node_name: n2, state: {in_use: false}, layer_object: {drbd: {may_promote: true, connections: ` +
+	n1Attaching = `{node_name: n1, layer_object: {drbd: {}}}`
+	n2Ready     = `{node_name: n2, state: {in_use: false}, layer_object: {drbd: {may_promote: true, connections: ` +
 		`{n1: {connected: false}, n3: {connected: true}}}}}`
-	promoted = `{node_name: n2, state: {in_use: true}, layer_object: {drbd: {may_promote: false, connections: ` +
+	n2Promoted = `{node_name: n2, state: {in_use: true}, layer_object: {drbd: {may_promote: false, connections: ` +
 		`{n1: {connected: false}, n3: {connected: true}}}}}`
-	noQuorum = `{node_name: n2, state: {in_use: false, no_quorum: true}, layer_object: {drbd: {may_promote: ` +
+	n2NoQuorum = `{node_name: n2, state: {in_use: false, no_quorum: true}, layer_object: {drbd: {may_promote: ` +
 		`false, connections: {n1: {connected: false}, n3: {connected: false}}}}}`
-	outdated = `{node_name: n2, state: {in_use: false}, layer_object: {drbd: {may_promote: false, connections: ` +
+	n2Outdated = `{node_name: n2, state: {in_use: false}, layer_object: {drbd: {may_promote: false, connections: ` +
 		`{n1: {connected: false}, n3: {connected: true}}}}}`
-	tiebreaker = `{node_name: n3, state: {in_use: false}, layer_object: {drbd: {connections: {n1: {connected: ` +
+	n3Tiebreaker = `{node_name: n3, state: {in_use: false}, layer_object: {drbd: {connections: {n1: {connected: ` +
 		`false}, n2: {connected: true}}}}}`
-	bridging = `{node_name: n3, state: {in_use: false}, layer_object: {drbd: {connections: {n1: {connected: ` +
+	n3ConnectedToBoth = `{node_name: n3, state: {in_use: false}, layer_object: {drbd: {connections: {n1: {connected: ` +
 		`true}, n2: {connected: true}}}}}`
 )
 
@@ -37,23 +38,25 @@ func TestCheckFenced(t *testing.T) {
 		quorum, replicas, wantErr string
 		online                    bool
 	}{
-		"node has failed":                  {"majority", unreachable + "," + ready + "," + tiebreaker, "", false},
-		"node is isolated and reports it":  {"majority", isolated + "," + ready + "," + tiebreaker, "", true},
-		"successor has already taken over": {"all", unreachable + "," + promoted + "," + tiebreaker, "", false},
-		"no quorum":                        {"off", unreachable + "," + ready + "," + tiebreaker, "no quorum", false},
-		"unknown quorum":                   {"", unreachable + "," + ready + "," + tiebreaker, "no quorum", false},
-		"still connected to a third node": {"majority", unreachable + "," + ready + "," + bridging,
+		"node has failed":                  {"majority", n1Unreachable + "," + n2Ready + "," + n3Tiebreaker, "", false},
+		"node is isolated and reports it":  {"majority", n1LostQuorum + "," + n2Ready + "," + n3Tiebreaker, "", true},
+		"successor has already taken over": {"all", n1Unreachable + "," + n2Promoted + "," + n3Tiebreaker, "", false},
+		"quorum is off": {"off", n1Unreachable + "," + n2Ready + "," + n3Tiebreaker,
+			"quorum is not enabled", false},
+		"unknown quorum": {"", n1Unreachable + "," + n2Ready + "," + n3Tiebreaker,
+			"quorum is not enabled", false},
+		"still connected to a third node": {"majority", n1Unreachable + "," + n2Ready + "," + n3ConnectedToBoth,
 			"n3 is still connected", false},
-		"possibly still writing": {"majority", writing + "," + ready, "n1 is online", true},
-		"about to attach the volume": {"majority", attaching + "," + ready + "," + tiebreaker,
+		"possibly still writing": {"majority", n1Writing + "," + n2Ready, "n1 is online", true},
+		"about to attach the volume": {"majority", n1Attaching + "," + n2Ready + "," + n3Tiebreaker,
 			"n1 is online", true},
-		"successor without quorum": {"majority", unreachable + "," + noQuorum, "n2 cannot use it", false},
-		"successor with outdated data": {"majority", unreachable + "," + outdated + "," + tiebreaker,
+		"successor without quorum": {"majority", n1Unreachable + "," + n2NoQuorum, "n2 cannot use it", false},
+		"successor with outdated data": {"majority", n1Unreachable + "," + n2Outdated + "," + n3Tiebreaker,
 			"n2 cannot use it", false},
-		"successor reports no state": {"majority", unreachable + `,{node_name: n2, layer_object: {drbd: {}}}`,
+		"successor reports no state": {"majority", n1Unreachable + `,{node_name: n2, layer_object: {drbd: {}}}`,
 			"no node reports", false},
 		"not replicated":  {"majority", `{node_name: n1},{node_name: n2}`, "not replicated", false},
-		"not on the node": {"majority", ready, "not on node n1", false},
+		"not on the node": {"majority", n2Ready, "not on node n1", false},
 	} {
 		var replicas []v1.Resource
 		if err := yaml.UnmarshalStrict([]byte("["+tt.replicas+"]"), &replicas); err != nil {

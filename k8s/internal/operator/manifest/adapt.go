@@ -12,16 +12,17 @@ import (
 func adaptPod(u *unstructured.Unstructured) {
 	spec, _, _ := unstructured.NestedFieldNoCopy(u.Object, "spec", "template", "spec")
 	if pod, ok := spec.(object); ok {
-		foldRegistrar(pod)
+		mergeRegistrarIntoDriver(pod)
 		dropModulesMount(pod)
 	}
 }
 
-// foldRegistrar handles patches of the registrar sidecar, such as the one for k0s. The driver registers
-// itself, so the kubelet registration path is moved to the driver and the sidecar is dropped.
-func foldRegistrar(pod object) {
-	registrar, driver := findByName(pod["containers"], "csi-node-driver-registrar"), findByName(pod["containers"],
-		"linstor-csi")
+// mergeRegistrarIntoDriver handles patches that were written for the registrar sidecar of Piraeus, such as
+// the patch for k0s. Holdfast's driver registers itself, so the kubelet registration path is moved to the
+// driver and the sidecar is dropped.
+func mergeRegistrarIntoDriver(pod object) {
+	registrar := findByName(pod["containers"], "csi-node-driver-registrar")
+	driver := findByName(pod["containers"], "linstor-csi")
 	if registrar == nil || driver == nil || registrar["image"] != nil {
 		return
 	}
@@ -35,14 +36,16 @@ func foldRegistrar(pod object) {
 			driverArgs = append(driverArgs, text)
 		}
 	}
-	driver["args"], pod["containers"] = driverArgs, removeByName(pod["containers"], "csi-node-driver-registrar")
+	driver["args"] = driverArgs
+	pod["containers"] = removeByName(pod["containers"], "csi-node-driver-registrar")
 }
 
 // dropModulesMount removes the satellite's mount of the kernel modules if a patch, such as the one for Talos,
-// deleted the volume. In Piraeus pods, only the module loader mounts that volume.
+// deleted the volume. Such a patch leaves the mount behind, because in Piraeus pods only the module loader
+// mounts that volume.
 func dropModulesMount(pod object) {
 	const volume = "lib-modules"
-	if c := findByName(pod["containers"], satellite); c != nil && findByName(pod["volumes"], volume) == nil {
+	if c := findByName(pod["containers"], satelliteName); c != nil && findByName(pod["volumes"], volume) == nil {
 		c["volumeMounts"] = removeByName(c["volumeMounts"], volume)
 	}
 }

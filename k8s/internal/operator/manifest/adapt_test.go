@@ -6,7 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // checkPods reports the errors that the API server would report: containers without an image, and mounts
@@ -42,7 +42,7 @@ func TestPiraeusClusterPatches(t *testing.T) {
 			"reload/auto: x"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			all, err := Cluster(testSettings(), parseSpec(t, tt.spec))
+			all, err := RenderCluster(testSettings(), parseSpec(t, tt.spec))
 			if got := toYAML(t, all, err); !strings.Contains(got, tt.want) {
 				t.Errorf("%q is missing from\n%s", tt.want, got)
 			}
@@ -52,14 +52,14 @@ func TestPiraeusClusterPatches(t *testing.T) {
 }
 
 func TestTalosPatch(t *testing.T) {
-	patch := templatePatch("DaemonSet", satellite, []byte(`{spec: {
+	patch := templatePatch("DaemonSet", satelliteName, []byte(`{spec: {
   initContainers: [{name: drbd-shutdown-guard, $patch: delete}, {name: drbd-module-loader, $patch: delete}],
   containers: [{name: helper, image: helper, volumeMounts: [{name: var-lib-drbd, mountPath: /d}, {name: run-udev, mountPath: /u}]}],
   volumes: [{name: run-systemd-system, $patch: delete}, {name: lib-modules, $patch: delete}, {name: usr-src, $patch: delete},
     {name: etc-lvm-backup, hostPath: {path: /var/etc/lvm/backup}}, {name: etc-lvm-archive, hostPath: {path: /var/etc/lvm/archive}}]}}`))
 	s := &v1.LinstorSatelliteSpec{}
 	s.Patches = []v1.Patch{patch}
-	all, err := Satellite(testSettings(), "n1", s, nil)
+	all, err := RenderSatellite(testSettings(), "n1", s, nil)
 	got := toYAML(t, all, err)
 	for _, removed := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src",
 		"path: /etc/lvm"} {
@@ -82,9 +82,9 @@ func TestLoaderByOperatingSystem(t *testing.T) {
 	} {
 		s, node := &v1.LinstorSatelliteSpec{}, testSettings()
 		node.OSImage = tt.osImage
-		s.Patches = []v1.Patch{templatePatch("DaemonSet", satellite,
+		s.Patches = []v1.Patch{templatePatch("DaemonSet", satelliteName,
 			[]byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: `+tt.how+`}]}]}}`))}
-		all, err := Satellite(node, "n1", s, nil)
+		all, err := RenderSatellite(node, "n1", s, nil)
 		got := toYAML(t, all, err)
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "/usr/src") != (tt.how == "compile") {
 			t.Errorf("%s with %s: want %s, and the kernel headers only for a compiler, in\n%s",
@@ -96,7 +96,7 @@ func TestLoaderByOperatingSystem(t *testing.T) {
 
 func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 	for _, cluster := range []string{`{}`, `{externalController: {url: "http://elsewhere:3370"}}`} {
-		all, err := Cluster(testSettings(), parseSpec(t, cluster))
+		all, err := RenderCluster(testSettings(), parseSpec(t, cluster))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -113,10 +113,10 @@ func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 func TestMisspelledLoaderMode(t *testing.T) {
 	s := &v1.LinstorSatelliteSpec{}
 	s.Patches = []v1.Patch{
-		templatePatch("DaemonSet", satellite,
+		templatePatch("DaemonSet", satelliteName,
 			[]byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`)),
 	}
-	if _, err := Satellite(testSettings(), "n1", s, nil); err == nil ||
+	if _, err := RenderSatellite(testSettings(), "n1", s, nil); err == nil ||
 		!strings.Contains(err.Error(), "LB_HOW=complie") {
 		t.Errorf("got %v", err)
 	}

@@ -14,10 +14,10 @@ import (
 // and temporarily needs tens of megabytes. The zero value is an empty cache.
 type Cache struct {
 	mu      sync.Mutex
-	byOwner map[string]rendered
+	byOwner map[string]cacheEntry
 }
 
-type rendered struct {
+type cacheEntry struct {
 	settingsHash [sha256.Size]byte
 	objects      []*unstructured.Unstructured
 }
@@ -43,9 +43,9 @@ func (c *Cache) Get(
 			return nil, err
 		}
 		if c.byOwner == nil {
-			c.byOwner = map[string]rendered{}
+			c.byOwner = map[string]cacheEntry{}
 		}
-		cached = rendered{hash, all}
+		cached = cacheEntry{hash, all}
 		c.byOwner[owner] = cached
 	}
 	out := make([]*unstructured.Unstructured, len(cached.objects))

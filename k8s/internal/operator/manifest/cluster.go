@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/deploy"
 )
 
@@ -20,12 +20,12 @@ import (
 type component struct {
 	files                 []string
 	kind, name, container string
-	// secret names the secret with the component's certificate, which is used if the API has TLS.
-	secret   string
-	settings *v1.Component
-	disabled bool
-	// token names the secret with the component's API token, if the operator creates that token.
-	token string
+	// tlsSecret names the secret with the component's certificate, which is used if the API has TLS.
+	tlsSecret string
+	settings  *v1.Component
+	disabled  bool
+	// tokenSecret names the secret with the component's API token, if the operator creates that token.
+	tokenSecret string
 }
 
 func components(c *v1.LinstorClusterSpec) []component {
@@ -36,47 +36,47 @@ func components(c *v1.LinstorClusterSpec) []component {
 			kind:      "Deployment",
 			name:      "linstor-controller",
 			container: "linstor-controller",
-			secret:    cmp.Or(tls.APISecretName, "linstor-api-tls"),
+			tlsSecret: cmp.Or(tls.APISecretName, "linstor-api-tls"),
 			settings:  c.Controller,
 			disabled:  c.ExternalController != nil,
 		},
 		{
-			files:     []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"},
-			kind:      "Deployment",
-			name:      "linstor-csi-controller",
-			container: "linstor-csi",
-			secret:    cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"),
-			settings:  c.CSIController,
-			token:     ProvisionerTokenSecret,
+			files:       []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"},
+			kind:        "Deployment",
+			name:        "linstor-csi-controller",
+			container:   "linstor-csi",
+			tlsSecret:   cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"),
+			settings:    c.CSIController,
+			tokenSecret: ProvisionerTokenSecret,
 		},
 		{
-			files:     []string{"csi-node.yaml"},
-			kind:      "DaemonSet",
-			name:      "linstor-csi-node",
-			container: "linstor-csi",
-			secret:    cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"),
-			settings:  c.CSINode,
-			token:     NodeTokenSecret,
+			files:       []string{"csi-node.yaml"},
+			kind:        "DaemonSet",
+			name:        "linstor-csi-node",
+			container:   "linstor-csi",
+			tlsSecret:   cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"),
+			settings:    c.CSINode,
+			tokenSecret: NodeTokenSecret,
 		},
 		{
-			files:     []string{"ha.yaml", "ha-rbac.yaml"},
-			kind:      "DaemonSet",
-			name:      "ha-controller",
-			container: "ha-controller",
-			secret:    cmp.Or(tls.ClientSecretName, ClientSecret),
-			settings:  c.HighAvailabilityController,
-			token:     NodeTokenSecret,
+			files:       []string{"ha.yaml", "ha-rbac.yaml"},
+			kind:        "DaemonSet",
+			name:        "ha-controller",
+			container:   "ha-controller",
+			tlsSecret:   cmp.Or(tls.ClientSecretName, ClientSecret),
+			settings:    c.HighAvailabilityController,
+			tokenSecret: NodeTokenSecret,
 		},
 		{
-			files:     []string{"affinity.yaml", "affinity-rbac.yaml"},
-			kind:      "Deployment",
-			name:      "linstor-affinity-controller",
-			container: "linstor-affinity-controller",
-			secret:    cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"),
-			settings:  c.AffinityController,
-			token:     AffinityTokenSecret,
+			files:       []string{"affinity.yaml", "affinity-rbac.yaml"},
+			kind:        "Deployment",
+			name:        "linstor-affinity-controller",
+			container:   "linstor-affinity-controller",
+			tlsSecret:   cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"),
+			settings:    c.AffinityController,
+			tokenSecret: AffinityTokenSecret,
 		},
-		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServer, settings: c.NFSServer},
+		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServerName, settings: c.NFSServer},
 	}
 }
 
@@ -85,8 +85,8 @@ func components(c *v1.LinstorClusterSpec) []component {
 const (
 	// NodeTokenSecret holds a token with the role reader.
 	NodeTokenSecret = "linstor-node-token"
-	// AffinityTokenSecret holds a token with the role operator, which is needed to save a persistent volume
-	// in a property while it is replaced.
+	// AffinityTokenSecret holds a token with the role operator. The affinity controller needs that role to
+	// save a persistent volume in a property while it replaces the persistent volume.
 	AffinityTokenSecret = "linstor-affinity-controller-token"
 	// ProvisionerTokenSecret holds a token with the role provisioner.
 	ProvisionerTokenSecret = "linstor-csi-controller-token"
@@ -115,8 +115,8 @@ spec:
         hostPath: {path: /var/lib/holdfast, type: DirectoryOrCreate}
 `
 
-// Cluster renders the objects of a cluster, except for its satellites.
-func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured, error) {
+// RenderCluster renders the objects of a cluster, except for its satellites.
+func RenderCluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured, error) {
 	s.Repository = cmp.Or(c.Repository, s.Repository)
 	files := []string{"node-rbac.yaml", "satellite-metrics.yaml"}
 	var patches []v1.Patch
@@ -148,7 +148,7 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 			}
 			patches = append(patches, patch)
 		}
-		if s.Snapshots && p.name == "linstor-csi-controller" {
+		if s.HasSnapshotCRDs && p.name == "linstor-csi-controller" {
 			extra, err := p.snapshotPatches(s.SnapshotSecrets)
 			if err != nil {
 				return nil, err
@@ -219,8 +219,8 @@ func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 		}
 		out = append(out, patch)
 	}
-	if p.token != "" {
-		token := fmt.Appendf(nil, `{"spec":{"volumes":[{"name":"token","secret":{"secretName":%q}}]}}`, p.token)
+	if p.tokenSecret != "" {
+		token := fmt.Appendf(nil, `{"spec":{"volumes":[{"name":"token","secret":{"secretName":%q}}]}}`, p.tokenSecret)
 		out = append(out, templatePatch(p.kind, p.name, token))
 	}
 	if c.APITLS != nil && p.container != "" {

@@ -16,8 +16,9 @@ const (
 	loaderVersion = "v9.2.16"
 )
 
-// imageFor returns the image of a container. Holdfast's module loader only loads the host's modules, so it is
-// replaced by the loader for the node's operating system if LB_HOW requests a compiled module.
+// imageFor returns the image of a container. Holdfast's module loader only loads the host's modules and
+// cannot compile. If the variable LB_HOW is "compile", the Piraeus loader for the node's operating system is
+// used instead.
 func imageFor(container object, osImage string) string {
 	image, _ := container["image"].(string)
 	if isLoader(container) && image == "holdfast-satellite:dev" &&
@@ -34,8 +35,8 @@ func checkLoader(container object, image string) error {
 		slices.Contains([]string{"", "shipped_modules", "deps_only"}, how) {
 		return nil
 	}
-	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; use deps_only, "+
-		"or compile without an image", image, how)
+	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; set LB_HOW=deps_only, "+
+		"or set LB_HOW=compile and do not override the image", image, how)
 }
 
 // distribution returns the distribution whose compiler matches the kernel of an operating system.

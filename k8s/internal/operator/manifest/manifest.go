@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/deploy"
 )
 
@@ -28,8 +28,8 @@ type Settings struct {
 	// Images maps short image names, such as holdfast-csi, to replacement images, including their tags.
 	Images   map[string]string
 	Operator Operator
-	// Snapshots is set if the volume snapshot CRDs are installed.
-	Snapshots bool
+	// HasSnapshotCRDs is set if the volume snapshot CRDs are installed.
+	HasSnapshotCRDs bool
 	// SnapshotSecrets are the names of the secrets that the CSI controller may read.
 	SnapshotSecrets []string
 	// LocalDatabase is set if the controller's database is on the disk of a node. This applies to clusters
@@ -85,7 +85,8 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 	instance := templatePatch("Deployment", "any",
 		fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
 	instance.Target = &v1.Selector{Group: "apps"}
-	// Users' JSON patches also expect the workloads to have annotations.
+	// Besides recording the release, this patch creates the annotations field, which users' JSON patches
+	// expect to exist.
 	release := v1.Patch{
 		Target: instance.Target,
 		Patch: fmt.Sprintf(
@@ -156,7 +157,7 @@ func setImages(s Settings, u *unstructured.Unstructured) error {
 		for _, c := range all {
 			if c, ok := c.(map[string]any); ok {
 				name := imageFor(c, s.OSImage)
-				c["image"] = s.image(name)
+				c["image"] = s.resolveImage(name)
 				if err := cmp.Or(checkLoader(c, name), adaptForeignLoader(u, c, name)); err != nil {
 					return err
 				}
@@ -181,7 +182,7 @@ func setImages(s Settings, u *unstructured.Unstructured) error {
 	return nil
 }
 
-func (s Settings) image(name string) string {
+func (s Settings) resolveImage(name string) string {
 	short, _, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
 	operatorImage, _, _ := strings.Cut(s.Operator.Image, "@") // a digest applies only to the operator's image
 	if i := strings.LastIndex(operatorImage, "holdfast-operator"); i >= 0 && name == short+":dev" &&

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 func testSettings() Settings {
@@ -91,7 +91,7 @@ func TestCluster(t *testing.T) {
 		"default internal TLS": {`{internalTLS: {}}`, nil, []string{"HOLDFAST_SATELLITES_CA"}},
 		"nodes":                {`{nodeSelector: {disk: fast}}`, []string{"disk: fast"}, nil},
 	} {
-		all, err := Cluster(testSettings(), parseSpec(t, tt.spec))
+		all, err := RenderCluster(testSettings(), parseSpec(t, tt.spec))
 		got := toYAML(t, all, err)
 		for _, w := range tt.has {
 			if !strings.Contains(got, w) {
@@ -110,7 +110,7 @@ func TestCluster(t *testing.T) {
 func TestLocalDatabase(t *testing.T) {
 	s := testSettings()
 	s.LocalDatabase = true
-	all, err := Cluster(s, parseSpec(t, `{}`))
+	all, err := RenderCluster(s, parseSpec(t, `{}`))
 	got := toYAML(t, all, err)
 	for want, present := range map[string]bool{
 		`holdfast.storage/controller: "true"`: true,
@@ -146,7 +146,7 @@ func TestOnlyNodesReachNFSServers(t *testing.T) {
 		},
 	} {
 		s.Network = tt.network
-		all, err := Cluster(s, parseSpec(t, tt.spec))
+		all, err := RenderCluster(s, parseSpec(t, tt.spec))
 		got := toYAML(t, all, err)
 		for _, part := range []string{policy, address, cilium, openShift} {
 			if present := strings.Contains(got, part); present != slices.Contains(tt.has, part) {
@@ -158,8 +158,8 @@ func TestOnlyNodesReachNFSServers(t *testing.T) {
 
 func TestSnapshots(t *testing.T) {
 	s := testSettings()
-	s.Snapshots = true
-	all, err := Cluster(s, parseSpec(t, `{}`))
+	s.HasSnapshotCRDs = true
+	all, err := RenderCluster(s, parseSpec(t, `{}`))
 	if got := toYAML(t, all, err); !strings.Contains(got, "name: csi-snapshotter") ||
 		strings.Contains(got, "namespace: holdfast") {
 		t.Errorf("unexpected objects:\n%s", got)
@@ -171,8 +171,8 @@ func TestSnapshots(t *testing.T) {
 func TestSnapshotSecrets(t *testing.T) {
 	for want, names := range map[string][]string{"[]": nil, "[[s3]]": {"s3"}} {
 		s := testSettings()
-		s.Snapshots, s.SnapshotSecrets = true, names
-		all, err := Cluster(s, parseSpec(t, `{}`))
+		s.HasSnapshotCRDs, s.SnapshotSecrets = true, names
+		all, err := RenderCluster(s, parseSpec(t, `{}`))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -193,7 +193,7 @@ func TestSnapshotSecrets(t *testing.T) {
 }
 
 func TestBadPatch(t *testing.T) {
-	_, err := Cluster(testSettings(),
+	_, err := RenderCluster(testSettings(),
 		parseSpec(t, `{patches: [{patch: "{apiVersion: v1, kind: Pod, metadata: {name: none}}"}]}`))
 	if err == nil || !strings.Contains(err.Error(), "none") {
 		t.Errorf("patching a missing object returned %v", err)
@@ -252,7 +252,7 @@ patch: |
 				t.Fatal(err)
 			}
 		}
-		all, err := Satellite(testSettings(), "n1", s, []string{"/pools/a"})
+		all, err := RenderSatellite(testSettings(), "n1", s, []string{"/pools/a"})
 		got := toYAML(t, all, err)
 		for _, w := range []string{tt.has, "name: linstor-satellite.n1\n", "path: /pools/a", "mountPath: /pools/a",
 			"hostNetwork: true"} {

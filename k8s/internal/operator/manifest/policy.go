@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // Network identifies how the network policies of a cluster select nodes.
@@ -15,15 +15,15 @@ const (
 	ByAddress Network = iota
 	// Cilium does not match nodes by address, and has its own policy kind that can select nodes.
 	Cilium
-	// ManagedCilium is Cilium without that policy kind, as on GKE. Any policy would lock out the nodes and
-	// block I/O.
+	// ManagedCilium is Cilium without the kind CiliumNetworkPolicy, as on GKE. Any network policy would lock
+	// out the nodes and block I/O.
 	ManagedCilium
 	// OpenShift treats nodes as a namespace with a special label.
 	OpenShift
 )
 
 // nfsPolicies returns the manifests that block pods from reaching the NFS servers, and the patches that admit
-// the nodes. They apply even if nfsServer is disabled, because existing servers keep running.
+// the nodes. They apply even if nfsServerName is disabled, because existing servers keep running.
 func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	if s.Network == ManagedCilium {
 		return nil, nil, nil
@@ -39,7 +39,7 @@ func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	for _, prefix := range s.NodeSources {
 		admit(object{"ipBlock": object{"cidr": prefix}})
 	}
-	if s.Network == OpenShift { // elsewhere the label is not special, and a tenant's namespace could carry it
+	if s.Network == OpenShift { // outside OpenShift, a tenant's namespace could carry this label
 		admit(object{
 			"namespaceSelector": object{"matchLabels": object{"policy-group.network.openshift.io/host-network": ""}},
 		})
@@ -51,8 +51,12 @@ func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot encode the node addresses: %w", err)
 	}
-	return files, []v1.Patch{{Patch: string(data), Target: &v1.Selector{Kind: "NetworkPolicy", Name: nfsPolicy}}}, nil
+	return files, []v1.Patch{{
+		Patch:  string(data),
+		Target: &v1.Selector{Kind: "NetworkPolicy", Name: nfsPolicyName},
+	}}, nil
 }
 
-// nfsPolicy must differ from nfsServer, because users' patches may select that name without a kind.
-const nfsPolicy = "linstor-csi-nfs-nodes-only"
+// nfsPolicyName is the name of the network policy. It must differ from nfsServerName, because a user's patch that
+// selects that name without a kind would also match the policy.
+const nfsPolicyName = "linstor-csi-nfs-nodes-only"

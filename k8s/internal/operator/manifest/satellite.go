@@ -14,25 +14,25 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-const satellite = "linstor-satellite"
+const satelliteName = "linstor-satellite"
 
-// Satellite renders the objects of one node's satellite. directories lists the directories of its file pools,
+// RenderSatellite renders the objects of one node's satellite. directories lists the directories of its file pools,
 // which are created if they do not exist.
-func Satellite(
+func RenderSatellite(
 	s Settings, node string, spec *v1.LinstorSatelliteSpec, directories []string,
 ) ([]*unstructured.Unstructured, error) {
-	nodePatch, err := podPatch("DaemonSet", satellite, nodePod(node, directories))
+	nodePatch, err := podPatch("DaemonSet", satelliteName, nodePod(node, directories))
 	if err != nil {
 		return nil, err
 	}
 	patches := []v1.Patch{nodePatch}
 	if HasUserCertificates(spec.InternalTLS) {
-		link := linkTLSPod(satellite, "NETCOM", node+"-tls", spec.InternalTLS)
+		link := linkTLSPod(satelliteName, "NETCOM", node+"-tls", spec.InternalTLS)
 		link.Containers[0].Env = append(link.Containers[0].Env, corev1.EnvVar{
 			Name:  "HOLDFAST_NETCOM_TYPE",
 			Value: "ssl",
 		}, corev1.EnvVar{Name: "HOLDFAST_NETCOM_PORT", Value: "3366"})
-		tlsPatch, err := podPatch("DaemonSet", satellite, link)
+		tlsPatch, err := podPatch("DaemonSet", satelliteName, link)
 		if err != nil {
 			return nil, err
 		}
@@ -77,16 +77,16 @@ const NodeLabel = "piraeus.io/linstor-satellite-node"
 // pod template of the DaemonSet.
 func convertPodPatch(p v1.Patch) (v1.Patch, error) {
 	isLegacyPod := func(kind, name string) bool { return kind == "Pod" && (name == "satellite" || name == "") }
-	var merge map[string]any
-	if err := yaml.Unmarshal([]byte(p.Patch), &merge); err == nil {
-		kind, _, _ := unstructured.NestedString(merge, "kind")
-		name, _, _ := unstructured.NestedString(merge, "metadata", "name")
+	var mergePatch map[string]any
+	if err := yaml.Unmarshal([]byte(p.Patch), &mergePatch); err == nil {
+		kind, _, _ := unstructured.NestedString(mergePatch, "kind")
+		name, _, _ := unstructured.NestedString(mergePatch, "metadata", "name")
 		if !isLegacyPod(kind, name) && (p.Target == nil || !isLegacyPod(p.Target.Kind, p.Target.Name)) {
 			return p, nil
 		}
 		in := map[string]any{}
 		for _, k := range []string{"spec", "metadata"} {
-			if v, ok := merge[k].(map[string]any); ok {
+			if v, ok := mergePatch[k].(map[string]any); ok {
 				delete(v, "name")
 				in[k] = v
 			}
@@ -99,16 +99,16 @@ func convertPodPatch(p v1.Patch) (v1.Patch, error) {
 		if err != nil {
 			return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 		}
-		return templatePatch("DaemonSet", satellite, json), nil
+		return templatePatch("DaemonSet", satelliteName, json), nil
 	}
 	if p.Target == nil || !isLegacyPod(p.Target.Kind, p.Target.Name) {
 		return p, nil
 	}
-	var steps []map[string]any
-	if err := yaml.Unmarshal([]byte(p.Patch), &steps); err != nil {
+	var operations []map[string]any
+	if err := yaml.Unmarshal([]byte(p.Patch), &operations); err != nil {
 		return p, fmt.Errorf("a patch is neither a merge patch nor a JSON patch: %w", err)
 	}
-	for _, s := range steps {
+	for _, s := range operations {
 		for _, key := range []string{"path", "from"} {
 			if path, ok := s[key].(string); ok && slices.Contains([]string{"spec", "metadata"},
 				strings.SplitN(path+"//", "/", 3)[1]) {
@@ -116,11 +116,11 @@ func convertPodPatch(p v1.Patch) (v1.Patch, error) {
 			}
 		}
 	}
-	data, err := yaml.Marshal(steps)
+	data, err := yaml.Marshal(operations)
 	if err != nil {
 		return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 	}
-	return v1.Patch{Patch: string(data), Target: &v1.Selector{Kind: "DaemonSet", Name: satellite}}, nil
+	return v1.Patch{Patch: string(data), Target: &v1.Selector{Kind: "DaemonSet", Name: satelliteName}}, nil
 }
 
 // nodePod returns the part of a satellite's pod that pins it to a node and mounts the pool directories.
@@ -133,7 +133,7 @@ func nodePod(node string, directories []string) podSpec {
 		// The operator decides which nodes have satellites.
 		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 	}
-	mounts := container{Name: satellite}
+	mounts := container{Name: satelliteName}
 	create, propagation := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
 	for i, d := range directories {
 		name := "pool-" + strconv.Itoa(i)

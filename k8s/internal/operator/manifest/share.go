@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	nfsServer = "linstor-csi-nfs-server"
+	nfsServerName = "linstor-csi-nfs-server"
 	// ShareLabel is set on NFS server pods and holds the name of the objects that export the volume.
 	ShareLabel = "holdfast.storage/shared-volume"
 	// NoDRBDLabel is set on nodes whose satellite has found no usable DRBD.
@@ -27,7 +27,7 @@ func SplitNFSTemplate(
 	all []*unstructured.Unstructured,
 ) (rest []*unstructured.Unstructured, server *unstructured.Unstructured) {
 	for _, u := range all {
-		if u.GetKind() == "DaemonSet" && u.GetName() == nfsServer {
+		if u.GetKind() == "DaemonSet" && u.GetName() == nfsServerName {
 			server = u
 			continue
 		}
@@ -38,10 +38,10 @@ func SplitNFSTemplate(
 
 type object = map[string]any
 
-// Share renders the objects that export a shared volume: a single-pod volume and claim for the resource, the
-// server's Deployment, and a Service whose address survives a move of the pod. nodes selects the nodes that
-// can reach the resource's data.
-func Share(
+// RenderShare renders the objects that export a shared volume: a ReadWriteOncePod persistent volume and claim
+// for the resource, the server's Deployment, and a Service whose address survives a move of the pod. nodes
+// selects the nodes that can reach the resource's data.
+func RenderShare(
 	server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes *corev1.VolumeNodeAffinity,
 ) ([]*unstructured.Unstructured, error) {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
@@ -50,8 +50,8 @@ func Share(
 	if err != nil {
 		return nil, err
 	}
-	// A volume that is accessible only on the nodes of its replicas may not use DRBD, so it does not get this
-	// requirement.
+	// A volume without remote access might have no DRBD layer, so its server is not restricted to nodes with
+	// DRBD.
 	if pv.Spec.CSI.VolumeAttributes[affinity.PolicyAttribute] != "false" {
 		if err := requireDRBD(pod); err != nil {
 			return nil, err
@@ -63,7 +63,7 @@ func Share(
 			"apiVersion": "v1",
 			"kind":       "PersistentVolumeClaim",
 			"spec": object{"accessModes": []any{"ReadWriteOncePod"}, "storageClassName": "", "volumeName": name,
-				// the size is arbitrary, since the volume is named
+				// The size is arbitrary, because volumeName selects the volume.
 				"resources": object{"requests": object{"storage": "1Mi"}}},
 		}},
 		{Object: object{
@@ -129,7 +129,7 @@ func serverVolume(
 ) (*unstructured.Unstructured, error) {
 	attributes := object{}
 	for k, v := range pv.Spec.CSI.VolumeAttributes {
-		if k != share.Export {
+		if k != share.ExportAttribute {
 			attributes[k] = v
 		}
 	}
@@ -194,7 +194,8 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 			continue
 		}
 		args := []any{"--volume=" + resource}
-		for _, a := range [][2]string{{"--squash=", share.Squash}, {"--config-template=", share.ConfigTemplate}} {
+		for _, a := range [][2]string{{"--squash=", share.SquashAttribute},
+			{"--config-template=", share.ConfigTemplateAttribute}} {
 			if v := attributes[a[1]]; v != "" {
 				args = append(args, a[0]+v)
 			}
@@ -202,10 +203,10 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 		c["args"] = args
 		err = appendNested(c, []string{"volumeMounts"}, object{
 			"name":      "shared",
-			"subPath":   share.Data,
+			"subPath":   share.DataDir,
 			"mountPath": nfs.DataDir + resource,
 		},
-			object{"name": "shared", "subPath": share.State, "mountPath": nfs.StateDir + resource})
+			object{"name": "shared", "subPath": share.StateDir, "mountPath": nfs.StateDir + resource})
 		if err != nil {
 			return nil, err
 		}

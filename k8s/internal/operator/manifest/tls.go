@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // ClientSecret is the default name of the secret with the operator's client certificate, which the HA agents
@@ -15,7 +15,7 @@ const ClientSecret = "linstor-client-tls"
 
 const (
 	serverTLSDir = "/etc/linstor/ssl"
-	// clientTLSDir is for components whose token is mounted at /etc/linstor, which is read-only.
+	// clientTLSDir is outside /etc/linstor, because components mount their token there read-only.
 	clientTLSDir = "/etc/linstor-tls"
 	cliTLSDir    = "/etc/linstor/client"
 )
@@ -34,7 +34,7 @@ func (p component) apiTLSPod(c *v1.LinstorClusterSpec) podSpec {
 			env = append(env, corev1.EnvVar{Name: "LS_CONTROLLERS", Value: "https://linstor-controller:3371"})
 		}
 		return podSpec{
-			Volumes: []corev1.Volume{certificateVolume("client-tls", p.secret, c.APITLS.CAReference)},
+			Volumes: []corev1.Volume{certificateVolume("client-tls", p.tlsSecret, c.APITLS.CAReference)},
 			Containers: []container{{
 				Name:         p.container,
 				Env:          env,
@@ -43,7 +43,7 @@ func (p component) apiTLSPod(c *v1.LinstorClusterSpec) podSpec {
 		}
 	}
 	return podSpec{
-		Volumes: []corev1.Volume{certificateVolume("api-tls", p.secret, c.APITLS.CAReference),
+		Volumes: []corev1.Volume{certificateVolume("api-tls", p.tlsSecret, c.APITLS.CAReference),
 			certificateVolume("client-tls", cmp.Or(c.APITLS.ClientSecretName, ClientSecret), c.APITLS.CAReference),
 			{
 				Name: "client-config",
@@ -63,7 +63,8 @@ func (p component) apiTLSPod(c *v1.LinstorClusterSpec) podSpec {
 					Name:  "HOLDFAST_HTTPS_KEY",
 					Value: serverTLSDir + "/tls.key",
 				}, {Name: "HOLDFAST_HTTPS_CA", Value: serverTLSDir + "/ca.crt"},
-				// Every node has a client certificate, so only tokens authorize changes.
+				// Every node has a client certificate, so a certificate grants only read access. Changes
+				// require a token.
 				{Name: "HOLDFAST_ACCESS_ROLES", Value: "*=reader"}},
 			VolumeMounts: []corev1.VolumeMount{{
 				Name:      "api-tls",
@@ -79,7 +80,8 @@ func (p component) apiTLSPod(c *v1.LinstorClusterSpec) podSpec {
 const linkTLSDir = "/etc/linstor-link"
 
 // HasUserCertificates reports whether the connections between controller and satellites use user-provided
-// certificates. They always have their own TLS session, which then runs inside the outer one.
+// certificates. Those connections always use Holdfast's built-in TLS. With user certificates, it runs inside
+// a second, outer TLS session.
 func HasUserCertificates(t *v1.InternalTLS) bool {
 	if t == nil {
 		return false
@@ -184,12 +186,12 @@ func apiCertificateRequests(s Settings, c *v1.LinstorClusterSpec) []*unstructure
 	}
 	for _, p := range components(c) {
 		switch {
-		case p.disabled || p.secret == "" || p.secret == out[0].GetName():
+		case p.disabled || p.tlsSecret == "" || p.tlsSecret == out[0].GetName():
 		case p.name == "linstor-controller":
-			out = append(out, newRequest(p.secret, "server auth", p.name, p.name+"."+s.Namespace,
+			out = append(out, newRequest(p.tlsSecret, "server auth", p.name, p.name+"."+s.Namespace,
 				p.name+"."+s.Namespace+".svc"))
 		default:
-			out = append(out, newRequest(p.secret, "client auth", p.name))
+			out = append(out, newRequest(p.tlsSecret, "client auth", p.name))
 		}
 	}
 	return out

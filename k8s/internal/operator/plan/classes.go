@@ -41,13 +41,13 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 		return err
 	}
 	names := c.Filter.StoragePoolList
-	named := func(p api.StoragePool) bool {
+	isNamedByClass := func(p api.StoragePool) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
 	}
-	if len(names) > 0 && !slices.ContainsFunc(pools, named) {
+	if len(names) > 0 && !slices.ContainsFunc(pools, isNamedByClass) {
 		return fmt.Errorf("parameter storagePool: no node has the pool %s; "+
-			"if a LinstorSatelliteConfiguration defines it, "+
-			"see the condition Configured of the LinstorSatellites; otherwise define it there, or correct the name",
+			"correct the name or define the pool in a LinstorSatelliteConfiguration; if it is already defined, "+
+			"check the condition Configured of the LinstorSatellites",
 			strings.Join(names, " or "))
 	}
 	return checkLayerSupport(c, nodes)

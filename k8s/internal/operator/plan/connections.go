@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // ConnectionProps returns the properties of the connection between two nodes. It merges, in order, all
@@ -14,7 +14,7 @@ func ConnectionProps(
 ) map[string]string {
 	out := map[string]string{}
 	for _, c := range all {
-		if !pairSelected(c.Spec.Selector, labelsA, labelsB) {
+		if !isPairSelected(c.Spec.Selector, labelsA, labelsB) {
 			continue
 		}
 		for _, p := range c.Spec.Properties {
@@ -30,13 +30,15 @@ func ConnectionProps(
 	return out
 }
 
-func pairSelected(terms []v1.PairSelector, a, b map[string]string) bool {
+func isPairSelected(terms []v1.PairSelector, a, b map[string]string) bool {
 	return len(terms) == 0 || slices.ContainsFunc(terms, func(t v1.PairSelector) bool {
-		return !slices.ContainsFunc(t.MatchLabels, func(r v1.PairRequirement) bool { return !matches(r, a, b) })
+		return !slices.ContainsFunc(t.MatchLabels, func(r v1.PairRequirement) bool {
+			return !matchesRequirement(r, a, b)
+		})
 	})
 }
 
-func matches(r v1.PairRequirement, a, b map[string]string) bool {
+func matchesRequirement(r v1.PairRequirement, a, b map[string]string) bool {
 	_, inA := a[r.Key]
 	_, inB := b[r.Key]
 	switch r.Op {

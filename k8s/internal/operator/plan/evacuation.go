@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// QueuedAhead returns the nodes whose evacuation must finish before that of node can start. Nodes are
+// NodesQueuedAhead returns the nodes whose evacuation must finish before that of node can start. Nodes are
 // evacuated in the order of their deletion, at most limit at a time. A limit of 0 means no limit.
-func QueuedAhead(all []v1.LinstorSatellite, node string, limit int32) []string {
+func NodesQueuedAhead(all []v1.LinstorSatellite, node string, limit int32) []string {
 	var leaving []v1.LinstorSatellite
 	for _, s := range all {
 		if s.DeletionTimestamp != nil && s.Spec.DeletionPolicy == "Evacuate" {

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 func node(labels map[string]string, taints ...corev1.Taint) *corev1.Node {
@@ -84,7 +84,7 @@ func TestSatelliteFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := got.Spec
-	if !reflect.DeepEqual(got.Applied, []string{"a", "b"}) || s.DeletionPolicy != "Evacuate" ||
+	if !reflect.DeepEqual(got.AppliedConfigs, []string{"a", "b"}) || s.DeletionPolicy != "Evacuate" ||
 		len(s.StoragePools) != 1 {
 		t.Errorf("got merged satellite %+v", got)
 	}
@@ -192,7 +192,7 @@ func TestConnectionProps(t *testing.T) {
 	if got := ConnectionProps(all, "a", "b", zone1, zone2); got["DrbdOptions/Net/protocol"] != "A" || len(got) != 3 {
 		t.Errorf("between zones: %v", got)
 	}
-	for text, want := range map[string][2]bool{ // both in zone 1; in zones 1 and 2
+	for text, want := range map[string][2]bool{ // results for two nodes in zone 1, and for nodes in zones 1 and 2
 		`{key: zone}`:                           {true, true},
 		`{key: none, op: Exists}`:               {false, false},
 		`{key: none, op: DoesNotExist}`:         {true, true},
@@ -203,15 +203,15 @@ func TestConnectionProps(t *testing.T) {
 		`{key: zone, op: NotSame}`:              {false, true},
 	} {
 		r := parseYAML[v1.PairRequirement](t, text)
-		if got := [2]bool{matches(r, zone1, zone1), matches(r, zone1, zone2)}; got != want {
+		if got := [2]bool{matchesRequirement(r, zone1, zone1), matchesRequirement(r, zone1, zone2)}; got != want {
 			t.Errorf("%s: got %v, want %v", text, got, want)
 		}
 	}
 }
 
-// TestQueuedAhead checks that nodes are evacuated in the order of their deletion, and no more at a time than
+// TestNodesQueuedAhead checks that nodes are evacuated in the order of their deletion, and no more at a time than
 // allowed.
-func TestQueuedAhead(t *testing.T) {
+func TestNodesQueuedAhead(t *testing.T) {
 	all := []v1.LinstorSatellite{
 		parseYAML[v1.LinstorSatellite](t, `{metadata: {name: c, deletionTimestamp: "2030-01-01T00:00:02Z"}, spec: `+
 			`{clusterRef: {name: x}, deletionPolicy: Evacuate}}`),
@@ -230,7 +230,7 @@ func TestQueuedAhead(t *testing.T) {
 		want  []string
 	}{{"a", 0, nil}, {"b", 1, nil}, {"c", 1, []string{"b"}}, {"a", 1, []string{"b", "c"}}, {"a", 2, []string{"b"}},
 		{"c", 2, nil}} {
-		if got := QueuedAhead(all, tt.node, tt.limit); !reflect.DeepEqual(got, tt.want) {
+		if got := NodesQueuedAhead(all, tt.node, tt.limit); !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s with limit %d waits for %v, want %v", tt.node, tt.limit, got, tt.want)
 		}
 	}

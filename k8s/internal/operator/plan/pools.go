@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // Pool is a storage pool in the terms of the storage controller.
@@ -20,8 +20,8 @@ type Pool struct {
 	Props   map[string]string
 	// Devices are the devices from which the pool is created if it does not exist.
 	Devices []string
-	// Create holds the arguments for the tools that create the pool from devices.
-	Create api.PhysicalStorageCreate
+	// CreateArgs holds the arguments for the tools that create the pool from devices.
+	CreateArgs api.PhysicalStorageCreate
 }
 
 // Pools converts the storage pools of a satellite for the given node.
@@ -51,7 +51,7 @@ func convertPool(p v1.StoragePool) (Pool, error) {
 		all = append(all, Pool{
 			Provider: "LVM",
 			Backing:  cmp.Or(k.VolumeGroup, p.Name),
-			Create: api.PhysicalStorageCreate{
+			CreateArgs: api.PhysicalStorageCreate{
 				PVCreateArguments: k.PhysicalVolumeCreateArguments,
 				VGCreateArguments: k.VolumeGroupCreateArguments,
 			},
@@ -62,7 +62,7 @@ func convertPool(p v1.StoragePool) (Pool, error) {
 		all = append(all, Pool{
 			Provider: "LVM_THIN",
 			Backing:  cmp.Or(k.VolumeGroup, "linstor_"+thin) + "/" + thin,
-			Create: api.PhysicalStorageCreate{
+			CreateArgs: api.PhysicalStorageCreate{
 				PVCreateArguments: k.PhysicalVolumeCreateArguments,
 				VGCreateArguments: k.VolumeGroupCreateArguments,
 				LVCreateArguments: k.LogicalVolumeCreateArguments,
@@ -77,16 +77,16 @@ func convertPool(p v1.StoragePool) (Pool, error) {
 	}
 	if k := p.ZfsPool; k != nil {
 		all = append(all, Pool{
-			Provider: "ZFS",
-			Backing:  cmp.Or(k.ZPool, p.Name),
-			Create:   api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
+			Provider:   "ZFS",
+			Backing:    cmp.Or(k.ZPool, p.Name),
+			CreateArgs: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
 		})
 	}
 	if k := p.ZfsThinPool; k != nil {
 		all = append(all, Pool{
-			Provider: "ZFS_THIN",
-			Backing:  cmp.Or(k.ZPool, p.Name),
-			Create:   api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
+			Provider:   "ZFS_THIN",
+			Backing:    cmp.Or(k.ZPool, p.Name),
+			CreateArgs: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
 		})
 	}
 	if len(all) != 1 {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // defaultReattachTimeout is how long an evacuation waits by default for pods to move their volumes to other
@@ -18,7 +18,8 @@ const defaultReattachTimeout = 5 * time.Minute
 // start. Pods move first, because a replica is best created on the new node of its pod. elapsed is the time
 // since the removal of the node was requested, and replicas holds all replicas of the node's volumes.
 //
-// Unused volumes are waited for only if the strategy says so, because most of them will not get a pod.
+// The evacuation waits for unused volumes only if the strategy says so, because most of them will not get a
+// pod.
 func EvacuationBlocker(
 	replicas []api.ResourceWithVolumes, node string, s *v1.EvacuationStrategy, elapsed time.Duration,
 ) string {
@@ -31,9 +32,10 @@ func EvacuationBlocker(
 	}
 	users := map[string]string{} // node that uses each volume, or ""
 	for _, r := range replicas {
-		inUse := r.State != nil && r.State.InUse != nil && *r.State.InUse
-		if _, known := users[r.Name]; inUse || !known {
-			users[r.Name] = map[bool]string{true: r.NodeName}[inUse]
+		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
+			users[r.Name] = r.NodeName
+		} else if _, known := users[r.Name]; !known {
+			users[r.Name] = ""
 		}
 	}
 	var attached, unattached []string

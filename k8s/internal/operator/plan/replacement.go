@@ -19,12 +19,12 @@ func CheckReplaceable(replicas []api.ResourceWithVolumes, node string) error {
 			return fmt.Errorf("it still replicates volume %s with node %s; shut down the node", r.Name, r.NodeName)
 		}
 	}
-	return onlyCopyError(soleCurrentData(replicas, node), node)
+	return onlyCopyError(describeSoleUpToDateReplica(replicas, node), node)
 }
 
-// CheckDispensable returns nil if declaring an offline node lost would lose no volume and no snapshot.
-func CheckDispensable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
-	if err := onlyCopyError(unreplicatedData(replicas, snapshots, node), node); err != nil {
+// CheckSafeToDeclareLost returns nil if declaring an offline node lost would lose no volume and no snapshot.
+func CheckSafeToDeclareLost(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
+	if err := onlyCopyError(describeUnreplicatedData(replicas, snapshots, node), node); err != nil {
 		return err
 	}
 	return CheckReplaceable(replicas, node)
@@ -39,16 +39,17 @@ func CheckDeletable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot
 			return fmt.Errorf("volume %s is in use on it; move its pod with 'kubectl drain %s'", r.Name, node)
 		}
 	}
-	if data := cmp.Or(unreplicatedData(replicas, snapshots, node), soleCurrentData(replicas, node)); data != "" {
+	if data := cmp.Or(describeUnreplicatedData(replicas, snapshots, node),
+		describeSoleUpToDateReplica(replicas, node)); data != "" {
 		return fmt.Errorf("it may have the only copy of %s; move or delete that data, "+
 			"or shut down the node and discard its data with 'linstor node lost %s'", data, node)
 	}
 	return nil
 }
 
-// soleCurrentData describes a replicated volume on the node that has no UpToDate replica with quorum on
+// describeSoleUpToDateReplica describes a replicated volume on the node that has no UpToDate replica with quorum on
 // another node. It returns "" if there is none.
-func soleCurrentData(replicas []api.ResourceWithVolumes, node string) string {
+func describeSoleUpToDateReplica(replicas []api.ResourceWithVolumes, node string) string {
 	safe := map[string]bool{}
 	for _, r := range replicas {
 		if isReportingPeer(r, node) && class.IsUpToDate(r) && !r.State.NoQuorum {
@@ -64,9 +65,9 @@ func soleCurrentData(replicas []api.ResourceWithVolumes, node string) string {
 	return ""
 }
 
-// unreplicatedData describes an unreplicated volume or a snapshot that exists only on the node. It returns ""
+// describeUnreplicatedData describes an unreplicated volume or a snapshot that exists only on the node. It returns ""
 // if there is none.
-func unreplicatedData(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) string {
+func describeUnreplicatedData(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) string {
 	for _, r := range replicas {
 		if strings.EqualFold(r.NodeName, node) && !isReplicated(r) && topology.HasDisk(r.Resource) {
 			return "volume " + r.Name

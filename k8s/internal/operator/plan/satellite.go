@@ -14,12 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // IsEligible reports whether a node should run a satellite: it must match the cluster's selectors and have no
-// taint that the satellite does not tolerate. An existing satellite is removed only for NoExecute taints,
-// because its data may then have to move.
+// taint that the satellite does not tolerate. A NoSchedule taint does not remove an existing satellite,
+// because the node's data might then have to move. Only a NoExecute taint does.
 func IsEligible(c *v1.LinstorClusterSpec, n *corev1.Node, hasSatellite bool) (bool, error) {
 	ok, err := matchesNode(c.NodeSelector, c.NodeAffinity, n)
 	if err != nil || !ok {
@@ -27,8 +27,9 @@ func IsEligible(c *v1.LinstorClusterSpec, n *corev1.Node, hasSatellite bool) (bo
 	}
 	tolerations := append(defaultTolerations(), c.Tolerations...)
 	return !slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		repels := t.Effect == corev1.TaintEffectNoExecute || (t.Effect == corev1.TaintEffectNoSchedule && !hasSatellite)
-		return repels &&
+		excludesNode := t.Effect == corev1.TaintEffectNoExecute ||
+			(t.Effect == corev1.TaintEffectNoSchedule && !hasSatellite)
+		return excludesNode &&
 			!slices.ContainsFunc(tolerations, func(tol corev1.Toleration) bool { return tolerates(tol, t) })
 	}), nil
 }
@@ -74,16 +75,16 @@ func matchesNode(selector map[string]string, affinity *corev1.NodeSelector, n *c
 // Satellite is the desired state of a node's satellite, with the names of the configurations that contributed
 // to it.
 type Satellite struct {
-	Spec    v1.LinstorSatelliteSpec
-	Applied []string
+	Spec           v1.LinstorSatelliteSpec
+	AppliedConfigs []string
 }
 
 // ClusterRef returns the reference that describes how to reach a cluster's controller.
 func ClusterRef(c *v1.LinstorCluster) v1.ClusterReference {
 	out := v1.ClusterReference{Name: c.Name, ExternalController: c.Spec.ExternalController}
 	if c.Spec.APITLS != nil {
-		out.ClientSecretName, out.CAReference = cmp.Or(c.Spec.APITLS.ClientSecretName, "linstor-client-tls"),
-			c.Spec.APITLS.CAReference
+		out.ClientSecretName = cmp.Or(c.Spec.APITLS.ClientSecretName, "linstor-client-tls")
+		out.CAReference = c.Spec.APITLS.CAReference
 	}
 	return out
 }
@@ -101,7 +102,7 @@ func SatelliteFor(c *v1.LinstorCluster, all []v1.LinstorSatelliteConfiguration, 
 			return out, fmt.Errorf("configuration %s: %w", cfg.Name, err)
 		}
 		if ok && cfg.DeletionTimestamp == nil {
-			out.Applied = append(out.Applied, cfg.Name)
+			out.AppliedConfigs = append(out.AppliedConfigs, cfg.Name)
 			mergeSettings(&out.Spec.SatelliteSettings, &cfg.Spec)
 		}
 	}

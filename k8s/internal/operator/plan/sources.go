@@ -52,7 +52,8 @@ func kubeOVNAddresses(n *corev1.Node) []string {
 }
 
 // gatewayPrefixes returns the first two addresses of each of the node's pod networks, which Flannel, Antrea,
-// kube-router and the bridge plugin reserve for the node. Calico without Flannel may assign them to pods.
+// kube-router and the bridge plugin reserve for the node. It returns nothing for Calico without Flannel,
+// which may assign these addresses to pods.
 func gatewayPrefixes(n *corev1.Node) (out []string) {
 	if len(calicoAddresses(n)) > 0 && n.Annotations["flannel.alpha.coreos.com/backend-type"] == "" {
 		return nil

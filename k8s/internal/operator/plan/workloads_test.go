@@ -22,7 +22,11 @@ func TestUpgradeBlocker(t *testing.T) {
 	} {
 		all := []Workload{{Name: "linstor-csi-node", Problem: "irrelevant"}}
 		for i, node := range []string{"", "n1", "n2", "n3"} {
-			w := Workload{Name: "linstor-satellite." + node, Node: node, Current: strings.EqualFold(state[i:i+1], "n")}
+			w := Workload{
+				Name:      "linstor-satellite." + node,
+				Node:      node,
+				IsCurrent: strings.EqualFold(state[i:i+1], "n"),
+			}
 			if node == "" {
 				w.Name = controllerWorkload
 			}
@@ -34,7 +38,7 @@ func TestUpgradeBlocker(t *testing.T) {
 		slices.Reverse(all)
 		var next []string
 		for _, w := range all {
-			if w.Node != "" && !w.Current && UpgradeBlocker(all, w.Node) == "" {
+			if w.Node != "" && !w.IsCurrent && UpgradeBlocker(all, w.Node) == "" {
 				next = append(next, w.Node)
 			}
 		}
@@ -45,14 +49,14 @@ func TestUpgradeBlocker(t *testing.T) {
 }
 
 func TestWaitingForController(t *testing.T) {
-	others := []Workload{{Name: "csi"}, {Name: "ha", Current: true}, {Name: "satellite", Node: "n1"}}
+	others := []Workload{{Name: "csi"}, {Name: "ha", IsCurrent: true}, {Name: "satellite", Node: "n1"}}
 	for name, tt := range map[string]struct {
 		controller Workload
 		want       int
 	}{
 		"outdated":  {Workload{Name: controllerWorkload}, 1},
-		"not ready": {Workload{Name: controllerWorkload, Current: true, Problem: "ErrImagePull"}, 1},
-		"ready":     {Workload{Name: controllerWorkload, Current: true}, 0},
+		"not ready": {Workload{Name: controllerWorkload, IsCurrent: true, Problem: "ErrImagePull"}, 1},
+		"ready":     {Workload{Name: controllerWorkload, IsCurrent: true}, 0},
 	} {
 		if got := WaitingForController(append(others[:3:3], tt.controller)); len(got) != tt.want ||
 			(tt.want > 0 && got[0] != "csi") {

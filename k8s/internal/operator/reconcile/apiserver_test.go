@@ -72,7 +72,7 @@ func (l liveFixture) check(err error) {
 	}
 }
 
-func (l liveFixture) command(stdin string, argv ...string) string {
+func (l liveFixture) runCommand(stdin string, argv ...string) string {
 	l.t.Helper()
 	c := exec.Command(argv[0], argv[1:]...)
 	var stderr strings.Builder
@@ -126,10 +126,10 @@ func (l liveFixture) install() {
 	l.check(l.apply(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: ` + ns + `}}`))
 	l.check(l.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: servicemonitors.monitoring.coreos.com}, spec: {group: monitoring.coreos.com,
 		scope: Namespaced, names: {kind: ServiceMonitor, plural: servicemonitors}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`))
-	l.command("", "../../../deploy/package.sh", l.charts, "1.0.0", "1", "registry.example")
-	l.command(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns,
+	l.runCommand("", "../../../deploy/package.sh", l.charts, "1.0.0", "1", "registry.example")
+	l.runCommand(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns,
 		"-f", "-", "linstor-op", l.charts+"/linstor-1.0.0.tgz")
-	monitoring := l.command("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template",
+	monitoring := l.runCommand("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template",
 		"--kube-version", "1.34.0", "-f", "-", l.charts+"/linbit-sds-1.0.0.tgz")
 	if !strings.Contains(monitoring, "port: secure-api") || !strings.Contains(monitoring, "kind: PrometheusRule") {
 		l.t.Errorf("unexpected monitoring objects with apiTLS:\n%s", monitoring)
@@ -299,7 +299,7 @@ func (l liveFixture) testReplacement() {
 func (l liveFixture) testUninstall() {
 	l.check(l.apply(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: web}, spec: {accessModes: ` +
 		`[ReadWriteOnce], capacity: {storage: 4Mi}, csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`))
-	deletion := func(text string) func() string {
+	tryDeletion := func(text string) func() string {
 		return func() string { return fmt.Sprint(l.Delete(l.t.Context(), l.parse(text), client.DryRunAll)) }
 	}
 	protected := []string{`{kind: LinstorCluster, metadata: {name: linstor-op}}`,
@@ -325,7 +325,7 @@ func (l liveFixture) testUninstall() {
 		l.waitFor(admission+path+"/"+guardName, "deletionTimestamp")
 	}
 	for _, text := range protected {
-		kubetest.Eventually(l.t, "delete them first", deletion(text))
+		kubetest.Eventually(l.t, "delete them first", tryDeletion(text))
 	}
 	account := rest.ImpersonationConfig{UserName: "system:serviceaccount:" + ns + ":linstor-controller"}
 	controller, err := client.New(&rest.Config{
@@ -334,9 +334,10 @@ func (l liveFixture) testUninstall() {
 	}, client.Options{Scheme: l.Scheme()})
 	l.check(err)
 	l.check(controller.Delete(l.t.Context(), l.parse(chunk)))
-	kubetest.Eventually(l.t, "<nil>", deletion(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-node-lease}}`))
+	kubetest.Eventually(l.t, "<nil>",
+		tryDeletion(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-node-lease}}`))
 	l.check(l.apply(`{kind: LinstorCluster, metadata: {name: linstor-op, annotations: ` +
 		`{holdfast.storage/uninstall: "true"}}}`))
-	kubetest.Eventually(l.t, "<nil>", deletion(protected[0]))
+	kubetest.Eventually(l.t, "<nil>", tryDeletion(protected[0]))
 	l.waitFor(admission+"validatingadmissionpolicies/"+guardName, "NotFound")
 }

@@ -57,8 +57,8 @@ func clusterKinds() []schema.GroupVersionKind {
 	}
 }
 
-// optionalKinds returns the kinds that are created and pruned in the same way, but are not installed in every
-// cluster.
+// optionalKinds returns the kinds that the operator also creates and prunes, but whose CRDs are not installed
+// in every cluster.
 func optionalKinds() []schema.GroupVersionKind {
 	return []schema.GroupVersionKind{{
 		Group:   "cert-manager.io",
@@ -71,39 +71,39 @@ func optionalKinds() []schema.GroupVersionKind {
 const reapplyInterval = 10 * time.Minute
 
 type appliedState struct {
-	fingerprint [sha256.Size]byte
-	at          time.Time
+	hash [sha256.Size]byte
+	at   time.Time
 }
 
-// applyIfChanged calls applyAll if the desired objects or the owner's workloads have changed, so that an idle
+// applyIfChanged calls applyAndPrune if the desired objects or the owner's workloads have changed, so that an idle
 // cluster puts no load on the API server.
 func (r *Common) applyIfChanged(
 	ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind,
 	want []*unstructured.Unstructured,
 ) error {
 	if r.applied == nil {
-		return r.applyAll(ctx, owner, instance, kinds, want)
+		return r.applyAndPrune(ctx, owner, instance, kinds, want)
 	}
-	fingerprint, err := r.fingerprint(ctx, owner, want)
+	hash, err := r.desiredStateHash(ctx, owner, want)
 	if err != nil {
 		return err
 	}
 	if last, ok := r.applied.Load(owner.GetName()); ok {
-		if last := last.(appliedState); last.fingerprint == fingerprint && time.Since(last.at) < reapplyInterval {
+		if last := last.(appliedState); last.hash == hash && time.Since(last.at) < reapplyInterval {
 			return nil
 		}
 	}
 	r.applied.Delete(owner.GetName())
-	if err := r.applyAll(ctx, owner, instance, kinds, want); err != nil {
+	if err := r.applyAndPrune(ctx, owner, instance, kinds, want); err != nil {
 		return err
 	}
-	r.applied.Store(owner.GetName(), appliedState{fingerprint, time.Now()})
+	r.applied.Store(owner.GetName(), appliedState{hash, time.Now()})
 	return nil
 }
 
-// fingerprint hashes the desired objects and the generations of the owner's workloads, which the operator
-// watches.
-func (r *Common) fingerprint(
+// desiredStateHash hashes the desired objects and the generations of the owner's workloads, which the
+// operator watches.
+func (r *Common) desiredStateHash(
 	ctx context.Context, owner client.Object, want []*unstructured.Unstructured,
 ) (sum [sha256.Size]byte, err error) {
 	generations := map[types.UID]int64{}
@@ -152,8 +152,10 @@ func isImmutableSelectorError(err error) bool {
 	return len(causes) == 1 && causes[0].Field == "spec.selector" && strings.Contains(causes[0].Message, "immutable")
 }
 
-// applyEach applies the objects of an owner without pruning.
-func (r *Common) applyEach(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) error {
+// applyWithoutPruning applies the objects of an owner without pruning.
+func (r *Common) applyWithoutPruning(
+	ctx context.Context, owner client.Object, want []*unstructured.Unstructured,
+) error {
 	for _, u := range want {
 		if err := controllerutil.SetControllerReference(owner, u, r.Scheme()); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
@@ -165,8 +167,8 @@ func (r *Common) applyEach(ctx context.Context, owner client.Object, want []*uns
 	return nil
 }
 
-// applyAll applies the desired objects of an owner, and prunes its other objects of the given kinds.
-func (r *Common) applyAll(
+// applyAndPrune applies the desired objects of an owner, and prunes its other objects of the given kinds.
+func (r *Common) applyAndPrune(
 	ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind,
 	want []*unstructured.Unstructured,
 ) error {
@@ -174,7 +176,7 @@ func (r *Common) applyAll(
 	id := func(u *unstructured.Unstructured) string {
 		return u.GetKind() + "/" + u.GetNamespace() + "/" + u.GetName()
 	}
-	if err := r.applyEach(ctx, owner, want); err != nil {
+	if err := r.applyWithoutPruning(ctx, owner, want); err != nil {
 		return err
 	}
 	for _, u := range want {

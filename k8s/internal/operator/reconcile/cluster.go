@@ -21,15 +21,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
 const (
-	resyncInterval = time.Minute     // detects changes that cause no event
-	pollInterval   = 5 * time.Second // while waiting for an operation in progress
-	tokenSecret    = "linstor-api-token"
+	resyncInterval   = time.Minute     // detects changes that cause no event
+	pollInterval     = 5 * time.Second // while waiting for an operation in progress
+	adminTokenSecret = "linstor-api-token"
 	// controllerNodeLabel marks the node that holds the controller's database, in clusters whose database is
 	// not stored in Kubernetes.
 	controllerNodeLabel      = "holdfast.storage/controller"
@@ -46,18 +46,18 @@ type Common struct {
 	// applied maps the name of each owner to its appliedState. If it is nil, objects are applied in every
 	// pass.
 	applied *sync.Map
-	// Rendered caches the rendered manifests of each owner.
-	Rendered *manifest.Cache
-	// Storage returns a client for the controller at an address, with a token and an optional TLS
+	// RenderCache caches the rendered manifests of each owner.
+	RenderCache *manifest.Cache
+	// NewStorageClient returns a client for the controller at an address, with a token and an optional TLS
 	// configuration.
-	Storage func(controllers, token string, certificates *tls.Config) (*storage.Client, error)
+	NewStorageClient func(controllers, token string, certificates *tls.Config) (*storage.Client, error)
 }
 
 // Cluster reconciles a LinstorCluster.
 type Cluster struct {
 	Common
-	// tokensChecked is when all tokens of the components were last found valid.
-	tokensChecked time.Time
+	// tokensCheckedAt is when all tokens of the components were last found valid.
+	tokensCheckedAt time.Time
 }
 
 // Reconcile runs one pass.
@@ -66,14 +66,15 @@ func (r *Cluster) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result,
 	if err := r.Get(ctx, req.NamespacedName, c); err != nil || c.DeletionTimestamp != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if other := c.Annotations[namespaceAnnotation]; other != "" && other != r.Namespace {
+	if managingNamespace := c.Annotations[namespaceAnnotation]; managingNamespace != "" &&
+		managingNamespace != r.Namespace {
 		return ctrl.Result{}, r.recordEvent(ctx, c, corev1.EventTypeWarning, "SecondOperator",
-			"the operator in namespace "+other+" manages this cluster and has its database; "+
+			"the operator in namespace "+managingNamespace+" manages this cluster and has its database; "+
 				"uninstall the operator in namespace "+r.Namespace+", which is inactive")
 	}
 	before := c.Status.DeepCopy()
 	var configureErr error
-	applyErr := r.claim(ctx, c)
+	applyErr := r.takeOwnership(ctx, c)
 	if applyErr == nil {
 		applyErr, configureErr = r.apply(ctx, c), r.configure(ctx, c)
 	}
@@ -138,11 +139,11 @@ func (r *Common) renderCluster(ctx context.Context, c *v1.LinstorCluster) ([]*un
 		return nil, err
 	}
 	settings := manifest.Settings{
-		Namespace: r.Namespace,
-		Instance:  c.Name,
-		Images:    r.Images,
-		Operator:  r.Operator,
-		Snapshots: snapshots,
+		Namespace:       r.Namespace,
+		Instance:        c.Name,
+		Images:          r.Images,
+		Operator:        r.Operator,
+		HasSnapshotCRDs: snapshots,
 		LocalDatabase: slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool {
 			return n.Labels[controllerNodeLabel] == "true"
 		}),
@@ -154,8 +155,8 @@ func (r *Common) renderCluster(ctx context.Context, c *v1.LinstorCluster) ([]*un
 			return nil, err
 		}
 	}
-	return r.Rendered.Get("cluster "+c.Name, []any{settings, c.Spec}, func() ([]*unstructured.Unstructured, error) {
-		return manifest.Cluster(settings, &c.Spec)
+	return r.RenderCache.Get("cluster "+c.Name, []any{settings, c.Spec}, func() ([]*unstructured.Unstructured, error) {
+		return manifest.RenderCluster(settings, &c.Spec)
 	})
 }
 
@@ -180,16 +181,16 @@ func (r *Common) detectNetwork() (manifest.Network, error) {
 // is left unchanged. Like the database, the secret outlives the LinstorCluster.
 func (r *Cluster) ensureAdminToken(ctx context.Context) error {
 	s := &corev1.Secret{}
-	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s)
+	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: adminTokenSecret}, s)
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
 	s = &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: tokenSecret},
+		ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: adminTokenSecret},
 		StringData: map[string]string{"token": rand.Text() + rand.Text()},
 	}
 	if err := r.Create(ctx, s); err != nil {
-		return fmt.Errorf("cannot create the secret %s: %w", tokenSecret, err)
+		return fmt.Errorf("cannot create the secret %s: %w", adminTokenSecret, err)
 	}
 	return nil
 }
@@ -223,7 +224,7 @@ func (r *Cluster) reconcileSatellites(ctx context.Context, c *v1.LinstorCluster,
 			err = r.applySatellite(ctx, c, n.Name, desired)
 		}
 		errs = append(errs, err)
-		for _, cfg := range desired.Applied {
+		for _, cfg := range desired.AppliedConfigs {
 			applied[cfg] = append(applied[cfg], n.Name)
 		}
 	}
@@ -236,7 +237,8 @@ func (r *Cluster) reconcileSatellites(ctx context.Context, c *v1.LinstorCluster,
 	return errors.Join(append(errs, r.updateConfigStatus(ctx, configs.Items, applied))...)
 }
 
-// deselect deletes the satellite of a node that was deleted or is no longer eligible.
+// deselect deletes the satellite of a node that was deleted or is no longer eligible. It first marks the
+// satellite with deselectedAnnotation.
 func (r *Cluster) deselect(ctx context.Context, c *v1.LinstorCluster, s *v1.LinstorSatellite) error {
 	metav1.SetMetaDataAnnotation(&s.ObjectMeta, deselectedAnnotation, "true")
 	if err := r.Update(ctx, s); err != nil {
@@ -255,7 +257,7 @@ func (r *Cluster) applySatellite(ctx context.Context, c *v1.LinstorCluster, node
 	s := &v1.LinstorSatellite{ObjectMeta: metav1.ObjectMeta{Name: node}}
 	_, err := controllerutil.CreateOrUpdate(ctx, r.Client, s, func() error {
 		s.Spec = want.Spec
-		metav1.SetMetaDataAnnotation(&s.ObjectMeta, appliedConfigsAnnotation, fmt.Sprint(want.Applied))
+		metav1.SetMetaDataAnnotation(&s.ObjectMeta, appliedConfigsAnnotation, fmt.Sprint(want.AppliedConfigs))
 		return controllerutil.SetControllerReference(c, s, r.Scheme())
 	})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // waitingError describes what a pass is waiting for. It is not a failure.
@@ -19,11 +19,11 @@ type waitingError struct{ message string }
 // Error returns the description.
 func (w waitingError) Error() string { return w.message }
 
-// queuedError names the nodes that must be evacuated first, because the number of concurrent evacuations is
-// limited.
+// queuedError reports that an evacuation has to wait, because the number of concurrent evacuations is
+// limited. nodes names the nodes that are evacuated first.
 type queuedError struct{ nodes string }
 
-// Error returns a message that names these nodes.
+// Error returns a message that names the nodes that are evacuated first.
 func (q queuedError) Error() string {
 	return "maxConcurrentEvacuations is reached; the node will be evacuated after " + q.nodes
 }

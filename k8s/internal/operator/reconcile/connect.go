@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // connect returns a client for the cluster's controller.
@@ -25,7 +25,7 @@ func (r *Common) connect(ctx context.Context, c v1.ClusterReference) (*storage.C
 
 func (r *Common) adminToken(ctx context.Context) (string, error) {
 	s := &corev1.Secret{}
-	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s); err != nil {
+	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: adminTokenSecret}, s); err != nil {
 		return "", fmt.Errorf("cannot read the token for the controller: %w", err)
 	}
 	return string(s.Data["token"]), nil
@@ -51,7 +51,7 @@ func (r *Common) connectWith(
 	if c.ExternalController != nil {
 		address = c.ExternalController.URL
 	}
-	return r.Storage(address, token, conf)
+	return r.NewStorageClient(address, token, conf)
 }
 
 // tlsConfig returns a TLS configuration with the operator's client certificate and the CA of the controller's

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // TestAPICertificates checks that the operator presents its certificate to a controller that requires one,
@@ -25,7 +25,7 @@ func TestAPICertificates(t *testing.T) {
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	defer server.Close()
-	b.Storage = func(address, _ string, c *tls.Config) (*storage.Client, error) {
+	b.NewStorageClient = func(address, _ string, c *tls.Config) (*storage.Client, error) {
 		return storage.New(storage.Config{Controllers: []string{address}, TLS: c})
 	}
 	b.create(parseYAML[v1.LinstorCluster](t,

@@ -8,7 +8,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -35,7 +35,7 @@ func (r *Satellite) startEvacuation(
 	if err := r.List(ctx, all); err != nil {
 		return fmt.Errorf("cannot list satellites: %w", err)
 	}
-	if ahead := plan.QueuedAhead(all.Items, s.Name, limit); len(ahead) > 0 {
+	if ahead := plan.NodesQueuedAhead(all.Items, s.Name, limit); len(ahead) > 0 {
 		return queuedError{strings.Join(ahead, ", ")}
 	}
 	replicas, err := replicasOfNodeVolumes(ctx, c, s.Name)
@@ -49,7 +49,7 @@ func (r *Satellite) startEvacuation(
 	if err := markRetired(ctx, c, s.Name); err != nil {
 		return err
 	}
-	return r.announceAndRun(ctx, s, "EvacuationPlanned", "the node is leaving the cluster",
+	return r.recordPlanAndRun(ctx, s, "EvacuationPlanned", "the node is leaving the cluster",
 		func(o ...storage.Option) (*storage.Reply, error) {
 			return c.Nodes.Evacuate(ctx, s.Name, api.NodeEvacuate{}, o...)
 		})

@@ -32,9 +32,9 @@ func (r *Common) recordEvent(ctx context.Context, obj client.Object, eventType, 
 	})
 }
 
-// announceAndRun performs a request to the storage controller as a dry run, publishes the plan as an event,
-// and then performs it for real. If the event cannot be recorded, the request is not performed.
-func (r *Common) announceAndRun(
+// recordPlanAndRun sends a request to the storage controller as a dry run, records the plan as an event, and
+// then sends the request for real. If the event cannot be recorded, the real request is not sent.
+func (r *Common) recordPlanAndRun(
 	ctx context.Context, obj client.Object, reason, cause string, send func(...storage.Option) (*storage.Reply, error),
 ) error {
 	preview, err := send(storage.DryRun())

@@ -12,11 +12,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// clusterConfigMap names the ConfigMap with the fingerprint of the only cluster that may claim the
-// satellites.
+// clusterConfigMap names the ConfigMap with the cluster fingerprint. Satellites accept only a controller of
+// the cluster with that fingerprint.
 const clusterConfigMap = "linstor-cluster"
 
 // ensureFingerprint creates the ConfigMap unless it exists. A satellite's pod cannot start without it, so no
@@ -35,8 +35,8 @@ func (r *Satellite) ensureFingerprint(ctx context.Context, s *v1.LinstorSatellit
 }
 
 // publishFingerprint writes the controller's cluster fingerprint to the ConfigMap that the satellites' pods
-// wait for. Like the token and the database, it outlives the LinstorCluster, so that satellites can restart
-// without the controller.
+// wait for. Like the token and the database, the ConfigMap outlives the LinstorCluster, so that satellites
+// can restart without the controller.
 func (r *Satellite) publishFingerprint(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite) error {
 	version, err := c.Controller.Version(ctx)
 	if err != nil {

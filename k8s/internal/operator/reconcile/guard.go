@@ -21,19 +21,20 @@ const (
 	guardFinalizer = "holdfast.storage/volumes-exist"
 )
 
-// Guard makes Kubernetes refuse to uninstall a cluster that has volumes.
+// UninstallGuard makes Kubernetes refuse to uninstall a cluster that has volumes. An admission policy rejects
+// the deletions, and UninstallGuard keeps that policy in place with finalizers.
 //
-// The finalizers are on the admission policy and not on the database. On the database they would preserve its
-// objects, but in a terminating namespace, where no controller can run. A policy stays in force until it is
-// removed.
-type Guard struct {
+// Finalizers on the database would not be enough. They would preserve its objects, but the namespace would be
+// terminating, and no controller could run in it. An admission policy, in contrast, stays in force while its
+// finalizer delays its deletion.
+type UninstallGuard struct {
 	Common
-	// Live is an uncached reader. A cache would need permission to list all policies.
-	Live client.Reader
+	// APIReader is an uncached reader. A cache would need permission to list all policies.
+	APIReader client.Reader
 }
 
 // Reconcile records on the cluster whether it has volumes, and adds or removes the finalizers of the policy.
-func (r *Guard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+func (r *UninstallGuard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 	c, err := r.activeCluster(ctx)
 	if err != nil {
 		return ctrl.Result{}, err
@@ -48,8 +49,8 @@ func (r *Guard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, err
 	volumesExist := slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
 		return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver
 	})
-	// Remove the finalizers before the annotation allows the operator to be deleted, because nothing would
-	// remove them afterwards.
+	// Update the finalizers first. Once hasVolumesAnnotation is "false", the operator can be deleted, and
+	// nothing would remove the finalizers afterward.
 	if err := r.protectPolicy(ctx, volumesExist && c.Annotations[uninstallAnnotation] != "true"); err != nil {
 		return ctrl.Result{}, err
 	}
@@ -59,7 +60,7 @@ func (r *Guard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, err
 	return ctrl.Result{RequeueAfter: reapplyInterval}, err
 }
 
-func (r *Guard) protectPolicy(ctx context.Context, protect bool) error {
+func (r *UninstallGuard) protectPolicy(ctx context.Context, protect bool) error {
 	for _, o := range []client.Object{&admissionv1.ValidatingAdmissionPolicy{},
 		&admissionv1.ValidatingAdmissionPolicyBinding{}} {
 		if err := r.setFinalizer(ctx, o, protect); client.IgnoreNotFound(err) != nil {
@@ -69,8 +70,8 @@ func (r *Guard) protectPolicy(ctx context.Context, protect bool) error {
 	return nil
 }
 
-func (r *Guard) setFinalizer(ctx context.Context, o client.Object, protect bool) error {
-	if err := r.Live.Get(ctx, client.ObjectKey{Name: guardName}, o); err != nil {
+func (r *UninstallGuard) setFinalizer(ctx context.Context, o client.Object, protect bool) error {
+	if err := r.APIReader.Get(ctx, client.ObjectKey{Name: guardName}, o); err != nil {
 		return err
 	}
 	before := o.DeepCopyObject().(client.Object)

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 // Annotations of a LinstorCluster. The admission policy in deploy/operator/uninstall.yaml reads the first three.
@@ -45,9 +45,9 @@ func (r *Common) activeCluster(ctx context.Context) (*v1.LinstorCluster, error) 
 	})), nil
 }
 
-// claim makes this operator the manager of a cluster, or returns an error that explains why the cluster must
-// not be managed.
-func (r *Cluster) claim(ctx context.Context, c *v1.LinstorCluster) error {
+// takeOwnership makes this operator the manager of a cluster, or returns an error that explains why the
+// cluster must not be managed.
+func (r *Cluster) takeOwnership(ctx context.Context, c *v1.LinstorCluster) error {
 	first, err := r.activeCluster(ctx)
 	if err != nil {
 		return err
@@ -89,8 +89,9 @@ func (r *Common) annotate(ctx context.Context, c *v1.LinstorCluster, key, value 
 	return nil
 }
 
-// whenClaimed wraps a reconciler so that it does not run until this operator has claimed the cluster.
-func (r *Common) whenClaimed(next reconcile.Reconciler) reconcile.Func {
+// whenOwned wraps a reconciler so that it does not run until this operator has taken ownership of the
+// cluster.
+func (r *Common) whenOwned(next reconcile.Reconciler) reconcile.Func {
 	return func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 		c, err := r.activeCluster(ctx)
 		if err != nil {

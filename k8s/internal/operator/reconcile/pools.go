@@ -9,7 +9,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -51,7 +51,7 @@ func (r *Satellite) reconcilePools(
 		remove := func(o ...storage.Option) (*storage.Reply, error) {
 			return c.StoragePools.Delete(ctx, node, h.StoragePoolName, o...)
 		}
-		if err := r.announceAndRun(ctx, s, "StoragePoolRemovalPlanned",
+		if err := r.recordPlanAndRun(ctx, s, "StoragePoolRemovalPlanned",
 			"storage pool "+h.StoragePoolName+" is no longer in any configuration", remove); err != nil {
 			return fmt.Errorf("cannot unregister storage pool %s, which is no longer configured: %w",
 				h.StoragePoolName, err)
@@ -82,10 +82,10 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 	props, _ := diffProps(nil, p.Props)
 	props[propManagedBy] = "piraeus-operator"
 	if len(p.Devices) > 0 {
-		in := p.Create
+		in := p.CreateArgs
 		in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
 		in.WithStoragePool = &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}
-		err := r.announceAndRun(ctx, s, "StoragePoolPlanned",
+		err := r.recordPlanAndRun(ctx, s, "StoragePoolPlanned",
 			"storage pool "+p.Name+" will be created from "+strings.Join(p.Devices, ", "),
 			func(o ...storage.Option) (*storage.Reply, error) {
 				return c.PhysicalStorage.Create(ctx, s.Name, in, o...)

@@ -27,7 +27,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -65,11 +65,11 @@ func newFixture(t *testing.T, nodes ...string) *fixture {
 	// The fake client's typed converter fails on NetworkPolicies.
 	kube := fake.NewClientBuilder().WithScheme(s).WithTypeConverters(managedfields.NewDeducedTypeConverter())
 	b := &fixture{t: t, storage: storageClient, sim: c, Common: Common{
-		Namespace: ns,
-		Rendered:  &manifest.Cache{},
+		Namespace:   ns,
+		RenderCache: &manifest.Cache{},
 		Client: kube.WithStatusSubresource(&v1.LinstorCluster{}, &v1.LinstorSatellite{},
 			&v1.LinstorSatelliteConfiguration{}, &v1.LinstorNodeConnection{}).Build(),
-		Storage: func(string, string, *tls.Config) (*storage.Client, error) {
+		NewStorageClient: func(string, string, *tls.Config) (*storage.Client, error) {
 			return storage.New(storage.Config{Controllers: []string{server.URL}})
 		},
 	}}
@@ -129,7 +129,7 @@ func (b *fixture) reconcileAll() {
 	}
 }
 
-// startPods reports every Deployment as ready, except one with the image that cannot be pulled.
+// startPods reports every Deployment as ready, unless it uses missingImage.
 func (b *fixture) startPods() {
 	b.t.Helper()
 	all := &appsv1.DeploymentList{}
@@ -225,13 +225,13 @@ func TestFingerprintIsPublished(t *testing.T) {
 	}
 }
 
-// TestNoSatelliteWithoutFingerprint checks that a satellite pod that could not start is neither created nor
-// replaced.
+// TestNoSatelliteWithoutFingerprint checks that a satellite's DaemonSet is not applied until the fingerprint
+// is known, because its pod could not start.
 func TestNoSatelliteWithoutFingerprint(t *testing.T) {
 	b := newFixture(t, "n1")
 	broken := httptest.NewServer(http.NotFoundHandler())
 	defer broken.Close()
-	b.Storage = func(string, string, *tls.Config) (*storage.Client, error) {
+	b.NewStorageClient = func(string, string, *tls.Config) (*storage.Client, error) {
 		return storage.New(storage.Config{Controllers: []string{broken.URL}})
 	}
 	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
@@ -249,7 +249,7 @@ func TestOptionalKindsArePruned(t *testing.T) {
 	policy := parseYAML[unstructured.Unstructured](t, `{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: p, namespace: `+ns+`,
   labels: {app.kubernetes.io/managed-by: piraeus-operator, app.kubernetes.io/instance: linstorcluster}}}`)
 	for _, want := range [][]*unstructured.Unstructured{{policy}, nil} {
-		if err := b.applyAll(t.Context(), owner, owner.Name, clusterKinds(), want); err != nil {
+		if err := b.applyAndPrune(t.Context(), owner, owner.Name, clusterKinds(), want); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.Get(t.Context(), client.ObjectKeyFromObject(policy),

@@ -16,7 +16,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -107,12 +107,12 @@ func (r *Satellite) declareLost(
 	if n.ConnectionStatus == "ONLINE" {
 		return waitingError{"the satellite is being stopped"}
 	}
-	return r.announceAndRun(ctx, s, "NodeRemovalPlanned", cause,
+	return r.recordPlanAndRun(ctx, s, "NodeRemovalPlanned", cause,
 		func(o ...storage.Option) (*storage.Reply, error) { return c.Nodes.Lost(ctx, s.Name, o...) })
 }
 
-// removeByPolicy carries out the deletion policy Delete. A wrong label is enough to trigger it, so it never
-// discards a volume in use or the last replica.
+// removeByPolicy carries out the deletion policy Delete. A wrong node label is enough to trigger the policy,
+// so removeByPolicy never discards a volume in use or the last replica.
 func (r *Satellite) removeByPolicy(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
 	replicas, err := replicasOfNodeVolumes(ctx, c, s.Name)
 	if err != nil {
@@ -128,7 +128,8 @@ func (r *Satellite) removeByPolicy(ctx context.Context, c *storage.Client, s *v1
 	return r.declareLost(ctx, c, s, n, "the deletion policy is Delete")
 }
 
-// removeEvicted completes the evacuation of a node that can no longer delete its replicas.
+// removeEvicted removes an evicted node. Such a node can no longer delete its replicas, so it is declared
+// lost once all its data is on other nodes.
 func (r *Satellite) removeEvicted(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
 	replicas, err := replicasOfNodeVolumes(ctx, c, s.Name)
 	if err != nil {
@@ -138,7 +139,7 @@ func (r *Satellite) removeEvicted(ctx context.Context, c *storage.Client, s *v1.
 	if err != nil {
 		return fmt.Errorf("cannot list the snapshots: %w", err)
 	}
-	if err := plan.CheckDispensable(replicas, snapshots, s.Name); err != nil {
+	if err := plan.CheckSafeToDeclareLost(replicas, snapshots, s.Name); err != nil {
 		return waitingError{"the node was deleted but remains registered: " + err.Error()}
 	}
 	if err := checkReplaced(ctx, c, replicas, s.Name); err != nil {
@@ -148,7 +149,8 @@ func (r *Satellite) removeEvicted(ctx context.Context, c *storage.Client, s *v1.
 }
 
 // checkReplaced returns a waitingError until the volumes of a node have all their replicas on other nodes.
-// The controller places replacements only while the evicted node is registered.
+// The node must not be removed earlier, because the controller places replacements only while the evicted
+// node is registered.
 func checkReplaced(ctx context.Context, c *storage.Client, replicas []api.ResourceWithVolumes, node string) error {
 	upToDate := map[string]int{}
 	for _, r := range replicas {

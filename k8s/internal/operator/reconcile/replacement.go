@@ -13,7 +13,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -41,22 +41,22 @@ func (r *Cluster) evictDeletedNodes(
 }
 
 func (r *Cluster) evict(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, n api.Node) error {
-	deleted := "node " + n.Name + " was deleted from Kubernetes"
+	messagePrefix := "node " + n.Name + " was deleted from Kubernetes"
 	if n.ConnectionStatus == "ONLINE" {
-		return waitingError{deleted + ", but its satellite is still running; shut down the host"}
+		return waitingError{messagePrefix + ", but its satellite is still running; shut down the host"}
 	}
 	replicas, err := replicasOfNodeVolumes(ctx, c, n.Name)
 	if err != nil {
 		return err
 	}
 	if err := plan.CheckReplaceable(replicas, n.Name); err != nil {
-		return waitingError{deleted + ", but cannot be replaced: " + err.Error()}
+		return waitingError{messagePrefix + ", but cannot be replaced: " + err.Error()}
 	}
 	if err := markRetired(ctx, c, n.Name); err != nil {
 		return err
 	}
-	return r.announceAndRun(ctx, cluster, "NodeReplacementPlanned",
-		deleted+"; its replicas will be recreated as soon as a node has enough space",
+	return r.recordPlanAndRun(ctx, cluster, "NodeReplacementPlanned",
+		messagePrefix+"; its replicas will be recreated as soon as a node has enough space",
 		func(o ...storage.Option) (*storage.Reply, error) { return c.Nodes.Evict(ctx, n.Name, o...) })
 }
 
@@ -68,13 +68,14 @@ func markRetired(ctx context.Context, c *storage.Client, node string) error {
 	return nil
 }
 
-// restore restores a retired node that should run a satellite again.
+// restore returns a node to service if the operator had evicted or evacuated it, and it should now run a
+// satellite again.
 func (r *Satellite) restore(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
 	if n.Props[propRetired] == "" {
 		return nil
 	}
 	if slices.Contains(n.Flags, "EVICTED") || slices.Contains(n.Flags, "EVACUATE") {
-		err := r.announceAndRun(ctx, s, "RestorePlanned", "the node belongs to the cluster again",
+		err := r.recordPlanAndRun(ctx, s, "RestorePlanned", "the node belongs to the cluster again",
 			func(o ...storage.Option) (*storage.Reply, error) {
 				return c.Nodes.Restore(ctx, n.Name, api.NodeRestore{}, o...)
 			})

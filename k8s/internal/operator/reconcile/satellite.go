@@ -19,7 +19,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -104,7 +104,8 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	if err == nil {
 		err = r.restore(ctx, c, s, n)
 	}
-	// The fingerprint changes when the database is lost, and again when it is restored.
+	// Publish the fingerprint in every pass, because it changes when the database is lost, and again when it
+	// is restored.
 	err = cmp.Or(r.publishFingerprint(ctx, c, s), err)
 	message := ""
 	if err == nil && n.ConnectionStatus != "ONLINE" {
@@ -114,8 +115,8 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	}
 	setCondition(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
-		s.Status.StorageProviders, s.Status.DeviceLayers = sortedStrings(n.StorageProviders),
-			sortedStrings(n.ResourceLayers)
+		s.Status.StorageProviders = sortedStrings(n.StorageProviders)
+		s.Status.DeviceLayers = sortedStrings(n.ResourceLayers)
 		drbdErr := plan.CheckDRBDSupport(n)
 		setCondition(&s.Status.Conditions, s.Generation, "DRBDAvailable", drbdErr, "")
 		err = cmp.Or(r.reconcilePools(ctx, c, s, pools), r.labelNode(ctx, node, drbdErr != nil))
@@ -127,7 +128,7 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	return err
 }
 
-// labelNode marks a node without DRBD for the scheduler.
+// labelNode sets or removes the label that tells the scheduler that a node has no DRBD.
 func (r *Satellite) labelNode(ctx context.Context, node *corev1.Node, noDRBD bool) error {
 	if _, labeled := node.Labels[manifest.NoDRBDLabel]; labeled == noDRBD {
 		return nil
@@ -167,9 +168,9 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, node *cor
 		Operator:  r.Operator,
 		OSImage:   node.Status.NodeInfo.OSImage,
 	}
-	want, err := r.Rendered.Get("satellite "+s.Name, []any{settings, s.Spec, dirs},
+	want, err := r.RenderCache.Get("satellite "+s.Name, []any{settings, s.Spec, dirs},
 		func() ([]*unstructured.Unstructured, error) {
-			return manifest.Satellite(settings, s.Name, &s.Spec, dirs)
+			return manifest.RenderSatellite(settings, s.Name, &s.Spec, dirs)
 		})
 	if err != nil {
 		return err

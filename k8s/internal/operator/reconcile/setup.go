@@ -24,7 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 )
 
@@ -37,7 +37,7 @@ func Setup(m ctrl.Manager, c Common) error {
 		For(&v1.LinstorCluster{},
 			builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{},
 				predicate.AnnotationChangedPredicate{}))).
-		// their status is reflected in the conditions
+		// Status updates of workloads are not ignored, because the cluster's conditions reflect them.
 		Owns(&appsv1.Deployment{}).Watches(&appsv1.DaemonSet{}, enqueueClusters(c.Client)).
 		Owns(&v1.LinstorSatellite{}, specChanged).
 		Watches(&corev1.Node{}, enqueueClusters(c.Client), builder.WithPredicates(nodeChanged())).
@@ -66,25 +66,25 @@ func Setup(m ctrl.Manager, c Common) error {
 		Owns(&appsv1.DaemonSet{}, specChanged, builder.OnlyMetadata).
 		Watches(&corev1.Pod{}, enqueueSatellite).
 		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(nodeChanged())).
-		Complete(c.whenClaimed(&Satellite{c}))
+		Complete(c.whenOwned(&Satellite{c}))
 	if err != nil {
 		return fmt.Errorf("cannot watch satellites: %w", err)
 	}
 	if err := newController(m).For(&v1.LinstorNodeConnection{}, specChanged).
-		Complete(c.whenClaimed(&Connections{c})); err != nil {
+		Complete(c.whenOwned(&Connections{c})); err != nil {
 		return fmt.Errorf("cannot watch node connections: %w", err)
 	}
 	err = newController(m).Named("shares").
 		For(&corev1.PersistentVolume{}, builder.WithPredicates(predicate.NewPredicateFuncs(IsShared))).
 		Owns(&appsv1.Deployment{}, builder.OnlyMetadata).
 		Watches(&v1.LinstorCluster{}, enqueueSharedVolumes(c.Client), specChanged).
-		Complete(c.whenClaimed(&Shares{Common: c, Live: m.GetAPIReader()}))
+		Complete(c.whenOwned(&Shares{Common: c, APIReader: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("cannot watch shared volumes: %w", err)
 	}
 	err = newController(m).Named("volumes").For(&v1.LinstorCluster{}).
 		Watches(&corev1.PersistentVolume{}, enqueueClusters(c.Client)).
-		Complete(c.whenClaimed(&Guard{Common: c, Live: m.GetAPIReader()}))
+		Complete(c.whenOwned(&UninstallGuard{Common: c, APIReader: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("cannot watch persistent volumes: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/affinity"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
@@ -29,13 +29,13 @@ import (
 
 // Shares runs an NFS server for each shared volume, and reports its state in events on the volume's claim.
 //
-// The server's objects are owned by the persistent volume and are deleted with it. Both Kubernetes and DRBD
-// ensure that only one server runs at a time: the server's ReadWriteOncePod claim prevents a second pod from
-// starting.
+// The server's objects are owned by the persistent volume and are deleted with it. Only one server runs at a
+// time: its ReadWriteOncePod claim prevents a second pod from starting, and DRBD prevents a second node from
+// writing.
 type Shares struct {
 	Common
-	// Live is an uncached reader.
-	Live client.Reader
+	// APIReader is an uncached reader.
+	APIReader client.Reader
 	// reported holds the state last reported for each persistent volume.
 	reported map[string]exportState
 }
@@ -54,7 +54,7 @@ func IsShared(o client.Object) bool {
 	if !ok || pv.Spec.CSI == nil {
 		return false
 	}
-	return pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] != ""
+	return pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.ExportAttribute] != ""
 }
 
 // Reconcile runs one pass for a persistent volume.
@@ -98,7 +98,7 @@ func (r *Shares) applyServer(ctx context.Context, pv *corev1.PersistentVolume, n
 	if err != nil {
 		return err
 	}
-	desired, err := manifest.Share(server, pv, nodeAffinity)
+	desired, err := manifest.RenderShare(server, pv, nodeAffinity)
 	if err != nil {
 		return fmt.Errorf("cannot render the NFS server from its template: %w", err)
 	}
@@ -152,7 +152,7 @@ func (r *Shares) serverAffinity(
 	}
 	policy, err := access.Parse(pv.Spec.CSI.VolumeAttributes[affinity.PolicyAttribute])
 	if err != nil {
-		policy = access.Anywhere() // not all volumes of other drivers specify a policy
+		policy = access.Anywhere() // volumes created by LINSTOR's driver may have no policy
 	}
 	return affinity.Desired(policy, segments), nil
 }
@@ -160,7 +160,7 @@ func (r *Shares) serverAffinity(
 // reportStatus records on the claim which node exports its volume, or why the volume is not exported.
 func (r *Shares) reportStatus(ctx context.Context, pv *corev1.PersistentVolume, name string) (ctrl.Result, error) {
 	pods := &corev1.PodList{}
-	if err := r.Live.List(ctx, pods, client.InNamespace(r.Namespace),
+	if err := r.APIReader.List(ctx, pods, client.InNamespace(r.Namespace),
 		client.MatchingLabels{manifest.ShareLabel: name}); err != nil {
 		return ctrl.Result{}, fmt.Errorf("cannot list the server pods of volume %s: %w", pv.Name, err)
 	}

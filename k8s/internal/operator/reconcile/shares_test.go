@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 )
 
@@ -39,7 +39,7 @@ func TestSharedVolume(t *testing.T) {
 	b := newFixture(t, "n1")
 	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {disk: fast}, `+
 		`nfsServer: {podTemplate: {spec: {containers: [{name: nfs-server, env: [{name: A, value: mine}]}]}}}}}`))
-	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: tokenSecret, Namespace: ns}})
+	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: adminTokenSecret, Namespace: ns}})
 	if _, err := b.storage.ResourceDefinitions.Create(t.Context(),
 		api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "pvc-1"}}); err != nil {
 		t.Fatal(err)
@@ -47,8 +47,8 @@ func TestSharedVolume(t *testing.T) {
 	b.create(parseYAML[corev1.PersistentVolume](t, sharedVolume))
 	b.create(parseYAML[corev1.PersistentVolume](t,
 		`{metadata: {name: other}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: other}}}`))
-	r := &Shares{Common: b.Common, Live: b.Client}
-	pass := func() {
+	r := &Shares{Common: b.Common, APIReader: b.Client}
+	reconcileShares := func() {
 		t.Helper()
 		for _, name := range []string{"pvc-1", "other", "gone"} {
 			if _, err := r.Reconcile(t.Context(), request(name)); err != nil {
@@ -56,7 +56,7 @@ func TestSharedVolume(t *testing.T) {
 			}
 		}
 	}
-	pass()
+	reconcileShares()
 	server := client.ObjectKey{Namespace: ns, Name: "nfs-pvc-1"}
 	all := ""
 	for _, o := range []client.Object{&appsv1.Deployment{}, &corev1.Service{}, &corev1.PersistentVolumeClaim{},
@@ -92,8 +92,8 @@ func TestSharedVolume(t *testing.T) {
 	pod := parseYAML[corev1.Pod](t, `{metadata: {name: p, namespace: piraeus-datastore, labels: {`+manifest.ShareLabel+
 		`: nfs-pvc-1}}, spec: {nodeName: n1}, status: {conditions: [{type: Ready, status: "True"}]}}`)
 	b.create(pod)
-	pass()
-	pass()
+	reconcileShares()
+	reconcileShares()
 	events := &corev1.EventList{}
 	if err := b.List(t.Context(), events, client.InNamespace("shop")); err != nil {
 		t.Fatal(err)
@@ -109,7 +109,7 @@ func TestSharedVolume(t *testing.T) {
 	if err := b.Status().Update(t.Context(), pv); err != nil {
 		t.Fatal(err)
 	}
-	pass()
+	reconcileShares()
 	if err := b.Get(t.Context(), server, &appsv1.Deployment{}); !apierrors.IsNotFound(err) {
 		t.Errorf("the server of a released volume still exists: %v", err)
 	}

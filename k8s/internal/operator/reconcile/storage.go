@@ -16,7 +16,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -140,7 +140,8 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 
 // checkVolumes sets the condition that reports persistent volumes which the controller does not know.
 func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
-	// List the volumes first, because a resource definition is created before its persistent volume.
+	// List the volumes before the definitions. A definition is created before its persistent volume, so in
+	// this order a new volume is never reported as unknown.
 	volumes := &corev1.PersistentVolumeList{}
 	if err := r.List(ctx, volumes, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("cannot list the persistent volumes: %w", err)
@@ -219,7 +220,7 @@ func storageUsage(ctx context.Context, s *storage.Client, node string) (v1.Usage
 	if err != nil {
 		return v1.Usage{}, fmt.Errorf("cannot list the snapshots: %w", err)
 	}
-	out.NumberOfVolumes, out.NumberOfSnapshots = int32(len(seen)),
-		int32(len(snaps)) //nolint:gosec // the counts fit in an int32
+	out.NumberOfVolumes = int32(len(seen))    //nolint:gosec // the count fits in an int32
+	out.NumberOfSnapshots = int32(len(snaps)) //nolint:gosec // the count fits in an int32
 	return out, nil
 }

@@ -16,7 +16,7 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -34,7 +34,7 @@ type componentToken struct{ secret, role, description string }
 
 // ensureComponentTokens provides each component with a token that has the least privileged role it needs.
 func (r *Cluster) ensureComponentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
-	if time.Since(r.tokensChecked) < tokenCheckInterval {
+	if time.Since(r.tokensCheckedAt) < tokenCheckInterval {
 		return nil
 	}
 	tokens := []componentToken{
@@ -51,7 +51,7 @@ func (r *Cluster) ensureComponentTokens(ctx context.Context, s *storage.Client, 
 		err = cmp.Or(err, r.ensureToken(ctx, s, c, t))
 	}
 	if err == nil {
-		r.tokensChecked = time.Now()
+		r.tokensCheckedAt = time.Now()
 	}
 	return err
 }
@@ -77,7 +77,8 @@ func (r *Cluster) ensureToken(ctx context.Context, s *storage.Client, c *v1.Lins
 		})
 		return err
 	}
-	// Check with a dry run first, because a token that cannot be stored would be created again in every pass.
+	// Write the secret as a dry run first. If it cannot be written, a new token would otherwise be created in
+	// every pass.
 	if err := store(client.NewDryRunClient(r.Client), "trial"); err != nil {
 		return fmt.Errorf("cannot write the secret %s: %w", name, err)
 	}
@@ -87,7 +88,7 @@ func (r *Cluster) ensureToken(ctx context.Context, s *storage.Client, c *v1.Lins
 			t.role, name, err)
 	}
 	if err := store(r.Client, token); err != nil || c.Spec.ExternalController != nil {
-		return err // other clusters may have tokens with the same description
+		return err // on an external controller, other clusters may have tokens with this description
 	}
 	return revokeReplaced(ctx, s, t)
 }
@@ -126,7 +127,7 @@ func (r *Cluster) newToken(
 	}
 	err = r.recordEvent(ctx, c, corev1.EventTypeWarning, "TokenShared", fmt.Sprintf(
 		"the external controller did not create a token (%v), so the secret %s gets the token of %s; "+
-			"replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
+			"replace it with a token that has the role %s", err, t.secret, adminTokenSecret, t.role))
 	if err != nil {
 		return "", err
 	}
@@ -134,7 +135,8 @@ func (r *Cluster) newToken(
 }
 
 func (r *Cluster) isTokenRejected(ctx context.Context, c *v1.LinstorCluster, token string) (bool, error) {
-	// A client certificate would mask an invalid token, but an external controller may require one.
+	// Omit the client certificate, because it would authenticate the request even if the token is invalid. An
+	// external controller may require the certificate, however.
 	s, err := r.connectWith(ctx, plan.ClusterRef(c), token, c.Spec.ExternalController != nil)
 	if err != nil {
 		return false, err

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
@@ -26,12 +26,13 @@ type rollout struct {
 	selector                *metav1.LabelSelector
 	observedGeneration      int64
 	desired, updated, ready int32
-	// pods includes the pods of the previous version, which can mask a new pod that cannot start.
-	pods int32
+	// totalPods includes the pods of the previous version. A ready old pod can mask a new pod that cannot
+	// start.
+	totalPods int32
 }
 
-// workloads returns the observed state of the components and satellites. A satellite is ready only if it is
-// online in nodes.
+// workloads returns the observed state of the components and satellites. A satellite is ready only if the
+// list nodes shows it as online.
 func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Workload, error) {
 	rollouts, err := r.rollouts(ctx)
 	if err != nil {
@@ -49,10 +50,10 @@ func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Worklo
 			continue
 		}
 		w := plan.Workload{
-			Name:    o.Name,
-			Node:    o.selector.MatchLabels[manifest.NodeLabel],
-			Problem: o.problem(pods.Items),
-			Current: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image,
+			Name:      o.Name,
+			Node:      o.selector.MatchLabels[manifest.NodeLabel],
+			Problem:   o.problem(pods.Items),
+			IsCurrent: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image,
 		}
 		online := slices.ContainsFunc(nodes, func(n api.Node) bool {
 			return n.Name == w.Node && n.ConnectionStatus == "ONLINE"
@@ -83,7 +84,7 @@ func (r *Common) rollouts(ctx context.Context) ([]rollout, error) {
 			desired:            *cmp.Or(d.Spec.Replicas, new(int32(1))),
 			updated:            s.UpdatedReplicas,
 			ready:              s.AvailableReplicas,
-			pods:               s.Replicas,
+			totalPods:          s.Replicas,
 		})
 	}
 	for _, d := range daemonSets.Items {
@@ -95,7 +96,7 @@ func (r *Common) rollouts(ctx context.Context) ([]rollout, error) {
 			desired:            s.DesiredNumberScheduled,
 			updated:            s.UpdatedNumberScheduled,
 			ready:              s.NumberAvailable,
-			pods:               s.CurrentNumberScheduled,
+			totalPods:          s.CurrentNumberScheduled,
 		})
 	}
 	return out, nil
@@ -107,7 +108,7 @@ func (o rollout) problem(pods []corev1.Pod) string {
 	switch {
 	case o.observedGeneration < o.Generation:
 		return "Kubernetes has not started its rollout"
-	case o.updated >= o.desired && o.ready >= o.desired && o.pods == o.updated:
+	case o.updated >= o.desired && o.ready >= o.desired && o.totalPods == o.updated:
 		return ""
 	}
 	selector := labels.SelectorFromSet(o.selector.MatchLabels)
@@ -135,7 +136,7 @@ func (r *Cluster) checkComponentsReady(ctx context.Context, nodes []api.Node, c 
 	if err != nil {
 		return err
 	}
-	if unready := plan.Unready(all); unready != "" {
+	if unready := plan.DescribeUnready(all); unready != "" {
 		return waitingError{unready}
 	}
 	if c.Status.RunningSatellites < c.Status.ScheduledSatellites {
@@ -158,14 +159,14 @@ func (r *Cluster) rollOut(ctx context.Context, c *v1.LinstorCluster, want []*uns
 	first := slices.DeleteFunc(slices.Clone(want), func(u *unstructured.Unstructured) bool {
 		return u.GetAPIVersion() == "apps/v1" && slices.Contains(deferred, u.GetName())
 	})
-	return cmp.Or[error](r.applyEach(ctx, c, first),
+	return cmp.Or[error](r.applyWithoutPruning(ctx, c, first),
 		waitingError{"the upgrade of " + strings.Join(deferred, ", ") + " waits until the controller is ready"})
 }
 
 // upgradeBlocker describes what the upgrade of a satellite is waiting for, or returns "".
 func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) (string, error) {
 	all, err := r.workloads(ctx, nil)
-	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == s.Name && !w.Current })
+	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == s.Name && !w.IsCurrent })
 	if err != nil || !outdated {
 		return "", err
 	}
@@ -176,8 +177,8 @@ func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) 
 	defer c.Close()
 	nodes, err := c.Nodes.List(ctx)
 	if err != nil {
-		return "the upgrade waits for the controller: " +
-			err.Error(), nil //nolint:nilerr // the controller is being upgraded
+		blocker := "the upgrade waits for the controller: " + err.Error()
+		return blocker, nil //nolint:nilerr // the controller is being upgraded
 	}
 	all, err = r.workloads(ctx, nodes)
 	return plan.UpgradeBlocker(all, s.Name), err

@@ -16,7 +16,7 @@ import (
 	extenderv1 "k8s.io/kube-scheduler/extender/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
@@ -32,10 +32,10 @@ type Server struct {
 	Kube    client.Client
 	Storage *storage.Client
 	Log     *slog.Logger
-	// Namespace is the namespace of the node properties that are topology keys. Keys are the topology keys
-	// that define the distance between nodes.
-	Namespace string
-	Keys      []string
+	// TopologyPrefix is the key prefix of the storage node properties that form the topology. DistanceKeys
+	// are the topology keys that define the distance between nodes.
+	TopologyPrefix string
+	DistanceKeys   []string
 }
 
 // Handler returns the handler for /filter, /prioritize and /healthz.
@@ -127,7 +127,7 @@ func (s *Server) clusterState(ctx context.Context, pod *corev1.Pod) *scheduler.C
 	if err == nil && len(names) == 0 {
 		return nil
 	}
-	c := &scheduler.Cluster{Namespace: s.Namespace, Keys: s.Keys}
+	c := &scheduler.Cluster{TopologyPrefix: s.TopologyPrefix, DistanceKeys: s.DistanceKeys}
 	var all []v1.ResourceWithVolumes
 	if err == nil {
 		all, err = s.Storage.Resources.View(ctx, storage.Filter("resources", names...))
@@ -153,7 +153,7 @@ func (s *Server) clusterState(ctx context.Context, pod *corev1.Pod) *scheduler.C
 }
 
 // podResources returns the resources to which a pod's claims are bound. It skips unbound claims, whose
-// podResources will be created where the pod runs, and NFS volumes, which every node can reach.
+// volumes will be created where the pod runs, and NFS volumes, which every node can reach.
 func (s *Server) podResources(ctx context.Context, pod *corev1.Pod) ([]string, error) {
 	var out []string
 	for _, v := range pod.Spec.Volumes {
@@ -178,7 +178,7 @@ func (s *Server) podResources(ctx context.Context, pod *corev1.Pod) ([]string, e
 			return nil, fmt.Errorf("cannot get persistent volume %s: %w", claim.Spec.VolumeName, err)
 		}
 		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver &&
-			pv.Spec.CSI.VolumeAttributes[share.Export] == "" {
+			pv.Spec.CSI.VolumeAttributes[share.ExportAttribute] == "" {
 			resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 			out = append(out, resource)
 		}

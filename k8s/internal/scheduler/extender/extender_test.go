@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
@@ -59,7 +59,12 @@ func TestExtender(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := (&Server{Kube: kube, Storage: s, Log: slog.New(slog.DiscardHandler), Namespace: "Aux/topology"}).Handler()
+		h := (&Server{
+			Kube:           kube,
+			Storage:        s,
+			Log:            slog.New(slog.DiscardHandler),
+			TopologyPrefix: "Aux/topology",
+		}).Handler()
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path,
 			strings.NewReader(`{"Pod": `+pod+`, "NodeNames": ["n1", "n2"]}`)))

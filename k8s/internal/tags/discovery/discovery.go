@@ -1,5 +1,5 @@
-// Package discovery creates storage pools and storage classes for the tagged LVM volume groups and thin pools of
-// a node. It never changes or deletes them, because volumes may depend on them.
+// Package discovery creates storage pools and storage classes for the tagged LVM volume groups and thin pools
+// of a node. It never changes or deletes a pool or a class, because volumes may depend on them.
 package discovery
 
 import (
@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/tags"
@@ -102,7 +102,7 @@ func (w *Watcher) ensurePool(ctx context.Context, p tags.Pool, all []v1.StorageP
 		w.cfg.Log.Info("created a storage pool from an LVM tag", "pool", p.Name, "backing", p.Backing)
 		nodes++
 	}
-	for name, replicas := range tags.Classes(p.Name, nodes) {
+	for name, replicas := range tags.StorageClasses(p.Name, nodes) {
 		if err := w.ensureClass(ctx, name, p.Name, replicas); err != nil {
 			return err
 		}

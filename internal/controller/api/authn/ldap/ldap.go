@@ -18,11 +18,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 )
 
-// timeout limits each request to the directory.
+// timeout limits each request to the LDAP server.
 const timeout = 10 * time.Second
 
-// Config specifies the directory server and the users that may log in. The placeholder {user} is replaced by
-// the user name.
+// Config specifies the LDAP server and the users that may log in. The placeholder {user} is replaced by the
+// user name.
 type Config struct {
 	URI string
 	// DN is the distinguished name that a user binds with.
@@ -31,8 +31,8 @@ type Config struct {
 	SearchBase, SearchFilter string
 }
 
-// placeholder is replaced by the user name in the configuration.
-const placeholder = "{user}"
+// userPlaceholder is replaced by the user name in the configuration.
+const userPlaceholder = "{user}"
 
 // nameAttrPattern matches the attributes that the configuration compares with the user name.
 var nameAttrPattern = regexp.MustCompile(`([\w-]+)=\{user\}`)
@@ -67,7 +67,7 @@ func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	conn.SetTimeout(timeout)
-	dn := strings.ReplaceAll(d.cfg.DN, placeholder, ldap.EscapeDN(user))
+	dn := strings.ReplaceAll(d.cfg.DN, userPlaceholder, ldap.EscapeDN(user))
 	err = conn.Bind(dn, password)
 	if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultNoSuchObject,
 		ldap.LDAPResultInvalidDNSyntax) {
@@ -79,14 +79,14 @@ func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]
 	if err := d.checkFilter(conn, user); err != nil {
 		return nil, err
 	}
-	e, err := d.entry(conn, dn, user)
+	e, err := d.findEntry(conn, dn, user)
 	if err != nil {
 		return nil, err
 	}
 	if !d.isCanonicalName(e, user) {
 		return nil, authn.ErrInvalidCredentials
 	}
-	return groups(e), nil
+	return groupsOf(e), nil
 }
 
 // checkFilter returns authn.ErrInvalidCredentials if the search filter does not match the user.
@@ -94,7 +94,8 @@ func (d *Directory) checkFilter(conn *ldap.Conn, user string) error {
 	if d.cfg.SearchFilter == "" {
 		return nil
 	}
-	found, err := d.search(conn, user, []string{"1.1"})
+	const noAttributes = "1.1" // RFC 4511, section 4.5.1.8
+	found, err := d.search(conn, user, []string{noAttributes})
 	if err == nil && len(found.Entries) == 0 {
 		return authn.ErrInvalidCredentials
 	}
@@ -102,7 +103,7 @@ func (d *Directory) checkFilter(conn *ldap.Conn, user string) error {
 }
 
 func (d *Directory) search(conn *ldap.Conn, user string, attrs []string) (*ldap.SearchResult, error) {
-	filter := strings.ReplaceAll(d.cfg.SearchFilter, placeholder, ldap.EscapeFilter(user))
+	filter := strings.ReplaceAll(d.cfg.SearchFilter, userPlaceholder, ldap.EscapeFilter(user))
 	found, err := conn.Search(ldap.NewSearchRequest(d.cfg.SearchBase, ldap.ScopeWholeSubtree, ldap.NeverDerefAliases,
 		0, int(timeout.Seconds()), false, filter, attrs, nil))
 	if ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject) {
@@ -114,9 +115,9 @@ func (d *Directory) search(conn *ldap.Conn, user string, attrs []string) (*ldap.
 	return found, nil
 }
 
-// entry looks up the user's entry by the bind DN or, as Active Directory requires, by the search filter. It
-// returns nil if the directory returns no entry.
-func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error) {
+// findEntry looks up the user's entry by the bind DN or, as Active Directory requires, by the search filter.
+// It returns nil if the LDAP server returns no entry.
+func (d *Directory) findEntry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error) {
 	attrs := append([]string{"memberOf"}, d.nameAttrs...)
 	found, err := conn.Search(ldap.NewSearchRequest(dn, ldap.ScopeBaseObject, ldap.NeverDerefAliases,
 		1, int(timeout.Seconds()), false, "(objectClass=*)", attrs, nil))
@@ -127,7 +128,7 @@ func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error)
 		ldap.LDAPResultInvalidDNSyntax) {
 		return nil, fmt.Errorf("read the user's groups: %w", err)
 	}
-	if !strings.Contains(d.cfg.SearchFilter, placeholder) {
+	if !strings.Contains(d.cfg.SearchFilter, userPlaceholder) {
 		return nil, nil
 	}
 	found, err = d.search(conn, user, attrs)
@@ -137,7 +138,7 @@ func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error)
 	return found.Entries[0], nil
 }
 
-// isCanonicalName reports whether user equals the name stored in the directory, ignoring case. A directory
+// isCanonicalName reports whether user equals the name stored on the LDAP server, ignoring case. The server
 // also accepts other spellings, such as a leading space, but a user who logged in that way would not get the
 // role that was granted to the name.
 func (d *Directory) isCanonicalName(e *ldap.Entry, user string) bool {
@@ -158,8 +159,8 @@ func (d *Directory) isCanonicalName(e *ldap.Entry, user string) bool {
 	return slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, user) })
 }
 
-// groups returns the user's groups, each both as a full DN and as the value of its first component.
-func groups(e *ldap.Entry) []string {
+// groupsOf returns the user's groups, each both as a full DN and as the value of its first component.
+func groupsOf(e *ldap.Entry) []string {
 	if e == nil {
 		return nil
 	}

@@ -18,7 +18,7 @@ type fakeDirectory struct{}
 
 const alice = "uid=alice,ou=people,dc=example"
 
-// canonicalDN normalizes a DN as a directory does: spaces around a value are ignored, and Active Directory
+// canonicalDN normalizes a DN as an LDAP server does: spaces around a value are ignored, and Active Directory
 // also accepts a user's email address.
 func canonicalDN(dn string) string {
 	if dn == "alice@example" {
@@ -101,6 +101,6 @@ func TestAuthenticate(t *testing.T) {
 	d = ldap.New(ldap.Config{URI: "ldap://127.0.0.1:1", DN: "uid={user}"})
 	if _, err := d.Authenticate(t.Context(), "alice", "right"); err == nil ||
 		errors.Is(err, authn.ErrInvalidCredentials) {
-		t.Errorf("unreachable directory: err = %v, want a connection error", err)
+		t.Errorf("unreachable LDAP server: err = %v, want a connection error", err)
 	}
 }

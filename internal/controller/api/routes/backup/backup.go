@@ -1,15 +1,16 @@
 // Package backup implements the backup endpoints and the state transitions of backup transfers. A backup is a
-// snapshot that was shipped to a remote; a restore downloads it as a snapshot and creates replicas from that.
+// snapshot that was shipped to a remote; a restore downloads it as a snapshot and creates replicas from that
+// snapshot.
 //
-// Invariants: a transfer is committed before any work for it starts, and it ends either successfully or with
-// a reason, after its leftovers have been removed. A backup is never deleted while an incremental backup that
-// depends on it remains.
+// Invariants: a transfer is committed before any work for it starts. It ends either successfully or, after
+// its partial data has been removed, with the reason for its failure. A backup is never deleted while an
+// incremental backup that depends on it remains.
 package backup
 
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -82,9 +83,15 @@ func Routes() []routes.Route {
 			Write:  abort,
 			NoWait: true,
 		},
-		{Method: "POST", Path: path + "/info", NeedsCatalog: true, Body: routes.New[v1.BackupInfoRequest], Read: info},
+		{
+			Method:       "POST",
+			Path:         path + "/info",
+			NeedsCatalog: true,
+			Body:         routes.New[v1.BackupInfoRequest],
+			Read:         restoreInfo,
+		},
 		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{Method: "GET", Path: "/view/backup/queue", Read: queue},
+		{Method: "GET", Path: "/view/backup/queue", Read: listQueue},
 	}...)
 }
 
@@ -94,7 +101,7 @@ func findS3Remote(w *model.World, r *routes.Request) (*model.Remote, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = remote.Open(w, rem)
+	_, err = remote.S3Settings(w, rem)
 	return rem, err
 }
 
@@ -133,7 +140,7 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		out = append(out, v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "The " + routes.TransferKindName(t.Kind) + " of resource '" + t.Definition + "' was aborted.",
-			Details: "Its leftovers are being removed.",
+			Details: "Its partial data is being removed.",
 			ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": rem.Name},
 		})
 	}

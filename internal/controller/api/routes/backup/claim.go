@@ -8,8 +8,8 @@ import (
 )
 
 // Two clusters that share a bucket and a schedule can choose the same backup name in the same second. A
-// backup therefore first writes a small claim object, and uses the name only if it then finds no other claim
-// and no manifest. Until then, cleanup after a failure removes only the claim.
+// backup therefore first reserves its name by writing a small object, the claim. It uses the name only if it
+// then finds no other claim and no manifest. Until then, cleanup after a failure removes only the claim.
 
 // ClaimPrefix returns the key prefix of all claims to the name of a backup.
 func ClaimPrefix(t *model.Transfer) string { return t.Backup + ".claim-" }
@@ -24,15 +24,15 @@ func OwnsName(t *model.Transfer) bool { return slices.Contains(t.Objects, t.Back
 func MarkClaimed(tx *model.Tx, t *model.Transfer) {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	n, valid := backupmanifest.ParseManifestKey(t.Backup + ".meta")
-	_, _, _, validVolume := backupmanifest.ParseVolume(n.Volume("", 0))
+	_, _, _, validVolume := backupmanifest.ParseVolumeKey(n.VolumeKey("", 0))
 	if !ok || !valid || !validVolume {
-		Fail(tx, t, "its snapshot was deleted, or property "+keySuffix+" makes its name invalid", false)
+		Fail(tx, t, "its snapshot was deleted, or property "+keyNameSuffix+" makes its name invalid", false)
 		return
 	}
 	next := *t
 	next.Objects = []string{n.ManifestKey()}
 	for _, v := range s.Volumes {
-		next.Objects = append(next.Objects, n.Volume("", v.Number))
+		next.Objects = append(next.Objects, n.VolumeKey("", v.Number))
 	}
 	next.Objects = append(next.Objects, ClaimKey(t))
 	tx.PutTransfer(&next)

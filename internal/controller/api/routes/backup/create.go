@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// keySuffix is the property that contains the suffix of backup names.
-const keySuffix = "BackupShipping/S3KeySuffix"
+// keyNameSuffix is the property that contains the suffix of backup names.
+const keyNameSuffix = "BackupShipping/S3KeySuffix"
 
 // create takes a snapshot, or uses an existing snapshot, and queues it for upload to a remote.
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -72,9 +72,10 @@ func enqueue(
 	} else {
 		t.Taken = s.DataTime()
 	}
-	// A schedule's renames apply to many resources, each of which may use only some of the pools.
+	// The pool renames of a schedule are not checked: they apply to many resources, each of which may use
+	// only some of the pools.
 	if t.To != nil && t.Schedule == "" {
-		if err := restoring.CheckRenamed(s, t.To.Pools); err != nil {
+		if err := restoring.CheckPoolRenames(s, t.To.Pools); err != nil {
 			return nil, err
 		}
 	}
@@ -98,21 +99,21 @@ func enqueue(
 // checkSource rejects a backup of an unreplicated resource if the request does not specify a node, or if the
 // snapshot is not on that node. s is nil if the snapshot has not been taken yet.
 func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) error {
-	nodes := replica.Unreplicated(w, t.Definition)
+	nodes := replica.UnreplicatedNodes(w, t.Definition)
 	if s != nil {
-		nodes = replica.UnreplicatedSnapshot(s)
+		nodes = replica.UnreplicatedSnapshotNodes(s)
 	}
 	if t.PreferredNode == "" && nodes != nil {
 		option := "--node"
 		if t.To != nil && t.Schedule == "" {
 			option = "--source-node"
 		}
-		return replica.NodeRequired(t.Definition, nodes, option)
+		return replica.NodeRequiredError(t.Definition, nodes, option)
 	}
 	if s == nil || requiredNode(t, s) == "" {
 		return nil
 	}
-	if n, ok := s.On(t.PreferredNode); ok && n.Deleting == nil {
+	if n, ok := s.OnNode(t.PreferredNode); ok && n.Deleting == nil {
 		return nil
 	}
 	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name,
@@ -132,18 +133,18 @@ func requestSnapshot(
 			n = backupmanifest.SnapshotName(at)
 		}
 	}
-	r.TakeSnapshots = tx.NewUUID()
+	r.SnapshotGroup = tx.NewUUID()
 	want := v1.Snapshot{ResourceName: t.Definition, Name: n}
-	if t.Schedule == periodic || replica.Unreplicated(tx.World, t.Definition) != nil {
+	if t.Schedule == periodicSchedule || replica.UnreplicatedNodes(tx.World, t.Definition) != nil {
 		want.Nodes = []string{t.PreferredNode}
 	}
-	_, notes, err := snapshot.Request(tx, want, r.TakeSnapshots)
+	_, notes, err := snapshot.Request(tx, want, r.SnapshotGroup)
 	if err != nil {
 		return nil, nil, err
 	}
 	t.OwnsSnapshot, t.Phase = true, model.TransferPreparing
 	id, definition := t.ID, t.Definition
-	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
+	r.AfterSnapshots = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
 		if t, ok := tx.Transfers.Get(definition, id); ok && t.Phase == model.TransferPreparing {
 			next := *t
 			next.Phase = model.TransferQueued
@@ -168,11 +169,10 @@ func requestSnapshot(
 
 // backupName returns a name that is unique among the backups of the resource.
 func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
-	n := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot, Suffix: tx.Props()[keySuffix]}
-	if _, stamped := backupmanifest.ParseManifestKey(backupmanifest.Name{
-		Resource: t.Definition,
-		Time:     t.Snapshot,
-	}.ManifestKey()); !stamped || !t.OwnsSnapshot {
+	n := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot, Suffix: tx.Props()[keyNameSuffix]}
+	plain := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot}
+	_, nameIsTimestamp := backupmanifest.ParseManifestKey(plain.ManifestKey())
+	if !nameIsTimestamp || !t.OwnsSnapshot {
 		n.Time, n.Snapshot = backupmanifest.SnapshotName(tx.Now), t.Snapshot
 	}
 	return n
@@ -192,8 +192,8 @@ func checkAvailable(s *model.SnapshotDefinition) error {
 		Ref("Snapshot", s.Name)
 }
 
-// checkShippable returns an error if no replica of a resource can be shipped or, if a node is requested, if
-// the replica on that node cannot.
+// checkShippable returns an error unless the replica on the given node can be shipped. If node is empty, any
+// shippable replica is sufficient.
 func checkShippable(w *model.World, d *model.Definition, node string) error {
 	if node != "" {
 		r, ok := w.Resources.Get(d.Name, node)
@@ -234,7 +234,7 @@ func unshippableReason(w *model.World, r *model.Resource) string {
 	}
 	for _, v := range r.Volumes {
 		if p, ok := w.Pools.Get(r.Node, v.Pool); !ok || !capability.Of(p.Kind).Has(capability.Shippable) {
-			return fmt.Sprintf("volume %d on node '%s' is in storage pool '%s', whose kind cannot be shipped",
+			return fmt.Sprintf("volume %d on node '%s' is in storage pool '%s', whose kind does not support backups",
 				v.Number, r.Node, v.Pool)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -38,15 +38,15 @@ func IsIntact(w *model.World, remote string, c *backupmanifest.Catalog, b *backu
 
 // editDamage removes and adds damage records. A backup has at most one record of each kind; the oldest is
 // kept.
-func editDamage(tx *model.Tx, remote string, resolved func(model.Damage) bool, found ...model.Damage) {
+func editDamage(tx *model.Tx, remote string, isResolved func(model.Damage) bool, found ...model.Damage) {
 	r, ok := tx.Remotes.Get(remote)
 	if !ok {
 		return
 	}
 	next := *r
 	next.Damage = slices.Clone(r.Damage)
-	if resolved != nil {
-		next.Damage = slices.DeleteFunc(next.Damage, resolved)
+	if isResolved != nil {
+		next.Damage = slices.DeleteFunc(next.Damage, isResolved)
 	}
 	for _, d := range found {
 		known := func(o model.Damage) bool { return o.Backup == d.Backup && o.Kind == d.Kind }
@@ -66,10 +66,10 @@ func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalo
 	for i := range c.Backups {
 		b := &c.Backups[i]
 		// A backup that was completed during the listing may be listed without its data.
-		settled := b.Manifest.Finished < c.Listed.UnixMilli()
+		finishedBeforeListing := b.Manifest.Finished < c.ListedAt.UnixMilli()
 		// The listing covers all objects of a backup only if the prefix is that of its resource.
 		covered := strings.HasPrefix(b.Resource+"_", prefix)
-		if !settled || !covered || b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
+		if !finishedBeforeListing || !covered || b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
 			continue
 		}
 		if reason := c.Defect(b); reason != "" {
@@ -78,7 +78,7 @@ func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalo
 		}
 	}
 	editDamage(tx, remote, func(d model.Damage) bool {
-		if !strings.HasPrefix(d.Backup, prefix) || d.Since.After(c.Listed) {
+		if !strings.HasPrefix(d.Backup, prefix) || d.Since.After(c.ListedAt) {
 			return false
 		}
 		b, exists := c.Find(d.Backup)
@@ -90,7 +90,7 @@ func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalo
 func FailOnNode(tx *model.Tx, t *model.Transfer, reason string, problem *v1.ApiCallRc) {
 	cause := strings.TrimSpace(problem.Message + " " + problem.Cause)
 	d := model.Damage{Kind: model.DamageData, Reason: cause, Since: tx.Now}
-	name, _, _, found := backupmanifest.ParseVolume(problem.ObjRefs[link.RefDamagedObject])
+	name, _, _, found := backupmanifest.ParseVolumeKey(problem.ObjRefs[link.RefDamagedObject])
 	if problem.ObjRefs[link.RefDamagedFileSystem] != "" {
 		d.Kind = model.DamageFileSystem
 		name, found = backupmanifest.ParseManifestKey(t.Backup + ".meta")
@@ -103,11 +103,12 @@ func FailOnNode(tx *model.Tx, t *model.Transfer, reason string, problem *v1.ApiC
 	Fail(tx, &next, reason, false)
 }
 
-// RecordRead removes the damage records that a successful job has disproved by reading all of its objects.
-func RecordRead(tx *model.Tx, t *model.Transfer, job link.ShipJob) {
+// RecordSuccessfulRead removes the damage records that a successful job has disproved by reading all of its
+// objects.
+func RecordSuccessfulRead(tx *model.Tx, t *model.Transfer, job link.ShipJob) {
 	read := map[string]bool{}
-	for _, key := range keysOf(job.Volumes) {
-		if name, _, _, ok := backupmanifest.ParseVolume(key); ok {
+	for _, key := range objectKeys(job.Volumes) {
+		if name, _, _, ok := backupmanifest.ParseVolumeKey(key); ok {
 			read[name.ID()] = true
 		}
 	}
@@ -116,7 +117,7 @@ func RecordRead(tx *model.Tx, t *model.Transfer, job link.ShipJob) {
 			return false // the damage may be newer than the read
 		}
 		if d.Kind == model.DamageFileSystem {
-			return job.Check && d.Backup == t.Backup
+			return job.CheckFileSystem && d.Backup == t.Backup
 		}
 		return read[d.Backup]
 	})

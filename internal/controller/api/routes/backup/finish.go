@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Fail marks a transfer as failed or aborted. Its leftovers are removed before it counts as done.
+// Fail marks a transfer as failed or aborted. Its partial data is removed before it counts as done.
 func Fail(tx *model.Tx, t *model.Transfer, reason string, aborted bool) {
 	next := *t
 	next.Phase, next.Problem, next.Aborted = model.TransferCleaning, reason, aborted
@@ -22,7 +22,7 @@ func Fail(tx *model.Tx, t *model.Transfer, reason string, aborted bool) {
 	setShippingStatus(tx, &next, status)
 }
 
-// FinishCleanup ends a transfer whose leftovers have been removed from its node and its remote.
+// FinishCleanup ends a transfer whose partial data has been removed from its node and its remote.
 func FinishCleanup(tx *model.Tx, t *model.Transfer) {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	ownsSnapshot := ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID
@@ -33,7 +33,7 @@ func FinishCleanup(tx *model.Tx, t *model.Transfer) {
 		snapshotting.Abort(tx, s)
 	}
 	if t.Kind == model.TransferRestore {
-		dropDefinition(tx, t)
+		deleteCreatedDefinition(tx, t)
 	}
 	markDone(tx, t)
 }
@@ -46,9 +46,9 @@ func isBeingRestored(w *model.World, s *model.SnapshotDefinition) bool {
 	})
 }
 
-// dropDefinition deletes the resource definition that a restore created, if it has no replicas and no
-// snapshots.
-func dropDefinition(tx *model.Tx, t *model.Transfer) {
+// deleteCreatedDefinition deletes the resource definition that a restore created, if it has no replicas and
+// no snapshots.
+func deleteCreatedDefinition(tx *model.Tx, t *model.Transfer) {
 	d, ok := tx.Definitions.Get(t.Definition)
 	createdByRestore := ok && t.CreatedDefinition == d.UUID
 	if !createdByRestore || d.Deleting != nil || hasReplicas(tx.World, d.Name) {
@@ -67,15 +67,16 @@ func dropDefinition(tx *model.Tx, t *model.Transfer) {
 // markDone ends a transfer and deletes older transfers of the same kind. It keeps the last successful
 // transfer, which is the base of the next backup, and the last failure, which is shown to users.
 func markDone(tx *model.Tx, t *model.Transfer) {
-	// A backup of an old snapshot must not replace a newer backup, either as the base or for the backup age.
+	// A backup of an old snapshot must not replace the record of a backup with newer data. That record
+	// determines the base of the next incremental and the reported backup age.
 	last := LastSuccessful(tx.World, t.Definition, t.Remote)
-	outdated := t.Taken != nil && last != nil && last.DataTime().After(*t.Taken)
+	hasOlderData := t.Taken != nil && last != nil && last.DataTime().After(*t.Taken)
 	next := *t
 	next.Phase, next.Ended, next.From = model.TransferDone, &tx.Now, nil
 	tx.PutTransfer(&next)
 	for _, o := range transfersOf(tx.World, t.Definition, t.Remote, t.Kind) {
 		isLastSuccess := o.Problem == "" && t.Problem != ""
-		hasNewerData := outdated && o.ID == last.ID
+		hasNewerData := hasOlderData && o.ID == last.ID
 		keep := isLastSuccess || hasNewerData
 		if o.ID != t.ID && !o.Active() && !keep {
 			tx.DeleteTransfer(o)
@@ -121,7 +122,7 @@ func FinishDownload(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error 
 	updated.Bytes = rep.TransferredKiB * 1024
 	if t.DownloadOnly {
 		if t.From != nil && t.From.Keep > 0 {
-			deleteSnapshots(tx, expiredSnapshots(tx.World, t, targetProps, t.From.Keep))
+			deleteSnapshots(tx, expiredSnapshots(tx.World, t, targetPropPrefix, t.From.Keep))
 		}
 		markDone(tx, &updated)
 		return nil

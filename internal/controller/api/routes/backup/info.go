@@ -39,12 +39,12 @@ func selectBackup(r *routes.Request, id, resource, snapshot string) (*backupmani
 // different data, so the newest backup is not necessarily of the disk that the user wants.
 func selectForRestore(r *routes.Request, id, resource, snapshot string) (*backupmanifest.Backup, error) {
 	b, err := selectBackup(r, id, resource, snapshot)
-	if err != nil || id != "" || diskOf(b) == "" {
+	if err != nil || id != "" || unreplicatedNodeKey(b) == "" {
 		return b, err
 	}
 	newest := map[string]string{}
 	for _, o := range r.Catalog.ForResource(b.Resource, snapshot) {
-		if disk := diskOf(o); disk != "" {
+		if disk := unreplicatedNodeKey(o); disk != "" {
 			newest[disk] = "'" + o.ID() + "' of node '" + o.Manifest.Node + "'"
 		}
 	}
@@ -58,16 +58,17 @@ func selectForRestore(r *routes.Request, id, resource, snapshot string) (*backup
 		Ref("Remote", r.Param("remote"))
 }
 
-// diskOf returns the key of the node whose unreplicated disk a backup contains, or "" for a DRBD resource.
-func diskOf(b *backupmanifest.Backup) string {
-	if b.Manifest.Find(v1.LayerTypeDrbd) != nil {
+// unreplicatedNodeKey returns the key of the node whose unreplicated disk a backup contains, or "" for a DRBD
+// resource.
+func unreplicatedNodeKey(b *backupmanifest.Backup) string {
+	if b.Manifest.FindLayer(v1.LayerTypeDrbd) != nil {
 		return ""
 	}
 	return model.Key(b.Manifest.Node)
 }
 
-// info reports what restoring a backup would download and whether there is enough space for it.
-func info(w *model.World, r *routes.Request) (any, error) {
+// restoreInfo reports what restoring a backup would download and whether there is enough space for it.
+func restoreInfo(w *model.World, r *routes.Request) (any, error) {
 	in := r.Body.(*v1.BackupInfoRequest)
 	b, err := selectForRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
@@ -88,8 +89,8 @@ func info(w *model.World, r *routes.Request) (any, error) {
 		Count:     int32(len(chain)),
 		Storpools: []v1.BackupInfoStorPool{},
 	}
-	for _, nr := range b.Numbers() {
-		v, ok := b.Manifest.Storage(nr)
+	for _, nr := range b.VolumeNumbers() {
+		v, ok := b.Manifest.StorageVolume(nr)
 		if !ok || v.Pool == nil {
 			continue
 		}
@@ -107,7 +108,7 @@ func info(w *model.World, r *routes.Request) (any, error) {
 				row := v1.BackupInfoVolume{
 					Name:      o.Key,
 					LayerType: v1.LayerTypeStorage,
-					DlSizeKiB: kib(member.Bytes[o.Key]),
+					DlSizeKiB: bytesToKiB(member.ObjectBytes[o.Key]),
 				}
 				if j == len(chain)-1 {
 					row.AllocSizeKiB, row.UsableSizeKiB = v.SnapshotAllocated, v.Usable
@@ -120,7 +121,7 @@ func info(w *model.World, r *routes.Request) (any, error) {
 	return out, addRemainingSpace(w, in, &out)
 }
 
-func kib(bytes int64) int64 { return (bytes + 1023) / 1024 }
+func bytesToKiB(bytes int64) int64 { return (bytes + 1023) / 1024 }
 
 // addRemainingSpace computes the space that would remain in the storage pools of the requested node.
 func addRemainingSpace(w *model.World, in *v1.BackupInfoRequest, out *v1.BackupInfo) error {

@@ -2,15 +2,15 @@ package backup
 
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Job returns the job for the node of a transfer. A restore requires the catalog of its remote.
-func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.ShipJob, error) {
+// BuildJob returns the job for the node of a transfer. A restore requires the catalog of its remote.
+func BuildJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.ShipJob, error) {
 	job := link.ShipJob{ID: t.ID, Kind: link.ShipUpload, Resource: t.Definition, Snapshot: t.Snapshot}
 	var err error
 	if job.Remote, err = jobRemote(w, t); err != nil {
@@ -28,18 +28,18 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 	s, ok := w.Snapshots.Get(t.Definition, t.Snapshot)
 	n, onNode := model.SnapshotNode{}, false
 	if ok {
-		n, onNode = s.On(t.Node)
+		n, onNode = s.OnNode(t.Node)
 	}
 	if !onNode {
 		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is no longer on node '%s'.",
 			t.Snapshot, t.Definition, t.Node)
 	}
 	if t.Kind == model.TransferRestore || t.Kind == model.TransferRestoreTest {
-		job.Kind, job.Check = link.ShipDownload, t.Kind == model.TransferRestoreTest
+		job.Kind, job.CheckFileSystem = link.ShipDownload, t.Kind == model.TransferRestoreTest
 		job.Volumes, err = volumesToRead(n.Devices, t, c)
 		setBaseDevices(w, t, job.Volumes)
 		if t.From != nil && t.From.Linstor != nil {
-			job.Remote.Listen = keysOf(job.Volumes)
+			job.Remote.Listen = objectKeys(job.Volumes)
 		}
 		return job, err
 	}
@@ -52,7 +52,7 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 			Number:  d.Number,
 			UUID:    d.UUID,
 			Pool:    d.Pool,
-			Objects: []link.ShipObject{{Key: name.Volume("", d.Number)}},
+			Objects: []link.ShipObject{{Key: name.VolumeKey("", d.Number)}},
 		})
 	}
 	setBaseDevices(w, t, job.Volumes)
@@ -62,11 +62,11 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 // RefreshJob updates the fields of a job that may change while it runs: its bandwidth limit and the
 // destination of its volumes.
 func RefreshJob(w *model.World, t *model.Transfer, job link.ShipJob) link.ShipJob {
-	job.Deliver, job.RateKiB = delivery(t, job.Volumes), bandwidthShare(w, t.Remote)
+	job.Deliver, job.RateKiB = deliveryAddress(t, job.Volumes), bandwidthShareKiB(w, t.Remote)
 	return job
 }
 
-func keysOf(volumes []link.ShipVolume) []string {
+func objectKeys(volumes []link.ShipVolume) []string {
 	var out []string
 	for _, v := range volumes {
 		for _, o := range v.Objects {
@@ -83,7 +83,7 @@ func setBaseDevices(w *model.World, t *model.Transfer, volumes []link.ShipVolume
 		return
 	}
 	for i := range volumes {
-		volumes[i].BaseSnapshot, volumes[i].BaseUUID = old.Name, baseDevice(old, t.Node, volumes[i].Number)
+		volumes[i].BaseSnapshot, volumes[i].BaseUUID = old.Name, deviceUUID(old, t.Node, volumes[i].Number)
 	}
 }
 
@@ -94,7 +94,7 @@ func jobRemote(w *model.World, t *model.Transfer) (link.Remote, error) {
 	case t.To != nil:
 		return link.Remote{}, nil
 	case t.From != nil && t.From.Linstor != nil:
-		return link.Remote{}, nil // see Job
+		return link.Remote{}, nil // the node listens for the data; see BuildJob
 	case t.From != nil:
 		return link.Remote{Offer: &link.Offer{
 			Addresses:   t.From.Addresses,
@@ -107,11 +107,11 @@ func jobRemote(w *model.World, t *model.Transfer) (link.Remote, error) {
 	if err != nil {
 		return link.Remote{}, err
 	}
-	return remote.Open(w, rem)
+	return remote.S3Settings(w, rem)
 }
 
-func baseDevice(s *model.SnapshotDefinition, node string, number int) string {
-	n, _ := s.On(node)
+func deviceUUID(s *model.SnapshotDefinition, node string, number int) string {
+	n, _ := s.OnNode(node)
 	for _, d := range n.Devices {
 		if d.Number == number {
 			return d.UUID
@@ -137,12 +137,12 @@ func volumesToRead(
 	chain, _ := c.Chain(b)
 	var out []link.ShipVolume
 	if devices == nil {
-		for _, nr := range b.Numbers() {
+		for _, nr := range b.VolumeNumbers() {
 			devices = append(devices, model.SnapshotDevice{Number: nr})
 		}
 	}
 	for _, d := range devices {
-		storage, _ := b.Manifest.Storage(d.Number)
+		storage, _ := b.Manifest.StorageVolume(d.Number)
 		v := link.ShipVolume{
 			Number:  d.Number,
 			UUID:    d.UUID,
@@ -160,11 +160,11 @@ func volumesToRead(
 // dataObjects returns the object that contains the data of a volume, or nil if the volume was added after
 // this backup. Layer metadata is not restored but recreated.
 func dataObjects(b *backupmanifest.Backup, number int) []link.ShipObject {
-	key, ok := b.Data(number)
+	key, ok := b.DataKey(number)
 	if !ok {
 		return nil
 	}
-	o := link.ShipObject{Key: key, Bytes: b.Bytes[key]}
+	o := link.ShipObject{Key: key, Bytes: b.ObjectBytes[key]}
 	for _, p := range b.Parts(key) {
 		o.Parts = append(o.Parts, link.ShipPart{Bytes: p.Bytes, Sum: p.Sum})
 	}

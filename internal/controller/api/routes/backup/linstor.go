@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
@@ -19,7 +19,7 @@ import (
 
 // linstorRoutes returns the endpoints that LINSTOR controllers use. LINSTOR sends no credentials, so a
 // request that starts a transfer must come from the host of a remote, and a request that continues a transfer
-// must know its name.
+// must contain the transfer's callback ID.
 func linstorRoutes() []routes.Route {
 	const base = "/internal/backups/"
 	return []routes.Route{
@@ -29,7 +29,7 @@ func linstorRoutes() []routes.Route {
 			Body:          routes.New[v1.LinstorBaseRequest],
 			AllowedSource: senderAddress,
 			WrapError:     rejectResponse,
-			Read:          linstorBase,
+			Read:          handleLinstorBase,
 		},
 		{
 			Method:        "POST",
@@ -38,7 +38,7 @@ func linstorRoutes() []routes.Route {
 			Body:          routes.New[v1.LinstorShipRequest],
 			AllowedSource: senderAddress,
 			WrapError:     rejectResponse,
-			Write:         linstorShip,
+			Write:         handleLinstorShip,
 			WrapSuccess:   acceptResponse,
 			NoWait:        true,
 		},
@@ -47,7 +47,7 @@ func linstorRoutes() []routes.Route {
 			Path:   base + "requestReceive",
 			Mask:   mask | v1.MaskModify,
 			Body:   routes.New[v1.LinstorReceiveRequest],
-			Write:  linstorReceive,
+			Write:  handleLinstorReceive,
 			NoWait: true,
 		},
 		{
@@ -62,7 +62,7 @@ func linstorRoutes() []routes.Route {
 			Mask:          mask | v1.MaskModify,
 			Body:          routes.New[v1.LinstorAbort],
 			AllowedSource: senderAddress,
-			Write:         linstorAbort,
+			Write:         handleLinstorAbort,
 			NoWait:        true,
 		},
 	}
@@ -86,7 +86,7 @@ func senderAddress(w *model.World, r *routes.Request) (string, error) {
 			Fix("Create a remote for it on the receiving cluster: 'remote create linstor NAME URL --cluster-id %s'.",
 				cluster)
 	}
-	if rem.Holdfast || remote.IsLocal(w, rem) {
+	if rem.RunsHoldfast || remote.IsLocal(w, rem) {
 		return "", apierror.New(v1.FailAccessDeniedCommand,
 			"Requests without credentials are not accepted for cluster '%s'.", cluster).
 			Because("that cluster runs Holdfast, which does not use this endpoint").
@@ -109,14 +109,14 @@ func rejectResponse(rc v1.ApiCallRc) any {
 	}}}
 }
 
-// linstorBase asks LINSTOR to send a full snapshot. An incremental transfer depends on block identities that
-// only LINSTOR's own nodes keep.
-func linstorBase(*model.World, *routes.Request) (any, error) {
+// handleLinstorBase responds to LINSTOR's query for a base snapshot. It always asks for a full snapshot,
+// because an incremental transfer depends on block identities that only LINSTOR's own nodes keep.
+func handleLinstorBase(*model.World, *routes.Request) (any, error) {
 	return v1.LinstorBase{CanReceive: true, ResetData: true, Responses: []v1.LinstorMessage{}}, nil
 }
 
-// linstorShip makes a node listen for a snapshot that a LINSTOR cluster sends.
-func linstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+// handleLinstorShip makes a node listen for a snapshot that a LINSTOR cluster sends.
+func handleLinstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorShipRequest)
 	if !in.UseZstd {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").
@@ -133,10 +133,10 @@ func linstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		Time:     backupmanifest.SnapshotName(tx.Now),
 		Snapshot: in.SrcBackupName,
 	}
-	m.BasedOn, m.Volumes = "", map[string][]backupmanifest.Data{}
+	m.BasedOn, m.Volumes = "", map[string][]backupmanifest.DataObject{}
 	for nr := range m.Definition.Volumes {
 		if number, err := strconv.Atoi(nr); err == nil {
-			m.Volumes[nr] = []backupmanifest.Data{{Name: name.Volume("", number)}}
+			m.Volumes[nr] = []backupmanifest.DataObject{{Name: name.VolumeKey("", number)}}
 		}
 	}
 	from := &model.Sender{
@@ -190,7 +190,7 @@ func LinstorReceiveRequest(w *model.World, t *model.Transfer, rep link.ShipRepor
 		}
 	}
 	for key, port := range rep.Ports {
-		if _, suffix, number, ok := backupmanifest.ParseVolume(key); ok {
+		if _, suffix, number, ok := backupmanifest.ParseVolumeKey(key); ok {
 			out.DstStltPort[strconv.Itoa(number)+suffix] = port
 		}
 	}
@@ -219,15 +219,16 @@ func LinstorShipRequest(
 	w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time,
 ) (v1.LinstorShipRequest, error) {
 	_, m := BuildManifest(w, t, rep, now)
-	if m.Find(v1.LayerTypeLuks) != nil {
+	if m.FindLayer(v1.LayerTypeLuks) != nil {
 		return v1.LinstorShipRequest{}, apierror.New(v1.FailInvalidLayerStack,
-			"Encrypted volumes cannot be shipped to LINSTOR.").
-			Because("LINSTOR does not support the way their passphrases are protected").
-			Fix("Ship them to a Holdfast cluster.")
+			"Encrypted volumes cannot be shipped to a cluster that runs LINSTOR.").
+			Because("LINSTOR cannot decrypt the volume passphrases in the format that Holdfast sends").
+			Fix("Ship them to a cluster that runs Holdfast.")
 	}
 	props := maps.Clone(m.Definition.SnapshotProps)
 	props["Backup/Target/SourceSnapDfnUUID"] = m.SnapshotUUID
-	m.Definition.SnapshotProps, m.BasedOn, m.Volumes, m.Holdfast = props, "", map[string][]backupmanifest.Data{}, nil
+	m.Definition.SnapshotProps, m.BasedOn, m.Volumes, m.Holdfast = props, "",
+		map[string][]backupmanifest.DataObject{}, nil
 	data, err := json.Marshal(m)
 	return v1.LinstorShipRequest{
 		MetaData:          data,
@@ -247,9 +248,9 @@ func LinstorShipRequest(
 	}, err
 }
 
-// linstorReceive records the address at which a node of a LINSTOR cluster listens for a snapshot from this
-// cluster.
-func linstorReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+// handleLinstorReceive records the address at which a node of a LINSTOR cluster listens for a snapshot from
+// this cluster.
+func handleLinstorReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorReceiveRequest)
 	for _, t := range allTransfers(tx.World) {
 		toLinstor := t.To != nil && t.To.Linstor != nil
@@ -283,7 +284,7 @@ func portsOf(in *v1.LinstorReceiveRequest) (ports map[int]int, reason string) {
 		return nil, fmt.Sprintf("the other cluster rejected it: %s", in.Responses)
 	}
 	if !in.UseZstd {
-		return nil, "the other cluster's node has no zstd"
+		return nil, "zstd is not installed on the other cluster's node"
 	}
 	if _, err := netip.ParseAddr(in.DstStltIP); err != nil {
 		return nil, fmt.Sprintf("the other cluster sent the invalid node address '%s'", in.DstStltIP)
@@ -299,8 +300,8 @@ func portsOf(in *v1.LinstorReceiveRequest) (ports map[int]int, reason string) {
 	return ports, ""
 }
 
-// linstorAbort aborts the transfers that a LINSTOR cluster has stopped sending.
-func linstorAbort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+// handleLinstorAbort aborts the transfers that a LINSTOR cluster has stopped sending.
+func handleLinstorAbort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorAbort)
 	for _, t := range allTransfers(tx.World) {
 		_, named := in.RscAndSnapNamesToAbort[t.Definition]
@@ -312,9 +313,9 @@ func linstorAbort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{}, nil
 }
 
-// delivery returns the address to which the node of a transfer sends its snapshot, or nil if that is not
-// known yet.
-func delivery(t *model.Transfer, volumes []link.ShipVolume) *link.Delivery {
+// deliveryAddress returns the address to which the node of a transfer sends its snapshot, or nil if that is
+// not known yet.
+func deliveryAddress(t *model.Transfer, volumes []link.ShipVolume) *link.Delivery {
 	if t.To == nil || t.To.Linstor == nil || t.To.Linstor.Host == "" {
 		return nil
 	}

@@ -45,7 +45,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 			out.Linstor[t.Backup] = renderTransfer(t, r.Catalog)
 		}
 	}
-	for _, o := range r.Catalog.Others {
+	for _, o := range r.Catalog.OtherKeys {
 		if !uploading[o] {
 			out.Other.Files = append(out.Other.Files, o)
 		}
@@ -58,7 +58,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 func withReadStatus(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
 	switch {
 	case t.Phase == model.TransferRunning:
-		b.Progress = progress(t, c)
+		b.Progress = progressOf(t, c)
 	case t.Kind == model.TransferRestore && t.Problem != "" && !t.Aborted:
 		b.FailedRestores = append(b.FailedRestores, "into '"+t.Definition+"': "+t.Problem)
 	}
@@ -79,7 +79,7 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 		S3:                &v1.BackupS3{MetaName: b.ManifestKey()},
 		Vlms:              []v1.BackupVolumes{},
 	}
-	for _, nr := range b.Numbers() {
+	for _, nr := range b.VolumeNumbers() {
 		for _, d := range b.Manifest.Volumes[strconv.Itoa(nr)] {
 			out.Vlms = append(out.Vlms, v1.BackupVolumes{
 				VlmNr:             int64(nr),
@@ -89,7 +89,7 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 			})
 		}
 	}
-	out.Unreplicated = diskOf(b) != ""
+	out.Unreplicated = unreplicatedNodeKey(b) != ""
 	out.FailMessages = c.RestoreProblem(b)
 	out.Restorable = out.FailMessages == ""
 	if out.Restorable && damage != nil {
@@ -113,7 +113,7 @@ func lastVerification(w *model.World, rem string, b *backupmanifest.Backup) *v1.
 			out = &v1.BackupVerification{
 				Timestamp:  t.Ended.UnixMilli(),
 				DurationMS: t.Ended.Sub(t.Requested).Milliseconds(),
-				SizeKiB:    kib(t.Bytes),
+				SizeKiB:    bytesToKiB(t.Bytes),
 				Restored:   t.Kind == model.TransferRestoreTest,
 				FileSystem: t.FileSystem,
 				Problem:    t.Problem,
@@ -137,14 +137,14 @@ func renderTransfer(t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
 		BasedOnID:      t.BaseBackup,
 	}
 	if t.Phase == model.TransferDone && t.Problem == "" {
-		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, formatTime(*t.Ended),
-			t.Ended.UnixMilli()
+		out.Success, out.Restorable = true, true
+		out.FinishedTime, out.FinishedTimestamp = formatTime(*t.Ended), t.Ended.UnixMilli()
 	}
-	out.Progress = progress(t, c)
+	out.Progress = progressOf(t, c)
 	return out
 }
 
-func progress(t *model.Transfer, c *backupmanifest.Catalog) *v1.BackupProgress {
+func progressOf(t *model.Transfer, c *backupmanifest.Catalog) *v1.BackupProgress {
 	p, ok := c.Progress[t.ID]
 	if !ok || t.Phase != model.TransferRunning {
 		return nil
@@ -156,21 +156,22 @@ func progress(t *model.Transfer, c *backupmanifest.Catalog) *v1.BackupProgress {
 	return &p
 }
 
-// setAges sets the age on this cluster's newest valid backup of each resource or unreplicated disk.
-func setAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
+// setAges sets the age of one backup per resource or unreplicated disk: the newest valid backup that this
+// cluster created.
+func setAges(w *model.World, r *routes.Request, rows map[string]v1.Backup) {
 	seen := map[string]bool{}
 	for _, b := range slices.Backward(r.Catalog.Backups) {
-		row, ok := listed[b.ID()]
+		row, ok := rows[b.ID()]
 		failedVerification := row.Verification != nil && row.Verification.Problem != ""
 		bad := ok && (!row.Success || failedVerification)
-		source := model.Key(b.Resource, diskOf(&b))
+		source := model.Key(b.Resource, unreplicatedNodeKey(&b))
 		if bad || seen[source] || b.Manifest.Cluster != w.Props()["Cluster/LocalID"] {
 			continue
 		}
 		seen[source] = true
 		if ok {
 			row.AgeMS = r.Now.UnixMilli() - b.Manifest.DataTime()
-			listed[b.ID()] = row
+			rows[b.ID()] = row
 		}
 	}
 }
@@ -182,10 +183,10 @@ func formatMillis(at int64) string {
 	return formatTime(time.UnixMilli(at))
 }
 
-// queue lists the backups that are waiting for a node, grouped by node or by snapshot.
-func queue(w *model.World, r *routes.Request) (any, error) {
-	nodes, snaps, names, remotes := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots"),
-		routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
+// listQueue lists the backups that are waiting for a node, grouped by node or by snapshot.
+func listQueue(w *model.World, r *routes.Request) (any, error) {
+	nodes, snaps := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots")
+	names, remotes := routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
 	byNode := map[string][]v1.SnapQueue{}
 	var out v1.BackupQueues
 	for _, t := range Queue(w) {

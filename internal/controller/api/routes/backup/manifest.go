@@ -22,7 +22,7 @@ func BuildManifest(
 	if s == nil {
 		s = &model.SnapshotDefinition{}
 	}
-	n, _ := s.On(t.Node)
+	n, _ := s.OnNode(t.Node)
 	m = backupmanifest.Manifest{
 		Resource:     t.Definition,
 		Node:         t.Node,
@@ -30,15 +30,15 @@ func BuildManifest(
 		Finished:     now.UnixMilli(),
 		Cluster:      w.Props()["Cluster/LocalID"],
 		SnapshotUUID: s.UUID,
-		Volumes:      map[string][]backupmanifest.Data{},
-		Holdfast: &backupmanifest.Extra{
+		Volumes:      map[string][]backupmanifest.DataObject{},
+		Holdfast: &backupmanifest.Extensions{
 			Schedule: t.Schedule,
 			Sources:  map[string]string{},
 			Parts:    map[string][]backupmanifest.Part{},
 		},
 	}
 	if t.Taken != nil {
-		m.Holdfast.Taken = t.Taken.UnixMilli()
+		m.Holdfast.TakenAt = t.Taken.UnixMilli()
 	}
 	if t.BaseBackup != "" {
 		m.BasedOn = t.BaseBackup + ".meta"
@@ -46,8 +46,12 @@ func BuildManifest(
 	addDefinitions(&m, w, t.Definition, s)
 	backup, _ := backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	for _, v := range rep.Volumes {
-		nr, key := strconv.Itoa(v.Number), backup.Volume(v.Suffix, v.Number)
-		m.Volumes[nr] = append(m.Volumes[nr], backupmanifest.Data{Name: key, Finished: now.UnixMilli(), Node: t.Node})
+		nr, key := strconv.Itoa(v.Number), backup.VolumeKey(v.Suffix, v.Number)
+		m.Volumes[nr] = append(m.Volumes[nr], backupmanifest.DataObject{
+			Name:     key,
+			Finished: now.UnixMilli(),
+			Node:     t.Node,
+		})
 		for _, p := range v.Parts {
 			m.Holdfast.Parts[key] = append(m.Holdfast.Parts[key], backupmanifest.Part{Bytes: p.Bytes, Sum: p.Sum})
 		}
@@ -55,8 +59,8 @@ func BuildManifest(
 	for _, d := range n.Devices {
 		m.Holdfast.Sources[strconv.Itoa(d.Number)] = d.Source
 	}
-	m.Layers = layers(w, n, rep)
-	if r := masterKey(w); r != nil && model.HasLayer(n.Stack, v1.LayerTypeLuks) {
+	m.Layers = describeLayers(w, n, rep)
+	if r := wrappedMasterKey(w); r != nil && model.HasLayer(n.Stack, v1.LayerTypeLuks) {
 		m.LUKS = &backupmanifest.LUKS{Key: r.Key, Hash: r.Hash, Salt: r.Salt, Derivation: r.Derivation}
 	}
 	return backup.ManifestKey(), m
@@ -70,16 +74,18 @@ func nonNil(props map[string]string) map[string]string {
 	return props
 }
 
-// masterKey returns the wrapped master key that is stored with encrypted volumes, or nil if there is none.
-func masterKey(w *model.World) *masterkey.Record {
-	if r, ok := w.CryptForLinstor(); ok && strings.EqualFold(w.Props()["BackupShipping/MasterKeyForLinstor"], "true") {
+// wrappedMasterKey returns the encrypted master key that is stored with encrypted volumes, or nil if there is
+// none.
+func wrappedMasterKey(w *model.World) *masterkey.Record {
+	if r, ok := w.WrappedKeyForLinstor(); ok &&
+		strings.EqualFold(w.Props()["BackupShipping/MasterKeyForLinstor"], "true") {
 		return &r
 	}
-	return w.Crypt()
+	return w.WrappedKey()
 }
 
-// layers describes the layer stack that the data was written with.
-func layers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupmanifest.Layer {
+// describeLayers describes the layer stack that the data was written with.
+func describeLayers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupmanifest.Layer {
 	var below []backupmanifest.Layer
 	for _, v := range slices.Backward(n.Stack) {
 		l := backupmanifest.Layer{Kind: strings.ToLower(string(v)), Children: below}
@@ -87,15 +93,18 @@ func layers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupman
 			l.Children = []backupmanifest.Layer{}
 		}
 		if v == v1.LayerTypeDrbd {
-			zero, one := 0, 1
+
 			l.DRBD = &backupmanifest.DRBDDefinition{
 				PeerSlots:    n.PeerSlots,
 				ALStripes:    1,
 				ALStripeSize: 32,
 				Transport:    "IP",
 			}
-			l.NodeID, l.PortCount, l.PeerSlots, l.ALStripes, l.ALStripeSize, l.Flags = &zero, &one,
-				n.PeerSlots, 1, 32, 128
+			// Only the peer slots are recorded with a snapshot; the other fields have fixed values.
+			l.NodeID, l.PortCount = new(0), new(1)
+			l.PeerSlots = n.PeerSlots
+			l.ALStripes, l.ALStripeSize = 1, 32
+			l.Flags = 128
 		}
 		for _, d := range n.Devices {
 			l.Volumes = append(l.Volumes, layerVolume(w, n, d, l.Kind, rep))
@@ -114,7 +123,7 @@ func layerVolume(
 	v := backupmanifest.LayerVolume{Kind: kind, Number: d.Number}
 	switch kind {
 	case "drbd":
-		v.DRBD = &backupmanifest.Minor{Number: d.Number}
+		v.DRBD = &backupmanifest.DRBDVolumeDefinition{Number: d.Number}
 	case "luks":
 		v.Password = d.Key
 	case "storage":
@@ -126,8 +135,8 @@ func layerVolume(
 		v.Pool = &backupmanifest.Pool{Kind: "storPool", Name: p.Name, Provider: p.Kind}
 		for _, r := range rep.Volumes {
 			if r.Number == d.Number && r.Suffix == "" {
-				v.Usable, v.Allocated, v.SnapshotUsable, v.SnapshotAllocated = r.SizeKiB, r.SizeKiB, r.SizeKiB,
-					r.AllocatedKiB
+				v.Usable, v.Allocated = r.SizeKiB, r.SizeKiB
+				v.SnapshotUsable, v.SnapshotAllocated = r.SizeKiB, r.AllocatedKiB
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/encryption"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
@@ -19,7 +19,7 @@ func TestMasterKeyForLinstor(t *testing.T) {
 	for _, forLinstor := range []string{"", "True"} {
 		tx := model.NewWorld().Begin(model.Env{Random: func(n int) []byte { return bytes.Repeat([]byte{7}, n) }})
 		tx.SetController(&model.Controller{Props: map[string]string{"BackupShipping/MasterKeyForLinstor": forLinstor}})
-		if err := encryption.Start(tx, "hush"); err != nil {
+		if err := encryption.ApplyConfiguredPassphrase(tx, "hush"); err != nil {
 			t.Fatal(err)
 		}
 		tx.PutDefinition(&model.Definition{Name: "db"})

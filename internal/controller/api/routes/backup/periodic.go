@@ -13,21 +13,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Properties of a resource definition whose snapshots are shipped to a node in the same cluster.
+// Properties for periodic shipping, which sends the snapshots of a resource to a node in the same cluster.
 const (
 	keyTargetNode = "SnapshotShipping/TargetNode"
 	keySourceNode = "SnapshotShipping/SourceNode"
 	keyRunEvery   = "SnapshotShipping/RunEvery"
 	keyKeep       = "SnapshotShipping/Keep"
 
-	defaultKeep = 10
+	defaultKeepCount = 10
 )
 
-// periodic is the schedule name used for these shipments. It is not a valid name for a real schedule.
-const periodic = "@SnapshotShipping"
+// periodicSchedule is the schedule name used for periodic shipping. It is not a valid name for a real
+// schedule.
+const periodicSchedule = "@SnapshotShipping"
 
-// PeriodicDue returns the shipments within the cluster that are due.
-func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
+// DuePeriodicRuns returns the shipments within the cluster that are due.
+func DuePeriodicRuns(w *model.World, now time.Time) (out []schedule.Run) {
 	for d := range w.Definitions.All {
 		if inheritedProp(w, d, keyTargetNode) == "" || d.Deleting != nil {
 			continue
@@ -43,7 +44,7 @@ func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 		out = append(out, schedule.Run{
 			Definition:  d.Name,
 			Remote:      model.LocalRemote,
-			Schedule:    periodic,
+			Schedule:    periodicSchedule,
 			Node:        inheritedProp(w, d, keySourceNode),
 			Incremental: true,
 			To: model.Destination{
@@ -66,9 +67,9 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 			Fix("Correct property %s.", keyTargetNode)
 	}
 	isTarget := func(node string) bool { return model.Key(node) == model.Key(run.To.Node) }
-	if nodes := slices.DeleteFunc(replica.Unreplicated(tx.World, run.Definition), isTarget); len(nodes) > 1 &&
-		run.Node == "" {
-		return replica.NodeRequired(run.Definition, nodes, "property "+keySourceNode)
+	nodes := slices.DeleteFunc(replica.UnreplicatedNodes(tx.World, run.Definition), isTarget)
+	if len(nodes) > 1 && run.Node == "" {
+		return replica.NodeRequiredError(run.Definition, nodes, "property "+keySourceNode)
 	}
 	source := periodicSource(tx.World, run)
 	if source == nil {
@@ -87,7 +88,7 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 	_, err := enqueue(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{
 		RscName:  run.Definition,
 		NodeName: source.Node,
-	}, &model.Transfer{Schedule: periodic, To: &run.To})
+	}, &model.Transfer{Schedule: periodicSchedule, To: &run.To})
 	return err
 }
 
@@ -105,14 +106,14 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	return source
 }
 
-// periodicKeep returns how many shipped snapshots of a resource the target node keeps.
-func periodicKeep(w *model.World, definition string) int {
+// periodicKeepCount returns how many shipped snapshots of a resource the target node keeps.
+func periodicKeepCount(w *model.World, definition string) int {
 	if d, ok := w.Definitions.Get(definition); ok {
 		if n, err := strconv.Atoi(inheritedProp(w, d, keyKeep)); err == nil && n > 0 {
 			return n
 		}
 	}
-	return defaultKeep
+	return defaultKeepCount
 }
 
 // inheritedProp returns a property of a resource definition or its group, or "" if neither sets it.

@@ -78,9 +78,9 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 	return startDownload(tx, &want, b, t)
 }
 
-// maxClones limits the length of a chain of received ZFS snapshots. Each is a clone that holds the space of
-// all earlier snapshots in the chain, even after they were deleted.
-const maxClones = 48
+// maxCloneChainLength limits the length of a chain of received ZFS snapshots. Each is a clone that holds the
+// space of all earlier snapshots in the chain, even after they were deleted.
+const maxCloneChainLength = 48
 
 // placeWithBase directs an incremental snapshot to the node and storage pools of its base, and returns the
 // name of the base snapshot.
@@ -96,7 +96,7 @@ func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, wa
 	if !ok || s.UUID != last.SnapshotUUID || s.Deleting != nil {
 		return "", errNoBase.Because("the base snapshot '%s' was deleted", last.Snapshot)
 	}
-	n, onNode := s.On(last.Node)
+	n, onNode := s.OnNode(last.Node)
 	if !onNode || !isAvailable(n) || !w.Online(last.Node) {
 		return "", errNoBase.Because("node '%s', which has snapshot '%s', is offline", last.Node, s.Name)
 	}
@@ -104,15 +104,17 @@ func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, wa
 		return "", errNoBase.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
 	}
 	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
-	for _, nr := range b.Numbers() {
+	for _, nr := range b.VolumeNumbers() {
 		i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == nr })
-		storage, described := b.Manifest.Storage(nr)
+		storage, described := b.Manifest.StorageVolume(nr)
 		if i < 0 || !described || storage.Pool == nil {
 			return "", errNoBase.Because("snapshot '%s' has no volume %d", s.Name, nr)
 		}
 		p, known := w.Pools.Get(n.Node, n.Devices[i].Pool)
-		if !known || (capability.Of(p.Kind).Has(capability.HeldBySnapshots) && last.Increments >= maxClones) {
-			return "", errNoBase.Because("storage pool '%s' must start a new chain of clones", n.Devices[i].Pool)
+		if !known || (capability.Of(p.Kind).Has(capability.SnapshotsBlockDeletion) &&
+			last.Increments >= maxCloneChainLength) {
+			return "", errNoBase.Because("storage pool '%s' has reached the limit of consecutive incremental snapshots",
+				n.Devices[i].Pool)
 		}
 		want.StorPoolMap[storage.Pool.Name] = p.Name
 	}
@@ -131,7 +133,7 @@ func OfferedCatalog(from *model.Sender) (*backupmanifest.Catalog, error) {
 	for _, volumes := range m.Volumes {
 		for _, d := range volumes {
 			objects[d.Name] = 0
-			if n, _, _, ok := backupmanifest.ParseVolume(d.Name); ok {
+			if n, _, _, ok := backupmanifest.ParseVolumeKey(d.Name); ok {
 				name = n.ManifestKey()
 			}
 		}
@@ -157,7 +159,7 @@ func remoteOf(w *model.World, cluster string) string {
 
 // nodeWithMostSpace returns the online node whose storage pools have the most free space for a snapshot.
 func nodeWithMostSpace(w *model.World, b *backupmanifest.Backup, renamed map[string]string) (string, error) {
-	best, node, online := int64(-1), "", 0
+	mostFreeKiB, node, online := int64(-1), "", 0
 	var firstErr error
 	for n := range w.Nodes.All {
 		if !w.Online(n.Name) {
@@ -166,8 +168,8 @@ func nodeWithMostSpace(w *model.World, b *backupmanifest.Backup, renamed map[str
 		online++
 		free, err := freeSpaceOn(w, n.Name, b, renamed)
 		firstErr = cmp.Or(firstErr, err)
-		if err == nil && free > best {
-			best, node = free, n.Name
+		if err == nil && free > mostFreeKiB {
+			mostFreeKiB, node = free, n.Name
 		}
 	}
 	switch {
@@ -184,8 +186,8 @@ func nodeWithMostSpace(w *model.World, b *backupmanifest.Backup, renamed map[str
 // node.
 func freeSpaceOn(w *model.World, node string, b *backupmanifest.Backup, renamed map[string]string) (int64, error) {
 	free := int64(1) << 62
-	for _, nr := range b.Numbers() {
-		storage, _ := b.Manifest.Storage(nr)
+	for _, nr := range b.VolumeNumbers() {
+		storage, _ := b.Manifest.StorageVolume(nr)
 		if storage.Pool == nil {
 			continue // startDownload reports the missing pool
 		}
@@ -200,7 +202,7 @@ func freeSpaceOn(w *model.World, node string, b *backupmanifest.Backup, renamed 
 	return free, nil
 }
 
-// findReceived returns the transfer with the given sender's ID, or nil.
+// findReceived returns the incoming transfer that has the given ID in the sending cluster, or nil.
 func findReceived(w *model.World, senderID string) *model.Transfer {
 	i := slices.IndexFunc(allTransfers(w), func(t *model.Transfer) bool { return t.ID == receivedID(senderID) })
 	if i < 0 {
@@ -214,7 +216,7 @@ func receiveStatus(w *model.World, r *routes.Request) (any, error) {
 	return ReceiveStatus(w, r.Param("id"))
 }
 
-// ReceiveStatus returns the progress of the transfer with the given sender's ID.
+// ReceiveStatus returns the progress of the incoming transfer that has the given ID in the sending cluster.
 func ReceiveStatus(w *model.World, id string) (v1.BackupReceived, error) {
 	t := findReceived(w, id)
 	if t == nil {
@@ -235,7 +237,7 @@ func abortReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return AbortReceive(tx, r.Param("id")), nil
 }
 
-// AbortReceive aborts the transfer with the given sender's ID.
+// AbortReceive aborts the incoming transfer that has the given ID in the sending cluster.
 func AbortReceive(tx *model.Tx, id string) []v1.ApiCallRc {
 	t := findReceived(tx.World, id)
 	active := t != nil && t.Active()

@@ -57,7 +57,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	t := startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
 	id, definition := t.ID, t.Definition
-	r.When = func(w *model.World) bool { t, ok := w.Transfers.Get(definition, id); return !ok || !t.Active() }
+	r.CanFinish = func(w *model.World) bool { t, ok := w.Transfers.Get(definition, id); return !ok || !t.Active() }
 	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) {
 		if t, ok := tx.Transfers.Get(definition, id); ok && t.Problem != "" {
 			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).
@@ -94,7 +94,7 @@ func startDelete(
 func selectForDelete(w *model.World, r *routes.Request) (picked []*backupmanifest.Backup, others []string, err error) {
 	q := func(key string) string { return r.Query.Get(key) }
 	if key := q("s3key_force"); key != "" {
-		if !slices.Contains(r.Catalog.Others, key) {
+		if !slices.Contains(r.Catalog.OtherKeys, key) {
 			return nil, nil, nil
 		}
 		return nil, []string{key}, nil
@@ -104,9 +104,9 @@ func selectForDelete(w *model.World, r *routes.Request) (picked []*backupmanifes
 		return nil, nil, err
 	}
 	id, prefix, key := q("id"), q("id_prefix"), q("s3key")
-	filter := !before.IsZero() || q("resource_name") != "" || q("node_name") != ""
+	hasFilter := !before.IsZero() || q("resource_name") != "" || q("node_name") != ""
 	selectsAll := r.Bool("all", false) || r.Bool("all_local_cluster", false)
-	if id+prefix+key == "" && !filter && !selectsAll {
+	if id+prefix+key == "" && !hasFilter && !selectsAll {
 		return nil, nil, apierror.New(v1.FailInvalidRequest, "The request does not specify which backups to delete.").
 			Because("it has neither an ID nor a filter").Fix("Specify a backup, or use 'backup delete all'.")
 	}
@@ -141,8 +141,8 @@ func parseTime(s string) (time.Time, error) {
 }
 
 // resolveDependents ensures that no remaining backup is an incremental of a deleted backup. With cascading,
-// the incrementals are deleted as well; otherwise their base is kept, which is an error if the request named
-// it explicitly.
+// the incrementals are deleted as well. Without it, their base is kept; that is an error if the request named
+// the base explicitly.
 func resolveDependents(
 	r *routes.Request, picked []*backupmanifest.Backup,
 ) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
@@ -165,10 +165,10 @@ func resolveDependents(
 		if dependent == nil {
 			continue
 		}
-		message, cause := fmt.Sprintf("Cannot delete backup '%s'.",
-			p.ID()), "backup '"+dependent.ID()+"' is an incremental of it"
+		message := fmt.Sprintf("Cannot delete backup '%s'.", p.ID())
+		cause := "backup '" + dependent.ID() + "' is an incremental of it"
 		if r.Query.Get("id")+r.Query.Get("s3key") != "" {
-			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", cause).
+			return nil, nil, apierror.New(v1.FailDependentBackup, "%s", message).Because("%s", cause).
 				Fix("Delete the incremental backup first, or delete both with --cascade.")
 		}
 		out = append(out, v1.ApiCallRc{
@@ -190,9 +190,9 @@ func transferUsing(w *model.World, c *backupmanifest.Catalog, rem, id string) *m
 			continue
 		}
 		// A backup that finished while the bucket was being listed may be missing from the catalog.
-		_, listed := c.Find(t.Backup)
-		unlisted := !listed && t.Ended != nil && !t.Ended.Before(c.Listed)
-		if t.Active() || unlisted {
+		_, inCatalog := c.Find(t.Backup)
+		finishedAfterListing := !inCatalog && t.Ended != nil && !t.Ended.Before(c.ListedAt)
+		if t.Active() || finishedAfterListing {
 			return t
 		}
 	}

@@ -46,9 +46,9 @@ func checkReplaceable(tx *model.Tx, d *model.Definition, s *model.SnapshotDefini
 			Fix("Restore the backup into a new resource.")
 	}
 	n.Created, n.Incoming = &tx.Now, false
-	arrived := *s
-	arrived.Nodes = []model.SnapshotNode{n}
-	return rollback.Check(tx.World, d, &arrived)
+	downloaded := *s
+	downloaded.Nodes = []model.SnapshotNode{n}
+	return rollback.Check(tx.World, d, &downloaded)
 }
 
 // replicaNode returns an online node with a diskful replica of a resource, or "".
@@ -64,8 +64,8 @@ func replicaNode(w *model.World, definition string) string {
 // errAborted means that a transfer was aborted while one of its steps was running.
 var errAborted = errors.New("the restore was aborted")
 
-// Replace starts the rollback of a forced restore whose snapshot has been downloaded. It stores the snapshot
-// to take and the follow-up step in r.
+// Replace starts the rollback of a forced restore whose snapshot has been downloaded. It sets r.SnapshotGroup
+// and r.AfterSnapshots, which the caller must execute.
 func Replace(tx *model.Tx, t *model.Transfer, r *routes.Request) error {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if !ok || s.UUID != t.SnapshotUUID {
@@ -74,8 +74,8 @@ func Replace(tx *model.Tx, t *model.Transfer, r *routes.Request) error {
 	if _, err := snapshot.RollBack(tx, s, r); err != nil {
 		return err
 	}
-	startRollback := r.Then
-	r.Then = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	startRollback := r.AfterSnapshots
+	r.AfterSnapshots = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		current, ok := tx.Transfers.Get(t.Definition, t.ID)
 		if !ok || current.Phase != model.TransferReplacing {
 			return nil, errAborted
@@ -92,7 +92,7 @@ func Replace(tx *model.Tx, t *model.Transfer, r *routes.Request) error {
 func isReverted(w *model.World, t *model.Transfer) bool {
 	d, ok := w.Definitions.Get(t.Definition)
 	rollingBack := ok && t.Replace && d.Rollback != nil
-	return rollingBack && d.Rollback.Snapshot == d.Rollback.Safety
+	return rollingBack && d.Rollback.Snapshot == d.Rollback.SafetySnapshot
 }
 
 // isIrrevocable reports whether the old replicas of a forced restore are already being deleted.

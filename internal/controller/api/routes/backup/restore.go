@@ -59,7 +59,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func startDownload(
 	tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *model.Transfer,
 ) ([]v1.ApiCallRc, error) {
-	node, err := onlineNode(tx.World, in.NodeName)
+	node, err := findOnlineNode(tx.World, in.NodeName)
 	if err != nil {
 		return nil, err
 	}
@@ -67,19 +67,19 @@ func startDownload(
 	if err != nil {
 		return nil, err
 	}
-	s := &model.SnapshotDefinition{Definition: d.Name, Name: localName(b), UUID: tx.NewUUID()}
+	s := &model.SnapshotDefinition{Definition: d.Name, Name: localSnapshotName(b), UUID: tx.NewUUID()}
 	if at := b.Manifest.DataTime(); at > 0 && at < tx.Now.UnixMilli() {
 		s.Taken = new(time.UnixMilli(at).UTC())
 	}
 	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Manifest.SnapshotUUID {
-		// shipped to another node of the same resource
+		// The source snapshot has the same name, because it is shipped to another node of the same resource.
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped")
 	}
 	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the backup's source snapshot may still exist
 	}
 	if _, exists := tx.Snapshots.Get(d.Name, s.Name); exists {
-		return nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, s.Name)).
+		return nil, apicall.AlreadyExists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, s.Name)).
 			Fix("Restore into another resource, or delete that snapshot.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	if err := populateSnapshot(tx, s, b, node, in); err != nil {
@@ -90,12 +90,13 @@ func startDownload(
 			return nil, err
 		}
 	}
-	warnGroup(tx, d, s.Nodes[0], in.DstRscGrp)
+	warnAboutGroup(tx, d, s.Nodes[0], in.DstRscGrp)
 	snapshotting.AddIncoming(tx, s)
-	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = model.TransferRestore, d.Name, s.Name,
-		s.UUID, true
-	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Requested, t.Started = b.ID(), node.Name, in.DownloadOnly,
-		model.TransferRunning, tx.Now, &tx.Now
+	t.Kind, t.Phase = model.TransferRestore, model.TransferRunning
+	t.Definition, t.Backup, t.Node = d.Name, b.ID(), node.Name
+	t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = s.Name, s.UUID, true
+	t.DownloadOnly = in.DownloadOnly
+	t.Requested, t.Started = tx.Now, &tx.Now
 	if created {
 		t.CreatedDefinition = d.UUID
 	}
@@ -118,7 +119,7 @@ func startDownload(
 	}
 	if in.DownloadOnly {
 		out = append(out, v1.ApiCallRc{
-			RetCode:    v1.WarnBackupDownloadOnlyOnly,
+			RetCode:    v1.WarnBackupDownloadOnly,
 			Message:    "Only the snapshot is downloaded; no resource is created from it.",
 			Correction: "Use 'snapshot resource restore' after the download has finished.",
 		})
@@ -126,14 +127,15 @@ func startDownload(
 	return out, nil
 }
 
-// warnGroup warns if a restore cannot use the resource group that the request specifies.
-func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group string) {
+// warnAboutGroup warns if a restore cannot use the resource group that the request specifies.
+func warnAboutGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group string) {
 	if group == "" {
 		return
 	}
 	if model.Key(group) != model.Key(d.Group) {
-		tx.Note(routes.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' already exists and remains in resource group '"+
-			d.Group+"'",
+		tx.Note(routes.NoEffectWarning("dst_rsc_grp",
+			"resource '"+d.Name+"' already exists and remains in resource group '"+
+				d.Group+"'",
 			"Move it with 'resource-definition modify "+d.Name+" --resource-group "+group+"'."))
 		return
 	}
@@ -142,7 +144,7 @@ func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group st
 	}
 }
 
-func onlineNode(w *model.World, n string) (*model.Node, error) {
+func findOnlineNode(w *model.World, n string) (*model.Node, error) {
 	node, ok := w.Nodes.Get(n)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
@@ -192,22 +194,22 @@ func populateSnapshot(
 		return err
 	}
 	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Manifest.Stack(), Incoming: true}
-	if l := b.Manifest.Find(v1.LayerTypeDrbd); l != nil {
+	if l := b.Manifest.FindLayer(v1.LayerTypeDrbd); l != nil {
 		n.PeerSlots = l.PeerSlots
 	}
-	keys, err := newKeyring(tx, &b.Manifest, in.Passphrase)
+	keys, err := newReencrypter(tx, &b.Manifest, in.Passphrase)
 	if err != nil {
 		return err
 	}
-	need := map[string]int64{}
-	for _, nr := range b.Numbers() {
+	neededKiB := map[string]int64{}
+	for _, nr := range b.VolumeNumbers() {
 		vd := b.Manifest.Definition.Volumes[volumeKey(nr)]
-		storage, _ := b.Manifest.Storage(nr)
+		storage, _ := b.Manifest.StorageVolume(nr)
 		pool, err := targetPool(tx.World, node.Name, storage.Pool.Name, in.StorPoolMap)
 		if err != nil {
 			return err
 		}
-		need[pool.Name] += storage.SnapshotAllocated
+		neededKiB[pool.Name] += storage.SnapshotAllocated
 		props := vd.Props
 		if len(props) == 0 {
 			props = vd.LegacyProps
@@ -230,16 +232,16 @@ func populateSnapshot(
 		n.Devices = append(n.Devices, dev)
 	}
 	s.Nodes = []model.SnapshotNode{n}
-	return checkSpace(tx.World, node.Name, need)
+	return checkSpace(tx.World, node.Name, neededKiB)
 }
 
 // checkSpace returns an error if a storage pool has less free space than is needed.
-func checkSpace(w *model.World, node string, need map[string]int64) error {
-	for _, pool := range slices.Sorted(maps.Keys(need)) {
-		if st, ok := w.PoolStatus.Get(node, pool); ok && st.FreeKiB < need[pool] {
+func checkSpace(w *model.World, node string, neededKiB map[string]int64) error {
+	for _, pool := range slices.Sorted(maps.Keys(neededKiB)) {
+		if st, ok := w.PoolStatus.Get(node, pool); ok && st.FreeKiB < neededKiB[pool] {
 			return apierror.New(v1.FailNotEnoughFreeSpace,
 				"Storage pool '%s' on node '%s' is too small for the backup.", pool, node).
-				Because("%d KiB are free, but %d KiB are needed", st.FreeKiB, need[pool]).
+				Because("%d KiB are free, but %d KiB are needed", st.FreeKiB, neededKiB[pool]).
 				Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).
 				Ref("StorPoolDfn", pool)
 		}
@@ -250,8 +252,8 @@ func checkSpace(w *model.World, node string, need map[string]int64) error {
 // checkRenamed rejects renames of storage pools that the backup does not use.
 func checkRenamed(b *backupmanifest.Backup, renamed map[string]string) error {
 	pools := map[string]string{}
-	for _, nr := range b.Numbers() {
-		if v, ok := b.Manifest.Storage(nr); ok && v.Pool != nil {
+	for _, nr := range b.VolumeNumbers() {
+		if v, ok := b.Manifest.StorageVolume(nr); ok && v.Pool != nil {
 			pools[model.Key(v.Pool.Name)] = v.Pool.Name
 		}
 	}
@@ -267,12 +269,13 @@ func checkRenamed(b *backupmanifest.Backup, renamed map[string]string) error {
 	return nil
 }
 
-// poolMap combines renamed storage pools with the target pool for all other pools, which may be empty.
-func poolMap(renamed map[string]string, others string) map[string]string {
-	if others == "" {
+// poolMap combines the storage pool renames with defaultPool, which applies to all other pools and may be
+// empty.
+func poolMap(renamed map[string]string, defaultPool string) map[string]string {
+	if defaultPool == "" {
 		return renamed
 	}
-	out := map[string]string{"*": others}
+	out := map[string]string{"*": defaultPool}
 	maps.Copy(out, renamed)
 	return out
 }

@@ -20,11 +20,11 @@ const (
 	keyBase     = "BaseSnapshot"
 )
 
-// StartScheduled starts the backup of a schedule run. It stores the snapshot to take and the follow-up step
-// in r.
+// StartScheduled starts the backup of a schedule run. It sets r.SnapshotGroup and r.AfterSnapshots, which the
+// caller must execute.
 func StartScheduled(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 	r.Path = map[string]string{"remote": run.Remote}
-	if run.Schedule == periodic {
+	if run.Schedule == periodicSchedule {
 		return shipPeriodic(tx, run, r)
 	}
 	in := &v1.BackupCreate{RscName: run.Definition, NodeName: run.Node, Incremental: &run.Incremental}
@@ -52,7 +52,7 @@ func RecordMissed(tx *model.Tx, run schedule.Run, reason string) {
 	if _, ok := tx.Definitions.Get(run.Definition); !ok {
 		return
 	}
-	if run.Schedule != periodic {
+	if run.Schedule != periodicSchedule {
 		schedule.RecordStart(tx, run)
 	}
 	markDone(tx, &model.Transfer{
@@ -72,9 +72,9 @@ func RecordMissed(tx *model.Tx, run schedule.Run, reason string) {
 // ApplyRetention deletes the backups and snapshots that exceed the retention of a schedule after a new
 // backup. Only full backups are counted; incrementals are kept or deleted together with their base.
 func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) {
-	if t.Schedule == periodic {
+	if t.Schedule == periodicSchedule {
 		// The source needs only the base of the next shipment.
-		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourceProps(t.Remote), 1))
+		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourcePropPrefix(t.Remote), 1))
 	}
 	s, ok := tx.Schedules.Get(t.Schedule)
 	if !ok {
@@ -86,7 +86,7 @@ func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) 
 		}
 	}
 	if s.KeepLocal != nil {
-		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourceProps(t.Remote), max(*s.KeepLocal, 1)))
+		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourcePropPrefix(t.Remote), max(*s.KeepLocal, 1)))
 	}
 }
 
@@ -98,24 +98,25 @@ func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	}
 }
 
-// expiredBackups returns the backups that are older than the newest keep intact full backups, except for
-// those that a remaining backup depends on.
+// expiredBackups returns the backups of a schedule that exceed its retention. The parameter keep is the
+// number of intact full backups to retain. Older backups are returned, unless a remaining backup depends on
+// them.
 func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog, keep int) []*backupmanifest.Backup {
 	scheduled := slices.DeleteFunc(c.ForResource(t.Definition, ""), func(b *backupmanifest.Backup) bool {
 		return b.Manifest.Holdfast == nil || b.Manifest.Holdfast.Schedule != t.Schedule ||
 			b.Manifest.Cluster != w.Props()["Cluster/LocalID"]
 	})
-	full := 0
+	fullCount := 0
 	for i, b := range slices.Backward(scheduled) {
 		if b.Manifest.BasedOn != "" || !IsIntact(w, t.Remote, c, b) {
 			continue
 		}
-		if full++; full == keep {
+		if fullCount++; fullCount == keep {
 			scheduled = scheduled[:i]
 			break
 		}
 	}
-	if full < keep {
+	if fullCount < keep {
 		return nil
 	}
 	// If the clock was set back, the backup that was just created looks like the oldest.
@@ -127,14 +128,15 @@ func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog
 	})
 }
 
-// sourceProps and targetProps are the prefixes of the snapshot properties for outgoing and incoming
+// sourcePropPrefix and targetPropPrefix are the prefixes of the snapshot properties for outgoing and incoming
 // transfers.
-func sourceProps(rem string) string { return "BackupShipping/Source/" + rem + "/" }
+func sourcePropPrefix(rem string) string { return "BackupShipping/Source/" + rem + "/" }
 
-const targetProps = "BackupShipping/Target/"
+const targetPropPrefix = "BackupShipping/Target/"
 
-// expiredSnapshots returns the snapshots of a schedule that are older than the newest keep snapshots that
-// were sent in full. For periodic shipping, every snapshot counts.
+// expiredSnapshots returns the snapshots of a schedule that exceed its retention. The parameter keep is the
+// number of snapshots to retain. Only snapshots that were sent in full count toward it, except in periodic
+// shipping, where every snapshot counts.
 func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int) []*model.SnapshotDefinition {
 	var scheduled []*model.SnapshotDefinition
 	for s := range w.Snapshots.Under(t.Definition) {
@@ -143,22 +145,22 @@ func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int
 		}
 	}
 	slices.SortFunc(scheduled, func(a, b *model.SnapshotDefinition) int {
-		return cmp.Compare(sequence(a), sequence(b))
+		return cmp.Compare(sequenceNumber(a), sequenceNumber(b))
 	})
-	full := 0
+	fullCount := 0
 	for i, s := range slices.Backward(scheduled) {
-		if s.Props[prefix+keyBase] != "" && t.Schedule != periodic {
+		if s.Props[prefix+keyBase] != "" && t.Schedule != periodicSchedule {
 			continue
 		}
-		if full++; full == keep {
+		if fullCount++; fullCount == keep {
 			return scheduled[:i]
 		}
 	}
 	return nil
 }
 
-// sequence returns the number that orders the snapshots of a resource by age.
-func sequence(s *model.SnapshotDefinition) int {
+// sequenceNumber returns the number that orders the snapshots of a resource by age.
+func sequenceNumber(s *model.SnapshotDefinition) int {
 	n, _ := strconv.Atoi(s.Props[snapshotting.KeySequence])
 	return n
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
@@ -24,11 +24,11 @@ func send(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := remote.Cluster(tx.World, rem); err != nil {
+	if _, err := remote.ClusterSettings(tx.World, rem); err != nil {
 		return nil, err
 	}
-	if in.ForceRestore && !rem.Holdfast && !remote.IsLocal(tx.World, rem) {
-		tx.Note(routes.NoEffect("force_restore", "it is not passed on to a LINSTOR cluster",
+	if in.ForceRestore && !rem.RunsHoldfast && !remote.IsLocal(tx.World, rem) {
+		tx.Note(routes.NoEffectWarning("force_restore", "it is not passed on to a LINSTOR cluster",
 			"Ship to a resource name that does not exist in the other cluster."))
 	}
 	// If the other cluster creates a resource from the snapshot, it does not keep the snapshot as a base for
@@ -80,13 +80,13 @@ func ReceiveRequest(
 	if s, ok := w.Schedules.Get(t.Schedule); ok && s.KeepRemote != nil {
 		out.Keep = max(*s.KeepRemote, 1)
 	}
-	if t.Schedule == periodic {
-		out.Keep = periodicKeep(w, t.Definition)
+	if t.Schedule == periodicSchedule {
+		out.Keep = periodicKeepCount(w, t.Definition)
 	}
 	_, m := BuildManifest(w, t, rep, now)
 	m.BasedOn = "" // the receiver merges the increment immediately
 	var err error
-	if out.Restore.Passphrase, err = reseal(w, &m, random); err != nil {
+	if out.Restore.Passphrase, err = reencryptForTransfer(w, &m, random); err != nil {
 		return out, err
 	}
 	out.Meta, err = json.Marshal(m)
@@ -108,11 +108,11 @@ func addressesOf(n *model.Node) []string {
 	return out
 }
 
-// reseal re-encrypts the volume passphrases with a key that is generated for a single transfer, so that the
-// other cluster never learns this cluster's master key. It returns the passphrase that unlocks the new key,
-// or "" if no volume is encrypted.
-func reseal(w *model.World, m *backupmanifest.Manifest, random masterkey.Random) (string, error) {
-	layer := m.Find(v1.LayerTypeLuks)
+// reencryptForTransfer re-encrypts the volume passphrases with a key that is generated for a single transfer,
+// so that the other cluster never learns this cluster's master key. It returns the passphrase that unlocks
+// the new key, or "" if no volume is encrypted.
+func reencryptForTransfer(w *model.World, m *backupmanifest.Manifest, random masterkey.Random) (string, error) {
+	layer := m.FindLayer(v1.LayerTypeLuks)
 	if layer == nil {
 		return "", nil
 	}

@@ -47,48 +47,50 @@ func pickNode(w *model.World, t *model.Transfer) (node, reason string) {
 	if reason := remoteBusyReason(w, t.Remote); reason != "" {
 		return "", reason
 	}
-	best, only := -1, requiredNode(t, s)
-	if only == "" {
-		only = chainNode(w, t, s)
+	bestScore, onlyNode := -1, requiredNode(t, s)
+	if onlyNode == "" {
+		onlyNode = previousBackupNode(w, t, s)
 	}
 	reason = "no node has its snapshot"
 	for _, n := range s.Nodes {
-		excluded := only != "" && model.Key(n.Node) != model.Key(only)
+		excluded := onlyNode != "" && model.Key(n.Node) != model.Key(onlyNode)
 		if !isAvailable(n) || excluded {
 			continue
 		}
 		if busyReason := nodeBusyReason(w, n.Node); busyReason != "" {
-			if best < 0 {
+			if bestScore < 0 {
 				reason = busyReason
 			}
 			continue
 		}
-		if unshippable := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool {
+		isUnshippable := func(d model.SnapshotDevice) bool {
 			p, ok := w.Pools.Get(n.Node, d.Pool)
 			return !ok || !capability.Of(p.Kind).Has(capability.Shippable)
-		}); unshippable >= 0 {
+		}
+		if slices.ContainsFunc(n.Devices, isUnshippable) {
 			continue
 		}
-		score := 1000 - runningOnNode(w, n.Node)
+		// The preferred node ranks first, then the node with the fewest transfers. The offset keeps scores positive.
+		score := 1000 - countRunningOnNode(w, n.Node)
 		if st, ok := w.ResourceStatus.Get(t.Definition, n.Node); ok && st.InUse != nil && *st.InUse {
 			score-- // avoid loading the node that uses the resource
 		}
 		if model.Key(n.Node) == model.Key(t.PreferredNode) {
 			score += 1000
 		}
-		if score > best {
-			best, node = score, n.Node
+		if score > bestScore {
+			bestScore, node = score, n.Node
 		}
 	}
-	if best < 0 {
+	if bestScore < 0 {
 		return "", reason
 	}
 	return node, ""
 }
 
-// chainNode returns the node that can send a backup incrementally and is therefore worth waiting for. It
-// returns "" if any node may send it.
-func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
+// previousBackupNode returns the node that sent the previous backup. Only that node can send an incremental,
+// so it is worth waiting for. The result is "" if any node may send the backup.
+func previousBackupNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
 	last := LastSuccessful(w, t.Definition, t.Remote)
 	if last == nil || !t.Incremental {
 		return ""
@@ -96,11 +98,11 @@ func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) s
 	if t.PreferredNode != "" && model.Key(t.PreferredNode) != model.Key(last.Node) {
 		return ""
 	}
-	n, onNode := s.On(last.Node)
+	n, onNode := s.OnNode(last.Node)
 	if !onNode || !isAvailable(n) {
 		return ""
 	}
-	if !w.Online(n.Node) || limitOn(w, n.Node) == 0 {
+	if !w.Online(n.Node) || maxTransfersOnNode(w, n.Node) == 0 {
 		return ""
 	}
 	return last.Node
@@ -135,11 +137,11 @@ func setBase(w *model.World, t *model.Transfer) {
 	if !ok || old.UUID != last.SnapshotUUID || old.Deleting != nil {
 		return
 	}
-	if sequence(old) > sequence(s) {
+	if sequenceNumber(old) > sequenceNumber(s) {
 		return
 	}
-	n, onNode := old.On(t.Node)
-	current, _ := s.On(t.Node)
+	n, onNode := old.OnNode(t.Node)
+	current, _ := s.OnNode(t.Node)
 	sameVolumes := slices.EqualFunc(old.Volumes, s.Volumes, func(a, b model.SnapshotVolume) bool {
 		return a.Number == b.Number && a.SizeKiB == b.SizeKiB
 	}) &&
@@ -197,9 +199,9 @@ func setShippingStatus(tx *model.Tx, t *model.Transfer, status string) {
 	if !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil {
 		return
 	}
-	prefix := sourceProps(t.Remote)
+	prefix := sourcePropPrefix(t.Remote)
 	if t.Kind == model.TransferRestore {
-		prefix = targetProps
+		prefix = targetPropPrefix
 	}
 	next := *s
 	next.Props = map[string]string{}

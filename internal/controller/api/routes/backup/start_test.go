@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // TestSourceNodeSelection checks which node sends a backup. Each node of an unreplicated resource has
-// different data, so the requested node must send it. For a replicated resource, the less busy node is
-// chosen.
+// different data, so the requested node must send it. For a replicated resource, a node that does not use the
+// resource is chosen.
 func TestSourceNodeSelection(t *testing.T) {
 	yes, now := true, time.Unix(1, 0)
 	plain, replicated := []v1.LayerType{v1.LayerTypeStorage}, []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}

@@ -23,7 +23,7 @@ import (
 // validateManifest rejects a manifest whose volumes cannot be created, before any data is downloaded.
 func validateManifest(b *backupmanifest.Backup) error {
 	err := validateLayers(&b.Manifest)
-	for _, nr := range b.Numbers() {
+	for _, nr := range b.VolumeNumbers() {
 		if err == nil {
 			err = validateVolume(&b.Manifest, nr)
 		}
@@ -39,7 +39,7 @@ func validateLayers(m *backupmanifest.Manifest) error {
 	if _, _, err := definition.CheckStack(m.Stack()); err != nil {
 		return err
 	}
-	if l := m.Find(v1.LayerTypeDrbd); l != nil && l.PeerSlots != 0 {
+	if l := m.FindLayer(v1.LayerTypeDrbd); l != nil && l.PeerSlots != 0 {
 		if f := name.CheckPeerSlots(l.PeerSlots); f != nil {
 			return f
 		}
@@ -51,7 +51,7 @@ func validateVolume(m *backupmanifest.Manifest, nr int) error {
 	if f := name.CheckVolumeNumber(nr); f != nil {
 		return f
 	}
-	storage, ok := m.Storage(nr)
+	storage, ok := m.StorageVolume(nr)
 	if !ok || storage.Pool == nil {
 		return fmt.Errorf("it has no storage for volume %d", nr)
 	}
@@ -65,9 +65,9 @@ func validateVolume(m *backupmanifest.Manifest, nr int) error {
 	return definition.CheckSize(max(size, storage.Usable))
 }
 
-// localName returns the local snapshot name for a backup. An object key may contain characters that are not
-// valid in a snapshot name.
-func localName(b *backupmanifest.Backup) string {
+// localSnapshotName returns the local snapshot name for a backup. An object key may contain characters that
+// are not valid in a snapshot name.
+func localSnapshotName(b *backupmanifest.Backup) string {
 	if name.CheckSnapshot(b.SnapshotName()) != nil {
 		return b.Time
 	}

@@ -82,7 +82,7 @@ func startVerification(
 		}
 	}
 	if firstErr == nil {
-		_, firstErr = onlineNode(tx.World, in.NodeName)
+		_, firstErr = findOnlineNode(tx.World, in.NodeName)
 	}
 	if firstErr == nil {
 		firstErr = apierror.New(v1.FailNotConnected, "No node can read the backup.").Because("no node is online").
@@ -95,14 +95,14 @@ func startVerification(
 func nodesByLoad(w *model.World, requested string) []*model.Node {
 	var out []*model.Node
 	for n := range w.Nodes.All {
-		eligible := n.Type.HasSatellite() && !n.Type.Special() && n.Deleting == nil
+		eligible := n.Type.HasSatellite() && !n.Type.IsSpecial() && n.Deleting == nil
 		matches := requested == "" || model.Key(requested) == model.Key(n.Name)
 		if eligible && w.Online(n.Name) && matches {
 			out = append(out, n)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *model.Node) int {
-		return runningOnNode(w, a.Name) - runningOnNode(w, b.Name)
+		return countRunningOnNode(w, a.Name) - countRunningOnNode(w, b.Name)
 	})
 	return out
 }
@@ -136,7 +136,7 @@ func StartRestoreTest(tx *model.Tx, run schedule.Run, c *backupmanifest.Catalog)
 		_, err := startVerification(tx, run.Remote, b, &v1.BackupVerify{Restore: true})
 		return err
 	}
-	if last := LastSuccessful(tx.World, run.Definition, run.Remote); last != nil && last.Ended.Before(c.Listed) {
+	if last := LastSuccessful(tx.World, run.Definition, run.Remote); last != nil && last.Ended.Before(c.ListedAt) {
 		return apierror.New(v1.FailNotFoundBackup, "Backup '%s' has disappeared from remote '%s'.",
 			last.Backup, run.Remote).Fix("Check the bucket's lifecycle rules, and create a new backup.")
 	}
@@ -165,7 +165,7 @@ func RecordMissedRestoreTest(tx *model.Tx, run schedule.Run, reason string) {
 func RestoreTestMustWait(w *model.World) bool {
 	return len(slices.DeleteFunc(allTransfers(w), func(t *model.Transfer) bool {
 		return t.Kind != model.TransferRestoreTest || !t.Active()
-	})) >= defaultLimit
+	})) >= defaultMaxTransfers
 }
 
 // FinishVerification records that a backup is valid. The scratch snapshot of a restore test is then deleted.

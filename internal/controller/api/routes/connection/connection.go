@@ -19,24 +19,24 @@ import (
 func Routes() []routes.Route {
 	const path = "/resource-definitions/{resource}/resource-connections"
 	return append([]routes.Route{
-		{Method: "GET", Path: "/node-connections", Read: listNodes},
+		{Method: "GET", Path: "/node-connections", Read: listNodeConnections},
 		{
 			Method: "PUT",
 			Path:   "/node-connections/{node_a}/{node_b}",
 			Mask:   v1.MaskNodeConnection | v1.MaskModify,
 			Body:   routes.New[v1.NodeConnectionModify],
-			Write:  modifyNodes,
+			Write:  modifyNodeConnection,
 		},
-		{Method: "GET", Path: path, Read: listResources},
-		{Method: "GET", Path: path + "/{node_a}/{node_b}", Read: getResources},
+		{Method: "GET", Path: path, Read: listResourceConnections},
+		{Method: "GET", Path: path + "/{node_a}/{node_b}", Read: getResourceConnection},
 		{
 			Method: "PUT",
 			Path:   path + "/{node_a}/{node_b}",
 			Mask:   v1.MaskResourceConnection | v1.MaskModify,
 			Body:   routes.New[v1.ResourceConnectionModify],
-			Write:  modifyResources,
+			Write:  modifyResourceConnection,
 		},
-		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceConnection)},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.PropertyInfoReader(prop.ResourceConnection)},
 	}, proxyRoutes()...)
 }
 
@@ -60,11 +60,11 @@ func sortedPair(w *model.World, first, second string) (a, b string, err error) {
 	return na.Name, nb.Name, nil
 }
 
-// listNodes returns the node pairs that have properties. If the request names both nodes, it returns that
-// pair even without properties.
-func listNodes(w *model.World, r *routes.Request) (any, error) {
+// listNodeConnections returns the node pairs that have properties. If the request names both nodes, it
+// returns that pair even without properties.
+func listNodeConnections(w *model.World, r *routes.Request) (any, error) {
 	if r.Query.Get("node_a") != "" && r.Query.Get("node_b") != "" {
-		return namedPair(w, r)
+		return getNodeConnection(w, r)
 	}
 	a, b := routes.Filter{}, routes.Filter{}
 	if n := r.Query.Get("node_a"); n != "" {
@@ -84,7 +84,7 @@ func listNodes(w *model.World, r *routes.Request) (any, error) {
 	return out, nil
 }
 
-func namedPair(w *model.World, r *routes.Request) (any, error) {
+func getNodeConnection(w *model.World, r *routes.Request) (any, error) {
 	a, b, err := sortedPair(w, r.Query.Get("node_a"), r.Query.Get("node_b"))
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func namedPair(w *model.World, r *routes.Request) (any, error) {
 	return []v1.NodeConnection{out}, nil
 }
 
-func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func modifyNodeConnection(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.NodeConnectionModify)
 	a, b, err := sortedPair(tx.World, r.Param("node_a"), r.Param("node_b"))
 	if err != nil {
@@ -145,8 +145,8 @@ func renderResourceConn(c *model.ResourceConnection) v1.ResourceConnection {
 	return out
 }
 
-// listResources returns every pair of replicas, with or without properties.
-func listResources(w *model.World, r *routes.Request) (any, error) {
+// listResourceConnections returns every pair of replicas, with or without properties.
+func listResourceConnections(w *model.World, r *routes.Request) (any, error) {
 	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
@@ -168,9 +168,9 @@ func listResources(w *model.World, r *routes.Request) (any, error) {
 	return out, nil
 }
 
-// getResources returns a single object, contrary to the API specification, because that is what clients
-// expect.
-func getResources(w *model.World, r *routes.Request) (any, error) {
+// getResourceConnection returns a single object, contrary to the API specification, because that is what
+// clients expect.
+func getResourceConnection(w *model.World, r *routes.Request) (any, error) {
 	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
@@ -203,7 +203,7 @@ func findReplicaPair(w *model.World, r *routes.Request) (d *model.Definition, a,
 	return d, a, b, nil
 }
 
-func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func modifyResourceConnection(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.ResourceConnectionModify)
 	d, a, b, err := findReplicaPair(tx.World, r)
 	if err != nil {

@@ -20,13 +20,14 @@ func checkPaths(w *model.World, a, b string, override map[string]string) error {
 		if len(parts) != 3 || parts[0] != "Paths" {
 			continue
 		}
-		end, nic := parts[2], override[key]
-		if model.Key(end) != model.Key(a) && model.Key(end) != model.Key(b) {
+		nodeName, nic := parts[2], override[key]
+		if model.Key(nodeName) != model.Key(a) && model.Key(nodeName) != model.Key(b) {
 			return apierror.New(v1.FailInvalidProp, "Path '%s' does not belong to this connection.", parts[1]).
-				Because("property '%s' names node '%s', but the connection is between '%s' and '%s'", key, end, a, b).
+				Because("property '%s' names node '%s', but the connection is between '%s' and '%s'",
+					key, nodeName, a, b).
 				Fix("Use Paths/%s/%s and Paths/%s/%s.", parts[1], a, parts[1], b)
 		}
-		n, ok := w.Nodes.Get(end)
+		n, ok := w.Nodes.Get(nodeName)
 		if ok && !slices.ContainsFunc(n.Interfaces, func(i model.NetInterface) bool {
 			return model.Key(i.Name) == model.Key(nic)
 		}) {

@@ -29,8 +29,8 @@ func Routes() []routes.Route {
 			Mask:   v1.MaskControllerConfig | v1.MaskDelete,
 			Write:  remove,
 		},
-		{Method: "GET", Path: "/controller/properties/info", Read: routes.Infos(prop.Controller)},
-		{Method: "GET", Path: "/controller/properties/info/all", Read: allInfos},
+		{Method: "GET", Path: "/controller/properties/info", Read: routes.PropertyInfoReader(prop.Controller)},
+		{Method: "GET", Path: "/controller/properties/info/all", Read: allPropertyInfos},
 	}
 }
 
@@ -41,7 +41,7 @@ func list(w *model.World, _ *routes.Request) (any, error) {
 	return map[string]string{}, nil
 }
 
-func allInfos(*model.World, *routes.Request) (any, error) {
+func allPropertyInfos(*model.World, *routes.Request) (any, error) {
 	out := map[string]map[string]v1.PropsInfo{}
 	for _, c := range prop.Classes() {
 		out[string(c)] = prop.Infos(c)
@@ -51,15 +51,17 @@ func allInfos(*model.World, *routes.Request) (any, error) {
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.ControllerPropsModify)
-	return set(tx, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	return changeProps(tx, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 }
 
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return set(tx, nil, []string{r.Param("key")}, nil)
+	return changeProps(tx, nil, []string{r.Param("key")}, nil)
 }
 
-func set(tx *model.Tx, override map[string]string, keys, namespaces []string) ([]v1.ApiCallRc, error) {
-	props, msgs, err := apicall.ModifyProps(prop.Controller, tx.Props(), override, keys, namespaces)
+func changeProps(
+	tx *model.Tx, override map[string]string, deleteKeys, deleteNamespaces []string,
+) ([]v1.ApiCallRc, error) {
+	props, msgs, err := apicall.ModifyProps(prop.Controller, tx.Props(), override, deleteKeys, deleteNamespaces)
 	if err != nil {
 		return nil, err
 	}

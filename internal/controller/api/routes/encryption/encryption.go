@@ -6,7 +6,7 @@ package encryption
 import (
 	"errors"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -35,7 +35,7 @@ func Routes() []routes.Route {
 func status(w *model.World, _ *routes.Request) (any, error) {
 	_, unlocked := w.MasterKey()
 	switch {
-	case w.Crypt() == nil:
+	case w.WrappedKey() == nil:
 		return v1.PassphraseStatus{Status: "unset"}, nil
 	case unlocked:
 		return v1.PassphraseStatus{Status: "unlocked"}, nil
@@ -45,7 +45,7 @@ func status(w *model.World, _ *routes.Request) (any, error) {
 
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.PassPhraseCreate)
-	if tx.Crypt() != nil {
+	if tx.WrappedKey() != nil {
 		return nil, apierror.New(v1.FailExistsCryptPassphrase, "The master passphrase is already set.").
 			Because("a cluster has only one master passphrase, and volumes may be encrypted with it").
 			Fix("Change it with 'encryption modify-passphrase', or enter it with 'encryption enter-passphrase'.")
@@ -66,7 +66,7 @@ func createMasterKey(tx *model.Tx, passphrase string) error {
 		return apierror.New(v1.FailCryptInit, "Cannot generate the master key.").Because("%v", err).
 			Fix("Check the controller's log.").Wrap(err)
 	}
-	tx.SetCrypt(rec)
+	tx.SetWrappedKey(rec)
 	return activateKey(tx, k, passphrase)
 }
 
@@ -74,20 +74,20 @@ func createMasterKey(tx *model.Tx, passphrase string) error {
 func activateKey(tx *model.Tx, k masterkey.Key, passphrase string) error {
 	rec, err := k.WrapForLinstor(passphrase, tx.Random)
 	if err != nil {
-		return wrapError(err)
+		return keyWrapError(err)
 	}
 	tx.Unlock(k, rec)
 	return nil
 }
 
-func wrapError(err error) error {
+func keyWrapError(err error) error {
 	return apierror.New(v1.FailCryptInit, "Cannot re-encrypt the master key.").Because("%v", err).
 		Fix("Check the controller's log.").Wrap(err)
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.PassPhraseCreate)
-	if tx.Crypt() == nil {
+	if tx.WrappedKey() == nil {
 		return nil, apierror.New(v1.FailExistsCryptPassphrase, "Cannot change the master passphrase.").
 			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
 	}
@@ -100,9 +100,9 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	rec, err := k.Wrap(in.NewPassphrase, tx.Random)
 	if err != nil {
-		return nil, wrapError(err)
+		return nil, keyWrapError(err)
 	}
-	tx.SetCrypt(rec)
+	tx.SetWrappedKey(rec)
 	if err := activateKey(tx, k, in.NewPassphrase); err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 }
 
 func enter(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	if tx.Crypt() == nil {
+	if tx.WrappedKey() == nil {
 		return nil, apierror.New(v1.FailMissingProps, "Cannot enter the master passphrase.").
 			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
 	}
@@ -128,18 +128,18 @@ func acceptPassphrase(tx *model.Tx, source, passphrase string) error {
 	if err != nil {
 		return err
 	}
-	if tx.Crypt().Outdated() {
+	if tx.WrappedKey().NeedsRewrap() {
 		rec, err := k.Wrap(passphrase, tx.Random)
 		if err != nil {
-			return wrapError(err)
+			return keyWrapError(err)
 		}
-		tx.SetCrypt(rec)
+		tx.SetWrappedKey(rec)
 	}
 	return activateKey(tx, k, passphrase)
 }
 
 func unlock(w *model.World, source, passphrase string) (masterkey.Key, error) {
-	k, err := masterkey.Unlock(*w.Crypt(), passphrase)
+	k, err := masterkey.Unlock(*w.WrappedKey(), passphrase)
 	switch {
 	case err == nil:
 		return k, nil
@@ -152,10 +152,10 @@ func unlock(w *model.World, source, passphrase string) (masterkey.Key, error) {
 		Because("%v", err).Fix("Restore the controller's database from a backup.").Wrap(err)
 }
 
-// Start enters the passphrase from the controller's configuration, or sets it if no master passphrase exists
-// yet. A wrong passphrase returns an error and leaves the master key locked.
-func Start(tx *model.Tx, passphrase string) error {
-	if tx.Crypt() == nil {
+// ApplyConfiguredPassphrase enters the passphrase from the controller's configuration, or sets it if no
+// master passphrase exists yet. A wrong passphrase returns an error and leaves the master key locked.
+func ApplyConfiguredPassphrase(tx *model.Tx, passphrase string) error {
+	if tx.WrappedKey() == nil {
 		if err := volumekey.CheckPassphrase("encrypt.passphrase", passphrase); err != nil {
 			return err
 		}

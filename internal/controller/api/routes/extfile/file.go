@@ -18,11 +18,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// maxContent is the maximum file size in bytes. Databases limit the size of a record.
-const maxContent = 1 << 20
+// maxContentBytes is the maximum file size. Databases limit the size of a record.
+const maxContentBytes = 1 << 20
 
-// namespace is the namespace of the resource definition properties that reference files.
-const namespace = "files"
+// propNamespace is the namespace of the resource definition properties that reference files.
+const propNamespace = "files"
 
 // Routes returns the external file endpoints.
 func Routes() []routes.Route {
@@ -69,9 +69,9 @@ func list(w *model.World, r *routes.Request) (any, error) {
 	return routes.Page(r, out), nil
 }
 
-func renderFile(f *model.ExternalFile, content bool) v1.ExternalFile {
+func renderFile(f *model.ExternalFile, withContent bool) v1.ExternalFile {
 	out := v1.ExternalFile{Path: f.Path, AltSuffixes: f.AltSuffixes}
-	if content {
+	if withContent {
 		out.Content = base64.StdEncoding.EncodeToString(f.Content)
 	}
 	return out
@@ -135,7 +135,7 @@ func decodeContent(in *v1.ExternalFile) ([]byte, error) {
 	if corrupt := base64.CorruptInputError(0); errors.As(err, &corrupt) {
 		return nil, invalid("field 'content' is not valid base64")
 	}
-	if len(content) > maxContent {
+	if len(content) > maxContentBytes {
 		return nil, invalid("field 'content' is larger than 1 MiB")
 	}
 	return content, err
@@ -146,11 +146,11 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	path := filePath(r)
 	f, ok := tx.File(path)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(displayName(path), "ExtFile", path)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(displayName(path), "ExtFile", path)}, nil
 	}
 	tx.DeleteFile(path)
 	for d := range tx.Definitions.All {
-		if references(d, path) {
+		if referencesFile(d, path) {
 			removeReference(tx, d, path)
 		}
 	}
@@ -166,9 +166,9 @@ func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !references(d, f.Path) {
+	if !referencesFile(d, f.Path) {
 		next := *d
-		next.Props = withFlag(d.Props, namespace+f.Path)
+		next.Props = withTrueProp(d.Props, propNamespace+f.Path)
 		tx.PutDefinition(&next)
 	}
 	return []v1.ApiCallRc{{
@@ -184,7 +184,7 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	path := filePath(r)
-	if !references(d, path) {
+	if !referencesFile(d, path) {
 		return []v1.ApiCallRc{{
 			RetCode: v1.WarnNoEffect,
 			Message: "The " + displayName(path) + " is not deployed with " + describe.DefinitionName(d.Name) +
@@ -200,7 +200,7 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}}, nil
 }
 
-func withFlag(props map[string]string, key string) map[string]string {
+func withTrueProp(props map[string]string, key string) map[string]string {
 	out := map[string]string{key: "True"}
 	for k, v := range props {
 		if k != key {
@@ -212,23 +212,23 @@ func withFlag(props map[string]string, key string) map[string]string {
 
 func removeReference(tx *model.Tx, d *model.Definition, path string) {
 	next := *d
-	next.Props = withFlag(d.Props, namespace+path)
-	delete(next.Props, namespace+path)
+	next.Props = withTrueProp(d.Props, propNamespace+path)
+	delete(next.Props, propNamespace+path)
 	tx.PutDefinition(&next)
 }
 
-func references(d *model.Definition, path string) bool {
-	return strings.EqualFold(d.Props[namespace+path], "true")
+func referencesFile(d *model.Definition, path string) bool {
+	return strings.EqualFold(d.Props[propNamespace+path], "true")
 }
 
-// ByNode returns the files that each node should have, by node key. A node has the files that its resources
-// reference.
-func ByNode(w *model.World) map[string][]link.ExternalFile {
+// FilesByNode returns the files that each node should have, by node key. A node has the files that its
+// resources reference.
+func FilesByNode(w *model.World) map[string][]link.ExternalFile {
 	out := map[string][]link.ExternalFile{}
 	for f := range w.Files.All {
 		nodes := map[string]bool{}
 		for d := range w.Definitions.All {
-			if !references(d, f.Path) {
+			if !referencesFile(d, f.Path) {
 				continue
 			}
 			for r := range w.Resources.Under(d.Name) {
@@ -236,13 +236,13 @@ func ByNode(w *model.World) map[string][]link.ExternalFile {
 			}
 		}
 		for n := range nodes {
-			out[n] = append(out[n], Wire(f))
+			out[n] = append(out[n], ToLinkFile(f))
 		}
 	}
 	return out
 }
 
-// Wire converts a file to the form that is sent to satellites.
-func Wire(f *model.ExternalFile) link.ExternalFile {
+// ToLinkFile converts a file to the form that is sent to satellites.
+func ToLinkFile(f *model.ExternalFile) link.ExternalFile {
 	return link.ExternalFile{Path: f.Path, AltSuffixes: f.AltSuffixes, Content: f.Content}
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -28,7 +28,7 @@ var (
 	pathPattern      = regexp.MustCompile(`^/?(?:[A-Za-z0-9_][A-Za-z0-9_.-]*/?)*$`)
 )
 
-func invalidField(field, cause, fix string, args ...any) error {
+func invalidFieldError(field, cause, fix string, args ...any) error {
 	return apierror.New(v1.FailInvalidRequest, "The target configuration is not valid.").
 		Because("field '%s': %s", field, cause).Fix(fix, args...).WithStatus(400)
 }
@@ -42,7 +42,7 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 			resource = m[1]
 		}
 		if resource == "" || len(id) > maxNameLen {
-			return "", "", invalidField("iqn", fmt.Sprintf("'%s' is not a valid IQN",
+			return "", "", invalidFieldError("iqn", fmt.Sprintf("'%s' is not a valid IQN",
 				id), "Use the format iqn.2026-01.com.example:disk1, with lowercase letters, digits and dashes.")
 		}
 	case model.TargetNVMe:
@@ -51,7 +51,7 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 			resource = m[1]
 		}
 		if resource == "" || len(id) > maxNameLen {
-			return "", "", invalidField("nqn", fmt.Sprintf("'%s' is not a valid NQN",
+			return "", "", invalidFieldError("nqn", fmt.Sprintf("'%s' is not a valid NQN",
 				id), "Use the format VENDOR:nvme:NAME, such as example:nvme:disk1.")
 		}
 	default:
@@ -70,7 +70,7 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 	}
 	field, list := "service_ips", in.ServiceIPs
 	if in.ServiceIP != "" && len(list) > 0 && in.ServiceIP != list[0] {
-		return invalidField("service_ip", "it is not the first address of service_ips",
+		return invalidFieldError("service_ip", "it is not the first address of service_ips",
 			"Specify only one of the two fields.")
 	}
 	if p.kind != model.TargetISCSI && len(list) == 0 {
@@ -80,7 +80,7 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 		}
 	}
 	if len(list) == 0 {
-		return invalidField(field, "it is missing",
+		return invalidFieldError(field, "it is missing",
 			"Specify an unused address with its prefix length, such as 10.0.0.99/24.")
 	}
 	t.Addresses = nil
@@ -90,7 +90,7 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 			return err
 		}
 		if slices.Contains(t.Addresses, ip) {
-			return invalidField(field, "it contains "+ip+" twice", "Specify each address only once.")
+			return invalidFieldError(field, "it contains "+ip+" twice", "Specify each address only once.")
 		}
 		t.Addresses = append(t.Addresses, ip)
 	}
@@ -106,14 +106,15 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 	return p.setImplementation(w, t, in.Implementation)
 }
 
-// checkPortIDs rejects an NVMe target whose port ID collides with that of another target. It could not fail
-// over to a node that serves the other target.
+// checkPortIDs rejects an NVMe target whose port ID collides with that of another target. Such a target could
+// not fail over to a node that serves the other target.
 func checkPortIDs(w *model.World, t *model.Target) error {
 	for _, id := range gatewayconf.PortIDs(t) {
 		for _, o := range allTargets(w) {
 			if o.ID != t.ID && slices.Contains(gatewayconf.PortIDs(o.Target), id) {
-				return invalidField("nqn", fmt.Sprintf("it results in the NVMe port ID %s, which the %s already uses",
-					id, DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
+				return invalidFieldError("nqn",
+					fmt.Sprintf("it results in the NVMe port ID %s, which the %s already uses",
+						id, DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
 			}
 		}
 	}
@@ -134,16 +135,17 @@ func setCredentials(t *model.Target, in *v1.GatewayTarget) error {
 		return nil
 	}
 	if in.Username == "" || in.Password == "" {
-		return invalidField("password", "a user name and a password must be set together", "Specify both or neither.")
+		return invalidFieldError("password", "a user name and a password must be set together",
+			"Specify both or neither.")
 	}
 	for field, text := range map[string]string{"username": in.Username, "password": in.Password} {
 		switch {
 		case !secretPattern.MatchString(text):
-			return invalidField(field,
-				"it contains characters that target software misinterprets, or starts with a dash",
+			return invalidFieldError(field,
+				"it contains characters that the iSCSI target software misinterprets, or starts with a dash",
 				"Use letters, digits and . _ : @ %% + = , / ^ -")
 		case len(text) > maxSecretLen, strings.HasPrefix(text, "NULL"):
-			return invalidField(field, "the kernel would reject it",
+			return invalidFieldError(field, "the kernel would reject it",
 				"Use at most %d characters, and do not start with NULL.", maxSecretLen)
 		}
 	}
@@ -165,13 +167,14 @@ func (p protocol) checkProtocolFields(in *v1.GatewayTarget) error {
 		{"username", in.Username != "", iscsi}, {"password", in.Password != "", iscsi},
 	} {
 		if f.given && !f.allowed {
-			return invalidField(f.name, "targets of kind "+string(p.kind)+" have no such field", "Omit the field.")
+			return invalidFieldError(f.name, "targets of kind "+string(p.kind)+" have no such field", "Omit the field.")
 		}
 	}
 	return nil
 }
 
-// minPrefixLen limits the size of the network that a service address makes the node route directly.
+// minPrefixLen is the shortest allowed prefix of a service address. A node routes the entire network of the
+// address directly, so a shorter prefix would divert too much traffic.
 const minPrefixLen = 8
 
 // isHostAddress reports whether a host can have an address. The network address and the broadcast address are
@@ -193,13 +196,13 @@ func isHostAddress(p netip.Prefix) bool {
 func checkServiceAddress(w *model.World, t *model.Target, field, text string) (string, error) {
 	prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
 	if err != nil || !isHostAddress(prefix) {
-		return "", invalidField(field, fmt.Sprintf("'%s' is not a valid service address", text),
+		return "", invalidFieldError(field, fmt.Sprintf("'%s' is not a valid service address", text),
 			"Specify an address with its prefix length, such as 10.0.0.99/24.")
 	}
 	for n := range w.Nodes.All {
 		for _, i := range n.Interfaces {
 			if a, err := netip.ParseAddr(i.Address); err == nil && a == prefix.Addr() {
-				return "", invalidField(field, fmt.Sprintf("%s is the address of node '%s'", a, n.Name),
+				return "", invalidFieldError(field, fmt.Sprintf("%s is the address of node '%s'", a, n.Name),
 					"Specify an address that no host uses; it moves with the target.")
 			}
 		}
@@ -210,7 +213,7 @@ func checkServiceAddress(w *model.World, t *model.Target, field, text string) (s
 		}
 		for _, a := range o.Addresses {
 			if other, err := netip.ParsePrefix(a); err == nil && other.Addr() == prefix.Addr() {
-				return "", invalidField(field, fmt.Sprintf("%s belongs to the %s",
+				return "", invalidFieldError(field, fmt.Sprintf("%s belongs to the %s",
 					prefix.Addr(), DisplayName(o.Kind, o.ID)), "Use a separate address for each target.")
 			}
 		}
@@ -222,7 +225,7 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	t.Allowed = nil
 	for _, i := range in.AllowedInitiators {
 		if !initiatorPattern.MatchString(i) || len(i) > maxNameLen {
-			return invalidField("allowed_initiators", fmt.Sprintf("'%s' is not a valid initiator name",
+			return invalidFieldError("allowed_initiators", fmt.Sprintf("'%s' is not a valid initiator name",
 				i), "See /etc/iscsi/initiatorname.iscsi on the client.")
 		}
 		t.Allowed = append(t.Allowed, i)
@@ -230,7 +233,7 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	for _, n := range in.AllowedIPs {
 		net, err := netip.ParsePrefix(n)
 		if err != nil {
-			return invalidField("allowed_ips", fmt.Sprintf("'%s' is not a valid network",
+			return invalidFieldError("allowed_ips", fmt.Sprintf("'%s' is not a valid network",
 				n), "Use the format 10.0.0.0/24.")
 		}
 		t.Allowed = append(t.Allowed, net.Masked().String())
@@ -239,13 +242,13 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 }
 
 func (p protocol) setImplementation(w *model.World, t *model.Target, requested string) error {
-	known := map[model.TargetKind][]string{
+	implementations := map[model.TargetKind][]string{
 		model.TargetISCSI: {"iet", "tgt", "lio", "lio-t", "scst"},
 		model.TargetNFS:   {"kernel", gatewayconf.Ganesha},
 	}[p.kind]
-	if requested != "" && !slices.Contains(known, requested) {
-		return invalidField("implementation", fmt.Sprintf("'%s' is unknown", requested),
-			"Omit the field, or use one of: %s.", strings.Join(known, ", "))
+	if requested != "" && !slices.Contains(implementations, requested) {
+		return invalidFieldError("implementation", fmt.Sprintf("'%s' is unknown", requested),
+			"Omit the field, or use one of: %s.", strings.Join(implementations, ", "))
 	}
 	if p.kind == model.TargetNFS {
 		return setNFSServer(w, t, requested)
@@ -259,35 +262,37 @@ func (p protocol) setImplementation(w *model.World, t *model.Target, requested s
 func setNFSServer(w *model.World, t *model.Target, requested string) error {
 	exists := len(t.Volumes) > 0
 	if exists && !t.Stopped && (requested == gatewayconf.Ganesha) != (t.Implementation == gatewayconf.Ganesha) {
-		return invalidField("implementation", "the file handles of clients are not valid with a different server",
+		return invalidFieldError("implementation", "the file handles of clients are not valid with a different server",
 			"Unmount the exports on all clients and stop the target first.")
 	}
 	for _, o := range allTargets(w) {
 		if o.Kind != model.TargetNFS || o.ID == t.ID || o.Err != nil {
 			continue
 		}
-		if requested = cmp.Or(requested, o.Implementation); requested != gatewayconf.Ganesha ||
+		requested = cmp.Or(requested, o.Implementation)
+		if requested != gatewayconf.Ganesha ||
 			o.Implementation != gatewayconf.Ganesha {
-			return invalidField("implementation", "the kernel NFS server does not allow a second NFS target, and the "+
-				DisplayName(o.Kind, o.ID)+" exists",
+			return invalidFieldError("implementation",
+				"the kernel NFS server does not allow a second NFS target, and the "+
+					DisplayName(o.Kind, o.ID)+" exists",
 				"Use the implementation ganesha for all NFS targets, or add a volume and an address to '%s'.", o.ID)
 		}
 	}
 	if requested == gatewayconf.Ganesha && len(t.Addresses) > 1 {
-		return invalidField("service_ips", "NFS-Ganesha listens on a single address",
+		return invalidFieldError("service_ips", "NFS-Ganesha listens on a single address",
 			"Create a target for each address.")
 	}
 	if requested == gatewayconf.Ganesha && allowsOnlyOtherFamily(t) {
-		return invalidField("allowed_ips",
-			"NFS-Ganesha interprets the prefix length 0 as all IPv4 and all IPv6 clients",
-			"List networks of the same IP version as the service address, or no networks to allow all clients.")
+		return invalidFieldError("allowed_ips",
+			"NFS-Ganesha treats a network with prefix length 0 as all clients, both IPv4 and IPv6",
+			"Specify networks with the same IP version as the service address, or omit the field to allow all clients.")
 	}
 	t.Implementation = requested
 	return nil
 }
 
-// allowsOnlyOtherFamily reports whether a target allows all clients of the other IP version but not all
-// clients of the IP version of its own address.
+// allowsOnlyOtherFamily reports whether the allowed networks of a target contain the /0 network of only one
+// IP version, and the target's service address has the other version.
 func allowsOnlyOtherFamily(t *model.Target) bool {
 	same, other := "0.0.0.0/0", "::/0"
 	if strings.Contains(t.Addresses[0], ":") {
@@ -299,12 +304,12 @@ func allowsOnlyOtherFamily(t *model.Target) bool {
 // checkVolume validates and normalizes the protocol-specific settings of a volume.
 func (p protocol) checkVolume(t *model.Target, v *v1.GatewayVolume) error {
 	if v.Number < 1 {
-		return invalidField("volumes", fmt.Sprintf("the volume number %d is not valid", v.Number),
+		return invalidFieldError("volumes", fmt.Sprintf("the volume number %d is not valid", v.Number),
 			"Number volumes from 1; volume 0 is reserved for the target's private data.")
 	}
 	if p.kind != model.TargetNFS {
 		if v.FileSystem != "" || v.ExportPath != "" {
-			return invalidField("volumes", "the file system of a block device is created by its clients",
+			return invalidFieldError("volumes", "the file system of a block device is created by its clients",
 				"Omit file_system and export_path.")
 		}
 		return nil
@@ -313,19 +318,20 @@ func (p protocol) checkVolume(t *model.Target, v *v1.GatewayVolume) error {
 		v.FileSystem = "ext4"
 	}
 	if v.FileSystem != "ext4" && v.FileSystem != "xfs" {
-		return invalidField("file_system", fmt.Sprintf("'%s' cannot be exported", v.FileSystem), "Use ext4 or xfs.")
+		return invalidFieldError("file_system", fmt.Sprintf("'%s' cannot be exported", v.FileSystem),
+			"Use ext4 or xfs.")
 	}
 	if !pathPattern.MatchString(v.ExportPath) {
-		return invalidField("export_path", fmt.Sprintf("'%s' is not a valid path", v.ExportPath),
+		return invalidFieldError("export_path", fmt.Sprintf("'%s' is not a valid path", v.ExportPath),
 			"Use letters, digits, dots, dashes and underscores, such as /data.")
 	}
 	if len(v.ExportPath) > maxPathLen {
-		return invalidField("export_path", "it is too long", "Use at most %d characters.", maxPathLen)
+		return invalidFieldError("export_path", "it is too long", "Use at most %d characters.", maxPathLen)
 	}
 	v.ExportPath = path.Clean("/" + v.ExportPath)
 	for _, o := range t.Volumes {
 		if o.Number != 0 && pathsOverlap(o.Path, v.ExportPath) {
-			return invalidField("export_path", fmt.Sprintf("'%s' overlaps with '%s' of volume %d",
+			return invalidFieldError("export_path", fmt.Sprintf("'%s' overlaps with '%s' of volume %d",
 				v.ExportPath, o.Path, o.Number), "Use a separate path for each volume.")
 		}
 	}

@@ -46,20 +46,20 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	props := map[string]string{
 		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority",
 		"DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary"}
-	gatewayconf.SuspendIO(props)
-	if !isInherited(tx.World, group, pingInterval) {
-		props[pingInterval] = pingSeconds
+	gatewayconf.SetSuspendIOPolicy(props)
+	if !isInherited(tx.World, group, keyPingInterval) {
+		props[keyPingInterval] = pingIntervalSeconds
 	}
 	d, _, err := definition.Create(tx, definition.Spec{Name: resource, Group: group, Props: props})
 	if err != nil {
 		return nil, err
 	}
-	private := v1.GatewayVolume{SizeKiB: gatewayconf.PrivateKiB, FileSystem: gatewayconf.PrivateFileSystem}
+	private := v1.GatewayVolume{SizeKiB: gatewayconf.PrivateVolumeKiB, FileSystem: gatewayconf.PrivateFileSystem}
 	if err := p.defineVolume(tx, t, d, private, false); err != nil {
 		return nil, err
 	}
 	for _, v := range in.Volumes {
-		if v.Number == 0 && v.SizeKiB == gatewayconf.PrivateKiB {
+		if v.Number == 0 && v.SizeKiB == gatewayconf.PrivateVolumeKiB {
 			continue // a body copied from a GET response includes volume 0
 		}
 		if err := p.checkVolume(t, &v); err != nil {
@@ -78,23 +78,24 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	return append(out, placed...), nil
 }
 
-// pingInterval is how often DRBD checks whether a silent peer is alive. Clients are blocked for that long
-// during a failover. In addition, an isolated node must notice its isolation before the other nodes start its
-// services, which they do 5 seconds after losing it.
+// keyPingInterval is the DRBD option for how often DRBD checks whether a silent peer is alive. The interval
+// is short for two reasons. Clients are blocked for that long during a failover. In addition, a disconnected
+// node must notice that it has lost its peers before they take over its services, which they do 5 seconds
+// after losing the connection.
 const (
-	pingInterval = "DrbdOptions/Net/ping-int"
-	pingSeconds  = "3"
+	keyPingInterval     = "DrbdOptions/Net/ping-int"
+	pingIntervalSeconds = "3"
 )
 
 // isInherited reports whether the resource definitions of a group would inherit a value for a property.
 func isInherited(w *model.World, group, key string) bool {
 	scope := w.Scope(&model.Definition{Group: cmp.Or(group, model.DefaultGroup)})
-	return prop.NonEmpty(key, scope.DefinitionOptions()...) != ""
+	return prop.FirstNonEmpty(key, scope.DefinitionOptions()...) != ""
 }
 
 // matchesExisting reports whether a create request describes exactly the existing target.
 func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
-	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Show(w, t)
+	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Render(w, t)
 	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) ||
 		!slices.Equal(requested.Allowed, t.Allowed) {
 		return false
@@ -105,9 +106,9 @@ func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.Gatewa
 	if !sameCredentials || !sameOptions || !sameGroup {
 		return false
 	}
-	private := func(v v1.GatewayVolume) bool { return v.Number == 0 }
-	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private),
-		slices.DeleteFunc(current.Volumes, private), func(a, b v1.GatewayVolume) bool {
+	isPrivate := func(v v1.GatewayVolume) bool { return v.Number == 0 }
+	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), isPrivate),
+		slices.DeleteFunc(current.Volumes, isPrivate), func(a, b v1.GatewayVolume) bool {
 			return p.checkVolume(requested, &a) == nil && sameVolume(a, b)
 		})
 }
@@ -115,7 +116,7 @@ func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.Gatewa
 // checkUnused rejects a target ID that is already in use.
 func (p protocol) checkUnused(w *model.World, id string) error {
 	if t, err := Find(w, p.kind, id); err == nil {
-		f := apicall.Exists(v1.FailExistsResourceDefinition, DisplayName(p.kind, id))
+		f := apicall.AlreadyExists(v1.FailExistsResourceDefinition, DisplayName(p.kind, id))
 		if t.Deleting != nil {
 			return f.Because("it is still being deleted").Fix("Wait until the deletion has finished.")
 		}
@@ -146,7 +147,7 @@ func (p protocol) defineVolume(
 	tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool,
 ) error {
 	if _, exists := t.Volume(v.Number); exists {
-		return invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number),
+		return invalidFieldError("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number),
 			"Use a unique number for each volume.")
 	}
 	props := map[string]string{}
@@ -178,7 +179,7 @@ func (p protocol) defineVolume(
 func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.GatewayTarget)
 	if len(in.Volumes) > 0 || in.ResourceGroup != "" {
-		return nil, invalidField("volumes", "this endpoint changes only addresses, clients and passwords",
+		return nil, invalidFieldError("volumes", "this endpoint changes only addresses, clients and passwords",
 			"Change volumes individually, and the group with 'resource-definition modify'.")
 	}
 	return p.change(tx, r, func(t *model.Target) error {
@@ -205,7 +206,7 @@ func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 func volumeNumber(r *routes.Request) (int, error) {
 	n, err := strconv.Atoi(r.Param("volume"))
 	if err != nil || n < 1 {
-		return 0, invalidField("number", fmt.Sprintf("'%s' is not a valid volume number", r.Param("volume")),
+		return 0, invalidFieldError("number", fmt.Sprintf("'%s' is not a valid volume number", r.Param("volume")),
 			"Number volumes from 1.")
 	}
 	return n, nil
@@ -219,7 +220,7 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 		return nil, err
 	}
 	if in.Number != 0 && in.Number != n {
-		return nil, invalidField("number", fmt.Sprintf("the path specifies %d, but the body specifies %d",
+		return nil, invalidFieldError("number", fmt.Sprintf("the path specifies %d, but the body specifies %d",
 			n, in.Number), "Omit it from the body.")
 	}
 	in.Number = n

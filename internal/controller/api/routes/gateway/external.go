@@ -13,25 +13,25 @@ import (
 
 // allTargets returns the stored targets, followed by the targets that are defined in external files of
 // LINSTOR Gateway.
-func allTargets(w *model.World) (out []gatewayconf.External) {
+func allTargets(w *model.World) (out []gatewayconf.ExternalTarget) {
 	for t := range w.Targets.All {
-		out = append(out, gatewayconf.External{Target: t})
+		out = append(out, gatewayconf.ExternalTarget{Target: t})
 	}
-	return append(out, gatewayconf.Externals(w)...)
+	return append(out, gatewayconf.ExternalTargets(w)...)
 }
 
 // Find returns a target, whether it is stored or defined in an external file.
-func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.External, error) {
+func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.ExternalTarget, error) {
 	for _, t := range allTargets(w) {
 		if t.Kind == kind && model.Key(t.ID) == model.Key(id) {
 			return t, nil
 		}
 	}
-	return gatewayconf.External{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, DisplayName(kind, id))
+	return gatewayconf.ExternalTarget{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, DisplayName(kind, id))
 }
 
-func showExternal(w *model.World, t gatewayconf.External) v1.GatewayTarget {
-	out := Show(w, t.Target)
+func renderExternal(w *model.World, t gatewayconf.ExternalTarget) v1.GatewayTarget {
+	out := Render(w, t.Target)
 	if t.Err != nil {
 		out.Status.Problems = map[string]string{"controller": t.Err.Error()}
 	}

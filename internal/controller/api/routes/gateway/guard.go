@@ -6,16 +6,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Guard rejects a change, through any endpoint, that deletes a volume of a target or would allow two nodes to
-// serve a target at the same time. Conditions that existed before the change do not cause an error.
-func Guard(tx *model.Tx) error {
+// CheckChange rejects a change, through any endpoint, that deletes a volume of a target or would allow two
+// nodes to serve a target at the same time. Conditions that existed before the change do not cause an error.
+func CheckChange(tx *model.Tx) error {
 	for t := range tx.Targets.All {
 		if t.Deleting != nil {
 			continue
@@ -29,10 +29,11 @@ func Guard(tx *model.Tx) error {
 		}
 		for _, v := range t.Volumes {
 			if isVolumeDeleting(tx.World, t, v.Number) && !isVolumeDeleting(tx.Base(), t, v.Number) {
-				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a target.",
+				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a gateway target.",
 					v.Number, t.Definition).
 					Because("the %s cannot start without it", DisplayName(t.Kind, t.ID)).
-					Fix("Use 'delete-volume' of 'holdfast gateway'.").Ref("RscDfn", t.Definition)
+					Fix("Delete the volume with the 'delete-volume' subcommand of 'holdfast gateway'.").
+					Ref("RscDfn", t.Definition)
 			}
 		}
 	}
@@ -48,8 +49,8 @@ func isVolumeDeleting(w *model.World, t *model.Target, number int) bool {
 	return v.Deleting != nil
 }
 
-// unsafeSetting returns the setting because of which DRBD would not prevent a second node from serving a
-// target, or "" if there is none.
+// unsafeSetting returns the DRBD setting that would allow a second node to serve a target, or "" if there is
+// none.
 func unsafeSetting(w *model.World, t *model.Target) string {
 	d, ok := w.Definitions.Get(t.Definition)
 	if !ok {

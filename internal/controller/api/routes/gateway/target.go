@@ -22,54 +22,54 @@ const mask = v1.MaskResourceDefinition
 // Routes returns the gateway endpoints. Their paths are relative to /api/v2.
 func Routes() (out []routes.Route) {
 	for _, kind := range []model.TargetKind{model.TargetISCSI, model.TargetNVMe, model.TargetNFS} {
-		k, path := protocolOf(kind), "/"+string(kind)
+		p, path := protocolOf(kind), "/"+string(kind)
 		out = append(out,
-			routes.Route{Method: "GET", Path: path, Read: k.list},
+			routes.Route{Method: "GET", Path: path, Read: p.list},
 			routes.Route{
 				Method:  "POST",
 				Path:    path,
 				Success: 201,
 				Mask:    mask | v1.MaskCreate,
 				Body:    routes.New[v1.GatewayTarget],
-				Write:   k.create,
+				Write:   p.create,
 			},
-			routes.Route{Method: "GET", Path: path + "/{target}", Read: k.get},
+			routes.Route{Method: "GET", Path: path + "/{target}", Read: p.get},
 			routes.Route{
 				Method: "PUT",
 				Path:   path + "/{target}",
 				Mask:   mask | v1.MaskModify,
 				Body:   routes.New[v1.GatewayTarget],
-				Write:  k.modify,
+				Write:  p.modify,
 			},
-			routes.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: k.remove},
-			routes.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: k.start},
-			routes.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: k.stop},
+			routes.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: p.remove},
+			routes.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: p.start},
+			routes.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: p.stop},
 			routes.Route{
 				Method: "POST",
 				Path:   path + "/{target}/upgrade",
 				Mask:   mask | v1.MaskModify,
-				Write:  k.upgrade,
+				Write:  p.upgrade,
 			},
 			routes.Route{
 				Method:       "POST",
 				Path:         path + "/{target}/revert",
 				Mask:         mask | v1.MaskModify,
-				Write:        k.revert,
+				Write:        p.revert,
 				ChangesFiles: true,
 			},
-			routes.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: k.getVolume},
+			routes.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: p.getVolume},
 			routes.Route{
 				Method: "PUT",
 				Path:   path + "/{target}/{volume}",
 				Mask:   mask | v1.MaskModify,
 				Body:   routes.New[v1.GatewayVolume],
-				Write:  k.putVolume,
+				Write:  p.putVolume,
 			},
 			routes.Route{
 				Method: "DELETE",
 				Path:   path + "/{target}/{volume}",
 				Mask:   mask | v1.MaskModify,
-				Write:  k.removeVolume,
+				Write:  p.removeVolume,
 			})
 	}
 	return out
@@ -89,7 +89,7 @@ func (p protocol) list(w *model.World, _ *routes.Request) (any, error) {
 	out := []v1.GatewayTarget{}
 	for _, t := range allTargets(w) {
 		if t.Kind == p.kind {
-			out = append(out, showExternal(w, t))
+			out = append(out, renderExternal(w, t))
 		}
 	}
 	return out, nil
@@ -100,7 +100,7 @@ func (p protocol) get(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return showExternal(w, t), nil
+	return renderExternal(w, t), nil
 }
 
 func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
@@ -108,7 +108,7 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	target := showExternal(w, t)
+	target := renderExternal(w, t)
 	for i, v := range target.Volumes {
 		if strconv.Itoa(v.Number) == r.Param("volume") {
 			return v1.GatewayVolumeResponse{Volume: v, Status: target.Status.Volumes[i]}, nil
@@ -150,7 +150,7 @@ func (p protocol) stop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	t, err := p.findOrAdopt(tx, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
-		return []v1.ApiCallRc{apicall.Missing(DisplayName(p.kind, r.Param("target")))}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(DisplayName(p.kind, r.Param("target")))}, nil
 	}
 	if err != nil {
 		return nil, err

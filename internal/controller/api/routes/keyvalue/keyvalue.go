@@ -120,7 +120,7 @@ func applyChanges(current map[string]string, in *v1.KeyValueStoreModify) (map[st
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("instance")
 	if _, ok := tx.KeyValueStores.Get(n); !ok {
-		return []v1.ApiCallRc{apicall.Missing(displayName(n), "KVS", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(displayName(n), "KVS", n)}, nil
 	}
 	tx.DeleteKeyValueStore(n)
 	return []v1.ApiCallRc{{

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -21,7 +21,7 @@ func TestNodeDeletedWithItsReplicas(t *testing.T) {
 		c.Spawn("on12", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 		machine := c.Node("n1").Machine
-		if err := machine.Hold(clustertest.DRBDDevice); err != nil {
+		if err := machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated time
@@ -40,11 +40,11 @@ func TestNodeDeletedWithItsReplicas(t *testing.T) {
 	})
 }
 
-const availableOnN1 = "/v1/resource-definitions/data/resources/n1/make-available"
+const makeAvailableOnN1 = "/v1/resource-definitions/data/resources/n1/make-available"
 
-// stuckNodeDeletion returns a cluster in which n1 is being deleted but cannot take down its replica of
+// startStuckNodeDeletion returns a cluster in which n1 is being deleted but cannot take down its replica of
 // "data".
-func stuckNodeDeletion(t *testing.T) *clustertest.Cluster {
+func startStuckNodeDeletion(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.WithDRBD(t, 3)
 	c.Spawn("three", "data")
@@ -69,9 +69,9 @@ func awaitN1Deleted(t *testing.T, c *clustertest.Cluster) {
 // deleted.
 func TestNodeDeletionKeepsNoReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := stuckNodeDeletion(t)
+		c := startStuckNodeDeletion(t)
 		defer c.Close()
-		c.ExpectRejected("POST", availableOnN1, v1.ResourceMakeAvailable{}, "being deleted")
+		c.ExpectRejected("POST", makeAvailableOnN1, v1.ResourceMakeAvailable{}, "being deleted")
 		awaitN1Deleted(t, c)
 	})
 }
@@ -80,7 +80,7 @@ func TestNodeDeletionKeepsNoReplica(t *testing.T) {
 // its replica must be canceled, the data must move to another node, and the node deletion must then finish.
 func TestLastReplicaLeavesDeletedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := stuckNodeDeletion(t)
+		c := startStuckNodeDeletion(t)
 		defer c.Close()
 		for _, node := range []string{"n2", "n3"} {
 			c.Node(node).Stop()
@@ -89,7 +89,7 @@ func TestLastReplicaLeavesDeletedNode(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		c.Must("DELETE", "/v1/nodes/n2/lost", nil)
 		c.Must("DELETE", "/v1/nodes/n3/lost", nil)
-		c.Call("POST", availableOnN1+"?wait=false", v1.ResourceMakeAvailable{})
+		c.Call("POST", makeAvailableOnN1+"?wait=false", v1.ResourceMakeAvailable{})
 		c.AddNode("n4", 64<<20)
 		c.Register("n4")
 		awaitN1Deleted(t, c)

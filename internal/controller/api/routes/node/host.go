@@ -10,8 +10,8 @@ import (
 )
 
 // checkDuplicateSatellite rejects a second node for the same satellite, because the replicas of both nodes
-// would be the same device. If the existing node has a known identity and is offline, its address may have
-// been reassigned; the satellite's key then tells the hosts apart.
+// would be the same device. The exception is an existing node that is offline and has a known identity. Its
+// address may have been reassigned, and the satellite's key distinguishes the two hosts.
 func checkDuplicateSatellite(w *model.World, n *model.Node) error {
 	addr, ok := n.SatelliteAddress()
 	if !ok || !n.Type.HasSatellite() {
@@ -28,8 +28,10 @@ func checkDuplicateSatellite(w *model.World, n *model.Node) error {
 		}
 		return apierror.New(v1.FailExistsNode, "The satellite at %s, port %d, is already registered as node '%s'.",
 			addr.Address, addr.Port, other.Name).
-			Because("each host can be only one node; two nodes would store both replicas on the same disk").
-			Fix("Specify the address of '%s', or use node '%s'.", n.Name, other.Name).Ref("Node", other.Name)
+			Because("a host can be registered only once; otherwise two replicas of a resource could be stored on "+
+				"the same disk").
+			Fix("Specify the correct address for '%s', or use the existing node '%s'.",
+				n.Name, other.Name).Ref("Node", other.Name)
 	}
 	return nil
 }
@@ -59,7 +61,7 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	next := *n
 	now := tx.Now
-	next.Identity, next.Adopted = "", &now
+	next.Identity, next.HostReplacedAt = "", &now
 	tx.PutNode(&next)
 	if st, ok := tx.NodeStatus.Get(n.Name); ok {
 		// Retry a connection that was previously rejected.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -19,11 +19,11 @@ func TestLeftoversOfLostNode(t *testing.T) {
 		defer c.Close()
 		c.Spawn("three", "old")
 		c.AwaitDisks("old", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
-		c.Node("n3").Cut(true)
+		c.Node("n3").Disconnect()
 		time.Sleep(time.Minute) // simulated time
 		c.Must("DELETE", "/v1/nodes/n3/lost", nil)
 		c.Must("DELETE", "/v1/resource-definitions/old", nil)
-		c.Node("n3").Cut(false)
+		c.Node("n3").AllowConnections()
 		c.Register("n3")
 		time.Sleep(time.Minute) // simulated time
 		if node := cluster.Get[v1.Node](c, "/v1/nodes/n3"); !strings.Contains(strings.Join(node.Warnings, " "),
@@ -32,7 +32,7 @@ func TestLeftoversOfLostNode(t *testing.T) {
 		}
 		c.Spawn("three", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
-		if running := c.Node("n3").DRBD.Running(); len(running) != 2 {
+		if running := c.Node("n3").DRBD.ResourceNames(); len(running) != 2 {
 			t.Errorf("DRBD resources on n3 = %v, want two", running)
 		}
 	})
@@ -49,7 +49,7 @@ func TestLeftoverBlocksNewReplica(t *testing.T) {
 			c.Spawn("three", "old")
 			replicas := cluster.Get[[]v1.Resource](c, "/v1/resource-definitions/old/resources")
 			lost := replicas[len(replicas)-1].NodeName
-			c.Node(lost).Cut(true)
+			c.Node(lost).Disconnect()
 			time.Sleep(time.Minute) // simulated time
 			c.Must("DELETE", "/v1/nodes/"+lost+"/lost", nil)
 			if reboot {
@@ -57,7 +57,7 @@ func TestLeftoverBlocksNewReplica(t *testing.T) {
 				c.Node(lost).Machine.PowerLoss(-1)
 				c.Node(lost).Start(c.Logger())
 			}
-			c.Node(lost).Cut(false)
+			c.Node(lost).AllowConnections()
 			c.Register(lost)
 			time.Sleep(2 * time.Minute) // simulated time
 			c.Must("POST", "/v1/resource-definitions/old/autoplace", v1.AutoPlaceRequest{})
@@ -67,7 +67,7 @@ func TestLeftoverBlocksNewReplica(t *testing.T) {
 				}
 			}
 			status, resp := c.Call("POST", "/v1/resource-definitions/old/resources",
-				[]v1.ResourceCreate{clustertest.OnPool(lost, "pool")})
+				[]v1.ResourceCreate{clustertest.ReplicaRequest(lost, "pool")})
 			if !strings.Contains(string(resp), "remove") {
 				t.Errorf("reboot %v: creating a replica explicitly returned %d, %s", reboot, status, resp)
 			}

@@ -21,7 +21,7 @@ import (
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, ok := tx.Nodes.Get(r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
 	}
 	replicas := slices.Collect(tx.ResourcesOn(n.Name))
 	if err := checkReplicas(tx.World, n, replicas); err != nil {
@@ -78,26 +78,27 @@ func Leave(tx *model.Tx, name string) ([]v1.ApiCallRc, error) {
 // checkReplicas rejects the deletion of a node if one of its replicas is in use or is the last UpToDate
 // replica, or if its satellite is offline and cannot take its replicas down.
 func checkReplicas(w *model.World, n *model.Node, replicas []*model.Resource) error {
-	var used, last []*model.Resource
+	var inUse, lastUpToDate []*model.Resource
 	for _, res := range replicas {
 		switch {
 		case res.Deleting != nil:
 		case replica.IsInUse(w, res) || len(desired.Initiators(w, res)) > 0:
-			used = append(used, res)
+			inUse = append(inUse, res)
 		case isLastUpToDate(w, res):
-			last = append(last, res)
+			lastUpToDate = append(lastUpToDate, res)
 		}
 	}
 	switch {
-	case len(used) > 0:
+	case len(inUse) > 0:
 		return apierror.New(v1.FailInUse, "Node '%s' is in use and cannot be deleted.", n.Name).
-			Because("resources in use on it: %s", formatNames(used)).
+			Because("resources in use on it: %s", formatNames(inUse)).
 			Fix("Unmount them or stop the applications that use them, "+
 				"or move them to other nodes first ('node evacuate %s').", n.Name).Ref("Node", n.Name)
-	case len(last) > 0:
+	case len(lastUpToDate) > 0:
 		return apierror.New(v1.FailExistsVolume,
-			"Node '%s' has the last UpToDate replica of %d resource(s) and cannot be deleted.", n.Name, len(last)).
-			Because("no other node is known to have all data of %s", formatNames(last)).
+			"Node '%s' has the last UpToDate replica of %d resource(s) and cannot be deleted.",
+			n.Name, len(lastUpToDate)).
+			Because("no other node is known to have all data of %s", formatNames(lastUpToDate)).
 			Fix("Delete or move them first ('node evacuate %s'), "+
 				"or use 'node lost %s' if the host is permanently lost.", n.Name, n.Name).
 			Ref("Node", n.Name)
@@ -143,12 +144,12 @@ func formatNames(rs []*model.Resource) string {
 	return strings.Join(out, ", ")
 }
 
-// lost removes a permanently lost node and everything on it from the database. It changes nothing on the
-// host.
-func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+// removeLost removes a permanently lost node and everything on it from the database. It changes nothing on
+// the host.
+func removeLost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, ok := tx.Nodes.Get(r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
 	}
 	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailExistsNodeConnection, "Node '%s' is online and cannot be declared lost.",
@@ -193,7 +194,7 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc
 			remains := o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil
 			upToDate := o.DRBD == nil || wasUpToDate(w, o)
 			if remains && upToDate {
-				survives = survives || replica.SameData(w, res, o)
+				survives = survives || replica.HoldSameData(w, res, o)
 			}
 		}
 		if !survives {
@@ -288,13 +289,13 @@ func deleteReplicas(tx *model.Tx, node string) {
 		others := 0
 		for o := range tx.Resources.Under(res.Definition) {
 			remains := o.Diskless == model.Diskful && o.Deleting == nil && !replica.IsRemovingDisk(o)
-			if o.Node != res.Node && remains && replica.SameData(tx.World, res, o) {
+			if o.Node != res.Node && remains && replica.HoldSameData(tx.World, res, o) {
 				others++
 			}
 		}
-		last := others == 0 ||
+		isLast := others == 0 ||
 			(replica.IsUpToDate(tx.World, res) && replica.OtherUpToDate(tx.World, res.Definition, node) == nil)
-		if last && res.Diskless == model.Diskful {
+		if isLast && res.Diskless == model.Diskful {
 			continue
 		}
 		replica.Delete(tx, res)

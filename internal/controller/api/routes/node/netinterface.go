@@ -77,7 +77,7 @@ func addInterfaces(tx *model.Tx, n *model.Node, in []v1.NetInterface) error {
 			i.Name = "default"
 		}
 		if _, exists := n.Interface(i.Name); exists {
-			return apicall.Exists(v1.FailExistsNetInterface, describe.InterfaceName(n.Name, i.Name))
+			return apicall.AlreadyExists(v1.FailExistsNetInterface, describe.InterfaceName(n.Name, i.Name))
 		}
 		nic, err := mergeInterface(i, model.NetInterface{UUID: tx.NewUUID(), Name: i.Name})
 		if err != nil {
@@ -85,8 +85,8 @@ func addInterfaces(tx *model.Tx, n *model.Node, in []v1.NetInterface) error {
 		}
 		n.Interfaces = append(n.Interfaces, nic)
 		activate := i.IsActive != nil && *i.IsActive
-		if nic.Port != 0 && (n.Active == "" || activate) {
-			n.Active = nic.Name
+		if nic.Port != 0 && (n.ActiveInterface == "" || activate) {
+			n.ActiveInterface = nic.Name
 		}
 	}
 	return nil
@@ -143,16 +143,16 @@ func createInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.NetInterface)
 	next := *n
 	next.Interfaces = slices.Clone(n.Interfaces)
-	active := next.Active
+	active := next.ActiveInterface
 	if err := addInterfaces(tx, &next, []v1.NetInterface{in}); err != nil {
 		return nil, err
 	}
 	nic := next.Interfaces[len(next.Interfaces)-1]
-	if in.IsActive != nil && *in.IsActive && next.Active != nic.Name {
+	if in.IsActive != nil && *in.IsActive && next.ActiveInterface != nic.Name {
 		return nil, notSatelliteConnError(nic.Name)
 	}
 	if active != "" && (in.IsActive == nil || !*in.IsActive) {
-		next.Active = active
+		next.ActiveInterface = active
 	}
 	tx.PutNode(&next)
 	return []v1.ApiCallRc{
@@ -196,7 +196,7 @@ func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		if nic.Port == 0 {
 			return nil, notSatelliteConnError(nic.Name)
 		}
-		next.Active = nic.Name
+		next.ActiveInterface = nic.Name
 	}
 	tx.PutNode(&next)
 	return []v1.ApiCallRc{
@@ -212,7 +212,7 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	old, ok := n.Interface(r.Param("netinterface"))
 	if !ok {
 		return []v1.ApiCallRc{
-			apicall.Missing(describe.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name),
+			apicall.NothingToDelete(describe.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name),
 		}, nil
 	}
 	if p := n.Props["PrefNic"]; strings.EqualFold(p, old.Name) {
@@ -226,15 +226,15 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	out := []v1.ApiCallRc{
 		apicall.Deleted(describe.InterfaceName(n.Name, old.Name), old.UUID, "Node", n.Name, "NetIf", old.Name),
 	}
-	if strings.EqualFold(n.Active, old.Name) {
-		next.Active = ""
+	if strings.EqualFold(n.ActiveInterface, old.Name) {
+		next.ActiveInterface = ""
 		for _, i := range next.Interfaces {
 			if i.Port != 0 {
-				next.Active = i.Name
+				next.ActiveInterface = i.Name
 				break
 			}
 		}
-		if next.Active == "" && n.Type.HasSatellite() {
+		if next.ActiveInterface == "" && n.Type.HasSatellite() {
 			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNoSatelliteConnectionDefined,
 				Message:    "Node '" + n.Name + "' no longer has a satellite connection.",
 				Correction: "Create a connection with 'node interface create --active'."})

@@ -45,33 +45,39 @@ func Routes() []routes.Route {
 			Write:  modify,
 		},
 		{Method: "DELETE", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskDelete, Write: remove},
-		{Method: "DELETE", Path: "/nodes/{node}/lost", Mask: v1.MaskNode | v1.MaskDelete, Write: lost, NoWait: true},
 		{
-			Method:   "PUT",
-			Path:     "/nodes/{node}/restore",
-			Mask:     v1.MaskNode | v1.MaskModify,
-			Body:     routes.New[v1.NodeRestore],
-			Optional: true,
-			Write:    restore,
+			Method: "DELETE",
+			Path:   "/nodes/{node}/lost",
+			Mask:   v1.MaskNode | v1.MaskDelete,
+			Write:  removeLost,
+			NoWait: true,
 		},
 		{
-			Method:   "PUT",
-			Path:     "/nodes/{node}/evacuate",
-			Mask:     v1.MaskNode | v1.MaskModify,
-			Body:     routes.New[v1.NodeEvacuate],
-			Optional: true,
-			Write:    evacuate,
+			Method:       "PUT",
+			Path:         "/nodes/{node}/restore",
+			Mask:         v1.MaskNode | v1.MaskModify,
+			Body:         routes.New[v1.NodeRestore],
+			BodyOptional: true,
+			Write:        restore,
 		},
 		{
-			Method:   "PUT",
-			Path:     "/nodes/{node}/adopt",
-			Mask:     v1.MaskNode | v1.MaskModify,
-			Body:     routes.New[v1.NodeAdopt],
-			Optional: true,
-			Write:    adopt,
+			Method:       "PUT",
+			Path:         "/nodes/{node}/evacuate",
+			Mask:         v1.MaskNode | v1.MaskModify,
+			Body:         routes.New[v1.NodeEvacuate],
+			BodyOptional: true,
+			Write:        evacuate,
+		},
+		{
+			Method:       "PUT",
+			Path:         "/nodes/{node}/adopt",
+			Mask:         v1.MaskNode | v1.MaskModify,
+			Body:         routes.New[v1.NodeAdopt],
+			BodyOptional: true,
+			Write:        adopt,
 		},
 		{Method: "PUT", Path: "/nodes/{node}/evict", Mask: v1.MaskNode | v1.MaskModify, Write: evict, NoWait: true},
-		{Method: "GET", Path: "/nodes/properties/info", Read: routes.Infos(prop.Node)},
+		{Method: "GET", Path: "/nodes/properties/info", Read: routes.PropertyInfoReader(prop.Node)},
 	}, interfaceRoutes()...)
 }
 
@@ -122,7 +128,7 @@ func checkNew(w *model.World, node string) error {
 		return f
 	}
 	if _, ok := w.Nodes.Get(node); ok {
-		return apicall.Exists(v1.FailExistsNode, describe.NodeName(node)).Ref("Node", node)
+		return apicall.AlreadyExists(v1.FailExistsNode, describe.NodeName(node)).Ref("Node", node)
 	}
 	return nil
 }
@@ -143,7 +149,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := addInterfaces(tx, n, in.NetInterfaces); err != nil {
 		return nil, err
 	}
-	if t.HasSatellite() && n.Active == "" {
+	if t.HasSatellite() && n.ActiveInterface == "" {
 		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "No satellite connection for node '%s'.",
 			in.Name).
 			Because("field 'net_interfaces' has no entry with satellite_port and satellite_encryption_type").
@@ -183,7 +189,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	next := *n
-	if n.Type.Special() && in.NodeType != "" {
+	if n.Type.IsSpecial() && in.NodeType != "" {
 		return nil, apierror.New(v1.FailInvalidNodeType, "The type of node '%s' cannot be changed.", n.Name).
 			Because("field 'node_type': the node represents a storage service").Fix("Omit the field.")
 	}
@@ -192,7 +198,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	if next.Type.HasSatellite() && !n.Type.HasSatellite() && next.Active == "" {
+	if next.Type.HasSatellite() && !n.Type.HasSatellite() && next.ActiveInterface == "" {
 		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "Node '%s' cannot become a %s.",
 			n.Name, strings.ToLower(in.NodeType)).
 			Because("it has no satellite connection").
@@ -203,7 +209,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	delete(props, render.KeyActive)
+	delete(props, render.KeyActiveInterface)
 	if err := checkPrefNic(n, props); err != nil {
 		return nil, err
 	}

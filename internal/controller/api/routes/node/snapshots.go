@@ -22,7 +22,7 @@ func warnRemainingSnapshots(tx *model.Tx, node string) {
 		if isOnlyOn(tx.World, s, node) {
 			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
 			options := "--snapshot " + s.Name
-			if replica.UnreplicatedSnapshot(s) != nil {
+			if replica.UnreplicatedSnapshotNodes(s) != nil {
 				options += " --node " + node
 			}
 			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s %s', "+
@@ -49,10 +49,11 @@ func warnLostSnapshots(tx *model.Tx, node string) {
 
 // isOnlyOn reports whether no other node has the data that a snapshot has on the given node.
 func isOnlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
-	return replica.UnreplicatedSnapshot(s) != nil || !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
-		complete := n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
-		return complete && model.Key(n.Node) != model.Key(node)
-	})
+	return replica.UnreplicatedSnapshotNodes(s) != nil ||
+		!slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+			complete := n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
+			return complete && model.Key(n.Node) != model.Key(node)
+		})
 }
 
 func snapshotRefs(s *model.SnapshotDefinition, node string) map[string]string {

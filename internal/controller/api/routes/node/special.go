@@ -14,11 +14,11 @@ import (
 
 const (
 	keySPDKHost = "StorDriver/RemoteSpdk/ApiHost"
-	// ebsPool is the storage pool that is created with an EBS target node.
-	ebsPool = "EBSPool"
-	// nominalPort is a placeholder that is never connected to. Clients show a node without a satellite port
+	// ebsPoolName is the name of the storage pool that is created with an EBS target node.
+	ebsPoolName = "EBSPool"
+	// placeholderPort is never connected to. It is set because clients show a node without a satellite port
 	// as offline.
-	nominalPort = 10000
+	placeholderPort = 10000
 )
 
 // createSPDK creates a node for a remote SPDK target. Initiators connect to the address of its network
@@ -34,7 +34,7 @@ func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, e
 	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
-	return putSpecial(tx, r, n, host.String()), nil
+	return putSpecialNode(tx, r, n, host.String()), nil
 }
 
 // createEBS creates a node and its storage pool for the availability zone of an EBS remote.
@@ -48,28 +48,28 @@ func createEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailNotFoundRemote, "EBS remote '%s' does not exist.", in.EbsRemoteName).
 			Because("field 'ebs_remote_name' has an unknown value").Fix("Create it with 'remote create ebs'.")
 	}
-	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget}, "127.0.0.1")
-	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {
-		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPool, UUID: tx.NewUUID()})
+	out := putSpecialNode(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget}, "127.0.0.1")
+	if _, ok := tx.PoolDefinitions.Get(ebsPoolName); !ok {
+		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPoolName, UUID: tx.NewUUID()})
 	}
 	tx.PutPool(&model.Pool{
 		Node:  in.Name,
-		Name:  ebsPool,
+		Name:  ebsPoolName,
 		UUID:  tx.NewUUID(),
 		Kind:  v1.ProviderKindEbsTarget,
 		Props: map[string]string{model.KeyPoolBacking: remote.Name},
 	})
-	r.AwaitPools = append(r.AwaitPools, [2]string{in.Name, ebsPool})
+	r.AwaitPools = append(r.AwaitPools, [2]string{in.Name, ebsPoolName})
 	return out, nil
 }
 
-func putSpecial(tx *model.Tx, r *routes.Request, n *model.Node, address string) []v1.ApiCallRc {
-	n.Active = "default"
+func putSpecialNode(tx *model.Tx, r *routes.Request, n *model.Node, address string) []v1.ApiCallRc {
+	n.ActiveInterface = "default"
 	n.Interfaces = []model.NetInterface{{
 		UUID:       tx.NewUUID(),
-		Name:       n.Active,
+		Name:       n.ActiveInterface,
 		Address:    address,
-		Port:       nominalPort,
+		Port:       placeholderPort,
 		Encryption: "PLAIN",
 	}}
 	tx.PutNode(n)

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
@@ -51,7 +51,7 @@ func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := setLimits(next, in.RemoteLimits); err != nil {
 		return nil, err
 	}
-	notes, err := applyProbeResult(next, in, r.Other)
+	notes, err := applyProbeResult(next, in, r.OtherCluster)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +67,8 @@ func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append(putRemote(tx, next, created), notes...), nil
 }
 
-// isFirstToken reports whether a request sets a token on a remote that had none. Until then, the certificate
-// was accepted without confirmation by a user.
+// isFirstToken reports whether a request sets a token on a remote that had none. Without a token, the
+// certificate was accepted without confirmation by a user, so its stored fingerprint cannot be trusted.
 func isFirstToken(existing *model.Remote, in *v1.LinstorRemote) bool {
 	return in.Token != "" && existing.Token == ""
 }
@@ -105,7 +105,7 @@ func applyProbeResult(next *model.Remote, in *v1.LinstorRemote, other *routes.Ot
 			Because("field 'cluster_id' is '%s', but the controller at that address reports '%s'",
 				in.ClusterID, other.ID).Fix("Omit the cluster ID, or correct the address.")
 	}
-	next.Cluster, next.Fingerprint, next.Holdfast = other.ID, other.Fingerprint, other.Holdfast
+	next.Cluster, next.Fingerprint, next.RunsHoldfast = other.ID, other.Fingerprint, other.IsHoldfast
 	return nil, nil
 }
 
@@ -123,7 +123,7 @@ func clusterToProbe(w *model.World, r *routes.Request) (*routes.OtherCluster, er
 		if err != nil {
 			return nil, err
 		}
-		if out, err = Cluster(w, existing); err != nil && in.Token == "" {
+		if out, err = ClusterSettings(w, existing); err != nil && in.Token == "" {
 			return nil, err
 		}
 		resetFingerprint = resetFingerprint || isFirstToken(existing, in)
@@ -143,9 +143,9 @@ func clusterToProbe(w *model.World, r *routes.Request) (*routes.OtherCluster, er
 	return out, nil
 }
 
-// Cluster returns the connection settings for the controller of another cluster. It fails with
+// ClusterSettings returns the connection settings for the controller of another cluster. It fails with
 // FAIL_NOT_FOUND_CRYPT_KEY if the token cannot currently be decrypted.
-func Cluster(w *model.World, r *model.Remote) (*routes.OtherCluster, error) {
+func ClusterSettings(w *model.World, r *model.Remote) (*routes.OtherCluster, error) {
 	out := &routes.OtherCluster{URL: r.Endpoint, Fingerprint: r.Fingerprint, ID: r.Cluster}
 	if r.Token == "" {
 		return out, nil

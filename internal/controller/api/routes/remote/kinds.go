@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
@@ -14,7 +14,7 @@ import (
 // field is a string field of a request: its JSON name, its value and its destination.
 type field struct {
 	name, value string
-	to          *string
+	dst         *string
 }
 
 // setFields copies each non-empty value to its destination. If required is set, as for a new remote, an empty
@@ -25,7 +25,7 @@ func setFields(required bool, fields ...field) error {
 			return apierror.New(v1.FailInvalidBackupConfig, "Cannot create the remote.").
 				Because("field '%s' is missing or empty", f.name).Fix("Specify the field.")
 		}
-		*f.to = cmp.Or(f.value, *f.to)
+		*f.dst = cmp.Or(f.value, *f.dst)
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func masterKey(w *model.World) (masterkey.Key, error) {
 		return k, nil
 	}
 	f := apierror.New(v1.FailNotFoundCryptKey, "The credentials of remotes require the cluster's master passphrase.")
-	if w.Crypt() == nil {
+	if w.WrappedKey() == nil {
 		return masterkey.Key{}, f.Because("no master passphrase has been set, " +
 			"and credentials are only stored encrypted").Fix("Set one with 'encryption create-passphrase'.")
 	}
@@ -54,7 +54,7 @@ func setSecrets(tx *model.Tx, secrets ...field) error {
 		if err != nil {
 			return err
 		}
-		if *s.to, err = k.Encrypt(s.value, tx.Random); err != nil {
+		if *s.dst, err = k.Encrypt(s.value, tx.Random); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func bucketToProbe(w *model.World, r *routes.Request) (*link.Remote, error) {
 		if err != nil {
 			return nil, err
 		}
-		if out, err = Open(w, existing); err != nil {
+		if out, err = S3Settings(w, existing); err != nil {
 			return nil, err
 		}
 	} else if _, exists := w.Remotes.Get(in.RemoteName); exists || in.RemoteName == "" {
@@ -106,7 +106,7 @@ func bucketToProbe(w *model.World, r *routes.Request) (*link.Remote, error) {
 	}
 	for _, f := range []field{{"", in.Endpoint, &out.Endpoint}, {"", in.Bucket, &out.Bucket},
 		{"", in.Region, &out.Region}, {"", in.AccessKey, &out.AccessKey}, {"", in.SecretKey, &out.SecretKey}} {
-		if *f.to = cmp.Or(f.value, *f.to); *f.to == "" {
+		if *f.dst = cmp.Or(f.value, *f.dst); *f.dst == "" {
 			return nil, nil
 		}
 	}
@@ -118,16 +118,16 @@ func bucketToProbe(w *model.World, r *routes.Request) (*link.Remote, error) {
 	return &out, nil
 }
 
-// Open returns the connection settings and the decrypted keys of an S3 remote. It fails with
+// S3Settings returns the connection settings and the decrypted keys of an S3 remote. It fails with
 // FAIL_NOT_FOUND_CRYPT_KEY if the keys cannot currently be decrypted.
-func Open(w *model.World, r *model.Remote) (link.Remote, error) {
+func S3Settings(w *model.World, r *model.Remote) (link.Remote, error) {
 	k, err := masterKey(w)
 	if err != nil {
 		return link.Remote{}, err
 	}
 	out := link.Remote{Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, PathStyle: r.PathStyle, CA: r.CA}
 	for _, s := range []field{{"", r.AccessKey, &out.AccessKey}, {"", r.SecretKey, &out.SecretKey}} {
-		if *s.to, err = k.Decrypt(s.value); err != nil {
+		if *s.dst, err = k.Decrypt(s.value); err != nil {
 			return link.Remote{}, apierror.New(v1.FailCryptInit, "Cannot decrypt the keys of remote '%s'.", r.Name).
 				Because("%v", err).
 				Fix("Set them again with 'remote modify s3 %s'.", r.Name).Ref("Remote", r.Name).Wrap(err)

@@ -1,7 +1,7 @@
 package remote
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -27,11 +27,11 @@ func setLimit(field string, given, to *int32) error {
 }
 
 func limitsOf(r *model.Remote) v1.RemoteLimits {
-	return v1.RemoteLimits{MaxRateKiB: ifSet(r.MaxRateKiB), MaxConcurrent: ifSet(r.MaxConcurrent)}
+	return v1.RemoteLimits{MaxRateKiB: nilIfZero(r.MaxRateKiB), MaxConcurrent: nilIfZero(r.MaxConcurrent)}
 }
 
-// ifSet returns nil for a zero value, so that it is omitted from the response.
-func ifSet[T comparable](v T) *T {
+// nilIfZero returns nil for a zero value, so that it is omitted from the response.
+func nilIfZero[T comparable](v T) *T {
 	var zero T
 	if v == zero {
 		return nil

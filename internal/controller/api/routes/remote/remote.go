@@ -112,7 +112,7 @@ func renderAll(w *model.World) v1.RemoteList {
 				Bucket:        r.Bucket,
 				Region:        r.Region,
 				UsePathStyle:  r.PathStyle,
-				CACertificate: ifSet(r.CA),
+				CACertificate: nilIfZero(r.CA),
 				RemoteLimits:  limitsOf(r),
 			})
 		case model.RemoteLinstor:
@@ -178,7 +178,7 @@ func prepareRemote(
 		return nil, false, f
 	}
 	if _, exists := tx.Remotes.Get(newName); exists {
-		return nil, false, apicall.Exists(v1.FailExistsRemote, DisplayName(newName)).
+		return nil, false, apicall.AlreadyExists(v1.FailExistsRemote, DisplayName(newName)).
 			Fix("Use another name, or change it with 'remote modify'.").Ref("Remote", newName)
 	}
 	return &model.Remote{Name: newName, UUID: tx.NewUUID(), Kind: kind, Created: tx.Now}, true, nil
@@ -201,7 +201,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	old, ok := tx.Remotes.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(DisplayName(n), "Remote", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(DisplayName(n), "Remote", n)}, nil
 	}
 	for _, p := range ebsPools(tx.World, n) {
 		return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).
@@ -214,7 +214,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 		if t.Phase == model.TransferCleaning {
 			return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).
-				Because("the leftovers of a %s of resource '%s' are still being removed",
+				Because("the partial data of a %s of resource '%s' is still being removed",
 					routes.TransferKindName(t.Kind), t.Definition).
 				Fix("Repeat the command later. If the remote does not respond, "+
 					"the cleanup is abandoned after ten minutes.").Ref("Remote", old.Name)

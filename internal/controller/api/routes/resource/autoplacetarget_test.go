@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -13,9 +13,9 @@ import (
 // placement but not from a request that names the node. The storage pool on that node is still selected
 // automatically.
 func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
-	const target, rd = "AutoplaceTarget", "/v1/resource-definitions/"
-	excluded := map[string]string{target: "false"}
-	for name, object := range map[string][2]string{
+	const keyAutoplaceTarget, rd = "AutoplaceTarget", "/v1/resource-definitions/"
+	excluded := map[string]string{keyAutoplaceTarget: "false"}
+	for name, endpoint := range map[string][2]string{
 		"node":       {"PUT", "/v1/nodes/n3"},
 		"controller": {"POST", "/v1/controller/properties"},
 	} {
@@ -31,18 +31,19 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 				c.DefineResource("first", noTiebreaker)
 				for _, r := range []string{"none", "vote"} {
 					c.Must("POST", rd+r+"/resources",
-						[]v1.ResourceCreate{clustertest.OnPool("n1", "pool"), clustertest.OnPool("n2", "pool")})
+						[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool"),
+							clustertest.ReplicaRequest("n2", "pool")})
 				}
 				c.AwaitDisks("vote", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 				c.AwaitDisks("none", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
-				c.Must(object[0], object[1], v1.NodeModify{OverrideProps: excluded})
+				c.Must(endpoint[0], endpoint[1], v1.NodeModify{OverrideProps: excluded})
 				three := v1.FlexInt(3)
 				auto := v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{
 					PlaceCount:   &three,
 					NodeNameList: []string{"n1", "n2", "n3"},
 				}}
 				for _, r := range []string{"none", "vote"} {
-					c.ExpectRejected("POST", rd+r+"/autoplace", auto, target)
+					c.ExpectRejected("POST", rd+r+"/autoplace", auto, keyAutoplaceTarget)
 					c.Must("POST", rd+r+"/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
 					c.AwaitDisks(r, map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 				}
@@ -56,10 +57,10 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 			c := clustertest.WithDRBD(t, 3)
 			defer c.Close()
 			c.DefineResource("data", nil)
-			c.Must("POST", rd+"data/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+			c.Must("POST", rd+"data/resources", []v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 			c.Must("PUT", "/v1/nodes/n3/storage-pools/pool", v1.StoragePoolDefinitionModify{OverrideProps: excluded})
 			c.ExpectRejected("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true},
-				target, "storage pool")
+				keyAutoplaceTarget, "storage pool")
 			_, resp := c.Call("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
 			if !strings.Contains(string(resp), "Autoplacer could not find diskful") {
 				t.Errorf("OpenNebula would not recognize this response: %s", resp)

@@ -48,7 +48,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return activateShared(tx, d, pool)
 	}
 	if res, ok := tx.Resources.Get(d.Name, r.Param("node")); ok {
-		if rcs, handled, err := upgradeDiskless(tx, r, d, res, in); handled {
+		if rcs, handled, err := makeDisklessAvailable(tx, r, d, res, in); handled {
 			return rcs, err
 		}
 		return reuseReplica(tx, d, res, requested)
@@ -177,7 +177,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 		}, nil
 	}
 	if other := sharedpool.ActiveSibling(tx.World, res); other != nil && !inactive {
-		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed,
+		return nil, apierror.New(v1.FailOnlyOneActiveResourcePerSharedPool,
 			"Cannot activate resource '%s' on node '%s'.", d.Name, res.Node).
 			Because("the same volumes are active on node '%s'", other.Node).
 			Fix("Deactivate it on that node first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
@@ -193,7 +193,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	if dependents := replica.NodesNeedingVote(tx.World, res); inactive && len(dependents) > 0 {
 		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
 			Because("another diskful replica is disconnected or its node is offline, "+
-				"and without this vote these nodes would lose quorum: %s", strings.Join(dependents, ", ")).
+				"so these nodes need the quorum vote of this replica: %s", strings.Join(dependents, ", ")).
 			Fix("Bring the other diskful node online first, or use 'node lost' if it is permanently lost.").
 			Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
@@ -208,10 +208,10 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	}, nil
 }
 
-// upgradeDiskless handles make-available for an existing diskless replica. It adds a disk if the request asks
-// for one, and otherwise turns a tiebreaker into a regular diskless replica. It reports whether it handled
-// the request.
-func upgradeDiskless(
+// makeDisklessAvailable handles make-available for an existing diskless replica. It adds a disk if the
+// request asks for one, and otherwise turns a tiebreaker into a regular diskless replica. It reports whether
+// it handled the request.
+func makeDisklessAvailable(
 	tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable,
 ) ([]v1.ApiCallRc, bool, error) {
 	if !isDisklessDRBD(res) || res.Inactive || len(in.LayerList) > 0 {
@@ -220,7 +220,7 @@ func upgradeDiskless(
 	switch {
 	case in.Diskful && replica.IsAddingDisk(res):
 		return []v1.ApiCallRc{
-			noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already becoming diskful."),
+			noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already becoming diskful."),
 		}, true, nil
 	case in.Diskful:
 		out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, res.Node, nil)

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -53,7 +53,7 @@ func TestReplicaThatIsBeingDeletedHasNoDevicePath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithUnreplicatedDisks(t)
 		defer c.Close()
-		if err := c.Node("n2").Machine.Hold(c.DevicePath("data", "n2")); err != nil {
+		if err := c.Node("n2").Machine.HoldOpen(c.DevicePath("data", "n2")); err != nil {
 			t.Fatal(err)
 		}
 		c.Call("DELETE", "/v1/resource-definitions/data/resources/n2", nil)

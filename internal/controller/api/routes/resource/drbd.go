@@ -50,8 +50,8 @@ func intPorts(in []int32) []int {
 	return out
 }
 
-// checkLastDisk rejects the deletion of the last diskful replica while diskless replicas use it, and of the
-// last UpToDate replica while other replicas still need its data.
+// checkLastDisk rejects the deletion of the last diskful replica while diskless replicas use it. It also
+// rejects the deletion of the last UpToDate replica while other replicas still need its data.
 func checkLastDisk(tx *model.Tx, d *model.Definition, res *model.Resource) error {
 	if res.DRBD == nil || res.Diskless != model.Diskful || res.Deleting != nil {
 		warnUnreplicatedLoss(tx, res)

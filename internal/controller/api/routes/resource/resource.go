@@ -38,13 +38,13 @@ func Routes() []routes.Route {
 			Write:   createMany,
 		},
 		{
-			Method:   "POST",
-			Path:     rsc + "/{node}",
-			Success:  201,
-			Mask:     mask | v1.MaskCreate,
-			Body:     routes.New[v1.ResourceCreate],
-			Optional: true,
-			Write:    createOne,
+			Method:       "POST",
+			Path:         rsc + "/{node}",
+			Success:      201,
+			Mask:         mask | v1.MaskCreate,
+			Body:         routes.New[v1.ResourceCreate],
+			BodyOptional: true,
+			Write:        createOne,
 		},
 		{
 			Method: "PUT",
@@ -55,25 +55,25 @@ func Routes() []routes.Route {
 		},
 		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: remove},
 		{
-			Method:   "POST",
-			Path:     rsc + "/{node}/make-available",
-			Mask:     mask | v1.MaskModify,
-			Body:     routes.New[v1.ResourceMakeAvailable],
-			Optional: true,
-			Write:    makeAvailable,
+			Method:       "POST",
+			Path:         rsc + "/{node}/make-available",
+			Mask:         mask | v1.MaskModify,
+			Body:         routes.New[v1.ResourceMakeAvailable],
+			BodyOptional: true,
+			Write:        makeAvailable,
 		},
 		{Method: "POST", Path: rsc + "/{node}/activate", Mask: mask | v1.MaskModify, Write: activate},
 		{Method: "POST", Path: rsc + "/{node}/deactivate", Mask: mask | v1.MaskModify, Write: deactivate},
 		{
-			Method:   "POST",
-			Path:     path + "/autoplace",
-			Success:  201,
-			Mask:     mask | v1.MaskCreate,
-			Body:     routes.New[v1.AutoPlaceRequest],
-			Optional: true,
-			Write:    autoplace,
+			Method:       "POST",
+			Path:         path + "/autoplace",
+			Success:      201,
+			Mask:         mask | v1.MaskCreate,
+			Body:         routes.New[v1.AutoPlaceRequest],
+			BodyOptional: true,
+			Write:        autoplace,
 		},
-		{Method: "GET", Path: rsc + "/properties/info", Read: routes.Infos(prop.Resource)},
+		{Method: "GET", Path: rsc + "/properties/info", Read: routes.PropertyInfoReader(prop.Resource)},
 	}, append(volumeRoutes(), toggleRoutes()...)...)
 }
 
@@ -244,7 +244,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
 			return []v1.ApiCallRc{
-				apicall.Missing(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn",
+				apicall.NothingToDelete(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn",
 					r.Param("resource")),
 			}, nil
 		}
@@ -253,7 +253,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	res, ok := tx.Resources.Get(d.Name, r.Param("node"))
 	if !ok {
 		return []v1.ApiCallRc{
-			apicall.Missing(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node")),
+			apicall.NothingToDelete(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node",
+				r.Param("node")),
 		}, nil
 	}
 	st, ok := tx.ResourceStatus.Get(d.Name, res.Node)
@@ -266,7 +267,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkLastDisk(tx, d, res); err != nil {
 		return nil, err
 	}
-	if s := snapshotting.BlockingDeletion(tx.World, res); s != nil {
+	if s := snapshotting.SnapshotBlockingDeletion(tx.World, res); s != nil {
 		return nil, apierror.New(v1.FailExistsSnapshot,
 			"Resource '%s' on node '%s' has snapshots and cannot be deleted.", d.Name, res.Node).
 			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete",

@@ -16,21 +16,21 @@ import (
 )
 
 func toggleRoutes() []routes.Route {
-	const td = path + "/resources/{node}/toggle-disk"
+	const togglePath = path + "/resources/{node}/toggle-disk"
 	const mask = v1.MaskResource | v1.MaskModify
 	route := func(p string, body func() any,
 		write func(*model.Tx, *routes.Request) ([]v1.ApiCallRc, error)) routes.Route {
-		return routes.Route{Method: "PUT", Path: p, Mask: mask, Body: body, Optional: true, Write: write}
+		return routes.Route{Method: "PUT", Path: p, Mask: mask, Body: body, BodyOptional: true, Write: write}
 	}
 	body := routes.New[v1.ToggleDiskDiskful]
 	return []routes.Route{
-		route(td, routes.New[v1.ToggleDiskRequest], toggleDisk),
-		route(td+"/diskless", body, toDiskless),
-		route(td+"/diskless/{pool}", body, toDiskless),
-		route(td+"/diskful", body, toDiskful),
-		route(td+"/diskful/{pool}", body, toDiskful),
-		route(path+"/resources/{node}/migrate-disk/{from}", body, toDiskful),
-		route(path+"/resources/{node}/migrate-disk/{from}/{pool}", body, toDiskful),
+		route(togglePath, routes.New[v1.ToggleDiskRequest], toggleDisk),
+		route(togglePath+"/diskless", body, toggleToDiskless),
+		route(togglePath+"/diskless/{pool}", body, toggleToDiskless),
+		route(togglePath+"/diskful", body, toggleToDiskful),
+		route(togglePath+"/diskful/{pool}", body, toggleToDiskful),
+		route(path+"/resources/{node}/migrate-disk/{from}", body, toggleToDiskful),
+		route(path+"/resources/{node}/migrate-disk/{from}/{pool}", body, toggleToDiskful),
 	}
 }
 
@@ -42,7 +42,7 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	op := strings.ToUpper(in.Operation)
 	if op == "INTO_DRBD_DISKFUL" {
-		return intoDiskful(tx, r, replica.Disk{
+		return makeDiskful(tx, r, replica.Disk{
 			Pool:        in.StoragePool,
 			MigrateFrom: in.MigrateFrom,
 			By:          replica.ByUser,
@@ -66,21 +66,21 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 }
 
-func toDiskful(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func toggleToDiskful(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in, _ := r.Body.(*v1.ToggleDiskDiskful)
 	if in == nil {
 		in = &v1.ToggleDiskDiskful{}
 	}
-	return intoDiskful(tx, r, replica.Disk{
+	return makeDiskful(tx, r, replica.Disk{
 		Pool:        r.Param("pool"),
 		MigrateFrom: r.Param("from"),
 		By:          replica.ByUser,
 	}, in.LayerList)
 }
 
-// intoDiskful adds a disk on the node in a request. For a migration, the node does not need an existing
+// makeDiskful adds a disk on the node in a request. For a migration, the node does not need an existing
 // replica.
-func intoDiskful(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+func makeDiskful(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
 	if _, exists := tx.Resources.Get(r.Param("resource"), r.Param("node")); !exists && disk.MigrateFrom != "" {
 		return migrateToNewReplica(tx, r, disk, layers)
 	}
@@ -131,7 +131,7 @@ func migrationNotice(from string) string {
 		"' will be deleted once the new replica is up to date and the old replica is not in use."
 }
 
-func toDiskless(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func toggleToDiskless(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
 		return nil, err
@@ -192,7 +192,7 @@ func addDisk(
 		}
 	}
 	if replica.HasActiveDisk(res) {
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")}, nil
+		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")}, nil
 	}
 	out, err := placement.AddDisk(tx, d, res, disk)
 	if err != nil {
@@ -233,7 +233,7 @@ func checkSamePool(w *model.World, d *model.Definition, res *model.Resource, poo
 	return nil
 }
 
-func noop(res *model.Resource, message string) v1.ApiCallRc {
+func noopRC(res *model.Resource, message string) v1.ApiCallRc {
 	return v1.ApiCallRc{
 		RetCode: v1.InfoNoop,
 		Message: message,
@@ -253,7 +253,7 @@ func migrationSource(w *model.World, d *model.Definition, target, from string) (
 		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name,
 			"Node", from)
 	case model.Key(src.Node) == model.Key(target):
-		return reject(v1.FailInvalidRequest, "it is also the target node",
+		return reject(v1.FailInvalidRequest, "the source and the destination are the same node",
 			"Specify the node that currently has the disk.")
 	case !replica.HasActiveDisk(src):
 		return reject(v1.FailInvalidResourceState, "its replica has no disk, or is being removed",
@@ -305,11 +305,12 @@ func removeDisk(
 	return []v1.ApiCallRc{done}, nil
 }
 
-// setDisklessRole handles a replica that is already diskless, for which only its quorum vote can change.
+// setDisklessRole handles a replica that is already diskless. It turns a tiebreaker into a regular diskless
+// replica, and sets whether the replica is a client, which has no quorum vote.
 func setDisklessRole(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) ([]v1.ApiCallRc, error) {
 	isClient := res.DRBD != nil && res.DRBD.Client
 	if res.Diskless != model.Tiebreaker && isClient == client {
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already diskless.")}, nil
+		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already diskless.")}, nil
 	}
 	next := *res
 	if next.Diskless == model.Tiebreaker {

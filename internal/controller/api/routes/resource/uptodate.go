@@ -19,7 +19,7 @@ import (
 func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) error {
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
 		switch {
-		case len(peers.inactive) > 0 && len(peers.behind)+len(peers.unknown) == 0:
+		case len(peers.inactive) > 0 && len(peers.missingData)+len(peers.unknown) == 0:
 			return apierror.New(v1.FailInUse,
 				"The only active replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
 				vd.Number, d.Name, res.Node).
@@ -28,11 +28,11 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 				Fix("Activate it first ('resource activate'), and wait until 'resource list -r %s' shows it as "+
 					"UpToDate. To discard the data, delete the resource definition.", d.Name).
 				Ref("RscDfn", d.Name).Ref("Node", res.Node)
-		case len(peers.behind) > 0:
+		case len(peers.missingData) > 0:
 			return apierror.New(v1.FailInUse,
 				"The only UpToDate replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
 				vd.Number, d.Name, res.Node).
-				Because("the replica on node %s is not up to date yet", strings.Join(peers.behind, ", ")).
+				Because("the replica on node %s is not up to date yet", strings.Join(peers.missingData, ", ")).
 				Fix("Wait until 'resource list -r %s' shows it as UpToDate. To discard the data, "+
 					"delete the resource definition, or delete that replica first.", d.Name).
 				Ref("RscDfn", d.Name).Ref("Node", res.Node)
@@ -55,13 +55,13 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 // warnLastUpToDate warns when the only replica of a volume that is known to be UpToDate is deactivated.
 func warnLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) {
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
-		if stale := slices.Concat(peers.behind, peers.unknown, peers.inactive); len(stale) > 0 {
+		if possiblyStale := slices.Concat(peers.missingData, peers.unknown, peers.inactive); len(possiblyStale) > 0 {
 			tx.Note(v1.ApiCallRc{
 				RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskModify,
 				Message: fmt.Sprintf("The only replica of volume %d of resource '%s' that is known to be up to "+
 					"date is being deactivated.", vd.Number, d.Name),
 				Cause: fmt.Sprintf("The replica on node %s may be missing recent writes, "+
-					"and could be used in the meantime.", strings.Join(stale, ", ")),
+					"and could be used in the meantime.", strings.Join(possiblyStale, ", ")),
 				Correction: fmt.Sprintf("Activate the replica again ('resource activate %s %s') before the volume is "+
 					"used elsewhere.", res.Node, d.Name),
 				ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node},
@@ -90,8 +90,8 @@ func lastUpToDateVolumes(
 // peerStates summarizes the other replicas of a volume: whether any of them is UpToDate, and the nodes whose
 // replicas are known to be missing data, are in an unknown state, or are inactive.
 type peerStates struct {
-	anyUpToDate               bool
-	behind, unknown, inactive []string
+	anyUpToDate                    bool
+	missingData, unknown, inactive []string
 }
 
 func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
@@ -105,22 +105,23 @@ func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
 		case r.Inactive:
 			out.inactive = append(out.inactive, "'"+r.Node+"'")
 		case isMissingData(w, r, volume):
-			out.behind = append(out.behind, "'"+r.Node+"'")
+			out.missingData = append(out.missingData, "'"+r.Node+"'")
 		case replica.IsDisconnected(w, res.Definition, res.Node, r.Node):
 			out.unknown = append(out.unknown, "'"+r.Node+"'")
 		default:
 			out.anyUpToDate = true
 		}
 	}
-	slices.Sort(out.behind)
+	slices.Sort(out.missingData)
 	slices.Sort(out.unknown)
 	slices.Sort(out.inactive)
 	return out
 }
 
 // isMissingData reports whether a replica is known not to have all data of a volume. A volume that was never
-// created has no data; for an offline node, nothing else is known. The Created flag is set only when the
-// entire replica is ready, which another volume may delay, so the reported disk state is checked too.
+// created has no data; that is the only case that can be detected for an offline node. The Created flag is
+// set only when the entire replica is ready, which another volume may delay. A volume without the flag
+// therefore still counts as complete if its disk is reported as UpToDate.
 func isMissingData(w *model.World, r *model.Resource, volume int) bool {
 	state := diskState(w, r, volume)
 	switch v, ok := r.Volume(volume); {
@@ -145,7 +146,7 @@ func diskState(w *model.World, r *model.Resource, volume int) string {
 // warnUnreplicatedLoss warns that the other disks of an unreplicated resource do not have the data of the
 // disk that is being deleted.
 func warnUnreplicatedLoss(tx *model.Tx, res *model.Resource) {
-	if len(res.Volumes) == 0 || !slices.Contains(replica.Unreplicated(tx.World, res.Definition), res.Node) {
+	if len(res.Volumes) == 0 || !slices.Contains(replica.UnreplicatedNodes(tx.World, res.Definition), res.Node) {
 		return
 	}
 	tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound | v1.MaskResource | v1.MaskDelete,

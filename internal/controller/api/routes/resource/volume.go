@@ -26,7 +26,7 @@ func volumeRoutes() []routes.Route {
 			Body:   routes.New[v1.VolumeModify],
 			Write:  modifyVolume,
 		},
-		{Method: "GET", Path: vol + "/properties/info", Read: routes.Infos(prop.Volume)},
+		{Method: "GET", Path: vol + "/properties/info", Read: routes.PropertyInfoReader(prop.Volume)},
 	}
 }
 

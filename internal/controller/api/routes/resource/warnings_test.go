@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -28,7 +28,7 @@ func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 		if !hasMessage(got, "requests 2. Surplus replicas are removed") {
 			t.Errorf("response = %+v", got)
 		}
-		c.CreateGroupOne("n1")
+		c.CreateSingleReplicaGroup("n1")
 		c.Spawn("one", "single")
 		if got := c.Must("DELETE", "/v1/resource-definitions/single/resources/n1", nil); !hasMessage(got,
 			"The last replica of resource") {

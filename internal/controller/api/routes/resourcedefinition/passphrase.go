@@ -23,16 +23,16 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := volumekey.Seal(tx, "new_passphrase", in.NewPassphrase)
+	sealed, err := volumekey.EncryptPassphrase(tx, "new_passphrase", in.NewPassphrase)
 	if err != nil {
 		return nil, err
 	}
 	encrypted := model.HasLayer(d.Stack, v1.LayerTypeLuks) || (len(d.Stack) == 0 && v.Encrypted)
-	var busy []string
+	var pendingNodes []string
 	for res := range tx.Resources.Under(d.Name) {
 		encrypted = encrypted || volumekey.IsEncrypted(res)
 		if vol, ok := res.Volume(v.Number); ok && vol.FormerKey != "" && res.Deleting == nil {
-			busy = append(busy, res.Node)
+			pendingNodes = append(pendingNodes, res.Node)
 		}
 	}
 	volumeName := describe.VolumeDefinitionName(d.Name, v.Number)
@@ -41,9 +41,9 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInvalidLayerStack, "The %s is not encrypted.", volumeName).
 			Because("its layer list has no LUKS").
 			Fix("Create it with a layer list such as drbd,luks,storage.").Ref("RscDfn", d.Name)
-	case len(busy) > 0:
+	case len(pendingNodes) > 0:
 		return nil, apierror.New(v1.FailInUse, "The passphrase of the %s is still being changed.", volumeName).
-			Because("node %s has not applied the previous change yet", strings.Join(busy, ", ")).
+			Because("node %s has not applied the previous change yet", strings.Join(pendingNodes, ", ")).
 			Fix("Wait until it has (see 'resource list -r %s'), then repeat the command.", d.Name).Ref("RscDfn", d.Name)
 	}
 	if err := rekey(tx, d, v, in.NewPassphrase); err != nil {
@@ -77,7 +77,7 @@ func rekey(tx *model.Tx, d *model.Definition, v model.VolumeDefinition, passphra
 			if next.Volumes[i].Number != v.Number {
 				continue
 			}
-			key, err := volumekey.Seal(tx, "new_passphrase", passphrase)
+			key, err := volumekey.EncryptPassphrase(tx, "new_passphrase", passphrase)
 			if err != nil {
 				return err
 			}

@@ -27,7 +27,7 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 			Fix("Delete the property first.").Ref("RscDfn", d.Name)
 	}
 	if v.Resize != nil && v.Resize.Step != link.GrowStorage {
-		return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.",
+		return apierror.New(v1.FailNotAllUpToDate, "Cannot resize the %s now.",
 			describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("it is growing to %d KiB, and DRBD's metadata has already been moved", v.SizeKiB).
 			Fix("Wait until that has finished ('explain resource %s' shows the progress), then try again.",
@@ -43,7 +43,7 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 		return nil
 	}
 	slices.Sort(problems)
-	return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.",
+	return apierror.New(v1.FailNotAllUpToDate, "Cannot resize the %s now.",
 		describe.VolumeDefinitionName(d.Name, v.Number)).
 		Because("all replicas must be up to date: %s", strings.Join(problems, "; ")).
 		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' "+
@@ -73,15 +73,15 @@ func startResize(w *model.World, d *model.Definition, v *model.VolumeDefinition)
 	}
 	if v.Resize == nil {
 		v.Resize = &model.Resize{
-			FromKiB: v.SizeKiB,
-			NetKiB:  replica.NetKiB(w, d.Name, v.Number),
-			EndKiB:  largestBackingKiB(w, d, v.Number),
+			FromKiB:        v.SizeKiB,
+			NetKiB:         replica.NetKiB(w, d.Name, v.Number),
+			PreviousEndKiB: largestBackingKiB(w, d, v.Number),
 		}
 		return
 	}
 	next := model.Resize{FromKiB: v.Resize.FromKiB, NetKiB: v.Resize.NetKiB}
 	if v.Resize.Step == link.GrowStorage {
-		next.EndKiB = v.Resize.EndKiB
+		next.PreviousEndKiB = v.Resize.PreviousEndKiB
 	}
 	v.Resize = &next
 }
@@ -110,8 +110,8 @@ func changeGross(w *model.World, d *model.Definition, v *model.VolumeDefinition)
 	if v.Gross {
 		return apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.",
 			describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("flag GROSS_SIZE counts DRBD's metadata as part of the size, "+
-				"and the end of a volume may contain data").
+			Because("with the flag GROSS_SIZE, the size includes DRBD's metadata, so the usable size would decrease, "+
+				"and the end of the volume may contain data").
 			Fix("Omit the flag.").Ref("RscDfn", d.Name)
 	}
 	if err := checkResizable(w, d, *v); err != nil {

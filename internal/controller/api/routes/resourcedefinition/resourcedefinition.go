@@ -46,7 +46,7 @@ func Routes() []routes.Route {
 		},
 		{Method: "DELETE", Path: path + "/{resource}", Mask: mask | v1.MaskDelete, Write: Remove},
 		{Method: "GET", Path: path + "/{resource}/sync-status", Read: syncStatus},
-		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceDefinition)},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.PropertyInfoReader(prop.ResourceDefinition)},
 	}, volumeRoutes()...)
 }
 
@@ -60,7 +60,7 @@ func Find(w *model.World, n string) (*model.Definition, error) {
 
 func list(w *model.World, r *routes.Request) (any, error) {
 	filter := routes.NameFilter(r, "resource_definitions")
-	volumes := r.Bool("with_volume_definitions", false)
+	withVolumes := r.Bool("with_volume_definitions", false)
 	offset, limit := routes.PageOf(r)
 	matching := func(yield func(*model.Definition) bool) {
 		for d := range w.Definitions.All {
@@ -71,7 +71,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 	}
 	return routes.Stream(func(yield func(any) bool) {
 		for d := range routes.PageSeq(matching, offset, limit) {
-			if !yield(render.Definition(w, d, volumes)) {
+			if !yield(render.Definition(w, d, withVolumes)) {
 				return
 			}
 		}
@@ -93,7 +93,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'resource_definition' is required").Fix(`Send {"resource_definition":{"name":"…"}}.`)
 	}
 	rd := in.ResourceDefinition
-	spec := definition.Spec{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
+	spec := definition.Spec{Name: rd.Name, ExternalName: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
 		Secret: in.DRBDSecret, Transport: in.DRBDTransportType}
 	for _, l := range rd.LayerData {
 		spec.Stack = append(spec.Stack, l.Type)
@@ -223,11 +223,11 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("resource")
 	d, ok := tx.Definitions.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.DefinitionName(n), "RscDfn", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.DefinitionName(n), "RscDfn", n)}, nil
 	}
 	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
-		// Otherwise the target would export, and later delete, the next resource with this name.
-		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' belongs to a target.", d.Name).
+		// Otherwise the gateway target would export, and later delete, the next resource with this name.
+		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' belongs to a gateway target.", d.Name).
 			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).
 			Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
 	}

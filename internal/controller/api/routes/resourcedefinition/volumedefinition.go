@@ -41,7 +41,7 @@ func volumeRoutes() []routes.Route {
 		{Method: "PUT", Path: vd + "/{volume_number}/encryption-passphrase", Mask: mask | v1.MaskModify,
 			Body: routes.New[v1.VolumeDefinitionModifyPassphrase], Write: modifyPassphrase},
 		{Method: "DELETE", Path: vd + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: RemoveVolume},
-		{Method: "GET", Path: vd + "/properties/info", Read: routes.Infos(prop.VolumeDefinition)},
+		{Method: "GET", Path: vd + "/properties/info", Read: routes.PropertyInfoReader(prop.VolumeDefinition)},
 	}
 }
 
@@ -238,7 +238,8 @@ func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundVolumeDefinition {
 		return []v1.ApiCallRc{
-			apicall.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number")),
+			apicall.NothingToDelete("volume definition", "RscDfn", r.Param("resource"), "VlmNr",
+				r.Param("volume_number")),
 		}, nil
 	}
 	if err != nil {

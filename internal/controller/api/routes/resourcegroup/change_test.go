@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -61,8 +61,8 @@ func TestBalanceIntervalAppliesImmediately(t *testing.T) {
 	})
 }
 
-// TestFilterPoolNames checks that a group's filter rejects an invalid pool name, warns about a pool that does
-// not exist, and that an empty string clears a rule.
+// TestFilterPoolNames checks that a group's filter rejects an invalid pool name and warns about a pool that
+// does not exist, and that an empty string clears a filter setting.
 func TestFilterPoolNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 1)
@@ -83,8 +83,8 @@ func TestFilterPoolNames(t *testing.T) {
 			StoragePoolList: []string{""},
 			ReplicasOnSame:  []string{""},
 		}))
-		if f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").
-			SelectFilter; len(f.StoragePoolList)+len(f.ReplicasOnSame) > 0 {
+		f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").SelectFilter
+		if len(f.StoragePoolList)+len(f.ReplicasOnSame) > 0 {
 			t.Errorf("the filter was not cleared: %+v", f)
 		}
 	})

@@ -3,7 +3,7 @@ package resourcegroup
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
@@ -17,25 +17,25 @@ func queryRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: path + "/{resource_group}/query-max-volume-size", Read: maxSizesOfGroup},
 		{
-			Method:   "OPTIONS",
-			Path:     "/query-max-volume-size",
-			Body:     routes.New[v1.AutoSelectFilter],
-			Optional: true,
-			Read:     maxSizes,
+			Method:       "OPTIONS",
+			Path:         "/query-max-volume-size",
+			Body:         routes.New[v1.AutoSelectFilter],
+			BodyOptional: true,
+			Read:         maxSizes,
 		},
 		{
-			Method:   "POST",
-			Path:     path + "/{resource_group}/query-size-info",
-			Body:     routes.New[v1.QuerySizeInfoRequest],
-			Optional: true,
-			Read:     sizeInfo,
+			Method:       "POST",
+			Path:         path + "/{resource_group}/query-size-info",
+			Body:         routes.New[v1.QuerySizeInfoRequest],
+			BodyOptional: true,
+			Read:         sizeInfo,
 		},
 		{
-			Method:   "POST",
-			Path:     "/queries/resource-groups/query-all-size-info",
-			Body:     routes.New[v1.QueryAllSizeInfoRequest],
-			Optional: true,
-			Read:     allSizeInfo,
+			Method:       "POST",
+			Path:         "/queries/resource-groups/query-all-size-info",
+			Body:         routes.New[v1.QueryAllSizeInfoRequest],
+			BodyOptional: true,
+			Read:         allSizeInfo,
 		},
 	}
 }
@@ -60,15 +60,15 @@ func maxSizesOfGroup(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return candidates(w, &g.Filter, &model.Definition{Group: g.Name})
+	return maxSizesFor(w, &g.Filter, &model.Definition{Group: g.Name})
 }
 
 func maxSizes(w *model.World, r *routes.Request) (any, error) {
-	return candidates(w, r.Body.(*v1.AutoSelectFilter), &model.Definition{})
+	return maxSizesFor(w, r.Body.(*v1.AutoSelectFilter), &model.Definition{})
 }
 
-// candidates returns the maximum volume sizes for d, a resource definition that does not exist yet.
-func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (any, error) {
+// maxSizesFor returns the maximum volume sizes for d, a resource definition that does not exist yet.
+func maxSizesFor(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (any, error) {
 	if err := placement.CheckNodesExist(w, f); err != nil {
 		return nil, err
 	}
@@ -167,8 +167,8 @@ func nextSpawn(pools []*placer.Pool, v placer.Decision) v1.QuerySizeInfoSpawnRes
 	out := v1.QuerySizeInfoSpawnResult{NodeName: v.Node, StorPoolName: v.Name}
 	for _, p := range pools {
 		if p.Node == v.Node && p.Name == v.Name && p.Thin {
-			out.StorPoolFreeCapacityOversubscriptionRatio, out.StorPoolTotalCapacityOversubscriptionRatio = p.RatioFree,
-				p.RatioTotal
+			out.StorPoolFreeCapacityOversubscriptionRatio = p.RatioFree
+			out.StorPoolTotalCapacityOversubscriptionRatio = p.RatioTotal
 			out.StorPoolOversubscriptionRatio = min(p.RatioFree, p.RatioTotal)
 		}
 	}

@@ -44,7 +44,7 @@ func Routes() []routes.Route {
 			Write:  modify,
 		},
 		{Method: "DELETE", Path: path + "/{resource_group}", Mask: mask | v1.MaskDelete, Write: remove},
-		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceGroup)},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.PropertyInfoReader(prop.ResourceGroup)},
 		{
 			Method:  "POST",
 			Path:    path + "/{resource_group}/spawn",
@@ -54,20 +54,20 @@ func Routes() []routes.Route {
 			Write:   spawn,
 		},
 		{
-			Method:   "POST",
-			Path:     path + "/{resource_group}/adjust",
-			Mask:     mask | v1.MaskModify,
-			Body:     routes.New[v1.ResourceGroupAdjust],
-			Optional: true,
-			Write:    adjust,
+			Method:       "POST",
+			Path:         path + "/{resource_group}/adjust",
+			Mask:         mask | v1.MaskModify,
+			Body:         routes.New[v1.ResourceGroupAdjust],
+			BodyOptional: true,
+			Write:        adjust,
 		},
 		{
-			Method:   "POST",
-			Path:     path + "/adjustall",
-			Mask:     mask | v1.MaskModify,
-			Body:     routes.New[v1.ResourceGroupAdjust],
-			Optional: true,
-			Write:    adjustAll,
+			Method:       "POST",
+			Path:         path + "/adjustall",
+			Mask:         mask | v1.MaskModify,
+			Body:         routes.New[v1.ResourceGroupAdjust],
+			BodyOptional: true,
+			Write:        adjustAll,
 		},
 	}
 	return append(append(routes, volumeGroupRoutes()...), queryRoutes()...)
@@ -106,7 +106,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.Groups.Get(in.Name); ok {
-		return nil, apicall.Exists(v1.FailExistsResourceGroup, describe.GroupName(in.Name)).Ref("RscGrp", in.Name)
+		return nil, apicall.AlreadyExists(v1.FailExistsResourceGroup, describe.GroupName(in.Name)).
+			Ref("RscGrp", in.Name)
 	}
 	props, _, err := apicall.ModifyProps(prop.ResourceGroup, nil, in.Props, nil, nil)
 	if err != nil {
@@ -223,7 +224,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("resource_group")
 	g, ok := tx.Groups.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.GroupName(n), "RscGrp", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.GroupName(n), "RscGrp", n)}, nil
 	}
 	used := 0
 	for range tx.DefinitionsOf(n) {

@@ -96,12 +96,12 @@ func spawnDefinition(
 		stack = append(stack, t)
 	}
 	d, _, err := definition.Create(tx, definition.Spec{
-		Name:      in.ResourceDefinitionName,
-		External:  in.ResourceDefinitionExternalName,
-		Group:     g.Name,
-		Props:     in.ResourceDefinitionProps,
-		Stack:     stack,
-		PeerSlots: peers,
+		Name:         in.ResourceDefinitionName,
+		ExternalName: in.ResourceDefinitionExternalName,
+		Group:        g.Name,
+		Props:        in.ResourceDefinitionProps,
+		Stack:        stack,
+		PeerSlots:    peers,
 	})
 	return d, err
 }

@@ -38,7 +38,7 @@ func volumeGroupRoutes() []routes.Route {
 			Write:  modifyVolumeGroup,
 		},
 		{Method: "DELETE", Path: vg + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: removeVolumeGroup},
-		{Method: "GET", Path: vg + "/properties/info", Read: routes.Infos(prop.VolumeGroup)},
+		{Method: "GET", Path: vg + "/properties/info", Read: routes.PropertyInfoReader(prop.VolumeGroup)},
 	}
 }
 
@@ -130,7 +130,7 @@ func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 		return nil, f
 	}
 	if _, ok := g.Volume(nr); ok {
-		return nil, apicall.Exists(v1.FailExistsVolumeGroup, describe.VolumeGroupName(g.Name, nr))
+		return nil, apicall.AlreadyExists(v1.FailExistsVolumeGroup, describe.VolumeGroupName(g.Name, nr))
 	}
 	v := model.VolumeGroup{Number: nr, UUID: tx.NewUUID()}
 	if v.Props, _, err = apicall.ModifyProps(prop.VolumeGroup, nil, in.Props, nil, nil); err != nil {
@@ -188,7 +188,7 @@ func removeVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	}
 	v, ok := g.Volume(nr)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)}, nil
 	}
 	next := *g
 	next.Volumes = slices.DeleteFunc(slices.Clone(g.Volumes), func(o model.VolumeGroup) bool { return o.Number == nr })

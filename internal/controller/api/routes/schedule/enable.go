@@ -18,27 +18,27 @@ import (
 
 // Properties below Schedule/REMOTE/SCHEDULE/.
 const (
-	namespace          = "Schedule/"
+	propNamespace      = "Schedule/"
 	keyEnabled         = "Enabled"
-	keyNode            = "PrefNode"
-	keyLast            = "LastBackupTime"
-	keyLastInc         = "LastBackupInc"
+	keyPreferredNode   = "PrefNode"
+	keyLastBackupTime  = "LastBackupTime"
+	keyLastIncremental = "LastBackupInc"
 	keyLastRestoreTest = "LastDrillTime"
 	// These keys apply only if the remote is another cluster.
 	keyTarget      = "TargetResourceName"
 	keyTargetGroup = "TargetResourceGroup"
-	keyPools       = "RenameStorpoolMap/"
+	keyPoolRenames = "RenameStorpoolMap/"
 )
 
 // binding is a schedule together with the remote to which it sends backups.
 type binding struct{ remote, schedule string }
 
-func (b binding) key(k string) string { return namespace + b.remote + "/" + b.schedule + "/" + k }
+func (b binding) key(k string) string { return propNamespace + b.remote + "/" + b.schedule + "/" + k }
 
 // parseKey splits a schedule property key into its binding and the remaining key. ok is false for other
 // properties.
 func parseKey(key string) (b binding, rest string, ok bool) {
-	tail, ok := strings.CutPrefix(key, namespace)
+	tail, ok := strings.CutPrefix(key, propNamespace)
 	parts := strings.SplitN(tail, "/", 3)
 	if !ok || len(parts) < 3 {
 		return binding{}, "", false
@@ -113,14 +113,14 @@ func findBinding(w *model.World, r *routes.Request) (binding, error) {
 func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.BackupSchedule)
 	settings := map[string]string{
-		keyEnabled:     "True",
-		keyNode:        in.NodeName,
-		keyTargetGroup: in.DstRscGrp,
-		keyTarget:      in.DstRscName,
-		keyPools + "*": in.DstStorPool,
+		keyEnabled:           "True",
+		keyPreferredNode:     in.NodeName,
+		keyTargetGroup:       in.DstRscGrp,
+		keyTarget:            in.DstRscName,
+		keyPoolRenames + "*": in.DstStorPool,
 	}
 	for from, to := range in.StorPoolRename {
-		settings[keyPools+from] = to
+		settings[keyPoolRenames+from] = to
 	}
 	if in.ForceRestore {
 		settings["ForceRestore"] = "True"
@@ -128,8 +128,8 @@ func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if in.ForceMvRscGrp {
 		settings["ForceResourceGroup"] = "True"
 	}
-	if nodes := replica.Unreplicated(tx.World, in.RscName); in.RscName != "" && in.NodeName == "" && nodes != nil {
-		return nil, replica.NodeRequired(in.RscName, nodes, "--node")
+	if nodes := replica.UnreplicatedNodes(tx.World, in.RscName); in.RscName != "" && in.NodeName == "" && nodes != nil {
+		return nil, replica.NodeRequiredError(in.RscName, nodes, "--node")
 	}
 	if _, known := tx.Nodes.Get(in.NodeName); in.NodeName != "" && !known {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.NodeName), "Node", in.NodeName)
@@ -137,7 +137,7 @@ func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	destination := in.DstRscGrp + in.DstRscName + in.DstStorPool
 	if rem, ok := tx.Remotes.Get(r.Param("remote")); ok && rem.Kind == model.RemoteS3 {
 		if destination != "" || len(in.StorPoolRename) > 0 {
-			tx.Note(routes.NoEffect("dst_rsc_name, dst_rsc_grp, dst_stor_pool, stor_pool_rename",
+			tx.Note(routes.NoEffectWarning("dst_rsc_name, dst_rsc_grp, dst_stor_pool, stor_pool_rename",
 				"a bucket has no resources or storage pools", "Pass these options to 'backup restore'."))
 		}
 	}
@@ -159,7 +159,7 @@ func setBinding(
 	if err != nil {
 		return nil, err
 	}
-	for _, k := range []string{keyLast, keyLastInc, keyLastRestoreTest} {
+	for _, k := range []string{keyLastBackupTime, keyLastIncremental, keyLastRestoreTest} {
 		set[k] = l.props[b.key(k)]
 	}
 	props := withoutBindings(l.props, b.equal)

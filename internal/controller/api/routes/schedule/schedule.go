@@ -61,7 +61,7 @@ func Routes() []routes.Route {
 			NoWait: true,
 		},
 		{Method: "DELETE", Path: bindingPath + "/delete", Mask: mask | v1.MaskDelete, Write: unset, NoWait: true},
-		{Method: "GET", Path: "/view/schedules-by-resource", Read: byResource},
+		{Method: "GET", Path: "/view/schedules-by-resource", Read: listByResource},
 		{Method: "GET", Path: "/view/schedules-by-resource/{resource}", Read: scheduleDetails},
 	}
 }
@@ -102,7 +102,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, exists := tx.Schedules.Get(in.ScheduleName); exists {
-		return nil, apicall.Exists(v1.FailExistsSchedule, displayName(in.ScheduleName)).Ref("Schedule", in.ScheduleName)
+		return nil, apicall.AlreadyExists(v1.FailExistsSchedule, displayName(in.ScheduleName)).
+			Ref("Schedule", in.ScheduleName)
 	}
 	if in.FullCron == "" {
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "Cannot create the schedule.").
@@ -203,7 +204,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("schedule")
 	s, ok := tx.Schedules.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(displayName(n), "Schedule", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(displayName(n), "Schedule", n)}, nil
 	}
 	removeBindings(tx, func(b binding) bool { return model.Key(b.schedule) == model.Key(n) })
 	tx.DeleteSchedule(n)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -17,10 +17,10 @@ import (
 // Properties for automatic snapshots. They can be set on a resource definition, its resource group or the
 // controller.
 const (
-	keyEvery  = "AutoSnapshot/RunEvery"
-	keyPrefix = "AutoSnapshot/Prefix"
-	keyNext   = "AutoSnapshot/NextAutoId"
-	keyKeep   = "AutoSnapshot/Keep"
+	keyIntervalMinutes = "AutoSnapshot/RunEvery"
+	keyPrefix          = "AutoSnapshot/Prefix"
+	keyNextID          = "AutoSnapshot/NextAutoId"
+	keyKeep            = "AutoSnapshot/Keep"
 
 	defaultPrefix = "autoSnap"
 	defaultKeep   = 10
@@ -53,26 +53,26 @@ func intProp(w *model.World, d *model.Definition, key string, fallback int) int 
 // oldest first.
 func automaticSnapshots(w *model.World, definition string) (out []*model.SnapshotDefinition) {
 	for s := range w.Snapshots.Under(definition) {
-		if s.Automatic != nil && s.Deleting == nil {
+		if s.ScheduledAt != nil && s.Deleting == nil {
 			out = append(out, s)
 		}
 	}
-	slices.SortFunc(out, func(a, b *model.SnapshotDefinition) int { return a.Automatic.Compare(*b.Automatic) })
+	slices.SortFunc(out, func(a, b *model.SnapshotDefinition) int { return a.ScheduledAt.Compare(*b.ScheduledAt) })
 	return out
 }
 
-// Due returns the resource definitions for which an automatic snapshot is due. The first snapshot is due as
-// soon as automatic snapshots are enabled.
-func Due(w *model.World, now time.Time) (out []string) {
+// DueAutomatic returns the resource definitions for which an automatic snapshot is due. The first snapshot is
+// due as soon as automatic snapshots are enabled.
+func DueAutomatic(w *model.World, now time.Time) (out []string) {
 	for d := range w.Definitions.All {
-		every := intProp(w, d, keyEvery, 0)
+		intervalMinutes := intProp(w, d, keyIntervalMinutes, 0)
 		ready := d.Deleting == nil && d.Rollback == nil && len(d.Volumes) > 0
-		if every <= 0 || !ready || !hasDiskful(w, d.Name) {
+		if intervalMinutes <= 0 || !ready || !hasDiskful(w, d.Name) {
 			continue
 		}
 		existing := automaticSnapshots(w, d.Name)
 		if len(existing) == 0 ||
-			!now.Before(existing[len(existing)-1].Automatic.Add(time.Duration(every)*time.Minute)) {
+			!now.Before(existing[len(existing)-1].ScheduledAt.Add(time.Duration(intervalMinutes)*time.Minute)) {
 			out = append(out, d.Name)
 		}
 	}
@@ -98,13 +98,13 @@ func RequestAutomatic(tx *model.Tx, definition, group string) error {
 	if !ok {
 		prefix = defaultPrefix
 	}
-	id := intProp(tx.World, d, keyNext, 0)
+	id := intProp(tx.World, d, keyNextID, 0)
 	preferred := fmt.Sprintf("%s%05d", prefix, id)
 	if name.CheckSnapshot(preferred) != nil {
 		preferred = fmt.Sprintf("%s%05d", defaultPrefix, id)
 	}
 	next := *d
-	next.Props = replica.WithProp(d.Props, keyNext, strconv.Itoa(id+1))
+	next.Props = replica.WithProp(d.Props, keyNextID, strconv.Itoa(id+1))
 	tx.PutDefinition(&next)
 	freeName := snapshotting.FreeName(tx.World, d.Name, preferred)
 	if _, _, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: freeName}, group); err != nil {
@@ -113,7 +113,7 @@ func RequestAutomatic(tx *model.Tx, definition, group string) error {
 	s, _ := tx.Snapshots.Get(d.Name, freeName)
 	marked := *s
 	now := tx.Now
-	marked.Automatic = &now
+	marked.ScheduledAt = &now
 	tx.PutSnapshot(&marked)
 	return nil
 }
@@ -129,9 +129,9 @@ func RecordMissed(tx *model.Tx, definition, reason string) {
 	tx.PutDefinition(&next)
 }
 
-// Expired returns the automatic snapshots of a resource definition that no retention rule keeps. They are
-// neither among the newest snapshots nor the newest of a retained hour, day or week.
-func Expired(w *model.World, d *model.Definition, now time.Time) []*model.SnapshotDefinition {
+// ExpiredAutomatic returns the automatic snapshots of a resource definition that no retention setting keeps.
+// They are neither among the newest snapshots nor the newest of a retained hour, day or week.
+func ExpiredAutomatic(w *model.World, d *model.Definition, now time.Time) []*model.SnapshotDefinition {
 	all := automaticSnapshots(w, d.Name)
 	keep := intProp(w, d, keyKeep, defaultKeep)
 	if keep <= 0 || len(all) <= keep {
@@ -143,8 +143,8 @@ func Expired(w *model.World, d *model.Definition, now time.Time) []*model.Snapsh
 		oldest := now.Add(-time.Duration(intProp(w, d, key, 0)) * period)
 		newest := map[int64]string{}
 		for _, s := range all {
-			if s.Automatic.After(oldest) {
-				newest[s.Automatic.UnixNano()/int64(period)] = s.Name
+			if s.ScheduledAt.After(oldest) {
+				newest[s.ScheduledAt.UnixNano()/int64(period)] = s.Name
 			}
 		}
 		for _, n := range newest {
@@ -166,7 +166,7 @@ func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 		next.AutoSnapshotFailure = nil
 		tx.PutDefinition(&next)
 	}
-	for _, s := range Expired(tx.World, d, tx.Now) {
+	for _, s := range ExpiredAutomatic(tx.World, d, tx.Now) {
 		var nodes []string
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)

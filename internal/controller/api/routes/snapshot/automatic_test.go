@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestExpired takes a snapshot every hour for three weeks and checks how many remain.
-func TestExpired(t *testing.T) {
+// TestExpiredAutomatic takes a snapshot every hour for three weeks and checks how many remain.
+func TestExpiredAutomatic(t *testing.T) {
 	start := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
 	for _, c := range []struct {
 		props map[string]string
@@ -37,12 +37,12 @@ func TestExpired(t *testing.T) {
 			tx := w.Begin(env())
 			at := now
 			tx.PutSnapshot(&model.SnapshotDefinition{
-				Definition: "data",
-				Name:       fmt.Sprintf("auto%05d", i),
-				Automatic:  &at,
+				Definition:  "data",
+				Name:        fmt.Sprintf("auto%05d", i),
+				ScheduledAt: &at,
 			})
 			d, _ := tx.Definitions.Get("data")
-			for _, s := range Expired(tx.World, d, now) {
+			for _, s := range ExpiredAutomatic(tx.World, d, now) {
 				tx.DeleteSnapshot("data", s.Name)
 			}
 			w = tx.Commit(uint64(i + 2))
@@ -51,7 +51,7 @@ func TestExpired(t *testing.T) {
 		if len(remaining) != c.want {
 			names := slices.Collect(func(yield func(string) bool) {
 				for _, s := range remaining {
-					if !yield(s.Automatic.Format("Mon 02 15h")) {
+					if !yield(s.ScheduledAt.Format("Mon 02 15h")) {
 						return
 					}
 				}

@@ -27,8 +27,8 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	var nodes []string
 	if in.Node != "" {
 		nodes = []string{in.Node}
-	} else if nodesWithData := replica.Unreplicated(tx.World, source.Name); nodesWithData != nil {
-		return nil, replica.NodeRequired(source.Name, nodesWithData, "--node")
+	} else if nodesWithData := replica.UnreplicatedNodes(tx.World, source.Name); nodesWithData != nil {
+		return nil, replica.NodeRequiredError(source.Name, nodesWithData, "--node")
 	}
 	d, warnings, err := cloneDefinition(tx, source, in)
 	if err != nil {
@@ -37,13 +37,13 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *d
 	next.Clone = &model.Clone{Source: source.Name, Snapshot: snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name)}
 	tx.PutDefinition(&next)
-	r.TakeSnapshots = tx.NewUUID()
+	r.SnapshotGroup = tx.NewUUID()
 	_, notes, err := Request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
-		r.TakeSnapshots)
+		r.SnapshotGroup)
 	if err != nil {
 		return nil, err
 	}
-	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
+	r.AfterSnapshots = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
 		return createCloneReplicas(tx, d.Name, in)
 	}
 	r.Undo = func(tx *model.Tx) error {
@@ -67,7 +67,7 @@ func cloneDefinition(
 		return nil, nil, err
 	}
 	delete(props, replica.KeyQuorumSetBy) // it is set again together with the quorum value
-	spec := definition.Spec{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
+	spec := definition.Spec{Name: in.Name, ExternalName: in.ExternalName, Group: in.ResourceGroup, Props: props,
 		Stack: in.LayerList, PeerSlots: source.DRBD.PeerSlots, Transport: source.DRBD.Transport}
 	if spec.Group == "" {
 		spec.Group = source.Group
@@ -99,8 +99,8 @@ func createCloneReplicas(tx *model.Tx, name string, in *v1.ResourceDefinitionClo
 	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
 }
 
-// cloneStarted builds the response that clients expect for a clone request.
-func cloneStarted(r *routes.Request, rcs []v1.ApiCallRc) any {
+// cloneResponse builds the response that clients expect for a clone request.
+func cloneResponse(r *routes.Request, rcs []v1.ApiCallRc) any {
 	out := v1.ResourceDefinitionCloneStarted{SourceName: r.Param("resource"), CloneName: rcs[0].ObjRefs["RscDfn"]}
 	out.Location = "/v1/resource-definitions/" + out.SourceName + "/clone/" + out.CloneName
 	for i := range rcs {

@@ -24,8 +24,8 @@ import (
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.Snapshot)
 	in.ResourceName = r.Param("resource")
-	r.TakeSnapshots = tx.NewUUID()
-	created, notes, err := Request(tx, in, r.TakeSnapshots)
+	r.SnapshotGroup = tx.NewUUID()
+	created, notes, err := Request(tx, in, r.SnapshotGroup)
 	return append([]v1.ApiCallRc{created}, notes...), err
 }
 
@@ -36,10 +36,10 @@ func createMulti(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no snapshots.").
 			Because("field 'snapshots' is empty").Fix("Specify at least one resource and a snapshot name.")
 	}
-	r.TakeSnapshots = tx.NewUUID()
+	r.SnapshotGroup = tx.NewUUID()
 	var out []v1.ApiCallRc
 	for _, s := range in.Snapshots {
-		created, notes, err := Request(tx, s, r.TakeSnapshots)
+		created, notes, err := Request(tx, s, r.SnapshotGroup)
 		if err != nil {
 			return nil, err
 		}
@@ -48,8 +48,8 @@ func createMulti(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return out, nil
 }
 
-// Request records a snapshot that is to be taken. It fails as a whole if any required part cannot be taken.
-// The notes are warnings about skipped nodes.
+// Request records a snapshot that is to be taken. It fails if any required replica cannot be snapshotted. The
+// notes are warnings about skipped nodes.
 func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
 	d, err := resourcedefinition.Find(tx.World, in.ResourceName)
 	if err != nil {
@@ -59,7 +59,8 @@ func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, 
 		return created, nil, f
 	}
 	if _, exists := tx.Snapshots.Get(d.Name, in.Name); exists {
-		return created, nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, in.Name)).
+		return created, nil, apicall.AlreadyExists(v1.FailExistsSnapshotDefinition,
+			describe.SnapshotName(d.Name, in.Name)).
 			Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
 	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes)
@@ -116,7 +117,7 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 			out = append(out, r)
 			continue
 		}
-		if replica.Unreplicated(w, d.Name) != nil {
+		if replica.UnreplicatedNodes(w, d.Name) != nil {
 			// No other disk has this data, so a snapshot without it would not protect the resource.
 			return nil, nil, f
 		}
@@ -139,9 +140,9 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 		Fix("Create a replica first.").Ref("RscDfn", d.Name)
 }
 
-// fullPercent is the usage of a thin pool above which no snapshot is taken, because later writes would need
-// new space.
-const fullPercent = 98
+// maxUsedPercent is the usage of a thin pool above which no snapshot is taken, because later writes would
+// need new space.
+const maxUsedPercent = 98
 
 // usedPercent returns the data or metadata usage of a pool, whichever is higher.
 func usedPercent(st *model.PoolStatus) float64 {
@@ -167,7 +168,7 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 			"Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
-		return reject(v1.FailSnapshotNotUptodate, "its data is not up to date",
+		return reject(v1.FailSnapshotNotUpToDate, "its data is not up to date",
 			"Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
 	}
 	if reason := snapshotting.FullCopyReason(w, r); reason != "" {
@@ -183,7 +184,7 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 		if ok && st.Problem != nil {
 			return reject(st.Problem.RetCode, st.Problem.Message+": "+st.Problem.Cause, st.Problem.Correction)
 		}
-		if ok && usedPercent(st) > fullPercent {
+		if ok && usedPercent(st) > maxUsedPercent {
 			return reject(v1.FailNotEnoughFreeSpace,
 				fmt.Sprintf("storage pool '%s' is %.0f %% full, and writes after a snapshot need additional space",
 					v.Pool, usedPercent(st)), "Extend the pool, or delete old snapshots.")

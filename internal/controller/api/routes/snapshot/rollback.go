@@ -32,7 +32,8 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				Fix("Use rollback, clone or dynamic, or omit the field.")
 		}
 	}
-	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) && s.Name == d.Rollback.Safety {
+	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) &&
+		s.Name == d.Rollback.SafetySnapshot {
 		return cancelRollback(tx, d, s, r)
 	}
 	return RollBack(tx, s, r)
@@ -47,17 +48,22 @@ func cancelRollback(
 		return nil, err
 	}
 	continueAfterRemoval(r, d.Name)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, ObjRefs: map[string]string{"RscDfn": d.Name},
-		Message: "The rollback of resource '" + d.Name + "' is canceled; its previous data will be restored."}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		ObjRefs: map[string]string{"RscDfn": d.Name},
+		Message: "The rollback of resource '" + d.Name +
+			"' was canceled. The resource returns to the data that it had before the rollback.",
+	}}, nil
 }
 
 func continueAfterRemoval(r *routes.Request, definition string) {
-	r.When = func(w *model.World) bool { return rollback.OldReplicasRemoved(w, definition) }
+	r.CanFinish = func(w *model.World) bool { return rollback.OldReplicasRemoved(w, definition) }
 	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
 }
 
 // RollBack rolls a resource back to one of its snapshots. The current data is kept in a safety snapshot until
-// the replicas have been recreated. RollBack stores the snapshot to take and the follow-up steps in r.
+// the replicas have been recreated. RollBack sets r.SnapshotGroup and the follow-up steps in r, which the
+// caller must execute.
 func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, s.Definition)
 	if err != nil {
@@ -67,16 +73,16 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 		return nil, err
 	}
 	safety := snapshotting.FreeName(tx.World, d.Name, safetyPrefix+strings.ReplaceAll(tx.NewUUID(), "-", "")[:10])
-	r.TakeSnapshots = tx.NewUUID()
-	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, r.TakeSnapshots)
+	r.SnapshotGroup = tx.NewUUID()
+	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, r.SnapshotGroup)
 	if err != nil {
 		return nil, err
 	}
 	requested, _ := tx.Snapshots.Get(d.Name, safety)
 	marked := *requested
-	marked.Safety = &model.Safety{Target: s.Name}
+	marked.Safety = &model.SafetyInfo{Target: s.Name}
 	tx.PutSnapshot(&marked)
-	r.Then = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	r.AfterSnapshots = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, startRollback(tx, d.Name, s.Name, safety, r.SnapshotResult.InUse[model.Key(d.Name)])
 	}
 	r.Undo = func(tx *model.Tx) error {

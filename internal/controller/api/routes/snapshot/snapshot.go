@@ -23,7 +23,7 @@ const path = "/resource-definitions/{resource}/snapshots"
 // Routes returns the snapshot endpoints.
 func Routes() []routes.Route {
 	return []routes.Route{
-		{Method: "GET", Path: "/view/snapshots", Read: view},
+		{Method: "GET", Path: "/view/snapshots", Read: listAll},
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{snapshot}", Read: get},
 		{
@@ -59,12 +59,12 @@ func Routes() []routes.Route {
 			Write:  restoreResource,
 		},
 		{
-			Method:   "POST",
-			Path:     "/resource-definitions/{resource}/snapshot-rollback/{snapshot}",
-			Mask:     v1.MaskSnapshot | v1.MaskModify,
-			Body:     routes.New[v1.SnapshotRollback],
-			Optional: true,
-			Write:    rollBack,
+			Method:       "POST",
+			Path:         "/resource-definitions/{resource}/snapshot-rollback/{snapshot}",
+			Mask:         v1.MaskSnapshot | v1.MaskModify,
+			Body:         routes.New[v1.SnapshotRollback],
+			BodyOptional: true,
+			Write:        rollBack,
 		},
 		{
 			Method:      "POST",
@@ -73,13 +73,13 @@ func Routes() []routes.Route {
 			Mask:        v1.MaskResourceDefinition | v1.MaskCreate,
 			Body:        routes.New[v1.ResourceDefinitionCloneRequest],
 			Write:       clone,
-			WrapSuccess: cloneStarted,
+			WrapSuccess: cloneResponse,
 		},
 		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
 	}
 }
 
-func view(w *model.World, r *routes.Request) (any, error) {
+func listAll(w *model.World, r *routes.Request) (any, error) {
 	nodes, names := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
 	out := []v1.Snapshot{}
 	for s := range w.Snapshots.All {
@@ -113,23 +113,26 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	return render.Snapshot(w, s), nil
 }
 
-// remove marks a snapshot for deletion on all nodes or on the requested nodes. Each node's part is removed
-// when its satellite reports the deletion, and the snapshot is removed with the last part.
+// remove marks a snapshot for deletion on all nodes or on the requested nodes. A node is removed from the
+// snapshot when its satellite reports the deletion, and the snapshot is removed with its last node.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, name := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, name)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name)}, nil
+		return []v1.ApiCallRc{
+			apicall.NothingToDelete(describe.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name),
+		}, nil
 	}
 	var nodes []string
 	var out []v1.ApiCallRc
 	if requested := r.List("nodes"); len(requested) > 0 {
 		for _, n := range requested {
-			if part, has := s.On(n); has {
+			if part, has := s.OnNode(n); has {
 				nodes = append(nodes, part.Node)
 				continue
 			}
-			out = append(out, apicall.Missing(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition,
+			out = append(out, apicall.NothingToDelete(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn",
+				s.Definition,
 				"Snapshot", s.Name, "Node", n))
 		}
 	} else {

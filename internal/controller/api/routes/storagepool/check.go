@@ -3,7 +3,7 @@ package storagepool
 import (
 	"cmp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -13,7 +13,7 @@ import (
 // exist only on special nodes.
 func checkNodeType(n *model.Node, k v1.ProviderKind) error {
 	required := capability.Of(k).NodeType
-	if required == string(n.Type) || (required == "" && !n.Type.Special()) {
+	if required == string(n.Type) || (required == "" && !n.Type.IsSpecial()) {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidNodeType, "Node '%s' cannot have a storage pool of kind %s.", n.Name, k).

@@ -38,7 +38,7 @@ func definitionRoutes() []routes.Route {
 			Mask:   v1.MaskStoragePoolDefinition | v1.MaskDelete,
 			Write:  removeDefinition,
 		},
-		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.StoragePoolDefinition)},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.PropertyInfoReader(prop.StoragePoolDefinition)},
 	}
 }
 
@@ -74,7 +74,8 @@ func createDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.PoolDefinitions.Get(in.StoragePoolName); ok {
-		return nil, apicall.Exists(v1.FailExistsStoragePoolDefinition, describe.PoolDefinitionName(in.StoragePoolName))
+		return nil, apicall.AlreadyExists(v1.FailExistsStoragePoolDefinition,
+			describe.PoolDefinitionName(in.StoragePoolName))
 	}
 	props, _, err := apicall.ModifyProps(prop.StoragePoolDefinition, nil, in.Props, nil, nil)
 	if err != nil {
@@ -107,7 +108,7 @@ func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("storagepool")
 	p, ok := tx.PoolDefinitions.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.PoolDefinitionName(n), "StorPoolDfn", n)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.PoolDefinitionName(n), "StorPoolDfn", n)}, nil
 	}
 	for o := range tx.Pools.All {
 		if model.Key(o.Name) == model.Key(n) {

@@ -43,7 +43,7 @@ func Routes() []routes.Route {
 			Write:  modify,
 		},
 		{Method: "DELETE", Path: path + "/{storagepool}", Mask: v1.MaskStoragePool | v1.MaskDelete, Write: remove},
-		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.StoragePool)},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.PropertyInfoReader(prop.StoragePool)},
 	}, definitionRoutes()...)
 }
 
@@ -52,14 +52,14 @@ func listOfNode(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return routes.Page(r, pools(w, r, routes.Filter{model.Key(n.Name): true})), nil
+	return routes.Page(r, matchingPools(w, r, routes.Filter{model.Key(n.Name): true})), nil
 }
 
 func list(w *model.World, r *routes.Request) (any, error) {
-	return routes.Page(r, pools(w, r, routes.NameFilter(r, "nodes"))), nil
+	return routes.Page(r, matchingPools(w, r, routes.NameFilter(r, "nodes"))), nil
 }
 
-func pools(w *model.World, r *routes.Request, nodes routes.Filter) []v1.StoragePool {
+func matchingPools(w *model.World, r *routes.Request, nodes routes.Filter) []v1.StoragePool {
 	names := routes.NameFilter(r, "storage_pools")
 	out := []v1.StoragePool{}
 	for p := range w.Pools.All {
@@ -114,15 +114,15 @@ func normalizeBacking(props map[string]string) map[string]string {
 	return out
 }
 
-func checkBacking(k v1.ProviderKind, b string) error {
+func checkBacking(k v1.ProviderKind, backing string) error {
 	caps := capability.Of(k)
 	if !caps.Has(capability.Implemented) {
 		return apierror.New(v1.FailInvalidStorageDriver, "Storage pools of kind '%s' are not supported.", k).
 			Because("field 'provider_kind' has an unknown value").
 			Fix("Use %s.", capability.Names(capability.Implemented))
 	}
-	reason := caps.CheckBacking(b)
-	if b == "" && !caps.Has(capability.Diskless) {
+	reason := caps.CheckBacking(backing)
+	if backing == "" && !caps.Has(capability.Diskless) {
 		reason = "property '" + model.KeyPoolBacking + "' is missing"
 	}
 	if reason == "" {
@@ -142,7 +142,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.Pools.Get(n.Name, in.StoragePoolName); ok {
-		return nil, apicall.Exists(v1.FailExistsStoragePool, describe.PoolName(n.Name, in.StoragePoolName)).
+		return nil, apicall.AlreadyExists(v1.FailExistsStoragePool, describe.PoolName(n.Name, in.StoragePoolName)).
 			Ref("Node", n.Name).Ref("StorPoolDfn", in.StoragePoolName)
 	}
 	if !n.Type.HasSatellite() {
@@ -186,6 +186,7 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 		return nil, err
 	}
 	shared := in.SharedSpace
+	// FreeSpaceMgrName is the legacy field for the shared space. Names with a separator are those of unshared pools.
 	if shared == "" && !strings.ContainsAny(in.FreeSpaceMgrName, ":;") {
 		shared = in.FreeSpaceMgrName
 	}
@@ -200,11 +201,11 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 
 // checkBackingUnused rejects a second pool on the same backing storage of a node. Both pools would count the
 // same space, and neither could distinguish its own volumes from those of the other.
-func checkBackingUnused(w *model.World, n string, k v1.ProviderKind, b string) error {
+func checkBackingUnused(w *model.World, n string, k v1.ProviderKind, backing string) error {
 	for p := range w.Pools.Under(n) {
-		if p.Kind == k && capability.Of(k).SameBacking(p.Props[model.KeyPoolBacking], b) {
+		if p.Kind == k && capability.Of(k).SameBacking(p.Props[model.KeyPoolBacking], backing) {
 			return apierror.New(v1.FailExistsStoragePool,
-				"'%s' is already the backing storage of pool '%s' on node '%s'.", b, p.Name, n).
+				"'%s' is already the backing storage of pool '%s' on node '%s'.", backing, p.Name, n).
 				Because("two storage pools on the same backing storage would count the same space twice").
 				Fix("Use the existing pool or different backing storage.")
 		}
@@ -261,7 +262,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, name := r.Param("node"), r.Param("storagepool")
 	p, ok := tx.Pools.Get(n, name)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.PoolName(n, name), "Node", n, "StorPoolDfn", name)}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.PoolName(n, name), "Node", n, "StorPoolDfn", name)}, nil
 	}
 	if model.Key(p.Name) == model.Key(model.DefaultDisklessPool) {
 		return nil, apierror.New(v1.FailInUse, "The storage pool '%s' cannot be deleted.", p.Name).
@@ -278,14 +279,14 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Fix("Delete them first; 'snapshot list -n %s' shows them.", p.Node)
 	}
 	tx.DeletePool(p.Node, p.Name)
-	dropDefinition(tx, p.Name)
+	deleteUnusedDefinition(tx, p.Name)
 	return []v1.ApiCallRc{
 		apicall.Deleted(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name),
 	}, nil
 }
 
-// dropDefinition deletes a storage pool definition that was created implicitly and is no longer used.
-func dropDefinition(tx *model.Tx, p string) {
+// deleteUnusedDefinition deletes a storage pool definition that was created implicitly and is no longer used.
+func deleteUnusedDefinition(tx *model.Tx, p string) {
 	d, ok := tx.PoolDefinitions.Get(p)
 	if !ok || len(d.Props) > 0 || isDefault(p) {
 		return

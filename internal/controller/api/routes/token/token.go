@@ -18,7 +18,7 @@ import (
 
 // KeyEnabled is the cluster property that enables token authentication even if the configuration sets the
 // open mode.
-const KeyEnabled = model.KeyTokens
+const KeyEnabled = model.KeyTokenAuthentication
 
 const (
 	path = "/controller/auth"
@@ -29,7 +29,7 @@ const (
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "POST", Path: path + "/initialize-token-auth", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
-			Body: routes.New[v1.InitAuthTokenRequest], Optional: true, Write: initialize},
+			Body: routes.New[v1.InitAuthTokenRequest], BodyOptional: true, Write: initialize},
 		{Method: "GET", Path: path + "/token", Read: list},
 		{Method: "POST", Path: path + "/token", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
 			Body: routes.New[v1.CreateAuthToken], Write: create},
@@ -70,7 +70,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.CreateAuthToken)
 	t := &model.Token{Description: in.Description, Address: in.IpFilter, Groups: in.ResourceGroups}
 	if in.Description == "" {
-		return nil, invalidField("description", errors.New("it is empty"),
+		return nil, invalidFieldError("description", errors.New("it is empty"),
 			"Describe the user or the purpose of the token.")
 	}
 	var err error
@@ -96,10 +96,10 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	}
 	role, err := authz.ParseRole(in.Role)
 	if err != nil {
-		return "", invalidField("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
+		return "", invalidFieldError("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
 	}
 	if err := authz.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
-		return "", invalidField("resource_groups", err, "Use the role operator, or omit the resource groups.")
+		return "", invalidFieldError("resource_groups", err, "Use the role operator, or omit the resource groups.")
 	}
 	for _, g := range in.ResourceGroups {
 		if _, ok := tx.Groups.Get(g); !ok {
@@ -111,7 +111,7 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 
 // add generates and stores a token, and returns the response that contains it.
 func add(tx *model.Tx, t *model.Token) v1.ApiCallRc {
-	text := authz.Token(tx.Random(authz.TokenBytes))
+	text := authz.EncodeToken(tx.Random(authz.TokenBytes))
 	t.Hash, t.Created = authz.HashToken(text), tx.Now
 	tx.AddToken(t)
 	return v1.ApiCallRc{RetCode: v1.Created, Message: "New token '" + t.Description + "' created.",
@@ -120,7 +120,7 @@ func add(tx *model.Tx, t *model.Token) v1.ApiCallRc {
 		ObjRefs:    map[string]string{"token": text, "id": strconv.FormatInt(t.ID, 10)}}
 }
 
-// dateLength is the length of a date. LINSTOR's clients append a time, which has always been ignored.
+// dateLength is the length of a date. LINSTOR's clients append a time, which is ignored.
 const dateLength = len(time.DateOnly)
 
 // parseExpiry parses an expiry date. The token expires at the start of that day in UTC.
@@ -130,11 +130,11 @@ func parseExpiry(now time.Time, text string) (*time.Time, error) {
 	}
 	at, err := time.Parse(time.DateOnly, text[:min(len(text), dateLength)])
 	if err != nil {
-		return nil, invalidField("expires_at", errors.New("'"+text+"' is not a valid date"),
+		return nil, invalidFieldError("expires_at", errors.New("'"+text+"' is not a valid date"),
 			"Use the format YYYY-MM-DD.")
 	}
 	if !at.After(now) {
-		return nil, invalidField("expires_at", errors.New("the date is not in the future"),
+		return nil, invalidFieldError("expires_at", errors.New("the date is not in the future"),
 			"Specify a later date, or omit it.")
 	}
 	return &at, nil
@@ -145,13 +145,13 @@ func checkAddress(text string) error {
 		return nil
 	}
 	if _, err := netip.ParseAddr(text); err != nil {
-		return invalidField("ip_filter", errors.New("'"+text+"' is not a valid IP address"),
+		return invalidFieldError("ip_filter", errors.New("'"+text+"' is not a valid IP address"),
 			"Specify a single address without a mask or a port.")
 	}
 	return nil
 }
 
-func invalidField(field string, cause error, fix string) error {
+func invalidFieldError(field string, cause error, fix string) error {
 	return apierror.New(v1.FailInvalidRequest, "The token settings are not valid.").
 		Because("field '%s': %v", field, cause).Fix("%s", fix)
 }
@@ -202,8 +202,8 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; it can no longer be used.")}, nil
 }
 
-// initialize implements the request with which LINSTOR's clients enable token authentication. It requires
-// tokens even in the open mode, and returns the first token to the caller.
+// initialize implements the request with which LINSTOR's clients enable token authentication. Afterward,
+// tokens are required even in the open mode. The response contains the first token.
 func initialize(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {

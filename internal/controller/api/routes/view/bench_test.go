@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -47,7 +47,7 @@ func BenchmarkResources(b *testing.B) {
 	req := &routes.Request{Query: url.Values{}}
 	b.ReportAllocs()
 	for b.Loop() {
-		rows, err := resources(w, req)
+		rows, err := listResources(w, req)
 		if err != nil {
 			b.Fatal(err)
 		}

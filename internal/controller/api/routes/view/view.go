@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -15,30 +15,38 @@ import (
 // Routes returns the view endpoints. The storage pool view is in package storagepool.
 func Routes() []routes.Route {
 	return []routes.Route{
-		{Method: "GET", Path: "/view/resources", Read: resources},
-		{Method: "GET", Path: "/stats/nodes", Read: count(func(w *model.World) int { return w.Nodes.Len() })},
-		{Method: "GET", Path: "/stats/storage-pools", Read: count(func(w *model.World) int { return w.Pools.Len() })},
+		{Method: "GET", Path: "/view/resources", Read: listResources},
+		{Method: "GET", Path: "/stats/nodes", Read: countReader(func(w *model.World) int { return w.Nodes.Len() })},
+		{
+			Method: "GET",
+			Path:   "/stats/storage-pools",
+			Read:   countReader(func(w *model.World) int { return w.Pools.Len() }),
+		},
 		{
 			Method: "GET",
 			Path:   "/stats/resource-groups",
-			Read:   count(func(w *model.World) int { return w.Groups.Len() }),
+			Read:   countReader(func(w *model.World) int { return w.Groups.Len() }),
 		},
 		{
 			Method: "GET",
 			Path:   "/stats/resource-definitions",
-			Read:   count(func(w *model.World) int { return w.Definitions.Len() }),
+			Read:   countReader(func(w *model.World) int { return w.Definitions.Len() }),
 		},
-		{Method: "GET", Path: "/stats/resources", Read: count(func(w *model.World) int { return w.Resources.Len() })},
+		{
+			Method: "GET",
+			Path:   "/stats/resources",
+			Read:   countReader(func(w *model.World) int { return w.Resources.Len() }),
+		},
 	}
 }
 
-func count(n func(*model.World) int) func(*model.World, *routes.Request) (any, error) {
+func countReader(n func(*model.World) int) func(*model.World, *routes.Request) (any, error) {
 	return func(w *model.World, _ *routes.Request) (any, error) {
 		return v1.NodeStats{Count: int64(n(w))}, nil
 	}
 }
 
-func resources(w *model.World, r *routes.Request) (any, error) {
+func listResources(w *model.World, r *routes.Request) (any, error) {
 	return routes.Stream(func(yield func(any) bool) {
 		for res := range selectReplicas(w, r) {
 			if !yield(render.ResourceWithVolumes(w, res)) {
@@ -51,8 +59,8 @@ func resources(w *model.World, r *routes.Request) (any, error) {
 // selectReplicas returns the replicas that a request asks for. Without filters, the cost of a page does not
 // depend on its offset; with filters, all preceding replicas must be examined.
 func selectReplicas(w *model.World, r *routes.Request) iter.Seq[*model.Resource] {
-	nodes, names, pools := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources"), routes.NameFilter(r,
-		"storage_pools")
+	nodes, names := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
+	pools := routes.NameFilter(r, "storage_pools")
 	if len(nodes)+len(names)+len(pools)+len(r.List("props")) == 0 {
 		offset, limit := routes.PageOf(r)
 		return routes.PageSeq(w.Resources.From(offset), 0, limit)

@@ -40,7 +40,7 @@ func TestPagination(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, err := resources(w, &routes.Request{Query: q})
+		body, err := listResources(w, &routes.Request{Query: q})
 		if err != nil {
 			t.Fatal(err)
 		}

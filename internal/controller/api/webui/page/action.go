@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -149,7 +149,7 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 	}
 	if len(forms) > maxCalls {
 		return nil, []FieldError{
-			{Message: "An action can change at most " + Count(maxCalls, "object") + ". Select fewer objects."},
+			{Message: "An action can change at most " + FormatCount(maxCalls, "object") + ". Select fewer objects."},
 		}
 	}
 	out := make([]Call, 0, len(forms))
@@ -158,9 +158,8 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 		if len(invalid) > 0 {
 			return nil, invalid
 		}
-		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], func(part string) bool {
-			return part == "" || part == "." || part == ".."
-		}) {
+		isInvalidSegment := func(part string) bool { return part == "" || part == "." || part == ".." }
+		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], isInvalidSegment) {
 			return nil, []FieldError{
 				{
 					Message: "The URL of this page does not specify the object to change. " +
@@ -179,8 +178,8 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 // maxCalls limits the number of calls for one form, because planning each call puts load on the satellites.
 const maxCalls = 200
 
-// Secrets returns the names of the fields whose values must not appear in any page.
-func (a Action) Secrets(f Facts, v url.Values) []string {
+// SecretFields returns the names of the fields whose values must not appear in any page.
+func (a Action) SecretFields(f Facts, v url.Values) []string {
 	var out []string
 	for _, field := range a.Fields(f, v) {
 		if field.Kind == "password" {
@@ -209,8 +208,8 @@ func (p *ActionPage) SetFieldErrors(invalid []FieldError) {
 	}
 }
 
-// AttributeErrors shows each API error next to the fields that it names or whose values it quotes.
-func (p *ActionPage) AttributeErrors(errs []v1.ApiCallRc) {
+// AssignErrorsToFields shows each API error next to the fields that it names or whose values it quotes.
+func (p *ActionPage) AssignErrorsToFields(errs []v1.ApiCallRc) {
 	for i := range p.Fields {
 		f := &p.Fields[i]
 		if f.Kind == "hidden" || f.Value == "" {
@@ -230,7 +229,7 @@ func (p ActionPage) HasInputs() bool {
 	return slices.ContainsFunc(p.Fields, func(f Field) bool { return f.Kind != "hidden" })
 }
 
-func hidden(name string) Field { return Field{Name: name, Kind: "hidden"} }
+func hiddenField(name string) Field { return Field{Name: name, Kind: "hidden"} }
 
 // apiPath builds an API path from unescaped segments.
 func apiPath(parts ...string) string {
@@ -241,7 +240,7 @@ func apiPath(parts ...string) string {
 	return out
 }
 
-func required(v url.Values, fields ...string) []FieldError {
+func checkRequired(v url.Values, fields ...string) []FieldError {
 	var out []FieldError
 	for _, f := range fields {
 		if strings.TrimSpace(v.Get(f)) == "" {

@@ -17,12 +17,12 @@ func exportActions() []Action {
 		"Clients are disconnected, and all data of the export is destroyed. This cannot be undone.", "DELETE", "")
 	remove.Confirm = func(_ Facts, v url.Values) string { return v.Get("export") }
 	return []Action{
-		addExport(), exportAction("start-export", "Start export", "Start ",
+		addExportAction(), exportAction("start-export", "Start export", "Start ",
 			"One of the nodes that have the data is selected to serve the export.", "POST", "start"), stop, remove,
 	}
 }
 
-func toExports(url.Values) Link { return Link{"Exports", "/protection/exports"} }
+func exportsLink(url.Values) Link { return Link{"Exports", "/protection/exports"} }
 
 // gatewayPath builds a path of the gateway API.
 func gatewayPath(parts ...string) string {
@@ -37,28 +37,29 @@ func protocolCommand(kind string) string {
 	return kind
 }
 
-func exportAction(action, button, title, text, method, step string) Action {
-	return Action{Name: action, Button: button, Text: text, Back: toExports,
+func exportAction(action, button, title, text, method, operation string) Action {
+	return Action{Name: action, Button: button, Text: text, Back: exportsLink,
 		Title:  func(v url.Values) string { return title + v.Get("export") },
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("kind"), hidden("export")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("kind"), hiddenField("export")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			path, subcommand := gatewayPath(v.Get("kind"), v.Get("export")), "delete"
-			if step != "" {
-				path, subcommand = path+"/"+step, step
+			if operation != "" {
+				path, subcommand = path+"/"+operation, operation
 			}
 			return Call{
-				Method:  method,
-				Path:    path,
-				Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), subcommand, v.Get("export")),
+				Method: method,
+				Path:   path,
+				Command: commandLine("holdfast", "gateway", protocolCommand(v.Get("kind")), subcommand,
+					v.Get("export")),
 			}, nil
 		}}
 }
 
-func addExport() Action {
+func addExportAction() Action {
 	return Action{
 		Name:   "add-export",
 		Button: "Create export",
-		Back:   toExports,
+		Back:   exportsLink,
 		Title:  func(url.Values) string { return "New export" },
 		Text: "An export makes a volume available to clients outside the cluster. " +
 			"It fails over to another node if the serving node fails.",
@@ -86,7 +87,7 @@ func addExport() Action {
 				{Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			invalid := required(v, "name", "address", "size", "group")
+			invalid := checkRequired(v, "name", "address", "size", "group")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && v.Get("size") != "" {
 				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
@@ -105,7 +106,7 @@ func addExport() Action {
 				Method: "POST",
 				Path:   gatewayPath(v.Get("kind")),
 				Body:   t,
-				Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), "create", id, addr,
+				Command: commandLine("holdfast", "gateway", protocolCommand(v.Get("kind")), "create", id, addr,
 					sizeArg(kib), "--resource-group", v.Get("group")),
 			}, invalid
 		},

@@ -13,10 +13,11 @@ import (
 )
 
 func groupActions() []Action {
-	return []Action{addGroup(), changeGroup(), deleteGroup(), moveToGroup(), adjust()}
+	return []Action{addGroupAction(), changeGroupAction(), deleteGroupAction(), moveToGroupAction(),
+		adjustGroupAction()}
 }
 
-func toGroups(url.Values) Link { return Link{"Groups", "/groups"} }
+func groupsLink(url.Values) Link { return Link{"Groups", "/groups"} }
 
 // groupField returns a field for selecting a resource group.
 func groupField(f Facts) Field {
@@ -66,11 +67,11 @@ func policyFields(f Facts, g *model.Group) []Field {
 	}
 	if pools := requiredPools(g); len(pools) > 0 {
 		pool.Value = strings.Join(pools, ",")
-		ensureOption(&pool, pool.Value, And(pools))
+		ensureOption(&pool, pool.Value, JoinWithAnd(pools))
 	}
 	if keys := g.Filter.ReplicasOnDifferent; len(keys) > 0 {
 		spread.Value = strings.Join(keys, ",")
-		ensureOption(&spread, spread.Value, And(trimAux(keys)))
+		ensureOption(&spread, spread.Value, JoinWithAnd(trimAux(keys)))
 	}
 	return []Field{replicas, pool, spread}
 }
@@ -118,11 +119,11 @@ func parsePolicy(v url.Values, modify bool) (*v1.AutoSelectFilter, []string) {
 	return f, args
 }
 
-func addGroup() Action {
+func addGroupAction() Action {
 	return Action{
 		Name:   "add-group",
 		Button: "Create group",
-		Back:   toGroups,
+		Back:   groupsLink,
 		Title:  func(url.Values) string { return "New resource group" },
 		Text:   "Volumes are created from a resource group and follow its policy.",
 		Fields: func(f Facts, _ url.Values) []Field {
@@ -135,31 +136,32 @@ func addGroup() Action {
 				Method:  "POST",
 				Path:    "/v1/resource-groups",
 				Body:    v1.ResourceGroup{Name: n, SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "create", n}, args...)...),
-			}, required(v, "name")
+				Command: commandLine(append([]string{"linstor", "resource-group", "create", n}, args...)...),
+			}, checkRequired(v, "name")
 		},
 	}
 }
 
-func changeGroup() Action {
+func changeGroupAction() Action {
 	return Action{
 		Name:   "change-group",
 		Button: "Save group",
-		Back:   toGroups,
+		Back:   groupsLink,
 		Title:  func(v url.Values) string { return "Edit group " + v.Get("group") },
 		Text:   "Volumes with too few replicas get additional replicas immediately. Existing replicas are not moved.",
 		Warn:   misplacedWarning,
 		Fields: func(f Facts, v url.Values) []Field {
 			g, _ := f.World.Groups.Get(v.Get("group"))
-			return append([]Field{hidden("group")}, policyFields(f, g)...)
+			return append([]Field{hiddenField("group")}, policyFields(f, g)...)
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			filter, args := parsePolicy(v, true)
 			return Call{
-				Method:  "PUT",
-				Path:    apiPath("resource-groups", v.Get("group")),
-				Body:    v1.ResourceGroupModify{SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "modify", v.Get("group")}, args...)...),
+				Method: "PUT",
+				Path:   apiPath("resource-groups", v.Get("group")),
+				Body:   v1.ResourceGroupModify{SelectFilter: filter},
+				Command: commandLine(append([]string{"linstor", "resource-group", "modify", v.Get("group")},
+					args...)...),
 			}, nil
 		},
 	}
@@ -189,70 +191,70 @@ func misplacedWarning(f Facts, v url.Values) string {
 		return ""
 	case n > maxNamedVolumes:
 		return fmt.Sprintf("%s have replicas that would violate the new policy. They are not moved automatically.",
-			Count(n, "volume"))
+			FormatCount(n, "volume"))
 	case n == 1:
 		return names[0] + " has a replica that would violate the new policy. It is not moved automatically."
 	}
-	return And(names) + " have replicas that would violate the new policy. They are not moved automatically."
+	return JoinWithAnd(names) + " have replicas that would violate the new policy. They are not moved automatically."
 }
 
 // maxNamedVolumes is the number of volumes that a warning lists by name.
 const maxNamedVolumes = 8
 
-func deleteGroup() Action {
+func deleteGroupAction() Action {
 	return Action{
 		Name:   "delete-group",
 		Button: "Delete group",
-		Back:   toGroups,
+		Back:   groupsLink,
 		Title:  func(v url.Values) string { return "Delete group " + v.Get("group") },
 		Text:   "The group must not contain any volumes.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("group")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-groups", v.Get("group")),
-				Command: command("linstor", "resource-group", "delete", v.Get("group")),
+				Command: commandLine("linstor", "resource-group", "delete", v.Get("group")),
 			}, nil
 		},
 	}
 }
 
-// moveToGroup moves volumes to another resource group.
-func moveToGroup() Action {
+// moveToGroupAction returns the action that moves volumes to another resource group.
+func moveToGroupAction() Action {
 	return Action{
 		Name:   "join-group",
 		Button: "Move to group",
-		Back:   toVolume,
+		Back:   volumeLink,
 		Split:  splitByVolume,
 		Title:  func(v url.Values) string { return "Move " + volumeSubject(v) + " to another group" },
 		Text:   "The settings of the new group apply from then on. Existing replicas are not moved.",
-		Fields: func(f Facts, _ url.Values) []Field { return []Field{hidden("volume"), groupField(f)} },
+		Fields: func(f Facts, _ url.Values) []Field { return []Field{hiddenField("volume"), groupField(f)} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method: "PUT",
 				Path:   apiPath("resource-definitions", v.Get("volume")),
 				Body:   v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
-				Command: command("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group",
+				Command: commandLine("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group",
 					v.Get("group")),
-			}, required(v, "group")
+			}, checkRequired(v, "group")
 		},
 	}
 }
 
-func adjust() Action {
+func adjustGroupAction() Action {
 	return Action{
 		Name:   "adjust",
 		Button: "Place replicas",
 		Title:  func(v url.Values) string { return "Place the missing replicas of group " + v.Get("group") },
 		Text:   "Volumes that have fewer replicas than their group requires get the missing replicas.",
-		Back:   toGroups,
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
+		Back:   groupsLink,
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("group")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("resource-groups", v.Get("group"), "adjust"),
 				Body:    v1.ResourceGroupAdjust{},
-				Command: command("linstor", "resource-group", "adjust", v.Get("group")),
+				Command: commandLine("linstor", "resource-group", "adjust", v.Get("group")),
 			}, nil
 		},
 	}

@@ -4,22 +4,22 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func interfaceActions() []Action {
-	return []Action{addInterface(), changeInterface(), deleteInterface()}
+	return []Action{addInterfaceAction(), changeInterfaceAction(), deleteInterfaceAction()}
 }
 
-func addInterface() Action {
+func addInterfaceAction() Action {
 	return Action{
 		Name:   "add-interface",
 		Button: "Add interface",
-		Back:   toNode,
+		Back:   nodeLink,
 		Title:  func(v url.Values) string { return "Add a network interface to " + v.Get("node") },
 		Text:   "An additional network of the node. Set the property PrefNic to replicate volumes over it.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("node"), {
+			return []Field{hiddenField("node"), {
 				Name:  "name",
 				Label: "Name",
 				Kind:  "text",
@@ -33,17 +33,17 @@ func addInterface() Action {
 				Method:  "POST",
 				Path:    apiPath("nodes", v.Get("node"), "net-interfaces"),
 				Body:    v1.NetInterface{Name: n, Address: addr},
-				Command: command("linstor", "node", "interface", "create", v.Get("node"), n, addr),
-			}, required(v, "name", "address")
+				Command: commandLine("linstor", "node", "interface", "create", v.Get("node"), n, addr),
+			}, checkRequired(v, "name", "address")
 		},
 	}
 }
 
-func changeInterface() Action {
+func changeInterfaceAction() Action {
 	return Action{
 		Name:   "change-interface",
 		Button: "Save interface",
-		Back:   toNode,
+		Back:   nodeLink,
 		Title:  func(v url.Values) string { return "Edit interface " + v.Get("interface") + " of " + v.Get("node") },
 		Text:   "Volumes remain available; their connections over this interface are reestablished.",
 		Fields: func(f Facts, v url.Values) []Field {
@@ -55,7 +55,7 @@ func changeInterface() Action {
 					}
 				}
 			}
-			return []Field{hidden("node"), hidden("interface"), addr}
+			return []Field{hiddenField("node"), hiddenField("interface"), addr}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			addr := strings.TrimSpace(v.Get("address"))
@@ -63,24 +63,24 @@ func changeInterface() Action {
 				Method: "PUT",
 				Path:   apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
 				Body:   v1.NetInterface{Name: v.Get("interface"), Address: addr},
-				Command: command("linstor", "node", "interface", "modify", v.Get("node"), v.Get("interface"),
+				Command: commandLine("linstor", "node", "interface", "modify", v.Get("node"), v.Get("interface"),
 					"--ip", addr),
-			}, required(v, "address")
+			}, checkRequired(v, "address")
 		},
 	}
 }
 
-func deleteInterface() Action {
+func deleteInterfaceAction() Action {
 	return Action{
 		Name:   "delete-interface",
 		Button: "Remove interface",
-		Back:   toNode,
+		Back:   nodeLink,
 		Title:  func(v url.Values) string { return "Remove interface " + v.Get("interface") + " of " + v.Get("node") },
 		Text:   "Volumes that replicate over it switch to another interface.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node"), hidden("interface")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("node"), hiddenField("interface")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
-				Command: command("linstor", "node", "interface", "delete", v.Get("node"), v.Get("interface"))}, nil
+				Command: commandLine("linstor", "node", "interface", "delete", v.Get("node"), v.Get("interface"))}, nil
 		},
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -12,17 +12,17 @@ import (
 const satellitePort = 3366
 
 func nodeActions() []Action {
-	return []Action{addNode(),
-		evacuate(),
+	return []Action{addNodeAction(),
+		evacuateAction(),
 		nodeAction("restore", "Restore node", "Restore ", "The node accepts new replicas again.", "PUT",
 			"restore", "restore"),
 		nodeAction("reconnect", "Reconnect", "Reconnect to ",
 			"The controller closes its connection to the satellite and connects again. Volumes are not affected.",
 			"PUT", "reconnect", "reconnect"),
-		deleteNode(), maintenanceAction(false), maintenanceAction(true), declareLost()}
+		deleteNodeAction(), maintenanceAction(false), maintenanceAction(true), declareLostAction()}
 }
 
-func evacuate() Action {
+func evacuateAction() Action {
 	return nodeAction("evacuate", "Evacuate node", "Evacuate ",
 		"Its replicas are recreated on other nodes and removed from this node once the new replicas are up to date. "+
 			"Volumes remain available.", "PUT", "evacuate", "evacuate")
@@ -30,12 +30,13 @@ func evacuate() Action {
 
 // Properties that exclude a node from automatic placement and eviction.
 const (
-	keyTarget = "AutoplaceTarget"
-	keyEvict  = "DrbdOptions/AutoEvictAllowEviction"
+	keyAutoplaceTarget = "AutoplaceTarget"
+	keyAllowEviction   = "DrbdOptions/AutoEvictAllowEviction"
 )
 
 func isInMaintenance(n *model.Node) bool {
-	return strings.EqualFold(n.Props[keyTarget], "false") && strings.EqualFold(n.Props[keyEvict], "false")
+	return strings.EqualFold(n.Props[keyAutoplaceTarget], "false") &&
+		strings.EqualFold(n.Props[keyAllowEviction], "false")
 }
 
 // maintenanceAction returns the action that starts or ends the maintenance of a node.
@@ -48,21 +49,19 @@ func maintenanceAction(end bool) Action {
 			"The node accepts new replicas again, and is evicted if it remains offline.", "PUT", "", "")
 	}
 	a.Call = func(v url.Values) (Call, []FieldError) {
-		body, value := v1.NodeModify{OverrideProps: map[string]string{
-			keyTarget: "false",
-			keyEvict:  "false",
-		}}, []string{"false"}
+		body := v1.NodeModify{OverrideProps: map[string]string{keyAutoplaceTarget: "false", keyAllowEviction: "false"}}
+		value := []string{"false"}
 		if end {
-			body, value = v1.NodeModify{DeleteProps: []string{keyTarget, keyEvict}}, nil
+			body, value = v1.NodeModify{DeleteProps: []string{keyAutoplaceTarget, keyAllowEviction}}, nil
 		}
 		set := func(key string) string {
-			return command(append([]string{"linstor", "node", "set-property", v.Get("node"), key}, value...)...)
+			return commandLine(append([]string{"linstor", "node", "set-property", v.Get("node"), key}, value...)...)
 		}
 		return Call{
 			Method:  "PUT",
 			Path:    apiPath("nodes", v.Get("node")),
 			Body:    body,
-			Command: set(keyTarget) + "\n" + set(keyEvict),
+			Command: set(keyAutoplaceTarget) + "\n" + set(keyAllowEviction),
 		}, nil
 	}
 	return a
@@ -70,38 +69,42 @@ func maintenanceAction(end bool) Action {
 
 // nodeAction returns an action whose only parameter is the node.
 func nodeAction(name, button, title, text, method, path, subcommand string) Action {
-	return Action{Name: name, Button: button, Text: text, Back: toNode,
+	return Action{Name: name, Button: button, Text: text, Back: nodeLink,
 		Title:  func(v url.Values) string { return title + v.Get("node") },
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("node")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			p := apiPath("nodes", v.Get("node"))
 			if path != "" {
 				p += "/" + path
 			}
-			return Call{Method: method, Path: p, Command: command("linstor", "node", subcommand, v.Get("node"))}, nil
+			return Call{
+				Method:  method,
+				Path:    p,
+				Command: commandLine("linstor", "node", subcommand, v.Get("node")),
+			}, nil
 		}}
 }
 
-func declareLost() Action {
+func declareLostAction() Action {
 	a := nodeAction("lost", "Declare lost", "",
 		"Use this for a host that will never return. Its replicas are removed from the database, "+
 			"and data that exists only on this host is lost.", "DELETE", "lost", "lost")
 	a.Title = func(v url.Values) string { return "Declare " + v.Get("node") + " lost" }
 	a.Confirm = func(_ Facts, v url.Values) string { return v.Get("node") }
-	a.Back = toNodes
+	a.Back = nodesLink
 	return a
 }
 
-func deleteNode() Action {
+func deleteNodeAction() Action {
 	a := nodeAction("delete-node", "Delete node", "Delete ", "The node must not have any replicas.", "DELETE",
 		"", "delete")
-	a.Back = toNodes
+	a.Back = nodesLink
 	return a
 }
 
-func toNodes(url.Values) Link { return Link{"Nodes", "/nodes"} }
+func nodesLink(url.Values) Link { return Link{"Nodes", "/nodes"} }
 
-func addNode() Action {
+func addNodeAction() Action {
 	return Action{Name: "add-node", Button: "Add node", Title: func(url.Values) string { return "Add node" },
 		Text: "A node is a host that runs the satellite.",
 		Back: func(v url.Values) Link {
@@ -134,7 +137,7 @@ func addNode() Action {
 						SatelliteEncryptionType: "PLAIN",
 					}},
 				},
-				Command: command("linstor", "node", "create", n, addr),
-			}, required(v, "name", "address")
+				Command: commandLine("linstor", "node", "create", n, addr),
+			}, checkRequired(v, "name", "address")
 		}}
 }

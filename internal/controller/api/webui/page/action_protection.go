@@ -11,21 +11,23 @@ import (
 )
 
 func protectionActions() []Action {
-	return []Action{restoreBackup(), verifyBackup(), abortBackup(), addBucket(), deleteRemote(), addSchedule(),
-		deleteSchedule(),
-		toggleSchedule("enable", "Enable", "The first backup is created at the next scheduled time."),
-		toggleSchedule("disable", "Disable",
+	return []Action{restoreBackupAction(), verifyBackupAction(), abortBackupAction(), addBucketAction(),
+		deleteRemoteAction(), addScheduleAction(),
+		deleteScheduleAction(),
+		toggleScheduleAction("enable", "Enable", "The first backup is created at the next scheduled time."),
+		toggleScheduleAction("disable", "Disable",
 			"Existing backups are kept. The setting of a volume overrides that of its group, "+
 				"which overrides the setting for all volumes.")}
 }
 
-// restoreBackup creates a volume from the newest backup of another volume, which may have been deleted.
-func restoreBackup() Action {
+// restoreBackupAction returns the action that creates a volume from the newest backup of another volume,
+// which may have been deleted.
+func restoreBackupAction() Action {
 	return Action{
 		Name:   "restore-backup",
 		Button: "Start restore",
 		Title:  func(url.Values) string { return "Restore a backup" },
-		Back:   toNewVolume,
+		Back:   newVolumeLink,
 		Text:   "The newest backup is restored into a new volume. Nothing is overwritten.",
 		Fields: func(f Facts, _ url.Values) []Field {
 			source := Field{
@@ -55,19 +57,19 @@ func restoreBackup() Action {
 				Method: "POST",
 				Path:   apiPath("remotes", v.Get("remote"), "backups", "restore"),
 				Body:   v1.BackupRestore{SrcRscName: source, TargetRscName: n, NodeName: v.Get("node")},
-				Command: command("linstor", "backup", "restore", v.Get("remote"), v.Get("node"), n,
+				Command: commandLine("linstor", "backup", "restore", v.Get("remote"), v.Get("node"), n,
 					"--resource", source),
-			}, required(v, "remote", "source", "name", "node")
+			}, checkRequired(v, "remote", "source", "name", "node")
 		},
 	}
 }
 
-func addBucket() Action {
+func addBucketAction() Action {
 	return Action{
 		Name:     "add-bucket",
 		Button:   "Add bucket",
 		SkipPlan: true,
-		Back:     toProtection,
+		Back:     protectionLink,
 		Title:    func(url.Values) string { return "Add an S3 bucket" },
 		Text:     "The bucket stores backups. The secret key is stored encrypted and is never displayed.",
 		Fields: func(Facts, url.Values) []Field {
@@ -104,24 +106,24 @@ func addBucket() Action {
 					AccessKey:  get("key"),
 					SecretKey:  get("secret"),
 				},
-				Command: command("linstor", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"),
+				Command: commandLine("linstor", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"),
 					get("region"), get("key")),
-			}, required(v, "name", "endpoint", "bucket", "region", "key", "secret")
+			}, checkRequired(v, "name", "endpoint", "bucket", "region", "key", "secret")
 		},
 	}
 }
 
-func addSchedule() Action {
+func addScheduleAction() Action {
 	return Action{
 		Name:   "add-schedule",
 		Button: "Create schedule",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Title:  func(url.Values) string { return "New backup schedule" },
 		Text:   "The schedule has no effect until it is enabled for volumes.",
 		Fields: scheduleFields,
 		Call: func(v url.Values) (Call, []FieldError) {
-			n, full, incremental := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")),
-				strings.TrimSpace(v.Get("incremental"))
+			n := strings.TrimSpace(v.Get("name"))
+			full, incremental := strings.TrimSpace(v.Get("full")), strings.TrimSpace(v.Get("incremental"))
 			args := []string{"linstor", "schedule", "create", n, full}
 			if incremental != "" {
 				args = append(args, "--incremental-cron", incremental)
@@ -147,19 +149,19 @@ func addSchedule() Action {
 				Method:  "POST",
 				Path:    "/v1/schedules",
 				Body:    body,
-				Command: command(args...),
-			}, required(v, "name", "full")
+				Command: commandLine(args...),
+			}, checkRequired(v, "name", "full")
 		},
 	}
 }
 
-// toggleSchedule returns the action that enables or disables a schedule for the named volumes, or for all
+// toggleScheduleAction returns the action that enables or disables a schedule for the named volumes, or for all
 // volumes if none is named.
-func toggleSchedule(verb, label, text string) Action {
+func toggleScheduleAction(verb, label, text string) Action {
 	return Action{
 		Name:   verb + "-schedule",
 		Button: label + " schedule",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Split:  splitByVolume,
 		Text:   text,
 		Title: func(v url.Values) string {
@@ -173,7 +175,7 @@ func toggleSchedule(verb, label, text string) Action {
 			for s := range f.World.Schedules.All {
 				schedule.Options = append(schedule.Options, Option{s.Name, s.Name})
 			}
-			return []Field{hidden("volume"), schedule, remoteField(f)}
+			return []Field{hiddenField("volume"), schedule, remoteField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			args := []string{"linstor", "backup", "schedule", verb, v.Get("remote"), v.Get("schedule")}
@@ -184,85 +186,85 @@ func toggleSchedule(verb, label, text string) Action {
 				Method:  "PUT",
 				Path:    apiPath("remotes", v.Get("remote"), "backups", "schedule", v.Get("schedule"), verb),
 				Body:    v1.BackupSchedule{RscName: v.Get("volume")},
-				Command: command(args...),
-			}, required(v, "schedule", "remote")
+				Command: commandLine(args...),
+			}, checkRequired(v, "schedule", "remote")
 		},
 	}
 }
 
-func verifyBackup() Action {
+func verifyBackupAction() Action {
 	return Action{
 		Name:   "verify-backup",
 		Button: "Start restore test",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Title:  func(v url.Values) string { return "Verify the newest backup of " + v.Get("volume") },
 		Text: "The backup is restored into a temporary volume, checked, and removed again. " +
 			"The volume itself is not affected.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method: "POST",
 				Path:   apiPath("remotes", v.Get("remote"), "backups", "verify"),
 				Body:   v1.BackupVerify{RscName: v.Get("volume"), Restore: true},
-				Command: command("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"),
+				Command: commandLine("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"),
 					"--restore"),
 			}, nil
 		},
 	}
 }
 
-func abortBackup() Action {
+func abortBackupAction() Action {
 	return Action{
 		Name:   "abort-backup",
 		Button: "Abort transfers",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Title:  func(v url.Values) string { return "Abort the transfers of " + v.Get("volume") },
 		Text: "Its running backups and restores on this remote are aborted, and their partial data is removed. " +
 			"Complete backups are kept.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("remotes", v.Get("remote"), "backups", "abort"),
 				Body:    v1.BackupAbort{RscName: v.Get("volume")},
-				Command: command("linstor", "backup", "abort", v.Get("remote"), v.Get("volume")),
+				Command: commandLine("linstor", "backup", "abort", v.Get("remote"), v.Get("volume")),
 			}, nil
 		},
 	}
 }
 
-func deleteRemote() Action {
+func deleteRemoteAction() Action {
 	return Action{
 		Name:   "delete-remote",
 		Button: "Delete remote",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Title:  func(v url.Values) string { return "Delete remote " + v.Get("remote") },
 		Text: "Holdfast deletes the address and the keys of the remote and sends no more backups to it. " +
 			"Existing backups are not deleted.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("remote")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    "/v1/remotes?remote_name=" + url.QueryEscape(v.Get("remote")),
-				Command: command("linstor", "remote", "delete", v.Get("remote")),
+				Command: commandLine("linstor", "remote", "delete", v.Get("remote")),
 			}, nil
 		},
 	}
 }
 
-func deleteSchedule() Action {
+func deleteScheduleAction() Action {
 	return Action{
 		Name:   "delete-schedule",
 		Button: "Delete schedule",
-		Back:   toProtection,
+		Back:   protectionLink,
 		Title:  func(v url.Values) string { return "Delete schedule " + v.Get("schedule") },
 		Text:   "The schedule creates no more backups. Existing backups are kept.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("schedule")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("schedule")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("schedules", v.Get("schedule")),
-				Command: command("linstor", "schedule", "delete", v.Get("schedule")),
+				Command: commandLine("linstor", "schedule", "delete", v.Get("schedule")),
 			}, nil
 		},
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func replicaActions() []Action {
-	return []Action{addReplica(), makeDiskless(), removeReplica(), moveReplica(), heal()}
+	return []Action{addReplicaAction(), makeDisklessAction(), removeReplicaAction(), moveReplicaAction(), healAction()}
 }
 
 // candidateNodes returns the nodes that have no diskful replica of a volume and may get one.
@@ -21,16 +21,16 @@ func candidateNodes(f Facts, volume string) []Option {
 	})
 }
 
-func addReplica() Action {
+func addReplicaAction() Action {
 	return Action{
 		Name:   "add-replica",
 		Button: "Add replica",
 		Title:  func(v url.Values) string { return "Add a replica of " + volumeSubject(v) },
-		Back:   toVolume,
+		Back:   volumeLink,
 		Split:  splitByVolume,
 		Text:   "The data is synchronized while the volume remains available.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), {
+			return []Field{hiddenField("volume"), {
 				Name:    "node",
 				Label:   "Node",
 				Kind:    "select",
@@ -44,56 +44,58 @@ func addReplica() Action {
 				additional := v1.FlexInt(1)
 				return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "autoplace"),
 					Body:    v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: &additional}},
-					Command: command("linstor", "resource", "create", volume, "--auto-place", "+1")}, nil
+					Command: commandLine("linstor", "resource", "create", volume, "--auto-place", "+1")}, nil
 			}
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", volume, "resources", node, "make-available"),
 				Body:    v1.ResourceMakeAvailable{Diskful: true},
-				Command: command("linstor", "resource", "make-available", node, volume, "--diskful"),
+				Command: commandLine("linstor", "resource", "make-available", node, volume, "--diskful"),
 			}, nil
 		},
 	}
 }
 
-// makeDiskless removes the disk of a replica. The node can still use the volume over the network.
-func makeDiskless() Action {
+// makeDisklessAction returns the action that removes the disk of a replica. The node can still use the volume
+// over the network.
+func makeDisklessAction() Action {
 	return Action{
 		Name:   "make-diskless",
 		Button: "Make diskless",
-		Back:   toVolume,
+		Back:   volumeLink,
 		Title: func(v url.Values) string {
 			return "Make " + v.Get("volume") + " diskless on " + v.Get("node")
 		},
 		Text: "The node then reads and writes over the network. Its local data is destroyed once other replicas " +
 			"are known to be up to date.",
 		Confirm: confirmLastReplica,
-		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("node")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method: "PUT",
 				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk",
 					"diskless"),
-				Command: command("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"), "--diskless"),
+				Command: commandLine("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"),
+					"--diskless"),
 			}, nil
 		},
 	}
 }
 
-func removeReplica() Action {
+func removeReplicaAction() Action {
 	return Action{
 		Name:    "remove-replica",
 		Button:  "Remove replica",
-		Back:    toVolume,
+		Back:    volumeLink,
 		Title:   func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
 		Text:    "The storage of the replica is destroyed, including any data that no other replica has.",
 		Confirm: confirmLastReplica,
-		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("node")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
-				Command: command("linstor", "resource", "delete", v.Get("node"), v.Get("volume")),
+				Command: commandLine("linstor", "resource", "delete", v.Get("node"), v.Get("volume")),
 			}, nil
 		},
 	}
@@ -118,14 +120,14 @@ func confirmLastReplica(f Facts, v url.Values) string {
 	return d.Name
 }
 
-func moveReplica() Action {
-	return Action{Name: "move-replica", Button: "Move replica", Back: toVolume,
+func moveReplicaAction() Action {
+	return Action{Name: "move-replica", Button: "Move replica", Back: volumeLink,
 		Title: func(v url.Values) string {
 			return "Move the replica of " + v.Get("volume") + " from " + v.Get("node")
 		},
 		Text: "The replica is kept until the new replica is up to date.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), hidden("node"), {
+			return []Field{hiddenField("volume"), hiddenField("node"), {
 				Name:    "to",
 				Label:   "Target node",
 				Kind:    "select",
@@ -137,15 +139,16 @@ func moveReplica() Action {
 				Method: "PUT",
 				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk",
 					v.Get("node")),
-				Command: command("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"), "--migrate-from",
+				Command: commandLine("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"),
+					"--migrate-from",
 					v.Get("node")),
-			}, required(v, "to")
+			}, checkRequired(v, "to")
 		}}
 }
 
-// heal reconnects diverged replicas as the doctor proposes.
-func heal() Action {
-	return Action{Name: "heal", Button: "Reconnect replicas", Back: toVolume,
+// healAction returns the action that reconnects diverged replicas as the doctor proposes.
+func healAction() Action {
+	return Action{Name: "heal", Button: "Reconnect replicas", Back: volumeLink,
 		Title: func(v url.Values) string {
 			if v.Get("survivor") == "" {
 				return "Reconnect the replicas of " + v.Get("volume")
@@ -154,7 +157,7 @@ func heal() Action {
 		},
 		Text: "Replicas that have diverged are overwritten with the data of the surviving replica.",
 		Fields: func(_ Facts, v url.Values) []Field {
-			out := []Field{hidden("volume"), hidden("survivor")}
+			out := []Field{hiddenField("volume"), hiddenField("survivor")}
 			if v.Get("survivor") == "" {
 				return out
 			}
@@ -169,9 +172,10 @@ func heal() Action {
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			volume, survivor := v.Get("volume"), v.Get("survivor")
-			req, cmd := v1.DoctorRequest{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
+			req, cmd := v1.DoctorRequest{Reconnect: true}, commandLine("holdfast", "doctor", volume, "--reconnect")
 			if survivor != "" {
-				req, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume,
+				req = v1.DoctorRequest{Survivor: survivor}
+				cmd = commandLine("holdfast", "doctor", volume,
 					"--survivor", survivor)
 				if v.Get("keep") == "no" {
 					req.WithoutSnapshot = true

@@ -12,10 +12,11 @@ import (
 )
 
 func settingActions() []Action {
-	return []Action{setProperty(), unlock(), createPassphrase(), changePassphrase(), logLevel(), revokeToken()}
+	return []Action{setPropertyAction(), unlockAction(), createPassphraseAction(), changePassphraseAction(),
+		logLevelAction(), revokeTokenAction()}
 }
 
-func toSettings(url.Values) Link { return Link{"Settings", "/settings"} }
+func settingsLink(url.Values) Link { return Link{"Settings", "/settings"} }
 
 // onController is the value of the field "on" for cluster-wide properties.
 const onController = "controller"
@@ -38,7 +39,7 @@ func propOwners() map[string]propOwner {
 		onController: {prop.Controller, "controller", nil, "POST", func(url.Values) string {
 			return "/v1/controller/properties"
 		},
-			func(w *model.World, _ url.Values) map[string]string { return w.Props() }, toSettings},
+			func(w *model.World, _ url.Values) map[string]string { return w.Props() }, settingsLink},
 		"node": {prop.Node, "node", []string{"node"}, "PUT", func(v url.Values) string {
 			return apiPath("nodes", v.Get("node"))
 		},
@@ -47,7 +48,7 @@ func propOwners() map[string]propOwner {
 					return n.Props
 				}
 				return nil
-			}, toNode},
+			}, nodeLink},
 		"pool": {prop.StoragePool, "storage-pool", []string{"node", "pool"}, "PUT", func(v url.Values) string {
 			return apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool"))
 		},
@@ -56,7 +57,7 @@ func propOwners() map[string]propOwner {
 					return p.Props
 				}
 				return nil
-			}, toStorage},
+			}, storageLink},
 		"group": {prop.ResourceGroup, "resource-group", []string{"group"}, "PUT", func(v url.Values) string {
 			return apiPath("resource-groups", v.Get("group"))
 		},
@@ -65,7 +66,7 @@ func propOwners() map[string]propOwner {
 					return g.Props
 				}
 				return nil
-			}, toGroups},
+			}, groupsLink},
 		"volume": {prop.ResourceDefinition, "resource-definition", []string{"volume"}, "PUT",
 			func(v url.Values) string { return apiPath("resource-definitions", v.Get("volume")) },
 			func(w *model.World, v url.Values) map[string]string {
@@ -73,7 +74,7 @@ func propOwners() map[string]propOwner {
 					return d.Props
 				}
 				return nil
-			}, toVolume},
+			}, volumeLink},
 	}
 }
 
@@ -84,8 +85,8 @@ func propOwnerOf(v url.Values) propOwner {
 	return propOwners()[onController]
 }
 
-// setProperty sets a property on any kind of object.
-func setProperty() Action {
+// setPropertyAction returns the action that sets a property on any kind of object.
+func setPropertyAction() Action {
 	return Action{
 		Name:   "set-property",
 		Button: "Set property",
@@ -107,7 +108,7 @@ func setProperty() Action {
 		Fields: propertyFields,
 		Call: func(v url.Values) (Call, []FieldError) {
 			key, value := strings.TrimSpace(v.Get("key")), strings.TrimSpace(v.Get("value"))
-			invalid := required(v, "key")
+			invalid := checkRequired(v, "key")
 			if prop.IsSecret(key) {
 				invalid = append(invalid,
 					FieldError{
@@ -127,7 +128,7 @@ func setProperty() Action {
 			if value == "" {
 				body, args = v1.ControllerPropsModify{DeleteProps: []string{key}}, args[:len(args)-1]
 			}
-			return Call{Method: o.method, Path: o.path(v), Body: body, Command: command(args...)}, invalid
+			return Call{Method: o.method, Path: o.path(v), Body: body, Command: commandLine(args...)}, invalid
 		},
 	}
 }
@@ -145,9 +146,9 @@ func objectName(v url.Values, fields []string) string {
 
 func propertyFields(f Facts, v url.Values) []Field {
 	o := propOwnerOf(v)
-	out := []Field{hidden("on")}
+	out := []Field{hiddenField("on")}
 	for _, name := range o.fields {
-		out = append(out, hidden(name))
+		out = append(out, hiddenField(name))
 	}
 	key := Field{
 		Name:  "key",
@@ -173,7 +174,7 @@ func propertyFields(f Facts, v url.Values) []Field {
 	}
 	value.Value = o.props(f.World, v)[k]
 	if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
-		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Description())+
+		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Constraint.Description())+
 			"; leave empty to use the inherited or default value."
 	}
 	return append(out, key, value)
@@ -190,7 +191,7 @@ func passphraseAction(
 		Button:   button,
 		Text:     text,
 		SkipPlan: true,
-		Back:     toSettings,
+		Back:     settingsLink,
 		Title:    func(url.Values) string { return title },
 		Fields:   func(Facts, url.Values) []Field { return fields },
 		Call: func(v url.Values) (Call, []FieldError) {
@@ -198,7 +199,7 @@ func passphraseAction(
 			for _, f := range fields {
 				names = append(names, f.Name)
 			}
-			invalid := required(v, names...)
+			invalid := checkRequired(v, names...)
 			if len(invalid) == 0 && v.Get("new") != v.Get("again") {
 				// The input is not visible, and a mistyped passphrase would make the data inaccessible.
 				invalid = []FieldError{{"again", "The passphrases do not match. Enter the new passphrase twice."}}
@@ -213,13 +214,13 @@ func passphraseAction(
 	}
 }
 
-func unlock() Action {
+func unlockAction() Action {
 	return passphraseAction("unlock", "Unlock", "Enter the master passphrase",
 		"Encrypted volumes become available once the passphrase is entered.", "PATCH", "enter-passphrase",
 		func(v url.Values) any { return v.Get("passphrase") }, secretField("passphrase", "Master passphrase"))
 }
 
-func createPassphrase() Action {
+func createPassphraseAction() Action {
 	return passphraseAction("create-passphrase", "Set passphrase", "Set the master passphrase",
 		"The master passphrase protects the keys of encrypted volumes. Keep it safe: without it, "+
 			"their data is lost after the controller restarts.", "POST", "create-passphrase",
@@ -228,7 +229,7 @@ func createPassphrase() Action {
 		}, secretField("new", "Master passphrase"), secretField("again", "Repeat passphrase"))
 }
 
-func changePassphrase() Action {
+func changePassphraseAction() Action {
 	return passphraseAction("change-passphrase", "Change passphrase", "Change the master passphrase",
 		"Volumes remain available, and their keys do not change.", "PUT", "modify-passphrase",
 		func(v url.Values) any {
@@ -238,11 +239,11 @@ func changePassphrase() Action {
 		secretField("again", "Repeat new passphrase"))
 }
 
-func logLevel() Action {
+func logLevelAction() Action {
 	return Action{
 		Name:   "log-level",
 		Button: "Set log level",
-		Back:   toSettings,
+		Back:   settingsLink,
 		Title:  func(url.Values) string { return "Change the log level" },
 		Text:   "The level applies until the process restarts.",
 		Fields: func(Facts, url.Values) []Field {
@@ -262,8 +263,8 @@ func logLevel() Action {
 			}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			log, args := v1.ControllerConfigLog{Level: v1.LogLevel(v.Get("level"))}, []string{"linstor", "controller",
-				"set-log-level"}
+			log := v1.ControllerConfigLog{Level: v1.LogLevel(v.Get("level"))}
+			args := []string{"linstor", "controller", "set-log-level"}
 			if v.Get("where") == "all" {
 				log, args = v1.ControllerConfigLog{LevelGlobal: log.Level}, append(args, "--global")
 			}
@@ -271,25 +272,25 @@ func logLevel() Action {
 				Method:  "PUT",
 				Path:    "/v1/controller/config",
 				Body:    v1.ControllerConfig{Log: &log},
-				Command: command(append(args, v.Get("level"))...),
-			}, required(v, "level")
+				Command: commandLine(append(args, v.Get("level"))...),
+			}, checkRequired(v, "level")
 		},
 	}
 }
 
-func revokeToken() Action {
+func revokeTokenAction() Action {
 	return Action{
 		Name:   "revoke-token",
 		Button: "Revoke token",
-		Back:   toSettings,
+		Back:   settingsLink,
 		Title:  func(v url.Values) string { return "Revoke token " + v.Get("token") },
 		Text:   "The token can no longer be used.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("token")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("token")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("controller", "auth", "token", v.Get("token")),
-				Command: command("holdfast", "token", "delete", v.Get("token")),
+				Command: commandLine("holdfast", "token", "delete", v.Get("token")),
 			}, nil
 		},
 	}

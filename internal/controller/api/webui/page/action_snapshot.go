@@ -10,30 +10,30 @@ import (
 )
 
 func snapshotActions() []Action {
-	return []Action{takeSnapshot(), deleteSnapshot(), rollBack(), clone(), backUp()}
+	return []Action{takeSnapshotAction(), deleteSnapshotAction(), rollBackAction(), cloneAction(), backUpAction()}
 }
 
-func takeSnapshot() Action {
+func takeSnapshotAction() Action {
 	return Action{
 		Name:   "take-snapshot",
 		Button: "Take snapshot",
 		Title:  func(v url.Values) string { return "Take a snapshot of " + volumeSubject(v) },
-		Back:   toVolume,
+		Back:   volumeLink,
 		Text:   "A snapshot preserves the current data on the same nodes. Writes are suspended briefly.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("volume"), {Name: "name", Label: "Name", Kind: "text"}}
+			return []Field{hiddenField("volume"), {Name: "name", Label: "Name", Kind: "text"}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
 			if all := v["volume"]; len(all) > 1 {
-				return multiSnapshotCall(n, all), required(v, "name")
+				return multiSnapshotCall(n, all), checkRequired(v, "name")
 			}
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots"),
 				Body:    v1.Snapshot{Name: n},
-				Command: command("linstor", "snapshot", "create", v.Get("volume"), n),
-			}, required(v, "name")
+				Command: commandLine("linstor", "snapshot", "create", v.Get("volume"), n),
+			}, checkRequired(v, "name")
 		},
 	}
 }
@@ -48,95 +48,102 @@ func multiSnapshotCall(name string, volumes []string) Call {
 		Method: "POST",
 		Path:   "/v1/actions/snapshot/multi",
 		Body:   body,
-		Command: command(append([]string{"linstor", "snapshot", "create-multiple", name, "--resource_names"},
+		Command: commandLine(append([]string{"linstor", "snapshot", "create-multiple", name, "--resource_names"},
 			volumes...)...),
 	}
 }
 
-func deleteSnapshot() Action {
+func deleteSnapshotAction() Action {
 	return Action{
 		Name:    "delete-snapshot",
 		Button:  "Delete snapshot",
 		Title:   func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") },
-		Back:    toVolume,
+		Back:    volumeLink,
 		Text:    "The volume is not changed. Data that exists only in the snapshot is lost.",
 		Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
-		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("snapshot")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
-				Command: command("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot")),
+				Command: commandLine("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot")),
 			}, nil
 		},
 	}
 }
 
-func rollBack() Action {
+func rollBackAction() Action {
 	return Action{
 		Name:    "roll-back",
 		Button:  "Roll back volume",
 		Title:   func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") },
-		Back:    toVolume,
+		Back:    volumeLink,
 		Text:    "All data written since the snapshot is lost. The volume must not be in use during the rollback.",
 		Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
-		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume"), hiddenField("snapshot")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")),
 				Body:    v1.SnapshotRollback{},
-				Command: command("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot")),
+				Command: commandLine("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot")),
 			}, nil
 		},
 	}
 }
 
-// toNewVolume returns the link to the volume that a form creates from another volume.
-func toNewVolume(v url.Values) Link {
+// newVolumeLink returns the link to the volume that a form creates from another volume.
+func newVolumeLink(v url.Values) Link {
 	if n := strings.TrimSpace(v.Get("name")); n != "" {
 		return Link{n, "/volumes/" + url.PathEscape(n)}
 	}
-	return toVolume(v)
+	return volumeLink(v)
 }
 
-func clone() Action {
+func cloneAction() Action {
 	return Action{
 		Name:   "clone",
 		Button: "Clone volume",
 		Title:  func(v url.Values) string { return "Clone " + v.Get("volume") },
 		Text:   "A clone is a new volume with the same data. The source volume remains available.",
-		Back:   toNewVolume,
+		Back:   newVolumeLink,
 		Fields: func(f Facts, v url.Values) []Field {
-			return withSourceNode(f, v, hidden("volume"),
+			return withSourceNode(f, v, hiddenField("volume"),
 				Field{Name: "name", Label: "Name of the new volume", Kind: "text"})
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
-			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "clone"),
+			return Call{
+					Method:  "POST",
+					Path:    apiPath("resource-definitions", v.Get("volume"), "clone"),
 					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
-					Command: command("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v)},
-				required(v, "name")
+					Command: commandLine("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v),
+				},
+				checkRequired(v, "name")
 		},
 	}
 }
 
-func backUp() Action {
+func backUpAction() Action {
 	return Action{
 		Name:   "back-up",
 		Button: "Start backup",
 		Title:  func(v url.Values) string { return "Back up " + volumeSubject(v) },
-		Back:   toProtection,
+		Back:   protectionLink,
 		Split:  splitByVolume,
 		Text:   "A snapshot is taken and uploaded. Only the changes since the last backup are transferred.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return withSourceNode(f, v, hidden("volume"), remoteField(f))
+			return withSourceNode(f, v, hiddenField("volume"), remoteField(f))
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups"),
-					Body:    v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
-					Command: command("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) + nodeOption(v)},
-				required(v, "remote")
+			return Call{
+					Method: "POST",
+					Path:   apiPath("remotes", v.Get("remote"), "backups"),
+					Body:   v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
+					Command: commandLine("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) +
+						nodeOption(v),
+				},
+				checkRequired(v, "remote")
 		},
 	}
 }
@@ -157,7 +164,7 @@ func withSourceNode(f Facts, v url.Values, fields ...Field) []Field {
 	if len(v["volume"]) != 1 {
 		return fields
 	}
-	nodes := replica.Unreplicated(f.World, v.Get("volume"))
+	nodes := replica.UnreplicatedNodes(f.World, v.Get("volume"))
 	if nodes == nil {
 		return fields
 	}
@@ -173,5 +180,5 @@ func nodeOption(v url.Values) string {
 	if v.Get("node") == "" {
 		return ""
 	}
-	return " " + command("--node", v.Get("node"))
+	return " " + commandLine("--node", v.Get("node"))
 }

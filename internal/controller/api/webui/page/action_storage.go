@@ -5,28 +5,33 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-func storageActions() []Action { return []Action{createPool(), deletePool()} }
+func storageActions() []Action { return []Action{createPoolAction(), deletePoolAction()} }
 
-func toStorage(url.Values) Link { return Link{"Storage", "/storage"} }
+func storageLink(url.Values) Link { return Link{"Storage", "/storage"} }
 
-// createPool creates storage pools from devices, each of which is specified as NODE:PATH. All devices of one
-// node form one pool.
-func createPool() Action {
-	return Action{Name: "create-pool", Button: "Create storage pool", Back: toStorage, Split: splitByNode,
+// createPoolAction returns the action that creates storage pools from devices, each of which is specified as
+// NODE:PATH. All devices of one node form one pool.
+func createPoolAction() Action {
+	return Action{
+		Name:   "create-pool",
+		Button: "Create storage pool",
+		Back:   storageLink,
+		Split:  splitByNode,
 		Title: func(v url.Values) string {
 			if len(v["device"]) == 1 {
 				node, device, _ := strings.Cut(v.Get("device"), ":")
 				return "Use " + device + " on " + node
 			}
-			return "Use " + Count(len(v["device"]), "disk") + " on " + Count(len(splitByNode(v)), "node")
+			return "Use " + FormatCount(len(v["device"]), "disk") + " on " + FormatCount(len(splitByNode(v)), "node")
 		},
-		Text: "The entire device becomes a storage pool. It must be empty, which Holdfast verifies again.",
+		Text: "The entire device becomes a storage pool. It must be empty; " +
+			"Holdfast checks this before it writes to the device.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("device"), {
+			return []Field{hiddenField("device"), {
 				Name:  "name",
 				Label: "Name of the storage pool",
 				Kind:  "text",
@@ -51,9 +56,10 @@ func createPool() Action {
 					PoolName:        n,
 					WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n},
 				},
-				Command: command(append(args, "--pool-name", n, "--storage-pool", n)...),
-			}, required(v, "name", "device")
-		}}
+				Command: commandLine(append(args, "--pool-name", n, "--storage-pool", n)...),
+			}, checkRequired(v, "name", "device")
+		},
+	}
 }
 
 // splitByNode divides a form into one form for the devices of each node.
@@ -82,7 +88,7 @@ func splitByNode(v url.Values) []url.Values {
 // poolKinds returns the kinds of storage pools that can be created on a device, thin kinds first.
 func poolKinds() []Option {
 	var thin, thick []Option
-	for _, k := range capability.Pools(capability.Implemented | capability.OnDevices) {
+	for _, k := range capability.Pools(capability.Implemented | capability.CreatableOnDevices) {
 		features := "thick provisioning"
 		if k.Has(capability.Thin) {
 			features = "thin provisioning"
@@ -100,13 +106,13 @@ func poolKinds() []Option {
 	return append(thin, thick...)
 }
 
-func deletePool() Action {
-	return Action{Name: "delete-pool", Button: "Delete storage pool", Back: toStorage,
+func deletePoolAction() Action {
+	return Action{Name: "delete-pool", Button: "Delete storage pool", Back: storageLink,
 		Title:  func(v url.Values) string { return "Delete storage pool " + v.Get("pool") + " on " + v.Get("node") },
 		Text:   "Holdfast removes the pool from its database. The backing storage remains on the node.",
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node"), hidden("pool")} },
+		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("node"), hiddenField("pool")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool")),
-				Command: command("linstor", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
+				Command: commandLine("linstor", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
 		}}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -166,10 +166,10 @@ func TestNoSecretProperties(t *testing.T) {
 	}
 }
 
-// TestAttributeErrors checks that an API error is shown only next to the field that it refers to.
-func TestAttributeErrors(t *testing.T) {
+// TestAssignErrorsToFields checks that an API error is shown only next to the field that it refers to.
+func TestAssignErrorsToFields(t *testing.T) {
 	d := ActionPage{Fields: []Field{{Name: "name", Value: "web"}, {Name: "size", Value: "2G"}, {Name: "group"}}}
-	d.AttributeErrors([]v1.ApiCallRc{{Message: "Resource definition 'web' exists."}})
+	d.AssignErrorsToFields([]v1.ApiCallRc{{Message: "Resource definition 'web' exists."}})
 	if d.Fields[0].Error != "Resource definition 'web' exists." || d.Fields[1].Error != "" || d.Fields[2].Error != "" {
 		t.Errorf("got %+v", d.Fields)
 	}
@@ -206,7 +206,7 @@ func TestTooManyCalls(t *testing.T) {
 	for i := range maxCalls + 1 {
 		v.Add("volume", fmt.Sprint("vm", i))
 	}
-	calls, invalid := deleteVolume().Calls(v)
+	calls, invalid := deleteVolumeAction().Calls(v)
 	var d ActionPage
 	if d.SetFieldErrors(invalid); len(calls) > 0 || len(d.Errors) != 1 {
 		t.Errorf("got %d calls and the errors %v", len(calls), d.Errors)
@@ -215,7 +215,7 @@ func TestTooManyCalls(t *testing.T) {
 
 // TestCancelLink checks that canceling an action does not link to the object that it would have created.
 func TestCancelLink(t *testing.T) {
-	d := spawn().Form(Facts{World: model.NewWorld()}, url.Values{"name": {"web"}})
+	d := spawnAction().Form(Facts{World: model.NewWorld()}, url.Values{"name": {"web"}})
 	if d.Back.Href != "/volumes" || d.Next.Href != "/volumes/web" {
 		t.Errorf("Back = %s, Next = %s", d.Back.Href, d.Next.Href)
 	}

@@ -11,10 +11,10 @@ import (
 )
 
 func volumeActions() []Action {
-	return []Action{spawn(), grow(), deleteVolume()}
+	return []Action{spawnAction(), growAction(), deleteVolumeAction()}
 }
 
-func spawn() Action {
+func spawnAction() Action {
 	return Action{Name: "spawn", Button: "Create volume", Title: func(url.Values) string { return "New volume" },
 		Text: "The resource group determines the number of replicas and their placement.",
 		Back: func(v url.Values) Link {
@@ -31,7 +31,7 @@ func spawn() Action {
 			}, {Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			invalid := required(v, "name", "size", "group")
+			invalid := checkRequired(v, "name", "size", "group")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && v.Get("size") != "" {
 				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
@@ -43,7 +43,7 @@ func spawn() Action {
 					ResourceDefinitionName: strings.TrimSpace(v.Get("name")),
 					VolumeSizes:            []int64{kib},
 				},
-				Command: command("linstor", "resource-group", "spawn-resources", v.Get("group"),
+				Command: commandLine("linstor", "resource-group", "spawn-resources", v.Get("group"),
 					strings.TrimSpace(v.Get("name")), sizeArg(kib)),
 			}, invalid
 		}}
@@ -54,7 +54,7 @@ func formatReplicas(n int) string {
 	if n == 1 {
 		return "1 replica"
 	}
-	return Number(n) + " replicas"
+	return FormatNumber(n) + " replicas"
 }
 
 // sizeArg formats a size exactly, as a command-line argument.
@@ -70,34 +70,34 @@ func sizeArg(kib int64) string {
 	return strconv.FormatInt(kib, 10) + "KiB"
 }
 
-func grow() Action {
+func growAction() Action {
 	return Action{
 		Name:   "grow",
 		Button: "Grow volume",
 		Title:  func(v url.Values) string { return "Grow " + volumeSubject(v) },
-		Back:   toVolume,
+		Back:   volumeLink,
 		Split:  splitByVolume,
 		Text:   "The volume remains available. A file system on it must be grown afterwards.",
 		Fields: func(f Facts, v url.Values) []Field {
 			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or 500M"}
-			out := []Field{hidden("volume"), size}
+			out := []Field{hiddenField("volume"), size}
 			d, ok := f.World.Definitions.Get(v.Get("volume"))
 			if !ok || len(d.Volumes) == 0 || len(v["volume"]) > 1 {
 				return out
 			}
-			out[1].Help = "Currently " + Size(d.Volumes[0].SizeKiB)
+			out[1].Help = "Currently " + FormatSize(d.Volumes[0].SizeKiB)
 			if len(d.Volumes) == 1 {
 				return out
 			}
 			number := Field{Name: "number", Label: "Volume", Kind: "select"}
 			for _, vd := range d.Volumes {
 				n := strconv.Itoa(vd.Number)
-				number.Options = append(number.Options, Option{n, n + " (currently " + Size(vd.SizeKiB) + ")"})
+				number.Options = append(number.Options, Option{n, n + " (currently " + FormatSize(vd.SizeKiB) + ")"})
 			}
 			return append(out, number)
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			invalid := required(v, "size")
+			invalid := checkRequired(v, "size")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && len(invalid) == 0 {
 				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
@@ -110,14 +110,14 @@ func grow() Action {
 				Method:  "PUT",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
 				Body:    v1.VolumeDefinitionModify{SizeKiB: &kib},
-				Command: command("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib)),
+				Command: commandLine("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib)),
 			}, invalid
 		},
 	}
 }
 
 // confirmDeletion returns the confirmation text: the volume name, or the word "delete" for several volumes.
-// Their number is not used because it changes if some are skipped.
+// The number of volumes is not used as the text, because it changes if some of them are skipped.
 func confirmDeletion(_ Facts, v url.Values) string {
 	if len(v["volume"]) > 1 {
 		return "delete"
@@ -125,7 +125,7 @@ func confirmDeletion(_ Facts, v url.Values) string {
 	return v.Get("volume")
 }
 
-func deleteVolume() Action {
+func deleteVolumeAction() Action {
 	return Action{
 		Name:    "delete-volume",
 		Button:  "Delete with all data",
@@ -134,10 +134,10 @@ func deleteVolume() Action {
 		Text:    "All replicas and their data are destroyed. This cannot be undone.",
 		Confirm: confirmDeletion,
 		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },
-		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume")} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
-				Command: command("linstor", "resource-definition", "delete", v.Get("volume"))}, nil
+				Command: commandLine("linstor", "resource-definition", "delete", v.Get("volume"))}, nil
 		},
 	}
 }

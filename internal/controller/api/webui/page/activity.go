@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Activity is the page that lists alerts, running operations, changes and error reports.
@@ -57,8 +57,8 @@ type Report struct {
 
 // Row limits of the activity page.
 const (
-	activityChanges = 100
-	activityReports = 20
+	maxActivityChanges = 100
+	maxActivityReports = 20
 )
 
 // ShowActivity builds the activity page.
@@ -69,12 +69,12 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 		Periods: []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}},
 	}
 	for _, n := range f.Status.Alerts {
-		if len(out.Alerts) < activityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {
+		if len(out.Alerts) < maxActivityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {
 			out.Alerts = append(out.Alerts, alertRow(n))
 		}
 	}
 	for _, s := range f.Syncs {
-		if len(out.Syncs) < activityChanges && filter.matches(s.Resource+" "+s.From+" "+s.To) {
+		if len(out.Syncs) < maxActivityChanges && filter.matches(s.Resource+" "+s.From+" "+s.To) {
 			out.Syncs = append(out.Syncs, s)
 		}
 	}
@@ -87,7 +87,7 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 		if !filter.matches(c.Object + " " + c.Actor + " " + strings.Join(c.Details, " ")) {
 			continue
 		}
-		if len(out.Changes) == activityChanges {
+		if len(out.Changes) == maxActivityChanges {
 			out.More++
 			continue
 		}
@@ -95,7 +95,7 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 	}
 	for _, r := range reports {
 		row := ShowReport(r)
-		if len(out.Reports) < activityReports && !row.At.Before(start) && filter.matches(row.Node+" "+row.Summary) {
+		if len(out.Reports) < maxActivityReports && !row.At.Before(start) && filter.matches(row.Node+" "+row.Summary) {
 			out.Reports = append(out.Reports, row)
 		}
 	}

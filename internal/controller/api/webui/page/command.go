@@ -6,8 +6,8 @@ import (
 	"unicode"
 )
 
-// command formats a command line that can be pasted into a shell.
-func command(args ...string) string {
+// commandLine formats a command line that can be pasted into a shell.
+func commandLine(args ...string) string {
 	out := make([]string, len(args))
 	for i, a := range args {
 		out[i] = a

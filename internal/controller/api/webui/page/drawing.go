@@ -32,13 +32,13 @@ type Line struct {
 	Tone           Tone
 }
 
-// maxPoints is the largest number of replicas that a drawing can show legibly.
-const maxPoints = 8
+// maxDrawnReplicas is the largest number of replicas that a drawing can show legibly.
+const maxDrawnReplicas = 8
 
 // draw returns the diagram of a volume, or nil if it has fewer than two or too many replicas.
 func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 	rs := replica.Replicas(w, d.Name)
-	if len(rs) < 2 || len(rs) > maxPoints {
+	if len(rs) < 2 || len(rs) > maxDrawnReplicas {
 		return nil
 	}
 	out := &Drawing{}

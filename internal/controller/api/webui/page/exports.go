@@ -25,7 +25,7 @@ func ShowExports(f Facts) Exports {
 			Kind:      string(t.Kind),
 			Volume:    t.Definition,
 			Node:      gateway.ActiveNode(f.World, t),
-			Addresses: And(t.Addresses),
+			Addresses: JoinWithAnd(t.Addresses),
 			Stopped:   t.Stopped,
 			Label:     Label{ToneQuiet, "good", "served"},
 		}

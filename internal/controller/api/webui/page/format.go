@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 )
 
-// Size formats a size in KiB with a binary unit.
-func Size(kib int64) string {
+// FormatSize formats a size in KiB with a binary unit.
+func FormatSize(kib int64) string {
 	if kib < 0 {
-		return "−" + Size(-kib)
+		return "−" + FormatSize(-kib)
 	}
 	v, units := float64(kib), []string{"KiB", "MiB", "GiB", "TiB", "PiB"}
 	i := 0
@@ -27,8 +27,8 @@ func Size(kib int64) string {
 	return strings.TrimSuffix(s, ".0") + " " + units[i]
 }
 
-// Span formats a duration with a single unit.
-func Span(d time.Duration) string {
+// FormatDuration formats a duration with a single unit.
+func FormatDuration(d time.Duration) string {
 	switch {
 	case d < 0:
 		return "0 s"
@@ -42,16 +42,16 @@ func Span(d time.Duration) string {
 	return fmt.Sprintf("%d days", int(d.Hours()/24))
 }
 
-// Count formats a number with a noun, which is pluralized unless the number is 1.
-func Count(n int, noun string) string {
+// FormatCount formats a number with a noun, which is pluralized unless the number is 1.
+func FormatCount(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return Number(n) + " " + noun + "s"
+	return FormatNumber(n) + " " + noun + "s"
 }
 
-// Number formats a number with thin spaces as thousands separators.
-func Number(n int) string {
+// FormatNumber formats a number with thin spaces as thousands separators.
+func FormatNumber(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
 		s = s[:i] + "\u202f" + s[i:]
@@ -59,8 +59,8 @@ func Number(n int) string {
 	return s
 }
 
-// And joins names with commas and a final "and".
-func And(names []string) string {
+// JoinWithAnd joins names with commas and a final "and".
+func JoinWithAnd(names []string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
@@ -75,12 +75,12 @@ func isOrAre(n int) string {
 	return "are"
 }
 
-// fillTone returns the tone for the usage of a storage pool in percent.
-func fillTone(percent float64) Tone {
+// usageTone returns the tone for the usage of a storage pool in percent.
+func usageTone(percent float64) Tone {
 	switch {
-	case percent >= alerts.FillCritical:
+	case percent >= alerts.FillCriticalPercent:
 		return ToneBad
-	case percent >= alerts.FillWarning:
+	case percent >= alerts.FillWarningPercent:
 		return ToneAttention
 	}
 	return ToneQuiet

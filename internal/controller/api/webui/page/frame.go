@@ -1,5 +1,6 @@
 // Package page computes the content of each page of the web UI. Its functions are pure functions from the
-// cluster state to the values that the templates of package view render.
+// cluster state to the values that the templates of package view render. The web UI calls a resource
+// definition a volume, and a gateway target an export.
 //
 // Invariant: pages contain no decision logic of their own. They call the same functions as the API, the rules
 // and the command line, so that all of them report the same state.
@@ -8,7 +9,7 @@ package page
 import (
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -60,7 +60,7 @@ func describePolicy(g *model.Group) string {
 		trimAux(f.ReplicasOnDifferent)}, {"on nodes with the same ", trimAux(f.ReplicasOnSame)},
 		{"not with ", f.NotPlaceWithRsc}, {"layers ", f.LayerStack}} {
 		if len(p.list) > 0 {
-			parts = append(parts, p.prefix+And(p.list))
+			parts = append(parts, p.prefix+JoinWithAnd(p.list))
 		}
 	}
 	return describe.Capitalize(strings.Join(parts, ", "))

@@ -27,7 +27,7 @@ func countExtra(f Facts) extraCounts {
 // headline returns the headline of the overview, which describes the most severe state, and a summary line.
 func headline(f Facts) (Label, string) {
 	r, n, extra := f.Status.Resources, f.Status.Nodes, countExtra(f)
-	nodesOnline := fmt.Sprintf("%d of %s online.", n.Online, Count(n.Total, "node"))
+	nodesOnline := fmt.Sprintf("%d of %s online.", n.Online, FormatCount(n.Total, "node"))
 	if n.Total == 0 {
 		nodesOnline = "There are no nodes."
 	}
@@ -36,13 +36,13 @@ func headline(f Facts) (Label, string) {
 		if k == 1 {
 			plural = singular
 		}
-		return fmt.Sprintf("%s of %s %s.", Number(k), Count(total, "volume"), plural)
+		return fmt.Sprintf("%s of %s %s.", FormatNumber(k), FormatCount(total, "volume"), plural)
 	}
 	switch {
 	case total == 0:
 		return Label{ToneQuiet, "none", "There are no volumes yet."}, nodesOnline
-	case r.Unreachable > 0:
-		return Label{ToneBad, "bad", sentence(r.Unreachable, "is unavailable", "are unavailable")}, nodesOnline
+	case r.Unavailable > 0:
+		return Label{ToneBad, "bad", sentence(r.Unavailable, "is unavailable", "are unavailable")}, nodesOnline
 	case extra.suspended > 0:
 		return Label{ToneBad, "bad", sentence(extra.suspended, "has suspended I/O", "have suspended I/O")}, nodesOnline
 	case extra.standAlone > 0:
@@ -69,12 +69,12 @@ func headline(f Facts) (Label, string) {
 		}, "The controller is in safe mode and sends no instructions to the nodes."
 	case r.Pending > 0:
 		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting for %s to report.",
-			Count(n.Pending, "node"))}, nodesOnline
+			FormatCount(n.Pending, "node"))}, nodesOnline
 	case r.Syncing > 0:
 		return Label{ToneWorking, "working", fmt.Sprintf("All data is accessible; %s %s syncing.",
-			Count(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
+			FormatCount(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
 	case total == 1:
 		return Label{ToneQuiet, "good", "The volume is healthy."}, nodesOnline
 	}
-	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes are healthy.", Number(total))}, nodesOnline
+	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes are healthy.", FormatNumber(total))}, nodesOnline
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -81,7 +81,8 @@ func newChange(w *model.World, e v1.JournalEntry) Change {
 		if i < 0 {
 			continue
 		}
-		// A created or deleted replica is more significant than the accompanying modification of its volume.
+		// Creations and deletions rank before modifications. For example, a new replica is more significant
+		// than the accompanying modification of its volume.
 		rank, pastTense := i, verb+"d"
 		if verb == "modify" {
 			rank, pastTense = i+len(kinds), "changed"
@@ -169,5 +170,5 @@ func formatActors(actors []string) string {
 			out = append(out, a)
 		}
 	}
-	return And(out)
+	return JoinWithAnd(out)
 }

@@ -1,6 +1,6 @@
 package page
 
-import "github.com/holdfast-storage/holdfast/api/v1"
+import v1 "github.com/holdfast-storage/holdfast/api/v1"
 
 // LoginPage is shown when the API denies access or the user wants to log in.
 type LoginPage struct {

@@ -115,9 +115,9 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 func riskLabel(x alerts.Risk) Label {
 	switch {
 	case x.NoData > 0:
-		return Label{ToneAttention, "", Count(x.NoData, "volume") + " without data"}
+		return Label{ToneAttention, "", FormatCount(x.NoData, "volume") + " without data"}
 	case x.NoQuorum > 0:
-		return Label{ToneAttention, "", Count(x.NoQuorum, "volume") + " without quorum"}
+		return Label{ToneAttention, "", FormatCount(x.NoQuorum, "volume") + " without quorum"}
 	}
 	return Label{ToneQuiet, "", "no outage"}
 }
@@ -152,13 +152,13 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 	}
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
 	out.Stale = !w.Online(p.Node)
-	out.Percent, _ = alerts.Fill(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
+	out.Percent, _ = alerts.FillPercent(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
 	if forecast, known := space.Forecast(w, p.Node, p.Name); known {
 		out.FullInDays = forecast.FullInDays
 	}
 	if p.Thin() {
-		fill, _ := alerts.Fill(st)
-		out.Tone, out.MetaPercent = fillTone(fill), max(0, st.MetaPercent)
+		fill, _ := alerts.FillPercent(st)
+		out.Tone, out.MetaPercent = usageTone(fill), max(0, st.MetaPercent)
 	}
 	if st.Problem != nil {
 		out.Tone, out.Problem, out.Fix = ToneAttention, st.Problem.Message, st.Problem.Correction
@@ -213,7 +213,7 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	out := Node{
 		Type:          strings.ToLower(string(n.Type)),
 		Interfaces:    n.Interfaces,
-		Active:        n.Active,
+		Active:        n.ActiveInterface,
 		Evacuating:    n.Evacuating,
 		Evicted:       n.Evicted,
 		InMaintenance: isInMaintenance(n),
@@ -225,8 +225,9 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if st, ok := w.NodeStatus.Get(n.Name); ok {
 		out.Host = st.Host
 		if st.State != model.ConnOnline {
-			out.Since, out.OfflineReason, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)),
-				describe.OfflineCorrection(w, n.Name)
+			out.Since = st.Since
+			out.OfflineReason = describe.Capitalize(describe.OfflineReason(w, n.Name))
+			out.Fix = describe.OfflineCorrection(w, n.Name)
 		}
 		if st.Host != nil {
 			for _, feature := range slices.Sorted(maps.Keys(st.Host.UnsupportedReasons)) {
@@ -240,7 +241,7 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	out.Outcome = failureOutcome(out.Failure, out.Replicas, out.OfflineReason != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)
 	out.addVolumes(f)
-	out.Recent = recentChanges(w, entriesFor(journal, model.Key(n.Name)), overviewRecent)
+	out.Recent = recentChanges(w, entriesFor(journal, model.Key(n.Name)), maxRecentChanges)
 	return out, true
 }
 
@@ -276,14 +277,16 @@ func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
 	case replicas == 0:
 		return Label{ToneQuiet, "good", "This node stores no data."}
 	case len(x.NoData) > 0:
-		return Label{ToneAttention, "attention", Count(len(x.NoData), "volume") + " would be unavailable" + until}
+		return Label{ToneAttention, "attention", FormatCount(len(x.NoData), "volume") + " would be unavailable" + until}
 	case len(x.NoQuorum) > 0:
-		return Label{ToneAttention, "attention", Count(len(x.NoQuorum), "volume") + " would not be writable" + until}
+		return Label{
+			ToneAttention, "attention", FormatCount(len(x.NoQuorum), "volume") + " would not be writable" + until,
+		}
 	case len(x.InUse) > 0:
 		return Label{
 			ToneQuiet, "good",
 			fmt.Sprintf("All data remains accessible, but the applications that use %s on this node would have to be "+
-				"started on another node.", Count(len(x.InUse), "volume")),
+				"started on another node.", FormatCount(len(x.InUse), "volume")),
 		}
 	}
 	return Label{ToneQuiet, "good", "All data remains accessible."}

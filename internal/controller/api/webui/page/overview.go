@@ -6,16 +6,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Row limits of the overview.
 const (
-	overviewAlerts = 12
-	overviewSyncs  = 8
-	overviewRecent = 10
+	maxOverviewAlerts = 12
+	maxOverviewSyncs  = 8
+	maxRecentChanges  = 10
 )
 
 // Overview is the start page. It shows the health of the cluster and the active alerts.
@@ -51,19 +51,19 @@ type AlertRow struct {
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
 	out := Overview{
 		Running:  activeTransfers(f, ""),
-		Capacity: capacity(f.World),
-		Recent:   recentChanges(f.World, journal, overviewRecent),
+		Capacity: poolCapacities(f.World),
+		Recent:   recentChanges(f.World, journal, maxRecentChanges),
 	}
 	out.Headline, out.Summary = headline(f)
-	for _, alert := range f.Status.Alerts[:min(overviewAlerts, len(f.Status.Alerts))] {
+	for _, alert := range f.Status.Alerts[:min(maxOverviewAlerts, len(f.Status.Alerts))] {
 		out.Alerts = append(out.Alerts, alertRow(alert))
 	}
 	out.MoreAlerts = len(f.Status.Alerts) - len(out.Alerts)
 	out.Syncs = f.Syncs
-	if k := len(out.Syncs); k > overviewSyncs {
-		out.Syncs, out.MoreSyncs = out.Syncs[:overviewSyncs], k-overviewSyncs
+	if k := len(out.Syncs); k > maxOverviewSyncs {
+		out.Syncs, out.MoreSyncs = out.Syncs[:maxOverviewSyncs], k-maxOverviewSyncs
 	}
-	out.Running = out.Running[:min(len(out.Running), overviewSyncs)]
+	out.Running = out.Running[:min(len(out.Running), maxOverviewSyncs)]
 	if f.World.Definitions.Len() == 0 {
 		out.Steps = setupSteps(f)
 	}
@@ -79,7 +79,7 @@ func alertRow(alert v1.Alert) AlertRow {
 	case alert.Resource != "":
 		row.Subject = Link{alert.Resource, "/volumes/" + url.PathEscape(alert.Resource)}
 	case alert.Count > 1:
-		row.Subject = Link{Count(alert.Count, "volume"), "/volumes?state=alerts"}
+		row.Subject = Link{FormatCount(alert.Count, "volume"), "/volumes?state=alerts"}
 	}
 	row.Action = alertAction(alert, row.Subject)
 	return row
@@ -91,7 +91,7 @@ const backupCommand = "linstor backup create "
 // alertAction returns the link to the page on which an alert can be resolved.
 func alertAction(alert v1.Alert, subject Link) Link {
 	switch {
-	case alert.Kind == v1.AlertSplit:
+	case alert.Kind == v1.AlertStandAlone:
 		return Link{"View diagnosis", subject.Href}
 	case alert.Kind == v1.AlertLocked:
 		return Link{"Enter passphrase", "/settings"}
@@ -116,7 +116,7 @@ func alertAction(alert v1.Alert, subject Link) Link {
 }
 
 func alertLabel(alert v1.Alert) Label {
-	texts := map[string]string{v1.AlertSplit: "Disconnected", v1.AlertUnreachable: "Unavailable",
+	texts := map[string]string{v1.AlertStandAlone: "Disconnected", v1.AlertUnavailable: "Unavailable",
 		v1.AlertSuspended: "I/O suspended", v1.AlertLocked: "Locked", v1.AlertSafeMode: "Safe mode",
 		v1.AlertUnauthenticated: "No authentication",
 		v1.AlertNode:            "Node offline", v1.AlertFailed: "Failed", v1.AlertPool: "Pool",
@@ -146,7 +146,7 @@ type Capacity struct {
 	FullestPercent float64
 }
 
-func capacity(w *model.World) []Capacity {
+func poolCapacities(w *model.World) []Capacity {
 	byName := map[string]*Capacity{}
 	shared := map[string]bool{}
 	for p := range w.Pools.All {
@@ -178,7 +178,7 @@ func capacity(w *model.World) []Capacity {
 	out := make([]Capacity, 0, len(byName))
 	for _, c := range byName {
 		c.Percent = 100 * float64(c.UsedKiB) / float64(c.TotalKiB)
-		c.Tone = fillTone(c.FullestPercent)
+		c.Tone = usageTone(c.FullestPercent)
 		if c.FullestPercent < c.Percent+10 {
 			c.Fullest = ""
 		}
@@ -196,9 +196,9 @@ type Step struct {
 }
 
 func setupSteps(f Facts) []Step {
-	pools := false
+	hasPools := false
 	for p := range f.World.Pools.All {
-		pools = pools || !p.Diskless()
+		hasPools = hasPools || !p.Diskless()
 	}
 	return []Step{
 		{
@@ -209,7 +209,7 @@ func setupSteps(f Facts) []Step {
 			Action:  Link{"Add node", "/do/add-node"},
 		},
 		{
-			Done:  pools,
+			Done:  hasPools,
 			Title: "Add storage",
 			Text: "Create a storage pool from an unused disk. For an existing volume group or zpool, " +
 				"use 'linstor storage-pool create'.",
@@ -247,7 +247,8 @@ func firstVolumeStep(w *model.World) Step {
 	}
 	out.Text = "With storage on only one node, a volume can have only one replica. " +
 		"Create a resource group with one replica, and then create the volume from it."
-	out.Command, out.Action = "linstor resource-group create single --place-count 1", Link{"New group with one replica",
+	out.Command = "linstor resource-group create single --place-count 1"
+	out.Action = Link{"New group with one replica",
 		"/do/add-group?name=single&replicas=1"}
 	return out
 }

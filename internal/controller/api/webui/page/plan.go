@@ -26,9 +26,9 @@ func MergePlans(a, b v1.Plan) v1.Plan {
 	return out
 }
 
-// planRows is the number of redundancy changes and of object changes that a plan shows before it collapses
+// maxPlanRows is the number of redundancy changes and of object changes that a plan shows before it collapses
 // the rest.
-const planRows = 20
+const maxPlanRows = 20
 
 // Plan is an API plan prepared for display, with warnings and destructive changes first.
 type Plan struct {
@@ -66,8 +66,8 @@ func ShowPlan(p v1.Plan) *Plan {
 	slices.SortStableFunc(out.Changes, func(a, b v1.PlanChange) int {
 		return trueFirst(a.Action == v1.PlanActionDestroy, b.Action == v1.PlanActionDestroy)
 	})
-	out.Redundancy, out.MoreRedundancy = splitAt(out.Redundancy, max(planRows, warned))
-	out.Changes, out.MoreChanges = splitAt(out.Changes, planRows)
+	out.Redundancy, out.MoreRedundancy = splitAt(out.Redundancy, max(maxPlanRows, warned))
+	out.Changes, out.MoreChanges = splitAt(out.Changes, maxPlanRows)
 	return out
 }
 

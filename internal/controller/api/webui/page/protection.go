@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -61,16 +61,16 @@ type ScheduleRow struct{ Name, Full, Incremental, Retention string }
 // RemoteRow is a backup destination outside the cluster.
 type RemoteRow struct{ Name, Kind, Address string }
 
-// ShowProtection builds the protection page, with the least protected volumes first. planned lists the
-// upcoming scheduled backups.
+// ShowProtection builds the protection page, with the least protected volumes first. The parameter planned
+// lists the upcoming scheduled backups.
 func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protection {
 	w := f.World
 	out := Protection{Filter: filter, Running: activeTransfers(f, filter.Text)}
 	next := map[string]time.Time{}
 	for _, p := range planned {
-		if at := time.UnixMilli(p.NextExecTime); p.NextExecTime > 0 &&
-			(next[model.Key(p.RscName)].IsZero() || at.Before(next[model.Key(p.RscName)])) {
-			next[model.Key(p.RscName)] = at
+		key, at := model.Key(p.RscName), time.UnixMilli(p.NextExecTime)
+		if p.NextExecTime > 0 && (next[key].IsZero() || at.Before(next[key])) {
+			next[key] = at
 		}
 	}
 	all := make([]ProtectedRow, 0, w.Definitions.Len())
@@ -121,8 +121,8 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	return out
 }
 
-// maxTransfers is the number of transfers that a page lists.
-const maxTransfers = 50
+// maxTransferRows is the number of transfers that a page lists.
+const maxTransferRows = 50
 
 // activeTransfers returns the oldest running transfers of the volumes whose names contain text.
 func activeTransfers(f Facts, text string) []TransferRow {
@@ -145,7 +145,7 @@ func activeTransfers(f Facts, text string) []TransferRow {
 		out = append(out, row)
 	}
 	slices.SortStableFunc(out, func(a, b TransferRow) int { return a.Since.Compare(b.Since) })
-	return out[:min(len(out), maxTransfers)]
+	return out[:min(len(out), maxTransferRows)]
 }
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
@@ -202,14 +202,14 @@ func protectionHeadline(total, unprotected, failed int) Label {
 	case total == 0:
 		return Label{ToneQuiet, "none", "There are no volumes yet."}
 	case failed > 0:
-		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s failed.", Count(failed, "volume"))}
+		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s failed.", FormatCount(failed, "volume"))}
 	case unprotected == total:
 		return Label{
 			ToneUnknown, "unknown", "No volume has a backup. Replicas do not protect against deletion or user error.",
 		}
 	case unprotected > 0:
 		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.",
-			Number(unprotected), Count(total, "volume"))}
+			FormatNumber(unprotected), FormatCount(total, "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All volumes are backed up."}
 }
@@ -234,16 +234,16 @@ func describeTransfer(t *model.Transfer) string {
 func describeRetention(s *model.Schedule) string {
 	var out []string
 	if s.KeepRemote != nil {
-		out = append(out, Count(int(*s.KeepRemote), "full backup"))
+		out = append(out, FormatCount(int(*s.KeepRemote), "full backup"))
 	}
 	if s.KeepLocal != nil {
-		out = append(out, Count(int(*s.KeepLocal), "snapshot"))
+		out = append(out, FormatCount(int(*s.KeepLocal), "snapshot"))
 	}
 	if len(out) == 0 {
 		return "everything"
 	}
-	return And(out)
+	return JoinWithAnd(out)
 }
 
-// toProtection returns the link to the protection page.
-func toProtection(url.Values) Link { return Link{"Protection", "/protection"} }
+// protectionLink returns the link to the protection page.
+func protectionLink(url.Values) Link { return Link{"Protection", "/protection"} }

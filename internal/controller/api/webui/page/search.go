@@ -90,12 +90,13 @@ func actionHits(w *model.World, key string) []Hit {
 			}
 		}
 	}
-	volumeActions := []searchAction{{"grow", grow()}, {"snapshot", takeSnapshot()}, {"replica", addReplica()},
-		{"clone", clone()}, {"backup", backUp()}, {"delete", deleteVolume()}}
+	volumeActions := []searchAction{{"grow", growAction()}, {"snapshot", takeSnapshotAction()},
+		{"replica", addReplicaAction()},
+		{"clone", cloneAction()}, {"backup", backUpAction()}, {"delete", deleteVolumeAction()}}
 	for d := range w.Definitions.All {
 		match("volume", d.Name, volumeActions)
 	}
-	nodeActions := []searchAction{{"evacuate", evacuate()}, {"maintenance", maintenanceAction(false)}}
+	nodeActions := []searchAction{{"evacuate", evacuateAction()}, {"maintenance", maintenanceAction(false)}}
 	for n := range w.Nodes.All {
 		match("node", n.Name, nodeActions)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
@@ -57,7 +57,7 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 // ShowSettings builds the settings page.
 func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings {
 	out := Settings{Version: version, Scheme: scheme, Encryption: "unset"}
-	if f.World.Crypt() != nil {
+	if f.World.WrappedKey() != nil {
 		out.Encryption = "locked"
 		if _, unlocked := f.World.MasterKey(); unlocked {
 			out.Encryption = "open"

@@ -34,21 +34,23 @@ func splitByVolume(v url.Values) []url.Values {
 // subjectName returns the name of the object of an action, or the number of objects if there are several.
 func subjectName(v url.Values, field, noun string) string {
 	if n := len(v[field]); n > 1 {
-		return Count(n, noun)
+		return FormatCount(n, noun)
 	}
 	return v.Get(field)
 }
 
 func volumeSubject(v url.Values) string { return subjectName(v, "volume", "volume") }
 
-func toVolume(v url.Values) Link {
+func volumeLink(v url.Values) Link {
 	if len(v["volume"]) != 1 {
 		return Link{"Volumes", "/volumes"}
 	}
 	return Link{v.Get("volume"), "/volumes/" + url.PathEscape(v.Get("volume"))}
 }
 
-func toNode(v url.Values) Link { return Link{v.Get("node"), "/nodes/" + url.PathEscape(v.Get("node"))} }
+func nodeLink(v url.Values) Link {
+	return Link{v.Get("node"), "/nodes/" + url.PathEscape(v.Get("node"))}
+}
 
 // ChangesSince returns the changes that users made to the objects of a form after a revision.
 func ChangesSince(w *model.World, journal []v1.JournalEntry, v url.Values, revision int64) []Change {

@@ -38,7 +38,8 @@ type Volume struct {
 	NeedsDiagnosis bool
 	Drawing        *Drawing
 	Deleting       bool
-	// Replicable means that a new disk would be either a replica or the first disk.
+	// Replicable means that a disk can be added: it would either replicate the existing data or be the first
+	// disk.
 	Replicable bool
 	// Misplaced describes the replicas that violate the policy of the group.
 	Misplaced []string
@@ -128,14 +129,15 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	for s := range w.Snapshots.Under(d.Name) {
 		out.Snapshots = append(out.Snapshots, snapshotOf(s))
 	}
-	out.Recent = recentChanges(w, entriesFor(journal, model.Key(d.Name)), overviewRecent)
+	out.Recent = recentChanges(w, entriesFor(journal, model.Key(d.Name)), maxRecentChanges)
 	out.NeedsDiagnosis = d.Deleting == nil && replica.IsReplicated(d) && !repair.LooksHealthy(w, d.Name)
 	return out, true
 }
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
-	out.Modifiable, out.Missing, out.Reason, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing,
+	out.Modifiable = r.Deleting == nil && d.Deleting == nil
+	out.Missing, out.Reason, out.Correction = e.Missing,
 		e.Reason, e.Correction
 	return out
 }

@@ -18,7 +18,7 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 		return Label{ToneBad, "bad", "I/O suspended"}
 	}
 	switch h.State {
-	case alerts.StateUnreachable:
+	case alerts.StateUnavailable:
 		return Label{ToneBad, "bad", "Unavailable"}
 	case alerts.StateUnknown:
 		return Label{ToneAttention, "unknown", "Unknown"}

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// pageRows is the number of table rows on one page.
-const pageRows = 50
+// rowsPerPage is the number of table rows on one page.
+const rowsPerPage = 50
 
 // Volumes is the page that lists the volumes.
 type Volumes struct {
@@ -91,14 +91,14 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 	for g := range f.World.Groups.All {
 		out.Groups = append(out.Groups, g.Name)
 	}
-	type found struct {
+	type match struct {
 		d          *model.Definition
 		h          alerts.Health
 		l          Label
 		violations []string
 	}
-	all := make([]found, 0, out.Total)
-	astray := policyViolations(f.World)
+	all := make([]match, 0, out.Total)
+	violationsOf := policyViolations(f.World)
 	for d := range f.World.Definitions.All {
 		if !filter.matches(f.World, d) {
 			continue
@@ -111,15 +111,15 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		if filter.State == "busy" && l.Tone != ToneWorking {
 			continue
 		}
-		x := found{d: d, h: h, l: l}
+		x := match{d: d, h: h, l: l}
 		if filter.State == "misplaced" {
-			if x.violations = astray(d); len(x.violations) == 0 && len(h.Replicas) >= h.Desired {
+			if x.violations = violationsOf(d); len(x.violations) == 0 && len(h.Replicas) >= h.Desired {
 				continue
 			}
 		}
 		all = append(all, x)
 	}
-	slices.SortStableFunc(all, func(a, b found) int {
+	slices.SortStableFunc(all, func(a, b match) int {
 		switch filter.Sort {
 		case "name":
 			return 0
@@ -156,8 +156,8 @@ func policyViolations(w *model.World) func(*model.Definition) []string {
 
 // paginate sets the pagination for a list of n elements and returns the bounds of the current page.
 func (p *Pagination) paginate(f Filter, n int) (first, last int) {
-	current := min(f.Page, max(1, (n+pageRows-1)/pageRows))
-	first, last = (current-1)*pageRows, min(current*pageRows, n)
+	current := min(f.Page, max(1, (n+rowsPerPage-1)/rowsPerPage))
+	first, last = (current-1)*rowsPerPage, min(current*rowsPerPage, n)
 	if current > 1 {
 		p.Prev = f.Query(f.Sort, current-1)
 	}

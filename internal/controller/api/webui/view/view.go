@@ -94,13 +94,13 @@ func funcs(version string) template.FuncMap {
 	return template.FuncMap{
 		"static":  func(name string) string { return "/web/" + name + "?v=" + version },
 		"nav":     page.Nav,
-		"size":    page.Size,
-		"count":   page.Count,
-		"number":  page.Number,
-		"and":     page.And,
-		"span":    page.Span,
+		"size":    page.FormatSize,
+		"count":   page.FormatCount,
+		"number":  page.FormatNumber,
+		"and":     page.JoinWithAnd, // replaces the built-in function of that name
+		"span":    page.FormatDuration,
 		"percent": func(p float64) string { return fmt.Sprintf("%.0f", p) },
-		"exact":   func(kib int64) string { return page.Number(int(kib)) + " KiB" },
+		"exact":   func(kib int64) string { return page.FormatNumber(int(kib)) + " KiB" },
 		"moment":  newTimestamp,
 		"dict":    dict,
 	}
@@ -114,7 +114,7 @@ type timestamp struct {
 func newTimestamp(now, at time.Time) timestamp {
 	return timestamp{
 		ISO: at.UTC().Format(time.RFC3339),
-		Ago: page.Span(now.Sub(at)),
+		Ago: page.FormatDuration(now.Sub(at)),
 		UTC: at.UTC().Format("2006-01-02 15:04:05 UTC"),
 	}
 }

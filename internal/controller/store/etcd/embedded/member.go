@@ -111,7 +111,7 @@ func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store,
 	bgCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := &Store{DB: db, server: server, cancel: cancel}
 	go s.watch(bgCtx, log)
-	go s.promote(bgCtx, d)
+	go s.promoteLearners(bgCtx, d)
 	return s, nil
 }
 
@@ -239,12 +239,16 @@ func (d Dir) config(ctx context.Context, log *slog.Logger) (*embed.Config, error
 	if err != nil {
 		return nil, err
 	}
-	c.InitialClusterToken, c.InitialCluster, c.ClusterState = "holdfast", id.Name+"="+id.URL, embed.ClusterStateFlagNew
+	c.InitialClusterToken = "holdfast"
+	c.InitialCluster = id.Name + "=" + id.URL
+	c.ClusterState = embed.ClusterStateFlagNew
 	for name, url := range others {
 		c.InitialCluster += "," + name + "=" + url
 		c.ClusterState = embed.ClusterStateFlagExisting
 	}
-	c.MaxTxnOps, c.MaxRequestBytes, c.QuotaBackendBytes = 1<<16, 64<<20, 8<<30
+	c.MaxTxnOps = 1 << 16
+	c.MaxRequestBytes = 64 << 20
+	c.QuotaBackendBytes = 8 << 30
 	c.MaxLearners = 4
 	c.EnableGRPCGateway = false
 	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZapLogger(log))

@@ -11,8 +11,8 @@ import (
 // promoteInterval is how often a member checks for learners that have caught up.
 const promoteInterval = 2 * time.Second
 
-// promote promotes learners to voting members as soon as they have all the data.
-func (s *Store) promote(ctx context.Context, dir Dir) {
+// promoteLearners promotes learners to voting members as soon as they have all the data.
+func (s *Store) promoteLearners(ctx context.Context, dir Dir) {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{dir.source().URL}, Logger: zap.NewNop()})
 	if err != nil {
 		return // another controller will do it

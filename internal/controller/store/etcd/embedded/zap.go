@@ -10,28 +10,28 @@ import (
 )
 
 // newZapLogger returns a logger that forwards the etcd server's errors to the controller's log.
-func newZapLogger(log *slog.Logger) *zap.Logger { return zap.New(bridge{log: log}) }
+func newZapLogger(log *slog.Logger) *zap.Logger { return zap.New(slogCore{log: log}) }
 
-// bridge is a zapcore.Core that writes to slog.
-type bridge struct {
+// slogCore is a zapcore.Core that writes to slog.
+type slogCore struct {
 	log    *slog.Logger
 	fields []zapcore.Field
 }
 
 // Enabled reports whether a level is logged. Warnings are logged only for debugging, because the server
 // retries the operations that it warns about.
-func (b bridge) Enabled(l zapcore.Level) bool {
+func (b slogCore) Enabled(l zapcore.Level) bool {
 	return l >= zapcore.ErrorLevel || (b.log.Enabled(context.Background(), slog.LevelDebug) && l >= zapcore.WarnLevel)
 }
 
 // With implements zapcore.Core.
-func (b bridge) With(f []zapcore.Field) zapcore.Core {
+func (b slogCore) With(f []zapcore.Field) zapcore.Core {
 	b.fields = append(slices.Clip(b.fields), f...)
 	return b
 }
 
 // Check implements zapcore.Core.
-func (b bridge) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+func (b slogCore) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if b.Enabled(e.Level) {
 		return c.AddCore(e, b)
 	}
@@ -39,10 +39,10 @@ func (b bridge) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.Checked
 }
 
 // Write implements zapcore.Core.
-func (b bridge) Write(e zapcore.Entry, f []zapcore.Field) error {
+func (b slogCore) Write(e zapcore.Entry, f []zapcore.Field) error {
 	switch e.Message {
 	case "failed to update storage version", "bootstrap failed":
-		return nil // the first resolves shortly on a new member; StartEtcd returns the second
+		return nil // Skip both errors. The first resolves shortly on a new member, and StartEtcd returns the second.
 	}
 	enc := zapcore.NewMapObjectEncoder()
 	for _, x := range append(slices.Clip(b.fields), f...) {
@@ -57,4 +57,4 @@ func (b bridge) Write(e zapcore.Entry, f []zapcore.Field) error {
 }
 
 // Sync does nothing, because entries are not buffered.
-func (bridge) Sync() error { return nil }
+func (slogCore) Sync() error { return nil }

@@ -31,8 +31,8 @@ func Open(ctx context.Context, h hostio.Host, subject string) *Tree {
 // part of a name or password.
 const putFunc = `put() { printf %s "$2" >"$1" || { echo "$1 cannot be written" >&2; exit 1; }; }` + "\n"
 
-func (t *Tree) change(argv ...string) {
-	for _, arg := range argv {
+func (t *Tree) queueChange(words ...string) {
+	for _, arg := range words {
 		t.changes.WriteString("'" + strings.ReplaceAll(arg, "'", `'\''`) + "' ")
 	}
 	t.changes.WriteString("\n")
@@ -61,23 +61,23 @@ func (t *Tree) Fail(err error) {
 }
 
 // Set writes a file.
-func (t *Tree) Set(file, value string) { t.change("put", file, value) }
+func (t *Tree) Set(file, value string) { t.queueChange("put", file, value) }
 
 // Mkdir creates a directory unless it exists.
-func (t *Tree) Mkdir(dir string) { t.change("mkdir", "-p", dir) }
+func (t *Tree) Mkdir(dir string) { t.queueChange("mkdir", "-p", dir) }
 
 // Rmdir removes a directory, including the attribute files that the kernel created in it.
-func (t *Tree) Rmdir(dir string) { t.change("rmdir", dir) }
+func (t *Tree) Rmdir(dir string) { t.queueChange("rmdir", dir) }
 
 // Link creates a symbolic link to target in dir, unless it exists.
 func (t *Tree) Link(target, dir, name string) {
 	if link := path.Join(dir, name); !t.Has(link) {
-		t.change("ln", "-s", target, link)
+		t.queueChange("ln", "-s", target, link)
 	}
 }
 
 // Unlink removes a symbolic link.
-func (t *Tree) Unlink(link string) { t.change("rm", link) }
+func (t *Tree) Unlink(link string) { t.queueChange("rm", link) }
 
 // List returns the paths that match a pattern.
 func (t *Tree) List(pattern string) []string {
@@ -104,9 +104,9 @@ func (t *Tree) Get(file string) string {
 	return strings.TrimSpace(string(data))
 }
 
-// Load reports whether a path exists, after loading the kernel modules that provide it if necessary. It is
-// not an error if the host does not have the modules.
-func Load(ctx context.Context, h hostio.Host, pattern string, modules ...string) (bool, error) {
+// EnsureLoaded reports whether a path exists, after loading the kernel modules that provide it if necessary.
+// It is not an error if the host does not have the modules.
+func EnsureLoaded(ctx context.Context, h hostio.Host, pattern string, modules ...string) (bool, error) {
 	if found, err := h.Glob(ctx, pattern); len(found) > 0 || err != nil {
 		return err == nil, err
 	}

@@ -45,17 +45,17 @@ func agent(params ...string) *reactor.Agent {
 // TestMountAndUnmount checks that Start and Stop are idempotent, and that another file system on the same
 // directory is left alone.
 func TestMountAndUnmount(t *testing.T) {
-	m, a := &fakeHost{table: "/dev/sda1 / ext4 rw 0 0\n"}, agent("device=/dev/drbd7", "directory=/srv/x", "fstype=ext4",
-		"run_fsck=no")
+	m := &fakeHost{table: "/dev/sda1 / ext4 rw 0 0\n"}
+	a := agent("device=/dev/drbd7", "directory=/srv/x", "fstype=ext4", "run_fsck=no")
 	for _, step := range []struct {
-		do func(context.Context, hostio.Host, *reactor.Agent, string) error
-		on bool
+		do      func(context.Context, hostio.Host, *reactor.Agent, string) error
+		mounted bool
 	}{{Stop, false}, {Start, true}, {Start, true}, {Stop, false}, {Stop, false}} {
 		if err := step.do(t.Context(), m, a, "x"); err != nil {
 			t.Fatal(err)
 		}
-		if on, err := IsRunning(t.Context(), m, a, "x"); on != step.on || err != nil {
-			t.Fatalf("mounted: %v, %v; want %v", on, err, step.on)
+		if on, err := IsRunning(t.Context(), m, a, "x"); on != step.mounted || err != nil {
+			t.Fatalf("mounted: %v, %v; want %v", on, err, step.mounted)
 		}
 	}
 	if got := strings.Join(m.commands, "; "); got != "mkdir -p /srv/x; mount -t ext4 /dev/drbd7 /srv/x; umount /srv/x" {

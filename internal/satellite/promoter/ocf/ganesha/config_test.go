@@ -18,7 +18,7 @@ func TestRenderConfig(t *testing.T) {
 		"export_id=1;2":                     false,
 		"export_id=1;2 clients=*;}":         false,
 	} {
-		e, err := snippet.Entry(line + rest)
+		e, err := snippet.ParseEntry(line + rest)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -85,8 +85,9 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 }
 
 // makeDirSync creates the recovery directory and makes its updates synchronous. The server records its
-// clients there as directories and never syncs them. After a power failure, the next server would wait the
-// entire grace period for former clients, or deny current clients their locks.
+// clients there as directories and never syncs them. Without synchronous updates, these records could be
+// stale after a power failure. The next server would then wait the entire grace period for former clients, or
+// deny current clients their locks.
 func makeDirSync(ctx context.Context, h hostio.Host, dir string) error {
 	if _, err := hostio.RunChecked(ctx, h, hostio.Command("mkdir", "-p", "--", dir)); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// sendARP matches the tool from the package resource-agents that sends gratuitous ARP packets.
-const sendARP = "/usr/lib*/heartbeat/send_arp"
+// sendARPPattern matches the tool from the package resource-agents that sends gratuitous ARP packets.
+const sendARPPattern = "/usr/lib*/heartbeat/send_arp"
 
 // Handles reports whether this package replaces the agent on this host.
 func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
@@ -29,7 +29,7 @@ func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error)
 			return false, nil
 		}
 	}
-	found, err := h.Glob(ctx, sendARP)
+	found, err := h.Glob(ctx, sendARPPattern)
 	return len(found) > 0, err
 }
 
@@ -47,7 +47,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error
 		dev)); err != nil {
 		return err
 	}
-	tool, err := h.Glob(ctx, sendARP)
+	tool, err := h.Glob(ctx, sendARPPattern)
 	if err != nil || len(tool) == 0 {
 		return err
 	}
@@ -109,7 +109,7 @@ func CheckOnLink(ctx context.Context, h hostio.Host, ip netip.Addr) error {
 // IsInUse reports whether some host responds at an address. A host that drops pings still responds to ARP and
 // neighbor discovery.
 func IsInUse(ctx context.Context, h hostio.Host, ip netip.Addr) bool {
-	// The neighbor table may still contain a target that was just deleted.
+	// The neighbor table may still contain the address of a gateway target that was just deleted.
 	if _, err := h.Run(ctx, hostio.Command("ip", "neighbour", "flush", "to", ip.String())); err != nil {
 		return false
 	}

@@ -36,12 +36,12 @@ func newFakeKernel() *fakeKernel {
 // attributeFiles returns the files that the kernel creates in a new directory.
 func attributeFiles(dir string) []string {
 	for pattern, files := range map[string][]string{
-		core + "/*/*": {"control", "udev_path", "enable", "wwn/vpd_unit_serial", "wwn/product_id"},
-		fabric + "/*/tpgt_1": {"enable", "attrib/authentication", "attrib/generate_node_acls",
+		coreDir + "/*/*": {"control", "udev_path", "enable", "wwn/vpd_unit_serial", "wwn/product_id"},
+		fabricDir + "/*/tpgt_1": {"enable", "attrib/authentication", "attrib/generate_node_acls",
 			"attrib/cache_dynamic_acls", "attrib/demo_mode_write_protect", "auth/userid", "auth/password"},
-		fabric + "/*/tpgt_1/acls/*":       {"auth/userid", "auth/password"},
-		fabric + "/*/tpgt_1/lun/*":        {"alua_tg_pt_gp"},
-		fabric + "/*/tpgt_1/acls/*/lun_*": {"write_protect"},
+		fabricDir + "/*/tpgt_1/acls/*":       {"auth/userid", "auth/password"},
+		fabricDir + "/*/tpgt_1/lun/*":        {"alua_tg_pt_gp"},
+		fabricDir + "/*/tpgt_1/acls/*/lun_*": {"write_protect"},
 	} {
 		if ok, _ := path.Match(pattern, dir); ok {
 			return files
@@ -161,7 +161,7 @@ func (c *fakeKernel) apply(argv []string) (hostio.Result, error) {
 
 func (c *fakeKernel) mkdir(dir string) (hostio.Result, error) {
 	isPredefined := func(dir string) bool {
-		return dir == core || dir == fabric || slices.Contains([]string{"lun", "acls", "np"}, path.Base(dir))
+		return dir == coreDir || dir == fabricDir || slices.Contains([]string{"lun", "acls", "np"}, path.Base(dir))
 	}
 	for ; !isPredefined(dir) && !c.dirs[dir]; dir = path.Dir(dir) {
 		c.dirs[dir] = true

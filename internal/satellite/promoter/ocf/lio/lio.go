@@ -17,9 +17,9 @@ import (
 
 // Directories of the kernel's SCSI target.
 const (
-	root   = "/sys/kernel/config/target"
-	core   = root + "/core"
-	fabric = root + "/iscsi"
+	root      = "/sys/kernel/config/target"
+	coreDir   = root + "/core"
+	fabricDir = root + "/iscsi"
 )
 
 // Resource agents that this package replaces.
@@ -35,10 +35,12 @@ func otherTargetTools() []string { return []string{"ietadm", "tgtadm", "tcm_node
 // supportsParams reports whether this package knows all parameters of an agent and needs none of the agent's
 // defaults. An ignored parameter could expose a logical unit to all initiators.
 func supportsParams(a *reactor.Agent) bool {
-	known, required := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password",
-		"allowed_initiators"}, "portals"
+	known := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password",
+		"allowed_initiators"}
+	required := "portals"
 	if a.Type == unitAgent {
-		known, required = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}, "scsi_sn"
+		known = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}
+		required = "scsi_sn"
 	}
 	return a.Param(required) != "" && !slices.ContainsFunc(a.Params, func(p reactor.Param) bool {
 		return p.Value != "" && !slices.Contains(known, p.Name)
@@ -65,7 +67,7 @@ func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error)
 		return false, nil
 	}
 	// On a host without these modules, the external agent reports what is missing.
-	return configfs.Load(ctx, h, root, "target_core_mod", "target_core_iblock", "iscsi_target_mod")
+	return configfs.EnsureLoaded(ctx, h, root, "target_core_mod", "target_core_iblock", "iscsi_target_mod")
 }
 
 // Start creates the target or one of its logical units. Existing parts are kept.
@@ -105,16 +107,16 @@ func IsRunning(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (
 }
 
 // tpgDir returns the directory of a target's only portal group.
-func tpgDir(iqn string) string { return fabric + "/" + iqn + "/tpgt_1" }
+func tpgDir(iqn string) string { return fabricDir + "/" + iqn + "/tpgt_1" }
 
 // lunDir returns the directory of a logical unit within its target.
 func lunDir(a *reactor.Agent) string {
 	return tpgDir(a.Param("target_iqn")) + "/lun/lun_" + a.Param("lun")
 }
 
-// kernel is the configuration of the kernel's iSCSI target.
-type kernel struct{ *configfs.Tree }
+// targetConfig is the configuration of the kernel's iSCSI target.
+type targetConfig struct{ *configfs.Tree }
 
-func open(ctx context.Context, h hostio.Host) *kernel {
-	return &kernel{configfs.Open(ctx, h, "iSCSI target")}
+func open(ctx context.Context, h hostio.Host) *targetConfig {
+	return &targetConfig{configfs.Open(ctx, h, "iSCSI target")}
 }

@@ -136,8 +136,8 @@ func TestOtherImplementations(t *testing.T) {
 func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
 	serial := reactor.Param{Name: "scsi_sn", Value: "0a"}
 	for _, c := range []struct {
-		params []reactor.Param
-		does   bool
+		params  []reactor.Param
+		handled bool
 	}{
 		{[]reactor.Param{serial}, true}, {nil, false},
 		{[]reactor.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false},
@@ -146,7 +146,7 @@ func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
 			Vendor: "heartbeat",
 			Type:   unitAgent,
 			Params: c.params,
-		}); does != c.does || err != nil {
+		}); does != c.handled || err != nil {
 			t.Errorf("%v: %v, %v", c.params, does, err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // startTarget creates a target. It enables logins last, so that initiators never see an incomplete target.
-func (k *kernel) startTarget(a *reactor.Agent) {
+func (k *targetConfig) startTarget(a *reactor.Agent) {
 	iqn, user, password := a.Param("iqn"), a.Param("incoming_username"), a.Param("incoming_password")
 	dir := tpgDir(iqn)
 	if k.Get(dir+"/enable") == "1" {
@@ -47,7 +47,7 @@ func attributes(needsPassword, anyInitiator bool) []attribute {
 		{"cache_dynamic_acls", flag(anyInitiator)}, {"demo_mode_write_protect", "0"}}
 }
 
-func (k *kernel) setCredentials(dir, user, password string) {
+func (k *targetConfig) setCredentials(dir, user, password string) {
 	if user == "" {
 		return
 	}
@@ -56,13 +56,13 @@ func (k *kernel) setCredentials(dir, user, password string) {
 }
 
 // disableTarget closes all sessions of a target. Its initiators try to reconnect.
-func (k *kernel) disableTarget(iqn string) {
+func (k *targetConfig) disableTarget(iqn string) {
 	if enable := tpgDir(iqn) + "/enable"; k.Get(enable) == "1" {
 		k.Set(enable, "0")
 	}
 }
 
-func (k *kernel) stopTarget(a *reactor.Agent) {
+func (k *targetConfig) stopTarget(a *reactor.Agent) {
 	iqn := a.Param("iqn")
 	dir := tpgDir(iqn)
 	k.disableTarget(iqn)

@@ -9,11 +9,11 @@ import (
 )
 
 // startUnit exports a device as a logical unit of its target.
-func (k *kernel) startUnit(a *reactor.Agent, name string) {
+func (k *targetConfig) startUnit(a *reactor.Agent, name string) {
 	store := k.findBackstore(name)
 	if store == "" {
 		// The kernel requires a number for each group of backstores (HBA).
-		store = fmt.Sprintf("%s/iblock_%d/%s", core, crc32.ChecksumIEEE([]byte(name))%65536, name)
+		store = fmt.Sprintf("%s/iblock_%d/%s", coreDir, crc32.ChecksumIEEE([]byte(name))%65536, name)
 		k.Mkdir(store)
 	}
 	dir := lunDir(a)
@@ -31,15 +31,15 @@ func (k *kernel) startUnit(a *reactor.Agent, name string) {
 }
 
 // findBackstore returns the directory of the named backstore, or "" if it does not exist.
-func (k *kernel) findBackstore(name string) string {
-	for _, found := range k.List(core + "/iblock_*/" + name) {
+func (k *targetConfig) findBackstore(name string) string {
+	for _, found := range k.List(coreDir + "/iblock_*/" + name) {
 		return found
 	}
 	return ""
 }
 
 // backstoreLinks returns the links from a logical unit to its backstores.
-func (k *kernel) backstoreLinks(dir string) (out []string) {
+func (k *targetConfig) backstoreLinks(dir string) (out []string) {
 	for _, file := range k.List(dir + "/*/udev_path") {
 		out = append(out, path.Dir(file))
 	}
@@ -48,7 +48,7 @@ func (k *kernel) backstoreLinks(dir string) (out []string) {
 
 // configureBackstore opens the device and sets the identifiers that initiators see. The kernel accepts the
 // identifiers only before the device is exported.
-func (k *kernel) configureBackstore(store string, a *reactor.Agent) {
+func (k *targetConfig) configureBackstore(store string, a *reactor.Agent) {
 	dev := a.Param("path")
 	if k.Get(store+"/enable") != "1" {
 		k.Set(store+"/control", "udev_path="+dev)
@@ -68,7 +68,7 @@ func (k *kernel) configureBackstore(store string, a *reactor.Agent) {
 }
 
 // stopUnit removes a logical unit and closes its device.
-func (k *kernel) stopUnit(a *reactor.Agent, name string) {
+func (k *targetConfig) stopUnit(a *reactor.Agent, name string) {
 	dir := lunDir(a)
 	if k.Has(dir) {
 		k.disableTarget(a.Param("target_iqn"))
@@ -93,7 +93,7 @@ func (k *kernel) stopUnit(a *reactor.Agent, name string) {
 }
 
 // removeEmptyHBA removes a group of backstores if it is empty.
-func (k *kernel) removeEmptyHBA(dir string) {
+func (k *targetConfig) removeEmptyHBA(dir string) {
 	if len(k.List(dir+"/*/udev_path")) == 0 {
 		k.Rmdir(dir)
 	}

@@ -20,8 +20,8 @@ import (
 
 const root = "/sys/kernel/config/nvmet"
 
-// object is a subsystem, a namespace or a port.
-type object interface {
+// nvmetObject is a subsystem, a namespace or a port.
+type nvmetObject interface {
 	start(*configfs.Tree)
 	stop(*configfs.Tree)
 	isRunning(*configfs.Tree) bool
@@ -32,7 +32,7 @@ var validName = regexp.MustCompile(`^\w[\w.:-]*$`)
 
 // objectOf returns the object that an agent configures. It returns nil if the agent has an unknown parameter,
 // because an ignored parameter could expose a subsystem to all initiators.
-func objectOf(a *reactor.Agent) object {
+func objectOf(a *reactor.Agent) nvmetObject {
 	if a == nil || a.Vendor != "heartbeat" {
 		return nil
 	}
@@ -61,7 +61,7 @@ func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error)
 	if objectOf(a) == nil {
 		return false, nil
 	}
-	return configfs.Load(ctx, h, "/sys/module/nvmet", "nvmet")
+	return configfs.EnsureLoaded(ctx, h, "/sys/module/nvmet", "nvmet")
 }
 
 // Start creates or completes the agent's object. Handles must have returned true for the agent.

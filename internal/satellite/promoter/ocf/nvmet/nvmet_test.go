@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// kernel is a fake configfs that stores directories, links and files by path and accepts every change.
-type kernel struct {
+// fakeKernel is a fake configfs that stores directories, links and files by path and accepts every change.
+type fakeKernel struct {
 	hostio.Host
 	paths map[string]string
 }
 
-func (k kernel) Glob(_ context.Context, pattern string) (out []string, err error) {
+func (k fakeKernel) Glob(_ context.Context, pattern string) (out []string, err error) {
 	for p := range k.paths {
 		if ok, _ := path.Match(pattern, p); ok {
 			out = append(out, p)
@@ -27,14 +27,14 @@ func (k kernel) Glob(_ context.Context, pattern string) (out []string, err error
 	return out, nil
 }
 
-func (k kernel) ReadFile(_ context.Context, name string) ([]byte, error) {
+func (k fakeKernel) ReadFile(_ context.Context, name string) ([]byte, error) {
 	if text, ok := k.paths[name]; ok {
 		return []byte(text + "\n"), nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-func (k kernel) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
+func (k fakeKernel) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	_, changes, _ := strings.Cut(string(c.Stdin), "\n")
 	for line := range strings.Lines(changes) {
 		argv := strings.Split(strings.Trim(line, "' \n"), "' '")
@@ -59,16 +59,16 @@ func agent(kind string, params ...string) *reactor.Agent {
 	return a
 }
 
-func target() []*reactor.Agent {
+func targetAgents() []*reactor.Agent {
 	return []*reactor.Agent{agent("subsystem", "nqn=a:nvme:b", "serial=0a"),
 		agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd7", "uuid=u", "nguid=g"),
 		agent("port", "nqns=a:nvme:b", "addr=10.0.0.9")}
 }
 
-func startTarget(t *testing.T) kernel {
+func startTarget(t *testing.T) fakeKernel {
 	t.Helper()
-	k := kernel{paths: map[string]string{}}
-	for _, a := range target() {
+	k := fakeKernel{paths: map[string]string{}}
+	for _, a := range targetAgents() {
 		if running, _ := IsRunning(t.Context(), k, a, ""); running {
 			t.Fatalf("%s is running before Start", a.Type)
 		}
@@ -96,7 +96,7 @@ func TestTargetLifecycle(t *testing.T) {
 		}
 	}
 	for _, i := range []int{2, 1, 0, 2, 1, 0} {
-		if err := Stop(t.Context(), k, target()[i], ""); err != nil {
+		if err := Stop(t.Context(), k, targetAgents()[i], ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -121,10 +121,10 @@ func TestForeignObjectsAreKept(t *testing.T) {
 }
 
 func TestUnsupportedConfigurations(t *testing.T) {
-	k := kernel{paths: map[string]string{"/sys/module/nvmet": ""}}
+	k := fakeKernel{paths: map[string]string{"/sys/module/nvmet": ""}}
 	for a, want := range map[*reactor.Agent]bool{
-		target()[0]: true,
-		nil:         false,
+		targetAgents()[0]: true,
+		nil:               false,
 		agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
 		agent("subsystem", "nqn=../ports/1"):                false,
 		agent("subsystem", "nqn=*"):                         false,

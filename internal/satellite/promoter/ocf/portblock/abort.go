@@ -44,7 +44,8 @@ func Abort(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 		}
 	}
 	if remaining := Clients(ctx, h, a); len(remaining) > 0 {
-		return fmt.Errorf("%s are still connected; the kernel requires CONFIG_INET_DIAG_DESTROY",
+		return fmt.Errorf("the clients %s are still connected; aborting connections requires a kernel with "+
+			"CONFIG_INET_DIAG_DESTROY",
 			strings.Join(remaining, ", "))
 	}
 	return nil

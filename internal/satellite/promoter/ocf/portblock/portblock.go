@@ -51,7 +51,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 		return fmt.Errorf("record the state of the port: %w", err)
 	}
 	if a.Param("action") == unblock {
-		return tickle(ctx, h, a)
+		return sendTickleACKs(ctx, h, a)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func setRule(ctx context.Context, h hostio.Host, a *reactor.Agent, want bool) er
 	if _, err = hostio.RunChecked(ctx, h, ruleCommand(a, verb)); err != nil || want {
 		return err
 	}
-	// A stop and a concurrent fence may each have inserted the rule.
+	// Check again, because a stop and a concurrent fence may each have inserted the rule.
 	return setRule(ctx, h, a, false)
 }
 
@@ -144,7 +144,7 @@ func recordConnections(ctx context.Context, h hostio.Host, a *reactor.Agent) err
 	if err != nil {
 		return err
 	}
-	current := established(string(r.Stdout), strings.Split(a.Param("portno"), ","))
+	current := establishedConnections(string(r.Stdout), strings.Split(a.Param("portno"), ","))
 	if old, err := h.ReadFile(ctx, file); err == nil && bytes.Equal(old, current) {
 		return nil
 	}
@@ -154,31 +154,31 @@ func recordConnections(ctx context.Context, h hostio.Host, a *reactor.Agent) err
 	return nil
 }
 
-// established returns the established connections to the given ports, in the input format of tickle_tcp.
-func established(list string, ports []string) []byte {
+// establishedConnections returns the established connections to the given ports, in the input format of tickle_tcp.
+func establishedConnections(list string, ports []string) []byte {
 	var lines []string
 	for line := range strings.Lines(list) {
 		f := strings.Fields(line)
 		if len(f) < 5 || f[0] != "ESTAB" || !slices.Contains(ports, f[3][strings.LastIndexByte(f[3], ':')+1:]) {
 			continue
 		}
-		lines = append(lines, unmapped(f[3])+"\t"+unmapped(f[4])+"\n")
+		lines = append(lines, unmapIPv4(f[3])+"\t"+unmapIPv4(f[4])+"\n")
 	}
 	slices.Sort(lines) // the kernel's order is arbitrary
 	return []byte(strings.Join(lines, ""))
 }
 
-// unmapped converts an IPv4-mapped IPv6 endpoint to IPv4 notation.
-func unmapped(endpoint string) string {
+// unmapIPv4 converts an IPv4-mapped IPv6 endpoint to IPv4 notation.
+func unmapIPv4(endpoint string) string {
 	if rest, mapped := strings.CutPrefix(endpoint, "[::ffff:"); mapped {
 		return strings.Replace(rest, "]", "", 1)
 	}
 	return endpoint
 }
 
-// tickle sends TCP tickle ACKs, so that clients that are waiting for the previous node reconnect immediately.
+// sendTickleACKs sends TCP tickle ACKs, so that clients that are waiting for the previous node reconnect immediately.
 // Without them, clients reconnect a little later, so a missing connection list is not an error.
-func tickle(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
+func sendTickleACKs(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 	file := connectionsFile(a)
 	if file == "" {
 		return nil
@@ -209,7 +209,8 @@ func Clients(ctx context.Context, h hostio.Host, a *reactor.Agent) (out []string
 	if err != nil {
 		return nil
 	}
-	for line := range strings.Lines(string(established(string(r.Stdout), strings.Split(a.Param("portno"), ",")))) {
+	for line := range strings.Lines(string(establishedConnections(string(r.Stdout),
+		strings.Split(a.Param("portno"), ",")))) {
 		out = append(out, strings.Fields(line)[1])
 	}
 	return out

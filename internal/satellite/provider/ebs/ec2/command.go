@@ -19,20 +19,20 @@ import (
 // Name is the name of the satellite subcommand.
 const Name = "ebs"
 
-// boardFile contains the instance ID, so that no network request is needed to get it.
-const boardFile = "/sys/class/dmi/id/board_asset_tag"
+// instanceIDFile contains the instance ID, so that no network request is needed to get it.
+const instanceIDFile = "/sys/class/dmi/id/board_asset_tag"
 
 var instanceIDPattern = regexp.MustCompile(`^i-[0-9a-f]+$`)
 
 // LocalMachine returns the instance that the process runs on.
 func LocalMachine() (Machine, error) {
-	data, err := os.ReadFile(boardFile)
+	data, err := os.ReadFile(instanceIDFile)
 	id := strings.TrimSpace(string(data))
 	if err != nil || !instanceIDPattern.MatchString(id) {
 		return Machine{}, errors.New("this host is not an EC2 instance")
 	}
 	host, err := os.Hostname()
-	return Machine{Instance: id, Host: host, Find: findDevice, PollInterval: time.Second}, err
+	return Machine{Instance: id, Host: host, FindDevice: findDevice, PollInterval: time.Second}, err
 }
 
 // findDevice finds the device of an attached volume. An instance exposes a volume either as an NVMe device
@@ -57,8 +57,8 @@ func findDevice(id, device string) (string, bool, error) {
 	return "", false, nil
 }
 
-// Command runs one command line. It reads the endpoint and the credentials from in.
-func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io.Writer) error {
+// RunCommand runs one command line. It reads the endpoint and the credentials from in.
+func RunCommand(ctx context.Context, m Machine, args []string, in io.Reader, out io.Writer) error {
 	if len(args) == 0 {
 		return errors.New("missing command: use list, create, attach, detach, grow, mark, delete or version")
 	}
@@ -98,9 +98,9 @@ func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io
 	case "grow":
 		return m.Grow(ctx, w.Pool, w.Name, w.UUID, w.GiB)
 	case "mark":
-		return m.Mark(ctx, w.Pool, w.Name, w.UUID)
+		return m.AddOwnershipTag(ctx, w.Pool, w.Name, w.UUID)
 	case "detach":
-		if v, err := m.findOwned(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.Borrowed {
+		if v, err := m.findOwned(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.OwnedByTarget {
 			return cmp.Or(err, errors.New("no EBS target has this volume"))
 		}
 		return m.Delete(ctx, w.Pool, w.Name, w.UUID)

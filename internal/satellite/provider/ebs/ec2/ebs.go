@@ -33,10 +33,11 @@ type Volume struct {
 	// Path is the device path. It is empty while the volume is not attached to this instance.
 	Path string `json:"path,omitempty"`
 	Open bool   `json:"open,omitempty"`
-	// Elsewhere is the ID of another instance to which the volume is attached.
-	Elsewhere string `json:"elsewhere,omitempty"`
-	// Borrowed volumes belong to an EBS target. An instance only attaches and detaches them.
-	Borrowed bool `json:"borrowed,omitempty"`
+	// OtherInstance is the ID of another instance to which the volume is attached.
+	OtherInstance string `json:"elsewhere,omitempty"`
+	// OwnedByTarget is true for a volume that belongs to an EBS target. An instance only attaches and
+	// detaches such a volume.
+	OwnedByTarget bool `json:"borrowed,omitempty"`
 }
 
 // Machine is the EC2 instance that volumes are attached to.
@@ -45,10 +46,10 @@ type Machine struct {
 	// Instance is the EC2 instance ID, and Host is the host name. An instance that replaces another instance
 	// with the same host name inherits its volumes.
 	Instance, Host string
-	// Find returns the device of an attached volume, given the volume ID and the device name with which it
-	// was attached, and reports whether the device is in use. The path is empty if the device does not exist
-	// yet.
-	Find func(id, device string) (path string, open bool, err error)
+	// FindDevice returns the device of an attached volume, given the volume ID and the device name with which
+	// it was attached, and reports whether the device is in use. The path is empty if the device does not
+	// exist yet.
+	FindDevice func(id, device string) (path string, open bool, err error)
 	// PollInterval is the interval at which slow operations are polled.
 	PollInterval time.Duration
 }
@@ -62,22 +63,22 @@ func (m Machine) List(ctx context.Context, pool string) ([]Volume, error) {
 	out := []Volume{}
 	for _, v := range all {
 		name, inPool := strings.CutPrefix(v.tag(tagName), pool+"/")
-		borrowed := v.tag(tagHost) == TargetHost && m.Host != TargetHost
-		if borrowed {
+		ownedByTarget := v.tag(tagHost) == TargetHost && m.Host != TargetHost
+		if ownedByTarget {
 			_, name, inPool = strings.Cut(v.tag(tagName), "/")
 		}
 		if !inPool || v.Status == "deleting" || v.Status == "deleted" {
 			continue
 		}
-		vol := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB, Borrowed: borrowed}
-		isLocal := borrowed || v.tag(tagHost) == m.Host
+		vol := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB, OwnedByTarget: ownedByTarget}
+		isLocal := ownedByTarget || v.tag(tagHost) == m.Host
 		for _, a := range v.Attached {
 			if a.Instance != m.Instance {
-				vol.Elsewhere = a.Instance
+				vol.OtherInstance = a.Instance
 				continue
 			}
 			isLocal = true
-			if vol.Path, vol.Open, err = m.Find(v.ID, a.Device); err != nil {
+			if vol.Path, vol.Open, err = m.FindDevice(v.ID, a.Device); err != nil {
 				return nil, err
 			}
 		}
@@ -97,7 +98,7 @@ func (m Machine) findOwned(ctx context.Context, pool, name, uuid string) (*Volum
 		return nil, err
 	}
 	for _, v := range all {
-		if v.Borrowed && v.UUID != uuid {
+		if v.OwnedByTarget && v.UUID != uuid {
 			continue
 		}
 		if v.Name == name && v.UUID != uuid {
@@ -150,14 +151,14 @@ func (m Machine) Create(ctx context.Context, w CreateRequest) error {
 	return m.Attach(ctx, w.Pool, w.Name, w.UUID)
 }
 
-// maxTokens limits how often a volume with the same UUID can be recreated after being deleted.
-const maxTokens = 32
+// maxIdempotencyTokens limits how often a volume with the same UUID can be recreated after being deleted.
+const maxIdempotencyTokens = 32
 
 // createOnce creates a volume with an idempotency token that does not depend on the time, so that a retry
 // after a lost response never creates a second volume. The next token is used only if the volume of the
 // previous token was deleted.
 func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values) error {
-	for n := range maxTokens {
+	for n := range maxIdempotencyTokens {
 		params.Set("ClientToken", uuid+"-"+strconv.Itoa(n))
 		var v cloudVolume
 		err := m.call(ctx, "CreateVolume", params, &v)
@@ -168,7 +169,8 @@ func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values)
 			return err
 		}
 	}
-	return fmt.Errorf("volume %s has been deleted %d times; delete the replica and recreate it", uuid, maxTokens)
+	return fmt.Errorf("volume %s has been deleted %d times; delete the replica and recreate it",
+		uuid, maxIdempotencyTokens)
 }
 
 // Attach attaches a volume and waits for its device.
@@ -182,13 +184,13 @@ func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
 		if v.Path != "" {
 			return true, nil
 		}
-		if v.Elsewhere != "" {
-			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.Elsewhere)
+		if v.OtherInstance != "" {
+			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.OtherInstance)
 		}
 		if requested {
 			return false, nil
 		}
-		device, err := m.freeName(ctx)
+		device, err := m.freeDeviceName(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -205,8 +207,8 @@ func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
 	})
 }
 
-// freeName returns a device name that no attachment of this instance uses.
-func (m Machine) freeName(ctx context.Context) (string, error) {
+// freeDeviceName returns a device name that no attachment of this instance uses.
+func (m Machine) freeDeviceName(ctx context.Context) (string, error) {
 	taken, err := m.describe(ctx, "attachment.instance-id", m.Instance)
 	if err != nil {
 		return "", err
@@ -236,8 +238,8 @@ func (m Machine) Grow(ctx context.Context, pool, name, uuid string, gib int64) e
 	return m.call(ctx, "ModifyVolume", url.Values{"VolumeId": {v.ID}, "Size": {strconv.FormatInt(gib, 10)}}, nil)
 }
 
-// Mark adds the ownership tag to a volume that has none.
-func (m Machine) Mark(ctx context.Context, pool, name, uuid string) error {
+// AddOwnershipTag adds the ownership tag to a volume that has none.
+func (m Machine) AddOwnershipTag(ctx context.Context, pool, name, uuid string) error {
 	v, err := m.findOwned(ctx, pool, name, "")
 	if err != nil || v == nil {
 		return err
@@ -246,7 +248,7 @@ func (m Machine) Mark(ctx context.Context, pool, name, uuid string) error {
 		"Tag.2.Key": {tagHost}, "Tag.2.Value": {m.Host}}, nil)
 }
 
-// Delete detaches a volume and, unless it is borrowed, deletes it.
+// Delete detaches a volume and, unless it belongs to an EBS target, deletes it.
 func (m Machine) Delete(ctx context.Context, pool, name, uuid string) error {
 	requested := false
 	return m.poll(ctx, func() (bool, error) {
@@ -254,12 +256,12 @@ func (m Machine) Delete(ctx context.Context, pool, name, uuid string) error {
 		switch {
 		case err != nil || v == nil:
 			return true, err
-		case v.Borrowed && v.Path == "":
+		case v.OwnedByTarget && v.Path == "":
 			return true, nil
 		case v.Open:
 			return false, fmt.Errorf("%s is in use", v.Path)
-		case v.Elsewhere != "":
-			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.Elsewhere)
+		case v.OtherInstance != "":
+			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.OtherInstance)
 		case v.Path != "" && requested:
 			return false, nil
 		case v.Path != "":

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// server starts moto, an EC2 emulator.
-func server(t *testing.T) Access {
+// startEmulator starts moto, an EC2 emulator.
+func startEmulator(t *testing.T) Access {
 	t.Helper()
 	tools.Need(t, "moto_server")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,8 +55,8 @@ func server(t *testing.T) Access {
 	return a
 }
 
-// instance starts an emulated instance. Its devices exist as soon as they are attached.
-func instance(t *testing.T, a Access, host string, used map[string]bool) Machine {
+// startInstance starts an emulated instance. Its devices exist as soon as they are attached.
+func startInstance(t *testing.T, a Access, host string, used map[string]bool) Machine {
 	t.Helper()
 	var out struct {
 		ID string `xml:"instancesSet>item>instanceId"`
@@ -71,15 +71,15 @@ func instance(t *testing.T, a Access, host string, used map[string]bool) Machine
 		t.Fatalf("cannot start instance %s: %v", host, err)
 	}
 	return Machine{Access: a, Instance: out.ID, Host: host, PollInterval: 10 * time.Millisecond,
-		Find: func(id, _ string) (string, bool, error) { return "/dev/" + id, used[id], nil }}
+		FindDevice: func(id, _ string) (string, bool, error) { return "/dev/" + id, used[id], nil }}
 }
 
 // TestVolumeLifecycle checks that a volume is created once, listed, grown, kept while it is in use, and
 // deleted. Volumes of other instances and other owners are not touched.
 func TestVolumeLifecycle(t *testing.T) {
-	a := server(t)
+	a := startEmulator(t)
 	used := map[string]bool{}
-	m, other := instance(t, a, "n1", used), instance(t, a, "n2", used)
+	m, other := startInstance(t, a, "n1", used), startInstance(t, a, "n2", used)
 	ctx := t.Context()
 	input, err := json.Marshal(a)
 	if err != nil {
@@ -88,7 +88,7 @@ func TestVolumeLifecycle(t *testing.T) {
 	run := func(m Machine, line string) ([]Volume, error) {
 		var out bytes.Buffer
 		m.Access = Access{}
-		err := Command(ctx, m, strings.Fields(line), bytes.NewReader(input), &out)
+		err := RunCommand(ctx, m, strings.Fields(line), bytes.NewReader(input), &out)
 		var list []Volume
 		_ = json.Unmarshal(out.Bytes(), &list) // Only list prints output.
 		return list, err
@@ -145,7 +145,7 @@ func TestVolumeLifecycle(t *testing.T) {
 
 // TestTargetVolume checks that instances can attach the volume of a target in turn but cannot delete it.
 func TestTargetVolume(t *testing.T) {
-	a, ctx := server(t), t.Context()
+	a, ctx := startEmulator(t), t.Context()
 	zone := Machine{Access: a, Host: TargetHost, PollInterval: 10 * time.Millisecond}
 	if err := zone.Create(ctx, CreateRequest{
 		Pool: "EBSPool",
@@ -157,7 +157,7 @@ func TestTargetVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, host := range []string{"n1", "n2"} {
-		m := instance(t, a, host, nil)
+		m := startInstance(t, a, host, nil)
 		if err := m.Attach(ctx, "cloud", "r_00000", "u1"); err != nil {
 			t.Fatal(err)
 		}
@@ -167,7 +167,7 @@ func TestTargetVolume(t *testing.T) {
 		if err := m.Delete(ctx, "cloud", "r_00000", "u1"); err != nil {
 			t.Fatal(err)
 		}
-		if left, err := zone.List(ctx, "EBSPool"); err != nil || len(left) != 1 || left[0].Elsewhere != "" {
+		if left, err := zone.List(ctx, "EBSPool"); err != nil || len(left) != 1 || left[0].OtherInstance != "" {
 			t.Fatalf("after %s detached the volume, the zone has %+v, %v", host, left, err)
 		}
 	}

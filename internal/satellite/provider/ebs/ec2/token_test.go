@@ -11,7 +11,7 @@ import (
 // TestRetriedCreateUsesTheSameToken uses a service whose listing lags behind and whose first token belongs to
 // a deleted volume.
 func TestRetriedCreateUsesTheSameToken(t *testing.T) {
-	tokens := make(chan string, maxTokens)
+	tokens := make(chan string, maxIdempotencyTokens)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch token := r.FormValue("ClientToken"); token {
 		case "":

@@ -16,8 +16,9 @@ const Name = "spdk"
 // readTimeout is the timeout for read-only commands.
 const readTimeout = 30 * time.Second
 
-// Command runs one command line. It reads the Endpoint as JSON from in; empty input selects the local target.
-func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
+// RunCommand runs one command line. It reads the Endpoint as JSON from in; empty input selects the local
+// target.
+func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
 	if len(args) == 0 {
 		return errors.New("missing command: use list, create, grow, export, unexport, delete or version")
 	}
@@ -47,7 +48,7 @@ func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) er
 	defer cancel()
 	switch alias := *store + "/" + *name; args[0] {
 	case "version":
-		return e.version(readCtx, out)
+		return e.printVersion(readCtx, out)
 	case "list":
 		return e.list(readCtx, *store, out)
 	case "create":
@@ -64,7 +65,7 @@ func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) er
 	return fmt.Errorf("unknown command %q", args[0])
 }
 
-func (e Endpoint) version(ctx context.Context, out io.Writer) error {
+func (e Endpoint) printVersion(ctx context.Context, out io.Writer) error {
 	var result struct{ Version string }
 	if err := e.call(ctx, "spdk_get_version", nil, &result); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	driver "github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -30,8 +30,8 @@ var record = flag.Bool("record", false,
 // transcript contains requests and the responses of SPDK 23.05 on alternating lines.
 const transcript = "testdata/life.jsonl"
 
-// proxy simulates SPDK's HTTP proxy. It expects the recorded requests in order.
-func proxy(t *testing.T) *httptest.Server {
+// startProxy simulates SPDK's HTTP proxy. It expects the recorded requests in order.
+func startProxy(t *testing.T) *httptest.Server {
 	data, _ := os.ReadFile(transcript)
 	var mu sync.Mutex
 	remaining, recorded := bytes.NewBuffer(data), &bytes.Buffer{}
@@ -66,12 +66,12 @@ func proxy(t *testing.T) *httptest.Server {
 	return srv
 }
 
-// inProcess runs the provider's commands without starting a process.
-type inProcess struct{ hostio.Host }
+// inProcessHost runs the provider's commands without starting a process.
+type inProcessHost struct{ hostio.Host }
 
-func (inProcess) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+func (inProcessHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	var out bytes.Buffer
-	if err := Command(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out); err != nil {
+	if err := RunCommand(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out); err != nil {
 		return hostio.Result{ExitCode: 1, Stderr: []byte(err.Error())}, ctx.Err()
 	}
 	return hostio.Result{Stdout: out.Bytes()}, nil
@@ -80,11 +80,11 @@ func (inProcess) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 // converge plans and executes steps until there is nothing left to do. A size of 0 deletes the volume.
 func converge(ctx context.Context, pool provider.Pool, want provider.Volume) error {
 	for range 2 {
-		obs, err := driver.New().Scan(ctx, inProcess{}, []provider.Pool{pool})
+		obs, err := driver.New().Scan(ctx, inProcessHost{}, []provider.Pool{pool})
 		if err != nil {
 			return err
 		}
-		var have *provider.Observed
+		var have *provider.ObservedDevice
 		if found, ok := obs.Devices[pool.Name][want.UUID]; ok {
 			have = &found
 		}
@@ -96,7 +96,7 @@ func converge(ctx context.Context, pool provider.Pool, want provider.Volume) err
 			return err
 		}
 		for _, s := range steps {
-			if err := provider.Execute(ctx, inProcess{}, s); err != nil {
+			if err := provider.Execute(ctx, inProcessHost{}, s); err != nil {
 				return err
 			}
 		}
@@ -107,7 +107,7 @@ func converge(ctx context.Context, pool provider.Pool, want provider.Volume) err
 // TestVolumeLifecycle creates, exports, grows and deletes two volumes with names of the maximum length.
 func TestVolumeLifecycle(t *testing.T) {
 	const prefix = "StorDriver/RemoteSpdk/"
-	host, number, _ := net.SplitHostPort(proxy(t).Listener.Addr().String())
+	host, number, _ := net.SplitHostPort(startProxy(t).Listener.Addr().String())
 	t.Setenv("SPDK_PASSWORD", "hush")
 	t.Setenv("SPDK_WRONG", "loud")
 	t.Setenv("MASTER_PASSPHRASE", "hush")

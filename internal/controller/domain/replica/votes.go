@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// NodesNeedingVote returns the nodes that have quorum only because of the vote of the diskless replica r, and
+// would lose quorum if r were removed.
+func NodesNeedingVote(w *model.World, r *model.Resource) []string {
+	d, ok := w.Definitions.Get(r.Definition)
+	if !ok || !isDisklessVoter(r) {
+		return nil
+	}
+	if quorum, _ := w.Prop(d, KeyQuorum); quorum != drbd.QuorumMajority {
+		return nil
+	}
+	rs := Replicas(w, r.Definition)
+	var out []string
+	for _, o := range rs {
+		connectedVoter := o != r && membership.HasDiskVote(o) && areConnected(w, o, r)
+		if connectedVoter && !isWithoutQuorum(w, o) && countVotes(w, d, rs, o).needsTiebreaker() {
+			out = append(out, o.Node)
+		}
+	}
+	return out
+}
+
+// isDisklessVoter reports whether DRBD counts r among the diskless voters that can break a tie.
+func isDisklessVoter(r *model.Resource) bool {
+	if r.DRBD == nil || r.DRBD.Client {
+		return false
+	}
+	participates := !membership.IsExcluded(r) && !r.Inactive
+	return participates && membership.IsDiskless(r) && !membership.HasDiskVote(r)
+}
+
+// areConnected reports whether either of the two nodes reports a DRBD connection to the other.
+func areConnected(w *model.World, a, b *model.Resource) bool {
+	return IsConnected(w, a.Definition, a.Node, b.Node) || IsConnected(w, a.Definition, b.Node, a.Node)
+}
+
+// voteCount holds the total and present votes of diskful and diskless members as seen by DRBD on one node.
+type voteCount struct{ diskful, diskfulPresent, diskless, disklessPresent int }
+
+// countVotes counts the votes as DRBD on the node of o does. A removed replica counts as an absent voter
+// until that node has run forget-peer for it. A replica on an offline node also counts as absent, even if it
+// is still reported as connected, because the controller detects a power failure several seconds before DRBD
+// does.
+func countVotes(w *model.World, d *model.Definition, rs []*model.Resource, o *model.Resource) voteCount {
+	n := voteCount{diskful: 1, diskfulPresent: 1}
+	add := func(disk, isPresent bool) {
+		total, present := &n.diskless, &n.disklessPresent
+		if disk {
+			total, present = &n.diskful, &n.diskfulPresent
+		}
+		*total++
+		if isPresent {
+			*present++
+		}
+	}
+	for _, p := range rs {
+		if p != o && (membership.HasDiskVote(p) || isDisklessVoter(p)) {
+			add(membership.HasDiskVote(p), areConnected(w, o, p) && w.Online(p.Node))
+		}
+	}
+	st, reported := w.ResourceStatus.Get(o.Definition, o.Node)
+	for _, f := range d.DRBD.FormerPeers {
+		if !reported || st.DRBD == nil || st.DRBD.Forgotten[f.NodeID] != f.Sequence {
+			add(f.HadDisk, false)
+		}
+	}
+	return n
+}
+
+// needsTiebreaker reports whether the node has quorum only because of the diskless votes and cannot spare
+// one: the diskful voters present are no majority, and the diskless voters present would be no majority after
+// losing one vote.
+func (n voteCount) needsTiebreaker() bool {
+	return 2*n.diskfulPresent <= n.diskful && 2*(n.disklessPresent-1) <= n.diskless
+}

@@ -1,0 +1,116 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// possiblyStalePeers returns the nodes to which r, whose disk has failed, must not connect. DRBD still counts
+// r as a diskful voter, so a peer that connects to r can gain quorum. Without its disk, however, r cannot
+// determine whether that peer has missed writes. The peer must first compare its data with another diskful
+// replica.
+//
+// If there is no other diskful replica, a peer that was connected to r when the disk failed has all the data,
+// and any other peer is treated as stale.
+func possiblyStalePeers(tx *model.Tx, r *model.Resource) []string {
+	if !hasSkipDisk(r) {
+		return nil
+	}
+	w := tx.World
+	st, known := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !known {
+		return peersIsolatedToProtectQuorum(r)
+	}
+	if !slices.ContainsFunc(st.Volumes, isDetached) {
+		return nil // all disks are still attached
+	}
+	justFailed := diskJustFailed(tx, r, st)
+	var out []string
+	for _, o := range replica.Replicas(w, r.Definition) {
+		if sameNode(o, r) || !holdsData(o) || replica.IsConnected(w, r.Definition, r.Node, o.Node) {
+			continue
+		}
+		current, hasOthers := isProvenCurrent(w, r, o)
+		connectedAtFailure := !justFailed && !slices.Contains(peersIsolatedToProtectQuorum(r), o.Node)
+		if current || (!hasOthers && connectedAtFailure) {
+			continue
+		}
+		out = append(out, o.Node)
+	}
+	return out
+}
+
+// possiblyStalePeersOfDiskless returns the nodes to which a diskless replica must not connect, because a
+// replica with a failed disk is isolated from them. The diskless replica could otherwise have quorum through
+// the replica with the failed disk and read stale data from such a node.
+func possiblyStalePeersOfDiskless(w *model.World, r *model.Resource) []string {
+	var out []string
+	for _, o := range replica.Replicas(w, r.Definition) {
+		diskFailed := replica.HasActiveDisk(o) && o.DRBD != nil && hasSkipDisk(o)
+		if !sameNode(o, r) && diskFailed {
+			out = append(out, peersIsolatedToProtectQuorum(o)...)
+		}
+	}
+	return slices.DeleteFunc(out, func(node string) bool { return model.Key(node) == model.Key(r.Node) })
+}
+
+// diskJustFailed reports whether, in this transaction, a disk that was attached is reported as failed, or
+// SkipDisk was set for a detached disk.
+func diskJustFailed(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) bool {
+	previous, known := tx.Base().Resources.Get(r.Definition, r.Node)
+	before, reported := tx.Base().ResourceStatus.Get(r.Definition, r.Node)
+	return slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+		if !isDetached(v) || v.DiskState == "" {
+			return false
+		}
+		if !known || !hasSkipDisk(previous) {
+			return true
+		}
+		if !reported {
+			return false
+		}
+		old, has := before.Volume(v.Number)
+		return has && !isDetached(old)
+	})
+}
+
+// isDetached reports whether DRBD does not use the disk of a volume. The state is empty if DRBD is not
+// running.
+func isDetached(v model.VolumeStatus) bool {
+	return slices.Contains([]string{"", drbd.DiskFailed, drbd.DiskDiskless}, v.DiskState)
+}
+
+// holdsData reports whether a replica, active or not, has a disk with usable data.
+func holdsData(r *model.Resource) bool {
+	usableDisk := r.Diskless == model.Diskful && !hasSkipDisk(r)
+	return r.DRBD != nil && r.Deleting == nil && usableDisk
+}
+
+// isProvenCurrent reports whether o is known to have the latest data, where r is the replica with the failed
+// disk. That is the case if o and r are both connected to a third replica, and o and that replica are
+// UpToDate. The third replica may be marked for deletion. It is also the case if o is connected to all other
+// diskful replicas. It is not enough that two nodes that are both disconnected from r are connected to each
+// other.
+//
+// hasOthers reports whether there are any diskful replicas besides r and o.
+func isProvenCurrent(w *model.World, r, o *model.Resource) (current, hasOthers bool) {
+	connectedToAll := true
+	for _, x := range replica.Replicas(w, r.Definition) {
+		usableDisk := x.DRBD != nil && x.Diskless == model.Diskful && !hasSkipDisk(x)
+		if sameNode(x, r) || sameNode(x, o) || !usableDisk {
+			continue
+		}
+		connectedToO := replica.IsConnected(w, o.Definition, o.Node, x.Node)
+		connectedToBoth := connectedToO && replica.IsConnected(w, r.Definition, r.Node, x.Node)
+		if connectedToBoth && replica.IsUpToDate(w, x) && replica.IsUpToDate(w, o) {
+			return true, true
+		}
+		if holdsData(x) {
+			hasOthers, connectedToAll = true, connectedToAll && connectedToO
+		}
+	}
+	return hasOthers && connectedToAll, hasOthers
+}

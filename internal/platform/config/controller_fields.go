@@ -1,0 +1,161 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+)
+
+// Reasons why a LINSTOR setting has no effect in Holdfast.
+const (
+	reasonNoKeystores        = "Java keystores are not supported here; set certificate, key and ca to PEM files"
+	reasonNoK8sDB            = "the state is not stored in Kubernetes"
+	reasonNoEtcdLimit        = "batches are as large as etcd allows"
+	reasonNoAccessLog        = "requests are written to the main log at level DEBUG"
+	reasonNoConsole          = "there is no debug console"
+	reasonNoStackTrace       = "errors include the failed operation instead of a stack trace"
+	reasonAlwaysChecked      = "a database from a newer version is never opened"
+	reasonNoSpecialSatellite = "Holdfast does not have this kind of satellite"
+	reasonFilesAlwaysKept    = "resource files that Holdfast did not create are never modified"
+	reasonIgnoredByLinstor   = "LINSTOR also ignores it"
+)
+
+func (c *Controller) buildFields() []*field {
+	fields := []*field{
+		{key: "http.enabled", ptr: &c.HTTP.Enabled},
+		{key: "http.listen_addr", ptr: &c.HTTP.Address, check: checkAddress(&c.HTTP.Address)},
+		{key: "http.port", ptr: &c.HTTP.Port, check: inRange(&c.HTTP.Port, 0, 65535)},
+		{key: "https.enabled", ptr: &c.HTTPS.Enabled},
+		{key: "https.listen_addr", ptr: &c.HTTPS.Address, check: checkAddress(&c.HTTPS.Address)},
+		{key: "https.port", ptr: &c.HTTPS.Port, check: inRange(&c.HTTPS.Port, 0, 65535)},
+		{key: "gateway.enabled", ptr: &c.Gateway.Enabled},
+		{key: "gateway.listen_addr", ptr: &c.Gateway.Address, check: checkAddress(&c.Gateway.Address)},
+		{key: "gateway.port", ptr: &c.Gateway.Port, check: inRange(&c.Gateway.Port, 0, 65535)},
+		{key: "webUi.directory", ptr: &c.GUIDir},
+	}
+	fields = append(fields, c.HTTPSPEM.fields("https")...)
+	fields = append(fields, c.SatellitePEM.fields("satellites")...)
+	fields = append(fields,
+		&field{key: "satellites.keystore", ptr: &c.SatelliteKeystores.Keystore},
+		&field{key: "satellites.keystore_password", ptr: &c.SatelliteKeystores.KeystorePassword, secret: true},
+		&field{key: "satellites.key_password", ptr: &c.SatelliteKeystores.KeyPassword, secret: true},
+		&field{key: "satellites.truststore", ptr: &c.SatelliteKeystores.Truststore},
+		&field{key: "satellites.truststore_password", ptr: &c.SatelliteKeystores.TruststorePassword, secret: true},
+		&field{key: "satellites.join_token", ptr: &c.RequireJoinToken},
+	)
+	fields = append(fields,
+		&field{key: "encrypt.passphrase", ptr: &c.MasterPassphrase, secret: true},
+		&field{key: "controller.wait", ptr: &c.SatelliteTimeout},
+	)
+	fields = append(fields, c.DB.fields()...)
+	fields = append(fields, c.accessFields()...)
+	fields = append(fields, c.Logging.fields()...)
+	return append(fields, c.ignoredFields()...)
+}
+
+func (c *Controller) ignoredFields() []*field {
+	return []*field{
+		{key: "https.keystore", ptr: new(string), ignoreReason: reasonNoKeystores},
+		{key: "https.keystore_password", ptr: new(string), ignoreReason: reasonNoKeystores, secret: true},
+		{key: "https.truststore", ptr: new(string), ignoreReason: reasonNoKeystores},
+		{key: "https.truststore_password", ptr: new(string), ignoreReason: reasonNoKeystores, secret: true},
+		{key: "db.disable_version_check", ptr: new(bool), ignoreReason: reasonAlwaysChecked},
+		{key: "db.k8s.request_retries", ptr: new(3), ignoreReason: reasonNoK8sDB},
+		{key: "db.k8s.max_rollback_entries", ptr: new(100), ignoreReason: reasonNoK8sDB},
+		{key: "db.etcd.operations_per_transaction", ptr: new(0), ignoreReason: reasonNoEtcdLimit},
+		{key: "logging.rest_access_log_path", ptr: &c.accessLogPath, ignoreReason: reasonNoAccessLog},
+		{key: "logging.rest_access_log_mode", ptr: &c.accessLogMode, ignoreReason: reasonNoAccessLog},
+		{key: "logging.print_stack_trace", ptr: new(bool), ignoreReason: reasonNoStackTrace},
+		{key: "debug.console", ptr: new(bool), ignoreReason: reasonNoConsole},
+	}
+}
+
+func (c *Controller) buildOptions() []option {
+	specific := []option{
+		{
+			env:  "LS_REST_BIND_ADDRESS",
+			long: "rest-bind",
+			arg:  "ADDRESS[:PORT]",
+			help: "address to serve HTTP on",
+			keys: bindTo("http.listen_addr", "http.port"),
+		},
+		{
+			env:  "LS_REST_BIND_ADDRESS_SECURE",
+			long: "rest-bind-secure",
+			arg:  "ADDRESS[:PORT]",
+			help: "address to serve HTTPS on",
+			keys: bindTo("https.listen_addr", "https.port"),
+		},
+		{long: "memory-database", help: "keep the state in memory only", keys: toKey("db.in_memory")},
+		{env: "MASTER_PASSPHRASE", keys: toKey("encrypt.passphrase")},
+		{
+			env:  "LS_WEBUI_DIRECTORY",
+			long: "webui-directory",
+			arg:  "DIR",
+			help: "directory of LINBIT's GUI, served under /ui/ if it exists",
+			keys: toKey("webUi.directory"),
+		},
+		{long: "disable-db-version-check", hidden: true, keys: toKey("db.disable_version_check")},
+	}
+	return append(append(c.Logging.options(), specific...), javaOptions()...)
+}
+
+// javaOptions returns LINSTOR options that are accepted only so that existing units and images keep working.
+func javaOptions() []option {
+	return []option{
+		{long: "debug-console", short: "d", hidden: true, keys: toKey("debug.console")},
+		{long: "stack-traces", short: "p", hidden: true, keys: toKey("logging.print_stack_trace")},
+	}
+}
+
+func checkNotEmpty(p *string) func() (string, string) {
+	return func() (string, string) {
+		if *p == "" {
+			return "is empty", "specify a path"
+		}
+		return "", ""
+	}
+}
+
+func checkFingerprint(p *string) func() (string, string) {
+	return func() (string, string) {
+		*p = strings.ToLower(strings.TrimSpace(*p))
+		if *p != "" && (len(*p) != 32 || strings.Trim(*p, "0123456789abcdef") != "") {
+			return fmt.Sprintf("%q is not a cluster fingerprint", *p),
+				"specify the 32 hexadecimal digits in the field 'cluster' of 'linstor -m controller version'"
+		}
+		return "", ""
+	}
+}
+
+func checkExecutables(list *[]string) func() (string, string) {
+	return func() (string, string) {
+		for _, p := range *list {
+			if !path.IsAbs(p) || path.Clean(p) != p || strings.ContainsAny(p, " \t") {
+				return fmt.Sprintf("%q is not an absolute path", p),
+					"specify executables by absolute path, without arguments"
+			}
+		}
+		return "", ""
+	}
+}
+
+// checkDirectories returns a check for a list of absolute directory paths. The check also removes trailing
+// slashes.
+func checkDirectories(list *[]string) func() (string, string) {
+	return func() (string, string) {
+		for i, p := range *list {
+			if !path.IsAbs(p) {
+				return fmt.Sprintf("%q is not an absolute path", p), "specify directories by absolute path"
+			}
+			(*list)[i] = path.Clean(p)
+		}
+		return "", ""
+	}
+}
+
+func isUsageError(err error) bool {
+	_, ok := errors.AsType[*UsageError](err)
+	return ok
+}

@@ -1,0 +1,46 @@
+package config
+
+// Certificates names PEM files. They are reloaded when they change.
+type Certificates struct {
+	Certificate string
+	Key         string
+	CA          string
+}
+
+// IsSet reports whether both a certificate and a key are configured.
+func (c Certificates) IsSet() bool { return c.Certificate != "" && c.Key != "" }
+
+func (c *Certificates) fields(section string) []*field {
+	return []*field{
+		{key: section + ".certificate", ptr: &c.Certificate},
+		{key: section + ".key", ptr: &c.Key},
+		{key: section + ".ca", ptr: &c.CA},
+	}
+}
+
+// Keystores names Java keystores in JKS or PKCS #12 format, as an alternative to PEM files.
+type Keystores struct {
+	Keystore           string
+	KeystorePassword   string
+	KeyPassword        string
+	Truststore         string
+	TruststorePassword string
+}
+
+// firstMissingSetting returns the first required PEM setting of a section that is not set, or "".
+func (c Certificates) firstMissingSetting(section string, withCA bool) string {
+	switch {
+	case c.Certificate == "":
+		return section + ".certificate"
+	case c.Key == "":
+		return section + ".key"
+	case withCA && c.CA == "":
+		return section + ".ca"
+	}
+	return ""
+}
+
+// fixUsePEMFiles explains how to convert a Java keystore to the PEM files that the API listener requires.
+const fixUsePEMFiles = "specify the paths of PEM files; convert a Java keystore with 'keytool -importkeystore " +
+	"-deststoretype " +
+	"pkcs12' and 'openssl pkcs12'"

@@ -1,0 +1,95 @@
+//go:build linux
+
+package oshost
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// WatchdogCommand is the argument with which StartWatchdog starts the calling binary as a watchdog for I/O
+// that is suspended for a snapshot.
+const WatchdogCommand = "writes-guard"
+
+// watchdogRequest is the first line on the watchdog's standard input. The watchdog runs the commands unless
+// the next line is releasedLine.
+type watchdogRequest struct {
+	AfterMS int64
+	Argvs   [][]string
+}
+
+const releasedLine = "released\n"
+
+// StartWatchdog starts a watchdog process that runs cmds after the given time, or immediately if the calling
+// process dies before it calls stop. This ensures that I/O that was suspended for a snapshot resumes.
+func StartWatchdog(after time.Duration, cmds []hostio.Cmd) (stop func(), err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the satellite's executable: %w", err)
+	}
+	p := exec.Command(self, WatchdogCommand)
+	// A signal to the satellite's process group must not reach the watchdog.
+	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	in, err := p.StdinPipe()
+	if err != nil {
+		return nil, fmt.Errorf("create a pipe to the I/O watchdog: %w", err)
+	}
+	if err := p.Start(); err != nil {
+		return nil, fmt.Errorf("start the I/O watchdog: %w", err)
+	}
+	request := watchdogRequest{AfterMS: after.Milliseconds()}
+	for _, c := range cmds {
+		request.Argvs = append(request.Argvs, c.Argv)
+	}
+	if err := json.NewEncoder(in).Encode(request); err != nil {
+		return nil, errors.Join(fmt.Errorf("send the commands to the I/O watchdog: %w", err), in.Close(), p.Wait())
+	}
+	return func() {
+		// Errors are ignored: a watchdog that has exited has already run the commands.
+		_, _ = io.WriteString(in, releasedLine)
+		_ = in.Close()
+		_ = p.Wait()
+	}, nil
+}
+
+// RunWatchdog is the watchdog's side of StartWatchdog. It reads the request and resumes I/O when the time is
+// up or the satellite dies, unless the satellite has already resumed it.
+func RunWatchdog(in io.Reader, h hostio.Host) error {
+	r := bufio.NewReader(in)
+	line, err := r.ReadBytes('\n')
+	if err != nil {
+		return fmt.Errorf("read the request: %w", err)
+	}
+	var request watchdogRequest
+	if err := json.Unmarshal(line, &request); err != nil {
+		return fmt.Errorf("parse the request: %w", err)
+	}
+	nextLine := make(chan string, 1)
+	go func() {
+		s, _ := r.ReadString('\n')
+		nextLine <- s
+	}()
+	select {
+	case s := <-nextLine:
+		if s == releasedLine {
+			return nil
+		}
+	case <-time.After(time.Duration(request.AfterMS) * time.Millisecond):
+	}
+	var errs error
+	for _, argv := range request.Argvs {
+		_, err := hostio.RunChecked(context.Background(), h, hostio.Command(argv...))
+		errs = errors.Join(errs, err)
+	}
+	return errs
+}
