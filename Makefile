@@ -98,7 +98,7 @@ torture: build ## inject faults on real file pools and verify the data (root; DU
 	$(GO) test ./test/torture -run TestFilePools -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)
 
 explore: ## run the property tests with new random cases instead of fixed seeds
-	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixedseed.Cases' internal | xargs -n1 dirname | sed 's,^,./,')
+	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixedseed.Main' internal | xargs -n1 dirname | sed 's,^,./,')
 
 fuzz: ## run every fuzz test for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \

@@ -77,6 +77,7 @@ func TestRequests(t *testing.T) {
 			StoragePoolName: "p",
 			ProviderKind:    v1.ProviderKindLvm,
 		})),
+		errOnly(c.StoragePools.Create(ctx, "n", v1.StoragePool{StoragePoolName: "q", SharedSpace: "san"})),
 	}
 	if err := errors.Join(calls...); err != nil {
 		t.Fatal(err)
@@ -89,6 +90,7 @@ func TestRequests(t *testing.T) {
 		"PUT /v1/resource-definitions/r/resources/n/toggle-disk/diskful/pool",
 		"DELETE /v1/resource-definitions/r/resources/n?keep_tiebreaker=True&wait=false",
 		`POST /v1/nodes/n/storage-pools {"storage_pool_name":"p","provider_kind":"LVM"}`,
+		`POST /v1/nodes/n/storage-pools {"storage_pool_name":"q","provider_kind":"","free_space_mgr_name":"san"}`,
 	}
 	if d := cmp.Diff(want, *seen); d != "" {
 		t.Errorf("-want +got\n%s", d)

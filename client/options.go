@@ -64,7 +64,8 @@ func Cached() Option { return Query("cached", "true") }
 // WithVolumeDefinitions includes the volume definitions in a list of resource definitions.
 func WithVolumeDefinitions() Option { return Query("with_volume_definitions", "true") }
 
-// KeepTieBreaker converts a deleted replica into a tiebreaker.
+// KeepTieBreaker makes a request to delete a replica keep the node as a diskless tiebreaker instead of
+// removing it from the resource.
 func KeepTieBreaker() Option { return Query("keep_tiebreaker", "True") }
 
 // Raw stores the unmodified response body in dst.
@@ -88,7 +89,8 @@ type Reply struct {
 	Raw []byte
 }
 
-// Ref returns the first value of the object reference key, such as "RscDfn", in the messages.
+// Ref looks up key, such as "RscDfn", in the ObjRefs of the reply's messages. It returns the first value that
+// it finds, or "" if there is none.
 func (r *Reply) Ref(key string) string {
 	for _, rc := range r.RCs {
 		if v, ok := rc.ObjRefs[key]; ok {

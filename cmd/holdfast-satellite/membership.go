@@ -98,7 +98,7 @@ func join(st daemon.Streams, s *config.Satellite) error {
 	} else {
 		line, err := bufio.NewReader(st.In).ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("read the token: %w", err)
+			return fmt.Errorf("cannot read the token: %w", err)
 		}
 		token = strings.TrimSpace(line)
 	}

@@ -24,7 +24,7 @@ func runShadow(st daemon.Streams, args []string) int {
 	var request wire.PlanRequest
 	if err := json.NewDecoder(st.In).Decode(&request); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName,
-			fmt.Errorf("read the desired state sent by 'holdfast adopt shadow': %w", err))
+			fmt.Errorf("cannot read the desired state sent by 'holdfast adopt shadow': %w", err))
 	}
 	steps := server.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
 	if err := json.NewEncoder(st.Out).Encode(wire.PlanResponse{Steps: steps}); err != nil {

@@ -77,7 +77,8 @@ func scrapeMetrics(t *testing.T) (healthy, broken string) {
 		c.Node("n2").Machine.Fill("/pool", 1<<20)
 		c.Node("n5").Machine.RemoveDir("/pool")
 		c.Node("n4").Stop()
-		// Only a bug produces an error report, so the test fakes the counter.
+		// Error reports result only from bugs, which the test cannot provoke. It therefore edits the counter
+		// in the scraped text.
 		broken = strings.Replace(scrape(), "linstor_error_reports_count 0", "linstor_error_reports_count 1", 1)
 	})
 	return healthy, broken
@@ -98,17 +99,19 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
-// TestAlertsFire has Prometheus evaluate the rules on the controller's real metrics. No alert may fire during
-// a healthy hour. Every alert must fire during the following hour of failures, or afterwards when the
-// controller is down.
+// TestAlertsFire evaluates the alerting rules with promtool on the controller's real metrics. The simulated
+// timeline has three phases: a healthy hour, an hour of failures, and a period without metrics, as if the
+// controller were down. No alert may fire in the first phase, and every alert must fire in one of the other
+// two.
 func TestAlertsFire(t *testing.T) {
 	tools.Need(t, "promtool")
 	type object = map[string]any
 	var rules struct{ Spec object }
 	readYAML(t, "monitoring/rules.yaml", &rules)
 	healthy, broken := scrapeMetrics(t)
-	// values holds each series for the two hours in promtool's notation: "V+0x59" is 60 samples of the value V, and
-	// "_x60" is 60 missing samples.
+	// values maps each series to its samples for the healthy hour and for the hour of failures, one sample
+	// per minute. In promtool's notation, "V+0x59" is 60 samples of the value V, and "_x60" is 60 missing
+	// samples.
 	values := map[string]*[2]string{}
 	for hour, text := range []string{healthy, broken} {
 		for _, m := range regexp.MustCompile(`(?m)^((?:linstor|holdfast)_.*) (\S+)$`).FindAllStringSubmatch(text, -1) {

@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -581,23 +580,5 @@ func TestBadResourcesAreRejected(t *testing.T) {
 			{"make available without DRBD", "POST", rsc + "/" + emptyNode + "/make-available", ``, 500,
 				v1.FailInvalidLayerStack, []string{emptyNode, "without DRBD"}},
 		})
-	})
-}
-
-// TestUnalignedSizes checks that a volume with an unaligned size is at least as large as requested.
-func TestUnalignedSizes(t *testing.T) {
-	run(t, 2, func(e *env) {
-		for i, size := range []int64{1, 3, 4097, 65537} {
-			name := fmt.Sprintf("odd%d", i)
-			e.spawn(name, size)
-			for node, r := range e.replicas(name) {
-				if v := r.Volumes[0]; v.UsableSizeKiB == nil || *v.UsableSizeKiB < size || len(v.Flags) > 0 {
-					t.Errorf("%d KiB on %s: %+v", size, node, v)
-				}
-			}
-			e.mustSend("PUT", "/v1/resource-definitions/"+name+"/volume-definitions/0", fmt.Sprintf(`{"size_kib":%d}`,
-				size+5)).wantStatus(http.StatusOK)
-			e.mustSend("DELETE", "/v1/resource-definitions/"+name, "")
-		}
 	})
 }

@@ -169,3 +169,21 @@ func TestUnreachableNodeIsRegistered(t *testing.T) {
 		e.mustSend("DELETE", "/v1/nodes/n9", "").wantFirst(200, v1.MaskNode|v1.MaskDelete|v1.Deleted)
 	})
 }
+
+// TestUnalignedSizes checks that a volume with an unaligned size is at least as large as requested.
+func TestUnalignedSizes(t *testing.T) {
+	run(t, 2, func(e *env) {
+		for i, size := range []int64{1, 3, 4097, 65537} {
+			name := fmt.Sprintf("odd%d", i)
+			e.spawn(name, size)
+			for node, r := range e.replicas(name) {
+				if v := r.Volumes[0]; v.UsableSizeKiB == nil || *v.UsableSizeKiB < size || len(v.Flags) > 0 {
+					t.Errorf("%d KiB on %s: %+v", size, node, v)
+				}
+			}
+			e.mustSend("PUT", "/v1/resource-definitions/"+name+"/volume-definitions/0", fmt.Sprintf(`{"size_kib":%d}`,
+				size+5)).wantStatus(http.StatusOK)
+			e.mustSend("DELETE", "/v1/resource-definitions/"+name, "")
+		}
+	})
+}

@@ -24,13 +24,13 @@ func nodeName(i int) string { return fmt.Sprintf("n%03d", i) }
 func newCluster(nodes int) (*cluster.Cluster, func()) {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("create a directory: %v", err)
+		exitOnFailure{}.Fatalf("create a directory: %v", err)
 	}
-	c := cluster.New(fatal{}, nil)
+	c := cluster.New(exitOnFailure{}, nil)
 	c.UseStore(func() store.Store {
 		db, err := sqlite.Open(context.Background(), filepath.Join(dir, "holdfast.db"), slog.New(slog.DiscardHandler))
 		if err != nil {
-			fatal{}.Fatalf("open the database: %v", err)
+			exitOnFailure{}.Fatalf("open the database: %v", err)
 		}
 		return db
 	})
@@ -68,7 +68,7 @@ func (b *bench) view() {
 			took = append(took, time.Since(t))
 			size = w.Body.Len()
 			if w.Code != http.StatusOK {
-				fatal{}.Fatalf("the view responded with status %d", w.Code)
+				exitOnFailure{}.Fatalf("the view responded with status %d", w.Code)
 			}
 		}
 		b.add(m.what, "< "+m.limit.String(), fmt.Sprintf("%s (%d KiB)",
@@ -93,7 +93,7 @@ func (b *bench) restart() {
 		t := time.Now()
 		n.Start(slog.New(slog.DiscardHandler))
 		if err := c.AwaitReported("n000", 1500, time.Minute); err != nil {
-			fatal{}.Fatalf("restart: %v", err)
+			exitOnFailure{}.Fatalf("restart: %v", err)
 		}
 		took = append(took, time.Since(t))
 		commands = len(n.Machine.Commands())

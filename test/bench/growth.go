@@ -23,7 +23,7 @@ func (b *bench) growth() {
 func (b *bench) measureSize(definitions int) {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("create a directory: %v", err)
+		exitOnFailure{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "holdfast.db")
@@ -69,7 +69,7 @@ func (b *bench) measureSize(definitions int) {
 				resp.Body.Close()
 			}
 			if err != nil {
-				fatal{}.Fatalf("list resources: %v", err)
+				exitOnFailure{}.Fatalf("list resources: %v", err)
 			}
 			took = append(took, time.Since(t))
 		}
@@ -96,7 +96,7 @@ func (c controllerProcess) idleMemory() int64 {
 		time.Sleep(2 * time.Second)
 	}
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", c.pid), []byte("5"), 0); err != nil {
-		fatal{}.Fatalf("reset the peak of resident memory: %v", err)
+		exitOnFailure{}.Fatalf("reset the peak of resident memory: %v", err)
 	}
 	return now
 }
@@ -132,7 +132,7 @@ func (c controllerProcess) changes(count, inFlight int) (perSecond float64, took
 		})
 	}
 	if err := g.Wait(); err != nil {
-		fatal{}.Fatalf("change a definition: %v", err)
+		exitOnFailure{}.Fatalf("change a definition: %v", err)
 	}
 	return float64(count) / time.Since(start).Seconds(), took
 }

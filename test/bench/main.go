@@ -52,10 +52,11 @@ func percentile(d []time.Duration, p float64) time.Duration {
 	return s[min(len(s)-1, int(float64(len(s))*p))]
 }
 
-type fatal struct{}
+// exitOnFailure stands in for testing.T in the test helpers. It prints a failure and exits.
+type exitOnFailure struct{}
 
-func (fatal) Helper() {}
-func (fatal) Fatalf(format string, args ...any) {
+func (exitOnFailure) Helper() {}
+func (exitOnFailure) Fatalf(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, format+"\n", args...)
 	os.Exit(1)
 }
@@ -83,7 +84,8 @@ func main() {
 		run  func()
 	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closedLoop}, {"paced", b.pacedLoop},
 		{"stored", b.commitOnly},
-		{"replicated", b.replicated}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli}, {"idle", b.idle}} {
+		{"replicated", b.measureDRBDOperations}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli},
+		{"idle", b.idle}} {
 		if only == "" || only == m.name {
 			m.run()
 		}

@@ -26,7 +26,7 @@ import (
 func freePort() int {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		fatal{}.Fatalf("find a free port: %v", err)
+		exitOnFailure{}.Fatalf("find a free port: %v", err)
 	}
 	defer l.Close()
 	return l.Addr().(*net.TCPAddr).Port
@@ -37,7 +37,7 @@ func fill(path string, definitions, replicas int) {
 	ctx := context.Background()
 	db, err := sqlite.Open(ctx, path, slog.New(slog.DiscardHandler))
 	if err != nil {
-		fatal{}.Fatalf("open the database: %v", err)
+		exitOnFailure{}.Fatalf("open the database: %v", err)
 	}
 	defer db.Close()
 	fillStore(ctx, db, definitions, replicas)
@@ -48,7 +48,7 @@ func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 	nodes := definitions / 100
 	lease, err := db.Lead(ctx, "bench", time.Now(), time.Minute)
 	if err != nil {
-		fatal{}.Fatalf("take the lease: %v", err)
+		exitOnFailure{}.Fatalf("take the lease: %v", err)
 	}
 	w := model.NewWorld()
 	tx := w.Begin(model.Env{Now: time.Now(), NewUUID: uuid.NewString})
@@ -82,14 +82,14 @@ func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 	}
 	changes, err := tx.Changes()
 	if err != nil {
-		fatal{}.Fatalf("encode: %v", err)
+		exitOnFailure{}.Fatalf("encode: %v", err)
 	}
 	out := make([]store.Change, 0, len(changes))
 	for _, c := range changes {
 		out = append(out, store.Change(c))
 	}
 	if _, err := db.Apply(ctx, lease, 0, out); err != nil {
-		fatal{}.Fatalf("fill the database: %v", err)
+		exitOnFailure{}.Fatalf("fill the database: %v", err)
 	}
 	_ = db.Resign(ctx, lease)
 }
@@ -100,7 +100,7 @@ func (b *bench) daemon(name string, args ...string) (*exec.Cmd, func()) {
 	var out bytes.Buffer
 	cmd.Stderr, cmd.Stdout = &out, &out
 	if err := cmd.Start(); err != nil {
-		fatal{}.Fatalf("start %s: %v (run 'make build' first)", name, err)
+		exitOnFailure{}.Fatalf("start %s: %v (run 'make build' first)", name, err)
 	}
 	return cmd, func() {
 		_ = cmd.Process.Signal(os.Interrupt)
@@ -129,7 +129,7 @@ func memory(pid int, field string) int64 {
 func (b *bench) start() {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("create a directory: %v", err)
+		exitOnFailure{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "holdfast.db")
@@ -163,7 +163,7 @@ func (b *bench) controller(dir, path, last string, dbKeys ...string) controllerP
 	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n%s\n[access]\n"+
 		"mode = \"open\"\ntoken_file = \"\"\n", port, path, strings.Join(dbKeys, "\n"))
 	if err := os.WriteFile(conf, []byte(toml), 0o600); err != nil {
-		fatal{}.Fatalf("write the configuration: %v", err)
+		exitOnFailure{}.Fatalf("write the configuration: %v", err)
 	}
 	t := time.Now()
 	cmd, stop := b.daemon("holdfast-controller", "-c", dir, "--logs", dir)
@@ -179,7 +179,7 @@ func (b *bench) controller(dir, path, last string, dbKeys ...string) controllerP
 			}
 		}
 		if time.Since(t) > time.Minute {
-			fatal{}.Fatalf("the controller does not respond: %v", err)
+			exitOnFailure{}.Fatalf("the controller does not respond: %v", err)
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
@@ -191,7 +191,7 @@ func (b *bench) cli() {
 	for range b.runs * 4 {
 		t := time.Now()
 		if err := exec.Command(filepath.Join(b.bin, "holdfast"), "--version").Run(); err != nil {
-			fatal{}.Fatalf("run holdfast --version: %v", err)
+			exitOnFailure{}.Fatalf("run holdfast --version: %v", err)
 		}
 		took = append(took, time.Since(t))
 	}
@@ -203,7 +203,7 @@ func (b *bench) cli() {
 func (b *bench) idle() {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("create a directory: %v", err)
+		exitOnFailure{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	port := freePort()
@@ -217,7 +217,7 @@ func (b *bench) idle() {
 			break
 		}
 		if time.Now().After(deadline) {
-			fatal{}.Fatalf("the satellite does not listen: %v", err)
+			exitOnFailure{}.Fatalf("the satellite does not listen: %v", err)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -23,7 +23,7 @@ func (p profiles) start() (stop func()) {
 			err = f(file)
 		}
 		if err != nil {
-			fatal{}.Fatalf("start profiling: %v", err)
+			exitOnFailure{}.Fatalf("start profiling: %v", err)
 		}
 		ends = append(ends, func() { end(); _ = file.Close() })
 	}
@@ -34,7 +34,7 @@ func (p profiles) start() (stop func()) {
 		var out io.Writer
 		begin(p.memory, func(w io.Writer) error { out = w; return nil }, func() {
 			if err := pprof.Lookup("allocs").WriteTo(out, 0); err != nil {
-				fatal{}.Fatalf("write the allocation profile: %v", err)
+				exitOnFailure{}.Fatalf("write the allocation profile: %v", err)
 			}
 		})
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// threeReplicated starts a cluster of three simulated nodes with DRBD.
-func threeReplicated() (*cluster.Cluster, []string) {
-	c := cluster.New(fatal{}, slog.New(slog.DiscardHandler))
+// newDRBDCluster starts a cluster of three simulated nodes with DRBD.
+func newDRBDCluster() (*cluster.Cluster, []string) {
+	c := cluster.New(exitOnFailure{}, slog.New(slog.DiscardHandler))
 	c.Network = simhost.NewNetwork()
 	nodes := []string{"n1", "n2", "n3"}
 	for _, n := range nodes {
@@ -31,8 +31,8 @@ func threeReplicated() (*cluster.Cluster, []string) {
 	return c, nodes
 }
 
-// commands returns the highest number of commands that any node runs during f.
-func commands(c *cluster.Cluster, nodes []string, f func()) int {
+// maxCommandsPerNode returns the highest number of commands that any node runs during f.
+func maxCommandsPerNode(c *cluster.Cluster, nodes []string, f func()) int {
 	for _, n := range nodes {
 		c.Node(n).Machine.ForgetCommands()
 	}
@@ -67,15 +67,15 @@ func awaitUpToDate(c *cluster.Cluster, name string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			fatal{}.Fatalf("%s does not become UpToDate", name)
+			exitOnFailure{}.Fatalf("%s does not become UpToDate", name)
 		}
 	}
 }
 
-// replicated counts the commands that each operation on a replicated volume needs, and measures how long 20
+// measureDRBDOperations counts the commands that each operation on a replicated volume needs, and measures how long 20
 // concurrent spawns take to become UpToDate.
-func (b *bench) replicated() {
-	c, nodes := threeReplicated()
+func (b *bench) measureDRBDOperations() {
+	c, nodes := newDRBDCluster()
 	defer c.Close()
 	size := int64(2 << 20)
 	for _, op := range []struct {
@@ -92,13 +92,13 @@ func (b *bench) replicated() {
 		}},
 		{"  delete", func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) }},
 	} {
-		b.add(op.what+": commands of the busiest node", "-", fmt.Sprint(commands(c, nodes, op.run)), true)
+		b.add(op.what+": commands of the busiest node", "-", fmt.Sprint(maxCommandsPerNode(c, nodes, op.run)), true)
 	}
 	var took []time.Duration
 	most := 0
 	for run := range b.runs {
 		begin := time.Now()
-		most = commands(c, nodes, func() {
+		most = maxCommandsPerNode(c, nodes, func() {
 			var wg sync.WaitGroup
 			for i := range 20 {
 				wg.Go(func() { spawnReplicated(c, fmt.Sprintf("p%d-%d", run, i)) })

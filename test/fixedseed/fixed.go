@@ -11,8 +11,9 @@ import (
 // Explore is the environment variable that enables random seeds.
 const Explore = "HOLDFAST_EXPLORE"
 
-// Cases runs a package's tests with a fixed seed, unless -rapid.seed or the variable Explore is set.
-func Cases(m *testing.M) {
+// Main is called from TestMain. It runs a package's tests with a fixed seed, unless -rapid.seed or the
+// environment variable HOLDFAST_EXPLORE is set.
+func Main(m *testing.M) {
 	flag.Parse()
 	if f := flag.Lookup("rapid.seed"); f != nil && f.Value.String() == f.DefValue && os.Getenv(Explore) == "" {
 		if err := flag.Set("rapid.seed", "20261121"); err != nil {

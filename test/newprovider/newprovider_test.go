@@ -29,7 +29,7 @@ func TestNewProvider(t *testing.T) {
 		filepath.Join(root, "test/newprovider/newprovider_test.go"): filepath.Join(root,
 			"test/newprovider/testdata/paper_test.go"),
 		filepath.Join(root, "internal/shared/capability/table.go"): insertBefore(t, root,
-			"internal/shared/capability/table.go", "{Kind: v1.ProviderKindFileThin,", row),
+			"internal/shared/capability/table.go", "{\n\t\tKind:     v1.ProviderKindFileThin,", row),
 		filepath.Join(root, "internal/satellite/provider/all/all.go"): insertBefore(t, root,
 			"internal/satellite/provider/all/all.go", "diskless.New()", line),
 	}

@@ -14,15 +14,15 @@ func loseOnlyCurrentDisk(t *testing.T, inUse bool, takeOffline func(*drbdLab)) *
 	lab.adjustAll()
 	lab.writeData(0, "old")
 	takeOffline(lab)
-	mustRun(t, lab.m[2], "drbdsetup", "detach", "1000", "--diskless=yes")
+	mustRun(t, lab.machines[2], "drbdsetup", "detach", "1000", "--diskless=yes")
 	if inUse {
-		if err := lab.m[2].HoldOpen(drbdDev); err != nil {
+		if err := lab.machines[2].HoldOpen(drbdDev); err != nil {
 			t.Fatal(err)
 		}
 	}
 	lab.writeData(2, "new")
 	lab.wantOnDisk("new")
-	lab.d[0].FailDisk("web", 0)
+	lab.drbds[0].FailDisk("web", 0)
 	return lab
 }
 
@@ -31,10 +31,10 @@ func isolateN2(lab *drbdLab) { lab.net.Isolate("n2") }
 // wantUnusable checks that node i can neither read nor write.
 func (l *drbdLab) wantUnusable(i int) {
 	l.t.Helper()
-	if got := l.m[i].ReadContent(drbdDev, KeyUserData); got != "" {
+	if got := l.machines[i].ReadContent(drbdDev, KeyUserData); got != "" {
 		l.t.Errorf("n%d can read %q, want no data", i+1, got)
 	}
-	if err := l.m[i].WriteContent(drbdDev, KeyUserData, "newer"); err == nil {
+	if err := l.machines[i].WriteContent(drbdDev, KeyUserData, "newer"); err == nil {
 		l.t.Errorf("n%d can write, want an error", i+1)
 	}
 }
@@ -42,11 +42,11 @@ func (l *drbdLab) wantUnusable(i int) {
 // recoverAndCheck reattaches n1's disk and checks that all nodes get its data.
 func (l *drbdLab) recoverAndCheck() {
 	l.t.Helper()
-	for i := range l.m {
-		mustRun(l.t, l.m[i], "drbdadm", "adjust", "web")
+	for i := range l.machines {
+		mustRun(l.t, l.machines[i], "drbdadm", "adjust", "web")
 	}
 	l.wantOnDisk("new", "new", "new")
-	if got := l.m[2].ReadContent(drbdDev, KeyUserData); got != "new" {
+	if got := l.machines[2].ReadContent(drbdDev, KeyUserData); got != "new" {
 		l.t.Errorf("n3 reads %q", got)
 	}
 }
@@ -61,7 +61,7 @@ func TestDRBDPrimaryRejectsOlderData(t *testing.T) {
 		"Consistent Secondary StandAlone:Off:DUnknown Connected:Established:Diskless",
 		"Diskless Primary Connected:Established:Diskless Connected:Established:Consistent")
 	lab.wantUnusable(2)
-	res := runCmd(t, lab.m[2], "drbdadm", "adjust", "web") // tries to attach its own stale disk
+	res := runCmd(t, lab.machines[2], "drbdadm", "adjust", "web") // tries to attach its own stale disk
 	if wantExit(t, 1, res); !strings.Contains(string(res.Stderr), "(150)") {
 		t.Errorf("attach of old data: %s", res.Stderr)
 	}
@@ -72,10 +72,10 @@ func TestDRBDPrimaryRejectsOlderData(t *testing.T) {
 // TestDRBDPrimaryRejectsOlderDataAfterPowerLoss is like TestDRBDPrimaryRejectsOlderData, but the node with
 // the older data returns after a power loss.
 func TestDRBDPrimaryRejectsOlderDataAfterPowerLoss(t *testing.T) {
-	lab := loseOnlyCurrentDisk(t, true, func(lab *drbdLab) { lab.m[1].PowerLoss(0) })
-	lab.m[1].Restart()
-	runLVM(t, lab.m[1], "lvchange", "--activate", "y", "vg/web_00000")
-	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
+	lab := loseOnlyCurrentDisk(t, true, func(lab *drbdLab) { lab.machines[1].PowerLoss(0) })
+	lab.machines[1].Restart()
+	runLVM(t, lab.machines[1], "lvchange", "--activate", "y", "vg/web_00000")
+	mustRun(t, lab.machines[1], "drbdadm", "adjust", "web")
 	if got := lab.state(1); !strings.HasPrefix(got, "Consistent ") {
 		t.Errorf("n2 is %q", got)
 	}
@@ -88,17 +88,17 @@ func TestDRBDPrimaryRejectsOlderDataAfterPowerLoss(t *testing.T) {
 func TestDRBDOlderDataAfterPrimaryGoesDown(t *testing.T) {
 	lab := loseOnlyCurrentDisk(t, true, isolateN2)
 	lab.net.HealAll()
-	if err := lab.m[2].Release(drbdDev); err != nil {
+	if err := lab.machines[2].Release(drbdDev); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := lab.state(1),
 		"Consistent Secondary StandAlone:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
-	wantExit(t, 17, runCmd(t, lab.m[1], "drbdadm", "primary", "web"))
+	wantExit(t, 17, runCmd(t, lab.machines[1], "drbdadm", "primary", "web"))
 	lab.wantUnusable(2)
-	mustRun(t, lab.m[2], "drbdsetup", "down", "web")
-	wantExit(t, 0, runCmd(t, lab.m[1], "drbdadm", "primary", "web"))
+	mustRun(t, lab.machines[2], "drbdsetup", "down", "web")
+	wantExit(t, 0, runCmd(t, lab.machines[1], "drbdadm", "primary", "web"))
 }
 
 // TestDRBDSecondaryRejectsOlderData checks that a diskless Secondary does not use older data either, although
@@ -134,7 +134,7 @@ func TestDRBDNewerData(t *testing.T) {
 		lab.adjustAll()
 		lab.writeData(0, "old")
 		if inUse {
-			if err := lab.m[2].HoldOpen(drbdDev); err != nil {
+			if err := lab.machines[2].HoldOpen(drbdDev); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -172,7 +172,7 @@ func TestDRBDDisklessNodeOutdatesOldData(t *testing.T) {
 		"Outdated Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
-	if got := lab.m[2].ReadContent(drbdDev, KeyUserData); got != "new" {
+	if got := lab.machines[2].ReadContent(drbdDev, KeyUserData); got != "new" {
 		t.Errorf("n3 reads %q", got)
 	}
 }

@@ -12,8 +12,8 @@ import (
 type drbdLab struct {
 	t            *testing.T
 	net          *Network
-	m            []*Machine
-	d            []*DRBD
+	machines     []*Machine
+	drbds        []*DRBD
 	diskfulCount int
 	// options, fencing and secret are written to the resource files.
 	options, fencing, secret string
@@ -41,7 +41,7 @@ func newDRBDLab(t *testing.T, nodes, diskfulCount int) *drbdLab {
 		if err := NewLVM(m).AddVG("vg", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
-		lab.m, lab.d = append(lab.m, m), append(lab.d, NewDRBD(m, lab.net))
+		lab.machines, lab.drbds = append(lab.machines, m), append(lab.drbds, NewDRBD(m, lab.net))
 		mustRun(t, m, "mkdir", "-p", drbdDir)
 		if i < diskfulCount {
 			wantExit(t, 0, runLVM(t, m, "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
@@ -56,7 +56,7 @@ func (l *drbdLab) resourceFile(i int, secret string) string {
 	fmt.Fprintf(&b, "# a comment with { and ;\nresource \"web\" {\n    options { %s }\n    net {\n"+
 		"        fencing %s;\n"+
 		"        cram-hmac-alg sha1;\n        shared-secret \"%s\";\n    }\n", l.options, l.fencing, secret)
-	for j := range l.m {
+	for j := range l.machines {
 		disk := "none"
 		if j < l.diskfulCount {
 			disk = `"` + lowerDev + `"`
@@ -66,7 +66,7 @@ func (l *drbdLab) resourceFile(i int, secret string) string {
 			"            meta-disk internal;\n            device minor 1000;\n        }\n        node-id %d;\n    }\n",
 			j+1, disk, j)
 	}
-	for j := range l.m {
+	for j := range l.machines {
 		if j != i && (i < l.diskfulCount || j < l.diskfulCount) {
 			fmt.Fprintf(&b, "    connection {\n        host \"n%d\" address ipv4 10.0.0.%d:7000;\n"+
 				"        host \"n%d\" address ipv4 10.0.0.%d:7000;\n    }\n", i+1, i+1, j+1, j+1)
@@ -77,7 +77,7 @@ func (l *drbdLab) resourceFile(i int, secret string) string {
 
 func (l *drbdLab) writeConfig(i int, secret string) {
 	l.t.Helper()
-	if err := l.m[i].WriteFile(bg, hostio.File{
+	if err := l.machines[i].WriteFile(bg, hostio.File{
 		Path: drbdDir + "web.res",
 		Data: []byte(l.resourceFile(i, secret)),
 	}); err != nil {
@@ -92,7 +92,7 @@ func (l *drbdLab) createMetadata(skipInitialSync bool) {
 	l.t.Helper()
 	for i := range l.diskfulCount {
 		meta := func(args ...string) {
-			mustRun(l.t, l.m[i], append([]string{"drbdmeta", "--force"}, args...)...)
+			mustRun(l.t, l.machines[i], append([]string{"drbdmeta", "--force"}, args...)...)
 		}
 		meta("1000", "v09", lowerDev, "internal", "create-md", "7")
 		setGI := func(id int, arg string) {
@@ -111,9 +111,9 @@ func (l *drbdLab) createMetadata(skipInitialSync bool) {
 
 func (l *drbdLab) adjustAll() {
 	l.t.Helper()
-	for i := range l.m {
+	for i := range l.machines {
 		l.writeConfig(i, l.secret)
-		mustRun(l.t, l.m[i], "drbdadm", "adjust", "web")
+		mustRun(l.t, l.machines[i], "drbdadm", "adjust", "web")
 	}
 }
 
@@ -121,8 +121,8 @@ func (l *drbdLab) adjustAll() {
 func (l *drbdLab) state(i int) string {
 	l.t.Helper()
 	var out string
-	l.d[i].m.withLock(func() {
-		r := l.d[i].res["web"]
+	l.drbds[i].m.withLock(func() {
+		r := l.drbds[i].res["web"]
 		if r == nil {
 			out = "down"
 			return
@@ -146,7 +146,7 @@ func (l *drbdLab) wantStates(states ...string) {
 
 func (l *drbdLab) writeData(i int, value string) {
 	l.t.Helper()
-	if err := l.m[i].WriteContent(drbdDev, KeyUserData, value); err != nil {
+	if err := l.machines[i].WriteContent(drbdDev, KeyUserData, value); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -154,7 +154,7 @@ func (l *drbdLab) writeData(i int, value string) {
 func (l *drbdLab) wantOnDisk(want ...string) {
 	l.t.Helper()
 	for i, w := range want {
-		if got := l.m[i].ReadContent(lowerDev, KeyUserData); got != w {
+		if got := l.machines[i].ReadContent(lowerDev, KeyUserData); got != w {
 			l.t.Errorf("n%d has %q on its disk, want %q", i+1, got, w)
 		}
 	}

@@ -13,14 +13,14 @@ func TestDRBDNodeAddedLater(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.createMetadata(true)
 	lab.adjustAll()
-	if err := lab.m[0].WriteContent(lowerDev, "old", "garbage"); err != nil {
+	if err := lab.machines[0].WriteContent(lowerDev, "old", "garbage"); err != nil {
 		t.Fatal(err)
 	}
 	lab.writeData(0, "one")
 	lab.diskfulCount = 3
-	wantExit(t, 0, runLVM(t, lab.m[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
+	wantExit(t, 0, runLVM(t, lab.machines[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
 	for _, argv := range [][]string{{"create-md", "7"}, {"set-gi", day0UUID + "::::1:1"}} {
-		mustRun(t, lab.m[2],
+		mustRun(t, lab.machines[2],
 			append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
 	}
 	lab.adjustAll()
@@ -28,7 +28,7 @@ func TestDRBDNodeAddedLater(t *testing.T) {
 		connectedUpToDate+" Connected:Established:UpToDate",
 		connectedUpToDate+" Connected:Established:UpToDate")
 	lab.wantOnDisk("one", "one", "one")
-	if got := lab.m[2].ReadContent(lowerDev, "old"); got != "" {
+	if got := lab.machines[2].ReadContent(lowerDev, "old"); got != "" {
 		t.Errorf("the resync copied data that was not written through DRBD: %q", got)
 	}
 }
@@ -44,18 +44,18 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		accepted := map[string]string{}
 		node := rapid.IntRange(0, 2)
 		bringUp := func(i int) {
-			lab.m[i].Restart()
-			runLVM(t, lab.m[i], "lvchange", "--activate", "y", "vg/web_00000")
-			mustRun(t, lab.m[i], "drbdadm", "adjust", "web")
+			lab.machines[i].Restart()
+			runLVM(t, lab.machines[i], "lvchange", "--activate", "y", "vg/web_00000")
+			mustRun(t, lab.machines[i], "drbdadm", "adjust", "web")
 		}
 		for step := range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			i, j := node.Draw(rt, "node"), node.Draw(rt, "other")
-			a, b := lab.m[i].Name(), lab.m[j].Name()
+			a, b := lab.machines[i].Name(), lab.machines[j].Name()
 			switch rapid.SampledFrom([]string{"write", "write", "cut", "heal", "isolate", "down", "power", "up",
 				"hold"}).Draw(rt, "what") {
 			case "write":
 				key, value := fmt.Sprintf("m%d", j), fmt.Sprint(step)
-				if lab.m[i].WriteContent(drbdDev, key, value) == nil {
+				if lab.machines[i].WriteContent(drbdDev, key, value) == nil {
 					accepted[key] = value
 				}
 			case "cut":
@@ -68,11 +68,11 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 				lab.net.Isolate(a)
 			case "down":
 				if lab.state(i) != "down" {
-					mustRun(t, lab.m[i], "drbdsetup", "down", "web")
+					mustRun(t, lab.machines[i], "drbdsetup", "down", "web")
 				}
 			case "power":
-				lab.m[i].PowerLoss(0)
-				lab.m[i].Restart()
+				lab.machines[i].PowerLoss(0)
+				lab.machines[i].Restart()
 			case "up":
 				bringUp(i)
 			case "hold":
@@ -81,15 +81,15 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		}
 		lab.net.HoldResync(false)
 		lab.net.HealAll()
-		for i := range lab.m {
+		for i := range lab.machines {
 			bringUp(i)
 		}
-		for i := range lab.m {
+		for i := range lab.machines {
 			if got, want := lab.state(i), connectedUpToDate+" Connected:Established:UpToDate"; got != want {
 				rt.Fatalf("final state of n%d: %s", i+1, got)
 			}
 			for key, value := range accepted {
-				if got := lab.m[i].ReadContent(lowerDev, key); got != value {
+				if got := lab.machines[i].ReadContent(lowerDev, key); got != value {
 					rt.Fatalf("n%d has %s = %q, want the accepted write %q", i+1, key, got, value)
 				}
 			}

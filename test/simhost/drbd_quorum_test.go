@@ -18,10 +18,10 @@ func TestDRBDQuorum(t *testing.T) {
 	lab.writeData(0, "one")
 	lab.net.Isolate("n2")
 	lab.writeData(0, "two")
-	if err := lab.m[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
+	if err := lab.machines[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
-	res := runCmd(t, lab.m[1], "drbdadm", "primary", "web")
+	res := runCmd(t, lab.machines[1], "drbdadm", "primary", "web")
 	if wantExit(t, 17, res); !strings.Contains(string(res.Stderr), "No quorum") {
 		t.Errorf("primary without quorum: %s", res.Stderr)
 	}
@@ -31,14 +31,14 @@ func TestDRBDQuorum(t *testing.T) {
 	// With suspend-io, writes on a Primary that loses quorum are suspended.
 	lab.options = "quorum majority; on-no-quorum suspend-io;"
 	lab.adjustAll()
-	if err := lab.m[0].HoldOpen(drbdDev); err != nil {
+	if err := lab.machines[0].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
 	lab.net.Isolate("n1")
-	if err := lab.m[0].WriteContent(drbdDev, KeyUserData, "held"); !errors.Is(err, ErrSuspended) {
+	if err := lab.machines[0].WriteContent(drbdDev, KeyUserData, "held"); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a write without quorum: %v", err)
 	}
-	if got := mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got,
+	if got := mustRun(t, lab.machines[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got,
 		`"suspended-quorum": true`) {
 		t.Errorf("status: %s", got)
 	}
@@ -53,20 +53,20 @@ func TestDRBDUnconfiguredPeerHasVote(t *testing.T) {
 	lab.adjustAll()
 	lab.net.Isolate("n2")
 	withoutPeers, _, _ := strings.Cut(lab.resourceFile(1, lab.secret), "    connection {")
-	if err := lab.m[1].WriteFile(bg, hostio.File{
+	if err := lab.machines[1].WriteFile(bg, hostio.File{
 		Path: drbdDir + "web.res",
 		Data: []byte(withoutPeers + "}\n"),
 	}); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
+	mustRun(t, lab.machines[1], "drbdadm", "adjust", "web")
 	lab.wantStates("UpToDate Secondary Connecting:Off:DUnknown", "UpToDate Secondary")
-	if err := lab.m[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
+	if err := lab.machines[1].WriteContent(drbdDev, KeyUserData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
-	mustRun(t, lab.m[1], "drbdsetup", "down", "web")
-	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
-	wantExit(t, 17, runCmd(t, lab.m[1], "drbdadm", "primary", "web"))
-	mustRun(t, lab.m[1], "drbdsetup", "forget-peer", "web", "0")
-	mustRun(t, lab.m[1], "drbdadm", "primary", "web")
+	mustRun(t, lab.machines[1], "drbdsetup", "down", "web")
+	mustRun(t, lab.machines[1], "drbdadm", "adjust", "web")
+	wantExit(t, 17, runCmd(t, lab.machines[1], "drbdadm", "primary", "web"))
+	mustRun(t, lab.machines[1], "drbdsetup", "forget-peer", "web", "0")
+	mustRun(t, lab.machines[1], "drbdadm", "primary", "web")
 }

@@ -13,17 +13,17 @@ func TestDRBDEvents(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	lab.createMetadata(true)
 	lab.adjustAll()
-	lab.d[0].Events()
+	lab.drbds[0].Events()
 	lab.net.Cut("n1", "n2")
-	got := lab.d[0].Events()
+	got := lab.drbds[0].Events()
 	if !slices.ContainsFunc(got, func(l string) bool {
 		return strings.HasPrefix(l,
 			"change connection name:web peer-node-id:1 conn-name:n2 connection:Connecting role:Unknown")
 	}) {
 		t.Errorf("events: %q", got)
 	}
-	mustRun(t, lab.m[0], "drbdsetup", "down", "web")
-	got = lab.d[0].Events()
+	mustRun(t, lab.machines[0], "drbdsetup", "down", "web")
+	got = lab.drbds[0].Events()
 	if len(got) == 0 || got[len(got)-1] != "destroy resource name:web" {
 		t.Errorf("events: %q", got)
 	}
@@ -54,11 +54,11 @@ func TestDRBDMatchesRealOutput(t *testing.T) {
 	lab.createMetadata(true)
 	lab.adjustAll()
 	for name, got := range map[string]string{
-		"status-tiebreaker-healthy.json": mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json",
+		"status-tiebreaker-healthy.json": mustRun(t, lab.machines[0], "drbdsetup", "status", "web", "--json",
 			"--verbose", "--statistics"),
-		"status-tiebreaker-diskless-view.json": mustRun(t, lab.m[2], "drbdsetup", "status", "web", "--json",
+		"status-tiebreaker-diskless-view.json": mustRun(t, lab.machines[2], "drbdsetup", "status", "web", "--json",
 			"--verbose", "--statistics"),
-		"show-r1-two-paths.json": mustRun(t, lab.m[0], "drbdsetup", "show", "web", "--json"),
+		"show-r1-two-paths.json": mustRun(t, lab.machines[0], "drbdsetup", "show", "web", "--json"),
 	} {
 		var want, have []map[string]any
 		for data, to := range map[string]*[]map[string]any{string(recordedOutput(t, name)): &want, got: &have} {
@@ -78,7 +78,7 @@ func TestDRBDMatchesRealOutput(t *testing.T) {
 			t.Errorf("%s (-real +model):\n%s", name, diff)
 		}
 	}
-	now := mustRun(t, lab.m[0], "drbdsetup", "events2", "--now", "--timestamps", "--statistics", "web")
+	now := mustRun(t, lab.machines[0], "drbdsetup", "events2", "--now", "--timestamps", "--statistics", "web")
 	if diff := cmp.Diff(keysOf(string(recordedOutput(t, "events2-now.txt"))), keysOf(now)); diff != "" {
 		t.Errorf("events2 (-real +model):\n%s", diff)
 	}

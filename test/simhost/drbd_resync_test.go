@@ -16,13 +16,13 @@ func TestDRBDPausedResyncResumes(t *testing.T) {
 	if got := lab.state(2); got != target {
 		t.Fatalf("n3 is %q", got)
 	}
-	mustRun(t, lab.m[0], "drbdsetup", "detach", "1000", "--diskless=yes")
+	mustRun(t, lab.machines[0], "drbdsetup", "detach", "1000", "--diskless=yes")
 	if got, want := lab.state(2),
 		"Inconsistent Secondary Connected:Established:Diskless Connected:SyncTarget:UpToDate"; got != want {
 		t.Errorf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
-	if got := lab.m[2].ReadContent(lowerDev, KeyUserData); got != "two" {
+	if got := lab.machines[2].ReadContent(lowerDev, KeyUserData); got != "two" {
 		t.Errorf("n3 has %q", got)
 	}
 }
@@ -43,7 +43,7 @@ func TestDRBDResyncFromTwoGenerations(t *testing.T) {
 		t.Fatalf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
-	if got := lab.m[2].ReadContent(lowerDev, KeyUserData); got != "one" {
+	if got := lab.machines[2].ReadContent(lowerDev, KeyUserData); got != "one" {
 		t.Errorf("n3 has %q", got)
 	}
 }
@@ -54,27 +54,27 @@ func TestDRBDPrimaryKeepsLastDataSource(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.createMetadata(true)
 	lab.adjustAll()
-	if err := lab.m[2].Mount(drbdDev, "/mnt"); err != nil {
+	if err := lab.machines[2].Mount(drbdDev, "/mnt"); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, lab.m[0], "drbdsetup", "down", "web") // n2 still has all data
-	wantExit(t, 11, runCmd(t, lab.m[1], "drbdsetup", "disconnect", "web", "2"))
-	wantExit(t, 11, runCmd(t, lab.m[1], "drbdsetup", "down", "web"))
-	wantExit(t, 17, runCmd(t, lab.m[2], "drbdsetup", "disconnect", "web", "1"))
+	mustRun(t, lab.machines[0], "drbdsetup", "down", "web") // n2 still has all data
+	wantExit(t, 11, runCmd(t, lab.machines[1], "drbdsetup", "disconnect", "web", "2"))
+	wantExit(t, 11, runCmd(t, lab.machines[1], "drbdsetup", "down", "web"))
+	wantExit(t, 17, runCmd(t, lab.machines[2], "drbdsetup", "disconnect", "web", "1"))
 	lab.writeData(2, "new")
 	lab.wantOnDisk("", "new")
-	if err := lab.m[2].Release(drbdDev); err != nil {
+	if err := lab.machines[2].Release(drbdDev); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, lab.m[1], "drbdsetup", "down", "web")
+	mustRun(t, lab.machines[1], "drbdsetup", "down", "web")
 }
 
 // recreateMetadata restarts a node with freshly created metadata.
 func (l *drbdLab) recreateMetadata(i int) {
 	l.t.Helper()
-	mustRun(l.t, l.m[i], "drbdsetup", "down", "web")
-	mustRun(l.t, l.m[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "create-md", "7")
-	mustRun(l.t, l.m[i], "drbdadm", "adjust", "web")
+	mustRun(l.t, l.machines[i], "drbdsetup", "down", "web")
+	mustRun(l.t, l.machines[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "create-md", "7")
+	mustRun(l.t, l.machines[i], "drbdadm", "adjust", "web")
 }
 
 // TestDRBDResyncReachesThirdNode checks that a node that has become UpToDate through a resync passes the data
@@ -100,7 +100,7 @@ func TestDRBDOutdatedDiskIsSyncSource(t *testing.T) {
 	lab.adjustAll()
 	lab.writeData(0, "late")
 	lab.net.Isolate("n2")
-	mustRun(t, lab.m[0], "drbdsetup", "outdate", "1000")
+	mustRun(t, lab.machines[0], "drbdsetup", "outdate", "1000")
 	lab.recreateMetadata(1)
 	lab.net.HealAll()
 	lab.wantStates("Outdated Secondary Connected:Established:Outdated",
@@ -117,7 +117,7 @@ func TestDRBDOutdatedDiskCanBeNewer(t *testing.T) {
 	lab.writeData(0, "older")
 	lab.net.Isolate("n2")
 	lab.writeData(0, "newer")
-	mustRun(t, lab.m[0], "drbdsetup", "outdate", "1000")
+	mustRun(t, lab.machines[0], "drbdsetup", "outdate", "1000")
 	lab.net.HealAll()
 	lab.wantStates("Outdated Secondary Connected:Established:Outdated",
 		"Outdated Secondary Connected:Established:Outdated")

@@ -14,15 +14,15 @@ func TestDRBDWeakNodeIsOutdated(t *testing.T) {
 	lab.adjustAll()
 	lab.net.Isolate("n1")
 	lab.writeData(1, "new")
-	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
+	if err := lab.machines[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
-	lab.d[2].FailDisk("web", 0)
+	lab.drbds[2].FailDisk("web", 0)
 	lab.net.Heal("n1", "n3")
 	if got := lab.state(0); !strings.HasPrefix(got, "Outdated ") {
 		t.Errorf("n1 is %q", got)
 	}
-	if err := lab.m[0].WriteContent(drbdDev, KeyUserData, "other"); err == nil {
+	if err := lab.machines[0].WriteContent(drbdDev, KeyUserData, "other"); err == nil {
 		t.Error("n1 accepts a write although it has old data")
 	}
 	lab.net.HealAll()
@@ -35,10 +35,10 @@ func TestDRBDLosingPrimaryOutdatesNode(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
 	lab.createMetadata(true)
 	lab.adjustAll()
-	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
+	if err := lab.machines[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal(err)
 	}
-	lab.d[2].FailDisk("web", 0)
+	lab.drbds[2].FailDisk("web", 0)
 	lab.net.Cut("n1", "n2")
 	if got := lab.state(0); !strings.HasPrefix(got, "Outdated ") {
 		t.Errorf("n1 is %q", got)
@@ -55,11 +55,11 @@ func TestDRBDWeakOnceOthersConnect(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
 	lab.createMetadata(true)
 	lab.adjustAll()
-	lab.d[2].FailDisk("web", 0)
+	lab.drbds[2].FailDisk("web", 0)
 	lab.net.Cut("n1", "n2")
 	lab.net.Cut("n2", "n3")
 	lab.writeData(1, "new")
-	if err := lab.m[1].HoldOpen(drbdDev); err != nil {
+	if err := lab.machines[1].HoldOpen(drbdDev); err != nil {
 		t.Fatal("cannot open the device on the isolated node n2:", err)
 	}
 	lab.net.Heal("n2", "n3")

@@ -29,7 +29,7 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 				lab.adjustAll()
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				process := lab.m[0].Process()
+				process := lab.machines[0].Process()
 				var got []string
 				ended := make(chan error, 1)
 				go func() {
@@ -40,19 +40,19 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 				if n := len(got); n < 4 || got[n-1] != "exists -" {
 					t.Fatalf("initial events: %q", got)
 				}
-				lab.d[0].Events()
+				lab.drbds[0].Events()
 				got = nil
 				lab.net.Cut("n1", "n2")
 				synctest.Wait()
-				if want := lab.d[0].Events(); len(want) == 0 || !slices.Equal(got, want) {
+				if want := lab.drbds[0].Events(); len(want) == 0 || !slices.Equal(got, want) {
 					t.Errorf("got %q, want %q", got, want)
 				}
-				end.do(lab.m[0], cancel)
+				end.do(lab.machines[0], cancel)
 				if err := <-ended; !errors.Is(err, end.want) {
 					t.Errorf("error: %v", err)
 				}
-				lab.m[0].withLock(func() {
-					if n := len(lab.m[0].streams); n > 0 {
+				lab.machines[0].withLock(func() {
+					if n := len(lab.machines[0].streams); n > 0 {
 						t.Errorf("%d streams are still active", n)
 					}
 				})
@@ -62,7 +62,7 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 }
 
 func TestStreamRejectsUnsupportedCommands(t *testing.T) {
-	m := newDRBDLab(t, 1, 1).m[0]
+	m := newDRBDLab(t, 1, 1).machines[0]
 	for _, argv := range [][]string{{"drbdsetup", "status"}, {"drbdsetup", "events2"},
 		{"drbdsetup", "events2", "--statistics", "--guess"}} {
 		if err := m.Stream(bg, hostio.Command(argv...), func(string) {}); err == nil {

@@ -27,7 +27,7 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	md, internal, command := readMD(dev), o.args[3] == "internal", o.args[4]
 	id, err := strconv.Atoi(o.values["node-id"])
 	validID := err == nil && id >= 0 && id <= 31
-	if byPeer := strings.HasSuffix(command, "-gi") || command == "forget-peer"; byPeer && !validID {
+	if needsNodeID := strings.HasSuffix(command, "-gi") || command == "forget-peer"; needsNodeID && !validID {
 		return fail(10, "The %s command requires the --node-id option", command)
 	}
 	readOnly := map[string]bool{"dump-md": true, "get-gi": true, "show-gi": true}[command]
@@ -154,7 +154,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 		case i == 5:
 			md.UpToDate = u == 1
 		default:
-			return notModeled(c, "a flag beyond up-to-date")
+			return notModeled(c, "set-gi with flags other than consistent and up-to-date")
 		}
 	}
 	if !o.has("force") {

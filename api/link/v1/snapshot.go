@@ -68,9 +68,9 @@ const (
 	// SnapshotSuspend suspends all writes. The node resumes them automatically when the time limit expires or
 	// the controller has been silent for too long, even if the controller or the satellite has died.
 	SnapshotSuspend SnapshotPhase = "suspend"
-	// SnapshotHold is a keepalive that the controller sends while writes are suspended.
-	SnapshotHold SnapshotPhase = "hold"
-	SnapshotTake SnapshotPhase = "take"
+	// SnapshotKeepSuspended is a keepalive that the controller sends while writes are suspended.
+	SnapshotKeepSuspended SnapshotPhase = "hold"
+	SnapshotTake          SnapshotPhase = "take"
 	// SnapshotResume resumes writes. It is always sent, even after a failure.
 	SnapshotResume SnapshotPhase = "resume"
 )

@@ -201,7 +201,7 @@ func TestApplyResizesVolumeByNumber(t *testing.T) {
 
 func TestExportListsOmittedObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.BackUp(v1.BackupCreate{RscName: "aa", SnapName: "kept"})
 		c.Must("PUT", "/v1/key-value-store/notes", v1.KeyValueStoreModify{OverrideProps: map[string]string{"a": "b"}})

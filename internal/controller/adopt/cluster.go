@@ -59,7 +59,7 @@ func (c *conversion) validProps(class prop.Class, object string, props map[strin
 		key, f := prop.NormalizeKey(raw)
 		value := props[raw]
 		if f == nil {
-			if p, known := prop.Find(class, key); !known || p.ReadOnly == "" {
+			if p, known := prop.Find(class, key); !known || p.ReadOnlyReason == "" {
 				value, f = prop.Check(class, key, value)
 			}
 		}

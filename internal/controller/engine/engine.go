@@ -126,7 +126,7 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 				e.journal.load(r.Key, r.Data)
 				continue
 			case store.KindSafeMode:
-				snap.Bad = append(snap.Bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), Lost: true})
+				snap.Bad = append(snap.Bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {
@@ -148,7 +148,7 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 		e.cfg.Log.Error("cannot read a stored record; it is quarantined and all other records are served",
 			"kind", b.Kind, "key", b.Key, "reason", b.Reason)
 	}
-	if i := slices.IndexFunc(snap.Bad, func(b store.BadRecord) bool { return b.Lost }); i >= 0 {
+	if i := slices.IndexFunc(snap.Bad, func(b store.BadRecord) bool { return b.DataLost }); i >= 0 {
 		loaded.World.LoadSafeMode(snap.Bad[i].Reason)
 	}
 	if old := e.world.Load(); old != nil {
@@ -205,13 +205,13 @@ func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notSto
 	return err == nil, err
 }
 
-// isOutdated reports whether the database may differ from the state in memory.
-func (e *Engine) isOutdated() bool { return e.unresolved.Load() || e.loadedEpoch.Load() != e.Epoch() }
+// needsReload reports whether the database may differ from the state in memory.
+func (e *Engine) needsReload() bool { return e.unresolved.Load() || e.loadedEpoch.Load() != e.Epoch() }
 
 // CheckResolved returns an error while the outcome of a write has not been read back, so that the state in
 // memory may be missing a stored change.
 func (e *Engine) CheckResolved() error {
-	if e.isOutdated() {
+	if e.needsReload() {
 		return store.ErrUnknownOutcome
 	}
 	return nil

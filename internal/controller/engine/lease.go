@@ -24,7 +24,7 @@ func (e *Engine) renewLease(ctx context.Context, expired chan<- struct{}) {
 		if now.Before(e.lease.Load().Until) {
 			e.requestLease(ctx, now)
 		}
-		if now.Before(e.lease.Load().Until) && !e.isOutdated() {
+		if now.Before(e.lease.Load().Until) && !e.needsReload() {
 			continue
 		}
 		select {
@@ -42,7 +42,7 @@ func (e *Engine) reacquire(ctx context.Context) {
 	if e.loadedEpoch.Load() != e.Epoch() {
 		e.cfg.Log.Warn("reacquired the database lease after it had expired", "epoch", e.Epoch())
 	}
-	if e.isOutdated() && !e.deposed.Load() {
+	if e.needsReload() && !e.deposed.Load() {
 		e.reload(ctx)
 	}
 }

@@ -8,10 +8,13 @@ import (
 )
 
 func TestMayBeDamaged(t *testing.T) {
-	found := time.Unix(100, 0)
+	damageFoundAt := time.Unix(100, 0)
 	tx := model.NewWorld().Begin(model.Env{})
-	tx.PutRemote(&model.Remote{Name: "s3", Damage: []model.Damage{{Backup: "full", Resource: "db", Since: found}}})
-	before, after := found.Add(-time.Second), found.Add(time.Second)
+	tx.PutRemote(&model.Remote{
+		Name:   "s3",
+		Damage: []model.Damage{{Backup: "full", Resource: "db", Since: damageFoundAt}},
+	})
+	before, after := damageFoundAt.Add(-time.Second), damageFoundAt.Add(time.Second)
 	for name, tc := range map[string]struct {
 		backup model.Transfer
 		want   bool

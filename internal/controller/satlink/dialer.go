@@ -192,7 +192,7 @@ func (d *Dialer) currentNode(n *model.Node) (*model.Node, error) {
 func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	stored := d.Engine.World().Authority()
+	stored := d.Engine.World().ClusterCA()
 	if stored == nil {
 		return pki.Authority{}, nil, errNoAuthority
 	}

@@ -284,7 +284,7 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	startServing(gctx, g)
 	w := c.eng.World()
 	cluster := ""
-	if a := w.Authority(); a != nil {
+	if a := w.ClusterCA(); a != nil {
 		cluster = a.Cluster
 	}
 	c.cfg.Log.Info("controller is ready", "cluster", cluster, "rev", w.Rev, "nodes", w.Nodes.Len(), "resources",

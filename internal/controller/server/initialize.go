@@ -66,7 +66,7 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 // needsNewAuthority reports whether a CA must be created. If nodes already have certificates, a missing CA
 // was lost with a part of the database, and the nodes would not accept a new one.
 func needsNewAuthority(w *model.World) bool {
-	if w.Authority() != nil {
+	if w.ClusterCA() != nil {
 		return false
 	}
 	for n := range w.Nodes.All {

@@ -35,9 +35,9 @@ type BadRecord struct {
 	Kind   string
 	Key    string
 	Reason string
-	// Lost means that part of the desired state is missing as a result. Instructions derived from the
+	// DataLost means that part of the desired state is missing as a result. Instructions derived from the
 	// remaining records may be wrong, so an operator must confirm the database first.
-	Lost bool
+	DataLost bool
 }
 
 // Snapshot is the entire content of a store.

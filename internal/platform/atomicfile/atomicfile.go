@@ -14,14 +14,14 @@ import (
 // missing.
 func Write(path string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("create the state directory: %w", err)
+		return fmt.Errorf("cannot create the state directory: %w", err)
 	}
 	tmp := path + ".new"
 	if err := writeSynced(tmp, data); err != nil {
-		return fmt.Errorf("write %s: %w", tmp, err)
+		return fmt.Errorf("cannot write %s: %w", tmp, err)
 	}
 	if err := os.Rename(tmp, path); err != nil {
-		return fmt.Errorf("replace %s: %w", path, err)
+		return fmt.Errorf("cannot replace %s: %w", path, err)
 	}
 	return SyncDir(filepath.Dir(path))
 }
@@ -30,7 +30,7 @@ func Write(path string, data []byte) error {
 func Remove(paths ...string) error {
 	for _, path := range paths {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("remove a file from the state directory: %w", err)
+			return fmt.Errorf("cannot remove a file from the state directory: %w", err)
 		}
 		if err := SyncDir(filepath.Dir(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -51,7 +51,7 @@ func Rename(from, to string) error {
 func SyncDir(name string) error {
 	d, err := os.Open(name)
 	if err != nil {
-		return fmt.Errorf("open the directory: %w", err)
+		return fmt.Errorf("cannot open the directory: %w", err)
 	}
 	return errors.Join(d.Sync(), d.Close())
 }

@@ -37,7 +37,7 @@ func Create(path string, fill func(io.Writer) error) error {
 		return alreadyExists(path)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (w *watcher) verify(s tls.ConnectionState) error {
 		o.Intermediates.AddCert(c)
 	}
 	if _, err := s.PeerCertificates[0].Verify(o); err != nil {
-		return fmt.Errorf("verify the server's certificate: %w", err)
+		return fmt.Errorf("cannot verify the server's certificate: %w", err)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func stampsOf(f Source) (s [3]stamp) {
 func (f Files) load() (certificates, error) {
 	pair, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
 	if err != nil {
-		return certificates{}, fmt.Errorf("read certificate %s and key %s: %w", f.Certificate, f.Key, err)
+		return certificates{}, fmt.Errorf("cannot read certificate %s and key %s: %w", f.Certificate, f.Key, err)
 	}
 	l := certificates{pair: &pair}
 	if f.CA == "" {
@@ -161,7 +161,7 @@ func (f Files) load() (certificates, error) {
 	}
 	pem, err := os.ReadFile(f.CA)
 	if err != nil {
-		return certificates{}, fmt.Errorf("read certificate authorities: %w", err)
+		return certificates{}, fmt.Errorf("cannot read certificate authorities: %w", err)
 	}
 	l.pool = x509.NewCertPool()
 	if !l.pool.AppendCertsFromPEM(pem) {

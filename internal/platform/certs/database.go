@@ -20,7 +20,7 @@ func DatabaseConfig(f Files, keyPassword string) (*tls.Config, error) {
 	if f.CA != "" {
 		text, err := os.ReadFile(f.CA)
 		if err != nil {
-			return nil, fmt.Errorf("read certificate authorities: %w", err)
+			return nil, fmt.Errorf("cannot read certificate authorities: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(text) {
@@ -43,7 +43,7 @@ func loadKeyPair(f Files, password string) (*tls.Certificate, error) {
 	certificate, err1 := os.ReadFile(f.Certificate)
 	key, err2 := os.ReadFile(f.Key)
 	if err := errors.Join(err1, err2); err != nil {
-		return nil, fmt.Errorf("read the certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the certificate: %w", err)
 	}
 	block, _ := pem.Decode(key)
 	if block == nil {
@@ -56,13 +56,13 @@ func loadKeyPair(f Files, password string) (*tls.Certificate, error) {
 		}
 		der, err := x509.MarshalPKCS8PrivateKey(plain)
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", f.Key, err)
+			return nil, fmt.Errorf("cannot read %s: %w", f.Key, err)
 		}
 		key = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	}
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return nil, fmt.Errorf("read certificate %s and key %s: %w", f.Certificate, f.Key, err)
+		return nil, fmt.Errorf("cannot read certificate %s and key %s: %w", f.Certificate, f.Key, err)
 	}
 	return &pair, nil
 }

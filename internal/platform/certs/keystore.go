@@ -50,11 +50,11 @@ func readFile[T any](path string, parse func([]byte) (T, error)) (T, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		var zero T
-		return zero, fmt.Errorf("read keystore: %w", err)
+		return zero, fmt.Errorf("cannot read keystore: %w", err)
 	}
 	out, err := parse(data)
 	if err != nil {
-		return out, fmt.Errorf("read keystore %s: %w", path, err)
+		return out, fmt.Errorf("cannot read keystore %s: %w", path, err)
 	}
 	return out, nil
 }

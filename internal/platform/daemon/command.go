@@ -81,7 +81,7 @@ func ShowConfig(st Streams, binary, version string, args []string, load func(arg
 		return code
 	}
 	if err := s.Show(st.Out, asJSON); err != nil {
-		return Fail(st.Err, ExitCritical, binary, fmt.Errorf("show the configuration: %w", err))
+		return Fail(st.Err, ExitCritical, binary, fmt.Errorf("cannot show the configuration: %w", err))
 	}
 	for _, w := range s.Warnings() {
 		fmt.Fprintf(st.Err, "warning: %s: %s: %s\n", w.Source, w.Key, w.Reason)

@@ -18,7 +18,7 @@ func HTTPProbe(path string) func(ctx context.Context, addr string) error {
 	return func(ctx context.Context, addr string) error {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+loopback(addr)+path, nil)
 		if err != nil {
-			return fmt.Errorf("create the liveness request: %w", err)
+			return fmt.Errorf("cannot create the liveness request: %w", err)
 		}
 		resp, err := client.Do(req)
 		if err != nil {

@@ -73,7 +73,7 @@ func (a *Agent) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) err
 func (a *Agent) writeCounters(ctx context.Context, device string) (string, error) {
 	data, err := a.cfg.Host.ReadFile(ctx, "/sys/class/block/"+path.Base(device)+"/stat")
 	if err != nil {
-		return "", fmt.Errorf("read the write counters of %s: %w", device, err)
+		return "", fmt.Errorf("cannot read the write counters of %s: %w", device, err)
 	}
 	// Fields 4 and 6 count write requests and written sectors. Field 11 counts discards.
 	f := strings.Fields(string(data))

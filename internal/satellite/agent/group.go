@@ -57,7 +57,7 @@ func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotRequest) (link.Snap
 		return link.SnapshotResponse{}, a.freezeGroup(ctx, c)
 	case link.SnapshotSuspend:
 		return a.suspendGroup(ctx, c)
-	case link.SnapshotHold:
+	case link.SnapshotKeepSuspended:
 		a.heartbeat(c.Group)
 		return link.SnapshotResponse{}, nil
 	case link.SnapshotTake:

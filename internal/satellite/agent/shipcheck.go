@@ -42,7 +42,7 @@ func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string)
 	r, err := t.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value",
 		"--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
 	if err != nil {
-		return "", fmt.Errorf("probe for a file system on volume %d: %w", volume, err)
+		return "", fmt.Errorf("cannot probe for a file system on volume %d: %w", volume, err)
 	}
 	kind := strings.TrimSpace(string(r.Stdout))
 	argv, maxOKCode := fsckCommand(kind, path)

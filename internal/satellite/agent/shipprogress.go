@@ -66,7 +66,7 @@ func (t *transfer) resumePosition(
 		return downloadProgress{}, nil
 	}
 	if err := t.a.cfg.Host.Remove(ctx, t.a.progressFile(t.job, v)); err != nil {
-		return downloadProgress{}, fmt.Errorf("remove the progress of an earlier download: %w", err)
+		return downloadProgress{}, fmt.Errorf("cannot remove the progress of an earlier download: %w", err)
 	}
 	return downloadProgress{}, nil
 }

@@ -87,7 +87,7 @@ func (t *transfer) open(
 	return disk, func(complete bool) error {
 		if complete && write {
 			if err := disk.Sync(); err != nil {
-				return errors.Join(fmt.Errorf("sync %s: %w", access.Path, err), disk.Close())
+				return errors.Join(fmt.Errorf("cannot sync %s: %w", access.Path, err), disk.Close())
 			}
 		}
 		if err := disk.Close(); err != nil || (!complete && write) {

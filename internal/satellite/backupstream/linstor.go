@@ -76,14 +76,14 @@ func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.Read
 	}
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	if err := l.SetDeadline(time.Now().Add(acceptTimeout)); err != nil {
-		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrPermanent)
+		return nil, fmt.Errorf("failed while waiting for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
 	c, err := l.Accept()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = fmt.Errorf("no connection within %s", acceptTimeout)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrPermanent)
+		return nil, fmt.Errorf("failed while waiting for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
 	// Canceling the context must also interrupt a read from a stalled sender.
 	context.AfterFunc(ctx, func() { _ = c.Close() })
@@ -94,19 +94,19 @@ func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.Read
 func Deliver(ctx context.Context, host string, port int, s *shipping.Stream) error {
 	c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		return fmt.Errorf("connect to the receiving node: %w", err)
+		return fmt.Errorf("cannot connect to the receiving node: %w", err)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if err := s.WriteFrom(ctx, c, 0); err != nil {
-		return fmt.Errorf("send to the receiving node: %w", err)
+		return fmt.Errorf("cannot send to the receiving node: %w", err)
 	}
 	if err := errors.Join(c.(*net.TCPConn).CloseWrite(), c.SetReadDeadline(time.Now().Add(drainTimeout))); err != nil {
-		return fmt.Errorf("finish sending: %w", err)
+		return fmt.Errorf("cannot finish sending: %w", err)
 	}
 	// The receiver closes the connection after it has processed all data.
 	if _, err := io.Copy(io.Discard, c); err != nil {
-		return fmt.Errorf("wait for the receiving node to finish: %w", err)
+		return fmt.Errorf("failed while waiting for the receiving node to finish: %w", err)
 	}
 	return nil
 }

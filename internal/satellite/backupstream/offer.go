@@ -79,7 +79,7 @@ func newCertificate() (pair tls.Certificate, leaf *x509.Certificate, err error) 
 		leaf, err = x509.ParseCertificate(pair.Certificate[0])
 	}
 	if err != nil {
-		return pair, nil, fmt.Errorf("create a certificate for the transfer: %w", err)
+		return pair, nil, fmt.Errorf("cannot create a certificate for the transfer: %w", err)
 	}
 	return pair, leaf, nil
 }

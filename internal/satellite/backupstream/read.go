@@ -83,7 +83,7 @@ func (s *offerStore) open(ctx context.Context, host, key string, from int64) (io
 	req.Header.Set("Authorization", "Bearer "+s.offer.Token)
 	res, err := s.client.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("read from the sending node: %w", err)
+		return nil, fmt.Errorf("cannot read from the sending node: %w", err)
 	}
 	if res.StatusCode == http.StatusOK {
 		return res.Body, nil

@@ -43,7 +43,7 @@ func (d *Driver) readUsage(ctx context.Context) (usageByVolume, error) {
 		return all, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the volume usage file: %w", err)
+		return nil, fmt.Errorf("cannot read the volume usage file: %w", err)
 	}
 	if err := json.Unmarshal(text, &all); err != nil {
 		d.cfg.Log.Warn("the volume usage file is corrupt; ignoring it", "file", d.usageFile(), "err", err)
@@ -152,7 +152,7 @@ func (d *Driver) mount(ctx context.Context, rd v1.ResourceDefinition, device str
 	}
 	_, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command(append(mount, device, dir)...))
 	if err != nil && options != "" {
-		return fmt.Errorf("mount with options %q: %w", options, err)
+		return fmt.Errorf("cannot mount with options %q: %w", options, err)
 	}
 	if err != nil {
 		return err

@@ -33,6 +33,6 @@ drbd_device_written_bytes_total{name="r0",volume="0",minor="1000"} 3072
 		}
 	}
 	if bytes.Contains(render(events, "", false), []byte("drbd_resource_role")) {
-		t.Error("states are listed without enums = true")
+		t.Error("the per-state metric drbd_resource_role is rendered although the option enums is off")
 	}
 }

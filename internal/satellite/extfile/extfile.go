@@ -115,7 +115,7 @@ func (p *Installer) readActual(
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case err != nil:
-			return "", nil, fmt.Errorf("read %s: %w", file+s, err)
+			return "", nil, fmt.Errorf("cannot read %s: %w", file+s, err)
 		case actual != "":
 			return "", nil, fmt.Errorf("both %s and %s exist; remove one of them", actual, file+s)
 		}
@@ -130,7 +130,7 @@ func (p *Installer) write(
 	if state.ActualPath != "" {
 		content, err := p.host.ReadFile(ctx, state.ActualPath)
 		if err != nil {
-			return fmt.Errorf("read %s: %w", state.ActualPath, err)
+			return fmt.Errorf("cannot read %s: %w", state.ActualPath, err)
 		}
 		if !records[f.Path].matches(content) {
 			return fmt.Errorf("%s already exists with different content that Holdfast did not write; "+
@@ -152,7 +152,7 @@ func (p *Installer) write(
 		Data:      f.Content,
 		Exclusive: state.ActualPath == "",
 	}); err != nil {
-		return fmt.Errorf("write %s: %w", target, err)
+		return fmt.Errorf("cannot write %s: %w", target, err)
 	}
 	state.ActualPath, state.ContentMatches = target, true
 	return nil
@@ -209,7 +209,7 @@ func (p *Installer) remove(ctx context.Context, file string, w fileRecord) (forg
 		return true, fmt.Errorf("%s was not removed, because it has been modified", actual)
 	}
 	if err := p.host.Remove(ctx, actual); err != nil {
-		return false, fmt.Errorf("remove %s: %w", actual, err)
+		return false, fmt.Errorf("cannot remove %s: %w", actual, err)
 	}
 	return true, nil
 }
@@ -224,7 +224,7 @@ func (p *Installer) loadRecords(ctx context.Context) (map[string]fileRecord, err
 		err = json.Unmarshal(data, &records)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the record of external files %s: %w", p.recordPath, err)
+		return nil, fmt.Errorf("cannot read the record of external files %s: %w", p.recordPath, err)
 	}
 	return records, nil
 }
@@ -235,7 +235,7 @@ func (p *Installer) saveRecords(ctx context.Context, records map[string]fileReco
 		err = p.host.WriteFile(ctx, hostio.File{Path: p.recordPath, Data: data})
 	}
 	if err != nil {
-		return fmt.Errorf("write the record of external files %s: %w", p.recordPath, err)
+		return fmt.Errorf("cannot write the record of external files %s: %w", p.recordPath, err)
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func newIdentity(key *ecdsa.PrivateKey, now time.Time) (pki.SatelliteInfo, error
 	}
 	c, err := x509.ParseCertificate(der)
 	if err != nil {
-		return pki.SatelliteInfo{}, fmt.Errorf("parse the satellite's certificate: %w", err)
+		return pki.SatelliteInfo{}, fmt.Errorf("cannot parse the satellite's certificate: %w", err)
 	}
 	return pki.SatelliteInfo{Identity: pki.Fingerprint(c), Certificate: c}, nil
 }
@@ -160,7 +160,7 @@ func (m *Member) refresh() (*membership, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster membership: %w", err)
+		return nil, fmt.Errorf("cannot read the cluster membership: %w", err)
 	}
 	if m.membership != nil && bytes.Equal(raw, m.raw) {
 		return m.membership, nil
@@ -251,7 +251,7 @@ func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 func (m *Member) saveMembership(current membership) error {
 	data, err := json.Marshal(current)
 	if err != nil {
-		return fmt.Errorf("encode the cluster membership: %w", err)
+		return fmt.Errorf("cannot encode the cluster membership: %w", err)
 	}
 	if err := atomicfile.Write(filepath.Join(m.cfg.Dir, clusterFile), data); err != nil {
 		return err

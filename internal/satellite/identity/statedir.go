@@ -39,7 +39,7 @@ func loadOrCreateKey(dir string, log *slog.Logger) (*ecdsa.PrivateKey, error) {
 		log.Error("cannot read the satellite's identity; generating a new one, "+
 			"which the cluster must accept with 'node adopt'", "err", err)
 		if err := os.Rename(path, path+".damaged"); err != nil {
-			return nil, fmt.Errorf("rename the corrupt identity file: %w", err)
+			return nil, fmt.Errorf("cannot rename the corrupt identity file: %w", err)
 		}
 	}
 	if key, err = pki.NewKey(); err != nil {
@@ -47,7 +47,7 @@ func loadOrCreateKey(dir string, log *slog.Logger) (*ecdsa.PrivateKey, error) {
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("encode the satellite's key: %w", err)
+		return nil, fmt.Errorf("cannot encode the satellite's key: %w", err)
 	}
 	if err := atomicfile.Write(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})); err != nil {
 		// Without the file, the node still brings up its volumes, but it cannot be claimed.
@@ -59,7 +59,7 @@ func loadOrCreateKey(dir string, log *slog.Logger) (*ecdsa.PrivateKey, error) {
 func readKey(path string) (*ecdsa.PrivateKey, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the satellite's key: %w", err)
+		return nil, fmt.Errorf("cannot read the satellite's key: %w", err)
 	}
 	block, _ := pem.Decode(data)
 	if block == nil {
@@ -83,7 +83,7 @@ func readToken(dir string) (*pki.Token, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the join token: %w", err)
+		return nil, fmt.Errorf("cannot read the join token: %w", err)
 	}
 	t, err := pki.ReadToken(string(data))
 	return &t, err
@@ -132,7 +132,7 @@ func ReadStatus(dir string) (Status, error) {
 		return out, nil
 	}
 	if err != nil {
-		return out, fmt.Errorf("read the cluster membership: %w", err)
+		return out, fmt.Errorf("cannot read the cluster membership: %w", err)
 	}
 	b, err := parseMembership(raw)
 	if err != nil {
@@ -150,7 +150,7 @@ func desiredResources(dir string) ([]string, error) {
 		return out, nil
 	}
 	if err != nil {
-		return out, fmt.Errorf("read the desired state: %w", err)
+		return out, fmt.Errorf("cannot read the desired state: %w", err)
 	}
 	var set wire.Set
 	if err := json.Unmarshal(data, &set); err != nil {

@@ -33,7 +33,7 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 		return hostio.Result{}, errors.New("run: empty command")
 	}
 	if err := ctx.Err(); err != nil {
-		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
+		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	limit := orDefault(h.MaxOutputBytes, DefaultMaxOutputBytes)
 	stdout, stderr := &limitedBuffer{limit: limit}, &limitedBuffer{limit: limit}
@@ -49,13 +49,13 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	// An orphaned child may keep the pipes open after the command has exited.
 	p.WaitDelay = orDefault(h.GracePeriod, DefaultGracePeriod)
 	if err := p.Start(); err != nil {
-		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
+		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	done := make(chan error, 1)
 	h.reapers.Go(func() { done <- p.Wait() })
 	err := h.await(ctx, p, done, orDefault(c.Timeout, orDefault(h.StallTimeout, DefaultStallTimeout)))
 	if err != nil {
-		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
+		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	if stdout.truncated || stderr.truncated {
 		return hostio.Result{}, fmt.Errorf("run %s: more than %d bytes: %w", c.Argv[0], limit, ErrOutputTooLong)

@@ -83,11 +83,11 @@ func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
 			return nil // only holes remain
 		}
 		if err != nil {
-			return fmt.Errorf("seek to data in %s: %w", d.f.Name(), err)
+			return fmt.Errorf("cannot seek to data in %s: %w", d.f.Name(), err)
 		}
 		end, err := unix.Seek(int(d.f.Fd()), start, unix.SEEK_HOLE)
 		if err != nil {
-			return fmt.Errorf("seek to a hole in %s: %w", d.f.Name(), err)
+			return fmt.Errorf("cannot seek to a hole in %s: %w", d.f.Name(), err)
 		}
 		end = min(end, d.size)
 		if end > start && !yield(start, end-start) {
@@ -114,7 +114,7 @@ func (d *disk) ZeroRange(off, length int64) error {
 			_, err = d.f.WriteAt(zeros[:n], off)
 		}
 		if err != nil {
-			return fmt.Errorf("clear %s at byte %d: %w", d.f.Name(), off, err)
+			return fmt.Errorf("cannot clear %s at byte %d: %w", d.f.Name(), off, err)
 		}
 		off, length = off+n, length-n
 	}

@@ -15,7 +15,7 @@ func Edit(ctx context.Context, file string) error {
 	editor := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	editor.Stdin, editor.Stdout, editor.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := editor.Run(); err != nil {
-		return fmt.Errorf("run editor %s: %w", argv[0], err)
+		return fmt.Errorf("cannot run editor %s: %w", argv[0], err)
 	}
 	return nil
 }

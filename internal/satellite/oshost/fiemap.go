@@ -24,7 +24,7 @@ func (d *disk) UnsharedExtents(other hostio.Disk) ([]hostio.Extent, error) {
 	}
 	var statA, statB unix.Stat_t
 	if err := errors.Join(unix.Fstat(int(d.f.Fd()), &statA), unix.Fstat(int(o.f.Fd()), &statB)); err != nil {
-		return nil, fmt.Errorf("stat the image files: %w", err)
+		return nil, fmt.Errorf("cannot stat the image files: %w", err)
 	}
 	if statA.Dev != statB.Dev {
 		return nil, errors.New("images on different file systems cannot share blocks")
@@ -80,7 +80,7 @@ func (d *disk) mappings() ([]mapping, error) {
 		req.start, req.length, req.flags, req.count = uint64(start), uint64(d.size-start), fiemapSync, fiemapBatch
 		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, d.f.Fd(), fiemapRequest,
 			uintptr(unsafe.Pointer(req))); errno != 0 {
-			return nil, fmt.Errorf("read the extent map of %s: %w", d.f.Name(), errno)
+			return nil, fmt.Errorf("cannot read the extent map of %s: %w", d.f.Name(), errno)
 		}
 		if req.mapped == 0 {
 			break

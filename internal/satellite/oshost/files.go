@@ -31,7 +31,7 @@ func (h *Host) Glob(ctx context.Context, pattern string) ([]string, error) {
 	}
 	out, err := filepath.Glob(pattern)
 	if err != nil {
-		return nil, fmt.Errorf("glob %s: %w", pattern, err)
+		return nil, fmt.Errorf("cannot glob %s: %w", pattern, err)
 	}
 	slices.Sort(out)
 	return out, nil

@@ -46,11 +46,11 @@ func (f Freezer) Freeze(
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the freeze helper: %w", err)
+		return nil, fmt.Errorf("cannot find the freeze helper: %w", err)
 	}
 	h, err := startHelper(exec.Command(self, FreezeCommand, filepath.Join(f.Dir, name), limit.String()))
 	if err != nil {
-		return nil, fmt.Errorf("start the freeze helper: %w", err)
+		return nil, fmt.Errorf("cannot start the freeze helper: %w", err)
 	}
 	select {
 	case <-h.frozen:
@@ -139,7 +139,7 @@ func (h *helper) release(ctx context.Context) error {
 	case <-h.exited:
 		return h.err
 	case <-ctx.Done():
-		return fmt.Errorf("wait for the thaw: %w", ctx.Err())
+		return fmt.Errorf("failed while waiting for the thaw: %w", ctx.Err())
 	}
 }
 

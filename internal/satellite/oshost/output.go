@@ -30,7 +30,7 @@ type output struct {
 func (h *Host) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, fmt.Errorf("create a pipe: %w", err)
+		return nil, fmt.Errorf("cannot create a pipe: %w", err)
 	}
 	_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, pipeBytes) // a smaller pipe is only slower
 	ctx, kill := context.WithCancel(ctx)

@@ -42,7 +42,7 @@ func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) erro
 		return errors.New("run: empty command")
 	}
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("run %s: %w", c.Argv[0], err)
+		return fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	stderr := &limitedBuffer{limit: maxStderrBytes}
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
@@ -55,18 +55,18 @@ func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) erro
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.WaitDelay = orDefault(h.GracePeriod, DefaultGracePeriod)
 	if err := p.Start(); err != nil {
-		return fmt.Errorf("run %s: %w", c.Argv[0], err)
+		return fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	done := make(chan error, 1)
 	h.reapers.Go(func() { done <- p.Wait() })
 	select {
 	case <-ctx.Done():
-		return fmt.Errorf("run %s: %w", c.Argv[0], h.kill(p.Process.Pid, done, ctx.Err()))
+		return fmt.Errorf("cannot run %s: %w", c.Argv[0], h.kill(p.Process.Pid, done, ctx.Err()))
 	case err := <-done:
 		// Kill any processes that remain in the group.
 		_ = syscall.Kill(-p.Process.Pid, syscall.SIGKILL)
 		if err = exitError(p, err); err != nil {
-			return fmt.Errorf("run %s: %w", c.Argv[0], err)
+			return fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 		}
 	}
 	if p.ProcessState.Success() {

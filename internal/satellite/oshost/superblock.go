@@ -23,11 +23,11 @@ const (
 func kernelName(device string) (string, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(device, &st); err != nil {
-		return "", fmt.Errorf("inspect %s: %w", device, err)
+		return "", fmt.Errorf("cannot inspect %s: %w", device, err)
 	}
 	target, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(st.Rdev), unix.Minor(st.Rdev)))
 	if err != nil {
-		return "", fmt.Errorf("inspect %s: %w", device, err)
+		return "", fmt.Errorf("cannot inspect %s: %w", device, err)
 	}
 	return filepath.Base(target), nil
 }
@@ -61,7 +61,7 @@ func openFileSystem(name string) (*superblock, error) {
 	}
 	config, err := unix.Fsopen(kind, unix.FSOPEN_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("open the file system on %s (requires Linux 5.2): %w", name, err)
+		return nil, fmt.Errorf("cannot open the file system on %s (requires Linux 5.2): %w", name, err)
 	}
 	defer unix.Close(config)
 	if err = unix.FsconfigSetString(config, "source", "/dev/"+name); err == nil {
@@ -75,10 +75,10 @@ func openFileSystem(name string) (*superblock, error) {
 		s.mount, err = unix.Fsmount(config, unix.FSMOUNT_CLOEXEC, 0)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open the file system on %s: %w", name, err)
+		return nil, fmt.Errorf("cannot open the file system on %s: %w", name, err)
 	}
 	if s.root, err = unix.Openat(s.mount, ".", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0); err != nil {
-		return nil, errors.Join(fmt.Errorf("open the root directory on %s: %w", name, err), unix.Close(s.mount))
+		return nil, errors.Join(fmt.Errorf("cannot open the root directory on %s: %w", name, err), unix.Close(s.mount))
 	}
 	return &s, nil
 }
@@ -92,7 +92,7 @@ func (s *superblock) close() {
 func (s *superblock) freezeUntil(ctx context.Context, record string, onFrozen func()) error {
 	// Writers are not blocked yet, so this leaves little for the freeze to write.
 	if err := unix.Syncfs(s.root); err != nil {
-		return fmt.Errorf("sync the file system: %w", err)
+		return fmt.Errorf("cannot sync the file system: %w", err)
 	}
 	if err := errors.Join(ctx.Err(), os.MkdirAll(filepath.Dir(record), 0o700)); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (s *superblock) freezeUntil(ctx context.Context, record string, onFrozen fu
 	case errors.Is(err, unix.EBUSY):
 		return os.Remove(record) // the user has frozen it, and will thaw it
 	case err != nil:
-		return errors.Join(fmt.Errorf("freeze the file system: %w", err), os.Remove(record))
+		return errors.Join(fmt.Errorf("cannot freeze the file system: %w", err), os.Remove(record))
 	}
 	onFrozen()
 	<-ctx.Done()
@@ -116,7 +116,7 @@ func (s *superblock) freezeUntil(ctx context.Context, record string, onFrozen fu
 func (s *superblock) thaw(record string) error {
 	// EINVAL means that it is not frozen.
 	if err := unix.IoctlSetInt(s.root, ioctlThaw, 0); err != nil && !errors.Is(err, unix.EINVAL) {
-		return fmt.Errorf("thaw the file system on %s: %w", filepath.Base(record), err)
+		return fmt.Errorf("cannot thaw the file system on %s: %w", filepath.Base(record), err)
 	}
 	return os.RemoveAll(record)
 }
@@ -128,7 +128,7 @@ func lockRecord(record string) (*os.File, error) {
 		return nil, err
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", record, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("cannot lock %s: %w", record, err), f.Close())
 	}
 	return f, nil
 }

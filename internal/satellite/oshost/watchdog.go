@@ -35,24 +35,25 @@ const releasedLine = "released\n"
 func StartWatchdog(after time.Duration, cmds []hostio.Cmd) (stop func(), err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the satellite's executable: %w", err)
+		return nil, fmt.Errorf("cannot find the satellite's executable: %w", err)
 	}
 	p := exec.Command(self, WatchdogCommand)
 	// A signal to the satellite's process group must not reach the watchdog.
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	in, err := p.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("create a pipe to the I/O watchdog: %w", err)
+		return nil, fmt.Errorf("cannot create a pipe to the I/O watchdog: %w", err)
 	}
 	if err := p.Start(); err != nil {
-		return nil, fmt.Errorf("start the I/O watchdog: %w", err)
+		return nil, fmt.Errorf("cannot start the I/O watchdog: %w", err)
 	}
 	request := watchdogRequest{AfterMS: after.Milliseconds()}
 	for _, c := range cmds {
 		request.Argvs = append(request.Argvs, c.Argv)
 	}
 	if err := json.NewEncoder(in).Encode(request); err != nil {
-		return nil, errors.Join(fmt.Errorf("send the commands to the I/O watchdog: %w", err), in.Close(), p.Wait())
+		return nil, errors.Join(fmt.Errorf("cannot send the commands to the I/O watchdog: %w",
+			err), in.Close(), p.Wait())
 	}
 	return func() {
 		// Errors are ignored: a watchdog that has exited has already run the commands.
@@ -68,11 +69,11 @@ func RunWatchdog(in io.Reader, h hostio.Host) error {
 	r := bufio.NewReader(in)
 	line, err := r.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("read the request: %w", err)
+		return fmt.Errorf("cannot read the request: %w", err)
 	}
 	var request watchdogRequest
 	if err := json.Unmarshal(line, &request); err != nil {
-		return fmt.Errorf("parse the request: %w", err)
+		return fmt.Errorf("cannot parse the request: %w", err)
 	}
 	nextLine := make(chan string, 1)
 	go func() {

@@ -64,7 +64,7 @@ func (l *configLoader) services(ctx context.Context) (map[string]reactor.Service
 	dir := configDirOf(main.file)
 	names, err := l.host.Glob(ctx, dir+"/*.toml")
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot list %s: %w", dir, err)
 	}
 	for _, name := range names {
 		if cache[name], err = l.read(ctx, name); err != nil {
@@ -113,7 +113,7 @@ func ConfigDir(ctx context.Context, h hostio.Host) (string, error) {
 		return DefaultConfigDir, nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read %s: %w", MainFile, err)
+		return "", fmt.Errorf("cannot read %s: %w", MainFile, err)
 	}
 	main, err := snippet.Parse(MainFile, text)
 	return configDirOf(main), err
@@ -126,7 +126,7 @@ func (l *configLoader) read(ctx context.Context, name string) (parsedFile, error
 		return parsedFile{}, nil
 	}
 	if err != nil {
-		return parsedFile{}, fmt.Errorf("read %s: %w", name, err)
+		return parsedFile{}, fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	old := l.cache[name]
 	if old.text != nil && bytes.Equal(old.text, text) {
@@ -169,7 +169,7 @@ func unitStates(ctx context.Context, h hostio.Host, unit string) ([]string, erro
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("get the state of %s: %w", unit, err)
+		return nil, fmt.Errorf("cannot get the state of %s: %w", unit, err)
 	}
 	return strings.Fields(string(r.Stdout)), nil
 }

@@ -159,11 +159,11 @@ func IsRunning(ctx context.Context, h hostio.Host, e reactor.Entry, resource str
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
+		return false, fmt.Errorf("cannot monitor %s: %w", e.Name(resource), err)
 	}
 	r, err := h.Run(ctx, entryCommand(e, resource, monitor))
 	if err != nil {
-		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
+		return false, fmt.Errorf("cannot monitor %s: %w", e.Name(resource), err)
 	}
 	return r.ExitCode == 0, nil
 }

@@ -32,13 +32,13 @@ func queryState(ctx context.Context, h hostio.Host, resource string) (s drbdlaye
 	c := hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics", resource)
 	r, err := h.Run(ctx, c)
 	if err != nil {
-		return s, false, fmt.Errorf("query the state of resource %s: %w", resource, err)
+		return s, false, fmt.Errorf("cannot query the state of resource %s: %w", resource, err)
 	}
 	if r.ExitCode == exitUnknownResource {
 		return s, false, nil
 	}
 	if r.ExitCode != 0 {
-		return s, false, fmt.Errorf("query the state of resource %s: %w", resource, &hostio.ExitError{
+		return s, false, fmt.Errorf("cannot query the state of resource %s: %w", resource, &hostio.ExitError{
 			Cmd:    c,
 			Result: r,
 		})

@@ -12,12 +12,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// recordPrefix is the path prefix of the files that record the configuration with which services were started
-// on this node. The next run of the satellite needs it to stop them, even if their configuration file has
-// changed. Like the services, a record does not survive a reboot. Only root can read it.
+// recordPrefix is the path prefix of the record files. A record holds the configuration with which the
+// services of a resource were started on this node. After a restart, the satellite uses the record to stop
+// those services, even if their configuration file has changed since. Records are kept in /run, so a reboot
+// removes them just as it ends the services. Only root can read them.
 const recordPrefix = "/run/holdfast-started."
 
-// writeRecord records that the services may be running from now on. They are started even if this fails.
+// writeRecord saves the configuration before the services are started. A failure is only logged and does not
+// prevent the start.
 func (w worker) writeRecord(ctx context.Context) {
 	data, err := json.Marshal(w.cfg)
 	if err == nil {
@@ -39,7 +41,7 @@ func (w worker) removeRecord(ctx context.Context) {
 func readRecords(ctx context.Context, h hostio.Host, log *slog.Logger) (out []reactor.Service, err error) {
 	names, err := h.Glob(ctx, recordPrefix+"*")
 	if err != nil {
-		return nil, fmt.Errorf("list the records of started services: %w", err)
+		return nil, fmt.Errorf("cannot list the records of started services: %w", err)
 	}
 	for _, name := range names {
 		var s reactor.Service

@@ -243,7 +243,8 @@ func sleep(ctx context.Context, d time.Duration) {
 // promoter must not manage the resource on this node at the same time.
 func StartUntil(ctx context.Context, h hostio.Host, s reactor.Service, count int) error {
 	if _, err := hostio.RunChecked(ctx, h, hostio.Command("drbdsetup", "primary", s.Resource)); err != nil {
-		return fmt.Errorf("promote %s; disable its file on the other nodes first: %w", s.Resource, err)
+		return fmt.Errorf("cannot promote %s (first disable its promoter configuration on the other nodes): %w",
+			s.Resource, err)
 	}
 	for _, e := range s.Start[:count] {
 		if err := (worker{cfg: &s, host: h}).startEntry(ctx, e, true); err != nil {

@@ -55,7 +55,7 @@ func (d deviceHandler) ListOrCreate(ctx context.Context, req wire.PhysicalReques
 		}
 	}
 	return out, apierror.New(v1.FailUnknownError, "Failed to create the device pool.").
-		Because("its commands succeed, but the pool is still incomplete afterwards").
+		Because("the commands that create the pool reported success, but the pool is still incomplete").
 		Fix("Check the devices and the volume group or ZFS pool on the node, for example with lsblk.")
 }
 

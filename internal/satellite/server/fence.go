@@ -46,7 +46,7 @@ func (f fenceFile) write(fence wire.Fence) error {
 	}
 	data, err := json.Marshal(fence)
 	if err != nil {
-		return fmt.Errorf("encode the fence: %w", err)
+		return fmt.Errorf("cannot encode the fence: %w", err)
 	}
 	return atomicfile.Write(f.path, data)
 }

@@ -94,7 +94,7 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	l, err := net.Listen("tcp", cfg.Listen)
 	if err != nil {
-		return fmt.Errorf("listen on %s: %w", cfg.Listen, err)
+		return fmt.Errorf("cannot listen on %s: %w", cfg.Listen, err)
 	}
 	ag := agent.New(agent.Config{
 		Host:           cfg.Host,
@@ -175,7 +175,7 @@ func managesResource(ag *agent.Agent, resource string) bool {
 
 func serve(srv *http.Server, l net.Listener) error {
 	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve the link: %w", err)
+		return fmt.Errorf("cannot serve the link: %w", err)
 	}
 	return nil
 }

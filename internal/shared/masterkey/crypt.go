@@ -126,7 +126,7 @@ func Unlock(r Record, passphrase string) (Key, error) {
 	for i, s := range []string{r.Hash, r.Key, r.Salt} {
 		var err error
 		if raw[i], err = base64.StdEncoding.DecodeString(s); err != nil {
-			return Key{}, fmt.Errorf("decode the master key's record: %w", ErrCorrupt)
+			return Key{}, fmt.Errorf("cannot decode the master key's record: %w", ErrCorrupt)
 		}
 	}
 	derived, err := derive(r.Derivation, passphrase, raw[2])
@@ -143,7 +143,7 @@ func Unlock(r Record, passphrase string) (Key, error) {
 	}
 	data, err := unpad(padded)
 	if err != nil || len(data) != keyBytes {
-		return Key{}, fmt.Errorf("read the master key: %w", ErrCorrupt)
+		return Key{}, fmt.Errorf("cannot read the master key: %w", ErrCorrupt)
 	}
 	k := Key{bytes: new([keyBytes]byte)}
 	copy(k.bytes[:], data)
@@ -168,7 +168,7 @@ func (k Key) Encrypt(secret string, random Random) (string, error) {
 func (k Key) Decrypt(sealed string) (string, error) {
 	raw, err := base64.StdEncoding.DecodeString(sealed)
 	if err != nil {
-		return "", fmt.Errorf("decode a secret: %w", ErrCorrupt)
+		return "", fmt.Errorf("cannot decode a secret: %w", ErrCorrupt)
 	}
 	padded, err := open(k.bytes[:], raw)
 	if err != nil {
@@ -200,7 +200,7 @@ func deriveLinstor(passphrase string, salt []byte) ([]byte, error) {
 	}
 	key, err := pbkdf2.Key(sha1.New, string(chars), salt, iterations, keyBytes)
 	if err != nil {
-		return nil, fmt.Errorf("derive a key from the passphrase: %w", err)
+		return nil, fmt.Errorf("cannot derive a key from the passphrase: %w", err)
 	}
 	return key, nil
 }
@@ -220,11 +220,11 @@ func pad(data []byte, random Random) ([]byte, error) {
 
 func unpad(padded []byte) ([]byte, error) {
 	if len(padded) < lengthBytes || len(padded)%paddingBytes != 0 {
-		return nil, fmt.Errorf("read a secret: %w", ErrCorrupt)
+		return nil, fmt.Errorf("cannot read a secret: %w", ErrCorrupt)
 	}
 	n := int(binary.BigEndian.Uint16(padded))
 	if n > len(padded)-lengthBytes {
-		return nil, fmt.Errorf("read a secret: %w", ErrCorrupt)
+		return nil, fmt.Errorf("cannot read a secret: %w", ErrCorrupt)
 	}
 	return padded[lengthBytes : lengthBytes+n], nil
 }
@@ -233,7 +233,7 @@ func unpad(padded []byte) ([]byte, error) {
 func seal(key, plain []byte, random Random) ([]byte, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
-		return nil, fmt.Errorf("encrypt a secret: %w", err)
+		return nil, fmt.Errorf("cannot encrypt a secret: %w", err)
 	}
 	out := append([]byte(nil), random(aes.BlockSize)...)
 	feedback, stream := out, make([]byte, aes.BlockSize)
@@ -251,10 +251,10 @@ func seal(key, plain []byte, random Random) ([]byte, error) {
 func open(key, sealed []byte) ([]byte, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt a secret: %w", err)
+		return nil, fmt.Errorf("cannot decrypt a secret: %w", err)
 	}
 	if len(sealed) < aes.BlockSize {
-		return nil, fmt.Errorf("decrypt a secret: %w", ErrCorrupt)
+		return nil, fmt.Errorf("cannot decrypt a secret: %w", ErrCorrupt)
 	}
 	stream := make([]byte, aes.BlockSize)
 	out := make([]byte, 0, len(sealed)-aes.BlockSize)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/fixedseed"
 )
 
-func TestMain(m *testing.M) { fixedseed.Cases(m) }
+func TestMain(m *testing.M) { fixedseed.Main(m) }
 
 // fakeRandom returns a deterministic source of randomness. Each call returns consecutive bytes, beginning
 // with the next value of starts.

@@ -45,9 +45,9 @@ type SnapshotDefinition struct {
 	Group string `json:",omitempty"`
 	// ScheduledAt is the scheduled time of an automatic snapshot; nil for other snapshots.
 	ScheduledAt *time.Time `json:"Automatic,omitempty"`
-	// InSync is set if the snapshot was taken on all nodes at a moment when all their disks held the same
+	// ReplicasIdentical is set if the snapshot was taken on all nodes at a moment when all their disks held the same
 	// data.
-	InSync bool `json:"Same,omitempty"`
+	ReplicasIdentical bool `json:"Same,omitempty"`
 	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
 	Taken *time.Time `json:",omitempty"`
 	// Safety is set on the snapshot that preserves a resource's data during a rollback.

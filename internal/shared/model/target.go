@@ -34,8 +34,9 @@ type Target struct {
 	// Implementation is the server implementation that the user chose; empty selects the default.
 	Implementation string         `json:",omitempty"`
 	Volumes        []TargetVolume `json:",omitempty"`
-	// ReplacedChecksum is the checksum of the LINSTOR Gateway file from which the target was adopted. It is
-	// the grant for nodes to overwrite that file.
+	// ReplacedChecksum is set if the target was adopted from LINSTOR Gateway. It is the checksum of the
+	// configuration file that LINSTOR Gateway wrote, and permits nodes to overwrite a file with that
+	// checksum.
 	ReplacedChecksum string `json:"Replaces,omitempty"`
 	// Stopped is set if the target must not be served on any node.
 	Stopped bool `json:",omitempty"`
@@ -51,8 +52,8 @@ type TargetVolume struct {
 	Ready bool `json:",omitempty"`
 	// Identity is the identifier by which clients recognize the volume. It never changes.
 	Identity string `json:",omitempty"`
-	// Device and Product are the device path and the SCSI product ID from an adopted file. If they are empty,
-	// /dev/drbdMINOR and Identity are used.
+	// Device and Product preserve the device path and the SCSI product ID of a target that was adopted from
+	// LINSTOR Gateway. Device defaults to /dev/drbdMINOR, and Product defaults to Identity.
 	Device  string `json:",omitempty"`
 	Product string `json:",omitempty"`
 	// FileSystem and Path apply to NFS. They are the file system type and the export path.

@@ -144,7 +144,7 @@ func (tx *Tx) Changes() ([]Change, error) {
 		if v != nil {
 			data, err := json.Marshal(v)
 			if err != nil {
-				return nil, fmt.Errorf("encode %s %s: %w", k.kind, k.key, err)
+				return nil, fmt.Errorf("cannot encode %s %s: %w", k.kind, k.key, err)
 			}
 			c.Data = data
 		}

@@ -143,8 +143,8 @@ func (w *World) Controller() *Controller {
 	return c
 }
 
-// Authority returns the cluster's certificate authority, or nil before the first start.
-func (w *World) Authority() *Authority {
+// ClusterCA returns the cluster's certificate authority, or nil before the first start.
+func (w *World) ClusterCA() *Authority {
 	a, _ := w.Authorities.Get(controllerKey)
 	return a
 }
@@ -195,7 +195,7 @@ func kindOf[T any](name string, put func(*World, *T)) recordKind {
 	return recordKind{name: name, read: func(data []byte, s *interner) (func(*World), error) {
 		v := new(T)
 		if err := json.Unmarshal(data, v); err != nil {
-			return nil, fmt.Errorf("read %s: %w", name, err)
+			return nil, fmt.Errorf("cannot read %s: %w", name, err)
 		}
 		if v, ok := any(v).(internable); ok {
 			v.intern(s)

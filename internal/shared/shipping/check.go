@@ -28,7 +28,7 @@ func Check(ctx context.Context, s Store) error {
 	got, err := io.ReadAll(io.LimitReader(r, 1<<10))
 	_ = r.Close() // read-only, so Close cannot lose data
 	if err != nil {
-		return fmt.Errorf("read object %s: %w", key, err)
+		return fmt.Errorf("cannot read object %s: %w", key, err)
 	}
 	if !bytes.Equal(got, text) {
 		return apierror.New(v1.FailInvalidBackupConfig, "The remote returned different data than was written.").

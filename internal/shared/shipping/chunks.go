@@ -38,7 +38,7 @@ func (w *zeroingTarget) WriteAt(b []byte, offset int64) (int, error) {
 	for _, edge := range []int64{offset, offset + int64(len(b))} {
 		if start := edge - edge%w.chunkBytes; start != edge && start != w.lastChunk {
 			if err := w.zeroChunk(start); err != nil {
-				return 0, fmt.Errorf("zero the chunk at byte %d: %w", start, err)
+				return 0, fmt.Errorf("cannot zero the chunk at byte %d: %w", start, err)
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func newEncoder() (*encoder, error) {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(true))
 	if err != nil {
-		return nil, fmt.Errorf("set up compression: %w", err)
+		return nil, fmt.Errorf("cannot set up compression: %w", err)
 	}
 	return &encoder{z: z}, nil
 }
@@ -131,14 +131,14 @@ func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 func (e *encoder) read(src *Source, r Extent) error {
 	e.data = grow(e.data, r.Length)
 	if err := readAt(src.Data, e.data, r.Offset); err != nil {
-		return fmt.Errorf("read the snapshot at byte %d: %w", r.Offset, err)
+		return fmt.Errorf("cannot read the snapshot at byte %d: %w", r.Offset, err)
 	}
 	if src.Base == nil {
 		return nil
 	}
 	e.base = grow(e.base, r.Length)
 	if err := readAt(src.Base, e.base, r.Offset); err != nil {
-		return fmt.Errorf("read the base snapshot at byte %d: %w", r.Offset, err)
+		return fmt.Errorf("cannot read the base snapshot at byte %d: %w", r.Offset, err)
 	}
 	return nil
 }

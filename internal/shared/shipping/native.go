@@ -25,7 +25,7 @@ var errStreamChanged = errors.New("the snapshot stream differs from the data tha
 func (p *producer) planNative(ctx context.Context) error {
 	in, err := p.src.Native.Open(ctx)
 	if err != nil {
-		return fmt.Errorf("start the snapshot stream: %w", err)
+		return fmt.Errorf("cannot start the snapshot stream: %w", err)
 	}
 	defer in.Close() // errors are reported by Read
 	table := crc32.MakeTable(crc32.Castagnoli)
@@ -38,7 +38,7 @@ func (p *producer) planNative(ctx context.Context) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil && !errors.Is(err, io.ErrUnexpectedEOF):
-			return fmt.Errorf("read the snapshot stream: %w", err)
+			return fmt.Errorf("cannot read the snapshot stream: %w", err)
 		}
 		pos = position{pos.frames + 1, crc32.Update(pos.crc, table, raw[:n])}
 		if pos.frames == p.from.frames && pos != p.from {

@@ -58,7 +58,7 @@ func (r *Receiver) Receive(
 	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
-		return fmt.Errorf("set up decompression: %w", err)
+		return fmt.Errorf("cannot set up decompression: %w", err)
 	}
 	defer z.Close()
 	plain := &decompressor{
@@ -70,7 +70,7 @@ func (r *Receiver) Receive(
 		err = r.unpack(plain, to, size, targetIsZeroed)
 	}
 	if err != nil {
-		return fmt.Errorf("read object %s: %w", key, err)
+		return fmt.Errorf("cannot read object %s: %w", key, err)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func writeSparse(to Target, b []byte, offset int64, targetIsZeroed bool) error {
 			err = to.ZeroRange(offset, int64(n))
 		}
 		if err != nil {
-			return fmt.Errorf("write to the volume at byte %d: %w", offset, err)
+			return fmt.Errorf("cannot write to the volume at byte %d: %w", offset, err)
 		}
 		b, offset = b[n:], offset+int64(n)
 	}

@@ -93,7 +93,7 @@ func (s *Sender) startUpload(ctx context.Context, key string, done *Progress) er
 	}
 	err := s.Retry.Do(ctx, func() (err error) { done.ID, err = s.Store.CreateUpload(ctx, key); return err })
 	if err != nil {
-		return fmt.Errorf("start the upload of object %s: %w", key, err)
+		return fmt.Errorf("cannot start the upload of object %s: %w", key, err)
 	}
 	return s.save(*done)
 }
@@ -110,7 +110,7 @@ func AbortUploads(ctx context.Context, store Store, p RetryPolicy, key string) e
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("abort unfinished uploads of object %s: %w", key, err)
+		return fmt.Errorf("cannot abort unfinished uploads of object %s: %w", key, err)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (s *Sender) send(ctx context.Context, key string, src Source, done Progress
 	out.Parts = run.progress.Parts
 	err := s.Retry.Do(ctx, func() error { return s.Store.CompleteUpload(ctx, key, done.ID, tags) })
 	if err != nil && !s.isComplete(ctx, key, out.Bytes) {
-		return out, fmt.Errorf("complete object %s: %w", key, err)
+		return out, fmt.Errorf("cannot complete object %s: %w", key, err)
 	}
 	return out, nil
 }
@@ -151,7 +151,7 @@ func (s *Sender) save(p Progress) error {
 		return nil
 	}
 	if err := s.Save(p); err != nil {
-		return fmt.Errorf("save the progress: %w", err)
+		return fmt.Errorf("cannot save the progress: %w", err)
 	}
 	return nil
 }

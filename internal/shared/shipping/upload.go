@@ -25,7 +25,7 @@ func (u *uploader) put(ctx context.Context, number int, p Part, data []byte) err
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("send part %d of object %s: %w", number, u.key, err)
+		return fmt.Errorf("cannot send part %d of object %s: %w", number, u.key, err)
 	}
 	p.Bytes, p.Sum = int64(len(data)), sum[:]
 	u.notify(u.OnSent, p.Bytes)

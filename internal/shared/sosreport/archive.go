@@ -65,7 +65,7 @@ func (a *Archive) Add(dir string, files ...link.CollectedFile) {
 // Close finishes the archive and returns any error that occurred while writing it.
 func (a *Archive) Close() error {
 	if err := errors.Join(a.err, a.tar.Close(), a.zip.Close()); err != nil {
-		return fmt.Errorf("write the archive: %w", err)
+		return fmt.Errorf("cannot write the archive: %w", err)
 	}
 	return nil
 }

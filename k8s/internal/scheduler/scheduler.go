@@ -47,7 +47,8 @@ func (c Cluster) UnfitReason(node string) string {
 	return ""
 }
 
-// Score returns the node's proximity to the replicas, from 0 to MaxScore, averaged over the volumes.
+// Score rates how close a node is to the pod's data, from 0 to MaxScore. Each volume is rated by its closest
+// replica that has current data, and the result is the average.
 func (c Cluster) Score(node string) int64 {
 	n := c.node(node)
 	if n == nil || len(c.Volumes) == 0 {
@@ -66,7 +67,8 @@ func (c Cluster) Score(node string) int64 {
 	return int64(sum / len(c.Volumes))
 }
 
-// proximity scores how close a topology is to the node of a replica.
+// proximity rates how close the node with the given topology segments is to replicaNode. The same host scores
+// MaxScore. Each wider topology level, such as rack or zone, scores less, and no common level scores 0.
 func (c Cluster) proximity(segments access.Segments, replicaNode string) int {
 	n := c.node(replicaNode)
 	if n == nil {

@@ -11,10 +11,10 @@ import (
 // BackupsPath is the API path of the backups at the remote that CreateS3Remote creates.
 const BackupsPath = "/v1/remotes/s3r/backups"
 
-// ForBackups is like ForSnapshots, but also creates the S3 remote "s3r".
-func ForBackups(t *testing.T) *Cluster {
+// NewBackupFixture is like NewSnapshotFixture, but also creates the S3 remote "s3r".
+func NewBackupFixture(t *testing.T) *Cluster {
 	t.Helper()
-	c := ForSnapshots(t, nil)
+	c := NewSnapshotFixture(t, nil)
 	c.CreateS3Remote()
 	return c
 }

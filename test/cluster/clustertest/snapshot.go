@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// ForSnapshots returns a cluster in which resources aa and bb have diskful replicas on n1 and n2 and a
+// NewSnapshotFixture returns a cluster in which resources aa and bb have diskful replicas on n1 and n2 and a
 // diskless replica on n3. The data "before" has been written to aa through n3. If wrap is not nil, it wraps
 // the connections to the nodes.
-func ForSnapshots(t *testing.T, wrap func(*cluster.Node, link.Peer) link.Peer) *Cluster {
+func NewSnapshotFixture(t *testing.T, wrap func(*cluster.Node, link.Peer) link.Peer) *Cluster {
 	t.Helper()
 	c := New(t)
 	c.WrapLink, c.RescanInterval = wrap, time.Minute

@@ -45,7 +45,7 @@ func testValuesFor(class prop.Class) map[string]string {
 	for _, p := range prop.List(class) {
 		parts := strings.Split(p.Key, "/")
 		isDRBDOption := len(parts) == 3 && parts[0] == "DrbdOptions"
-		if !isDRBDOption || strings.HasPrefix(parts[1], "Proxy") || p.ReadOnly != "" {
+		if !isDRBDOption || strings.HasPrefix(parts[1], "Proxy") || p.ReadOnlyReason != "" {
 			continue
 		}
 		if parts[2] == "resync-after" || (class == prop.Node && parts[2] == "quorum") {

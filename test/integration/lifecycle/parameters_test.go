@@ -11,7 +11,7 @@ import (
 
 func TestIgnoredParametersAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-groups",
 			v1.ResourceGroup{Name: "fast", SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}})

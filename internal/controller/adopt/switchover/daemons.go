@@ -23,10 +23,11 @@ const (
 	{ echo "linstor-controller must be running on this host, and holdfast-controller must be stopped" >&2; exit 1; }`
 	// A cluster manager would restart the controller, on this node or on another.
 	checkNoReactor = `! grep -qs linstor-controller /etc/drbd-reactor.d/*.toml ||
-	{ echo "drbd-reactor starts linstor-controller: disable that file with drbd-reactorctl on all nodes" >&2; exit 1; }`
+	{ echo "a file in /etc/drbd-reactor.d starts linstor-controller: disable it with drbd-reactorctl on all nodes" >&2; exit 1; }`
 	checkNoLinstorController = checkNoReactor + `
 ! systemctl is-active -q linstor-controller || { echo "linstor-controller is running on this node: stop and disable it" >&2; exit 1; }`
-	// Holdfast's packages also have a linstor-controller unit, but not the Controller binary.
+	// Holdfast's packages also have a linstor-controller unit, but not the Controller binary. An active unit
+	// therefore means that LINSTOR is running only if that binary exists.
 	checkLinstorStopped = `! { test -e /usr/share/linstor-server/bin/Controller && systemctl is-active -q linstor-controller; } ||
 	{ echo "linstor-controller was started although the Holdfast database is authoritative: stop it; changes made in LINSTOR will be lost" >&2; exit 1; }`
 	checkSatellitePackage = `test -e /usr/share/linstor-server/bin/Satellite ||

@@ -42,7 +42,7 @@ type Log struct {
 func Open(dir, name string) (*Log, error) {
 	l := &Log{path: filepath.Join(dir, name), maxBytes: maxFileBytes}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("create the audit log directory: %w", err)
+		return nil, fmt.Errorf("cannot create the audit log directory: %w", err)
 	}
 	return l, l.open()
 }
@@ -50,11 +50,11 @@ func Open(dir, name string) (*Log, error) {
 func (l *Log) open() error {
 	f, err := os.OpenFile(l.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("open the audit log: %w", err)
+		return fmt.Errorf("cannot open the audit log: %w", err)
 	}
 	info, err := f.Stat()
 	if err != nil {
-		return errors.Join(fmt.Errorf("stat the audit log: %w", err), f.Close())
+		return errors.Join(fmt.Errorf("cannot stat the audit log: %w", err), f.Close())
 	}
 	l.file, l.size = f, info.Size()
 	return nil
@@ -64,7 +64,7 @@ func (l *Log) open() error {
 func (l *Log) Write(e v1.AuditEntry) error {
 	line, err := json.Marshal(e)
 	if err != nil {
-		return fmt.Errorf("encode an audit log entry: %w", err)
+		return fmt.Errorf("cannot encode an audit log entry: %w", err)
 	}
 	line = append(line, '\n')
 	l.mu.Lock()
@@ -77,7 +77,7 @@ func (l *Log) Write(e v1.AuditEntry) error {
 	n, err := l.file.Write(line)
 	l.size += int64(n)
 	if err != nil {
-		return fmt.Errorf("write the audit log: %w", err)
+		return fmt.Errorf("cannot write the audit log: %w", err)
 	}
 	return nil
 }
@@ -87,11 +87,11 @@ func (l *Log) rotate() error {
 	name := func(n int) string { return fmt.Sprintf("%s.%d", l.path, n) }
 	for n := maxRotatedFiles - 1; n > 0; n-- {
 		if err := os.Rename(name(n), name(n+1)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("rotate an older audit log: %w", err)
+			return fmt.Errorf("cannot rotate an older audit log: %w", err)
 		}
 	}
 	if err := os.Rename(l.path, name(1)); err != nil {
-		return fmt.Errorf("rotate the audit log: %w", err)
+		return fmt.Errorf("cannot rotate the audit log: %w", err)
 	}
 	full := l.file
 	if err := l.open(); err != nil {

@@ -44,7 +44,7 @@ func (s *Server) checkAllReachable(r *http.Request) error {
 func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
 	if s.cfg.Engine.World().ControllerStatus().SafeModeReason == "" {
-		s.respondDone(w, r, mask,
+		s.respondOrPlan(w, r, mask,
 			apicall.Info(v1.WarnNoEffect, "The controller is not in safe mode; nothing was changed."))
 		return
 	}
@@ -55,13 +55,13 @@ func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if isDryRun(r) {
-		s.respondDone(w, r, mask, apicall.Info(v1.Modified, "The controller would leave safe mode."))
+		s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified, "The controller would leave safe mode."))
 		return
 	}
 	if err := s.cfg.Engine.LeaveSafeMode(r.Context(), actor(r)); err != nil {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.respondDone(w, r, mask, apicall.Info(v1.Modified,
+	s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified,
 		"The controller has left safe mode and is applying the desired state in its database to the nodes."))
 }

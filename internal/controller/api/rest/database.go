@@ -39,7 +39,7 @@ func (s *Server) backupDatabase(w http.ResponseWriter, r *http.Request) {
 		ObjRefs:    map[string]string{"path": path},
 	}
 	if isDryRun(r) {
-		s.respondDone(w, r, mask, rc)
+		s.respondOrPlan(w, r, mask, rc)
 		return
 	}
 	s.respondRCs(w, http.StatusCreated, mask, []v1.ApiCallRc{rc})

@@ -300,10 +300,10 @@ func sendEvents(w http.ResponseWriter, events []event) error {
 	for _, e := range events {
 		data, err := json.Marshal(e.data)
 		if err != nil {
-			return fmt.Errorf("encode event %s: %w", e.name, err)
+			return fmt.Errorf("cannot encode event %s: %w", e.name, err)
 		}
 		if _, err := fmt.Fprintf(w, "event: %s\ndata: %s\n\n", e.name, data); err != nil {
-			return fmt.Errorf("send event %s: %w", e.name, err)
+			return fmt.Errorf("cannot send event %s: %w", e.name, err)
 		}
 	}
 	return nil

@@ -75,7 +75,7 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if isDryRun(r) {
-		s.respondDone(w, r, mask, rcs[0])
+		s.respondOrPlan(w, r, mask, rcs[0])
 		return
 	}
 	s.respondRCs(w, http.StatusOK, mask, rcs)
@@ -162,7 +162,7 @@ func (s *Server) putNodeConfig(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.respondDone(w, r, mask, rc)
+	s.respondOrPlan(w, r, mask, rc)
 }
 
 func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {

@@ -52,7 +52,7 @@ func (s *Server) createJoinToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if isDryRun(r) || s.cfg.CreateJoinToken == nil {
-		s.respondDone(w, r, mask, v1.ApiCallRc{
+		s.respondOrPlan(w, r, mask, v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "A join token for node '" + n.Name + "' can be created.",
 		})
@@ -80,7 +80,7 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if isDryRun(r) {
-		s.respondDone(w, r, mask, v1.ApiCallRc{
+		s.respondOrPlan(w, r, mask, v1.ApiCallRc{
 			RetCode: v1.Deleted,
 			Message: "Node '" + n.Name + "' can leave the cluster.",
 		})

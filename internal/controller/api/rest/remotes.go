@@ -64,16 +64,16 @@ func (s *Server) prepareRemote(r *http.Request, rt routes.Route, req *routes.Req
 func checkSource(r *http.Request, address string) error {
 	caller, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return fmt.Errorf("parse the caller's address: %w", err)
+		return fmt.Errorf("cannot parse the caller's address: %w", err)
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return fmt.Errorf("parse the address of a remote: %w", err)
+		return fmt.Errorf("cannot parse the address of a remote: %w", err)
 	}
 	addrs := []string{u.Hostname()}
 	if _, err := netip.ParseAddr(u.Hostname()); err != nil {
 		if addrs, err = net.DefaultResolver.LookupHost(r.Context(), u.Hostname()); err != nil {
-			return remoteError(fmt.Errorf("resolve %s to verify the caller: %w", u.Hostname(), err))
+			return remoteError(fmt.Errorf("cannot resolve %s to verify the caller: %w", u.Hostname(), err))
 		}
 	}
 	for _, k := range addrs {

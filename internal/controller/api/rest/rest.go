@@ -108,7 +108,7 @@ func New(cfg Config) *Server {
 	for _, r := range cfg.Routes {
 		s.handle(r.Method+" /v1"+r.Path, s.handlerFor(r))
 	}
-	s.registerLiveRoutes()
+	s.registerRuntimeRoutes()
 	s.registerGatewayRoutes()
 	s.handle("GET /v1/events/drbd/promotion", s.serveMayPromoteEvents)
 	s.handle("GET /v1/events/nodes", s.serveNodeEvents)

@@ -102,7 +102,7 @@ func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 	now := s.cfg.Now()
 	path := filepath.Join(s.cfg.LogDir, sosreport.Name(now))
 	if err == nil && isDryRun(r) {
-		s.respondDone(w, r, mask, v1.ApiCallRc{
+		s.respondOrPlan(w, r, mask, v1.ApiCallRc{
 			RetCode: v1.Created,
 			Message: "The report would be written to " + path + ".",
 		})

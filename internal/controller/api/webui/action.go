@@ -39,7 +39,7 @@ func bufferBody(w http.ResponseWriter, r *http.Request) error {
 	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxFormBytes))
 	_ = conn.SetReadDeadline(time.Time{})
 	if err != nil {
-		return fmt.Errorf("read a form: %w", err)
+		return fmt.Errorf("cannot read a form: %w", err)
 	}
 	r.Body = io.NopCloser(bytes.NewReader(data))
 	return nil

@@ -15,8 +15,8 @@ const (
 	minEventInterval = time.Second
 	// keepAliveInterval is how often an idle stream sends a keep-alive comment.
 	keepAliveInterval = 25 * time.Second
-	// maxStreams limits the work of the engine's writer, which checks every stream on every change.
-	// Additional pages poll instead.
+	// maxStreams limits the number of event streams, because the engine's writer checks every stream on every
+	// change. Browser tabs beyond this limit get no stream and poll for changes instead.
 	maxStreams = 1000
 )
 
@@ -91,16 +91,16 @@ func (l *listener) isAffected(old, now *model.World, t model.Touched) bool {
 	switch {
 	case t.All:
 	case l.kind == "definition":
-		return affectsVolume(old, now, t, l.key)
+		return affectsDefinition(old, now, t, l.key)
 	case l.kind == "node":
 		return affectsNode(now, t, l.key)
 	}
 	return true
 }
 
-// affectsVolume reports whether a change affects the page of a volume. It also considers the nodes of the
-// volume, because a node that fails sends no report about its volumes.
-func affectsVolume(old, now *model.World, t model.Touched, key string) bool {
+// affectsDefinition reports whether a change affects the page of a resource definition. It also considers the
+// nodes of the replicas, because a node that fails sends no report about its replicas.
+func affectsDefinition(old, now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Definitions[key]; ok {
 		return true
 	}
@@ -112,8 +112,8 @@ func affectsVolume(old, now *model.World, t model.Touched, key string) bool {
 	return false
 }
 
-// affectsNode reports whether a change affects the page of a node. It also considers the volumes of the node,
-// because the page shows how a failure of the node would affect them.
+// affectsNode reports whether a change affects the page of a node. It also considers the resource definitions
+// that have a replica on the node, because the page shows how a failure of the node would affect them.
 func affectsNode(now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Nodes[key]; ok {
 		return true
@@ -123,8 +123,8 @@ func affectsNode(now *model.World, t model.Touched, key string) bool {
 			return true
 		}
 	}
-	for volume := range t.Definitions {
-		if _, ok := now.Resources.Get(volume, key); ok {
+	for definition := range t.Definitions {
+		if _, ok := now.Resources.Get(definition, key); ok {
 			return true
 		}
 	}

@@ -91,7 +91,7 @@ func New(cfg Config) (*Site, error) {
 	for _, name := range []string{"style.css", "live.js", "keys.js", "icon.svg"} {
 		data, err := fs.ReadFile(s.cfg.Files, "static/"+name)
 		if err != nil {
-			return nil, fmt.Errorf("read static file %s: %w", name, err)
+			return nil, fmt.Errorf("cannot read static file %s: %w", name, err)
 		}
 		s.files[name] = data
 		sum.Write(data)
@@ -218,10 +218,10 @@ func send(w http.ResponseWriter, data []byte) error {
 	_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	defer func() { _ = conn.SetWriteDeadline(time.Time{}) }()
 	if _, err := w.Write(data); err != nil {
-		return fmt.Errorf("write to the browser: %w", err)
+		return fmt.Errorf("cannot write to the browser: %w", err)
 	}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("write to the browser: %w", err)
+		return fmt.Errorf("cannot write to the browser: %w", err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func Diagnose(f Facts) v1.Diagnosis {
 			}
 		}
 	}
-	d.ruleOutSplitBrains()
+	d.reclassifyDisprovedSplitBrains()
 	for i := range f.Nodes {
 		d.checkNode(&f.Nodes[i])
 	}
@@ -36,7 +36,7 @@ func Diagnose(f Facts) v1.Diagnosis {
 	d.checkReplicas()
 	d.offerMarkUpToDate()
 	d.checkDisklessMismatch()
-	d.offerLastReplica()
+	d.offerLastReplicaAsSurvivor()
 	d.offerSurvivors()
 	d.out.Healthy = len(d.out.Findings) == 0
 	return d.out
@@ -157,7 +157,7 @@ func (d *doctor) checkReplicas() {
 				Message: fmt.Sprintf(
 					"No reachable node has an UpToDate replica of volume %d. "+
 						"%sBring back the node that was Primary most recently. If that is not possible, "+
-						"restore from a backup. Holdfast does not force a replica to UpToDate.",
+						"restore from a backup. In this situation, Holdfast does not force a replica to UpToDate.",
 					nr, detachedDiskAdvice(detached[nr])),
 			})
 		}
@@ -174,8 +174,8 @@ func detachedDiskAdvice(nodes []string) string {
 		describe.List(nodes))
 }
 
-// quorumCause explains why votes are missing. A node that has lost its disk does not count even though it is
-// connected.
+// quorumCause explains why quorum is lost. A diskful node whose disk has failed or is detached has no quorum
+// vote, even if it is connected.
 func (d *doctor) quorumCause() string {
 	for i := range d.facts.Nodes {
 		if n := &d.facts.Nodes[i]; n.Running && !n.Diskless && !n.isAttached() {
@@ -199,10 +199,12 @@ func (d *doctor) explainSuspension(reason string) string {
 	return reason
 }
 
-// explainDiskState explains what a disk is waiting for. After the connection to the Primary is lost, DRBD
-// normally makes a Consistent disk UpToDate again if the node has quorum. DRBD 9.3.3 fails to do so if a
-// diskless node is promoted at that very moment, and then serves no I/O from the disk. Promoting the node
-// with the Consistent disk, without --force, makes DRBD evaluate the state again.
+// explainDiskState explains why a disk is not UpToDate and how it recovers.
+//
+// The advice for a Consistent disk with quorum works around a bug in DRBD 9.3.3. A disk becomes Consistent
+// when its node loses the connection to the Primary, and normally returns to UpToDate if the node has quorum.
+// If a diskless node is promoted at that moment, the disk stays Consistent and serves no I/O. Promoting the
+// disk's own node, without --force, makes DRBD evaluate the disk state again.
 func explainDiskState(v VolumeFacts) string {
 	switch v.Disk {
 	case drbd.DiskOutdated:

@@ -101,9 +101,9 @@ func (p *pair) hasOutOfSyncBlocks(nr int) bool {
 	return a.OutOfSyncKiB != 0 || b.OutOfSyncKiB != 0
 }
 
-// offerLastReplica lets the user choose the last diskful replica as the survivor if it is Outdated, because
+// offerLastReplicaAsSurvivor lets the user choose the last diskful replica as the survivor if it is Outdated, because
 // no replica is left to resync from.
-func (d *doctor) offerLastReplica() {
+func (d *doctor) offerLastReplicaAsSurvivor() {
 	n := d.soleOutdatedNode()
 	if n == nil {
 		return

@@ -39,7 +39,7 @@ type pair struct {
 	isBehind map[string]bool
 	details  []string
 	// evidence describes how a third node proves that the node that is behind has no writes of its own. See
-	// ruleOutSplitBrains.
+	// reclassifyDisprovedSplitBrains.
 	evidence string
 }
 

@@ -2,13 +2,14 @@ package doctor
 
 import "fmt"
 
-// ruleOutSplitBrains reclassifies possible split brains that a third node disproves. Suppose that A is behind
-// B but may have writes of its own. If a third node C has the same data as B and is known to have all the
+// reclassifyDisprovedSplitBrains reclassifies possible split brains that a third node disproves. Suppose that
+// A is behind B but may have writes of its own. If a third node C has the same data as B and is known to have
+// all the
 // data of A, then B has all the data of A as well.
 //
 // This happens after the disk of a Primary fails: its peers mark the blocks that the disk missed as out of
 // sync, which makes it look as if they had written those blocks themselves.
-func (d *doctor) ruleOutSplitBrains() {
+func (d *doctor) reclassifyDisprovedSplitBrains() {
 	for _, p := range d.pairs {
 		if p.relation != relationPossibleSplitBrain || len(p.isBehind) != 1 {
 			continue

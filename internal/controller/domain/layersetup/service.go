@@ -41,7 +41,7 @@ func checkStorageService(w *model.World, r *model.Resource, v *model.Volume, fil
 		return reject().Because("its layers are %v, but the storage service allows only %v", r.Stack, stack).
 			Fix("Specify these layers with --layer-list.")
 	case fileSystem != "":
-		return reject().Because("property '%s' is set, but the storage service cannot create file systems",
+		return reject().Because("property '%s' is set, but file systems cannot be created in this kind of storage pool",
 			keyFileSystem).Fix("Remove the property and create the file system on the initiator.")
 	}
 	return nil

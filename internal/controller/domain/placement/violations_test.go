@@ -27,11 +27,12 @@ func TestViolationChecker(t *testing.T) {
 		"in the pool":  {filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL"}}},
 		"in another pool": {
 			filter: v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}},
-			want:   []string{"n0: the pool is not in the list: ssd", "n1: the pool is not in the list: ssd"},
+			want: []string{"n0: the pool is not one of the requested pools: ssd",
+				"n1: the pool is not one of the requested pools: ssd"},
 		},
 		"on a node that is not listed": {
 			filter: v1.AutoSelectFilter{NodeNameList: []string{"n1", "n2"}},
-			want:   []string{"n0: the node is not in the list: n1, n2"},
+			want:   []string{"n0: the node is not one of the requested nodes: n1, n2"},
 		},
 		"in different racks": {filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
 			change: func(tx *model.Tx) { setRack(tx, "n0", "a"); setRack(tx, "n1", "b") }},

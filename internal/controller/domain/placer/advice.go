@@ -72,7 +72,7 @@ func (g *rejectionGroup) tip() string {
 		return "bring the satellite on " + nodes + " online"
 	case CodeEvacuating, CodeEvicted:
 		return "restore node " + nodes
-	case CodeSpace:
+	case CodeNotEnoughSpace:
 		return "free or add space on " + nodes + ", or request smaller volumes"
 	case CodeThinFree:
 		return "free space in the thin pools on " + nodes + ", or lower " + KeyMinThinFree
@@ -82,17 +82,17 @@ func (g *rejectionGroup) tip() string {
 		return "set AutoplaceTarget to true on " + nodes
 	case CodeLayer, CodeProvider:
 		return "install the missing tools on " + nodes
-	case CodeSame, CodeForbiddenValue, CodeDifferent:
+	case CodeReplicasOnSame, CodeForbiddenValue, CodeReplicasOnDifferent:
 		return "change the replica constraints or the properties of " + nodes
 	case CodeNotListed, CodePoolNotListed, CodeKindNotListed:
 		return "extend the list of nodes, storage pools or providers"
-	case CodeNotWith:
+	case CodeDoNotPlaceWith:
 		return "relax the do-not-place-with constraint"
 	case CodeMixing:
 		return mixingTip
-	case CodeDeployed:
+	case CodeAlreadyHasReplica:
 		return "add nodes"
-	case CodeVeto:
+	case CodeRequirementNotMet:
 		return "resolve the conflict on " + nodes + ", or use another name"
 	}
 	return ""

@@ -9,9 +9,9 @@ import (
 // nodes.
 func TestAdviceNamesEachRemedyOnce(t *testing.T) {
 	given := []*rejectionGroup{{
-		code:  CodeSpace,
+		code:  CodeNotEnoughSpace,
 		nodes: []string{"n1", "n2"},
-	}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeSpace, nodes: []string{"n2", "n4"}}}
+	}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeNotEnoughSpace, nodes: []string{"n2", "n4"}}}
 	var tips []string
 	for _, g := range mergeByCode(given) {
 		tips = append(tips, g.tip())

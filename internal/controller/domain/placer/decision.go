@@ -15,40 +15,40 @@ type Code string
 
 // Codes of rejected pools, in the order of the filters.
 const (
-	CodeUnknownNode     Code = "unknown_node"
-	CodeWrongClass      Code = "wrong_class"
-	CodeOffline         Code = "offline"
-	CodeMinIOSize       Code = "min_io_size"
-	CodeDeleting        Code = "node_deleting"
-	CodeEvacuating      Code = "node_evacuating"
-	CodeEvicted         Code = "node_evicted"
-	CodeNotListed       Code = "node_not_listed"
-	CodeSame            Code = "replicas_on_same"
-	CodeForbiddenValue  Code = "forbidden_value"
-	CodeDifferent       Code = "replicas_on_different"
-	CodeAutoplaceTarget Code = "autoplace_target"
-	CodeLayer           Code = "layer_unsupported"
-	CodeProvider        Code = "provider_unsupported"
-	CodeDeployed        Code = "already_deployed"
-	CodeNotWith         Code = "not_place_with"
-	CodeVeto            Code = "requirement"
-	CodeNoCapacity      Code = "capacity_unknown"
-	CodeSpace           Code = "not_enough_space"
-	CodeThinFree        Code = "thin_pool_low"
-	CodePoolNotListed   Code = "pool_not_listed"
-	CodeKindNotListed   Code = "provider_not_listed"
-	CodeSharedSpace     Code = "shared_space_used"
-	CodeMixing          Code = "mixing_not_allowed"
+	CodeUnknownNode         Code = "unknown_node"
+	CodeDisklessMismatch    Code = "wrong_class"
+	CodeOffline             Code = "offline"
+	CodeMinIOSize           Code = "min_io_size"
+	CodeDeleting            Code = "node_deleting"
+	CodeEvacuating          Code = "node_evacuating"
+	CodeEvicted             Code = "node_evicted"
+	CodeNotListed           Code = "node_not_listed"
+	CodeReplicasOnSame      Code = "replicas_on_same"
+	CodeForbiddenValue      Code = "forbidden_value"
+	CodeReplicasOnDifferent Code = "replicas_on_different"
+	CodeAutoplaceTarget     Code = "autoplace_target"
+	CodeLayer               Code = "layer_unsupported"
+	CodeProvider            Code = "provider_unsupported"
+	CodeAlreadyHasReplica   Code = "already_deployed"
+	CodeDoNotPlaceWith      Code = "not_place_with"
+	CodeRequirementNotMet   Code = "requirement"
+	CodeNoCapacity          Code = "capacity_unknown"
+	CodeNotEnoughSpace      Code = "not_enough_space"
+	CodeThinFree            Code = "thin_pool_low"
+	CodePoolNotListed       Code = "pool_not_listed"
+	CodeKindNotListed       Code = "provider_not_listed"
+	CodeSharedSpace         Code = "shared_space_used"
+	CodeMixing              Code = "mixing_not_allowed"
 )
 
 // Codes of pools that passed the filters.
 const (
-	CodeChosen      Code = "chosen"
-	CodeNotNeeded   Code = "not_needed"
-	CodeLowerScore  Code = "lower_score"
-	CodeNodeTaken   Code = "node_taken"
-	CodeNoFit       Code = "does_not_combine"
-	CodeUnsatisfied Code = "not_enough_others"
+	CodeChosen              Code = "chosen"
+	CodeNotNeeded           Code = "not_needed"
+	CodeLowerScore          Code = "lower_score"
+	CodeNodeTaken           Code = "node_taken"
+	CodeConflictsWithChosen Code = "does_not_combine"
+	CodeUnsatisfied         Code = "not_enough_others"
 )
 
 // Decision is the placer's decision for one pool. Pool is the pointer that the caller passed in.
@@ -61,16 +61,18 @@ type Decision struct {
 	cause *cause
 }
 
-// cause holds the details of a reason. It is formatted only on demand.
+// cause holds the details of a reason. It is formatted only on demand. item is what the code refers to, such as a
+// pool, a property or the requested list. observed is what the placer found, such as the node's value of that
+// property or the node of a conflicting replica. For CodeConflictsWithChosen, item describes the conflict.
 type cause struct {
 	code       Code
-	subject    string
-	found      string
+	item       string
+	observed   string
 	want, have int64
 }
 
 // UsableKiB returns the space available to new volumes in the pool.
-func (v *Decision) UsableKiB() int64 { return UsableKiB(v.Pool) }
+func (d *Decision) UsableKiB() int64 { return UsableKiB(d.Pool) }
 
 // Result is a placement with the reasons for it.
 type Result struct {

@@ -99,7 +99,7 @@ func (r *Result) groupRejections() []*rejectionGroup {
 	var all []*rejectionGroup
 	for i := range r.Decisions {
 		v := &r.Decisions[i]
-		if v.State != Rejected || v.Code == CodeWrongClass {
+		if v.State != Rejected || v.Code == CodeDisklessMismatch {
 			continue
 		}
 		text := v.Reason()

@@ -19,7 +19,7 @@ func (w *solver) evaluate(p *Pool) (int32, cause) {
 	}
 	n, s := w.nodes[i], w.evaluateNode(i)
 	if !n.Online {
-		return i, cause{code: CodeOffline, found: n.OfflineReason}
+		return i, cause{code: CodeOffline, observed: n.OfflineReason}
 	}
 	if !p.Diskless && w.q.MinIOSizeBytes > 0 && minIO(p) > w.q.MinIOSizeBytes {
 		return i, cause{code: CodeMinIOSize, want: w.q.MinIOSizeBytes, have: minIO(p)}
@@ -29,13 +29,13 @@ func (w *solver) evaluate(p *Pool) (int32, cause) {
 	}
 	switch {
 	case p.NoAutoplace:
-		return i, cause{code: CodeAutoplaceTarget, subject: "storage pool"}
+		return i, cause{code: CodeAutoplaceTarget, item: "storage pool"}
 	case n.NoAutoplace && !w.q.ExplicitNode:
-		return i, cause{code: CodeAutoplaceTarget, subject: "node or the controller"}
+		return i, cause{code: CodeAutoplaceTarget, item: "node or the controller"}
 	case s.layers != nil:
 		return i, *s.layers
 	case !p.Diskless && !n.Providers[p.Kind]:
-		return i, cause{code: CodeProvider, subject: string(p.Kind), found: n.UnsupportedReasons[string(p.Kind)]}
+		return i, cause{code: CodeProvider, item: string(p.Kind), observed: n.UnsupportedReasons[string(p.Kind)]}
 	case s.neighbors != nil:
 		return i, *s.neighbors
 	}
@@ -46,7 +46,7 @@ func (w *solver) evaluate(p *Pool) (int32, cause) {
 func (w *solver) evaluateStorage(p *Pool) cause {
 	if p.Diskless {
 		if len(w.q.DisklessPools) > 0 && !containsName(w.q.DisklessPools, p.Name) {
-			return cause{code: CodePoolNotListed, subject: strings.Join(w.q.DisklessPools, ", ")}
+			return cause{code: CodePoolNotListed, item: strings.Join(w.q.DisklessPools, ", ")}
 		}
 		return cause{}
 	}
@@ -54,18 +54,18 @@ func (w *solver) evaluateStorage(p *Pool) cause {
 		return y
 	}
 	if len(w.q.StoragePools) > 0 && !containsName(w.q.StoragePools, p.Name) {
-		return cause{code: CodePoolNotListed, subject: strings.Join(w.q.StoragePools, ", ")}
+		return cause{code: CodePoolNotListed, item: strings.Join(w.q.StoragePools, ", ")}
 	}
 	if len(w.q.Providers) > 0 && !slices.Contains(w.q.Providers, p.Kind) {
-		return cause{code: CodeKindNotListed, subject: string(p.Kind)}
+		return cause{code: CodeKindNotListed, item: string(p.Kind)}
 	}
 	if p.SharedSpace != "" {
 		if node, used := w.sharedUsed[p.SharedSpace]; used {
-			return cause{code: CodeSharedSpace, subject: p.SharedSpace, found: node}
+			return cause{code: CodeSharedSpace, item: p.SharedSpace, observed: node}
 		}
 	}
 	if w.familiesOf(p)&w.families == 0 {
-		return cause{code: CodeMixing, subject: string(p.Kind), found: w.kinds}
+		return cause{code: CodeMixing, item: string(p.Kind), observed: w.kinds}
 	}
 	return cause{}
 }
@@ -78,7 +78,7 @@ func (w *solver) evaluateCapacity(p *Pool) cause {
 		return cause{}
 	}
 	if have := UsableKiB(p); have < w.requiredKiB {
-		return cause{code: CodeSpace, want: w.requiredKiB, have: have}
+		return cause{code: CodeNotEnoughSpace, want: w.requiredKiB, have: have}
 	}
 	if floor := p.MinThinFree.floorKiB(p.TotalKiB); p.Thin && p.FreeKiB < floor {
 		return cause{code: CodeThinFree, want: floor, have: p.FreeKiB}
@@ -147,28 +147,28 @@ func (w *solver) evaluatePlacement(n *Node, s *nodeState) cause {
 	case n.Evicted:
 		return cause{code: CodeEvicted}
 	case w.allowedNodes != nil && !w.allowedNodes[fold(n.Name)]:
-		return cause{code: CodeNotListed, subject: strings.Join(w.q.NodeNames, ", ")}
+		return cause{code: CodeNotListed, item: strings.Join(w.q.NodeNames, ", ")}
 	}
 	for _, r := range w.same {
 		if v, ok := n.Props[r.Key]; !ok || v != r.Value {
-			return cause{code: CodeSame, subject: r.String(), found: propText(r.Key, v, ok)}
+			return cause{code: CodeReplicasOnSame, item: r.String(), observed: propText(r.Key, v, ok)}
 		}
 	}
 	for _, key := range w.sameUndecided {
 		if _, ok := n.Props[key]; !ok {
-			return cause{code: CodeSame, subject: key, found: propText(key, "", false)}
+			return cause{code: CodeReplicasOnSame, item: key, observed: propText(key, "", false)}
 		}
 	}
 	for _, r := range w.forbidden {
 		if v, ok := n.Props[r.Key]; ok && v == r.Value {
-			return cause{code: CodeForbiddenValue, subject: r.String()}
+			return cause{code: CodeForbiddenValue, item: r.String()}
 		}
 	}
 	for k := range w.keys {
 		d := &w.keys[k]
 		if used := d.used[s.values[k]]; used >= d.limit && w.occupant(s) == "" {
 			v, ok := n.Props[d.key]
-			return cause{code: CodeDifferent, subject: d.key, found: propText(d.key, v, ok),
+			return cause{code: CodeReplicasOnDifferent, item: d.key, observed: propText(d.key, v, ok),
 				want: int64(d.limit), have: int64(used)}
 		}
 	}
@@ -186,7 +186,7 @@ func propText(key, value string, ok bool) string {
 func (w *solver) evaluateLayers(n *Node) cause {
 	for _, l := range neededLayers(w.q) {
 		if !n.Layers[l] {
-			return cause{code: CodeLayer, subject: string(l), found: n.UnsupportedReasons[string(l)]}
+			return cause{code: CodeLayer, item: string(l), observed: n.UnsupportedReasons[string(l)]}
 		}
 	}
 	return cause{}
@@ -212,13 +212,13 @@ func neededLayers(q *Query) []v1.LayerType {
 // evaluateNeighbors applies the filters on the resources that are already on the node.
 func (w *solver) evaluateNeighbors(n *Node, s *nodeState) cause {
 	if kind := w.occupant(s); kind != "" {
-		return cause{code: CodeDeployed, subject: kind}
+		return cause{code: CodeAlreadyHasReplica, item: kind}
 	}
 	if name, ok := w.conflictingResource(n); ok {
-		return cause{code: CodeNotWith, subject: name}
+		return cause{code: CodeDoNotPlaceWith, item: name}
 	}
 	if reason, ok := w.q.Veto[n.Name]; ok {
-		return cause{code: CodeVeto, found: reason}
+		return cause{code: CodeRequirementNotMet, observed: reason}
 	}
 	return cause{}
 }

@@ -26,7 +26,7 @@ func TestFilters(t *testing.T) {
 		reason string
 	}{
 		{"diskless pool", func(x in) { x.p.Diskless, x.p.Kind = true, v1.ProviderKindDiskless },
-			CodeWrongClass, "not a pool for diskful replicas"},
+			CodeDisklessMismatch, "not a pool for diskful replicas"},
 		{"unknown node", func(x in) { x.n.Name = "z" }, CodeUnknownNode, "the node is unknown"},
 		{"offline", func(x in) { x.n.Online, x.n.OfflineReason = false, "no answer for 5 s" },
 			CodeOffline, "the node is offline (no answer for 5 s)"},
@@ -37,27 +37,27 @@ func TestFilters(t *testing.T) {
 		{"evacuating", func(x in) { x.n.Evacuating = true }, CodeEvacuating, "the node is being evacuated"},
 		{"evicted", func(x in) { x.n.Evicted = true }, CodeEvicted, "the node is evicted"},
 		{"not listed", func(x in) { x.q.NodeNames = []string{"B", "c"} },
-			CodeNotListed, "the node is not in the list: B, c"},
+			CodeNotListed, "the node is not one of the requested nodes: B, c"},
 		{"same value", func(x in) { x.q.ReplicasOnSame, x.n.Props["s"] = []string{"s=1"}, "2" },
-			CodeSame, "replicas_on_same requires s=1, the node has s=2"},
+			CodeReplicasOnSame, "replicas_on_same requires s=1, the node has s=2"},
 		{"same value missing", func(x in) { x.q.ReplicasOnSame = []string{"t=1"} },
-			CodeSame, "replicas_on_same requires t=1, the node has no property t"},
+			CodeReplicasOnSame, "replicas_on_same requires t=1, the node has no property t"},
 		{"same key missing", func(x in) { x.q.ReplicasOnSame = []string{"t"} },
-			CodeSame, "replicas_on_same requires t, the node has no property t"},
+			CodeReplicasOnSame, "replicas_on_same requires t, the node has no property t"},
 		{"same as deployed", func(x in) {
 			x.q.ReplicasOnSame, x.n.Props["s"] = []string{"s"}, "2"
 			*x.d = []Replica{replica("b")}
-		}, CodeSame, "replicas_on_same requires s=1, the node has s=2"},
+		}, CodeReplicasOnSame, "replicas_on_same requires s=1, the node has s=2"},
 		{"forbidden value", func(x in) { x.q.ReplicasOnDifferent, x.n.Props["s"] = []string{"s=2"}, "2" },
 			CodeForbiddenValue, "replicas_on_different excludes nodes with s=2"},
 		{"value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"s"}; *x.d = []Replica{replica("b")} },
-			CodeDifferent, "nodes with s=1 already hold 1 replica, and the limit is 1"},
+			CodeReplicasOnDifferent, "nodes with s=1 already hold 1 replica, and the limit is 1"},
 		{"value full", func(x in) {
 			x.q.XReplicasOnDifferent = map[string]int{"s": 2}
 			*x.d = []Replica{replica("b"), replica("c")}
-		}, CodeDifferent, "nodes with s=1 already hold 2 replicas, and the limit is 2"},
+		}, CodeReplicasOnDifferent, "nodes with s=1 already hold 2 replicas, and the limit is 2"},
 		{"no value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"t"}; *x.d = []Replica{replica("b")} },
-			CodeDifferent, "nodes with no property t already hold 1 replica, and the limit is 1"},
+			CodeReplicasOnDifferent, "nodes with no property t already hold 1 replica, and the limit is 1"},
 		{"pool is not an autoplace target", func(x in) {
 			x.p.NoAutoplace = true
 		}, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
@@ -76,49 +76,53 @@ func TestFilters(t *testing.T) {
 		{"provider", func(x in) { x.n.Providers = nil }, CodeProvider, "the node does not support LVM"},
 		{"has diskful", func(x in) {
 			*x.d = []Replica{replica("a")}
-		}, CodeDeployed, "the node already has a diskful replica"},
+		}, CodeAlreadyHasReplica, "the node already has a diskful replica"},
 		{"still deleting", func(x in) { *x.d = []Replica{{Node: "A", Diskless: true, Deleting: true}} },
-			CodeDeployed, "a replica on the node is still being deleted"},
+			CodeAlreadyHasReplica, "a replica on the node is still being deleted"},
 		{"not with", func(x in) {
 			x.q.NotWith = []string{"other"}
 			x.q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"x", "OTHER"}) }
-		}, CodeNotWith, "the node has resource other, which must not be on the same node"},
+		}, CodeDoNotPlaceWith, "the node has resource other, which must not be on the same node"},
 		{"not with lookup", func(x in) {
 			x.q.NotWith = []string{"other"}
 			x.q.HasResource = func(node, name string) bool { return node == "a" && name == "other" }
-		}, CodeNotWith, "the node has resource other, which must not be on the same node"},
+		}, CodeDoNotPlaceWith, "the node has resource other, which must not be on the same node"},
 		{"not with regex", func(x in) {
 			x.q.NotWithRegex = regexp.MustCompile("(?i:b-)")
 			x.q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"x", "mydB-2", "mydb-1"}) }
-		}, CodeNotWith, "the node has resource mydb-1, which must not be on the same node"},
-		{"veto", func(x in) { x.q.Veto = map[string]string{"a": "needs zstd"} }, CodeVeto, "needs zstd"},
+		}, CodeDoNotPlaceWith, "the node has resource mydb-1, which must not be on the same node"},
+		{"veto", func(x in) { x.q.Veto = map[string]string{"a": "needs zstd"} }, CodeRequirementNotMet, "needs zstd"},
 		{"capacity unknown", func(x in) {
 			x.p.CapacityKnown = false
 		}, CodeNoCapacity, "the capacity of the pool is unknown"},
-		{"space", func(x in) { x.p.FreeKiB = 3*gib + gib/4 }, CodeSpace,
+		{"space", func(x in) { x.p.FreeKiB = 3*gib + gib/4 }, CodeNotEnoughSpace,
 			"needs 10 GiB, 3.25 GiB usable: free 3.25 GiB"},
-		{"space pending", func(x in) { x.p.FreeKiB, x.p.PendingKiB = 12*gib, 3*gib }, CodeSpace,
+		{"space pending", func(x in) { x.p.FreeKiB, x.p.PendingKiB = 12*gib, 3*gib }, CodeNotEnoughSpace,
 			"needs 10 GiB, 9 GiB usable: free 12 GiB − pending 3 GiB"},
-		{"thin by free", func(x in) { *x.p = *thinPool("a", "p", 3, 100) }, CodeSpace,
+		{"thin by free", func(x in) { *x.p = *thinPool("a", "p", 3, 100) }, CodeNotEnoughSpace,
 			"needs 10 GiB, 3 GiB usable: free 3 GiB × ratio 1.0"},
-		{"thin by total", func(x in) { *x.p = *thinPool("a", "p", 60, 100); x.p.ReservedKiB = 95 * gib }, CodeSpace,
+		{"thin by total", func(x in) {
+			*x.p = *thinPool("a", "p", 60, 100)
+			x.p.ReservedKiB = 95 * gib
+		}, CodeNotEnoughSpace,
 			"needs 10 GiB, 5 GiB usable: total 100 GiB × ratio 1.0 − committed 95 GiB"},
 		{"thin low", func(x in) {
 			*x.p = *thinPool("a", "p", 15, 200)
 			x.p.MinThinFree = DefaultMinThinFree()
 		}, CodeThinFree,
-			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 20 GiB (10% of 200 GiB)"},
+			"the thin pool has only 15 GiB free, but property Autoplacer/MinThinFreeSpace requires 20 GiB " +
+				"(10% of 200 GiB)"},
 		{"thin low size", func(x in) {
 			*x.p = *thinPool("a", "p", 15, 200)
 			x.p.MinThinFree = MinThinFree{KiB: 16 * gib}
 		}, CodeThinFree,
-			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 16 GiB"},
+			"the thin pool has only 15 GiB free, but property Autoplacer/MinThinFreeSpace requires 16 GiB"},
 		{"pool list", func(x in) {
 			x.q.StoragePools = []string{"ssd"}
-		}, CodePoolNotListed, "the pool is not in the list: ssd"},
+		}, CodePoolNotListed, "the pool is not one of the requested pools: ssd"},
 		{"providers", func(x in) {
 			x.q.Providers = []v1.ProviderKind{v1.ProviderKindZfs}
-		}, CodeKindNotListed, "kind LVM is not in the list of providers"},
+		}, CodeKindNotListed, "kind LVM is not one of the requested provider kinds"},
 		{"shared space", func(x in) {
 			x.p.SharedSpace = "san"
 			r := replica("b")
@@ -129,7 +133,7 @@ func TestFilters(t *testing.T) {
 			r := replica("b")
 			r.Kind = v1.ProviderKindZfs
 			*x.d = []Replica{r}
-		}, CodeMixing, "kind LVM cannot be mixed with the deployed kinds: ZFS on node b"},
+		}, CodeMixing, "kind LVM cannot be mixed with the pool kinds of the existing replicas: ZFS on node b"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -61,7 +61,7 @@ func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 	sorted := sortedPools(pools)
 	r.Decisions = make([]Decision, len(sorted))
 	cands := make([]candidate, 0, w.countOfClass(sorted))
-	wrongClass := cause{code: CodeWrongClass, subject: w.q.className()}
+	wrongClass := cause{code: CodeDisklessMismatch, item: w.q.className()}
 	var sc scorer
 	var shared map[string]int32
 	for i, p := range sorted {
@@ -69,7 +69,7 @@ func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 		v.Pool = p
 		if p.Diskless != w.q.Diskless {
 			// Half of all pools may be of the other class, so they share one reason.
-			v.State, v.Code, v.cause = Rejected, CodeWrongClass, &wrongClass
+			v.State, v.Code, v.cause = Rejected, CodeDisklessMismatch, &wrongClass
 			continue
 		}
 		node, y := w.evaluate(p)
@@ -130,14 +130,14 @@ func (w *solver) countOfClass(pools []*Pool) int {
 	return n
 }
 
-func (v *Decision) reject(y cause) {
-	v.State, v.Code = Rejected, y.code
-	v.setReason(y)
+func (d *Decision) reject(c cause) {
+	d.State, d.Code = Rejected, c.code
+	d.setReason(c)
 }
 
 // setReason stores the details of a reason. It is a separate function so that only the decisions that need
 // them allocate memory.
-func (v *Decision) setReason(y cause) { v.cause = &y }
+func (d *Decision) setReason(c cause) { d.cause = &c }
 
 func (r *Result) setEligibleCode(code Code) {
 	for i := range r.Decisions {
@@ -177,20 +177,32 @@ func (w *solver) reasonNotChosen(c *candidate, pick []candidate, decisions []Dec
 		other := &decisions[o.index]
 		switch {
 		case o.node == c.node:
-			return cause{code: CodeNodeTaken, subject: other.Name}
+			return cause{code: CodeNodeTaken, item: other.Name}
 		case c.shared >= 0 && o.shared == c.shared:
-			return cause{code: CodeNoFit, subject: "shares its storage with pool " + other.Name, found: other.Node}
+			return cause{
+				code:     CodeConflictsWithChosen,
+				item:     "shares its storage with pool " + other.Name,
+				observed: other.Node,
+			}
 		}
 		fams &= o.families
 	}
 	best := &decisions[pick[0].index]
 	switch {
 	case fams == 0:
-		return cause{code: CodeNoFit, subject: "its kind does not mix with " + string(best.Kind), found: best.Node}
+		return cause{
+			code:     CodeConflictsWithChosen,
+			item:     "its kind does not mix with " + string(best.Kind),
+			observed: best.Node,
+		}
 	case c.minIO != pick[0].minIO:
-		return cause{code: CodeNoFit, subject: "its minimum IO size differs", found: best.Node}
+		return cause{code: CodeConflictsWithChosen, item: "its minimum IO size differs", observed: best.Node}
 	case c.same != pick[0].same:
-		return cause{code: CodeNoFit, subject: "it differs in a property of replicas_on_same", found: best.Node}
+		return cause{
+			code:     CodeConflictsWithChosen,
+			item:     "it differs in a property of replicas_on_same",
+			observed: best.Node,
+		}
 	}
 	for k := range w.keys {
 		d := &w.keys[k]
@@ -202,7 +214,10 @@ func (w *solver) reasonNotChosen(c *candidate, pick []candidate, decisions []Dec
 		}
 		if n >= d.limit {
 			v := d.names[c.values[k]]
-			return cause{code: CodeNoFit, subject: "enough replicas have " + propText(d.key, v, v != noValue)}
+			return cause{
+				code: CodeConflictsWithChosen,
+				item: "enough replicas have " + propText(d.key, v, v != noValue),
+			}
 		}
 	}
 	return cause{code: CodeLowerScore}

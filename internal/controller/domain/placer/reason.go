@@ -5,9 +5,9 @@ import (
 	"strconv"
 )
 
-// Reason explains why the pool has its state.
-func (v *Decision) Reason() string {
-	switch v.Code {
+// Reason explains why the placer chose, passed over or rejected the pool.
+func (d *Decision) Reason() string {
+	switch d.Code {
 	case CodeChosen:
 		return "chosen"
 	case CodeNotNeeded:
@@ -17,53 +17,53 @@ func (v *Decision) Reason() string {
 	case CodeLowerScore:
 		return "eligible, but other pools score higher"
 	case CodeNodeTaken:
-		return "pool " + v.cause.subject + " of the same node was chosen"
-	case CodeNoFit:
-		if v.cause.found == "" {
-			return v.cause.subject
+		return "pool " + d.cause.item + " of the same node was chosen"
+	case CodeConflictsWithChosen:
+		if d.cause.observed == "" {
+			return d.cause.item
 		}
-		return v.cause.subject + " of node " + v.cause.found
+		return d.cause.item + " of node " + d.cause.observed
 	}
-	return v.cause.text(v.Pool)
+	return d.cause.text(d.Pool)
 }
 
-// text describes a rejection.
-func (y *cause) text(p *Pool) string {
-	if s := y.nodeText(); s != "" {
+// text explains why pool p was rejected.
+func (c *cause) text(p *Pool) string {
+	if s := c.nodeText(); s != "" {
 		return s
 	}
-	switch y.code {
+	switch c.code {
 	case CodeMinIOSize:
 		return fmt.Sprintf("the pool's minimum IO size is %d bytes, but the resource has been used with a block "+
-			"size of %d", y.have, y.want)
+			"size of %d", c.have, c.want)
 	case CodeNoCapacity:
 		return "the capacity of the pool is unknown"
-	case CodeSpace:
-		return "needs " + sizeText(y.want) + ", " + usableText(p)
+	case CodeNotEnoughSpace:
+		return "needs " + sizeText(c.want) + ", " + usableText(p)
 	case CodeThinFree:
-		return fmt.Sprintf("thin pool has %s free, %s requires %s",
-			sizeText(y.have), KeyMinThinFree, minThinFreeText(p, y.want))
+		return fmt.Sprintf("the thin pool has only %s free, but property %s requires %s",
+			sizeText(c.have), KeyMinThinFree, minThinFreeText(p, c.want))
 	case CodePoolNotListed:
-		return "the pool is not in the list: " + y.subject
+		return "the pool is not one of the requested pools: " + c.item
 	case CodeKindNotListed:
-		return "kind " + y.subject + " is not in the list of providers"
+		return "kind " + c.item + " is not one of the requested provider kinds"
 	case CodeSharedSpace:
-		return "the replica on node " + y.found + " already uses shared space " + y.subject
+		return "the replica on node " + c.observed + " already uses shared space " + c.item
 	case CodeMixing:
-		return "kind " + y.subject + " cannot be mixed with the deployed kinds: " + y.found
+		return "kind " + c.item + " cannot be mixed with the pool kinds of the existing replicas: " + c.observed
 	}
-	return string(y.code)
+	return string(c.code)
 }
 
 // nodeText describes a rejection that concerns the entire node. It returns "" for other rejections.
-func (y *cause) nodeText() string {
-	switch y.code {
+func (c *cause) nodeText() string {
+	switch c.code {
 	case CodeUnknownNode:
 		return "the node is unknown"
-	case CodeWrongClass:
-		return "not a pool for " + y.subject + " replicas"
+	case CodeDisklessMismatch:
+		return "not a pool for " + c.item + " replicas"
 	case CodeOffline:
-		return "the node is offline" + inParentheses(y.found)
+		return "the node is offline" + inParentheses(c.observed)
 	case CodeDeleting:
 		return "the node is being deleted"
 	case CodeEvacuating:
@@ -71,27 +71,27 @@ func (y *cause) nodeText() string {
 	case CodeEvicted:
 		return "the node is evicted"
 	case CodeNotListed:
-		return "the node is not in the list: " + y.subject
-	case CodeSame:
-		return "replicas_on_same requires " + y.subject + ", the node has " + y.found
+		return "the node is not one of the requested nodes: " + c.item
+	case CodeReplicasOnSame:
+		return "replicas_on_same requires " + c.item + ", the node has " + c.observed
 	case CodeForbiddenValue:
-		return "replicas_on_different excludes nodes with " + y.subject
-	case CodeDifferent:
+		return "replicas_on_different excludes nodes with " + c.item
+	case CodeReplicasOnDifferent:
 		return fmt.Sprintf("nodes with %s already hold %s, and the limit is %d",
-			y.found, plural(y.have, "replica"), y.want)
+			c.observed, plural(c.have, "replica"), c.want)
 	case CodeAutoplaceTarget:
-		return "AutoplaceTarget is false for the " + y.subject
+		return "AutoplaceTarget is false for the " + c.item
 	case CodeLayer, CodeProvider:
-		return "the node does not support " + y.subject + inParentheses(y.found)
-	case CodeDeployed:
-		if y.subject == "deleting" {
+		return "the node does not support " + c.item + inParentheses(c.observed)
+	case CodeAlreadyHasReplica:
+		if c.item == "deleting" {
 			return "a replica on the node is still being deleted"
 		}
-		return "the node already has a " + y.subject + " replica"
-	case CodeNotWith:
-		return "the node has resource " + y.subject + ", which must not be on the same node"
-	case CodeVeto:
-		return y.found
+		return "the node already has a " + c.item + " replica"
+	case CodeDoNotPlaceWith:
+		return "the node has resource " + c.item + ", which must not be on the same node"
+	case CodeRequirementNotMet:
+		return c.observed
 	}
 	return ""
 }

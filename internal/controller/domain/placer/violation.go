@@ -33,10 +33,10 @@ func (u *unplacer) violations(i int) []string {
 func (u *unplacer) poolViolations(i int) (out []string) {
 	r := &u.replicas[i]
 	if len(u.q.StoragePools) > 0 && !containsName(u.q.StoragePools, r.Pool) {
-		out = append(out, "the pool is not in the list: "+strings.Join(u.q.StoragePools, ", "))
+		out = append(out, "the pool is not one of the requested pools: "+strings.Join(u.q.StoragePools, ", "))
 	}
 	if len(u.q.Providers) > 0 && !slices.Contains(u.q.Providers, r.Kind) {
-		out = append(out, "kind "+string(r.Kind)+" is not in the list of providers")
+		out = append(out, "kind "+string(r.Kind)+" is not one of the requested provider kinds")
 	}
 	if r.SharedSpace != "" {
 		for j := range u.replicas {
@@ -57,7 +57,7 @@ func (u *unplacer) nodeViolations(n *Node) (out []string) {
 		out = append(out, "the node is being evacuated")
 	}
 	if len(u.q.NodeNames) > 0 && !containsName(u.q.NodeNames, n.Name) {
-		out = append(out, "the node is not in the list: "+strings.Join(u.q.NodeNames, ", "))
+		out = append(out, "the node is not one of the requested nodes: "+strings.Join(u.q.NodeNames, ", "))
 	}
 	if name, ok := u.w.conflictingResource(n); ok {
 		out = append(out, "the node has resource "+name+", which must not be on the same node")

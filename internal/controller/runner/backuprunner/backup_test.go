@@ -21,7 +21,7 @@ import (
 // contains the data from the time it was taken.
 func TestBackupAndRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		c.WriteData("n3", "later")
@@ -73,7 +73,7 @@ func TestBackupAndRestore(t *testing.T) {
 // TestBackupAborted checks that an aborted backup leaves no snapshots, uploads or objects behind.
 func TestBackupAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		stuck := make(chan struct{})
 		c.Bucket.Fail(func(op, _ string) error {
@@ -108,7 +108,7 @@ func TestBackupAborted(t *testing.T) {
 // restarted while it runs.
 func TestBackupSurvivesRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		broken := true
 		c.Bucket.Fail(func(op, _ string) error {
@@ -139,7 +139,7 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 // TestTwentyBackupsAtOnce checks that backups that are requested at the same time all complete.
 func TestTwentyBackupsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		var names []string
 		for i := range 20 {
@@ -183,7 +183,7 @@ func callJSON[T any](t *testing.T, c *clustertest.Cluster, method, path string, 
 // must raise an alert in the cluster status.
 func TestBackupVerification(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		verification := func() *v1.BackupVerification {
@@ -227,7 +227,7 @@ func TestBackupVerification(t *testing.T) {
 // TestBackupOfLVM restores a backup of a file pool into an LVM thin pool, and the reverse.
 func TestBackupOfLVM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		m := c.Node("n3").Machine
 		m.AddDisk("/dev/vdb", "b", 20<<30)
@@ -303,7 +303,7 @@ func TestBackupOfZFS(t *testing.T) {
 	})
 }
 
-// zfsClusterWithRemote is like clustertest.ForBackups, but stores the data in ZFS pools.
+// zfsClusterWithRemote is like clustertest.NewBackupFixture, but stores the data in ZFS pools.
 func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.New(t)

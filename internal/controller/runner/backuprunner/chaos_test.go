@@ -32,7 +32,7 @@ func TestBackupsUnderRandomFaults(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := &backupChaos{
 					t:       t,
-					c:       clustertest.ForBackups(t),
+					c:       clustertest.NewBackupFixture(t),
 					random:  rand.New(rand.NewPCG(seed, 1)),
 					written: map[string]string{},
 				}

@@ -49,7 +49,7 @@ func TestDetectedDamageMarksChain(t *testing.T) {
 }
 
 func testDamagedChain(t *testing.T, detect func(*clustertest.Cluster, v1.Backup)) {
-	c := clustertest.ForBackups(t)
+	c := clustertest.NewBackupFixture(t)
 	defer c.Close()
 	full, inc := c.BackUp(v1.BackupCreate{RscName: "aa"}), c.BackUp(v1.BackupCreate{RscName: "aa"})
 	detect(c, full)
@@ -89,7 +89,7 @@ func testDamagedChain(t *testing.T, detect func(*clustertest.Cluster, v1.Backup)
 // verified successfully.
 func TestDamageClearedOnlyByVerification(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		full, inc := c.BackUp(v1.BackupCreate{RscName: "aa"}), c.BackUp(v1.BackupCreate{RscName: "aa"})
 		verify := func(b v1.Backup, wantIntact bool) {

@@ -40,7 +40,7 @@ func stallUploads(c *clustertest.Cluster) {
 // because two replicas differ at the block level.
 func TestBackupChainStaysOnItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.BackUp(v1.BackupCreate{RscName: "aa", NodeName: "n2"})
 		if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); b.OriginNode != "n2" || b.BasedOnID == "" || b.AgeMS == 0 {
@@ -56,7 +56,7 @@ func TestBackupChainStaysOnItsNode(t *testing.T) {
 // the queue reports it as the reason for waiting.
 func TestBackupRemoteConcurrencyLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.ExpectActionableError("PUT", "/v1/remotes/s3/s3r",
 			v1.S3Remote{RemoteLimits: v1.RemoteLimits{MaxRateKiB: new(int32(-1))}}, "max_rate_kib")
@@ -81,7 +81,7 @@ func TestBackupRemoteConcurrencyLimit(t *testing.T) {
 // it does not touch that cluster's objects.
 func TestBackupNameUsedByOtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		for _, suffix := range []string{".claim-foreign", ".meta"} {
 			c.Bucket.Fail(func(string, string) error { return shippingtest.ErrConnectionLost })
@@ -105,7 +105,7 @@ func TestBackupNameUsedByOtherCluster(t *testing.T) {
 // and that a restore test detects a broken chain.
 func TestBackupCannotBeRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		inc := c.BackUp(v1.BackupCreate{RscName: "aa"})
@@ -151,7 +151,7 @@ func TestBackupCannotBeRestored(t *testing.T) {
 // because the snapshot outlives them.
 func TestBackupOfDeletedSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		stallUploads(c)
 		snap := c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
@@ -219,7 +219,7 @@ func blockDownload(c *clustertest.Cluster, b v1.Backup) {
 // TestRestoreResumesAfterReboot checks that data that is already on the node's disk is not downloaded again.
 func TestRestoreResumesAfterReboot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		inc := c.BackUp(v1.BackupCreate{RscName: "aa"})
@@ -243,7 +243,7 @@ func TestRestoreResumesAfterReboot(t *testing.T) {
 // TestCompleteBackupIsNeverWiped checks that an error after the manifest was written does not delete the backup.
 func TestCompleteBackupIsNeverWiped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.Bucket.Fail(func(op, key string) error {
 			if op == "Delete" && strings.Contains(key, ".claim-") {

@@ -20,7 +20,7 @@ func allowForceRestore(c *clustertest.Cluster, resource string) {
 // it and is not in use.
 func TestForcedRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		c.WriteData("n3", "later")

@@ -20,7 +20,7 @@ import (
 // incremental backup every five.
 func clusterWithSchedule(t *testing.T, s v1.Schedule) *clustertest.Cluster {
 	t.Helper()
-	c := clustertest.ForBackups(t)
+	c := clustertest.NewBackupFixture(t)
 	s.ScheduleName, s.FullCron, s.IncCron = "often", "*/10 * * * *", "*/5 * * * *"
 	c.Must("POST", "/v1/schedules", s)
 	c.Must("PUT", "/v1/remotes/s3r/backups/schedule/often/enable", v1.BackupSchedule{})
@@ -88,7 +88,7 @@ func TestFiftyDueAtOnce(t *testing.T) {
 		t.Skip("skipping the backups of fifty resources in short mode")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		for i := range 50 {
 			c.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", v1.ResourceGroupSpawn{

@@ -12,7 +12,7 @@ import (
 
 func TestBackupOfOldSnapshotIsNotTheNewest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"})
@@ -64,7 +64,7 @@ func TestUnreplicatedRestoreNeedsID(t *testing.T) {
 
 func TestBackupIsFullAfterItsBaseIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		base := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		c.Node(base.OriginNode).Machine.Unlink("/pool/aa_00000_" + base.OriginSnap + ".img")
@@ -85,7 +85,7 @@ func TestBackupIsFullAfterItsBaseIsLost(t *testing.T) {
 
 func TestRestoreRejectsRenameOfUnknownPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.BackUp(v1.BackupCreate{RscName: "aa"})
 		pools := map[string]string{"nosuch": "pool"}

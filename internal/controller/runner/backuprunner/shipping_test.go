@@ -16,7 +16,7 @@ import (
 // remote "far".
 func twoClusters(t *testing.T) (src, dst *clustertest.Cluster) {
 	t.Helper()
-	src = clustertest.ForSnapshots(t, nil)
+	src = clustertest.NewSnapshotFixture(t, nil)
 	dst = clustertest.New(t)
 	dst.Offers, dst.RescanInterval = src.Offers, time.Minute
 	dst.StartWithDRBD(2)

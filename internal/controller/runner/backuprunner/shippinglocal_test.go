@@ -14,7 +14,7 @@ import (
 // TestShipWithinCluster checks that a remote with the cluster's own ID needs neither a token nor a network.
 func TestShipWithinCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		if rcs := c.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{
 			RemoteName: "far",

@@ -35,7 +35,7 @@ func forgeManifest(
 // not allow.
 func TestBackupForgedManifests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		c.Must("PUT", "/v1/resource-definitions/aa",
 			v1.ResourceDefinitionModify{
@@ -98,7 +98,7 @@ func TestBackupForgedManifests(t *testing.T) {
 // or damaged, and that a failed restore reports the reason.
 func TestBackupAbandonsBrokenChain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		next := func() v1.Backup { return c.BackUp(v1.BackupCreate{RscName: "aa"}) }
 		expired := next().Vlms[0].S3.Key

@@ -60,7 +60,7 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+				c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
 					return clustertest.SnapshotHookPeer{
 						Peer:    p,
 						Observe: func(wire.SnapshotPhase) {},

@@ -80,7 +80,7 @@ func TestSnapshotOperationsEndAfterADatabaseOutage(t *testing.T) {
 }
 
 func clusterWithOutage(t *testing.T, applied bool) (*clustertest.Cluster, *outageStore) {
-	c := clustertest.ForSnapshots(t, nil)
+	c := clustertest.NewSnapshotFixture(t, nil)
 	c.StopController()
 	db := &outageStore{Store: c.Disk().Open(), applied: applied}
 	c.UseStore(func() store.Store { return db })

@@ -36,7 +36,7 @@ func TestSnapshotPrepareTimeoutFollowsMaxPause(t *testing.T) {
 	} {
 		t.Run(maxPause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+				c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
 					return slowPreparePeer{p}
 				})
 				defer c.Close()

@@ -22,7 +22,7 @@ import (
 func TestSnapshotsArePointInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var suspended, taken, resumed atomic.Int32
-		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+		c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:   p,
 				Reject: func(wire.SnapshotPhase) error { return nil },
@@ -72,7 +72,7 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 	for _, phase := range []wire.SnapshotPhase{wire.SnapshotPrepare, wire.SnapshotSuspend, wire.SnapshotTake} {
 		t.Run(string(phase), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.ForSnapshots(t, func(n *cluster.Node, p link.Peer) link.Peer {
+				c := clustertest.NewSnapshotFixture(t, func(n *cluster.Node, p link.Peer) link.Peer {
 					return clustertest.SnapshotHookPeer{
 						Peer:    p,
 						Observe: func(wire.SnapshotPhase) {},
@@ -106,7 +106,7 @@ func TestIOResumesWithoutController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck := make(chan struct{})
 		var once atomic.Bool
-		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+		c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:    p,
 				Observe: func(wire.SnapshotPhase) {},
@@ -114,7 +114,8 @@ func TestIOResumesWithoutController(t *testing.T) {
 					if current == wire.SnapshotTake && once.CompareAndSwap(false, true) {
 						close(stuck)
 					}
-					if current == wire.SnapshotTake || current == wire.SnapshotResume || current == wire.SnapshotHold {
+					if current == wire.SnapshotTake || current == wire.SnapshotResume ||
+						current == wire.SnapshotKeepSuspended {
 						return context.Canceled
 					}
 					return nil
@@ -134,7 +135,7 @@ func TestIOResumesWithoutController(t *testing.T) {
 func TestUnconfirmedSnapshotIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var unreachable atomic.Bool
-		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+		c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:    p,
 				Observe: func(wire.SnapshotPhase) {},
@@ -167,7 +168,7 @@ func TestUnconfirmedSnapshotIsRemoved(t *testing.T) {
 // long as the controller is reachable.
 func TestSlowNodeDoesNotAbortSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, func(n *cluster.Node, p link.Peer) link.Peer {
+		c := clustertest.NewSnapshotFixture(t, func(n *cluster.Node, p link.Peer) link.Peer {
 			return clustertest.SnapshotHookPeer{
 				Peer:    p,
 				Observe: func(wire.SnapshotPhase) {},
@@ -188,11 +189,11 @@ func TestSlowNodeDoesNotAbortSnapshot(t *testing.T) {
 }
 
 // TestVanishedSnapshot removes a snapshot from a node's storage externally. The loss must be
-// reported, the other node's snapshot must remain usable, new snapshots must work, and the remainder must be
-// deletable.
+// reported, the other node's snapshot must remain usable, new snapshots must work, and the incomplete
+// snapshot must be deletable.
 func TestVanishedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		remove := func(node string) {

@@ -246,7 +246,7 @@ func (t *Taker) startHeartbeat(ctx context.Context, group string, nodes map[stri
 				_, _ = t.send(ctx, node, wire.SnapshotRequest{
 					Fence: t.cfg.Fence(),
 					Group: group,
-					Phase: wire.SnapshotHold,
+					Phase: wire.SnapshotKeepSuspended,
 				})
 			}
 		})

@@ -31,7 +31,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 		out.Versions = withProp(st.Host.Versions, "satellite", st.Host.Version)
 	}
 	out.APIUnauthenticated = w.ControllerStatus().Unauthenticated
-	if a := w.Authority(); a != nil && n.Identity != "" {
+	if a := w.ClusterCA(); a != nil && n.Identity != "" {
 		out.Identity, out.Cluster = n.Identity, a.Cluster
 	}
 	if at, scheduled := replica.EvictionTime(w, n); scheduled {

@@ -96,10 +96,10 @@ func (d *DB) readContent(ctx context.Context, h *head) (store.Snapshot, error) {
 		case e.Data == nil:
 		case !json.Valid(e.Data):
 			snap.Bad = append(snap.Bad, store.BadRecord{
-				Kind:   id.kind,
-				Key:    id.key,
-				Reason: "the value in Kubernetes is not valid JSON",
-				Lost:   true,
+				Kind:     id.kind,
+				Key:      id.key,
+				Reason:   "the value in Kubernetes is not valid JSON",
+				DataLost: true,
 			})
 		default:
 			snap.Records = append(snap.Records, store.Record{Kind: id.kind, Key: id.key, Rev: e.Rev, Data: e.Data})
@@ -176,7 +176,7 @@ func (d *DB) merge(ctx context.Context, l store.Lease) (more bool, err error) {
 			}
 			if start+mergeFanIn > len(h.Segments) || !slices.EqualFunc(h.Segments[start:start+mergeFanIn], old,
 				func(a, b segment) bool { return slices.Equal(a.Chunks, b.Chunks) }) {
-				return errors.New("another controller has already merged the segments")
+				return errors.New("cannot merge the database's log segments: another controller merged them first")
 			}
 			h.Segments = slices.Replace(h.Segments, start, start+mergeFanIn, merged)
 			return nil

@@ -50,8 +50,8 @@ type Problem struct {
 	Kind   string `json:"kind,omitempty"`
 	Key    string `json:"key,omitempty"`
 	Reason string `json:"reason"`
-	// Lost means that part of the desired state is missing as a result.
-	Lost bool `json:"lost,omitempty"`
+	// DataLost means that part of the desired state is missing as a result.
+	DataLost bool `json:"lost,omitempty"`
 }
 
 // Check reads an entire SQLite database and reports its state.
@@ -84,7 +84,7 @@ func problems(bad []store.BadRecord) []Problem {
 
 // requiresSafeMode reports whether the problem affects the whole database and keeps the controller in safe
 // mode until an operator has reviewed the pending changes.
-func (p Problem) requiresSafeMode() bool { return p.Lost && p.Kind == "" }
+func (p Problem) requiresSafeMode() bool { return p.DataLost && p.Kind == "" }
 
 // RepairResult is the result of Repair.
 type RepairResult struct {

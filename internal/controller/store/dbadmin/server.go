@@ -83,7 +83,7 @@ func (s Server) Check(ctx context.Context) (Report, error) {
 	for _, rec := range snap.Records {
 		r.Kinds[rec.Kind]++
 		if rec.Kind == store.KindSafeMode {
-			r.Unresolved = append(r.Unresolved, Problem{Reason: decodeSafeModeReason(rec.Data), Lost: true})
+			r.Unresolved = append(r.Unresolved, Problem{Reason: decodeSafeModeReason(rec.Data), DataLost: true})
 		}
 	}
 	r.OK = len(r.Unresolved) == 0

@@ -12,11 +12,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// Names for the SQLite file and the member directory. Unlike their paths, these names stay the same if the
-// mount point changes. They are stored in the last-used file and must not change.
+// The last-used file identifies an external database by its URL, and the SQLite file and the embedded etcd
+// cluster by these labels. Paths would be unsuitable, because they change with the mount point. The labels
+// are stored on disk and must not change.
 const (
-	localDatabase   = "this host's own database"
-	membersDatabase = "the database of the members"
+	sqliteLabel       = "this host's own database"
+	embeddedEtcdLabel = "the database of the members"
 )
 
 func lastUsedFile(c *config.Controller) string { return c.DB.Path + ".last-used" }
@@ -26,9 +27,9 @@ func databaseName(c *config.Controller) string {
 		return c.DB.RedactedURL()
 	}
 	if MemberDir(c).IsMember() {
-		return membersDatabase
+		return embeddedEtcdLabel
 	}
-	return localDatabase
+	return sqliteLabel
 }
 
 // RecordLastUsed records that the cluster state is in the configured database.
@@ -41,23 +42,24 @@ func RecordLastUsed(c *config.Controller) error {
 func CheckLastUsed(ctx context.Context, c *config.Controller) error {
 	text, _ := os.ReadFile(lastUsedFile(c)) // without the file, any database is accepted
 	last, current := strings.TrimSpace(string(text)), databaseName(c)
-	becameMember := last == localDatabase && current == membersDatabase
+	becameMember := last == sqliteLabel && current == embeddedEtcdLabel
 	if last == "" || last == current || becameMember {
 		return nil
 	}
-	if last == membersDatabase && current == localDatabase {
+	if last == embeddedEtcdLabel && current == sqliteLabel {
 		return apierror.New(v1.FailSQL, "This host was a member of a controller cluster, but is no longer a member.").
 			Because("%s no longer exists, and %s is empty or stale", MemberDir(c), c.DB.Path).
 			Fix("Join the cluster again with 'holdfast-controller member join', or disable the controller's unit. "+
-				"To use that file anyway, delete %s.", lastUsedFile(c))
+				"To start with the empty or stale SQLite database anyway, delete %s.", lastUsedFile(c))
 	}
-	if last == localDatabase && !MemberDir(c).IsMember() {
+	if last == sqliteLabel && !MemberDir(c).IsMember() {
 		if r, err := dbadmin.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
 			return nil // a new installation is being set up
 		}
 	}
 	return apierror.New(v1.FailSQL, "The configured database is not the database that the controller used last.").
 		Because("the cluster state was in %s, but db.connection_url refers to %s", last, current).
-		Fix("Restore the [db] section, start the controller, then change the section and run 'holdfast-controller db "+
-			"move'. If the new database already has the current cluster state, delete %s.", lastUsedFile(c))
+		Fix("To move the cluster state, first undo the change to the [db] section of the configuration file and "+
+			"start the controller. Then change the section again and run 'holdfast-controller db move'. "+
+			"If the new database already has the current cluster state, delete %s instead.", lastUsedFile(c))
 }

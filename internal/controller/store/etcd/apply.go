@@ -24,12 +24,12 @@ func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes 
 	if lease.Holder == "" {
 		return 0, lease.Fence(lease) // an empty holder would match the owner of a free lease
 	}
-	groups, parts := d.plan(base+1, changes)
+	groups, chunks := d.plan(base+1, changes)
 	b := batch{lease: lease, base: base, id: rand.Text(), groups: groups}
 	if err := d.retry(ctx, len(b.groups), func(ctx context.Context) error { return d.write(ctx, b) }); err != nil {
 		return 0, d.translateError(err)
 	}
-	d.setParts(parts)
+	d.setChunks(chunks)
 	d.compact(ctx)
 	return base + 1, nil
 }

@@ -55,8 +55,8 @@ const (
 	keyPending = "pending"
 	dirStaged  = "staged/"
 	dirObject  = "object/"
-	// dirPart holds the parts of values that are too large for one key.
-	dirPart = "part/"
+	// dirChunk holds the chunks of values that are too large for one key.
+	dirChunk = "part/"
 )
 
 // formatVersion is the version of the key layout that this binary writes.
@@ -70,8 +70,8 @@ type DB struct {
 	log    *slog.Logger
 
 	mu sync.Mutex
-	// parts lists the part keys of each oversized record, by record key.
-	parts map[string][]string
+	// chunks lists the chunk keys of each oversized record, by record key.
+	chunks map[string][]string
 	// compactRev is the etcd revision up to which the next compaction discards history.
 	compactRev int64
 	writes     int
@@ -86,7 +86,7 @@ func Open(ctx context.Context, src store.Source, log *slog.Logger) (*DB, error) 
 		prefix: strings.TrimRight(src.Prefix, "/") + "/holdfast/",
 		hosts:  hosts,
 		log:    log,
-		parts:  map[string][]string{},
+		chunks: map[string][]string{},
 	}
 	var err error
 	d.client, err = clientv3.New(clientv3.Config{

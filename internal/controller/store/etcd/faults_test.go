@@ -65,9 +65,9 @@ func TestFaultAtEveryRequest(t *testing.T) {
 	}.Run(t)
 }
 
-// TestRejectedWriteKeepsParts checks that a rejected write does not change which parts the next write
+// TestRejectedWriteKeepsChunks checks that a rejected write does not change which chunks the next write
 // deletes.
-func TestRejectedWriteKeepsParts(t *testing.T) {
+func TestRejectedWriteKeepsChunks(t *testing.T) {
 	d := mustOpen(t, store.Source{URL: Scheme + dbserver.Etcd(t).Addr})
 	l, err := d.Lead(t.Context(), "a", time.Now(), time.Hour)
 	if err != nil {

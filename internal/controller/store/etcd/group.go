@@ -37,7 +37,7 @@ func recordKey(kind, key string) string {
 }
 
 // plan converts changes to groups of key operations; the last change to a record wins. It also returns the
-// new parts of the changed records, which are valid only once the batch is confirmed.
+// new chunks of the changed records, which are valid only once the batch is confirmed.
 func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -46,7 +46,7 @@ func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]str
 		last[recordKey(c.Kind, c.Key)] = i
 	}
 	var out []group
-	parts := map[string][]string{}
+	chunks := map[string][]string{}
 	size := 0
 	add := func(o op) {
 		n := len(o.Key) + len(o.Value) + 16
@@ -61,44 +61,44 @@ func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]str
 		if last[key] != i {
 			continue
 		}
-		for _, part := range d.parts[key] {
-			add(op{Key: part})
+		for _, chunk := range d.chunks[key] {
+			add(op{Key: chunk})
 		}
-		parts[key] = nil
+		chunks[key] = nil
 		if c.Data == nil {
 			add(op{Key: key})
 			continue
 		}
 		for rest := c.Data; len(rest) > 0 && len(c.Data) > maxValueBytes; {
 			n := min(len(rest), maxValueBytes)
-			part := fmt.Sprintf("%s%d/%s/%04d", dirPart, rev, strings.TrimPrefix(key, dirObject), len(parts[key]))
-			add(op{Key: part, Value: rest[:n]})
-			parts[key] = append(parts[key], part)
+			chunk := fmt.Sprintf("%s%d/%s/%04d", dirChunk, rev, strings.TrimPrefix(key, dirObject), len(chunks[key]))
+			add(op{Key: chunk, Value: rest[:n]})
+			chunks[key] = append(chunks[key], chunk)
 			rest = rest[n:]
 		}
-		add(op{Key: key, Value: encodeValue(rev, len(parts[key]), c.Data)})
+		add(op{Key: key, Value: encodeValue(rev, len(chunks[key]), c.Data)})
 	}
-	return out, parts
+	return out, chunks
 }
 
-// setParts records the parts of a confirmed batch.
-func (d *DB) setParts(parts map[string][]string) {
+// setChunks records the chunks of a confirmed batch.
+func (d *DB) setChunks(chunks map[string][]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for key, names := range parts {
+	for key, names := range chunks {
 		if len(names) == 0 {
-			delete(d.parts, key)
+			delete(d.chunks, key)
 		} else {
-			d.parts[key] = names
+			d.chunks[key] = names
 		}
 	}
 }
 
 // encodeValue returns the etcd value of a record: its revision, followed by either its data or the number of
-// its parts.
-func encodeValue(rev uint64, parts int, data []byte) []byte {
-	if parts > 0 {
-		return fmt.Appendf(nil, "%d %d\n", rev, parts)
+// its chunks.
+func encodeValue(rev uint64, chunks int, data []byte) []byte {
+	if chunks > 0 {
+		return fmt.Appendf(nil, "%d %d\n", rev, chunks)
 	}
 	return append(append(strconv.AppendUint(nil, rev, 10), '\n'), data...)
 }

@@ -42,20 +42,22 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 			return snap, err
 		}
 	}
-	parts := map[string][]byte{}
-	if err := d.scan(ctx, dirPart, etcdRev, changed, func(key string, data []byte) { parts[key] = data }); err != nil {
+	chunks := map[string][]byte{}
+	if err := d.scan(ctx, dirChunk, etcdRev, changed, func(key string, data []byte) {
+		chunks[key] = data
+	}); err != nil {
 		return snap, err
 	}
-	partKeys := map[string][]string{}
+	chunkKeysByRecord := map[string][]string{}
 	kinds := map[string]string{}
 	err = d.scan(ctx, dirObject, etcdRev, changed, func(key string, data []byte) {
-		rec, names, reason := decode(key, data, parts)
+		rec, keys, reason := decode(key, data, chunks)
 		if reason != "" {
-			snap.Bad = append(snap.Bad, store.BadRecord{Kind: rec.Kind, Key: rec.Key, Reason: reason, Lost: true})
+			snap.Bad = append(snap.Bad, store.BadRecord{Kind: rec.Kind, Key: rec.Key, Reason: reason, DataLost: true})
 			return
 		}
-		if len(names) > 0 {
-			partKeys[key] = names
+		if len(keys) > 0 {
+			chunkKeysByRecord[key] = keys
 		}
 		// Intern the kind, because there are few kinds and many records.
 		if kind, ok := kinds[rec.Kind]; ok {
@@ -72,12 +74,14 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
 	})
 	d.mu.Lock()
-	d.parts = partKeys
+	d.chunks = chunkKeysByRecord
 	d.mu.Unlock()
 	return snap, nil
 }
 
-// overlay returns the keys that a pending batch changes. A nil value means that the key is deleted.
+// overlay returns the keys that the pending batch changes. A batch is first staged, that is, written to
+// temporary keys. It is pending from its commit until it has been expanded into records. A nil value means
+// that the key is deleted.
 func (d *DB) overlay(ctx context.Context, pendingValue string, etcdRev int64) (map[string][]byte, error) {
 	p, err := parseStagedBatch(pendingValue)
 	if err != nil {
@@ -126,32 +130,36 @@ func (d *DB) scan(
 	return nil
 }
 
-// decode parses a record and returns the keys of its parts. If the record is invalid, reason describes the
+// decode parses a record and returns the keys of its chunks. If the record is invalid, reason describes the
 // defect.
-func decode(key string, value []byte, parts map[string][]byte) (r store.Record, names []string, reason string) {
+func decode(key string, value []byte, chunks map[string][]byte) (r store.Record, chunkKeys []string, reason string) {
 	path := strings.TrimPrefix(key, dirObject)
 	kind, name, _ := strings.Cut(path, "/")
 	var err1, err2 error
 	r.Kind, err1 = url.PathUnescape(kind)
 	r.Key, err2 = url.PathUnescape(name)
 	head, data, ok := bytes.Cut(value, []byte("\n"))
-	if err1 != nil || err2 != nil || !ok {
+	if err1 != nil || err2 != nil {
 		return store.Record{Kind: kind, Key: name}, nil, "the etcd key is not a valid record key"
 	}
-	rev, count, split := strings.Cut(string(head), " ")
+	if !ok {
+		return store.Record{Kind: kind, Key: name}, nil, "the etcd value has no header line"
+	}
+	// The header holds the revision, followed by the number of chunks if the record has any.
+	rev, count, isChunked := strings.Cut(string(head), " ")
 	n, err1 := strconv.ParseUint(rev, 10, 64)
-	if split {
+	if isChunked {
 		var total int
 		total, err2 = strconv.Atoi(count)
 		for i := range total {
-			part := fmt.Sprintf("%s%s/%s/%04d", dirPart, rev, path, i)
-			names = append(names, part)
-			data = append(slices.Clip(data), parts[part]...)
+			chunk := fmt.Sprintf("%s%s/%s/%04d", dirChunk, rev, path, i)
+			chunkKeys = append(chunkKeys, chunk)
+			data = append(slices.Clip(data), chunks[chunk]...)
 		}
 	}
 	if err1 != nil || err2 != nil || !json.Valid(data) {
 		return r, nil, "the etcd value is not a valid record"
 	}
 	r.Rev, r.Data = n, data
-	return r, names, ""
+	return r, chunkKeys, ""
 }

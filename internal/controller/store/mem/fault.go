@@ -22,7 +22,7 @@ func (d *Disk) Corrupt(kind, key, reason string) {
 	defer d.mu.Unlock()
 	recID := recordID{kind, key}
 	delete(d.records, recID)
-	d.bad[recID] = store.BadRecord{Kind: kind, Key: key, Reason: reason, Lost: true}
+	d.bad[recID] = store.BadRecord{Kind: kind, Key: key, Reason: reason, DataLost: true}
 }
 
 func (d *Disk) nextFault() Fault {

@@ -61,10 +61,10 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		r.Kind = name
 		if !json.Valid(r.Data) {
 			snap.Bad = append(snap.Bad, store.BadRecord{
-				Kind:   r.Kind,
-				Key:    r.Key,
-				Reason: "the data of the row is not valid JSON",
-				Lost:   true,
+				Kind:     r.Kind,
+				Key:      r.Key,
+				Reason:   "the data of the row is not valid JSON",
+				DataLost: true,
 			})
 			continue
 		}

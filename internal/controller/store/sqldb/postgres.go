@@ -115,7 +115,7 @@ func postgresURL(src store.Source) (string, error) {
 	// If several servers are listed, connect to the writable server.
 	q.Set("target_session_attrs", "read-write")
 	if !strings.Contains(hosts, ",") {
-		q.Del("target_session_attrs") // with a single server, the plain error is clearer
+		q.Del("target_session_attrs") // a read-only server then fails on write, with a clearer error
 	}
 	return "postgres://" + hosts + u.EscapedPath() + "?" + q.Encode(), nil
 }

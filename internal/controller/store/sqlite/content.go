@@ -115,10 +115,10 @@ func (c *content) snapshot() store.Snapshot {
 		}
 		badIndex[recKey] = len(snap.Bad)
 		snap.Bad = append(snap.Bad, store.BadRecord{
-			Kind:   q.Kind,
-			Key:    q.Key,
-			Reason: q.Reason,
-			Lost:   q.Kind != "" || string(q.Data) == lostMarker,
+			Kind:     q.Kind,
+			Key:      q.Key,
+			Reason:   q.Reason,
+			DataLost: q.Kind != "" || string(q.Data) == lostMarker,
 		})
 	}
 	if len(snap.Bad) == 0 {

@@ -103,7 +103,7 @@ func TestMissingFileIsReported(t *testing.T) {
 	}
 	defer reopened.Close()
 	snap, err := reopened.Load(t.Context())
-	if err != nil || len(snap.Bad) != 1 || !snap.Bad[0].Lost {
+	if err != nil || len(snap.Bad) != 1 || !snap.Bad[0].DataLost {
 		t.Errorf("%+v, %v", snap.Bad, err)
 	}
 }

@@ -33,7 +33,7 @@ func cloneStatus(c *clustertest.Cluster, location string) string {
 // properties that the request does not override, and not depend on the source.
 func TestCloneInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		if err := c.Node("n3").Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
@@ -129,7 +129,7 @@ func passphraseUnlocks(t *testing.T, c *clustertest.Cluster, node, resource, pas
 // length limit for names.
 func TestCloneWithLongName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		name := strings.Repeat("x", 47)
 		for _, last := range []string{"1", "2"} {
@@ -143,7 +143,7 @@ func TestCloneWithLongName(t *testing.T) {
 func TestCloneRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fail := false
-		c := clustertest.ForSnapshots(t, clustertest.FailSnapshotOn("n2", &fail))
+		c := clustertest.NewSnapshotFixture(t, clustertest.FailSnapshotOn("n2", &fail))
 		defer c.Close()
 		const path = "/v1/resource-definitions/aa/clone"
 		for want, in := range map[string]v1.ResourceDefinitionCloneRequest{

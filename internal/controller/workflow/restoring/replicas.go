@@ -178,7 +178,7 @@ func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (m
 // had the snapshot's replicas in sync, and the layout of the data is unchanged. Otherwise it returns "".
 func dataID(s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.SnapshotNode, p *model.Pool) string {
 	i := slices.IndexFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == vd.Number })
-	if i < 0 || !s.InSync || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
+	if i < 0 || !s.ReplicasIdentical || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
 		return ""
 	}
 	if s.Volumes[i].Resizing || s.Volumes[i].SizeKiB != vd.SizeKiB {

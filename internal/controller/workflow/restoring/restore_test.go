@@ -17,7 +17,7 @@ const restoreAA = "/v1/resource-definitions/aa/snapshot-restore-resource/s1"
 // without a sync, and that the restored resource is independent of its source.
 func TestRestoreOfReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
@@ -46,7 +46,7 @@ func TestRestoreOfReplicas(t *testing.T) {
 // more replicas.
 func TestRestoreOnOneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		in := c.NewRestoreTarget("copy")
@@ -65,7 +65,7 @@ func TestRestoreOnOneNode(t *testing.T) {
 // snapshot's data.
 func TestRestoreIntoLargerVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		in := c.NewRestoreTarget("copy")
@@ -109,7 +109,7 @@ func TestRestoreOfEncryptedReplicas(t *testing.T) {
 // nodes.
 func TestRestoreWithUnavailableNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.Node("n1").Stop()
@@ -135,7 +135,7 @@ func TestRestoreWithUnavailableNode(t *testing.T) {
 // TestRestoreRejected checks that an impossible restore is rejected with a reason before anything is stored.
 func TestRestoreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
 		c.NewRestoreTarget("copy")
@@ -170,7 +170,7 @@ func TestRestoreRejected(t *testing.T) {
 // finished.
 func TestSnapshotKeptDuringRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		in := c.NewRestoreTarget("copy")

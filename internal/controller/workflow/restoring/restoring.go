@@ -61,7 +61,7 @@ func CopyableProps(class prop.Class, props map[string]string) map[string]string 
 	out := map[string]string{}
 	for k, v := range props {
 		p, known := prop.Find(class, k)
-		settable := known && p.ReadOnly == "" && p.Rejected == ""
+		settable := known && p.ReadOnlyReason == "" && p.RejectReason == ""
 		if settable && !slices.Contains(historyProps, k) {
 			out[k] = v
 		}

@@ -17,7 +17,7 @@ import (
 // node with the snapshot, then went offline. It also returns the name of the safety snapshot.
 func waitingRollback(t *testing.T) (*clustertest.Cluster, string) {
 	t.Helper()
-	c := clustertest.ForSnapshots(t, nil)
+	c := clustertest.NewSnapshotFixture(t, nil)
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
 	c.WriteData("n3", "after")
 	c.Must("POST", rollbackAA+"s1?wait=false", nil)
@@ -114,7 +114,7 @@ func TestUnreplicatedRollbackWaitsForEveryDisk(t *testing.T) {
 // restored from the snapshot.
 func stuckRollback(t *testing.T) (c *clustertest.Cluster, safety string) {
 	t.Helper()
-	c = clustertest.ForSnapshots(t, nil)
+	c = clustertest.NewSnapshotFixture(t, nil)
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 	c.WriteData("n3", "after")
 	for _, n := range []string{"n1", "n2"} {

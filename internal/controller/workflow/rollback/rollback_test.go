@@ -34,7 +34,7 @@ func remainingSnapshots(t *testing.T, c *clustertest.Cluster, resource string) s
 // preserved.
 func TestRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("PUT", "/v1/resource-definitions/aa/resources/n1",
 			v1.ResourceModify{OverrideProps: map[string]string{"Aux/a": "1"}})
@@ -93,7 +93,7 @@ func TestRollbackOnAnyStorage(t *testing.T) {
 // TestRollbackWithOfflineNode checks that an offline node receives the snapshot's data when it returns.
 func TestRollbackWithOfflineNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
@@ -116,7 +116,7 @@ func TestRollbackWithOfflineNode(t *testing.T) {
 func TestRollbackRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fail := false
-		c := clustertest.ForSnapshots(t, clustertest.FailSnapshotOn("n2", &fail))
+		c := clustertest.NewSnapshotFixture(t, clustertest.FailSnapshotOn("n2", &fail))
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
@@ -145,7 +145,7 @@ func TestRollbackRejected(t *testing.T) {
 // storage fails temporarily. The safety snapshot must be kept until the end.
 func TestRollbackResumesAutomatically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
@@ -180,7 +180,7 @@ func TestRollbackResumesAutomatically(t *testing.T) {
 // node without a diskful replica, because it would leave all replicas empty.
 func TestRollbackToSnapshotWithoutReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForBackups(t)
+		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
 		b := c.BackUp(v1.BackupCreate{RscName: "bb"})
 		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{

@@ -20,8 +20,8 @@ func InGroup(w *model.World, group string) []*model.SnapshotDefinition {
 	return out
 }
 
-// UnacknowledgedNodes returns the nodes that should take a part of a group's snapshots and have not
-// acknowledged that instruction yet.
+// UnacknowledgedNodes returns the nodes that have been instructed to take a snapshot of the group and have
+// not acknowledged that instruction yet.
 func UnacknowledgedNodes(w *model.World, group string) []string {
 	var out []string
 	for _, s := range InGroup(w, group) {
@@ -36,10 +36,11 @@ func UnacknowledgedNodes(w *model.World, group string) []string {
 	return out
 }
 
-// MarkComplete records that all parts of a snapshot have been taken at the same point in time.
+// MarkComplete records that all nodes have taken a snapshot at the same point in time, while their replicas
+// held the same data.
 func MarkComplete(tx *model.Tx, s *model.SnapshotDefinition) {
 	next := *s
-	next.Group, next.InSync, next.Nodes = "", true, slices.Clone(s.Nodes)
+	next.Group, next.ReplicasIdentical, next.Nodes = "", true, slices.Clone(s.Nodes)
 	now := tx.Now
 	for i := range next.Nodes {
 		if next.Nodes[i].Deleting == nil {

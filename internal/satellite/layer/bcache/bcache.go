@@ -195,11 +195,12 @@ var knownErrors = []struct {
 }{
 	{"Not enough buckets", "The cache device is too small for bcache.",
 		"Increase BCache/Size or decrease BCache/Bucketsize.", v1.FailInvalidProp},
-	{"non-bcache superblock", "A device for bcache already contains other data.",
+	{"non-bcache superblock", "The bcache backing or cache device already contains other data.",
 		"Run wipefs to identify the data. Nothing was changed.", v1.FailExistsVolume},
-	{"Already a bcache device", "A device for bcache already has a bcache superblock.",
+	{"Already a bcache device", "The backing or cache device already has a bcache superblock.",
 		"Run bcache-super-show to find out which cache set it belongs to. Nothing was changed.", v1.FailExistsVolume},
-	{"resource busy", "A device for bcache is in use.", "Run lsblk to find out what is using it.", v1.FailInUse},
+	{"resource busy", "The bcache backing or cache device is in use.", "Run lsblk to find out what is using it.",
+		v1.FailInUse},
 }
 
 // Explain implements layer.Explainer. It returns nil if it does not recognize the output.

@@ -6,4 +6,4 @@ import (
 	"github.com/holdfast-storage/holdfast/test/fixedseed"
 )
 
-func TestMain(m *testing.M) { fixedseed.Cases(m) }
+func TestMain(m *testing.M) { fixedseed.Main(m) }

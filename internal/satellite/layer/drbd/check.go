@@ -50,8 +50,9 @@ func (r *Resource) nodesProblem() string {
 			return fmt.Sprintf("nodes '%s' and '%s' have the same DRBD node ID %d", ids[n.NodeID], n.Name, n.NodeID)
 		case unames[n.Uname] != "":
 			return fmt.Sprintf("nodes '%s' and '%s' have the same host name '%s'", unames[n.Uname], n.Name, n.Uname)
-		case n.Client && !n.Diskless:
-			return fmt.Sprintf("node '%s' is a client but has a disk", n.Name)
+		case n.NonVoting && !n.Diskless:
+			return fmt.Sprintf("node '%s' is marked as a diskless client without a quorum vote, but it has a disk",
+				n.Name)
 		}
 		ids[n.NodeID], names[n.Name], unames[n.Uname] = n.Name, true, n.Name
 	}
@@ -66,7 +67,7 @@ func (r *Resource) volumesProblem() string {
 	numbers, minors := map[int]bool{}, map[int]int{}
 	for _, v := range r.Volumes {
 		other, taken := minors[v.Minor]
-		diskful := !me.Diskless && !v.NoDisk
+		diskful := !me.Diskless && !v.OmitLocalDisk
 		switch {
 		case v.Number < 0 || v.Number > drbd.MaxVolumeNumber:
 			return fmt.Sprintf("volume number %d is not between 0 and %d", v.Number, drbd.MaxVolumeNumber)

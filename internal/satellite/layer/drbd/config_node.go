@@ -30,7 +30,7 @@ func (w *writer) volume(n Node, v Volume) {
 
 func (w *writer) disk(n Node, v Volume, local bool) string {
 	switch {
-	case n.Diskless || (local && v.NoDisk):
+	case n.Diskless || (local && v.OmitLocalDisk):
 		return "none"
 	case local:
 		return w.quoted(fmt.Sprintf("the backing device path of volume %d", v.Number), v.BackingPath)
@@ -39,7 +39,7 @@ func (w *writer) disk(n Node, v Volume, local bool) string {
 }
 
 func (w *writer) metaDisk(n Node, v Volume, local bool) string {
-	hasLocalDisk := local && !n.Diskless && !v.NoDisk
+	hasLocalDisk := local && !n.Diskless && !v.OmitLocalDisk
 	if v.MetaPath == "" || !hasLocalDisk {
 		return "internal"
 	}
@@ -52,7 +52,7 @@ func (w *writer) tiebreaker(n Node) {
 		return
 	}
 	vote := "yes"
-	if n.Client {
+	if n.NonVoting {
 		vote = "no"
 	}
 	w.line("tiebreaker %s;", vote)
@@ -64,7 +64,7 @@ func (w *writer) diskOptions(n Node, v Volume, local bool) {
 		opts = slices.DeleteFunc(slices.Clone(opts), func(o Option) bool { return o.Name == resyncAfter })
 	}
 	lines := w.options(drbd.SectionDisk, opts)
-	diskful := !n.Diskless && (!local || !v.NoDisk)
+	diskful := !n.Diskless && (!local || !v.OmitLocalDisk)
 	if v.SizeKiB > 0 && diskful {
 		lines = append(lines, fmt.Sprintf("size %dk;", v.SizeKiB))
 	}

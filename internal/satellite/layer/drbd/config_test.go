@@ -27,7 +27,7 @@ func configCases() []configCase {
 	}
 	return []configCase{
 		{"plain", threeNodes(), debianTools, 0},
-		{"tiebreaker", threeNodesWith(func(r *drbdlayer.Resource) { r.Nodes[0].Client = true }), newestTools, 0},
+		{"tiebreaker", threeNodesWith(func(r *drbdlayer.Resource) { r.Nodes[0].NonVoting = true }), newestTools, 0},
 		{"diskless-view", threeNodesWith(func(r *drbdlayer.Resource) {
 			r.Local = "gamma"
 			r.Nodes = append(r.Nodes, drbdlayer.Node{
@@ -181,7 +181,7 @@ func TestConfigRejectsInvalidResources(t *testing.T) {
 		"no TCP port":                func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
 		"no address":                 func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
 		"IPv4 and an IPv6":           func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
-		"is a client":                func(r *drbdlayer.Resource) { r.Nodes[2].Client = true },
+		"is a client":                func(r *drbdlayer.Resource) { r.Nodes[2].NonVoting = true },
 		"same minor number": func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1000, BackingPath: "/d"})
 		},

@@ -156,7 +156,8 @@ const placeholderPrefix = "/dev/storage-of/"
 // the existing resource file, so that the file does not change.
 func buildVolume(in layer.Input, v link.DRBDVolume, me link.DRBDNode, found *probeResult) Volume {
 	out := Volume{Number: v.Number, Minor: v.Minor, SizeKiB: v.ExactKiB}
-	if out.NoDisk = len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeepDisk; out.NoDisk || me.Diskless {
+	if out.OmitLocalDisk = len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeepDisk; out.OmitLocalDisk ||
+		me.Diskless {
 		return out
 	}
 	dev := in.Lower[v.Number]
@@ -218,7 +219,7 @@ func endpointOf(address string, port int, outside string) Endpoint {
 }
 
 func convertNode(n link.DRBDNode) Node {
-	out := Node{Name: n.Name, Uname: n.Uname, NodeID: n.NodeID, Diskless: n.Diskless, Client: n.Client,
+	out := Node{Name: n.Name, Uname: n.Uname, NodeID: n.NodeID, Diskless: n.Diskless, NonVoting: n.Client,
 		Endpoint: endpointOf(n.Address, n.Port, n.OutsideAddress), VolumeOptions: map[int][]Option{}}
 	for nr, opts := range n.VolumeOptions {
 		out.VolumeOptions[nr] = convertOptions(opts)

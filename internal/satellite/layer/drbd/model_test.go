@@ -204,7 +204,7 @@ func (m *modelNode) adjust(skipDisk, interrupted bool) {
 	for _, v := range r.Volumes {
 		wanted[v.Number] = true
 		if m.completes(interrupted, "new-minor") {
-			m.attach(v, me.Diskless || skipDisk || v.NoDisk, interrupted)
+			m.attach(v, me.Diskless || skipDisk || v.OmitLocalDisk, interrupted)
 		}
 	}
 	for n := range m.kernel.Devices {

@@ -263,7 +263,7 @@ func (p *planner) renderConfig() error {
 	p.keepPeersIsolated(&r)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
-		r.Volumes[i].NoDisk = v.NoDisk || slices.Contains(p.omittedDisks, v.Number)
+		r.Volumes[i].OmitLocalDisk = v.OmitLocalDisk || slices.Contains(p.omittedDisks, v.Number)
 	}
 	file, err := RenderConfig(&r, p.w.Tools, p.w.Header)
 	p.configText = file.Text

@@ -150,7 +150,7 @@ func (p *planner) isApplied() bool {
 	}
 	for _, v := range r.Volumes {
 		d, ok := s.Devices[v.Number]
-		needsAttach := d.Disk == drbd.DiskDiskless && !v.NoDisk && p.mayAttach(v.Number)
+		needsAttach := d.Disk == drbd.DiskDiskless && !v.OmitLocalDisk && p.mayAttach(v.Number)
 		if !ok || needsAttach {
 			return false
 		}

@@ -24,7 +24,7 @@ func (p *planner) volumesToAttachInUse() []int {
 	for _, v := range p.w.Resource.volumes() {
 		d, exists := p.device(v.Number)
 		runsDiskless := exists && d.Disk == drbd.DiskDiskless
-		if runsDiskless && !v.NoDisk && !slices.Contains(p.omittedDisks, v.Number) {
+		if runsDiskless && !v.OmitLocalDisk && !slices.Contains(p.omittedDisks, v.Number) {
 			out = append(out, v.Number)
 		}
 	}

@@ -22,7 +22,7 @@ func (p *planner) prepareDisks() error {
 			"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.")
 	}
 	for _, v := range p.w.Resource.volumes() {
-		if p.isAttached(v.Number) || v.NoDisk {
+		if p.isAttached(v.Number) || v.OmitLocalDisk {
 			continue
 		}
 		if p.w.KeepingDisks {

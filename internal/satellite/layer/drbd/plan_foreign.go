@@ -52,7 +52,7 @@ func unverifiedVolume(w *DesiredState, o *ObservedState) int {
 		return -1
 	}
 	for _, v := range w.Resource.volumes() {
-		if !v.NoDisk && !o.Lower[v.Number].Present {
+		if !v.OmitLocalDisk && !o.Lower[v.Number].Present {
 			return v.Number
 		}
 	}

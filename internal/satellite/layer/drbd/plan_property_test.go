@@ -207,7 +207,7 @@ func withKeptDisks(w *drbdlayer.DesiredState, volumes []int) *drbdlayer.DesiredS
 	out.Resource.Nodes[0].Diskless = false
 	out.Resource.Volumes = slices.Clone(w.Resource.Volumes)
 	for i, v := range out.Resource.Volumes {
-		out.Resource.Volumes[i].NoDisk = !slices.Contains(volumes, v.Number)
+		out.Resource.Volumes[i].OmitLocalDisk = !slices.Contains(volumes, v.Number)
 	}
 	return &out
 }

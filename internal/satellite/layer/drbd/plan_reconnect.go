@@ -129,7 +129,7 @@ func (p *planner) hasStaleVolume(l Link) bool {
 // firstDetachedVolume returns a volume whose disk should be attached but is not, or -1 if there is none.
 func (p *planner) firstDetachedVolume() int {
 	for _, v := range p.w.Resource.volumes() {
-		wantsDisk := !p.localNode().Diskless && !v.NoDisk && !p.w.SkipDisk
+		wantsDisk := !p.localNode().Diskless && !v.OmitLocalDisk && !p.w.SkipDisk
 		if wantsDisk && !p.isAttached(v.Number) {
 			return v.Number
 		}

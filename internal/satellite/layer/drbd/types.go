@@ -37,9 +37,9 @@ type Node struct {
 	Uname    string
 	NodeID   int
 	Diskless bool
-	// Client marks a diskless node that has no quorum vote.
-	Client   bool
-	Endpoint Endpoint
+	// NonVoting marks a diskless node that has no quorum vote.
+	NonVoting bool
+	Endpoint  Endpoint
 	// VolumeOptions are the disk options of this node by volume number.
 	VolumeOptions map[int][]Option
 }
@@ -61,8 +61,8 @@ type Volume struct {
 	BackingPath string
 	// MetaPath is the local external metadata device. It is empty for internal metadata.
 	MetaPath string
-	// NoDisk omits the local disk of this volume from the file.
-	NoDisk bool
+	// OmitLocalDisk omits the local disk of this volume from the file.
+	OmitLocalDisk bool
 	// SizeKiB sets the exact size of the DRBD device. If it is 0, DRBD uses the entire backing device.
 	SizeKiB int64
 }

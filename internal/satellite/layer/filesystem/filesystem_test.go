@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func TestMain(m *testing.M) { fixedseed.Cases(m) }
+func TestMain(m *testing.M) { fixedseed.Main(m) }
 
 func newMachine() *simhost.Machine {
 	m := simhost.NewMachine("n1")

@@ -211,7 +211,7 @@ func findFiles(ctx context.Context, h hostio.Host, names []string) ([]file, erro
 	for _, pattern := range []string{"/*.toml", "/*.toml" + disabledSuffix} {
 		found, err := h.Glob(ctx, dir+pattern)
 		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", dir, err)
+			return nil, fmt.Errorf("cannot list %s: %w", dir, err)
 		}
 		for _, p := range found {
 			p, disabled := strings.CutSuffix(p, disabledSuffix)

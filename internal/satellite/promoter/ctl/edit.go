@@ -31,7 +31,7 @@ func (c *invocation) edit(names []string) error {
 		_, err = hostio.RunChecked(c.ctx, c.Host, hostio.Command("mkdir", "-p", dir))
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", name, err)
+		return fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	draft := name + ".draft"
 	if err := c.Host.WriteFile(c.ctx, hostio.File{
@@ -39,7 +39,7 @@ func (c *invocation) edit(names []string) error {
 		Data:      text,
 		Exclusive: true,
 	}); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("write %s: %w", draft, err)
+		return fmt.Errorf("cannot write %s: %w", draft, err)
 	}
 	if err := c.Edit(c.ctx, draft); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (c *invocation) edit(names []string) error {
 		return fmt.Errorf("%w; nothing was changed, and the next edit continues with this draft", err)
 	}
 	if err := c.Host.WriteFile(c.ctx, hostio.File{Path: name, Data: text}); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
+		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
 	return c.Host.Remove(c.ctx, draft)
 }

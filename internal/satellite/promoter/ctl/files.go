@@ -15,7 +15,7 @@ import (
 func (c *invocation) read(f file) (snippet.File, []byte, error) {
 	text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 	if err != nil {
-		return snippet.File{}, nil, fmt.Errorf("read %s: %w", f.currentPath(), err)
+		return snippet.File{}, nil, fmt.Errorf("cannot read %s: %w", f.currentPath(), err)
 	}
 	s, err := snippet.Parse(f.currentPath(), text)
 	return s, text, err
@@ -57,7 +57,7 @@ func (c *invocation) cat() error {
 	for _, f := range c.files {
 		text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 		if err != nil {
-			return fmt.Errorf("read %s: %w", f.currentPath(), err)
+			return fmt.Errorf("cannot read %s: %w", f.currentPath(), err)
 		}
 		fmt.Fprintf(c.Err, "Displaying %s...\n", f.currentPath())
 		if _, err := c.Out.Write(text); err != nil {
@@ -87,7 +87,7 @@ func (c *invocation) setEnabled(enable bool) error {
 		to := file{f.path, enable}
 		text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 		if err != nil {
-			return fmt.Errorf("read %s: %w", f.currentPath(), err)
+			return fmt.Errorf("cannot read %s: %w", f.currentPath(), err)
 		}
 		err = c.Host.WriteFile(c.ctx, hostio.File{Path: to.currentPath(), Data: text, Exclusive: true})
 		if errors.Is(err, fs.ErrExist) {
@@ -95,10 +95,10 @@ func (c *invocation) setEnabled(enable bool) error {
 				f.currentPath(), to.currentPath())}
 		}
 		if err != nil {
-			return fmt.Errorf("write %s: %w", to.currentPath(), err)
+			return fmt.Errorf("cannot write %s: %w", to.currentPath(), err)
 		}
 		if err := c.Host.Remove(c.ctx, f.currentPath()); err != nil {
-			return fmt.Errorf("remove %s: %w", f.currentPath(), err)
+			return fmt.Errorf("cannot remove %s: %w", f.currentPath(), err)
 		}
 		c.files[i] = to
 	}
@@ -121,7 +121,7 @@ func (c *invocation) remove() error {
 	}
 	for _, f := range c.files {
 		if err := c.Host.Remove(c.ctx, f.currentPath()); err != nil {
-			return fmt.Errorf("remove %s: %w", f.currentPath(), err)
+			return fmt.Errorf("cannot remove %s: %w", f.currentPath(), err)
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func (c *invocation) whileEvicted(fn func() error) error {
 func (c *invocation) evictAndRun(names []string, fn func() error) error {
 	for _, name := range names {
 		if err := c.Host.WriteFile(c.ctx, hostio.File{Path: promoter.EvictedFile(name)}); err != nil {
-			return fmt.Errorf("evict the services of %s: %w", name, err)
+			return fmt.Errorf("cannot evict the services of %s: %w", name, err)
 		}
 	}
 	for waited := time.Duration(0); ; waited += time.Second {

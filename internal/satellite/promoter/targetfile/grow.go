@@ -35,7 +35,7 @@ func (p Installer) grow(ctx context.Context, f link.ServiceFile, s reactor.Servi
 			grow = hostio.Command("xfs_growfs", "--", e.Agent.Param("directory"))
 		}
 		if _, err := hostio.RunChecked(ctx, p.host, grow); err != nil {
-			return fmt.Errorf("grow the file system at %s: %w", e.Agent.Param("directory"), err)
+			return fmt.Errorf("cannot grow the file system at %s: %w", e.Agent.Param("directory"), err)
 		}
 	}
 	return p.host.WriteFile(ctx, marker)

@@ -96,7 +96,7 @@ func (p Installer) readOwned(
 		return "", false, nil
 	}
 	if err != nil {
-		return "", false, fmt.Errorf("read %s: %w", path, err)
+		return "", false, fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	switch text := string(data); {
 	case gatewayconf.IsUnmodified(text), gatewayconf.Checksum(text) == replaceableChecksum:
@@ -132,12 +132,12 @@ func (p Installer) write(ctx context.Context, f link.ServiceFile, replaceableChe
 	if errors.Is(err, fs.ErrNotExist) {
 		// The directory exists only if a drbd-reactor package is installed.
 		if _, err := hostio.RunChecked(ctx, p.host, hostio.Command("mkdir", "-p", gatewayconf.Dir)); err != nil {
-			return fmt.Errorf("create the directory for target files: %w", err)
+			return fmt.Errorf("cannot create the directory for target files: %w", err)
 		}
 		err = p.host.WriteFile(ctx, file)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", f.Path, err)
+		return fmt.Errorf("cannot write %s: %w", f.Path, err)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (p Installer) remove(ctx context.Context, path, replaceableChecksum string)
 		return err
 	}
 	if err := p.host.Remove(ctx, path); err != nil {
-		return fmt.Errorf("remove %s: %w", path, err)
+		return fmt.Errorf("cannot remove %s: %w", path, err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func NewAuthority(now time.Time) (Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {
-		return Authority{}, fmt.Errorf("create the cluster's certificate authority: %w", err)
+		return Authority{}, fmt.Errorf("cannot create the cluster's certificate authority: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	return Authority{cert, key}, err
@@ -63,7 +63,7 @@ func NewAuthority(now time.Time) (Authority, error) {
 func ReadAuthority(certificate, key []byte) (Authority, error) {
 	cert, err := x509.ParseCertificate(certificate)
 	if err != nil {
-		return Authority{}, fmt.Errorf("parse the cluster's CA certificate: %w", err)
+		return Authority{}, fmt.Errorf("cannot parse the cluster's CA certificate: %w", err)
 	}
 	k, err := readKey(key)
 	if err != nil {
@@ -79,7 +79,7 @@ func ReadAuthority(certificate, key []byte) (Authority, error) {
 func (a Authority) Encode() (certificate, key []byte, err error) {
 	key, err = x509.MarshalPKCS8PrivateKey(a.key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("encode the cluster's CA key: %w", err)
+		return nil, nil, fmt.Errorf("cannot encode the cluster's CA key: %w", err)
 	}
 	return a.cert.Raw, key, nil
 }
@@ -110,7 +110,7 @@ func (a Authority) issue(now time.Time, public any, name *url.URL, use x509.ExtK
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{use}}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, a.cert, public, a.key)
 	if err != nil {
-		return nil, fmt.Errorf("issue a certificate: %w", err)
+		return nil, fmt.Errorf("cannot issue a certificate: %w", err)
 	}
 	return der, nil
 }
@@ -126,7 +126,7 @@ func Fingerprint(c *x509.Certificate) string {
 func NewKey() (*ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("generate a private key: %w", err)
+		return nil, fmt.Errorf("cannot generate a private key: %w", err)
 	}
 	return key, nil
 }
@@ -134,7 +134,7 @@ func NewKey() (*ecdsa.PrivateKey, error) {
 func readKey(der []byte) (*ecdsa.PrivateKey, error) {
 	key, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("parse a private key: %w", err)
+		return nil, fmt.Errorf("cannot parse a private key: %w", err)
 	}
 	k, ok := key.(*ecdsa.PrivateKey)
 	if !ok {

@@ -35,7 +35,7 @@ var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithP
 func (a Authority) NewJoinToken(node string, until time.Time) (string, error) {
 	cluster, err := hex.DecodeString(a.ClusterFingerprint())
 	if err != nil {
-		return "", fmt.Errorf("encode the fingerprint: %w", err)
+		return "", fmt.Errorf("cannot encode the fingerprint: %w", err)
 	}
 	minute := uint32(until.Unix() / 60)
 	secret, err := a.secret(node, minute)
@@ -91,7 +91,7 @@ func CandidateCertificate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byt
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("create a certificate for this host: %w", err)
+		return nil, fmt.Errorf("cannot create a certificate for this host: %w", err)
 	}
 	return der, nil
 }
@@ -99,7 +99,7 @@ func CandidateCertificate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byt
 func keyFingerprint(key *ecdsa.PrivateKey) (string, error) {
 	der, err := x509.MarshalPKIXPublicKey(key.Public())
 	if err != nil {
-		return "", fmt.Errorf("encode the public key: %w", err)
+		return "", fmt.Errorf("cannot encode the public key: %w", err)
 	}
 	return Fingerprint(&x509.Certificate{RawSubjectPublicKeyInfo: der}), nil
 }

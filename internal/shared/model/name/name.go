@@ -149,9 +149,9 @@ func (r *syntax) requirements() string {
 	for _, c := range r.otherChars {
 		others = append(others, "'"+string(c)+"'")
 	}
-	return formatCount(r.min, "") + " to " + formatCount(r.max, "character") + ": letters, digits, " +
-		strings.Join(others, ", ") +
-		"; starting with " + first + " and containing at least one letter"
+	length := formatCount(r.min, "") + " to " + formatCount(r.max, "character")
+	return "a name of " + length + " (letters, digits, " + strings.Join(others, ", ") + ") that starts with " + first +
+		" and contains at least one letter"
 }
 
 // invalidName returns the error for an invalid name of any kind.

@@ -18,17 +18,17 @@ type Property struct {
 	Unit    string
 	// Help describes the property to users.
 	Help string
-	// ReadOnly is not empty if only Holdfast itself sets the property. The text says what the user can do
+	// ReadOnlyReason is not empty if only Holdfast itself sets the property. The text says what the user can do
 	// instead.
-	ReadOnly string
+	ReadOnlyReason string
 	// Secret is set if the value must never be shown.
 	Secret bool
 	// Deprecated is not empty for a property that is stored but has no effect. The text says why, or what to
 	// do instead. Setting the property returns this text as a warning.
 	Deprecated string
-	// Rejected is not empty if the key is known but cannot be set, so that an unimplemented property does not
+	// RejectReason is not empty if the key is known but cannot be set, so that an unimplemented property does not
 	// appear to work. The text says what the user can do instead.
-	Rejected string
+	RejectReason string
 	// OnlyAcceptedValue is the one value that is accepted despite Rejected, because it describes the actual
 	// behavior.
 	OnlyAcceptedValue string
@@ -134,7 +134,7 @@ func IsSecret(key string) bool {
 func Keys(class Class) []string {
 	var out []string
 	for key, p := range loadCatalog().byClass[class] {
-		if p.ReadOnly == "" && (p.Rejected == "" || p.OnlyAcceptedValue != "") {
+		if p.ReadOnlyReason == "" && (p.RejectReason == "" || p.OnlyAcceptedValue != "") {
 			out = append(out, key)
 		}
 	}

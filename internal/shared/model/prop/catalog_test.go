@@ -59,7 +59,8 @@ func TestGroupsAcceptDefinitionProperties(t *testing.T) {
 func TestClassBits(t *testing.T) {
 	want := map[Class]classSet{Controller: ctrl, Node: node, StoragePool: pool, StoragePoolDefinition: poolDef,
 		ResourceGroup: group,
-		VolumeGroup:   volGroup, ResourceDefinition: rscDef, VolumeDefinition: volDef, Resource: res, Volume: vol,
+		VolumeGroup:   volGroup, ResourceDefinition: rscDef, VolumeDefinition: volDef, Resource: res,
+		Volume:         replicaVol,
 		NodeConnection: nodeConn, ResourceConnection: rscConn, Snapshot: snap, DRBDProxy: proxy, DRBDProxyLZ4: proxyLZ4,
 		DRBDProxyLZMA: proxyLZMA, DRBDProxyZlib: proxyZlib, DRBDProxyZstd: proxyZstd}
 	for _, c := range Classes() {

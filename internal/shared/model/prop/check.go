@@ -18,14 +18,14 @@ func Check(class Class, key, value string) (string, *apierror.Error) {
 	if !ok {
 		return "", unknownKeyError(class, key)
 	}
-	if p.ReadOnly != "" {
+	if p.ReadOnlyReason != "" {
 		return "", readOnlyError(p, class, key)
 	}
 	normalized, apiErr := p.check(key, value)
 	isException := p.OnlyAcceptedValue != "" && strings.EqualFold(normalized, p.OnlyAcceptedValue)
-	if apiErr == nil && p.Rejected != "" && !isException {
+	if apiErr == nil && p.RejectReason != "" && !isException {
 		return "", apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set to '%s'.", key, printable(value)).
-			Because("Holdfast does not implement this behavior").Fix("%s", p.Rejected)
+			Because("Holdfast does not implement this behavior").Fix("%s", p.RejectReason)
 	}
 	return normalized, apiErr
 }
@@ -55,13 +55,13 @@ func (p *Property) check(key, value string) (string, *apierror.Error) {
 
 func readOnlyError(p *Property, class Class, key string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "Property '%s' of %s cannot be changed.", key, class.DisplayName()).
-		Because("it is managed by the system").Fix("%s", p.ReadOnly)
+		Because("it is managed by the system").Fix("%s", p.ReadOnlyReason)
 }
 
 func unknownKeyError(class Class, key string) *apierror.Error {
 	apiErr := apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set on %s.",
 		printable(key), class.DisplayName())
-	if p, ok := loadCatalog().byKey[key]; ok && p.ReadOnly == "" {
+	if p, ok := loadCatalog().byKey[key]; ok && p.ReadOnlyReason == "" {
 		return apiErr.Because("it applies to other objects only").
 			Fix("Set it on %s.", orList(displayNames(p.Classes())))
 	}

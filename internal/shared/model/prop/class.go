@@ -39,7 +39,7 @@ const (
 	rscDef
 	volDef
 	res
-	vol
+	replicaVol
 	nodeConn
 	rscConn
 	snap
@@ -49,10 +49,10 @@ const (
 	proxyZlib
 	proxyZstd
 
-	def     = rscDef | group
-	volume  = volDef | volGroup
-	conn    = nodeConn | rscConn
-	objects = ctrl | node | pool | poolDef | def | volume | res | vol | conn | snap
+	rscDefOrGroup = rscDef | group
+	volDefOrGroup = volDef | volGroup
+	conn          = nodeConn | rscConn
+	objects       = ctrl | node | pool | poolDef | rscDefOrGroup | volDefOrGroup | res | replicaVol | conn | snap
 )
 
 // Classes returns all classes in the order of their bits.

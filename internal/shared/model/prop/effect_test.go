@@ -28,7 +28,7 @@ func allEntries() []Property { return slices.Concat(append(tables(), namespaceTa
 func TestNoPropertyIsIgnored(t *testing.T) {
 	files := productLiterals(t)
 	for _, p := range allEntries() {
-		declared := p.Deprecated != "" || p.Rejected != "" || p.ReadOnly != ""
+		declared := p.Deprecated != "" || p.RejectReason != "" || p.ReadOnlyReason != ""
 		passed := slices.ContainsFunc(passThroughNamespaces, func(ns string) bool {
 			return strings.HasPrefix(p.Key, ns)
 		})

@@ -6,7 +6,7 @@ import v1 "github.com/holdfast-storage/holdfast/api/v1"
 func Infos(class Class) map[string]v1.PropsInfo {
 	out := map[string]v1.PropsInfo{}
 	for key, p := range loadCatalog().byClass[class] {
-		if p.ReadOnly != "" || (p.Rejected != "" && p.OnlyAcceptedValue == "") {
+		if p.ReadOnlyReason != "" || (p.RejectReason != "" && p.OnlyAcceptedValue == "") {
 			continue
 		}
 		out[key] = v1.PropsInfo{

@@ -73,7 +73,7 @@ func TestCatalogCoversLinstorProperties(t *testing.T) {
 				switch {
 				case !ok:
 					t.Errorf("%s: %s is missing", class, f.key)
-				case p.ReadOnly != "":
+				case p.ReadOnlyReason != "":
 					t.Errorf("%s: %s is read-only", class, f.key)
 				default:
 					compareConstraint(t, p, f)

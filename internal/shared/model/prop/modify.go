@@ -86,7 +86,7 @@ func checkOne(class Class, current map[string]string, raw, value string) (string
 		return "", "", nil, apiErr
 	}
 	p, ok := Find(class, key)
-	if ok && (p.ReadOnly != "" || p.Rejected != "") {
+	if ok && (p.ReadOnlyReason != "" || p.RejectReason != "") {
 		if old, set := current[key]; set && old == value {
 			return key, value, nil, nil
 		}
@@ -134,7 +134,7 @@ func checkDeletions(class Class, current map[string]string, keys []string) ([]st
 		if !ok {
 			continue
 		}
-		if _, set := current[key]; set && p.ReadOnly != "" {
+		if _, set := current[key]; set && p.ReadOnlyReason != "" {
 			return nil, readOnlyError(p, class, key)
 		}
 		if p.ReplacedBy != "" {
@@ -146,5 +146,5 @@ func checkDeletions(class Class, current map[string]string, keys []string) ([]st
 
 func isReadOnly(class Class, key string) bool {
 	p, ok := Find(class, key)
-	return ok && p.ReadOnly != ""
+	return ok && p.ReadOnlyReason != ""
 }

@@ -14,14 +14,14 @@ func allocationTable() []Property {
 			Deprecated: "It has no effect: no ports are allocated from this range."},
 		{Key: "SnapshotShipping/TcpPortRange", Constraint: portRanges(), Default: "12000-12999", in: ctrl,
 			Help: "TCP ports on which satellites receive snapshots"},
-		{Key: "PeerSlotsNewResource", Constraint: between(1, 31), Default: "7", in: ctrl | def,
+		{Key: "PeerSlotsNewResource", Constraint: between(1, 31), Default: "7", in: ctrl | rscDefOrGroup,
 			Help: "Number of peer slots in the metadata of new DRBD resources; it cannot be changed later"},
 		{Key: "PeerSlots", Constraint: between(1, 31), in: res,
 			Help: "Number of peer slots in the replica's metadata"},
 		{
 			Key:        "OverrideVlmId",
 			Constraint: pattern(".*", "text").oneWord(),
-			in:         volume,
+			in:         volDefOrGroup,
 			Help: "Name of the backing volume, instead of the name derived from the resource name and " +
 				"volume number",
 			Deprecated: "It has no effect: backing volumes are named after the resource and volume number.",

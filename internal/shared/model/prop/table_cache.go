@@ -1,7 +1,7 @@
 package prop
 
 // cacheClasses is the set of classes on which caches are configured.
-const cacheClasses = ctrl | node | def | volume
+const cacheClasses = ctrl | node | rscDefOrGroup | volDefOrGroup
 
 // cacheTable returns the options of the dm-cache layer.
 func cacheTable() []Property {

@@ -24,7 +24,7 @@ func volumeName() Constraint {
 
 // drbdDiskTable returns DRBD's per-volume disk options.
 func drbdDiskTable() []Property {
-	const ns, in = "DrbdOptions/Disk/", ctrl | node | def | res | volume | vol
+	const ns, in = "DrbdOptions/Disk/", ctrl | node | rscDefOrGroup | res | volDefOrGroup | replicaVol
 	return []Property{
 		{Key: ns + "al-extents", Constraint: drbdNumber(67, 65534, '1'), Default: "1237", in: in,
 			Help: "Size of the activity log: the number of 4 MiB extents that can be active at the same time"},

@@ -20,7 +20,7 @@ func handler() Constraint {
 
 // drbdHandlerTable returns the handlers that DRBD runs on events.
 func drbdHandlerTable() []Property {
-	const ns, in = "DrbdOptions/Handlers/", ctrl | def
+	const ns, in = "DrbdOptions/Handlers/", ctrl | rscDefOrGroup
 	return []Property{
 		{Key: ns + "after-resync-target", Constraint: handler(), in: in,
 			Help: "Command to run on the target after a resync"},

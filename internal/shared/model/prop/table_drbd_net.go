@@ -2,7 +2,7 @@ package prop
 
 // drbdNetTable returns the DRBD net options that control replication.
 func drbdNetTable() []Property {
-	const ns, in = "DrbdOptions/Net/", ctrl | def | conn
+	const ns, in = "DrbdOptions/Net/", ctrl | rscDefOrGroup | conn
 	return []Property{
 		{
 			Key: ns + "after-sb-0pri",
@@ -59,7 +59,7 @@ func drbdNetTable() []Property {
 
 // drbdLinkTable returns the DRBD net options that control the connection itself.
 func drbdLinkTable() []Property {
-	const ns, in = "DrbdOptions/Net/", ctrl | def | conn
+	const ns, in = "DrbdOptions/Net/", ctrl | rscDefOrGroup | conn
 	return []Property{
 		{Key: ns + "connect-int", Constraint: drbdNumber(1, 120, '1'), Default: "10", Unit: "seconds", in: in,
 			Help: "Interval between connection attempts"},

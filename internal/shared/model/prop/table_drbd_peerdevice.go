@@ -2,9 +2,9 @@ package prop
 
 // drbdPeerDeviceTable returns DRBD's options for one volume on one connection.
 func drbdPeerDeviceTable() []Property {
-	const ns, in = "DrbdOptions/PeerDevice/", ctrl | def | conn
+	const ns, in = "DrbdOptions/PeerDevice/", ctrl | rscDefOrGroup | conn
 	return []Property{
-		{Key: ns + "bitmap", Constraint: yesNo(), Default: "yes", in: in | volume | vol,
+		{Key: ns + "bitmap", Constraint: yesNo(), Default: "yes", in: in | volDefOrGroup | replicaVol,
 			Help: "Whether a bitmap tracks the changes that the peer misses"},
 		{Key: ns + "c-delay-target", Constraint: drbdNumber(1, 100, '1'), Default: "10", Unit: "1/10 seconds", in: in,
 			Help: "Target delay of the resync controller if c-fill-target is 0"},

@@ -10,7 +10,7 @@ func drbdProxyTable() []Property {
 		{
 			Key:        "DrbdProxy/CompressionType",
 			Constraint: oneOf("zlib", "lzma", "lz4", "zstd"),
-			in:         def,
+			in:         rscDefOrGroup,
 			Help:       "Compression algorithm of the proxy",
 		},
 		{

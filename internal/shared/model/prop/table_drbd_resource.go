@@ -2,7 +2,7 @@ package prop
 
 // drbdResourceTable returns DRBD's resource-level options.
 func drbdResourceTable() []Property {
-	const ns, in = "DrbdOptions/Resource/", ctrl | node | def | res
+	const ns, in = "DrbdOptions/Resource/", ctrl | node | rscDefOrGroup | res
 	return []Property{
 		{Key: ns + "auto-promote", Constraint: yesNo(), Default: "yes", in: in,
 			Help: "Whether opening a device for writing promotes the node to Primary"},

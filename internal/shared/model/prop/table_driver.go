@@ -8,7 +8,7 @@ import (
 )
 
 // backingClasses is the set of classes on which options for backing volumes are set.
-const backingClasses = ctrl | node | pool | def | volume
+const backingClasses = ctrl | node | pool | rscDefOrGroup | volDefOrGroup
 
 // backing returns a constraint for the name of a volume group, thin pool, dataset or directory. A leading '-'
 // is not allowed, because the tools would parse the name as an option.
@@ -60,7 +60,7 @@ func driverTable() []Property {
 		},
 		{
 			Key:     "StorDriver/LvcreateType",
-			in:      pool | def | volume,
+			in:      pool | rscDefOrGroup | volDefOrGroup,
 			Default: "linear",
 			Constraint: oneOf("linear", "striped", "mirror", "raid0", "raid1", "raid4", "raid5", "raid6", "raid10",
 				"lzma", "lz4"),
@@ -111,7 +111,7 @@ func zfsTable() []Property {
 			Key:        "StorDriver/Zfs/RollbackStrategy",
 			Constraint: oneOf("Rollback", "Clone", "Dynamic"),
 			Default:    "Dynamic",
-			in:         ctrl | def,
+			in:         ctrl | rscDefOrGroup,
 			Help: "Whether a rollback uses zfs rollback, a clone of the snapshot, " +
 				"or the first of the two that is possible",
 			Deprecated: "It has no effect: the rollback method cannot be chosen.",
@@ -120,7 +120,7 @@ func zfsTable() []Property {
 			Key:        "StorDriver/Zfs/DeleteStrategy",
 			Constraint: oneOf("Delete", "Rename", "Dynamic"),
 			Default:    "Dynamic",
-			in:         ctrl | def,
+			in:         ctrl | rscDefOrGroup,
 			Help: "How a volume with snapshots is deleted: Delete fails, " +
 				"Rename keeps the volume under another name, and Dynamic deletes if possible and renames otherwise",
 		},

@@ -14,7 +14,7 @@ func mkfsOptions() Constraint {
 
 // fileSystemTable returns the settings for creating a file system on new volumes.
 func fileSystemTable() []Property {
-	const in = def | res | volume
+	const in = rscDefOrGroup | res | volDefOrGroup
 	return []Property{
 		{Key: "FileSystem/Type", Constraint: oneOf("ext4", "xfs"), in: in,
 			Help: "File system to create on a new volume"},
@@ -28,7 +28,7 @@ func fileSystemTable() []Property {
 
 // luksTable returns the options for encrypted volumes.
 func luksTable() []Property {
-	const in = ctrl | node | pool | def | res | volume
+	const in = ctrl | node | pool | rscDefOrGroup | res | volDefOrGroup
 	return []Property{
 		{
 			Key:        "StorDriver/LuksFormatOptions",
@@ -47,7 +47,7 @@ func luksTable() []Property {
 		{
 			Key:        "Encryption/Passphrase",
 			Constraint: text(),
-			in:         volume,
+			in:         volDefOrGroup,
 			Secret:     true,
 			Help:       "Passphrase of the volume, instead of a generated passphrase",
 		},

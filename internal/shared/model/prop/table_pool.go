@@ -2,7 +2,7 @@ package prop
 
 // poolTable returns the properties that select storage pools.
 func poolTable() []Property {
-	const in = node | def | res | volume | vol
+	const in = node | rscDefOrGroup | res | volDefOrGroup | replicaVol
 	return []Property{
 		{Key: "StorPoolName", Constraint: poolName(), in: in,
 			Help: "Storage pool for the data"},
@@ -27,7 +27,7 @@ func oversubscriptionTable() []Property {
 
 // throttleTable returns the I/O limits of devices.
 func throttleTable() []Property {
-	const in = ctrl | node | poolDef | pool | def | res | volume | vol
+	const in = ctrl | node | poolDef | pool | rscDefOrGroup | res | volDefOrGroup | replicaVol
 	return []Property{
 		{
 			Key:        "sys/fs/blkio_throttle_read",

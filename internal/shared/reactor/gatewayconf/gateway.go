@@ -124,9 +124,9 @@ func perAddress(t *model.Target, build func(suffix, cidr string) agent) (out []a
 
 // networkAgents returns the agents that block a port, add the addresses and unblock the port.
 func networkAgents(t *model.Target, port int) (blocks, addresses, unblocks []agent) {
-	return perAddress(t, func(n, cidr string) agent { return blockAgent("portblock"+n, cidr, port) }),
+	return perAddress(t, func(n, cidr string) agent { return portBlockAgent("portblock"+n, cidr, port) }),
 		perAddress(t, func(n, cidr string) agent { return serviceIPAgent("service_ip"+n, cidr) }),
-		perAddress(t, func(n, cidr string) agent { return unblockAgent(t, "portunblock"+n, cidr, port) })
+		perAddress(t, func(n, cidr string) agent { return portUnblockAgent(t, "portunblock"+n, cidr, port) })
 }
 
 // quoteTOML returns s as a TOML string, with every character escaped that could terminate it.
@@ -177,8 +177,8 @@ func splitCIDR(cidr string) (ip, bits string) {
 	return ip, bits
 }
 
-// privateMountAgent returns the agent that mounts volume 0.
-func privateMountAgent(t *model.Target, dev devicePathFunc) agent {
+// stateVolumeMountAgent returns the agent that mounts volume 0.
+func stateVolumeMountAgent(t *model.Target, dev devicePathFunc) agent {
 	return agent{"Filesystem", "fs_cluster_private", map[string]string{
 		"device":    dev(0),
 		"directory": privateDir + t.Definition,
@@ -187,9 +187,9 @@ func privateMountAgent(t *model.Target, dev devicePathFunc) agent {
 	}}
 }
 
-// blockAgent returns the agent that blocks a port during a failover. Its counterpart, unblockAgent, opens the
+// portBlockAgent returns the agent that blocks a port during a failover. Its counterpart, portUnblockAgent, opens the
 // port and sends TCP tickle ACKs, so that waiting clients reconnect.
-func blockAgent(name, cidr string, port int) agent {
+func portBlockAgent(name, cidr string, port int) agent {
 	ip, _ := splitCIDR(cidr)
 	return agent{"portblock", name, map[string]string{
 		"ip":       ip,
@@ -199,8 +199,8 @@ func blockAgent(name, cidr string, port int) agent {
 	}}
 }
 
-func unblockAgent(t *model.Target, name, cidr string, port int) agent {
-	a := blockAgent(name, cidr, port)
+func portUnblockAgent(t *model.Target, name, cidr string, port int) agent {
+	a := portBlockAgent(name, cidr, port)
 	a.params["action"], a.params["tickle_dir"] = "unblock", privateDir+t.Definition
 	return a
 }

@@ -12,17 +12,17 @@ import (
 
 const iscsiPort = 3260
 
-// SerialOf returns the SCSI serial number of a logical unit. VMware distinguishes units by its first eight
-// characters.
+// SerialOf returns the SCSI serial number of a logical unit. The serial number is eight characters long,
+// because VMware uses only the first eight characters to tell logical units apart.
 func SerialOf(iqn string, number int) string {
 	return fmt.Sprintf("%x", md5.Sum([]byte(iqn+"-"+strconv.Itoa(number))))[:8]
 }
 
 func iscsiAgents(t *model.Target, dev devicePathFunc) []agent {
-	out := []agent{privateMountAgent(t, dev)}
+	out := []agent{stateVolumeMountAgent(t, dev)}
 	var portals []string
 	for i, ip := range t.Addresses {
-		out = append(out, blockAgent(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
+		out = append(out, portBlockAgent(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
 		portals = append(portals, portal(ip, iscsiPort))
 	}
 	for i, ip := range t.Addresses {
@@ -50,7 +50,7 @@ func iscsiAgents(t *model.Target, dev devicePathFunc) []agent {
 			}}))
 	}
 	for i, ip := range t.Addresses {
-		out = append(out, unblockAgent(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))
+		out = append(out, portUnblockAgent(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))
 	}
 	return out
 }

@@ -21,7 +21,7 @@ const Ganesha = "ganesha"
 func nfsAgents(t *model.Target, dev devicePathFunc) []agent {
 	blocks, addresses, unblocks := networkAgents(t, nfsPort)
 	exports := slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return v.Number == 0 })
-	mounts := []agent{privateMountAgent(t, dev)}
+	mounts := []agent{stateVolumeMountAgent(t, dev)}
 	for _, v := range exports {
 		mounts = append(mounts, agent{"Filesystem", fmt.Sprintf("fs_%d", v.Number), map[string]string{
 			"device":    dev(v.Number),

@@ -67,7 +67,7 @@ func PortIDs(t *model.Target) (out []string) {
 func nvmeAgents(t *model.Target, dev devicePathFunc) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
 	blocks, addresses, unblocks := networkAgents(t, nvmePort)
-	out := slices.Concat(blocks, []agent{privateMountAgent(t, dev)}, addresses,
+	out := slices.Concat(blocks, []agent{stateVolumeMountAgent(t, dev)}, addresses,
 		[]agent{{"nvmet-subsystem", "subsys", map[string]string{
 			"nqn":    t.ID,
 			"serial": hex.EncodeToString(serial[:8]),

@@ -142,7 +142,7 @@ func (b *Bucket) Open(ctx context.Context, key string, from int64) (io.ReadClose
 	var opts minio.GetObjectOptions
 	if from > 0 {
 		if err := opts.SetRange(from, 0); err != nil {
-			return nil, fmt.Errorf("read object %s from byte %d: %w", key, from, err)
+			return nil, fmt.Errorf("cannot read object %s from byte %d: %w", key, from, err)
 		}
 	}
 	r, _, _, err := b.core.GetObject(ctx, b.bucket, key, opts)

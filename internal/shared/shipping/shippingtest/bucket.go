@@ -183,7 +183,7 @@ func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data [
 	defer b.mu.Unlock()
 	u, ok := b.uploads[id]
 	if !ok || u.key != key {
-		return "", fmt.Errorf("upload %s: %w", id, shipping.ErrNotFound)
+		return "", fmt.Errorf("cannot upload %s: %w", id, shipping.ErrNotFound)
 	}
 	if sha256.Sum256(data) != sum {
 		return "", errors.New("the checksum is wrong")
@@ -200,7 +200,7 @@ func (b *Bucket) CompleteUpload(ctx context.Context, key, id string, tags []stri
 	defer b.mu.Unlock()
 	u, ok := b.uploads[id]
 	if !ok {
-		return fmt.Errorf("upload %s: %w", id, shipping.ErrNotFound)
+		return fmt.Errorf("cannot upload %s: %w", id, shipping.ErrNotFound)
 	}
 	var all []byte
 	for i, tag := range tags {

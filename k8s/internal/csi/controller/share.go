@@ -51,7 +51,7 @@ func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
 			Props:        map[string]string{propFS: DefaultFS},
 		}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
-		return rpcError(err, "cannot define the NFS state volume of volume %s", spec.id)
+		return rpcError(err, "volume %s: cannot create the additional volume for the NFS server's state", spec.id)
 	}
 	return nil
 }

@@ -216,7 +216,7 @@ func TestRejectedByController(t *testing.T) {
 	}{
 		{"fsOpts", "-d /etc", codes.InvalidArgument, "is not allowed"},
 		{"resourceGroup", "../nodes", codes.InvalidArgument, "not a valid resource group name"},
-		{"storagePool", "missing", codes.ResourceExhausted, "Cause: the pool is not in the list"},
+		{"storagePool", "missing", codes.ResourceExhausted, "Cause: the pool is not one of the requested pools"},
 	} {
 		_, err := c.CreateVolume(t.Context(), newRequest("pvc-1", "n1", map[string]string{
 			"layerList": "storage",

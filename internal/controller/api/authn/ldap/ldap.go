@@ -62,7 +62,7 @@ func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]
 	dialer := &net.Dialer{Timeout: timeout}
 	conn, err := ldap.DialURL(d.cfg.URI, ldap.DialWithDialer(dialer))
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", d.cfg.URI, err)
+		return nil, fmt.Errorf("cannot connect to %s: %w", d.cfg.URI, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -74,7 +74,7 @@ func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]
 		return nil, errors.Join(authn.ErrInvalidCredentials, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("bind to %s: %w", d.cfg.URI, err)
+		return nil, fmt.Errorf("cannot bind to %s: %w", d.cfg.URI, err)
 	}
 	if err := d.checkFilter(conn, user); err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (d *Directory) search(conn *ldap.Conn, user string, attrs []string) (*ldap.
 		return &ldap.SearchResult{}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("search for the user with ldap.search_filter: %w", err)
+		return nil, fmt.Errorf("cannot search for the user with ldap.search_filter: %w", err)
 	}
 	return found, nil
 }
@@ -126,7 +126,7 @@ func (d *Directory) findEntry(conn *ldap.Conn, dn, user string) (*ldap.Entry, er
 	}
 	if err != nil && !ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights,
 		ldap.LDAPResultInvalidDNSyntax) {
-		return nil, fmt.Errorf("read the user's groups: %w", err)
+		return nil, fmt.Errorf("cannot read the user's groups: %w", err)
 	}
 	if !strings.Contains(d.cfg.SearchFilter, userPlaceholder) {
 		return nil, nil

@@ -24,7 +24,7 @@ const (
 
 // Routes returns the backup endpoints.
 func Routes() []routes.Route {
-	return append(linstorRoutes(), []routes.Route{
+	return slices.Concat(linstorRoutes(), shippingRoutes(), []routes.Route{
 		{Method: "GET", Path: path, NeedsCatalog: true, Read: list},
 		{
 			Method:  "POST",
@@ -56,6 +56,29 @@ func Routes() []routes.Route {
 			NoWait:       true,
 		},
 		{
+			Method: "POST",
+			Path:   path + "/abort",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.BackupAbort],
+			Write:  abort,
+			NoWait: true,
+		},
+		{
+			Method:       "POST",
+			Path:         path + "/info",
+			NeedsCatalog: true,
+			Body:         routes.New[v1.BackupInfoRequest],
+			Read:         restoreInfo,
+		},
+		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
+		{Method: "GET", Path: "/view/backup/queue", Read: listQueue},
+	})
+}
+
+// shippingRoutes returns the endpoints for transfers between clusters.
+func shippingRoutes() []routes.Route {
+	return []routes.Route{
+		{
 			Method:  "POST",
 			Path:    path + "/ship",
 			Success: 201,
@@ -75,24 +98,7 @@ func Routes() []routes.Route {
 		},
 		{Method: "GET", Path: receivePath + "/{id}", Read: receiveStatus},
 		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: abortReceive, NoWait: true},
-		{
-			Method: "POST",
-			Path:   path + "/abort",
-			Mask:   mask | v1.MaskModify,
-			Body:   routes.New[v1.BackupAbort],
-			Write:  abort,
-			NoWait: true,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/info",
-			NeedsCatalog: true,
-			Body:         routes.New[v1.BackupInfoRequest],
-			Read:         restoreInfo,
-		},
-		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{Method: "GET", Path: "/view/backup/queue", Read: listQueue},
-	}...)
+	}
 }
 
 // findS3Remote returns the S3 remote named in a request and checks that its credentials can be used.

@@ -125,7 +125,7 @@ func reencryptForTransfer(w *model.World, m *backupmanifest.Manifest, random mas
 	passphrase := fmt.Sprintf("%x", random(32))
 	transferKey, record, err := masterkey.New(passphrase, random)
 	if err != nil {
-		return "", fmt.Errorf("generate a key for a transfer: %w", err)
+		return "", fmt.Errorf("cannot generate a key for a transfer: %w", err)
 	}
 	for i := range layer.Volumes {
 		v := &layer.Volumes[i]
@@ -134,7 +134,7 @@ func reencryptForTransfer(w *model.World, m *backupmanifest.Manifest, random mas
 			v.Password, err = transferKey.Encrypt(plain, random)
 		}
 		if err != nil {
-			return "", fmt.Errorf("encrypt the passphrase of volume %d for a transfer: %w", v.Number, err)
+			return "", fmt.Errorf("cannot encrypt the passphrase of volume %d for a transfer: %w", v.Number, err)
 		}
 	}
 	m.LUKS = &backupmanifest.LUKS{Key: record.Key, Hash: record.Hash, Salt: record.Salt, Derivation: record.Derivation}

@@ -180,7 +180,8 @@ func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	in := *r.Body.(*v1.GatewayTarget)
 	if len(in.Volumes) > 0 || in.ResourceGroup != "" {
 		return nil, invalidFieldError("volumes", "this endpoint changes only addresses, clients and passwords",
-			"Change volumes individually, and the group with 'resource-definition modify'.")
+			"Add, resize or delete each volume with a separate request. "+
+				"To change the resource group, use 'resource-definition modify'.")
 	}
 	return p.change(tx, r, func(t *model.Target) error {
 		// Omitted fields keep their values.

@@ -12,7 +12,7 @@ import (
 
 func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.ForSnapshots(t, nil)
+		c := clustertest.NewSnapshotFixture(t, nil)
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "both"})
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "only", Nodes: []string{"n1"}})

@@ -23,8 +23,9 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.WithDRBD(t, 3)
 				defer c.Close()
-				// Node n3 gets no replica of "none", the tiebreaker of "vote" and the only replica of
-				// "first".
+				// Each resource is named after what n3 holds at first: no replica ("none"), the tiebreaker
+				// ("vote"), or nothing because the resource has no replicas yet and n3 will get the first
+				// ("first").
 				noTiebreaker := map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "False"}
 				c.DefineResource("none", noTiebreaker)
 				c.DefineResource("vote", nil)
@@ -62,6 +63,7 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 			c.ExpectRejected("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true},
 				keyAutoplaceTarget, "storage pool")
 			_, resp := c.Call("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
+			// The LINSTOR driver of the cloud platform OpenNebula searches the response for this text.
 			if !strings.Contains(string(resp), "Autoplacer could not find diskful") {
 				t.Errorf("OpenNebula would not recognize this response: %s", resp)
 			}

@@ -165,7 +165,8 @@ func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string)
 		if to, inProgress := restoring.ReplicaInProgress(w, s, n); inProgress {
 			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 				Because("resource '%s' is being restored from it on node '%s'", to.Definition, n).
-				Fix("Repeat the command when 'resource list -r %s' shows it as created, or delete that resource first.",
+				Fix("Wait until the restore has finished (see 'resource list -r %s') and repeat the "+
+					"command, or delete that resource first.",
 					to.Definition).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
 		}

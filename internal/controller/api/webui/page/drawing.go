@@ -35,13 +35,15 @@ type Line struct {
 // maxDrawnReplicas is the largest number of replicas that a drawing can show legibly.
 const maxDrawnReplicas = 8
 
-// draw returns the diagram of a volume, or nil if it has fewer than two or too many replicas.
+// draw returns the diagram of a resource definition, or nil if the number of its replicas is not between 2
+// and maxDrawnReplicas.
 func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 	rs := replica.Replicas(w, d.Name)
 	if len(rs) < 2 || len(rs) > maxDrawnReplicas {
 		return nil
 	}
 	out := &Drawing{}
+	// Place the replicas on an ellipse, starting at the top. Two replicas are placed side by side instead.
 	for i, r := range rs {
 		angle := 2*math.Pi*float64(i)/float64(len(rs)) - math.Pi/2
 		if len(rs) == 2 {
@@ -90,10 +92,10 @@ func linkTone(w *model.World, a, b *model.Resource) Tone {
 			if l.State != drbd.Connected {
 				return ToneBad
 			}
-			tone = ToneQuiet
+			tone = ToneHealthy
 			for _, v := range l.Volumes {
 				if drbd.IsSyncTarget(v.Replication) || v.Replication == drbd.SyncSource {
-					return ToneWorking
+					return ToneInProgress
 				}
 			}
 		}

@@ -27,11 +27,11 @@ func ShowExports(f Facts) Exports {
 			Node:      gateway.ActiveNode(f.World, t),
 			Addresses: JoinWithAnd(t.Addresses),
 			Stopped:   t.Stopped,
-			Label:     Label{ToneQuiet, "good", "served"},
+			Label:     Label{ToneHealthy, "good", "served"},
 		}
 		switch {
 		case t.Stopped:
-			row.Label = Label{ToneQuiet, "none", "stopped"}
+			row.Label = Label{ToneHealthy, "none", "stopped"}
 		case row.Node == "":
 			row.Label = Label{ToneBad, "bad", "not served"}
 		}

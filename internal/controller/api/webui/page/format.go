@@ -83,5 +83,5 @@ func usageTone(percent float64) Tone {
 	case percent >= alerts.FillWarningPercent:
 		return ToneAttention
 	}
-	return ToneQuiet
+	return ToneHealthy
 }

@@ -19,11 +19,11 @@ type Tone string
 
 // Tones. Healthy objects are shown without color, which is reserved for objects that need attention.
 const (
-	ToneQuiet     Tone = "quiet"
-	ToneWorking   Tone = "working"
-	ToneAttention Tone = "attention"
-	ToneBad       Tone = "bad"
-	ToneUnknown   Tone = "unknown"
+	ToneHealthy    Tone = "quiet"
+	ToneInProgress Tone = "working"
+	ToneAttention  Tone = "attention"
+	ToneBad        Tone = "bad"
+	ToneUnknown    Tone = "unknown"
 )
 
 // Label displays a state as an icon and a text.

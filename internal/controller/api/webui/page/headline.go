@@ -40,7 +40,7 @@ func headline(f Facts) (Label, string) {
 	}
 	switch {
 	case total == 0:
-		return Label{ToneQuiet, "none", "There are no volumes yet."}, nodesOnline
+		return Label{ToneHealthy, "none", "There are no volumes yet."}, nodesOnline
 	case r.Unavailable > 0:
 		return Label{ToneBad, "bad", sentence(r.Unavailable, "is unavailable", "are unavailable")}, nodesOnline
 	case extra.suspended > 0:
@@ -71,10 +71,10 @@ func headline(f Facts) (Label, string) {
 		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting for %s to report.",
 			FormatCount(n.Pending, "node"))}, nodesOnline
 	case r.Syncing > 0:
-		return Label{ToneWorking, "working", fmt.Sprintf("All data is accessible; %s %s syncing.",
+		return Label{ToneInProgress, "working", fmt.Sprintf("All data is accessible; %s %s syncing.",
 			FormatCount(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
 	case total == 1:
-		return Label{ToneQuiet, "good", "The volume is healthy."}, nodesOnline
+		return Label{ToneHealthy, "good", "The volume is healthy."}, nodesOnline
 	}
-	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes are healthy.", FormatNumber(total))}, nodesOnline
+	return Label{ToneHealthy, "good", fmt.Sprintf("All %s volumes are healthy.", FormatNumber(total))}, nodesOnline
 }

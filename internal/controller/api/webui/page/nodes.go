@@ -94,17 +94,17 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 func nodeLabel(w *model.World, n *model.Node) Label {
 	switch {
 	case n.Deleting != nil:
-		return Label{ToneWorking, "working", "Deleting"}
+		return Label{ToneInProgress, "working", "Deleting"}
 	case n.Evicted:
 		return Label{ToneAttention, "attention", "Evicted"}
 	case !n.Type.HasSatellite():
-		return Label{ToneQuiet, "none", "No satellite"}
+		return Label{ToneHealthy, "none", "No satellite"}
 	case w.Online(n.Name) && n.Evacuating:
-		return Label{ToneWorking, "working", "Evacuating"}
+		return Label{ToneInProgress, "working", "Evacuating"}
 	case w.Online(n.Name) && isInMaintenance(n):
-		return Label{ToneQuiet, "none", "In maintenance"}
+		return Label{ToneHealthy, "none", "In maintenance"}
 	case w.Online(n.Name):
-		return Label{ToneQuiet, "good", "Online"}
+		return Label{ToneHealthy, "good", "Online"}
 	case alerts.IsNodePending(w, n.Name):
 		return Label{ToneUnknown, "unknown", "Connecting"}
 	}
@@ -119,7 +119,7 @@ func riskLabel(x alerts.Risk) Label {
 	case x.NoQuorum > 0:
 		return Label{ToneAttention, "", FormatCount(x.NoQuorum, "volume") + " without quorum"}
 	}
-	return Label{ToneQuiet, "", "no outage"}
+	return Label{ToneHealthy, "", "no outage"}
 }
 
 func poolsOn(w *model.World, node string) []PoolRow {
@@ -139,7 +139,7 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 		Name:        p.Name,
 		Kind:        string(p.Kind),
 		Thin:        p.Thin(),
-		Tone:        ToneQuiet,
+		Tone:        ToneHealthy,
 		Backing:     p.Props[model.KeyPoolBacking],
 		ReservedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB,
 	}
@@ -275,7 +275,7 @@ func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
 	}
 	switch {
 	case replicas == 0:
-		return Label{ToneQuiet, "good", "This node stores no data."}
+		return Label{ToneHealthy, "good", "This node stores no data."}
 	case len(x.NoData) > 0:
 		return Label{ToneAttention, "attention", FormatCount(len(x.NoData), "volume") + " would be unavailable" + until}
 	case len(x.NoQuorum) > 0:
@@ -284,10 +284,10 @@ func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
 		}
 	case len(x.InUse) > 0:
 		return Label{
-			ToneQuiet, "good",
+			ToneHealthy, "good",
 			fmt.Sprintf("All data remains accessible, but the applications that use %s on this node would have to be "+
 				"started on another node.", FormatCount(len(x.InUse), "volume")),
 		}
 	}
-	return Label{ToneQuiet, "good", "All data remains accessible."}
+	return Label{ToneHealthy, "good", "All data remains accessible."}
 }

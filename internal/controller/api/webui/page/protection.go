@@ -149,7 +149,7 @@ func activeTransfers(f Facts, text string) []TransferRow {
 }
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
-	row := ProtectedRow{Name: d.Name, Next: next, Tone: ToneQuiet}
+	row := ProtectedRow{Name: d.Name, Next: next, Tone: ToneHealthy}
 	for s := range w.Snapshots.Under(d.Name) {
 		if created := snapshotOf(s).Created; !created.IsZero() {
 			row.Snapshots++
@@ -200,7 +200,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 func protectionHeadline(total, unprotected, failed int) Label {
 	switch {
 	case total == 0:
-		return Label{ToneQuiet, "none", "There are no volumes yet."}
+		return Label{ToneHealthy, "none", "There are no volumes yet."}
 	case failed > 0:
 		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s failed.", FormatCount(failed, "volume"))}
 	case unprotected == total:
@@ -211,7 +211,7 @@ func protectionHeadline(total, unprotected, failed int) Label {
 		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.",
 			FormatNumber(unprotected), FormatCount(total, "volume"))}
 	}
-	return Label{ToneQuiet, "good", "All volumes are backed up."}
+	return Label{ToneHealthy, "good", "All volumes are backed up."}
 }
 
 func describeTransfer(t *model.Transfer) string {

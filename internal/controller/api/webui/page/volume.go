@@ -71,13 +71,13 @@ type Snapshot struct {
 // Setting is a property and the object on which it is set.
 type Setting struct {
 	Key, Value, From string
-	// ReadOnly settings are managed by the cluster.
+	// ReadOnlyReason settings are managed by the cluster.
 	ReadOnly bool
 }
 
 func newSetting(class prop.Class, key, value, from string) Setting {
 	p, known := prop.Find(class, key)
-	return Setting{Key: key, Value: value, From: from, ReadOnly: known && p.ReadOnly != ""}
+	return Setting{Key: key, Value: value, From: from, ReadOnly: known && p.ReadOnlyReason != ""}
 }
 
 // ShowVolume builds the page of a volume. It returns false if the volume does not exist.

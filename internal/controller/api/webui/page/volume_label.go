@@ -11,7 +11,7 @@ import (
 func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	switch {
 	case d.Deleting != nil:
-		return Label{ToneWorking, "working", "Deleting"}
+		return Label{ToneInProgress, "working", "Deleting"}
 	case h.StandAlone:
 		return Label{ToneBad, "bad", "Disconnected"}
 	case len(h.Suspended) > 0:
@@ -30,9 +30,9 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	case alerts.StateUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}
 	case alerts.StateSyncing:
-		return Label{ToneWorking, "working", "Syncing"}
+		return Label{ToneInProgress, "working", "Syncing"}
 	case alerts.StateCreating:
-		return Label{ToneWorking, "working", "Creating"}
+		return Label{ToneInProgress, "working", "Creating"}
 	case alerts.StatePending:
 		return Label{ToneUnknown, "unknown", "Waiting for nodes"}
 	case alerts.StateEmpty:
@@ -42,7 +42,7 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 		return Label{ToneUnknown, "none", "Not placed"}
 	case alerts.StateHealthy:
 	}
-	return Label{ToneQuiet, "good", "Healthy"}
+	return Label{ToneHealthy, "good", "Healthy"}
 }
 
 // replicaLabel returns the label for the state of a diskful replica.
@@ -51,9 +51,9 @@ func replicaLabel(c alerts.ReplicaState) Label {
 	case alerts.ReplicaUnreplicated:
 		return Label{ToneAttention, "attention", "not replicated"}
 	case alerts.ReplicaCreating:
-		return Label{ToneWorking, "working", "creating"}
+		return Label{ToneInProgress, "working", "creating"}
 	case alerts.ReplicaSyncing:
-		return Label{ToneWorking, "working", "syncing"}
+		return Label{ToneInProgress, "working", "syncing"}
 	case alerts.ReplicaPending:
 		return Label{ToneUnknown, "unknown", "waiting for node"}
 	case alerts.ReplicaOffline:
@@ -64,7 +64,7 @@ func replicaLabel(c alerts.ReplicaState) Label {
 		return Label{ToneAttention, "attention", "not up to date"}
 	case alerts.ReplicaHealthy:
 	}
-	return Label{ToneQuiet, "good", "up to date"}
+	return Label{ToneHealthy, "good", "up to date"}
 }
 
 // severity returns the sort order of a tone. Lower values need more attention.
@@ -74,11 +74,11 @@ func severity(t Tone) int {
 		return 0
 	case ToneAttention:
 		return 1
-	case ToneWorking:
+	case ToneInProgress:
 		return 2
 	case ToneUnknown:
 		return 3
-	case ToneQuiet:
+	case ToneHealthy:
 	}
 	return 4
 }

@@ -108,7 +108,7 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		if filter.State == "alerts" && severity(l.Tone) > 1 {
 			continue
 		}
-		if filter.State == "busy" && l.Tone != ToneWorking {
+		if filter.State == "busy" && l.Tone != ToneInProgress {
 			continue
 		}
 		x := match{d: d, h: h, l: l}
@@ -206,13 +206,13 @@ func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) Vo
 func disklessLabel(r *model.Resource) Label {
 	switch {
 	case r.Deleting != nil:
-		return Label{ToneWorking, "working", "deleting"}
+		return Label{ToneInProgress, "working", "deleting"}
 	case r.Inactive:
 		return Label{ToneUnknown, "none", "inactive"}
 	case replica.IsRemovingDisk(r):
-		return Label{ToneWorking, "working", "removing disk"}
+		return Label{ToneInProgress, "working", "removing disk"}
 	case r.Diskless == model.Tiebreaker:
-		return Label{ToneQuiet, "none", "tiebreaker"}
+		return Label{ToneHealthy, "none", "tiebreaker"}
 	}
-	return Label{ToneQuiet, "none", "diskless"}
+	return Label{ToneHealthy, "none", "diskless"}
 }

@@ -33,11 +33,11 @@ type Templates struct {
 func New(files fs.FS, version string) (*Templates, error) {
 	base, err := template.New("").Funcs(funcs(version)).ParseFS(files, "html/_*.html")
 	if err != nil {
-		return nil, fmt.Errorf("parse the shared templates: %w", err)
+		return nil, fmt.Errorf("cannot parse the shared templates: %w", err)
 	}
 	names, err := fs.Glob(files, "html/[a-z]*.html")
 	if err != nil {
-		return nil, fmt.Errorf("list the templates: %w", err)
+		return nil, fmt.Errorf("cannot list the templates: %w", err)
 	}
 	t := &Templates{pages: map[string]*template.Template{}}
 	for _, n := range names {
@@ -46,7 +46,7 @@ func New(files fs.FS, version string) (*Templates, error) {
 			tmpl, err = tmpl.ParseFS(files, n)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("parse template %s: %w", n, err)
+			return nil, fmt.Errorf("cannot parse template %s: %w", n, err)
 		}
 		t.pages[strings.TrimSuffix(path.Base(n), ".html")] = tmpl
 	}
@@ -61,7 +61,7 @@ func (t *Templates) Render(name string, f page.Frame) ([]byte, error) {
 	}
 	var out bytes.Buffer
 	if err := tmpl.ExecuteTemplate(&out, "frame", f); err != nil {
-		return nil, fmt.Errorf("render page %q: %w", name, err)
+		return nil, fmt.Errorf("cannot render page %q: %w", name, err)
 	}
 	html := bytes.Map(replaceInvisible, out.Bytes())
 	if f.ReadOnly {

@@ -46,7 +46,7 @@ func (t *Tree) Flush() error {
 			Argv:  []string{"sh", "-e"},
 			Stdin: []byte(putFunc + t.changes.String()),
 		}); err != nil {
-			t.err = fmt.Errorf("configure the kernel's %s: %w", t.subject, err)
+			t.err = fmt.Errorf("cannot configure the kernel's %s: %w", t.subject, err)
 		}
 	}
 	t.changes.Reset()

@@ -61,7 +61,7 @@ func Stop(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string)
 func IsRunning(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (bool, error) {
 	table, err := h.ReadFile(ctx, "/proc/mounts")
 	if err != nil {
-		return false, fmt.Errorf("list the mounted file systems: %w", err)
+		return false, fmt.Errorf("cannot list the mounted file systems: %w", err)
 	}
 	device := ""
 	for line := range strings.Lines(string(table)) {

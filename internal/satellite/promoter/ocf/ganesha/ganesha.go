@@ -52,7 +52,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 	}
 	conf, log := runtimeFile(resource, ".conf"), "/var/log/holdfast-nfs."+resource+".log"
 	if err := h.WriteFile(ctx, hostio.File{Path: conf, Data: []byte(text)}); err != nil {
-		return fmt.Errorf("write %s: %w", conf, err)
+		return fmt.Errorf("cannot write %s: %w", conf, err)
 	}
 	if err := makeDirSync(ctx, h, a.Param("recovery_dir")); err != nil {
 		return err
@@ -152,7 +152,7 @@ func serverPID(ctx context.Context, h hostio.Host, resource string) (string, err
 		data, err = h.ReadFile(ctx, "/proc/"+pid+"/cmdline")
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("find the NFS server process: %w", err)
+		return "", fmt.Errorf("cannot find the NFS server process: %w", err)
 	}
 	if !strings.Contains(string(data), runtimeFile(resource, ".conf")) {
 		return "", nil

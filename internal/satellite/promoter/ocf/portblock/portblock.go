@@ -48,7 +48,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 		return err
 	}
 	if err := h.WriteFile(ctx, hostio.File{Path: markerFile(a, resource)}); err != nil {
-		return fmt.Errorf("record the state of the port: %w", err)
+		return fmt.Errorf("cannot record the state of the port: %w", err)
 	}
 	if a.Param("action") == unblock {
 		return sendTickleACKs(ctx, h, a)
@@ -149,7 +149,7 @@ func recordConnections(ctx context.Context, h hostio.Host, a *reactor.Agent) err
 		return nil
 	}
 	if err := h.WriteFile(ctx, hostio.File{Path: file, Data: current}); err != nil {
-		return fmt.Errorf("record the connected clients: %w", err)
+		return fmt.Errorf("cannot record the connected clients: %w", err)
 	}
 	return nil
 }

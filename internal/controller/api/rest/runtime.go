@@ -18,10 +18,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// registerLiveRoutes registers the endpoints that are not pure functions of the state because they query the
-// controller process or a satellite.
-func (s *Server) registerLiveRoutes() {
-	handle := func(pattern string, f func(*http.Request) (any, error)) {
+// registerRuntimeRoutes registers the endpoints that need more than the cluster state, because they query or
+// change the running controller process or a satellite. handleJSON registers a function whose result is sent
+// as JSON; s.handle registers a handler that writes its own response.
+func (s *Server) registerRuntimeRoutes() {
+	handleJSON := func(pattern string, f func(*http.Request) (any, error)) {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.handle(method+" /v1"+path, func(w http.ResponseWriter, r *http.Request) {
 			body, err := f(r)
@@ -32,34 +33,34 @@ func (s *Server) registerLiveRoutes() {
 			s.write(w, http.StatusOK, body)
 		})
 	}
-	handle("GET /controller/version", s.version)
-	handle("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
-	handle("GET /controller/comparison", s.compare)
+	handleJSON("GET /controller/version", s.version)
+	handleJSON("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
+	handleJSON("GET /controller/comparison", s.compare)
 	s.handle("PUT /v1/controller/comparison", s.leaveSafeMode)
-	handle("GET /error-reports", s.listReports)
-	handle("GET /journal", func(r *http.Request) (any, error) {
+	handleJSON("GET /error-reports", s.listReports)
+	handleJSON("GET /journal", func(r *http.Request) (any, error) {
 		return routes.Page(&routes.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil
 	})
-	handle("GET /error-reports/{reportid}", s.getReport)
-	handle("GET /stats/error-reports", func(*http.Request) (any, error) {
+	handleJSON("GET /error-reports/{reportid}", s.getReport)
+	handleJSON("GET /stats/error-reports", func(*http.Request) (any, error) {
 		return v1.ErrorReportStats{Count: int64(len(s.cfg.Reports.List()))}, nil
 	})
-	handle("GET /physical-storage", s.listAllDevices)
-	handle("GET /physical-storage/{node}", s.listNodeDevices)
-	handle("GET /nodes/{node}/config", s.nodeConfig)
-	handle("GET /explain/resources/{resource}", s.explainResource)
-	handle("GET /explain/nodes/{node}", s.explainNode)
-	handle("GET /status", func(*http.Request) (any, error) { return alerts.Status(s.cfg.Engine.World()), nil })
-	handle("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
-	handle("GET /doctor", s.diagnoseAll)
-	handle("GET /resource-definitions/{resource}/doctor", s.diagnoseResource)
+	handleJSON("GET /physical-storage", s.listAllDevices)
+	handleJSON("GET /physical-storage/{node}", s.listNodeDevices)
+	handleJSON("GET /nodes/{node}/config", s.nodeConfig)
+	handleJSON("GET /explain/resources/{resource}", s.explainResource)
+	handleJSON("GET /explain/nodes/{node}", s.explainNode)
+	handleJSON("GET /status", func(*http.Request) (any, error) { return alerts.Status(s.cfg.Engine.World()), nil })
+	handleJSON("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
+	handleJSON("GET /doctor", s.diagnoseAll)
+	handleJSON("GET /resource-definitions/{resource}/doctor", s.diagnoseResource)
 	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.repairResource)
-	handle("GET /files/{file}/check/{node}", s.checkFile)
-	handle("GET /files/{file}/status/{node}", s.fileStatus)
-	handle("GET /space-report", func(*http.Request) (any, error) {
+	handleJSON("GET /files/{file}/check/{node}", s.checkFile)
+	handleJSON("GET /files/{file}/status/{node}", s.fileStatus)
+	handleJSON("GET /space-report", func(*http.Request) (any, error) {
 		return map[string]string{"reportText": space.Report(s.cfg.Engine.World(), s.cfg.Now())}, nil
 	})
-	handle("POST /nodes/exec/drbd-reactorctl/{verb}", s.runReactorCommand)
+	handleJSON("POST /nodes/exec/drbd-reactorctl/{verb}", s.runReactorCommand)
 	s.handle("GET /v1/sos-report", s.createSOS)
 	s.handle("GET /v1/sos-report/download", s.downloadSOS)
 	s.handle("POST /v1/controller/backup/db", s.backupDatabase)
@@ -75,9 +76,9 @@ func (s *Server) registerLiveRoutes() {
 	s.handle("GET /metrics/scrape-target", s.serveScrapeTargets)
 }
 
-// respondDone writes the response to a request that affects only this process. For a dry run, it writes a
-// plan.
-func (s *Server) respondDone(w http.ResponseWriter, r *http.Request, mask v1.Code, rc v1.ApiCallRc) {
+// respondOrPlan responds with rc to a request that affects only this process. For a dry run, it responds with
+// a plan that contains rc.
+func (s *Server) respondOrPlan(w http.ResponseWriter, r *http.Request, mask v1.Code, rc v1.ApiCallRc) {
 	if isDryRun(r) {
 		rc.RetCode = applyMask(rc.RetCode, mask)
 		s.write(w, http.StatusOK, v1.Plan{Messages: []v1.ApiCallRc{rc}})
@@ -166,7 +167,7 @@ func (s *Server) deleteReports(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	n := s.deleteMatchingReports(r, func(e v1.ErrorReport) bool { return matchesDeleteRequest(e, in) })
-	s.respondDone(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
+	s.respondOrPlan(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
 }
 
 func matchesDeleteRequest(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
@@ -193,7 +194,7 @@ func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	if n == 0 {
 		rc = apicall.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
 	}
-	s.respondDone(w, r, v1.MaskDelete, rc)
+	s.respondOrPlan(w, r, v1.MaskDelete, rc)
 }
 
 func (s *Server) findNode(r *http.Request) (*model.Node, error) {
@@ -212,7 +213,7 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if n.Evicted {
-		s.respondDone(w, r, mask, v1.ApiCallRc{
+		s.respondOrPlan(w, r, mask, v1.ApiCallRc{
 			RetCode:    v1.WarnNodeEvicted,
 			Message:    "Node '" + n.Name + "' is evicted and will not be reconnected.",
 			Correction: "Use 'node restore " + n.Name + "' first.",
@@ -222,7 +223,7 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 	if !isDryRun(r) {
 		s.cfg.Satellites.Reconnect(n.Name)
 	}
-	s.respondDone(w, r, mask, apicall.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
+	s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
 }
 
 func offlineError(w *model.World, n string) error {
@@ -248,7 +249,7 @@ const listDevicesTimeout = 30 * time.Second
 
 func (s *Server) version(*http.Request) (any, error) {
 	out := s.cfg.Version
-	if a := s.cfg.Engine.World().Authority(); a != nil {
+	if a := s.cfg.Engine.World().ClusterCA(); a != nil {
 		out.Cluster = a.Cluster
 	}
 	return out, nil
