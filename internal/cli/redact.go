@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -13,13 +14,18 @@ const redactedWord = "…"
 var secretFields = []string{
 	"passphrase", "new_passphrase", "old_passphrase", "volume_passphrases",
 	"secret_key", "access_key", "token", "password", "secret", "drbd_secret",
+	"DrbdOptions/Net/shared-secret",
 }
+
+// urlPassword matches the user and password in a URL within a JSON string.
+var urlPassword = regexp.MustCompile(`(://[^/:@"]*):[^/"]*@`)
 
 // redact masks the secrets in a request body. A body without secrets is returned unchanged.
 func redact(path string, body []byte) string {
 	if strings.HasSuffix(path, "/encryption/passphrase") && len(body) > 0 && body[0] == '"' {
 		return `"` + redactedWord + `"`
 	}
+	body = urlPassword.ReplaceAll(body, []byte("$1:"+redactedWord+"@"))
 	bodyHasField := func(f string) bool { return strings.Contains(string(body), `"`+f+`"`) }
 	var v any
 	if !slices.ContainsFunc(secretFields, bodyHasField) || json.Unmarshal(body, &v) != nil || !maskSecrets(v) {

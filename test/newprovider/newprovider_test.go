@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	row = `{Kind: "PAPER", Word: "paper", Backing: directory, Families: []string{"paper"}, Traits: ` +
+	row = `{Kind: "PAPER", CLIName: "paper", Backing: directory, Families: []string{"paper"}, Traits: ` +
 		`Implemented | Thin | ZeroFilled},`
 	line = `paper.New(), `
 )

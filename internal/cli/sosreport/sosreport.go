@@ -58,6 +58,9 @@ func reportArgs(s *args.Spec) {
 }
 
 func requestOptions(c *cli.Call) ([]client.Option, error) {
+	if c.Globals.DryRun {
+		return nil, cli.Exitf(cli.ExitArgs, "Error: 'sos-report' does not support --dry-run; nothing was done")
+	}
 	opts := []client.Option{client.Filter("nodes", c.Args.List("nodes")...),
 		client.Filter("rscs", c.Args.List("resources")...),
 		client.Filter("exclude", c.Args.List("exclude-nodes")...)}

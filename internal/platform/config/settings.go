@@ -99,7 +99,7 @@ func (s *settings) unknownKey(key, source string) Problem {
 		Source:  source,
 		Key:     key,
 		Message: "is not a known setting",
-		Fix:     "remove it; 'config show' lists all settings",
+		Fix:     "find the right name with 'config show', or remove it",
 	}
 	keys := make([]string, len(s.fields))
 	for i, f := range s.fields {

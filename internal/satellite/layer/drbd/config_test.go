@@ -181,7 +181,7 @@ func TestConfigRejectsInvalidResources(t *testing.T) {
 		"no TCP port":                func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
 		"no address":                 func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
 		"IPv4 and an IPv6":           func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
-		"is a client":                func(r *drbdlayer.Resource) { r.Nodes[2].NonVoting = true },
+		"is marked as a diskless client":                func(r *drbdlayer.Resource) { r.Nodes[2].NonVoting = true },
 		"same minor number": func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1000, BackingPath: "/d"})
 		},
