@@ -33,7 +33,7 @@ func TestPaper(t *testing.T) {
 			t.Errorf("the volume is of kind %s, on %s with %d KiB", v.ProviderKind, v.DevicePath, *v.UsableSizeKiB)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
-		if capability.Named("paper").Kind != "PAPER" {
+		if capability.ByCLIName("paper").Kind != "PAPER" {
 			t.Error("the command line does not know the kind")
 		}
 	})
