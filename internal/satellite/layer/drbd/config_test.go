@@ -170,18 +170,18 @@ func TestConfigOmitsUnsupportedOptions(t *testing.T) {
 // expected cause.
 func TestConfigRejectsInvalidResources(t *testing.T) {
 	for substr, change := range map[string]func(*drbdlayer.Resource){
-		"no name":                    func(r *drbdlayer.Resource) { r.Name = "" },
-		"not a member":               func(r *drbdlayer.Resource) { r.Local = "unknown" },
-		"same DRBD node ID":          func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 1 },
-		"the valid range is 0 to 31": func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 32 },
-		"not known yet":              func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "" },
-		"same host name":             func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "n1" },
-		"no volumes":                 func(r *drbdlayer.Resource) { r.Volumes = nil },
-		"not absolute":               func(r *drbdlayer.Resource) { r.Volumes[0].BackingPath = "vg/x" },
-		"no TCP port":                func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
-		"no address":                 func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
-		"IPv4 and an IPv6":           func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
-		"is marked as a diskless client":                func(r *drbdlayer.Resource) { r.Nodes[2].NonVoting = true },
+		"no name":                        func(r *drbdlayer.Resource) { r.Name = "" },
+		"not a member":                   func(r *drbdlayer.Resource) { r.Local = "unknown" },
+		"same DRBD node ID":              func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 1 },
+		"the valid range is 0 to 31":     func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 32 },
+		"not known yet":                  func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "" },
+		"same host name":                 func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "n1" },
+		"no volumes":                     func(r *drbdlayer.Resource) { r.Volumes = nil },
+		"not absolute":                   func(r *drbdlayer.Resource) { r.Volumes[0].BackingPath = "vg/x" },
+		"no TCP port":                    func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
+		"no address":                     func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
+		"IPv4 and an IPv6":               func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
+		"is marked as a diskless client": func(r *drbdlayer.Resource) { r.Nodes[2].NonVoting = true },
 		"same minor number": func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1000, BackingPath: "/d"})
 		},
