@@ -91,7 +91,7 @@ type keyValue struct {
 	Value string `json:"value"`
 }
 
-// DeclareShowProps prints properties, sorted by key.
+// ShowProps prints properties, sorted by key.
 func (c *Call) ShowProps(props map[string]string) error {
 	keys := slices.Sorted(maps.Keys(props))
 	if c.Globals.MachineReadable {

@@ -56,7 +56,7 @@ func isReadOnly(c hostio.Cmd) bool {
 	return slices.Contains(c.Argv, "--version")
 }
 
-// powerLossHooks discards the kernel state. The metadata stays as it was last written.
+// powerLoss discards the kernel state. The metadata stays as it was last written.
 func (d *DRBD) powerLoss() {
 	for _, r := range d.sortedResources() {
 		for _, v := range r.sortedVols() {

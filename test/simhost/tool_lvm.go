@@ -79,7 +79,7 @@ func NewLVM(m *Machine) *LVM {
 	return l
 }
 
-// powerLossHooks deactivates all volumes except thin pools and foreign volumes, which are activated at boot.
+// powerLoss deactivates all volumes except thin pools and foreign volumes, which are activated at boot.
 func (l *LVM) powerLoss() {
 	for _, g := range l.vgs {
 		for _, v := range g.lvs {

@@ -114,7 +114,7 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 	case n.Initiator:
 		err = p.planInitiatorUp()
 	case in.Down:
-		err = p.planTargetDown()
+		p.planTargetDown()
 	default:
 		err = p.planTargetUp()
 	}

@@ -211,7 +211,7 @@ func (p *planner) unlinkFromPorts(keep int) {
 }
 
 // planTargetDown stops exporting volumes. A foreign subsystem is left untouched.
-func (p *planner) planTargetDown() error {
+func (p *planner) planTargetDown() {
 	sub := p.scanned.subsystems[p.settings.Subsystem]
 	if sub != nil && p.checkOwnership(sub) == nil {
 		if p.in.EntireResource {
@@ -224,13 +224,12 @@ func (p *planner) planTargetDown() error {
 			p.planSubsystemDown(sub)
 		}
 		if len(p.out.Steps) > 0 {
-			return nil
+			return
 		}
 	}
 	for _, v := range p.in.Volumes {
 		p.out.Released[v.Number] = true
 	}
-	return nil
 }
 
 func (p *planner) planNamespaceDown(volume int, have *namespace) {
