@@ -36,18 +36,24 @@ test_other_modules() {
 	(cd test/golinstor && "$go" test -vet=off -timeout 5m ./...)
 }
 
+# test/arch only parses sources, which the race detector makes ten times slower.
+test_with_race_detector() {
+	"$go" list ./... | grep -v '/test/arch$' | CGO_ENABLED=1 xargs "$go" test -race -vet=off -timeout 25m
+}
+
 # shellcheck source=test/install.sh
 stage "install tools" . test/install.sh
 stage "gofmt" check_format
 # The linter includes go vet, so the tests below run with -vet=off.
 stage "lint" make --no-print-directory lint GO="$go"
+stage "architecture rules" "$go" test -count=1 -vet=off ./test/arch
 stage "Kubernetes, image builder and golinstor" test_other_modules
 # The race detector cannot build the WebAssembly simulation, so it has a stage of its own.
 stage "deterministic simulation" "$go" test -count=1 -vet=off -timeout 20m ./test/sim/replay
 if [ "$(id -u)" = 0 ]; then
 	stage "torture test" make --no-print-directory torture GO="$go" DURATION=2m
 fi
-stage "main module with the race detector" env CGO_ENABLED=1 "$go" test -race -vet=off -timeout 25m ./...
+stage "main module with the race detector" test_with_race_detector
 
 printf '\nAll tests passed.\n'
 printf '%s\n' "${timings[@]}"
