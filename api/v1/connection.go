@@ -34,6 +34,8 @@ type ResourceConnectionModify struct {
 
 // DrbdProxyEnable is the request to enable DRBD Proxy between two replicas.
 type DrbdProxyEnable struct {
+	// Port, PortSrc and PortTarget exist for compatibility with LINSTOR. Holdfast rejects a request that sets any
+	// of them, because the proxies listen on the resource's DRBD port on each node.
 	Port       int32 `json:"port,omitempty"`
 	PortSrc    int32 `json:"port_src,omitempty"`
 	PortTarget int32 `json:"port_target,omitempty"`

@@ -152,8 +152,8 @@ type exporter struct {
 	findings []Finding
 	// lastLayerID is the most recently assigned layer ID.
 	lastLayerID int
-	// paths lists the objects that need access control entries.
-	paths []string
+	// aclPaths lists the objects that need access control entries.
+	aclPaths []string
 	// index holds the original rows, first by table and key columns, then by the values of those columns.
 	index map[string]map[string]row
 }

@@ -101,7 +101,7 @@ func (e *exporter) exportNodes() {
 		if n.ActiveInterface != "" {
 			e.setProps("/NODES/"+key(n.Name), "", map[string]string{"CurStltConnName": n.ActiveInterface})
 		}
-		e.paths = append(e.paths, "/nodes/"+key(n.Name))
+		e.aclPaths = append(e.aclPaths, "/nodes/"+key(n.Name))
 	}
 }
 
@@ -113,7 +113,7 @@ func (e *exporter) exportPools() {
 			r["uuid"] = e.uuidFor("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
 		}
 		e.put("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
-		e.paths = append(e.paths, "/storpooldefinitions/"+key(name))
+		e.aclPaths = append(e.aclPaths, "/storpooldefinitions/"+key(name))
 		defined[key(name)] = true
 	}
 	for d := range e.w.PoolDefinitions.All {
@@ -205,7 +205,7 @@ func (e *exporter) exportGroups() {
 		}
 		e.put("RESOURCE_GROUPS", []string{"resource_group_name"}, r)
 		e.setProps("/RSC_GRPS/"+key(gr.Name), describe("resource group", gr.Name), gr.Props)
-		e.paths = append(e.paths, "/resourcegroups/"+key(gr.Name))
+		e.aclPaths = append(e.aclPaths, "/resourcegroups/"+key(gr.Name))
 		for _, v := range gr.Volumes {
 			flags := 0
 			if v.Gross {

@@ -15,6 +15,7 @@ func (e *exporter) exportSnapshots() {
 	for s := range e.w.Snapshots.All {
 		d, ok := e.w.Definitions.Get(s.Definition)
 		object := describe("snapshot", s.Name) + " of " + describe("resource", s.Definition)
+		// Group is the snapshot group, which is set only while the snapshot is being taken.
 		if !ok || s.Deleting != nil || s.Group != "" {
 			e.addFinding(object, "it is being created or deleted, and is skipped", "Wait for the operation to finish.")
 			continue
@@ -35,7 +36,7 @@ func (e *exporter) exportSnapshots() {
 			"parent_uuid":         d.UUID,
 		})
 		e.setProps("/SNAP_DFNS/"+key(d.Name)+"/"+name, object, s.Props)
-		e.paths = append(e.paths, "/snapshotdefinitions/"+key(d.Name)+"/"+name)
+		e.aclPaths = append(e.aclPaths, "/snapshotdefinitions/"+key(d.Name)+"/"+name)
 		for _, v := range s.Volumes {
 			e.put("VOLUME_DEFINITIONS", []string{"resource_name", "snapshot_name", "vlm_nr"},
 				row{
@@ -47,7 +48,7 @@ func (e *exporter) exportSnapshots() {
 					"vlm_flags":     0,
 				})
 			e.setProps("/SNAP_VLM_DFNS_VLM_DFN/"+key(d.Name)+"/"+name+"/"+decimal(v.Number), object,
-				trimGeneration(v.Props))
+				stripGILeadingZeros(v.Props))
 		}
 		var ids []string
 		for _, n := range s.Nodes {
@@ -126,7 +127,7 @@ func (e *exporter) exportMiscObjects() {
 		for k, v := range s.Props {
 			e.setRawProp("/KVS/"+key(s.Name), k, v)
 		}
-		e.paths = append(e.paths, "/keyvaluestores/"+key(s.Name))
+		e.aclPaths = append(e.aclPaths, "/keyvaluestores/"+key(s.Name))
 	}
 	for f := range e.w.Files.All {
 		e.put("FILES", []string{"path"}, row{
@@ -136,10 +137,10 @@ func (e *exporter) exportMiscObjects() {
 			"content":          base64.StdEncoding.EncodeToString(f.Content),
 			"content_checksum": fmt.Sprintf("%X", sha256.Sum256(f.Content)),
 		})
-		e.paths = append(e.paths, "/extfiles/"+f.Path)
+		e.aclPaths = append(e.aclPaths, "/extfiles/"+f.Path)
 	}
 	for s := range e.w.Schedules.All {
-		onFailure := 1
+		onFailure := onFailureSkip
 		if s.RetryOnFail {
 			onFailure = onFailureRetry
 		}
@@ -157,6 +158,7 @@ func (e *exporter) exportMiscObjects() {
 			"keep_remote": s.KeepRemote,
 			"max_retries": s.MaxRetries,
 		} {
+			// "No limit" can be stored as null or -1. Keep an original -1; clear any other original value.
 			if n != nil {
 				r[column] = *n
 			} else if old := e.originalRow("SCHEDULES", []string{"name"}, r); old != nil &&
@@ -165,7 +167,7 @@ func (e *exporter) exportMiscObjects() {
 			}
 		}
 		e.put("SCHEDULES", []string{"name"}, r)
-		e.paths = append(e.paths, "/schedule/"+key(s.Name))
+		e.aclPaths = append(e.aclPaths, "/schedule/"+key(s.Name))
 	}
 	for t := range e.w.Targets.All {
 		e.addFinding(describe("target", t.ID), "LINSTOR does not fail gateway targets over to another node",
@@ -179,7 +181,7 @@ func (e *exporter) exportRemotes() {
 		for _, r := range t.Data {
 			if t.Name == "LINSTOR_REMOTES" && strings.HasPrefix(fmt.Sprint(r["dsp_name"]), "local-remote-generated") {
 				e.rows[t.Name] = append(e.rows[t.Name], r) // the remote for LINSTOR's own cluster
-				e.paths = append(e.paths, "/remote/"+fmt.Sprint(r["name"]))
+				e.aclPaths = append(e.aclPaths, "/remote/"+fmt.Sprint(r["name"]))
 			}
 		}
 	}
@@ -208,7 +210,7 @@ func (e *exporter) exportRemotes() {
 			columns["access_key"], columns["secret_key"] = r.AccessKey, r.SecretKey
 			e.put("EBS_REMOTES", keyColumns, columns)
 		}
-		e.paths = append(e.paths, "/remote/"+key(r.Name))
+		e.aclPaths = append(e.aclPaths, "/remote/"+key(r.Name))
 	}
 }
 
@@ -279,8 +281,8 @@ func (e *exporter) objectExists(path string) bool {
 
 // exportPermissions grants public access to new objects, as LINSTOR does, and drops the entries of deleted objects.
 func (e *exporter) exportPermissions() {
-	present := make(map[string]bool, len(e.paths))
-	for _, path := range e.paths {
+	present := make(map[string]bool, len(e.aclPaths))
+	for _, path := range e.aclPaths {
 		present[path] = true
 	}
 	for i, t := range e.original.tables {
@@ -294,7 +296,7 @@ func (e *exporter) exportPermissions() {
 				kept, known[path] = append(kept, r), true
 			}
 		}
-		for _, path := range e.paths {
+		for _, path := range e.aclPaths {
 			if known[path] {
 				continue
 			}

@@ -47,7 +47,7 @@ func (e *exporter) exportDefinitions() {
 		}
 		e.put("RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, r)
 		e.setProps("/RSC_DFNS/"+key(d.Name), object, d.Props)
-		e.paths = append(e.paths, "/resourcedefinitions/"+key(d.Name))
+		e.aclPaths = append(e.aclPaths, "/resourcedefinitions/"+key(d.Name))
 		for _, v := range d.Volumes {
 			flags := 0
 			for bit, set := range map[int]bool{
@@ -69,7 +69,7 @@ func (e *exporter) exportDefinitions() {
 					"vlm_flags":     flags,
 				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
-			e.setProps(path, object, trimGeneration(v.Props))
+			e.setProps(path, object, stripGILeadingZeros(v.Props))
 			if sealed := e.encryptedPassphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
 				e.setRawProp(path, keyPassphrase, sealed)
 			}
@@ -96,8 +96,8 @@ func (e *exporter) encryptedPassphrase(definition string, number int) string {
 	return ""
 }
 
-// trimGeneration strips the leading zeros from the DRBD generation identifier in props, as LINSTOR does.
-func trimGeneration(props map[string]string) map[string]string {
+// stripGILeadingZeros strips the leading zeros from the DRBD generation identifier in props, as LINSTOR does.
+func stripGILeadingZeros(props map[string]string) map[string]string {
 	const generation = "DrbdCurrentGi"
 	if props[generation] == "" {
 		return props
@@ -166,7 +166,7 @@ func (e *exporter) exportReplicas() {
 		loc := location{node: key(r.Node), resource: key(r.Definition)}
 		e.putResourceRow(loc, r.UUID, flags, r.Created)
 		e.setProps("/RSCS/"+loc.node+"/"+loc.resource, object, r.Props)
-		e.paths = append(e.paths, "/resources/"+loc.node+"/"+loc.resource)
+		e.aclPaths = append(e.aclPaths, "/resources/"+loc.node+"/"+loc.resource)
 		for _, v := range r.Volumes {
 			e.put("VOLUMES", []string{"node_name", "resource_name", "snapshot_name", "vlm_nr"},
 				row{

@@ -11,8 +11,11 @@ import (
 // s3PathStyle is the bit in S3_REMOTES.flags that selects path-style bucket addressing.
 const s3PathStyle = 1 << 1
 
-// onFailureRetry is the value of SCHEDULES.on_failure that retries a failed backup.
-const onFailureRetry = 2
+// The values of SCHEDULES.on_failure, which skip or retry a failed backup.
+const (
+	onFailureSkip  = 1
+	onFailureRetry = 2
+)
 
 // unlimited means "keep all backups" or "retry until the backup succeeds".
 const unlimited = -1

@@ -28,9 +28,9 @@ type Config struct {
 	Rules  []Rule
 	Log    *slog.Logger
 	// Now, NewUUID and Secret supply the time and random values to transactions, which are pure.
-	Now     func() time.Time
-	NewUUID func() string
-	Secret  func() string
+	Now       func() time.Time
+	NewUUID   func() string
+	NewSecret func() string
 	// Random returns n random bytes for keys.
 	Random func(n int) []byte
 	// LeaseTTL is how long the lease on the database is valid without a renewal.
@@ -352,11 +352,11 @@ func (e *Engine) Preview(actor string, fn func(*model.Tx) error) (*model.Tx, err
 
 func (e *Engine) beginOn(w *model.World, actor string) *model.Tx {
 	return w.Begin(model.Env{
-		Now:     e.cfg.Now(),
-		NewUUID: e.cfg.NewUUID,
-		Secret:  e.cfg.Secret,
-		Random:  e.cfg.Random,
-		Actor:   actor,
+		Now:       e.cfg.Now(),
+		NewUUID:   e.cfg.NewUUID,
+		NewSecret: e.cfg.NewSecret,
+		Random:    e.cfg.Random,
+		Actor:     actor,
 	})
 }
 

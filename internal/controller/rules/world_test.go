@@ -113,9 +113,9 @@ func (c *cluster) checkIdempotent() {
 
 func (c *cluster) begin() *model.Tx {
 	return c.w.Begin(model.Env{
-		Now:     c.now,
-		NewUUID: func() string { c.uuidCount++; return fmt.Sprintf("uuid-%d", c.uuidCount) },
-		Secret:  func() string { return "secret" },
+		Now:       c.now,
+		NewUUID:   func() string { c.uuidCount++; return fmt.Sprintf("uuid-%d", c.uuidCount) },
+		NewSecret: func() string { return "secret" },
 	})
 }
 

@@ -206,7 +206,7 @@ func openEngine(
 	ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.ChangeLog,
 ) (*engine.Engine, error) {
 	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
-		NewUUID: uuid.NewString, Secret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
+		NewUUID: uuid.NewString, NewSecret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if changeLog != nil {
 		ecfg.OnStored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
 	}

@@ -11,19 +11,19 @@ import (
 const Masked = "********"
 
 const (
-	// secretWord matches a part of the name of a secret setting.
-	secretWord = plainWords + "|" + keyWords
-	plainWords = `pass|secret|token|credential|chap|pwd`
-	keyWords   = `api[_-]?key|access[_-]?key|private[_-]?key`
+	// secretNamePattern matches a part of the name of a secret setting.
+	secretNamePattern = secretSubstrings + "|" + keyNamePatterns
+	secretSubstrings  = `pass|secret|token|credential|chap|pwd`
+	keyNamePatterns   = `api[_-]?key|access[_-]?key|private[_-]?key`
 	// quoted matches a quoted string: a TOML multi-line string, a string with escaped quotes inside another
 	// string, or a double- or single-quoted string.
 	quoted = `"""[\s\S]*?"""|\\"(?:[^"\\]|\\[^"])*\\"|"(?:[^"\\]|\\.)*"|'[^']*'`
 )
 
 var (
-	keyName    = regexp.MustCompile(keyWords)
+	keyName    = regexp.MustCompile(keyNamePatterns)
 	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
-	assignment = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretWord + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted +
+	assignment = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretNamePattern + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted +
 		`|[^\s,;"'\\]+)`)
 	drbdSecret  = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
 	urlPassword = regexp.MustCompile(`(://[^/\s:@"']*:)[^/\s@"']+@`)
@@ -40,11 +40,11 @@ func Text(text []byte) []byte {
 }
 
 // isSecretField reports whether a JSON field or property name denotes a secret. This includes the fields of
-// Holdfast's own records, such as FormerKey and Crypt. It mostly avoids regular expressions, which would be
-// the slowest part of auditing a change.
+// Holdfast's own records, such as FormerKey (a LUKS passphrase) and Crypt (the wrapped master key). It mostly
+// avoids regular expressions, which would be the slowest part of auditing a change.
 func isSecretField(name string) bool {
 	name = strings.ToLower(strings.ToUpper(name)) // fold case as encoding/json does
-	for word := range strings.SplitSeq(plainWords+"|cipher|salt|certificate|content", "|") {
+	for word := range strings.SplitSeq(secretSubstrings+"|cipher|salt|certificate|content", "|") {
 		if strings.Contains(name, word) {
 			return true
 		}

@@ -30,7 +30,7 @@ func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.Snapsh
 	if err != nil {
 		return v1.SnapshotExtents{}, err
 	}
-	out := v1.SnapshotExtents{SizeBytes: snap.have.SizeKiB * 1024, Extents: coalesce(src.Extents, 0)}
+	out := v1.SnapshotExtents{SizeBytes: snap.observed.SizeKiB * 1024, Extents: coalesce(src.Extents, 0)}
 	for gap := int64(4096); len(out.Extents) > maxExtents; gap *= 2 {
 		out.Extents = coalesce(src.Extents, gap)
 	}

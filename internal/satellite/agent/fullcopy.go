@@ -75,7 +75,7 @@ func (a *Agent) writeCounters(ctx context.Context, device string) (string, error
 	if err != nil {
 		return "", fmt.Errorf("cannot read the write counters of %s: %w", device, err)
 	}
-	// Fields 4 and 6 count write requests and written sectors. Field 11 counts discards.
+	// Counting from 0, fields 4 and 6 count write requests and written sectors. Field 11 counts discards.
 	f := strings.Fields(string(data))
 	if len(f) < 7 {
 		return "", fmt.Errorf("the kernel has no write counters for %s", device)

@@ -62,7 +62,7 @@ func (w *planner) planLayersDown(layers []scannedLayer, removing []link.Volume, 
 			EntireResource: entire,
 			Preview:        w.preview,
 			Released:       w.releasedVolumes(l, removing),
-			Reactivated:    w.preview && w.drainLayer != "",
+			AssumeUp:       w.preview && w.drainLayer != "",
 		}
 		if i == 0 || w.isInitiator() {
 			in.Lower = w.observedStorage(removing)

@@ -13,7 +13,7 @@ import (
 func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]shipping.Extent, error) {
 	if differ, ok := snap.shipper.(provider.Differ); ok {
 		t.a.transfers.metadataMu.Lock()
-		got, err := differ.Differences(ctx, t.a.cfg.Host, snap.pool, snap.have, base.have)
+		got, err := differ.Differences(ctx, t.a.cfg.Host, snap.pool, snap.observed, base.observed)
 		t.a.transfers.metadataMu.Unlock()
 		if err == nil {
 			return clipExtents(got, snap.disk.Size()), nil

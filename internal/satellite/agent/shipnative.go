@@ -15,7 +15,7 @@ func (t *transfer) nativeStream(ctx context.Context, snap, base sourceSnapshot) 
 	if !ok || t.a.cfg.Disks == nil {
 		return nil, nil
 	}
-	cmd, bytes, err := sender.SendCommand(ctx, t.a.cfg.Host, snap.pool, snap.have, base.have)
+	cmd, bytes, err := sender.SendCommand(ctx, t.a.cfg.Host, snap.pool, snap.observed, base.observed)
 	if err != nil || cmd == nil {
 		return nil, err
 	}
@@ -31,5 +31,5 @@ func (t *transfer) nativeKiB(ctx context.Context, snap sourceSnapshot) (int64, e
 	if err != nil {
 		return 0, err
 	}
-	return min(full.Bytes/1024, snap.have.SizeKiB), nil
+	return min(full.Bytes/1024, snap.observed.SizeKiB), nil
 }

@@ -55,7 +55,7 @@ func (d downloadProgress) completedBytes(v link.ShipVolume) (n int64) {
 func (t *transfer) resumePosition(
 	ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access,
 ) (downloadProgress, error) {
-	isNewDevice := d.have == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
+	isNewDevice := d.observed == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
 		return s.Effect == provider.EffectCreate
 	})
 	resumable := !t.job.CheckFileSystem && v.BaseUUID == "" && access.UnzeroedChunkBytes == 0

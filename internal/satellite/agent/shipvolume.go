@@ -17,11 +17,11 @@ import (
 
 // shipDevice is a snapshot device as observed by a fresh scan.
 type shipDevice struct {
-	shipper provider.Shipper
-	pool    provider.Pool
-	state   provider.PoolState
-	snap    provider.Volume
-	have    *provider.ObservedDevice
+	shipper  provider.Shipper
+	pool     provider.Pool
+	state    provider.PoolState
+	snap     provider.Volume
+	observed *provider.ObservedDevice
 }
 
 // findSnapshotDevice scans the storage for the device of a snapshot.
@@ -54,11 +54,11 @@ func (t *transfer) findSnapshotDevice(
 	}
 	name := shipper.SnapshotName(StorageName(t.job.Resource, v.Suffix, v.Number), snapshot)
 	return shipDevice{
-		shipper: shipper,
-		pool:    pool,
-		state:   obs.Pools[pool.Name],
-		snap:    provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
-		have:    findDevice(obs, pool.Name, name),
+		shipper:  shipper,
+		pool:     pool,
+		state:    obs.Pools[pool.Name],
+		snap:     provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
+		observed: findDevice(obs, pool.Name, name),
 	}, nil
 }
 
@@ -76,9 +76,10 @@ func (t *transfer) open(
 		return nil, nil, err
 	}
 	disk, err := disks.OpenDisk(ctx, access.Path, write)
-	if err == nil && !write && disk.Size() < d.have.SizeKiB<<10 {
+	if err == nil && !write && disk.Size() < d.observed.SizeKiB<<10 {
 		// The missing part would be restored as zeros, and no checksum would show it.
-		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.have.SizeKiB),
+		err = errors.Join(
+			fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.observed.SizeKiB),
 			disk.Close())
 	}
 	if err != nil {
@@ -147,8 +148,8 @@ func (t *transfer) openSource(
 	rep = link.ShipVolumeReport{
 		Number:       v.Number,
 		Suffix:       v.Suffix,
-		SizeKiB:      snap.have.SizeKiB,
-		AllocatedKiB: snap.have.AllocatedKiB,
+		SizeKiB:      snap.observed.SizeKiB,
+		AllocatedKiB: snap.observed.AllocatedKiB,
 	}
 	if err == nil && src.Native != nil {
 		// The size that ZFS reports for a snapshot excludes the blocks that it shares with its volume.
@@ -166,7 +167,7 @@ func (t *transfer) openBlocks(
 		return src, nil, err
 	}
 	src.Data, done = snap.disk, func() error { return closeSnap(true) }
-	if base.have != nil {
+	if base.observed != nil {
 		if base.disk, closeBase, err = t.open(ctx, base.shipDevice, base.access, false); err != nil {
 			return src, nil, errors.Join(err, done())
 		}
@@ -200,7 +201,7 @@ func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot
 	if err != nil {
 		return sourceSnapshot{}, err
 	}
-	access, err := d.shipper.PlanRead(d.pool, d.snap, d.have)
+	access, err := d.shipper.PlanRead(d.pool, d.snap, d.observed)
 	return sourceSnapshot{shipDevice: d, access: access}, err
 }
 
@@ -215,7 +216,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		return rep, err
 	}
 	if access.Path == "" {
-		rep.SizeKiB = d.have.SizeKiB
+		rep.SizeKiB = d.observed.SizeKiB
 		return rep, nil
 	}
 	from, err := t.resumePosition(ctx, v, d, access)
@@ -226,7 +227,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 	if err != nil {
 		return rep, err
 	}
-	if access.UnzeroedChunkBytes > 0 && d.have != nil && v.BaseUUID == "" {
+	if access.UnzeroedChunkBytes > 0 && d.observed != nil && v.BaseUUID == "" {
 		// A power failure may have interrupted the zeroing of a chunk.
 		err = disk.ZeroRange(0, disk.Size())
 	}
@@ -252,7 +253,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 // snapshot.
 func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevice) (provider.Access, error) {
 	if v.BaseUUID == "" {
-		return d.shipper.PlanReceive(d.pool, d.state, d.snap, d.have)
+		return d.shipper.PlanReceive(d.pool, d.state, d.snap, d.observed)
 	}
 	base, err := t.findSnapshotDevice(ctx, v, v.BaseSnapshot, v.BaseUUID)
 	if err != nil {
@@ -265,7 +266,7 @@ func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevi
 			Because("the pool is of kind %s", d.pool.Kind).
 			Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.pool.Name)
 	}
-	return receiver.PlanReceiveIncremental(d.pool, d.state, d.snap, d.have, base.snap, base.have)
+	return receiver.PlanReceiveIncremental(d.pool, d.state, d.snap, d.observed, base.snap, base.observed)
 }
 
 // writeTarget returns the target through which a snapshot's disk is written.

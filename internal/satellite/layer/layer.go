@@ -83,8 +83,8 @@ type Support struct {
 	Reasons []string
 	// Warnings describe problems that do not prevent the use of the layer.
 	Warnings []string
-	// Versions maps the layer's kernel module and tools to their versions. It is set only if other components
-	// depend on those versions.
+	// Versions maps the layer's kernel module and tools to their versions. It is optional. A layer fills it in if
+	// code outside the layer needs the versions.
 	Versions map[string]string
 	// Running lists the DRBD resources that are up on the node.
 	Running []link.DRBDRunning
@@ -102,9 +102,9 @@ type Input struct {
 	// Released contains the volumes that the layer has already released under the same instruction. Their
 	// devices are not inspected again while the storage is removed.
 	Released map[int]bool
-	// Reactivated is only used with Preview. It reports that the layer will be running when it is taken down,
-	// even if it is not running now, because the stack is first brought up to drain a cache above it.
-	Reactivated bool
+	// AssumeUp tells a preview to plan the take-down as if the layer were up, because the stack will first be
+	// brought up to drain a cache above it.
+	AssumeUp bool
 	// Lower maps volume numbers to the devices below the layer. A device that does not exist either has no
 	// entry or is not Present. On a diskless replica, Lower is empty. On an NVMe initiator it contains the
 	// auxiliary devices (Parts), even when taking down.
@@ -113,8 +113,8 @@ type Input struct {
 	MayCreate map[int]bool
 	// Goals are the goals that layers have requested in place of the instruction's goals; see Output.Goals.
 	Goals Goals
-	// LowerFailed reports that a lower layer cannot bring up a disk with GoalKeepDisk, and will not recover
-	// without intervention.
+	// LowerFailed reports that a lower layer cannot bring up the disk of a volume whose goal is GoalKeepDisk, and
+	// will not recover without intervention.
 	LowerFailed bool
 	// Observed and Probed are the results of Scan and Probe.
 	Observed, Probed any

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Differences compares a host with a desired state, without a running satellite and without changing
-// anything. handlers has the same meaning as Config.Handlers.
+// Differences compares a host with a desired state, without a running satellite and without changing anything.
+// handlers lists the additional executables that DRBD may run; see Config.Handlers.
 func Differences(ctx context.Context, host hostio.Host, handlers []string, set wire.Set) []wire.PlanStep {
 	return agent.New(agent.Config{
 		Host:      host,

@@ -171,10 +171,10 @@ type Resource struct {
 	Volumes  []Volume `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
-	// NonOwnerSpace is set if the replica uses volumes that a replica on another node owns. It is the name of
+	// BorrowedSharedSpace is set if the replica uses volumes that a replica on another node owns. It is the name of
 	// the shared space that holds these volumes. It is empty for a replica that owns its storage. See package
 	// sharedpool.
-	NonOwnerSpace string `json:"Standby,omitempty"`
+	BorrowedSharedSpace string `json:"Standby,omitempty"`
 	// EBSInitiator is set if the replica attaches the volumes that were created by the replica on an EBS
 	// target node.
 	EBSInitiator bool `json:",omitempty"`

@@ -41,15 +41,15 @@ func (w *World) AddVolumeDefinition(s *prop.Scope, vd *VolumeDefinition) *prop.S
 	return s
 }
 
-// AddReplica adds a replica's properties and its node to a definition's scope.
-func (w *World) AddReplica(s *prop.Scope, node string, props map[string]string) *prop.Scope {
+// ExtendScopeToReplica adds a replica's properties and its node to a definition's scope.
+func (w *World) ExtendScopeToReplica(s *prop.Scope, node string, props map[string]string) *prop.Scope {
 	s.Resource = prop.Level{Class: prop.Resource, Name: s.ResourceDefinition.Name, Node: node, Props: props}
 	s.Node = w.nodeLevel(node)
 	return s
 }
 
-// AddVolume adds a volume to a replica's scope.
-func (w *World) AddVolume(s *prop.Scope, v *Volume) *prop.Scope {
+// ExtendScopeToVolume adds a volume to a replica's scope.
+func (w *World) ExtendScopeToVolume(s *prop.Scope, v *Volume) *prop.Scope {
 	s.Volume = prop.Level{
 		Class:  prop.Volume,
 		Name:   s.Resource.Name,
@@ -62,7 +62,7 @@ func (w *World) AddVolume(s *prop.Scope, v *Volume) *prop.Scope {
 
 // ReplicaScope returns Scope plus a replica, its node and the storage pools of its volumes.
 func (w *World) ReplicaScope(d *Definition, r *Resource) *prop.Scope {
-	s := w.AddReplica(w.Scope(d), r.Node, r.Props)
+	s := w.ExtendScopeToReplica(w.Scope(d), r.Node, r.Props)
 	for i := range r.Volumes {
 		if p, ok := w.Pools.Get(r.Node, r.Volumes[i].Pool); ok {
 			s.Pools = append(s.Pools, poolLevel(p))

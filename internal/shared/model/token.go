@@ -25,7 +25,7 @@ type Token struct {
 	// to which an operator is restricted.
 	Role   string
 	Groups []string `json:",omitempty"`
-	// Host is set on a token that the controller created for the root user of that host.
+	// Host is the controller host for which a root token was created. It is empty for other tokens.
 	Host string `json:",omitempty"`
 }
 

@@ -20,8 +20,8 @@ type Tx struct {
 	Now time.Time
 	// NewUUID returns a UUID for a new object.
 	NewUUID func() string
-	// Secret returns a random shared secret.
-	Secret func() string
+	// NewSecret returns a random string for use as a secret, such as DRBD's shared-secret.
+	NewSecret func() string
 	// Random returns n cryptographically random bytes.
 	Random func(n int) []byte
 	// Actor identifies who requested the change. It is recorded in the journal.
@@ -66,16 +66,16 @@ type Change struct {
 
 // Env supplies the external inputs of a Tx. See Tx for the meaning of the fields.
 type Env struct {
-	Now     time.Time
-	NewUUID func() string
-	Secret  func() string
-	Random  func(n int) []byte
-	Actor   string
+	Now       time.Time
+	NewUUID   func() string
+	NewSecret func() string
+	Random    func(n int) []byte
+	Actor     string
 }
 
 // Begin starts a transaction on a copy of the World. It is safe for concurrent use.
 func (w *World) Begin(env Env) *Tx {
-	return &Tx{World: w.copy(), Now: env.Now, NewUUID: env.NewUUID, Secret: env.Secret, Random: env.Random,
+	return &Tx{World: w.copy(), Now: env.Now, NewUUID: env.NewUUID, NewSecret: env.NewSecret, Random: env.Random,
 		Actor: env.Actor, base: w, changes: map[recordKey]any{},
 		touched: Touched{Definitions: map[string]string{}, Nodes: map[string]string{}, Pools: map[string][2]string{}}}
 }
@@ -83,7 +83,7 @@ func (w *World) Begin(env Env) *Tx {
 // BeginTrial starts a throwaway change on a copy of the transaction's current state. A caller uses it to find
 // out whether a function would fail, without leaving the partial writes of that function in the transaction.
 func (tx *Tx) BeginTrial() *Tx {
-	return tx.Begin(Env{Now: tx.Now, NewUUID: tx.NewUUID, Secret: tx.Secret, Random: tx.Random, Actor: tx.Actor})
+	return tx.Begin(Env{Now: tx.Now, NewUUID: tx.NewUUID, NewSecret: tx.NewSecret, Random: tx.Random, Actor: tx.Actor})
 }
 
 // Base returns the World from which the transaction started.

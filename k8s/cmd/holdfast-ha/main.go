@@ -33,7 +33,7 @@ type settings struct {
 func main() {
 	s, err := parseFlags(os.Args[1:])
 	if err != nil {
-		os.Exit(2) // parse has printed the error
+		os.Exit(2) // the flag package has printed the error
 	}
 	if s.showVersion {
 		fmt.Println(version)

@@ -1,6 +1,6 @@
 # The storage classes of the User's Guide, with the testbed's pool. The pool of the last class is intentionally missing.
 # The other classes fail only because these nodes have no DRBD.
-# see: get linstorcluster linstorcluster -o jsonpath={.status.conditions} => "message":"\(storage class [a-z0-9-]*: too few nodes [^\\"]*does not support DRBD[^\\"]*\\n\)\+storage class unusable: [^\\"]*"
+# see: get linstorcluster linstorcluster -o jsonpath={.status.conditions} => "message":"\(storage class [a-z0-9-]*: it needs [0-9]* replicas, but only [^\\"]*does not support DRBD[^\\"]*\\n\)\+storage class unusable: [^\\"]*"
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: linstor-on-k8s}

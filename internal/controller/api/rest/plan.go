@@ -41,7 +41,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 			s.fail(w, r, err, rt.Mask)
 			return
 		}
-		// The user asked why placement fails, so return the decisions together with the error.
+		// The placer's decisions may explain the error, so return them with it.
 		plan.Messages = append(plan.Messages, s.errorRC(r, err, rt.Mask))
 		s.write(w, http.StatusOK, plan)
 		return
@@ -139,7 +139,7 @@ func planChanges(tx *model.Tx) []v1.PlanChange {
 				existed && exists && ra != rb, describePool(rb))
 		}
 	}
-	diffTables(base, tx.World, add)
+	diffOtherObjects(base, tx.World, add)
 	sort.SliceStable(out, func(i, j int) bool {
 		return out[i].Object+out[i].Name+out[i].Node < out[j].Object+out[j].Name+out[j].Node
 	})

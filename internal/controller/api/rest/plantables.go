@@ -9,8 +9,8 @@ import (
 // addChangeFunc records one change in a plan.
 type addChangeFunc func(object, name, node string, existed, exists bool, changed bool, details string)
 
-// diffTables lists the changes to objects that do not directly cause work on any node.
-func diffTables(base, now *model.World, add addChangeFunc) {
+// diffOtherObjects lists the changes to objects that do not directly cause work on any node.
+func diffOtherObjects(base, now *model.World, add addChangeFunc) {
 	diffTable(base.Controllers, now.Controllers, "controller", func(*model.Controller) []string {
 		return []string{"controller"}
 	}, add)

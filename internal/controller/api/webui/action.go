@@ -98,7 +98,7 @@ func (s *Site) planAndExecute(r *http.Request, a page.Action, p *page.ActionPage
 		return
 	}
 	calls, p.Command = feasible, commandLines(feasible)
-	p.Plan, p.Skipped = page.ShowPlan(plan), errs
+	p.Plan, p.Skipped = page.BuildPlan(plan), errs
 	if !a.SkipPlan {
 		// Actions with secrets get no hash, so that no page contains anything derived from a secret.
 		p.PlanHash = planHash(calls, plan)

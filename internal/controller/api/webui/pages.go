@@ -28,7 +28,7 @@ func (s *Site) registerPages() {
 			Title:   "Overview",
 			Section: "/",
 			Live:    "all",
-			Body:    page.ShowOverview(f, s.cfg.State.Journal()),
+			Body:    page.BuildOverview(f, s.cfg.State.Journal()),
 		}, true
 	})
 	s.handlePage("/volumes", "volumes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
@@ -36,11 +36,11 @@ func (s *Site) registerPages() {
 			Title:   "Volumes",
 			Section: "/volumes",
 			Live:    "all",
-			Body:    page.ShowVolumes(f, page.ParseFilter(r.URL.Query())),
+			Body:    page.BuildVolumes(f, page.ParseFilter(r.URL.Query())),
 		}, true
 	})
 	s.handlePage("/volumes/{name}", "volume", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		v, ok := page.ShowVolume(f, r.PathValue("name"), s.cfg.State.Journal())
+		v, ok := page.BuildVolume(f, r.PathValue("name"), s.cfg.State.Journal())
 		if v.NeedsDiagnosis {
 			v.Diagnosis = s.diagnosis(r, v.Name)
 		}
@@ -51,7 +51,7 @@ func (s *Site) registerPages() {
 			Title:   "Nodes",
 			Section: "/nodes",
 			Live:    "all",
-			Body:    page.ShowNodes(f, page.ParseFilter(r.URL.Query())),
+			Body:    page.BuildNodes(f, page.ParseFilter(r.URL.Query())),
 		}, true
 	})
 	s.handlePage("/storage", "storage", func(f page.Facts, r *http.Request) (page.Frame, bool) {
@@ -59,22 +59,22 @@ func (s *Site) registerPages() {
 			Title:   "Storage",
 			Section: "/storage",
 			Live:    "all",
-			Body:    page.ShowStorage(f, page.ParseFilter(r.URL.Query())),
+			Body:    page.BuildStorage(f, page.ParseFilter(r.URL.Query())),
 		}, true
 	})
 	s.handlePage("/storage/disks", "disks", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
 		found, errs := getJSON[[]v1.PhysicalStorage](s, r, "/v1/physical-storage")
-		body := page.ShowDisks(found, r.URL.Query().Get("node"))
+		body := page.BuildDisks(found, r.URL.Query().Get("node"))
 		body.Errors = errs
 		return page.Frame{Title: "Unused disks", Section: "/storage", Body: body}, true
 	})
 	s.handlePage("/groups", "groups", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Groups", Section: "/groups", Live: "all", Body: page.ShowGroups(f)}, true
+		return page.Frame{Title: "Groups", Section: "/groups", Live: "all", Body: page.BuildGroups(f)}, true
 	})
 	s.registerProtectionPages()
 	s.registerAdminPages()
 	s.handlePage("/nodes/{name}", "node", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		n, ok := page.ShowNode(f, r.PathValue("name"), s.cfg.State.Journal())
+		n, ok := page.BuildNode(f, r.PathValue("name"), s.cfg.State.Journal())
 		return page.Frame{Title: n.Name, Section: "/nodes", Live: "node/" + n.Name, Body: n}, ok
 	})
 }
@@ -87,11 +87,11 @@ func (s *Site) registerProtectionPages() {
 			Title:   "Protection",
 			Section: "/protection",
 			Live:    "all",
-			Body:    page.ShowProtection(f, page.ParseFilter(r.URL.Query()), planned.Data),
+			Body:    page.BuildProtection(f, page.ParseFilter(r.URL.Query()), planned.Data),
 		}, true
 	})
 	s.handlePage("/protection/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Exports", Section: "/protection", Live: "all", Body: page.ShowExports(f)}, true
+		return page.Frame{Title: "Exports", Section: "/protection", Live: "all", Body: page.BuildExports(f)}, true
 	})
 }
 
@@ -103,7 +103,7 @@ func (s *Site) registerAdminPages() {
 			Title:   "Activity",
 			Section: "/activity",
 			Live:    "all",
-			Body:    page.ShowActivity(f, s.cfg.State.Journal(), reports, page.ParseActivityFilter(r.URL.Query())),
+			Body:    page.BuildActivity(f, s.cfg.State.Journal(), reports, page.ParseActivityFilter(r.URL.Query())),
 		}, true
 	})
 	s.handlePage("/activity/reports/{name}", "report", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
@@ -111,15 +111,15 @@ func (s *Site) registerAdminPages() {
 		if len(found) == 0 {
 			return page.Frame{Section: "/activity"}, false
 		}
-		return page.Frame{Title: "Error report", Section: "/activity", Body: page.ShowReport(found[0])}, true
+		return page.Frame{Title: "Error report", Section: "/activity", Body: page.BuildReport(found[0])}, true
 	})
 	s.mux.HandleFunc("GET /activity/sos", s.proxy("/v1/sos-report/download"))
 	s.mux.HandleFunc("GET /settings/metrics", s.proxy("/metrics"))
 	s.handlePage("/search", "search", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Search", Body: page.ShowSearch(f, r.URL.Query().Get("q"))}, true
+		return page.Frame{Title: "Search", Body: page.BuildSearch(f, r.URL.Query().Get("q"))}, true
 	})
 	s.handlePage("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		body := page.ShowSettings(f, s.cfg.Version, colorScheme(r))
+		body := page.BuildSettings(f, s.cfg.Version, colorScheme(r))
 		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
 		tokens, errs := getJSON[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
 		config, _ := getJSON[v1.ControllerConfig](s, r, "/v1/controller/config")

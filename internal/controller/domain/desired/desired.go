@@ -22,7 +22,7 @@ import (
 func Resource(w *model.World, r *model.Resource) link.Resource {
 	out := link.Resource{
 		Name: r.Definition, UUID: r.UUID, Stack: r.Stack, Diskless: membership.IsDiskless(r),
-		Inactive: r.Inactive || r.NonOwnerSpace != "" || membership.IsJoining(r), Delete: shouldDelete(w, r),
+		Inactive: r.Inactive || r.BorrowedSharedSpace != "" || membership.IsJoining(r), Delete: shouldDelete(w, r),
 	}
 	d, ok := w.Definitions.Get(r.Definition)
 	if !ok {
@@ -67,7 +67,7 @@ func volumeInstruction(
 	}
 	owned := v.Created && !v.TakeOver
 	inactivePlainVolume := r.Inactive && owned && len(r.Stack) == 1
-	if r.NonOwnerSpace != "" || inactivePlainVolume {
+	if r.BorrowedSharedSpace != "" || inactivePlainVolume {
 		p, ok := w.Pools.Get(r.Node, v.Pool)
 		out.Release, out.Create = ok && p.UsesLvmlockd(), false
 	}
@@ -122,7 +122,7 @@ func auxiliaryParts(v model.Volume) []link.Part {
 func volumeProps(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
 ) map[string]string {
-	in := w.AddVolume(w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props), &v)
+	in := w.ExtendScopeToVolume(w.ExtendScopeToReplica(w.VolumeScope(d, &vd), r.Node, r.Props), &v)
 	return mergeNamespaces(volumeNamespaces, in.StorageOptions()...)
 }
 

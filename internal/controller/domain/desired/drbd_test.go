@@ -51,7 +51,7 @@ func checkGolden(t *testing.T, name string, got any) {
 func applyChange(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model.World, model.Touched) {
 	t.Helper()
 	n := 0
-	tx := w.Begin(model.Env{Now: time.Unix(1000, 0), Secret: func() string { return "c2VjcmV0IG9mIDE1IGI=" },
+	tx := w.Begin(model.Env{Now: time.Unix(1000, 0), NewSecret: func() string { return "c2VjcmV0IG9mIDE1IGI=" },
 		NewUUID: func() string { n++; return fmt.Sprintf("00000000-0000-4000-8000-%06d%06d", w.Rev, n) }})
 	if err := change(tx); err != nil {
 		t.Fatal(err)

@@ -95,7 +95,7 @@ func (s *scope) volumeScope(m *replica, vd *model.VolumeDefinition) prop.Scope {
 	in := *m.props
 	s.w.AddVolumeDefinition(&in, vd)
 	if v, ok := m.r.Volume(vd.Number); ok {
-		s.w.AddVolume(&in, &v)
+		s.w.ExtendScopeToVolume(&in, &v)
 	}
 	return in
 }

@@ -82,8 +82,8 @@ func PrepareReplica(tx *model.Tx, d *model.Definition, r *model.Resource, in Req
 func prepareDefinition(tx *model.Tx, d *model.Definition) (*model.Definition, error) {
 	next := *d
 	changed := false
-	if next.DRBD.Secret == "" && tx.Secret != nil {
-		next.DRBD.Secret, changed = tx.Secret(), true
+	if next.DRBD.Secret == "" && tx.NewSecret != nil {
+		next.DRBD.Secret, changed = tx.NewSecret(), true
 	}
 	if isInitialSyncForced(tx.World, d) && d.Props[keyForceInitialSyncPermanent] == "" {
 		next.Props, changed = withProp(d.Props, keyForceInitialSyncPermanent, "true"), true

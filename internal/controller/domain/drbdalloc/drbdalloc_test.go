@@ -23,9 +23,9 @@ type world struct {
 
 func (c *world) do(change func(tx *model.Tx) error) error {
 	tx := c.w.Begin(model.Env{
-		Now:     time.Unix(1, 0),
-		NewUUID: func() string { c.uuidCount++; return fmt.Sprint("u", c.uuidCount) },
-		Secret:  func() string { return "secret" },
+		Now:       time.Unix(1, 0),
+		NewUUID:   func() string { c.uuidCount++; return fmt.Sprint("u", c.uuidCount) },
+		NewSecret: func() string { return "secret" },
 	})
 	if err := change(tx); err != nil {
 		return err

@@ -261,6 +261,7 @@ func addMetaPart(
 }
 
 func metaPool(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource) string {
-	v, _ := prop.Get(keyMetaPool, w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props).MetaPoolChoice()...)
+	scope := w.ExtendScopeToReplica(w.VolumeScope(d, &vd), r.Node, r.Props)
+	v, _ := prop.Get(keyMetaPool, scope.MetaPoolPrecedence()...)
 	return v
 }

@@ -86,7 +86,7 @@ func checkSingleCachedInitiator(w *model.World, r *model.Resource) error {
 // Warnings returns warnings about the layers of a new replica.
 func Warnings(r *model.Resource) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
-	if r.NonOwnerSpace != "" {
+	if r.BorrowedSharedSpace != "" {
 		out = append(out, v1.ApiCallRc{
 			RetCode:    v1.WarnResourceDeactivated,
 			Message:    "Resource '" + r.Definition + "' on node '" + r.Node + "' is inactive.",

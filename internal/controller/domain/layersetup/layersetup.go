@@ -1,7 +1,7 @@
 // Package layersetup prepares new volumes for the cache layers, NVMe and file systems. It adds the auxiliary
-// devices of a volume, chooses their pools, and grants the creation of a file system. In a stack with NVMe,
-// each node needs only the layers on its side of the network. Missing prerequisites are rejected here, before
-// anything is stored.
+// devices of a volume, chooses their pools, and grants the creation of a file system. In a stack with NVMe, each
+// node needs only the layers on its side of the network (see LocalLayers). Missing prerequisites are rejected
+// here, before anything is stored.
 package layersetup
 
 import (
@@ -32,8 +32,8 @@ func CheckStack(w *model.World, d *model.Definition, r *model.Resource) error {
 	return checkSingleCachedInitiator(w, r)
 }
 
-// PrepareVolume adds the auxiliary devices and the file system grant to a new volume of a replica. It must
-// run after the DRBD allocation, which decides whose content is valid.
+// PrepareVolume adds the auxiliary devices and the file system grant to a new volume of a replica. It must run
+// after package drbdalloc has set Volume.Start, which selects the winner.
 func PrepareVolume(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
 ) error {
@@ -70,7 +70,8 @@ func PrepareVolume(
 func initializesContent(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
 ) bool {
-	if v.Created || v.From != nil || r.NonOwnerSpace != "" {
+	// The volume has content if it exists, comes from a snapshot, or belongs to another node's replica.
+	if v.Created || v.From != nil || r.BorrowedSharedSpace != "" {
 		return false
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -82,7 +83,7 @@ func initializesContent(
 	}
 	for other := range w.Resources.Under(d.Name) {
 		o, has := other.Volume(v.Number)
-		otherOwner := has && other.NonOwnerSpace == "" && model.Key(other.Node) != model.Key(r.Node)
+		otherOwner := has && other.BorrowedSharedSpace == "" && model.Key(other.Node) != model.Key(r.Node)
 		if otherOwner && sharedSpace(w, other.Node, o.Pool) == space {
 			return false
 		}
@@ -108,9 +109,10 @@ type scope struct {
 func newScope(
 	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
 ) scope {
-	in := w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props)
-	in.Volume.Props = v.Props
-	return scope{definition: d.Name, node: r.Node, volume: vd.Number, levels: append(in.PoolChoice(), in.Controller)}
+	props := w.ExtendScopeToReplica(w.VolumeScope(d, &vd), r.Node, r.Props)
+	props.Volume.Props = v.Props
+	levels := append(props.PoolPrecedence(), props.Controller)
+	return scope{definition: d.Name, node: r.Node, volume: vd.Number, levels: levels}
 }
 
 func (s *scope) get(key string) string {

@@ -48,7 +48,7 @@ func isDiskDue(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 	if !ok || st.InUseSince == nil || !replica.IsInUse(tx.World, r) {
 		return false
 	}
-	v, _ := prop.Get(keyAutoDiskful, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
+	v, _ := prop.Get(keyAutoDiskful, tx.ExtendScopeToReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
 	minutes, err := strconv.Atoi(v)
 	return err == nil && minutes > 0 && tx.Now.Sub(*st.InUseSince) >= time.Duration(minutes)*time.Minute
 }
@@ -71,7 +71,8 @@ func addDisk(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
 // removeSurplus removes one surplus replica once an automatically added disk is UpToDate. It never removes a
 // replica that a user created.
 func removeSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
-	if v, ok := prop.Get(keyCleanup, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...); ok &&
+	scope := tx.ExtendScopeToReplica(tx.Scope(d), r.Node, r.Props)
+	if v, ok := prop.Get(keyCleanup, scope.AutoDiskfulOptions()...); ok &&
 		!prop.IsTrue(v) {
 		return nil
 	}

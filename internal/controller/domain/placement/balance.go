@@ -223,9 +223,9 @@ func removeOneSurplus(tx *model.Tx, d *model.Definition, g *model.Group) string 
 	return ""
 }
 
-// SurplusNotice returns a notice if a definition has more replicas than its group requests and balancing will
+// SurplusReplicasNotice returns a notice if a definition has more replicas than its group requests and balancing will
 // remove them. Otherwise it returns nil.
-func SurplusNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
+func SurplusReplicasNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok || !replica.IsReplicated(d) || !IsBalancingActive(tx.World, d) {
 		return nil

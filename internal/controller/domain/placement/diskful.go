@@ -57,7 +57,7 @@ func AddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica.
 		disk.FallbackPool = cmp.Or(formerPool(tx.World, r), FallbackPool(tx.World, d, r.Node, r.Stack))
 	}
 	if r.Toggle == model.ToggleNone || r.Toggle == model.ToggleAddRequested {
-		if err := CheckDiskSpace(tx.World, d, r, disk); err != nil {
+		if err := CheckSpaceToAddDisk(tx.World, d, r, disk); err != nil {
 			return nil, err
 		}
 	}

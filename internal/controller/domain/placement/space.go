@@ -68,6 +68,7 @@ func CheckReplicaSpace(w *model.World, d *model.Definition, spec replica.Spec) e
 		if err != nil {
 			return err
 		}
+		// A replica that joins existing volumes in a shared pool needs no space.
 		if p, err := replica.PoolFor(w, d, vd, spec); err == nil && sharedpool.Owner(w, d.Name, p.SharedSpace) == nil {
 			neededKiB[p.Name] += kib
 		}
@@ -84,8 +85,8 @@ func CheckReplicaSpace(w *model.World, d *model.Definition, spec replica.Spec) e
 	return nil
 }
 
-// CheckDiskSpace checks that the pools have enough space to add a disk to a diskless replica.
-func CheckDiskSpace(w *model.World, d *model.Definition, r *model.Resource, disk replica.Disk) error {
+// CheckSpaceToAddDisk checks that the pools have enough space to add a disk to a diskless replica.
+func CheckSpaceToAddDisk(w *model.World, d *model.Definition, r *model.Resource, disk replica.Disk) error {
 	neededKiB := map[string]int64{}
 	for _, v := range r.Volumes {
 		vd, ok := d.Volume(v.Number)
@@ -121,8 +122,8 @@ func CheckDiskSpace(w *model.World, d *model.Definition, r *model.Resource, disk
 	return nil
 }
 
-// CheckNewVolume checks that the pools of a deployed definition have enough space for an additional volume.
-func CheckNewVolume(w *model.World, definition string, kib int64) error {
+// CheckSpaceForNewVolume checks that the pools of a deployed definition have enough space for an additional volume.
+func CheckSpaceForNewVolume(w *model.World, definition string, kib int64) error {
 	for r := range w.Resources.Under(definition) {
 		if len(r.Volumes) == 0 || r.Diskless != model.Diskful {
 			continue
@@ -143,8 +144,8 @@ func CheckNewVolume(w *model.World, definition string, kib int64) error {
 	return nil
 }
 
-// CheckGrow checks that the pool of every replica has enough space for a volume to grow.
-func CheckGrow(w *model.World, d *model.Definition, number int, moreKiB int64) error {
+// CheckSpaceToGrow checks that the pool of every replica has enough space for a volume to grow.
+func CheckSpaceToGrow(w *model.World, d *model.Definition, number int, moreKiB int64) error {
 	for r := range w.Resources.Under(d.Name) {
 		v, ok := r.Volume(number)
 		if !ok || r.Deleting != nil {

@@ -272,7 +272,7 @@ func choosePool(
 // poolProperty returns the pool name from the properties. The most specific object that sets a pool takes
 // precedence.
 func poolProperty(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec) string {
-	for _, l := range w.AddReplica(w.VolumeScope(d, &vd), n.Name, in.Props).PoolChoice() {
+	for _, l := range w.ExtendScopeToReplica(w.VolumeScope(d, &vd), n.Name, in.Props).PoolPrecedence() {
 		if l.Props[model.KeyPool] != "" {
 			return l.Props[model.KeyPool]
 		}

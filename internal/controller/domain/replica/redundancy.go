@@ -38,7 +38,7 @@ func UnreplicatedNodesAmong(replicas []*model.Resource) []string {
 	var disks diskSet
 	for _, r := range replicas {
 		// An inactive replica in a shared pool and an EBS initiator use the storage of another replica.
-		ownStorage := r.Diskless == model.Diskful && r.NonOwnerSpace == "" && !r.EBSInitiator
+		ownStorage := r.Diskless == model.Diskful && r.BorrowedSharedSpace == "" && !r.EBSInitiator
 		if ownStorage && r.Deleting == nil {
 			disks.add(r.Node, r.Stack)
 		}

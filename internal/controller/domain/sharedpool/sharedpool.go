@@ -22,7 +22,7 @@ func Space(w *model.World, r *model.Resource) string {
 			return p.SharedSpace
 		}
 	}
-	return r.NonOwnerSpace
+	return r.BorrowedSharedSpace
 }
 
 // Members lists the replicas of a definition in a shared space.
@@ -41,7 +41,7 @@ func Members(w *model.World, definition, space string) (out []*model.Resource) {
 // Owner returns the replica that owns a definition's volumes in a shared space, or nil.
 func Owner(w *model.World, definition, space string) *model.Resource {
 	for _, r := range Members(w, definition, space) {
-		if r.NonOwnerSpace == "" {
+		if r.BorrowedSharedSpace == "" {
 			return r
 		}
 	}
@@ -73,7 +73,7 @@ func Join(w *model.World, r *model.Resource) error {
 		return sharingError(r, owner).Because("the volumes on that node are being deleted").
 			Fix("Wait until that replica has been deleted.")
 	}
-	r.NonOwnerSpace, r.Inactive = Space(w, r), true
+	r.BorrowedSharedSpace, r.Inactive = Space(w, r), true
 	return nil
 }
 
@@ -105,7 +105,7 @@ func Check(w *model.World, r *model.Resource) error {
 				}
 			}
 		}
-		if r.NonOwnerSpace == "" && other.NonOwnerSpace == "" {
+		if r.BorrowedSharedSpace == "" && other.BorrowedSharedSpace == "" {
 			return sharingError(r, other).Because("both replicas were created before the resource had volumes").
 				Fix("Delete either replica and create it again after the volume definition.")
 		}

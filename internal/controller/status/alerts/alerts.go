@@ -29,10 +29,10 @@ func Status(w *model.World) v1.ClusterStatus {
 // callers that display many resources.
 func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f := collector{
-		w:               w,
-		byKey:           map[string]*v1.Alert{},
-		offlineReplicas: map[string]int{},
-		healths:         make(map[*model.Definition]Health, w.Definitions.Len()),
+		w:                  w,
+		byKey:              map[string]*v1.Alert{},
+		offlineReplicas:    map[string]int{},
+		healthByDefinition: make(map[*model.Definition]Health, w.Definitions.Len()),
 	}
 	all := allMembers(w)
 	for d := range w.Definitions.All {
@@ -65,7 +65,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 		f.out.Alerts = append(f.out.Alerts, *n)
 	}
 	slices.SortFunc(f.out.Alerts, compareAlerts)
-	return f.out, f.healths
+	return f.out, f.healthByDefinition
 }
 
 // compareAlerts orders alerts by severity, then by kind, then by age.
@@ -82,8 +82,8 @@ type collector struct {
 	out   v1.ClusterStatus
 	byKey map[string]*v1.Alert
 	// offlineReplicas counts, by node key, the resources that are missing their replica on that node.
-	offlineReplicas map[string]int
-	healths         map[*model.Definition]Health
+	offlineReplicas    map[string]int
+	healthByDefinition map[*model.Definition]Health
 }
 
 // add adds a resource to the alert with the given key. It calls newAlert to create the alert if it does not

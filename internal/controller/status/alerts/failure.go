@@ -51,10 +51,10 @@ func ImpactOfFailure(w *model.World, node string) FailureImpact {
 // Risk counts the resources that would stop if a node failed now. See FailureImpact.
 type Risk struct{ NoData, NoQuorum int }
 
-// Risks returns the Risk of each node by node key. healths is the second result of Evaluate.
-func Risks(w *model.World, healths map[*model.Definition]Health) map[string]Risk {
+// Risks returns the Risk of each node by node key. healthByDefinition is the second result of Evaluate.
+func Risks(w *model.World, healthByDefinition map[*model.Definition]Health) map[string]Risk {
 	out := map[string]Risk{}
-	for d, h := range healths {
+	for d, h := range healthByDefinition {
 		if 2*(h.Usable-1) > len(h.Replicas) {
 			// A majority of usable replicas remains regardless of which node fails.
 			continue

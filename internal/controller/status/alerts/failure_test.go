@@ -57,13 +57,13 @@ func allCombinations(c *tx) {
 func TestEvaluateMatchesIndividualResults(t *testing.T) {
 	for _, state := range []model.ConnState{model.ConnOnline, model.ConnOffline} {
 		w := newWorld(func(c *tx) { allCombinations(c); c.setNodeState("n3", state) })
-		_, healths := alerts.Evaluate(w)
+		_, healthByDefinition := alerts.Evaluate(w)
 		for d := range w.Definitions.All {
-			if want := alerts.HealthOf(w, d); !reflect.DeepEqual(healths[d], want) {
-				t.Errorf("%s is %+v, want %+v", d.Name, healths[d], want)
+			if want := alerts.HealthOf(w, d); !reflect.DeepEqual(healthByDefinition[d], want) {
+				t.Errorf("%s is %+v, want %+v", d.Name, healthByDefinition[d], want)
 			}
 		}
-		risks := alerts.Risks(w, healths)
+		risks := alerts.Risks(w, healthByDefinition)
 		for _, node := range []string{"n1", "n2"} {
 			impact := alerts.ImpactOfFailure(w, node)
 			if got, want := risks[model.Key(node)], (alerts.Risk{

@@ -31,7 +31,7 @@ func (f *collector) checkReferences() {
 		}
 		f.checkPropReferences("Resource group ", g.Name, g.Props, pools)
 	}
-	for d := range f.healths {
+	for d := range f.healthByDefinition {
 		f.checkPropReferences("Resource definition ", d.Name, d.Props, pools)
 	}
 	f.checkPropReferences("The controller", "", f.w.Props(), pools)

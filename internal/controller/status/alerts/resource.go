@@ -14,7 +14,7 @@ import (
 )
 
 func (f *collector) checkResource(d *model.Definition, h Health) {
-	f.healths[d] = h
+	f.healthByDefinition[d] = h
 	countState(&f.out.Resources, h.State)
 	if h.hasFailure {
 		f.checkSatelliteFailures(d)

@@ -46,7 +46,7 @@ func (f *collector) checkServices() {
 
 // runsNowhere reports whether a resource is known not to be Primary on any node.
 func (f *collector) runsNowhere(d *model.Definition) bool {
-	h, ok := f.healths[d]
+	h, ok := f.healthByDefinition[d]
 	if !ok || slices.Contains([]State{StatePending, StateUnknown, StateCreating}, h.State) {
 		return false
 	}

@@ -34,7 +34,7 @@ func explainAutoDiskful(w *model.World, d *model.Definition, r *model.Resource) 
 	if !diskless || !inUse {
 		return "", "", ""
 	}
-	v, _ := prop.Get(keyAutoDiskful, w.AddReplica(w.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
+	v, _ := prop.Get(keyAutoDiskful, w.ExtendScopeToReplica(w.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
 	minutes, err := strconv.Atoi(v)
 	if err != nil || minutes <= 0 {
 		return "", "", ""

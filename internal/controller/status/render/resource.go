@@ -154,7 +154,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	// A replica that has just joined or was just activated has no DRBD device yet, so its report describes
 	// the backing storage. That is the final state only for a replica that is inactive or does not own its
 	// shared volumes.
-	activeDRBD := r.DRBD != nil && !r.Inactive && r.NonOwnerSpace == ""
+	activeDRBD := r.DRBD != nil && !r.Inactive && r.BorrowedSharedSpace == ""
 	storageOnly := activeDRBD && disk == "Created" && vs.DevicePath == ""
 	if membership.IsJoining(r) || storageOnly {
 		disk, out.DevicePath = diskStateAttaching, ""

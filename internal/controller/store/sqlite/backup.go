@@ -23,6 +23,7 @@ const (
 // replaces a valid backup. A failed backup does not prevent startup.
 func (d *DB) backup(ctx context.Context) {
 	existing := d.backups()
+	// cachedSnapshot is set when the database has been read completely, and cleared by the first Load or write.
 	if d.cachedSnapshot == nil || d.cachedSnapshot.Rev == 0 {
 		return
 	}

@@ -17,9 +17,11 @@ const (
 	salvagedSuffix = ".salvaged"
 )
 
-// create creates a new database. The file appears atomically, so an empty file always indicates damage.
+// create creates a new database. It builds the file under another name and renames it, so a zero-length database
+// file is never the result of an interrupted creation; it is damaged.
 func (d *DB) create(ctx context.Context) error {
 	c := content{stateOK: true, leaseOK: true}
+	// The lock file records the last committed revision. If there is one, the database was lost.
 	mark := watermark{d.lock.rev, d.lock.epoch}
 	if mark.rev > 0 {
 		reason := fmt.Sprintf("the database file was missing although revision %d had been committed; "+

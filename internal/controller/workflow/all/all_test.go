@@ -183,7 +183,7 @@ func scenarios() []scenario {
 			wantEndsSoon:   true,
 			change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
 				tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
-				a.Volumes[0].Pool, a.Inactive, b.NonOwnerSpace = "san", true, "array"
+				a.Volumes[0].Pool, a.Inactive, b.BorrowedSharedSpace = "san", true, "array"
 			},
 		},
 		{

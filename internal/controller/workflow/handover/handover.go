@@ -22,7 +22,8 @@ func Workflow() workflow.Workflow {
 
 func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	for r := range w.Resources.Under(d.Name) {
-		if owner := sharedpool.Owner(w, d.Name, r.NonOwnerSpace); owner != nil && !r.Inactive && r.Deleting == nil {
+		owner := sharedpool.Owner(w, d.Name, r.BorrowedSharedSpace)
+		if owner != nil && !r.Inactive && r.Deleting == nil {
 			st, ok := replica.CurrentStatus(w, owner)
 			out = append(out, workflow.Wait{
 				Node:       r.Node,
@@ -38,7 +39,7 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 
 func advance(tx *model.Tx, d *model.Definition) {
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if r.NonOwnerSpace != "" && r.Deleting == nil && takeOwnershipIfDue(tx, r) {
+		if r.BorrowedSharedSpace != "" && r.Deleting == nil && takeOwnershipIfDue(tx, r) {
 			return // the next round handles the other replicas
 		}
 	}
@@ -47,8 +48,8 @@ func advance(tx *model.Tx, d *model.Definition) {
 // takeOwnershipIfDue makes r, which does not own its shared volumes, the owner if that is due, and reports
 // whether it did.
 func takeOwnershipIfDue(tx *model.Tx, r *model.Resource) bool {
-	owner := sharedpool.Owner(tx.World, r.Definition, r.NonOwnerSpace)
-	previousOwner := sharedpool.Owner(tx.Base(), r.Definition, r.NonOwnerSpace)
+	owner := sharedpool.Owner(tx.World, r.Definition, r.BorrowedSharedSpace)
+	previousOwner := sharedpool.Owner(tx.Base(), r.Definition, r.BorrowedSharedSpace)
 	switch {
 	case owner != nil && owner.Deleting == nil:
 		if r.Inactive || !hasReleased(tx.World, owner) {
@@ -61,7 +62,7 @@ func takeOwnershipIfDue(tx *model.Tx, r *model.Resource) bool {
 	case owner == nil:
 		// The owner destroyed the volumes before the deletion of r was canceled, so r starts with its own.
 		next := *r
-		next.NonOwnerSpace = ""
+		next.BorrowedSharedSpace = ""
 		tx.PutResource(&next)
 	default:
 		return false
@@ -80,11 +81,11 @@ func hasReleased(w *model.World, owner *model.Resource) bool {
 // swapOwnership exchanges the volume UUIDs and grants of the owner and its successor.
 func swapOwnership(tx *model.Tx, owner, successor *model.Resource) {
 	newOwner := withIdentities(successor, owner)
-	newOwner.NonOwnerSpace = ""
+	newOwner.BorrowedSharedSpace = ""
 	tx.PutResource(newOwner)
 	if current, ok := tx.Resources.Get(owner.Definition, owner.Node); ok {
 		former := withIdentities(current, successor)
-		former.NonOwnerSpace, former.Inactive = successor.NonOwnerSpace, true
+		former.BorrowedSharedSpace, former.Inactive = successor.BorrowedSharedSpace, true
 		tx.PutResource(former)
 	}
 }

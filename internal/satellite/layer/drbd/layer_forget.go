@@ -8,13 +8,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// forgetRequests records, by resource and node ID, the last request to forget a peer that was planned.
+// forgetRequests holds, by resource and node ID, the number of the last request for which forget-peer was planned.
 type forgetRequests map[string]map[int]int64
 
 // peersToForget returns the node IDs for which "drbdsetup forget-peer" should run now. The kernel may know a
 // peer that the on-disk metadata does not list yet, so each new request is carried out regardless of the
 // metadata. After that, a peer is forgotten again whenever it reappears in the metadata.
-func (l *Layer) peersToForget(r *link.Resource, o *ObservedState, found *probeResult, kernel drbd.Version) []int {
+func (l *Layer) peersToForget(r *link.Resource, o *ObservedState, probed *probeResult, kernel drbd.Version) []int {
 	if o.State == nil || !allDisksAttached(r, *o.State) {
 		return nil // The peers are forgotten later, once all disks are attached.
 	}
@@ -23,8 +23,9 @@ func (l *Layer) peersToForget(r *link.Resource, o *ObservedState, found *probeRe
 	var out []int
 	for _, id := range slices.Sorted(maps.Keys(r.DRBD.Forget)) {
 		newRequest := l.forgetRequests[r.Name][id] != r.DRBD.Forget[id]
-		mayHaveVote := newRequest || found.knownPeers[id]
-		if found.peersWithSlot[id] || (kernel.CanForgetDisklessPeers() && mayHaveVote) {
+		// DRBD counts a removed diskless peer toward quorum until it is forgotten.
+		mayHaveVote := newRequest || probed.knownPeers[id]
+		if probed.peersWithSlot[id] || (kernel.CanForgetDisklessPeers() && mayHaveVote) {
 			out = append(out, id)
 		}
 	}
@@ -55,8 +56,8 @@ func (l *Layer) recordForgetRequests(r *link.Resource, peers []int) {
 
 // completedForgetRequests returns the forget requests once all of them have been carried out, and nil before
 // that.
-func completedForgetRequests(r *link.Resource, o *ObservedState, w *DesiredState) map[int]int64 {
-	if len(w.Forget) > 0 || o.State == nil || !allDisksAttached(r, *o.State) {
+func completedForgetRequests(r *link.Resource, o *ObservedState, desired *DesiredState) map[int]int64 {
+	if len(desired.Forget) > 0 || o.State == nil || !allDisksAttached(r, *o.State) {
 		return nil
 	}
 	return r.DRBD.Forget

@@ -32,9 +32,9 @@ func readVerifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume
 	return out
 }
 
-// planMarks classifies the out-of-sync marks of a resource, which are the bits that are set in DRBD's bitmap.
+// planOutOfSyncMarks classifies the out-of-sync marks of a resource, which are the bits that are set in DRBD's bitmap.
 // It adds steps to verify or clear them only if the plan has nothing else to do.
-func (l *Layer) planMarks(w *DesiredState, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
+func (l *Layer) planOutOfSyncMarks(w *DesiredState, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
 	if s == nil || w.Preview {
 		return
 	}

@@ -17,29 +17,30 @@ import (
 
 // Plan returns the next steps for one resource, and its current state.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
-	scanned, found, err := scanAndProbeResults(in)
+	scanned, probed, err := scanAndProbeResults(in)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	o := buildObserved(in, scanned, found)
+	o := buildObserved(in, scanned, probed)
 	switch {
 	case in.Down && (in.EntireResource || len(remainingVolumes(in.Resource)) == 0):
-		return planTakeDown(in, scanned, found, o)
+		return planTakeDown(in, scanned, probed, o)
 	case in.Down:
-		// The configuration without these volumes is applied when the stack is brought up.
+		// Only some volumes are removed. Bringing up the remaining volumes applies a configuration without them,
+		// so only report which ones are released.
 		return layer.Output{Released: releasedVolumes(in.Volumes, o), InUse: inUse(o)}, nil
 	}
-	w, err := buildDesiredState(in, scanned, found, false)
+	desired, err := buildDesiredState(in, scanned, probed, false)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	v := reportBuilder{in: in, w: &w, o: &o, failedDisks: found.failedDisks}
-	failed := v.failedVolumes()
-	w.SkipDisk, w.Preview = w.SkipDisk || len(failed) > 0, in.Preview
-	w.Restart = w.Restart && !l.hasRestarted(in.Resource)
-	w.RecentReconnects = l.recentReconnects(in.Resource.Name)
-	w.Forget = l.peersToForget(in.Resource, &o, found, scanned.tools.Kernel)
-	out, err := Plan(w, o)
+	report := reportBuilder{in: in, w: &desired, o: &o, failedDisks: probed.failedDisks}
+	failed := report.failedVolumes()
+	desired.SkipDisk, desired.Preview = desired.SkipDisk || len(failed) > 0, in.Preview
+	desired.Restart = desired.Restart && !l.hasRestarted(in.Resource)
+	desired.RecentReconnects = l.recentReconnects(in.Resource.Name)
+	desired.Forget = l.peersToForget(in.Resource, &o, probed, scanned.tools.Kernel)
+	out, err := Plan(desired, o)
 	if err != nil {
 		return layer.Output{}, err
 	}
@@ -56,32 +57,32 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	for _, n := range failed {
 		out.Waiting = append(out.Waiting, failedDiskMessage(n))
 	}
-	for _, n := range w.PendingVolumes {
+	for _, n := range desired.PendingVolumes {
 		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d will be added once its disk has been created.", n))
 	}
 	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
 		out.Waiting = append(out.Waiting, keptDiskMessage(n))
 	}
-	l.planMarks(&w, o.State, found.verifyLogs, &out)
-	res := v.output(out)
+	l.planOutOfSyncMarks(&desired, o.State, probed.verifyLogs, &out)
+	res := report.output(out)
 	res.DRBD.DiskKept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil
 }
 
 // Recover rolls back to the last configuration that DRBD accepted.
 func (l *Layer) Recover(in layer.Input) []layer.Step {
-	scanned, found, err := scanAndProbeResults(in)
+	scanned, probed, err := scanAndProbeResults(in)
 	if err != nil || in.Down {
 		return nil
 	}
-	w, err := buildDesiredState(in, scanned, found, false)
+	desired, err := buildDesiredState(in, scanned, probed, false)
 	if err != nil {
 		return nil
 	}
-	o := buildObserved(in, scanned, found)
+	o := buildObserved(in, scanned, probed)
 	// The resource file has been rewritten since Probe read it.
 	o.File = nil
-	return layerSteps(w, append(PlanFallback(w, o), restoreIOPolicy(&w, &o)...))
+	return layerSteps(desired, append(PlanFallback(desired, o), restoreIOPolicy(&desired, &o)...))
 }
 
 func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
@@ -89,42 +90,42 @@ func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	found, ok := in.Probed.(*probeResult)
-	if !ok || found == nil {
+	probed, ok := in.Probed.(*probeResult)
+	if !ok || probed == nil {
 		return nil, nil, apierror.New(v1.FailImplementationError,
 			"Resource '%s' was planned without having been probed.",
 			in.Resource.Name)
 	}
-	return scanned, found, nil
+	return scanned, probed, nil
 }
 
 var localNodeIDPattern = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\n`)
 
 // buildObserved combines the scan and probe results for a resource.
-func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) ObservedState {
+func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) ObservedState {
 	o := ObservedState{
-		File:           found.file,
-		LastApplied:    found.lastApplied,
-		RunningSecret:  found.runningConfig.Secret,
-		Stalls:         found.stalls,
-		ZeroingRecords: found.zeroingRecords,
+		File:           probed.file,
+		LastApplied:    probed.lastApplied,
+		RunningSecret:  probed.runningConfig.Secret,
+		Stalls:         probed.stalls,
+		ZeroingRecords: probed.zeroingRecords,
 		Lower:          map[int]BackingDevice{},
 		Others:         scanned.states,
 	}
 	if s, ok := scanned.states[in.Resource.Name]; ok {
 		// The event stream omits the local node ID. The kernel runs the last applied configuration, so take
 		// the ID from there.
-		if id := localNodeIDPattern.FindSubmatch(found.lastApplied); id != nil && IsManaged(found.lastApplied) &&
+		if id := localNodeIDPattern.FindSubmatch(probed.lastApplied); id != nil && IsManaged(probed.lastApplied) &&
 			s.NodeID < 0 {
 			s.NodeID, _ = strconv.Atoi(string(id[1]))
 		}
 		if s.NodeID < 0 {
-			s.NodeID = found.runningConfig.NodeID
+			s.NodeID = probed.runningConfig.NodeID
 		}
 		o.State = &s
 	}
 	for _, v := range remainingVolumes(in.Resource) {
-		disk, ok := found.lower[v.Number]
+		disk, ok := probed.lower[v.Number]
 		if !ok {
 			disk = backingDeviceOf(in.Lower[v.Number], v)
 		}
@@ -136,23 +137,23 @@ func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) Obse
 }
 
 // planTakeDown takes down the entire resource.
-func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o ObservedState) (layer.Output, error) {
-	w, err := buildDesiredState(in, scanned, found, true)
+func planTakeDown(in layer.Input, scanned *scanResult, probed *probeResult, o ObservedState) (layer.Output, error) {
+	desired, err := buildDesiredState(in, scanned, probed, true)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	if isForeignResource(&w, &o) {
+	if isForeignResource(&desired, &o) {
 		return skipForeignResource(in, o), nil
 	}
-	plan, err := Plan(w, o)
+	plan, err := Plan(desired, o)
 	if err != nil {
 		return layer.Output{}, err
 	}
 	if blocker := o.deletionBlocker(in.Resource); blocker != "" && !in.Preview {
-		return deferDeletion(reportBuilder{in: in, w: &w, o: &o}, blocker), nil
+		return deferDeletion(reportBuilder{in: in, w: &desired, o: &o}, blocker), nil
 	}
 	out := layer.Output{
-		Steps:    layerSteps(w, plan.Steps),
+		Steps:    layerSteps(desired, plan.Steps),
 		Waiting:  plan.Waiting,
 		Released: map[int]bool{},
 		InUse:    inUse(o),
@@ -163,11 +164,12 @@ func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Obs
 	return out, nil
 }
 
-// isForeignResource reports whether the running DRBD resource with this name does not belong to Holdfast. In
-// that case Holdfast's own resource has no files, so it was either removed already or never brought up.
-func isForeignResource(w *DesiredState, o *ObservedState) bool {
+// isForeignResource reports whether the running DRBD resource with this name does not belong to Holdfast. That is
+// assumed only if Holdfast has neither a resource file nor a last applied configuration for the name, which means
+// that its replica was already removed or never brought up.
+func isForeignResource(desired *DesiredState, o *ObservedState) bool {
 	hasNoFiles := o.File == nil && o.LastApplied == nil
-	return o.State != nil && hasNoFiles && checkOwnership(w, o) != nil
+	return o.State != nil && hasNoFiles && checkOwnership(desired, o) != nil
 }
 
 // skipForeignResource returns an output that leaves a foreign resource untouched. The backing devices count
@@ -199,9 +201,9 @@ func inUse(o ObservedState) *bool {
 }
 
 // layerSteps assigns each step of a plan to its volume. Volume -1 means all volumes.
-func layerSteps(w DesiredState, in []provider.Step) []layer.Step {
+func layerSteps(desired DesiredState, in []provider.Step) []layer.Step {
 	minors := map[string]int{}
-	for _, v := range w.Resource.Volumes {
+	for _, v := range desired.Resource.Volumes {
 		minors[strconv.Itoa(v.Minor)] = v.Number
 	}
 	var out []layer.Step

@@ -105,7 +105,7 @@ func (p *planner) previewDevice(v *link.Volume) {
 // disappears when the target removes it.
 func (p *planner) planInitiatorDown() error {
 	c := p.scanned.connected[p.settings.Subsystem]
-	if (c != nil && p.owns(c)) || p.in.Reactivated {
+	if (c != nil && p.owns(c)) || p.in.AssumeUp {
 		for _, v := range p.in.Volumes {
 			r, exists := p.namespace(c, v.Number)
 			if reason := p.busyReason(r.device); exists && reason != "" && !p.in.Preview {

@@ -70,14 +70,14 @@ type scan struct {
 }
 
 func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err error) {
-	// List the loop devices first. An image is never removed while it is attached, so an image that is listed
-	// afterward has at least the attachments seen here.
+	// List the loop devices first. Holdfast detaches an image before it removes it, so the image of a loop device
+	// that is still attached is in the directory listing that follows, unless another program deleted it.
 	loops, err := listLoops(ctx, h)
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(loops, func(a, b loopDevice) int { return strings.Compare(a.Name, b.Name) })
-	users, err := loopsInUse(ctx, h)
+	inUse, err := loopsInUse(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err e
 			return err
 		}
 	}
-	return s.addLoops(ctx, h, loops, users)
+	return s.addLoops(ctx, h, loops, inUse)
 }
 
 func (s *scan) imageAt(dir, name string) *scannedImage {
@@ -151,7 +151,7 @@ func readSidecar(ctx context.Context, h hostio.Host, file string, s *scan, dir, 
 // addLoops assigns the loop devices to their images. It matches by inode, because the kernel reports a
 // different path if the pool directory is a symbolic link. For a deleted file, only the path is left to
 // match.
-func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, users map[string]bool) error {
+func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, inUse map[string]bool) error {
 	type key struct{ dev, ino uint64 }
 	byInode := map[key][]*scannedImage{}
 	for _, images := range s.images {
@@ -174,7 +174,7 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 		if len(owners) == 0 {
 			continue
 		}
-		a, err := inspectLoop(ctx, h, l, users)
+		a, err := inspectLoop(ctx, h, l, inUse)
 		if err != nil {
 			return err
 		}

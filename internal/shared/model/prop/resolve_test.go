@@ -71,7 +71,7 @@ func TestPrecedence(t *testing.T) {
 		{s.NVMeInterfaceOptions(), "R SP N C "},
 		{s.StorageOptions(), "V R VD RD VG RG "},
 		{s.PeerVolumeOptions(&Scope{Volume: Level{Name: "peer"}}), "V peer VD VG "},
-		{s.PoolChoice(), "V R VD RD VG RG N "},
+		{s.PoolPrecedence(), "V R VD RD VG RG N "},
 		{s.NodeOptions(), "N C "},
 	} {
 		if got := names(tt.got); got != tt.want {

@@ -84,15 +84,15 @@ func (s *Scope) PeerVolumeOptions(peer *Scope) []Level {
 	return []Level{s.Volume, peer.Volume, s.VolumeDefinition, s.VolumeGroup}
 }
 
-// PoolChoice returns the precedence for StorPoolName, which selects the pool of a volume.
-func (s *Scope) PoolChoice() []Level {
+// PoolPrecedence returns the precedence for StorPoolName, which selects the pool of a volume.
+func (s *Scope) PoolPrecedence() []Level {
 	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.ResourceDefinition, s.VolumeGroup,
 		s.ResourceGroup, s.Node}
 }
 
-// MetaPoolChoice returns the precedence for StorPoolNameDrbdMeta, which selects the pool of DRBD's external
+// MetaPoolPrecedence returns the precedence for StorPoolNameDrbdMeta, which selects the pool of DRBD's external
 // metadata.
-func (s *Scope) MetaPoolChoice() []Level {
+func (s *Scope) MetaPoolPrecedence() []Level {
 	return []Level{s.VolumeDefinition, s.VolumeGroup, s.Resource, s.ResourceDefinition, s.ResourceGroup, s.Node}
 }
 

@@ -20,8 +20,8 @@ type Grammar struct {
 	options []option
 }
 
-// option is one allowed option. Its first name is the canonical name, which is passed to the tool. A name
-// without dashes is a keyword.
+// option is one allowed option. Its first name is the canonical name, which is passed to the tool. A name without
+// leading dashes is a bare word, such as "cleaner" in a device-mapper table.
 type option struct {
 	names []string
 	// value is nil if the option takes no value.

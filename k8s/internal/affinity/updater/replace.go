@@ -63,8 +63,10 @@ func (c *Controller) resumeReplacements(ctx context.Context) error {
 func (c *Controller) finishReplacement(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
 	current := &corev1.PersistentVolume{}
 	err := c.cfg.Kube.Get(ctx, client.ObjectKey{Name: next.Name}, current)
+	// next carries the UID of the object that it replaces.
 	if err == nil && current.UID == next.UID {
 		if err = c.deleteRetainingData(ctx, current); err == nil {
+			// The old object is gone; continue as if Get had not found it.
 			err = apierrors.NewNotFound(corev1.Resource("persistentvolumes"), next.Name)
 		}
 	}

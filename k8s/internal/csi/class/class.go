@@ -70,7 +70,7 @@ func Parse(cfg Config, params map[string]string) (Class, error) {
 	c := Class{
 		Props:          map[string]string{},
 		IOLimits:       map[string]string{},
-		NFS:            NFS{Squash: "no_root_squash", StateKiB: 300 << 10},
+		NFS:            NFS{Squash: "no_root_squash", RecoveryVolumeKiB: 300 << 10},
 		Layers:         []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 		ClaimName:      params[claimNameKey],
 		ClaimNamespace: params[claimNamespaceKey],
@@ -147,9 +147,15 @@ func (c *Class) resolve(cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("cannot compute the name of the resource group: %w", err)
 	}
-	c.Group = "sc-" + handle.HashUUID(handle.Driver, string(settings))
+	c.Group = generatedGroupPrefix + handle.HashUUID(handle.Driver, string(settings))
 	return nil
 }
+
+const generatedGroupPrefix = "sc-"
+
+// HasGeneratedGroup reports whether the name of the resource group is derived from the class's settings,
+// instead of being given as a parameter.
+func (c Class) HasGeneratedGroup() bool { return strings.HasPrefix(c.Group, generatedGroupPrefix) }
 
 // NewGroup returns the resource group to create for the class.
 func (c Class) NewGroup() v1.ResourceGroup {

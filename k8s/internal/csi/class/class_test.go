@@ -51,13 +51,13 @@ func TestParameters(t *testing.T) {
 			return c.IOLimits["sys/fs/blkio_throttle_read"]
 		}, "20971520"},
 		{"nfsSquash", "ROOT_squash", func(c Class) any { return c.NFS.Squash }, "root_squash"},
-		{"nfsRecoveryVolumeSize", "100M", func(c Class) any { return c.NFS.StateKiB }, int64(97657)},
+		{"nfsRecoveryVolumeSize", "100M", func(c Class) any { return c.NFS.RecoveryVolumeKiB }, int64(97657)},
 		{"nfsConfigTemplate", "/etc/nfs/mine.tmpl", func(c Class) any {
 			return c.NFS.ConfigTemplate
 		}, "/etc/nfs/mine.tmpl"},
 		{"nfsServiceName", "linstor-csi-nfs", func(c Class) any {
 			return c.NFS
-		}, NFS{Squash: "no_root_squash", StateKiB: 300 << 10}},
+		}, NFS{Squash: "no_root_squash", RecoveryVolumeKiB: 300 << 10}},
 		{"csi.storage.k8s.io/pvc/name", "data-db-0", func(c Class) any { return c.ClaimName }, "data-db-0"},
 		{"other.example/thing", "1", func(c Class) any { return len(c.Props) }, 0},
 	} {

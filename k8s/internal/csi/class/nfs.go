@@ -15,13 +15,13 @@ type NFS struct {
 	// ConfigTemplate is the path of a configuration template in the server's pod. If it is empty, the default
 	// template is used.
 	ConfigTemplate string
-	// StateKiB is the size of the volume for the client recovery state, which the server needs after a
+	// RecoveryVolumeKiB is the size of the volume for the client recovery state, which the server needs after a
 	// failover.
-	StateKiB int64
+	RecoveryVolumeKiB int64
 }
 
-// minStateBytes is the space needed for the smallest ext4 journal and a few files.
-const minStateBytes = 64 << 20
+// minRecoveryVolumeBytes is the space needed for the smallest ext4 journal and a few files.
+const minRecoveryVolumeBytes = 64 << 20
 
 func setNFSSquash(c *Class, v string) error {
 	known := []string{"no_root_squash", "root_squash", "root_id_squash", "all_squash"}

@@ -55,10 +55,10 @@ func parameterSetters(cfg Config) map[string]setter {
 		"nfssquash":            setNFSSquash,
 		"nfsrecoveryvolumesize": func(c *Class, v string) error {
 			q, err := resource.ParseQuantity(v)
-			if err != nil || q.Value() < minStateBytes {
+			if err != nil || q.Value() < minRecoveryVolumeBytes {
 				return fmt.Errorf("%q is not a size of at least 64Mi", v)
 			}
-			c.NFS.StateKiB = (q.Value() + 1023) / 1024
+			c.NFS.RecoveryVolumeKiB = (q.Value() + 1023) / 1024
 			return nil
 		},
 		"allowremotevolumeaccess": func(c *Class, v string) (err error) {
@@ -106,8 +106,8 @@ func setPlaceCount(c *Class, v string) error {
 		return fmt.Errorf("%q must be a replica count of at least 1", v)
 	}
 	if other := c.Filter.PlaceCount; other != nil && int64(*other) != n {
-		return fmt.Errorf("value %d conflicts with the value %d of autoPlace or placementCount; "+
-			"specify only one of them", n, *other)
+		return fmt.Errorf("autoPlace and placementCount are the same setting but have different values "+
+			"(%d and %d); specify only one", *other, n)
 	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
 	return nil

@@ -47,7 +47,7 @@ func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
 	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
 		VolumeDefinition: &v1.VolumeDefinition{
 			VolumeNumber: new(int32(1)),
-			SizeKiB:      spec.class.NFS.StateKiB,
+			SizeKiB:      spec.class.NFS.RecoveryVolumeKiB,
 			Props:        map[string]string{propFS: DefaultFS},
 		}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {

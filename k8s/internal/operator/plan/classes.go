@@ -13,8 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// CheckStorageClasses returns an error that lists the driver's classes for which no volume can be created.
-// For most of them, the scheduler would only report that no node has enough free storage.
+// CheckStorageClasses returns an error that lists the driver's classes for which no volume can be created. Without
+// this check, the only symptom of most such errors is the Kubernetes scheduler's misleading report that no node
+// has enough free storage.
 func CheckStorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
 	var problems []string
 	for _, sc := range classes {
@@ -57,7 +58,7 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 // Offline nodes are assumed to support them. A class that names a resource group but no layers is skipped,
 // because the group may specify other layers.
 func checkLayerSupport(c class.Class, nodes []api.Node) error {
-	if !strings.HasPrefix(c.Group, "sc-") && c.Filter.LayerStack == nil {
+	if !c.HasGeneratedGroup() && c.Filter.LayerStack == nil {
 		return nil
 	}
 	capable, reason := 0, "add nodes, or lower autoPlace"
@@ -74,7 +75,7 @@ func checkLayerSupport(c class.Class, nodes []api.Node) error {
 			n.Name, layer, strings.Join(n.UnsupportedLayers[layer], ", "))
 	}
 	if want := c.NewGroup().SelectFilter.PlaceCount; want != nil && capable < int(*want) {
-		return fmt.Errorf("too few nodes can hold its replicas (%d of %d): %s", capable, *want, reason)
+		return fmt.Errorf("it needs %d replicas, but only %d nodes support its layers: %s", *want, capable, reason)
 	}
 	return nil
 }

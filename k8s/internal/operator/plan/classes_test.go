@@ -24,7 +24,7 @@ func TestStorageClassesNeedCapableNodes(t *testing.T) {
 	}
 	for replicas, want := range map[string]string{
 		"2": "<nil>",
-		"3": "(2 of 3): node n3 does not support DRBD (no module)",
+		"3": "3 replicas, but only 2 nodes support its layers: node n3 does not support DRBD (no module)",
 	} {
 		classes := []storagev1.StorageClass{{
 			Provisioner: handle.Driver,

@@ -234,7 +234,7 @@ func makeDisklessAvailable(
 		}
 		return out, true, err
 	case res.Diskless == model.Tiebreaker:
-		rcs, handled, err := createOnDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
+		rcs, handled, err := convertExistingDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
 		return rcs, handled, err
 	}
 	return nil, false, nil

@@ -167,18 +167,19 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 			return nil, err
 		}
 	}
-	applyServiceDefaults(tx.World, &spec, len(requested)+len(d.Stack) > 0)
+	layersGiven := len(requested)+len(d.Stack) > 0
+	applyStorageServiceDefaults(tx.World, &spec, layersGiven)
 	if in.DRBDClient && spec.Diskless == model.Diskful {
 		spec.Diskless = model.DRBDDiskless
 	}
-	if rcs, handled, err := createOnDiskless(tx, d, spec); handled {
+	if rcs, handled, err := convertExistingDiskless(tx, d, spec); handled {
 		return append(rcs, warnings...), err
 	}
 	rcs, err := placement.AddManually(tx, d, spec)
 	if err != nil {
 		return rcs, err
 	}
-	return slices.Concat(rcs, warnings, placement.SurplusNotice(tx, d.Name)), nil
+	return slices.Concat(rcs, warnings, placement.SurplusReplicasNotice(tx, d.Name)), nil
 }
 
 // parseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.
@@ -280,8 +281,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
 	}
-	out, kept := updateAutoTiebreaker(tx, d, res, r.Bool("keep_tiebreaker", false))
-	if kept {
+	out, keptAsTiebreaker := applyTiebreakerChoice(tx, d, res, r.Bool("keep_tiebreaker", false))
+	if keptAsTiebreaker {
 		return out, nil
 	}
 	if res.Deleting == nil {
@@ -327,5 +328,5 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter),
-		placement.SurplusNotice(tx, d.Name)), nil
+		placement.SurplusReplicasNotice(tx, d.Name)), nil
 }

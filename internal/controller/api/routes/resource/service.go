@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// applyServiceDefaults sets the storage pool and the layers that are implied for a replica on a storage
+// applyStorageServiceDefaults sets the storage pool and the layers that are implied for a replica on a storage
 // service.
-func applyServiceDefaults(w *model.World, spec *replica.Spec, layersGiven bool) {
+func applyStorageServiceDefaults(w *model.World, spec *replica.Spec, layersGiven bool) {
 	requested := spec.Props[model.KeyPool]
 	for p := range w.Pools.Under(spec.Node) {
 		caps := capability.Of(p.Kind)

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// createOnDiskless handles a create request for a node that already has a diskless replica. A tiebreaker
+// convertExistingDiskless handles a create request for a node that already has a diskless replica. A tiebreaker
 // becomes a regular diskless replica, and a disk is added if the request asks for one. It reports whether it
 // handled the request.
-func createOnDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.ApiCallRc, bool, error) {
+func convertExistingDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.ApiCallRc, bool, error) {
 	res, ok := tx.Resources.Get(d.Name, spec.Node)
 	if !ok || !isDisklessDRBD(res) {
 		return nil, false, nil
@@ -40,9 +40,9 @@ func createOnDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v
 	}}, true, nil
 }
 
-// updateAutoTiebreaker updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
+// applyTiebreakerChoice updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
 // tiebreaker without keep_tiebreaker disables automatic tiebreakers. It reports whether the replica is kept.
-func updateAutoTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
+func applyTiebreakerChoice(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
 	if !replica.IsReplicated(d) || (!keep && res.Diskless != model.Tiebreaker) {
 		return nil, false
 	}

@@ -115,7 +115,7 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := definition.CheckSize(vd.SizeKiB); err != nil {
 		return nil, err
 	}
-	if err := placement.CheckNewVolume(tx.World, r.Param("resource"), vd.SizeKiB); err != nil {
+	if err := placement.CheckSpaceForNewVolume(tx.World, r.Param("resource"), vd.SizeKiB); err != nil {
 		return nil, err
 	}
 	spec.PoolOn = func(node string) string {
@@ -214,7 +214,7 @@ func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib 
 			Because("it has %d KiB and %d KiB were requested; the end of a volume may contain data", v.SizeKiB, kib).
 			Fix("Create a smaller volume and copy the data.")
 	}
-	if err := placement.CheckGrow(w, d, v.Number, kib-v.SizeKiB); err != nil {
+	if err := placement.CheckSpaceToGrow(w, d, v.Number, kib-v.SizeKiB); err != nil {
 		return nil, err
 	}
 	if err := checkResizable(w, d, *v); err != nil {

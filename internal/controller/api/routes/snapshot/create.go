@@ -140,8 +140,8 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 		Fix("Create a replica first.").Ref("RscDfn", d.Name)
 }
 
-// maxUsedPercent is the usage of a thin pool above which no snapshot is taken, because later writes would
-// need new space.
+// maxUsedPercent is the pool usage above which no snapshot is taken, because writes after a snapshot need
+// additional space.
 const maxUsedPercent = 98
 
 // usedPercent returns the data or metadata usage of a pool, whichever is higher.
@@ -173,8 +173,8 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 	}
 	if reason := snapshotting.FullCopyReason(w, r); reason != "" {
 		if node := nodeUsing(w, r); node != "" {
-			return reject(v1.FailInUse, "all of its data would have to be copied without concurrent writes, "+
-				"but it is in use on node '"+node+"' ("+reason+")",
+			return reject(v1.FailInUse, "its pool takes snapshots by copying the whole volume ("+reason+"), "+
+				"which needs the volume to be unused, but it is in use on node '"+node+"'",
 				"Stop the application that uses it and repeat the command, or store such volumes on btrfs, "+
 					"on xfs with reflink=1, or in a pool of another kind.")
 		}
@@ -196,8 +196,8 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 // nodeUsing returns a node that uses the data of a replica, or "".
 func nodeUsing(w *model.World, r *model.Resource) string {
 	for _, o := range replica.Replicas(w, r.Definition) {
-		shared := r.DRBD != nil || o.Node == r.Node
-		if shared && (replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o)) {
+		sameData := r.DRBD != nil || o.Node == r.Node
+		if sameData && (replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o)) {
 			return o.Node
 		}
 	}

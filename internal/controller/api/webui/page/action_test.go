@@ -139,7 +139,7 @@ func TestSearchFindsActions(t *testing.T) {
 	}
 	for text, want := range cases {
 		var got []string
-		for _, h := range ShowSearch(Facts{World: w}, text).Hits {
+		for _, h := range BuildSearch(Facts{World: w}, text).Hits {
 			got = append(got, h.Href)
 		}
 		if !slices.Equal(got, want) {
@@ -252,7 +252,7 @@ func TestNodePageListsFailedReplicaFirst(t *testing.T) {
 		}
 		tx.SetResourceStatus(&model.ResourceStatus{Definition: "vm100", Node: "n1", Progress: model.ProgressFailed})
 	})
-	if n, _ := ShowNode(Facts{World: w}, "n1", nil); n.Volumes[0].Name != "vm100" || n.More != 1 {
+	if n, _ := BuildNode(Facts{World: w}, "n1", nil); n.Volumes[0].Name != "vm100" || n.More != 1 {
 		t.Errorf("first volume = %+v, More = %d", n.Volumes[0], n.More)
 	}
 }

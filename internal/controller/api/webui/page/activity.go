@@ -61,8 +61,8 @@ const (
 	maxActivityReports = 20
 )
 
-// ShowActivity builds the activity page.
-func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, filter ActivityFilter) Activity {
+// BuildActivity builds the activity page.
+func BuildActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, filter ActivityFilter) Activity {
 	out := Activity{
 		Filter:  filter,
 		Running: activeTransfers(f, filter.Text),
@@ -94,7 +94,7 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 		out.Changes = append(out.Changes, c)
 	}
 	for _, r := range reports {
-		row := ShowReport(r)
+		row := BuildReport(r)
 		if len(out.Reports) < maxActivityReports && !row.At.Before(start) && filter.matches(row.Node+" "+row.Summary) {
 			out.Reports = append(out.Reports, row)
 		}
@@ -102,8 +102,8 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 	return out
 }
 
-// ShowReport builds the page of an error report.
-func ShowReport(r v1.ErrorReport) Report {
+// BuildReport builds the page of an error report.
+func BuildReport(r v1.ErrorReport) Report {
 	summary := r.ExceptionMessage
 	if summary == "" {
 		summary = r.Exception

@@ -16,8 +16,8 @@ type ExportRow struct {
 	Stopped                  bool
 }
 
-// ShowExports builds the exports page.
-func ShowExports(f Facts) Exports {
+// BuildExports builds the exports page.
+func BuildExports(f Facts) Exports {
 	var out Exports
 	for t := range f.World.Targets.All {
 		row := ExportRow{

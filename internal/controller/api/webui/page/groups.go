@@ -21,8 +21,8 @@ type GroupRow struct {
 	Default                    bool
 }
 
-// ShowGroups builds the resource groups page.
-func ShowGroups(f Facts) Groups {
+// BuildGroups builds the resource groups page.
+func BuildGroups(f Facts) Groups {
 	var out Groups
 	for g := range f.World.Groups.All {
 		row := GroupRow{

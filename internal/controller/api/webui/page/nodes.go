@@ -56,8 +56,8 @@ type PoolRow struct {
 	FullInDays int
 }
 
-// ShowNodes builds the node list. Nodes that need attention come first.
-func ShowNodes(f Facts, filter Filter) Nodes {
+// BuildNodes builds the node list. Nodes that need attention come first.
+func BuildNodes(f Facts, filter Filter) Nodes {
 	out := Nodes{Filter: filter, Total: f.World.Nodes.Len()}
 	var all []NodeRow
 	for n := range f.World.Nodes.All {
@@ -203,8 +203,8 @@ type NodeVolume struct {
 // maxNodeVolumes is the number of volumes that the page of a node lists.
 const maxNodeVolumes = 100
 
-// ShowNode builds the page of a node. It returns false if the node does not exist.
-func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
+// BuildNode builds the page of a node. It returns false if the node does not exist.
+func BuildNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	w := f.World
 	n, ok := w.Nodes.Get(name)
 	if !ok {

@@ -47,8 +47,8 @@ type AlertRow struct {
 	Since time.Time
 }
 
-// ShowOverview builds the overview. The journal must be ordered newest first.
-func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
+// BuildOverview builds the overview. The journal must be ordered newest first.
+func BuildOverview(f Facts, journal []v1.JournalEntry) Overview {
 	out := Overview{
 		Running:  activeTransfers(f, ""),
 		Capacity: poolCapacities(f.World),

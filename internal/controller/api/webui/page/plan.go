@@ -40,8 +40,8 @@ type Plan struct {
 	MoreChanges    []v1.PlanChange
 }
 
-// ShowPlan prepares a plan for display.
-func ShowPlan(p v1.Plan) *Plan {
+// BuildPlan prepares a plan for display.
+func BuildPlan(p v1.Plan) *Plan {
 	out := &Plan{Plan: p}
 	out.Messages, out.Redundancy, out.Changes = nil, slices.Clone(p.Redundancy), slices.Clone(p.Changes)
 	for _, m := range p.Messages {

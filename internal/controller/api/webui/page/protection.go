@@ -61,9 +61,9 @@ type ScheduleRow struct{ Name, Full, Incremental, Retention string }
 // RemoteRow is a backup destination outside the cluster.
 type RemoteRow struct{ Name, Kind, Address string }
 
-// ShowProtection builds the protection page, with the least protected volumes first. The parameter planned
+// BuildProtection builds the protection page, with the least protected volumes first. The parameter planned
 // lists the upcoming scheduled backups.
-func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protection {
+func BuildProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protection {
 	w := f.World
 	out := Protection{Filter: filter, Running: activeTransfers(f, filter.Text)}
 	next := map[string]time.Time{}

@@ -21,9 +21,9 @@ type Hit struct{ Kind, Text, Href string }
 // maxHits is the number of results that a search lists.
 const maxHits = 50
 
-// ShowSearch finds the volumes, nodes, storage pools, groups and actions whose names contain text. Names that
+// BuildSearch finds the volumes, nodes, storage pools, groups and actions whose names contain text. Names that
 // start with the text come first.
-func ShowSearch(f Facts, text string) Search {
+func BuildSearch(f Facts, text string) Search {
 	out := Search{Text: text}
 	key := model.Key(strings.TrimSpace(text))
 	var prefixHits, substringHits []Hit

@@ -13,7 +13,7 @@ import (
 type Settings struct {
 	Version    v1.ControllerVersion
 	Properties []Setting
-	// Encryption is unset, locked or open.
+	// Encryption is the state of the master passphrase: "unset", "locked" or "open" (entered).
 	Encryption string
 	// Scheme is the selected color scheme: light, dark, or empty to follow the system setting.
 	Scheme string
@@ -54,8 +54,8 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 	}
 }
 
-// ShowSettings builds the settings page.
-func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings {
+// BuildSettings builds the settings page.
+func BuildSettings(f Facts, version v1.ControllerVersion, scheme string) Settings {
 	out := Settings{Version: version, Scheme: scheme, Encryption: "unset"}
 	if f.World.WrappedKey() != nil {
 		out.Encryption = "locked"

@@ -18,8 +18,8 @@ type Storage struct {
 	Pages  Pagination
 }
 
-// ShowStorage builds the storage pool list. Pools that need attention come first.
-func ShowStorage(f Facts, filter Filter) Storage {
+// BuildStorage builds the storage pool list. Pools that need attention come first.
+func BuildStorage(f Facts, filter Filter) Storage {
 	out := Storage{Filter: filter}
 	var all []PoolRow
 	for p := range f.World.Pools.All {
@@ -57,8 +57,8 @@ type Disk struct {
 	Rotational          bool
 }
 
-// ShowDisks builds the list of unused devices from the reports of the nodes.
-func ShowDisks(found []v1.PhysicalStorage, onlyNode string) Disks {
+// BuildDisks builds the list of unused devices from the reports of the nodes.
+func BuildDisks(found []v1.PhysicalStorage, onlyNode string) Disks {
 	out := Disks{Node: onlyNode}
 	for _, kind := range found {
 		for node, devices := range kind.Nodes {

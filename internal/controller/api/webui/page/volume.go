@@ -80,8 +80,8 @@ func newSetting(class prop.Class, key, value, from string) Setting {
 	return Setting{Key: key, Value: value, From: from, ReadOnly: known && p.ReadOnlyReason != ""}
 }
 
-// ShowVolume builds the page of a volume. It returns false if the volume does not exist.
-func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) {
+// BuildVolume builds the page of a volume. It returns false if the volume does not exist.
+func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) {
 	w := f.World
 	d, ok := w.Definitions.Get(name)
 	if !ok {

@@ -84,9 +84,9 @@ type Chip struct {
 	InUse bool
 }
 
-// ShowVolumes builds the volume list. Unless another order is requested, volumes that need attention come
+// BuildVolumes builds the volume list. Unless another order is requested, volumes that need attention come
 // first.
-func ShowVolumes(f Facts, filter Filter) Volumes {
+func BuildVolumes(f Facts, filter Filter) Volumes {
 	out := Volumes{Filter: filter, Total: f.World.Definitions.Len()}
 	for g := range f.World.Groups.All {
 		out.Groups = append(out.Groups, g.Name)
