@@ -119,9 +119,10 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 func rejectStaleEpoch(current, claimed uint64) error {
 	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").
 		Because("a newer controller of the same cluster is the leader (epoch %d, yours is %d)", current, claimed).
-		Fix("If another controller is the leader, stop this one. If this controller's database was restored from an " +
-			"older state, export it and import it again with 'holdfast-controller db import --force'. " +
-			"The controller then changes nothing on the nodes until you have reviewed the changes.")
+		Fix("If another controller is the leader, stop this one. Satellites also reject a controller whose " +
+			"database was restored, because that database is outdated. To make them accept it, export it and " +
+			"import it again with 'holdfast-controller db import --force'. The controller then starts in safe " +
+			"mode, and changes nothing on the nodes until you have reviewed the changes.")
 	r := link.Refuse(string(model.ConnOtherController), f.RC())
 	r.Superseded = true
 	return r

@@ -43,7 +43,7 @@ func Move(ctx context.Context, c, next *config.Controller, want string, force bo
 	c.DB = next.DB
 	text := fmt.Sprintf("moved %d records from %s to %s, which the controller now uses", r.Records, from, want)
 	if r.Backup != "" {
-		text += "\nthe previous content was saved to " + r.Backup
+		text += "\nthe destination database was not empty; its previous content was saved to " + r.Backup
 	}
 	return text, nil
 }

@@ -65,6 +65,7 @@ func (d *DB) cleanStaged(ctx context.Context, lease store.Lease) {
 			Then(clientv3.OpDelete(staged, clientv3.WithPrefix())).Commit()
 	}
 	if err != nil {
-		d.log.WarnContext(ctx, "failed to delete batches staged by a previous controller", "err", err)
+		d.log.WarnContext(ctx, "failed to delete temporary etcd keys of a previous controller's unfinished writes",
+			"err", err)
 	}
 }

@@ -84,7 +84,7 @@ func (l *ChangeLog) takePending() []entry {
 func (l *ChangeLog) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := l.writeFile(ctx); err != nil {
-			l.Log.Error("failed to write the change log", "err", err)
+			l.Log.Error("failed to write the change log for point-in-time recovery; retrying in a minute", "err", err)
 			sleep(ctx, time.Minute)
 		}
 	}

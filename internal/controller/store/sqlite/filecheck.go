@@ -29,7 +29,8 @@ func (d *DB) checkFile(ctx context.Context) error {
 			Because("it was truncated from %d to %d bytes while the controller was using it",
 				d.fileInfo.Size(), info.Size()).
 			Fix("Stop the controller and restore the file from a backup. If there is no backup, " +
-				"restart the controller: it serves the readable records and stays in safe mode until you confirm them.")
+				"restart the controller: it loads the records that are still readable and stays in safe mode " +
+				"until you confirm the differences with 'linstor controller compare --confirm'.")
 	}
 	d.fileInfo = info
 	return nil

@@ -125,7 +125,7 @@ func (c *invocation) show(p promoterStatus) {
 	location := "node '" + p.PrimaryOn + "'"
 	switch p.PrimaryOn {
 	case unknownNode:
-		location = "no node visible from this node"
+		location = "an unknown node or none (this node sees no Primary)"
 	case c.localNode():
 		location = "this node"
 	}

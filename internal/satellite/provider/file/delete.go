@@ -82,6 +82,6 @@ func removalSteps(v volume, im image) []provider.Step {
 		steps = append(steps, provider.Step{Remove: v.img, Why: "remove the image",
 			Effect: provider.EffectDestroy, Destructive: true})
 	}
-	return append(steps, provider.Step{Remove: v.sidecarFile, Why: "remove the sidecar of the volume",
+	return append(steps, provider.Step{Remove: v.sidecarFile, Why: "remove the ownership file of the volume",
 		Effect: provider.EffectDestroy})
 }

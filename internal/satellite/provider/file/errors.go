@@ -72,14 +72,15 @@ func foreignFileError(img, cause string) error {
 
 func uuidMismatchError(img, sidecarFile string, have *provider.ObservedDevice, want provider.Volume) error {
 	return apierror.New(v1.FailUUIDVolume, "%s belongs to another volume and was left untouched.", img).
-		Because("its sidecar %s contains the UUID %s instead of %s", sidecarFile, have.UUID, want.UUID).
-		Fix("If the image is no longer needed, remove it and then its sidecar.")
+		Because("its ownership file %s contains the UUID %s instead of %s", sidecarFile, have.UUID, want.UUID).
+		Fix("If the image is no longer needed, remove it and then its ownership file.")
 }
 
 func invalidSidecarError(img, sidecarFile, cause string) error {
 	return apierror.New(v1.FailUUIDVolume, "The owner of image %s is unknown, so it was left untouched.", img).
-		Because("its sidecar %s cannot be read: %s", sidecarFile, cause).
-		Fix("Restore the sidecar from a backup. If the image is no longer needed, remove it and then its sidecar.")
+		Because("its ownership file %s cannot be read: %s", sidecarFile, cause).
+		Fix("Restore the ownership file from a backup. " +
+			"If the image is no longer needed, remove it and then its ownership file.")
 }
 
 func missingImageError(img string) error {
@@ -106,7 +107,7 @@ func truncatedImageError(img string, im image) error {
 
 func orphanLoopError(img, device string) error {
 	return apierror.New(v1.FailInUse, "%s is still attached to the deleted file %s.", device, img).
-		Because("the file and its sidecar were removed while the loop device was attached").
+		Because("the file and its ownership file were removed while the loop device was attached").
 		Fix("Copy any needed data from %[1]s, stop its users and detach it (losetup --detach %[1]s). "+
 			"The volume is then created automatically.", device)
 }

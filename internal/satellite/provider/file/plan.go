@@ -115,7 +115,8 @@ func (v volume) checkOwnership(have *provider.ObservedDevice) (image, error) {
 	case have.UUID == "" && im.FileType == "" && im.deletedLoop() != nil:
 		return im, orphanLoopError(v.img, im.deletedLoop().Device)
 	case have.UUID == "":
-		return im, foreignFileError(v.img, "there is no sidecar "+v.sidecarFile+", so Holdfast did not create it")
+		return im, foreignFileError(v.img,
+			"there is no ownership file "+v.sidecarFile+", so Holdfast did not create it")
 	case have.UUID != v.UUID:
 		return im, uuidMismatchError(v.img, v.sidecarFile, have, v.Volume)
 	case im.FileType != "" && im.FileType != "f":
@@ -154,7 +155,7 @@ func (v volume) removeUnfinished(im image) []provider.Step {
 			Why: "remove the unfinished image because the pool is full"})
 	}
 	return append(steps, provider.Step{Remove: v.sidecarFile, Effect: provider.EffectDestroy,
-		Why: "remove the sidecar of the unfinished volume"})
+		Why: "remove the ownership file of the unfinished volume"})
 }
 
 // reconcileReady attaches and grows a complete volume as necessary.

@@ -192,7 +192,7 @@ var planCases = []struct {
 		name: "unreadable sidecar",
 		have: observedImage("", image{
 			FileType:       "f",
-			SidecarProblem: "invalid sidecar: unexpected end of JSON input",
+			SidecarProblem: "invalid ownership file: unexpected end of JSON input",
 		}),
 		sizeKiB: 1024,
 	},

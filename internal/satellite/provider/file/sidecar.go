@@ -33,15 +33,16 @@ type sidecar struct {
 func parseSidecar(data []byte) (sidecar, error) {
 	s, err := decodeSidecar(data)
 	if err != nil {
-		return sidecar{}, fmt.Errorf("invalid sidecar: %w", err)
+		return sidecar{}, fmt.Errorf("invalid ownership file: %w", err)
 	}
 	switch s.Phase {
 	case phaseReserved, phaseAllocating, phaseReady:
 	default:
-		return sidecar{}, fmt.Errorf("invalid sidecar: unknown phase %q", s.Phase)
+		return sidecar{}, fmt.Errorf("invalid ownership file: unknown phase %q", s.Phase)
 	}
 	if s.UUID == "" || s.SizeKiB < 0 || (s.Phase == phaseReady) != (s.SizeKiB > 0) {
-		return sidecar{}, errors.New("invalid sidecar: uuid or size_kib is missing or does not match the phase")
+		return sidecar{}, errors.New("invalid ownership file: uuid must be set, and size_kib must be " +
+			"greater than 0 in phase \"ready\" and 0 in the other phases")
 	}
 	return s, nil
 }

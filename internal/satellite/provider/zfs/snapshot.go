@@ -70,8 +70,9 @@ func deferSnapshotDestroy(name, uuid, clones string) ([]provider.Step, error) {
 		"destroy", "-d", name)
 	destroy.Destructive = true
 	return []provider.Step{
-		destroy, newStep(provider.EffectModify, fmt.Sprintf("release the name of snapshot '%s'", snap), "zfs",
-			"rename", name, to),
+		destroy,
+		newStep(provider.EffectModify, fmt.Sprintf("rename snapshot '%s' so that its name can be reused", snap),
+			"zfs", "rename", name, to),
 	}, nil
 }
 

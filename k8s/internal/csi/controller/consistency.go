@@ -27,6 +27,8 @@ const (
 	// propAttached, followed by NODE/NUMBER, is set on the resource of a group while that member is attached
 	// to that node.
 	propAttached = "Aux/csi-attached/"
+	// groupLabel is the label of a claim that names its consistency group.
+	groupLabel = handle.Driver + "/consistency-group"
 	// maxMemberNumber is the upper bound for the derived volume numbers of members.
 	maxMemberNumber = 32000
 )
@@ -83,7 +85,7 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 	case rd.Props[propOrigin] != spec.origin && (spec.origin != "" || !complete):
 		return 0, status.Errorf(codes.FailedPrecondition,
 			"consistency group %s was created from a different source; restore all claims from one group snapshot, "+
-				"with a new label", spec.id)
+				"with a new value of the claim label %s", spec.id, groupLabel)
 	// A group that linstor-csi created (propStarted is not set) has a different generated "sc-" name for the
 	// same class, so that mismatch is accepted.
 	case rd.ResourceGroupName != spec.class.Group &&
@@ -139,7 +141,8 @@ func (s *Server) assignMember(ctx context.Context, spec volumeSpec) error {
 			v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.memberName}})
 	case owner != spec.memberName:
 		return status.Errorf(codes.AlreadyExists,
-			"the snapshot was already restored in this consistency group as %s; use a new label", owner)
+			"the snapshot was already restored in this consistency group as %s; "+
+				"use a new value of the claim label %s", owner, groupLabel)
 	}
 	if err != nil {
 		return rpcError(err, "cannot assign volume %d of consistency group %s to the claim", spec.number, spec.id)

@@ -89,7 +89,7 @@ func TestConsistencyGroup(t *testing.T) {
 		ids = append(ids, c.create(restored).GetVolumeId())
 		restored.Name = "twice"
 		_, err = c.CreateVolume(ctx, restored)
-		c.expectError(err, codes.AlreadyExists, "use a new label")
+		c.expectError(err, codes.AlreadyExists, "use a new value of the claim label")
 	}
 	must(groups.DeleteVolumeGroupSnapshot(ctx, &csi.DeleteVolumeGroupSnapshotRequest{GroupSnapshotId: "both"}))
 

@@ -169,8 +169,8 @@ func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values)
 			return err
 		}
 	}
-	return fmt.Errorf("volume %s has been deleted %d times; delete the replica and recreate it",
-		uuid, maxIdempotencyTokens)
+	return fmt.Errorf("cannot create volume %s: the limit of %d creations per UUID is reached; "+
+		"delete the replica and recreate it, which gives the volume a new UUID", uuid, maxIdempotencyTokens)
 }
 
 // Attach attaches a volume and waits for its device.
