@@ -23,7 +23,7 @@ type Env struct {
 	// Width is the width of the terminal, or 80 if it is unknown.
 	Width int
 	Now   func() time.Time
-	// Sleep waits between polls.
+	// Sleep waits between polls. It returns early if the command is interrupted.
 	Sleep func(time.Duration)
 	Files Files
 	// ReadPassword prompts for a secret on the terminal.

@@ -35,13 +35,21 @@ func Main(version string) int {
 		commands, words = gateway.Protocols(), gateway.TranslateArgs(words)
 	}
 	app := &cli.App{
-		Prog: prog, Commands: commands, Env: environment(),
+		Prog: prog, Commands: commands, Env: environment(ctx),
 		Version: prog + "-client " + version,
 	}
 	return app.Run(ctx, words)
 }
 
-func environment() cli.Env {
+// sleep waits for d, or until ctx is canceled.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+func environment(ctx context.Context) cli.Env {
 	tty := term.IsTerminal(int(os.Stdout.Fd()))
 	var out io.Writer = os.Stdout
 	if tty {
@@ -58,7 +66,7 @@ func environment() cli.Env {
 		UTF8:          tty && cli.UTF8Locale(os.Getenv),
 		Width:         terminalWidth(tty),
 		Now:           time.Now,
-		Sleep:         time.Sleep,
+		Sleep:         func(d time.Duration) { sleep(ctx, d) },
 		Files:         cli.Files{Root: "/"},
 		ReadPassword:  readPassword,
 		Edit:          edit,

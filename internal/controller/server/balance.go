@@ -16,8 +16,11 @@ func (c *Controller) runBalancer(ctx context.Context) {
 			done = placement.Balance(tx)
 			return nil
 		})
-		if err != nil && ctx.Err() == nil {
-			c.cfg.Log.Error("failed to balance resources", "err", err)
+		if err != nil {
+			if ctx.Err() == nil {
+				c.cfg.Log.Error("failed to balance resources", "err", err)
+			}
+			continue
 		}
 		for _, d := range done {
 			c.cfg.Log.Info("balanced a resource", "res", d.Definition, "reason", d.Message)

@@ -18,13 +18,21 @@ const (
 	// quoted matches a quoted string: a TOML multi-line string, a string with escaped quotes inside another
 	// string, or a double- or single-quoted string.
 	quoted = `"""[\s\S]*?"""|\\"(?:[^"\\]|\\[^"])*\\"|"(?:[^"\\]|\\.)*"|'[^']*'`
+	// secretName matches the name of a secret setting, and separator what is between the name and the value.
+	secretName = `[\w./-]*(?:` + secretNamePattern + `)[\w./-]*`
+	separator  = `\s*[=:]\s*`
+	// unquoted matches a value up to the next whitespace, or up to a quote that may close an enclosing string.
+	// If it runs into another secret setting, it includes that value too, which may follow whitespace or contain it.
+	unquoted = `(?:\\*["']*` + secretName + `\\?["']?` + separator + `(?:` + quoted + `)?` +
+		`|\\*[^\s"'\\]|\\*["']+[^\s"'\\,:\]})>])+`
 )
 
 var (
 	keyName    = regexp.MustCompile(keyNamePatterns)
 	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
-	assignment = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretNamePattern + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted +
-		`|[^\s,;"'\\]+)`)
+	// A quoted name indicates JSON, in which punctuation ends an unquoted value.
+	assignment = regexp.MustCompile(`(?i)(` + secretName + `\\?["']` + separator + `)(?:` + quoted +
+		`|[^\s,;"'\\]+)|(` + secretName + separator + `)(?:` + quoted + `|` + unquoted + `)`)
 	drbdSecret  = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
 	urlPassword = regexp.MustCompile(`(://[^/\s:@"']*:)[^/\s@"']+@`)
 	bearer      = regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w+/=.~-]{8,}`)
@@ -36,7 +44,7 @@ func Text(text []byte) []byte {
 	text = urlPassword.ReplaceAll(text, []byte("${1}"+Masked+"@"))
 	text = drbdSecret.ReplaceAll(text, []byte(`${1}"`+Masked+`"`))
 	text = bearer.ReplaceAll(text, []byte("${1}"+Masked))
-	return assignment.ReplaceAll(text, []byte(`${1}"`+Masked+`"`))
+	return assignment.ReplaceAll(text, []byte(`${1}${2}"`+Masked+`"`))
 }
 
 // isSecretField reports whether a JSON field or property name denotes a secret. This includes the fields of

@@ -29,6 +29,24 @@ func TestText(t *testing.T) {
 	}
 }
 
+func TestTextMasksUnquotedSecretCompletely(t *testing.T) {
+	const masked = `"` + Masked + `"`
+	for text, want := range map[string]string{
+		`password=ab,cd x=1`:           `password=` + masked + ` x=1`,
+		`password=;a\b'c"d x=1`:        `password=` + masked + ` x=1`,
+		`password=a,secret="b c" x=1`:  `password=` + masked + ` x=1`,
+		`password=a,"token": "b c" x`:  `password=` + masked + ` x`,
+		`password=a\ntoken: b x=1`:     `password=` + masked + ` x=1`,
+		`["t password=ab,cd","x"]`:     `["t password=` + masked + `","x"]`,
+		`"a \"password=ab;cd\" b"`:     `"a \"password=` + masked + `\" b"`,
+		`{"token":5,"name":"visible"}`: `{"token":` + masked + `,"name":"visible"}`,
+	} {
+		if got := string(Text([]byte(text))); got != want {
+			t.Errorf("Text(%s) = %s, want %s", text, got, want)
+		}
+	}
+}
+
 func TestJSON(t *testing.T) {
 	got, err := JSON(map[string]any{
 		"Secret":    "GEHEIM",

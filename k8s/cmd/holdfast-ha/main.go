@@ -32,6 +32,9 @@ type settings struct {
 
 func main() {
 	s, err := parseFlags(os.Args[1:])
+	if errors.Is(err, flag.ErrHelp) {
+		return
+	}
 	if err != nil {
 		os.Exit(2) // the flag package has printed the error
 	}

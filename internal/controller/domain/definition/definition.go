@@ -253,15 +253,8 @@ func extendReplicas(tx *model.Tx, d *model.Definition, v model.VolumeDefinition,
 		if r.Deleting != nil {
 			continue
 		}
-		var pool string
-		switch {
-		case v.Props[model.KeyPool] != "":
-			pool = v.Props[model.KeyPool]
-		case r.Props[model.KeyPool] != "":
-			pool = r.Props[model.KeyPool]
-		case len(r.Volumes) > 0:
-			pool = r.Volumes[0].Pool
-		case poolOn != nil:
+		pool := replica.PoolForNewVolume(r, v.Props)
+		if pool == "" && poolOn != nil {
 			pool = poolOn(r.Node)
 		}
 		pool = cmp.Or(pool, model.DefaultPool)

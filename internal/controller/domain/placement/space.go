@@ -122,10 +122,11 @@ func CheckSpaceToAddDisk(w *model.World, d *model.Definition, r *model.Resource,
 	return nil
 }
 
-// CheckSpaceForNewVolume checks that the pools of a deployed definition have enough space for an additional volume.
-func CheckSpaceForNewVolume(w *model.World, definition string, kib int64) error {
+// CheckSpaceForNewVolume checks that the pools of a deployed definition have enough space for an additional
+// volume. props are the properties of the volume's definition.
+func CheckSpaceForNewVolume(w *model.World, definition string, kib int64, props map[string]string) error {
 	for r := range w.Resources.Under(definition) {
-		if len(r.Volumes) == 0 || r.Diskless != model.Diskful {
+		if r.Deleting != nil || r.Diskless != model.Diskful {
 			continue
 		}
 		gross := kib
@@ -135,7 +136,7 @@ func CheckSpaceForNewVolume(w *model.World, definition string, kib int64) error 
 				return err
 			}
 		}
-		if p, ok := w.Pools.Get(r.Node, r.Volumes[0].Pool); ok {
+		if p, ok := w.Pools.Get(r.Node, replica.PoolForNewVolume(r, props)); ok {
 			if err := checkFreeSpace(w, p, gross); err != nil {
 				return err
 			}

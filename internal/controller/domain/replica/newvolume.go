@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -33,6 +34,16 @@ func CheckNewVolume(w *model.World, d *model.Definition) error {
 			Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
+}
+
+// PoolForNewVolume returns the pool in which a diskful replica stores an additional volume whose definition
+// has the given properties. It returns "" if no property names a pool and the replica has no volumes yet.
+func PoolForNewVolume(r *model.Resource, props map[string]string) string {
+	pool := cmp.Or(props[model.KeyPool], r.Props[model.KeyPool])
+	if pool == "" && len(r.Volumes) > 0 {
+		return r.Volumes[0].Pool
+	}
+	return pool
 }
 
 // isDisklessPrimary reports whether r was last reported as Primary with no disk attached.

@@ -39,7 +39,8 @@ func (d *DB) backup(ctx context.Context) {
 		d.log.WarnContext(ctx, "database backup failed", "path", d.path, "err", err)
 		return
 	}
-	for _, old := range d.backups()[min(backupsKept, len(existing)+1):] {
+	all := d.backups()
+	for _, old := range all[min(backupsKept, len(all)):] {
 		if err := os.Remove(old); err != nil {
 			d.log.WarnContext(ctx, "failed to delete an old database backup", "path", old, "err", err)
 		}
@@ -87,7 +88,13 @@ func (d *DB) copyTo(ctx context.Context, label string) (string, error) {
 		_, err = d.conn.c.ExecContext(ctx, "VACUUM INTO ?", part)
 	}
 	if err == nil {
-		err = errors.Join(syncFile(part), os.Rename(part, name), atomicfile.SyncDir(filepath.Dir(name)))
+		err = syncFile(part)
+	}
+	if err == nil {
+		err = os.Rename(part, name)
+	}
+	if err == nil {
+		err = atomicfile.SyncDir(filepath.Dir(name))
 	}
 	if err != nil {
 		return "", classify(errors.Join(err, removeDB(part)))

@@ -5,7 +5,10 @@ import (
 	"strings"
 )
 
-var errQuote = errors.New("a quotation mark is not closed")
+var (
+	errQuote     = errors.New("a quotation mark is not closed")
+	errBackslash = errors.New("the line ends with a backslash")
+)
 
 // Split splits a line into words as a shell would, honoring quotes and backslashes. Nothing is expanded.
 func Split(line string) (words []string, err error) {
@@ -20,7 +23,7 @@ func Split(line string) (words []string, err error) {
 			quote = 0
 		case c == '\\':
 			if i++; i == len(line) {
-				return nil, errQuote
+				return nil, errBackslash
 			}
 			// Inside double quotes, a backslash escapes only a few characters.
 			if quote == '"' && !strings.ContainsRune("\"\\$`", rune(line[i])) {

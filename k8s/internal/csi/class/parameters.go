@@ -135,7 +135,7 @@ func setLayerList(c *Class, v string) error {
 	for _, w := range splitList(v) {
 		l := v1.LayerType(strings.ToUpper(w))
 		if !slices.Contains(known, l) {
-			return fmt.Errorf("unknown layer %q; valid layers are %s",
+			return fmt.Errorf("layer %q is not supported in a storage class; valid layers are %s",
 				w, strings.ToLower(strings.Join(layerNames(known), ", ")))
 		}
 		out = append(out, l)

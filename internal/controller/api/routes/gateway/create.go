@@ -242,7 +242,7 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 		if err := p.checkVolume(t, &in); err != nil {
 			return err
 		}
-		if err := placement.CheckSpaceForNewVolume(tx.World, d.Name, in.SizeKiB); err != nil {
+		if err := placement.CheckSpaceForNewVolume(tx.World, d.Name, in.SizeKiB, nil); err != nil {
 			return err
 		}
 		gross := slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Gross })

@@ -201,8 +201,14 @@ func parseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKin
 			}
 			out = model.DRBDDiskless
 		case "TIE_BREAKER":
+			if !model.HasLayer(stack, v1.LayerTypeDrbd) {
+				return out, flagNeedsLayerError(f, v1.LayerTypeDrbd)
+			}
 			out = model.Tiebreaker
 		case "NVME_INITIATOR":
+			if !model.HasLayer(stack, v1.LayerTypeNvme) {
+				return out, flagNeedsLayerError(f, v1.LayerTypeNvme)
+			}
 			out = model.NVMeInitiator
 		case "INACTIVE", "EBS_INITIATOR":
 		default:
@@ -212,6 +218,12 @@ func parseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKin
 		}
 	}
 	return out, nil
+}
+
+func flagNeedsLayerError(flag string, layer v1.LayerType) *apierror.Error {
+	return apierror.New(v1.FailInvalidLayerStack, "Cannot create a resource with the flag %s.", flag).
+		Because("its layer stack does not contain %s", layer).
+		Fix("Use a stack with %s, or remove the flag from field 'resource.flags'.", layer)
 }
 
 func disklessUnsupportedError() *apierror.Error {

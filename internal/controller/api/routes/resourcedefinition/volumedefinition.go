@@ -115,7 +115,7 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := definition.CheckSize(vd.SizeKiB); err != nil {
 		return nil, err
 	}
-	if err := placement.CheckSpaceForNewVolume(tx.World, r.Param("resource"), vd.SizeKiB); err != nil {
+	if err := placement.CheckSpaceForNewVolume(tx.World, r.Param("resource"), vd.SizeKiB, vd.Props); err != nil {
 		return nil, err
 	}
 	spec.PoolOn = func(node string) string {
