@@ -46,6 +46,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return runDockerDriver(st, rest), true
 	case command == ec2.Name:
 		return runEBSHelper(st, rest), true
+	case command == checkCommand:
+		return runCheck(st, rest), true
 	case command == shadowCommand:
 		return runShadow(st, rest), true
 	case command == spdkrpc.Name:

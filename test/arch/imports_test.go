@@ -19,7 +19,7 @@ func purePackages() []string {
 	return []string{
 		"api/...",
 		platform + "apierror", platform + "redact", platform + "spelling",
-		shared + "capability", shared + "drbd/...", shared + "hostio", shared + "masterkey",
+		shared + "capability", shared + "drbd/...", shared + "hostcheck", shared + "hostio", shared + "masterkey",
 		shared + "model/...", shared + "reactor/...",
 		controller + "adopt", controller + "api/authz", controller + "api/routes/...",
 		controller + "api/webui/page", controller + "domain/...", controller + "rules",

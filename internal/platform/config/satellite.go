@@ -143,6 +143,7 @@ func (s *Satellite) Warnings() []Warning {
 func (s *Satellite) Usage(w io.Writer) {
 	fmt.Fprint(w, `usage: holdfast-satellite [options]
        holdfast-satellite status|join|leave ... [options]
+       holdfast-satellite check [--device PATH] [--controller] [--json]
        holdfast-satellite reactor COMMAND ...
        holdfast-satellite config show [--json] [options]
 

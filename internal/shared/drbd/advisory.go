@@ -25,11 +25,26 @@ var (
 
 // Advisories returns the known problems with the DRBD versions on a node.
 func Advisories(t Tools) []Advisory {
+	out := ModuleAdvisories(t.Kernel)
+	if !t.Utils.Known() {
+		return append(out, Advisory{ID: "utils-missing", Blocking: true,
+			Text: "drbd-utils is not installed.", Fix: "Install the package drbd-utils."})
+	}
+	if !t.Utils.AtLeast(minUtilsVersion) {
+		return append(out, Advisory{ID: "utils-old", Blocking: true,
+			Text: fmt.Sprintf("The drbd-utils version is %s; resources need version 9.", t.Utils),
+			Fix:  "Install drbd-utils 9 or newer."})
+	}
+	return out
+}
+
+// ModuleAdvisories returns the known problems with a version of the kernel module.
+func ModuleAdvisories(k Version) []Advisory {
 	var out []Advisory
 	add := func(id string, blocking bool, fix, format string, args ...any) {
 		out = append(out, Advisory{ID: id, Blocking: blocking, Text: fmt.Sprintf(format, args...), Fix: fix})
 	}
-	switch k := t.Kernel; {
+	switch {
 	case !k.Known():
 		add("module-missing", true, "Install DRBD 9 for this kernel, and load it with modprobe drbd.",
 			"The DRBD kernel module is not loaded.")
@@ -46,12 +61,6 @@ func Advisories(t Tools) []Advisory {
 				"With the DRBD kernel module %s, replicas can silently diverge after a connection loss, "+
 					"especially if a diskless node is Primary.", k)
 		}
-	}
-	if !t.Utils.Known() {
-		add("utils-missing", true, "Install the package drbd-utils.", "drbd-utils is not installed.")
-	} else if !t.Utils.AtLeast(minUtilsVersion) {
-		add("utils-old", true, "Install drbd-utils 9 or newer.",
-			"The drbd-utils version is %s; resources need version 9.", t.Utils)
 	}
 	return out
 }
