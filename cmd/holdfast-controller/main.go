@@ -55,6 +55,8 @@ func run(st daemon.Streams, args []string) int {
 			return admin.DB(st, args[1:])
 		case "adopt":
 			return admin.Adopt(st, args[1:])
+		case "cluster":
+			return admin.Cluster(st, args[1:])
 		case "member":
 			return admin.Member(st, args[1:])
 		}

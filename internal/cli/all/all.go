@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/apply"
 	"github.com/holdfast-storage/holdfast/internal/cli/backup"
 	"github.com/holdfast-storage/holdfast/internal/cli/builtin"
+	"github.com/holdfast-storage/holdfast/internal/cli/cluster"
 	"github.com/holdfast-storage/holdfast/internal/cli/completion"
 	"github.com/holdfast-storage/holdfast/internal/cli/connection"
 	"github.com/holdfast-storage/holdfast/internal/cli/controller"
@@ -74,6 +75,7 @@ func Commands() []*cli.Command {
 		doctor.Command(),
 		status.Command(),
 		watch.Command(),
+		cluster.Command(),
 		adopt.Command(),
 		reactor.Command(),
 		docker.Command(),

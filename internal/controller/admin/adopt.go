@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
@@ -31,9 +32,7 @@ Without FILE, the database configured in linstor.toml is read; all backends are 
 Options:
   --without NODE,...    skip offline nodes; run the command again when they are back online
   --accept              proceed despite the reported differences and notes
-  --ssh COMMAND         command used to reach the nodes (default: ` + defaultSSH + `)`
-
-const defaultSSH = "ssh -l root -o BatchMode=yes -o ConnectTimeout=10"
+  --ssh COMMAND         command used to reach the nodes (default: ` + remoteshell.DefaultSSH + `)`
 
 // Adopt implements the "adopt" subcommand. It reads the controller's configuration from the same location as
 // the systemd unit.
@@ -89,7 +88,7 @@ func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file s
 	if len(positional) == 0 {
 		return "", "", errors.New("missing subcommand")
 	}
-	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
+	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), remoteshell.DefaultSSH))
 	// The limit includes the subcommand itself, so an unknown subcommand is rejected as well.
 	maxArgs := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[positional[0]]
 	if len(positional) > maxArgs {

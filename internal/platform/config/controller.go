@@ -191,6 +191,7 @@ func (c *Controller) Usage(w io.Writer) {
        holdfast-controller config show [--json] [options]
        holdfast-controller db check|repair|export|import|move|restore-to-time|export-linstor ... [options]
        holdfast-controller member init|add|join|remove|list|force-new-cluster|dissolve ... [options]
+       holdfast-controller cluster init ...
        holdfast-controller adopt inspect|shadow|switch|revert|status ...
 
 `)

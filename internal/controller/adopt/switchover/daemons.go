@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
 	"github.com/holdfast-storage/holdfast/packaging/systemd"
 )
 
@@ -61,7 +62,7 @@ func (s *Switchover) copyBinary(name string) nodeFunc {
 			return err
 		}
 		// Running the binary detects a node with a different architecture.
-		_, err = s.shell(ctx, n, writeFileScript(path, content, "755", path+".new --version"), content)
+		_, err = s.shell(ctx, n, remoteshell.WriteFileScript(path, content, "755", path+".new --version"), content)
 		return err
 	}
 }
@@ -76,16 +77,8 @@ func (s *Switchover) install(name string) nodeFunc {
 		if err != nil {
 			return fmt.Errorf("cannot read the systemd unit: %w", err)
 		}
-		_, err = s.shell(ctx, n,
-			writeFileScript(unitDir+name+".service", unit, "644", "true")+" && systemctl daemon-reload", unit)
+		write := remoteshell.WriteFileScript(unitDir+name+".service", unit, "644", "true")
+		_, err = s.shell(ctx, n, write+" && systemctl daemon-reload", unit)
 		return err
 	}
-}
-
-// writeFileScript returns a script that writes its input to path, provided that the input is complete and
-// check succeeds.
-func writeFileScript(path string, content []byte, mode, check string) string {
-	return fmt.Sprintf(`cat >%[1]s.new && test "$(wc -c <%[1]s.new)" = %[2]d && chmod %[3]s %[1]s.new && %[4]s && `+
-		`sync %[1]s.new && mv %[1]s.new %[1]s`,
-		path, len(content), mode, check)
 }

@@ -2,21 +2,16 @@ package switchover
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// maxParallelNodes limits the number of concurrent remote shells.
-const maxParallelNodes = 16
 
 // node is a host that runs a satellite. The zero value is the local host.
 type node struct {
@@ -54,18 +49,11 @@ func (s *Switchover) isSkipped(n node) bool {
 // shell runs a script on a node and returns its output. Scripts must consist only of text from this package;
 // values from a database are passed on standard input.
 func (s *Switchover) shell(ctx context.Context, n node, script string, input []byte) ([]byte, error) {
-	cmd := hostio.Cmd{Argv: []string{"sh", "-c", script}, Stdin: input}
-	if n != (node{}) && !s.IsLocal(n.Address) {
-		if addr, err := netip.ParseAddr(n.Address); err != nil || addr.Zone() != "" {
-			return nil, fmt.Errorf("its address %q is not a plain IP address", n.Address)
-		}
-		cmd.Argv = slices.Concat(s.SSH, []string{n.Address, script})
+	shell := remoteshell.Shell{Run: s.Run, SSH: s.SSH}
+	if n == (node{}) || s.IsLocal(n.Address) {
+		return shell.Local(ctx, script, input)
 	}
-	r, err := s.Run(ctx, cmd)
-	if err == nil && r.ExitCode != 0 {
-		err = &hostio.ExitError{Cmd: cmd, Result: r}
-	}
-	return r.Stdout, err
+	return shell.Remote(ctx, n.Address, script, input)
 }
 
 // nodeFunc is an operation on one node.
@@ -99,13 +87,8 @@ func (s *Switchover) onNodes(nodes []node, description string, fn nodeFunc) func
 			return nil
 		}
 		s.printOnce("%s (nodes: %d)", description, len(nodes))
-		errs := make([]error, len(nodes))
-		var g errgroup.Group
-		g.SetLimit(maxParallelNodes)
-		for i, n := range nodes {
-			g.Go(func() error { errs[i] = fn(ctx, n); return errs[i] })
-		}
-		if g.Wait() == nil {
+		errs := remoteshell.Each(ctx, nodes, fn)
+		if errors.Join(errs...) == nil {
 			return nil
 		}
 		var causes []string

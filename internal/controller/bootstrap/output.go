@@ -1,0 +1,69 @@
+package bootstrap
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
+)
+
+// printFindings prints a host's problems and the checks that did not pass, and reports whether the host can
+// be installed. Missing packages are omitted because the installation provides them.
+func (in *Installer) printFindings(h *host, problems []string) bool {
+	var lines []string
+	ready := len(problems) == 0
+	for _, p := range problems {
+		lines = append(lines, hostcheck.Result{Name: "host", Status: hostcheck.Failed, Message: p}.String())
+	}
+	for _, r := range h.report.Results {
+		if r.Status != hostcheck.OK && r.Package == "" {
+			lines = append(lines, r.String())
+			ready = ready && r.Status != hostcheck.Failed
+		}
+	}
+	if len(lines) > 0 {
+		fmt.Fprintf(in.Out, "\n%s:\n  %s\n", h.target, strings.ReplaceAll(strings.Join(lines, "\n"), "\n", "\n  "))
+	}
+	return ready
+}
+
+func (in *Installer) printPlan() {
+	fmt.Fprintf(in.Out, "\nPlan for Holdfast %s:\n\n", in.Version)
+	w := tabwriter.NewWriter(in.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(w, "  NODE\tADDRESS\tPACKAGES\tSTORAGE POOL %q\n", hostcheck.StoragePool)
+	for _, h := range in.hosts {
+		devices := strings.Join(h.devices, ", ")
+		pool := "format " + devices + " as an LVM thin pool"
+		switch {
+		case len(h.devices) == 0:
+			pool = "files in " + filePoolDir + " (for evaluation; use --device in production)"
+		case h.report.PoolExists:
+			pool = "keep the pool on " + devices
+		}
+		packages := strings.Join(append(h.packages(), h.missingPackages()...), ", ")
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", h.name, h.address, strings.ReplaceAll(packages, "holdfast-", ""), pool)
+	}
+	_ = w.Flush() // like the other output
+	fmt.Fprintf(in.Out, "\n  Create the resource group %q (replicas: %d), unless it exists.\n"+
+		"  Write to a test volume, read it back on the other nodes, and delete it.\n\n",
+		resourceGroup, in.groupReplicas())
+	if len(in.hosts) < maxGroupReplicas {
+		fmt.Fprint(in.Out, "Warning: volumes need three nodes to fail over safely. You can add nodes later.\n\n")
+	}
+}
+
+func (in *Installer) groupReplicas() int { return min(len(in.hosts), maxGroupReplicas) }
+
+func (in *Installer) printNextSteps() {
+	fmt.Fprintf(in.Out, `
+The cluster is ready. As root on %s:
+
+  holdfast resource-group spawn-resources %s myvolume 1G    # create a volume
+  holdfast status                                                   # show the cluster's health
+  holdfast token create NAME                                        # create a token for the web UI
+
+Web UI: https://%s/ (self-signed certificate)
+`, in.first().name, resourceGroup, net.JoinHostPort(in.first().address, "3371"))
+}

@@ -1,0 +1,174 @@
+package bootstrap
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+)
+
+// existingCluster is what an earlier run has created. It is empty if there was none, or if its controller is
+// not running.
+type existingCluster struct {
+	fingerprint string
+	nodes       []v1.Node
+	pools       []v1.StoragePool
+}
+
+// preflight inspects all hosts without changing them, and prints the problems and warnings of each.
+func (in *Installer) preflight(ctx context.Context) error {
+	in.release = &release{dir: in.Release, version: in.Version, binaries: map[string][]byte{}}
+	errs := remoteshell.Each(ctx, in.hosts, func(ctx context.Context, h *host) error {
+		if err := in.probe(ctx, h); err != nil {
+			return err
+		}
+		return in.check(ctx, h)
+	})
+	existing := in.observeCluster(ctx)
+	var refused []string
+	for i, h := range in.hosts {
+		var problems []string
+		if errs[i] != nil {
+			problems = []string{errs[i].Error()}
+		} else {
+			problems = in.problemsOf(h, existing, errs[0] == nil)
+		}
+		if !in.printFindings(h, problems) {
+			refused = append(refused, h.target)
+		}
+	}
+	if len(refused) > 0 {
+		return apierror.New(v1.FailInvalidRequest, "Cannot install on %s. Nothing was changed.",
+			strings.Join(refused, ", ")).Fix("Fix the failures above, and run the command again.")
+	}
+	return nil
+}
+
+// observeCluster queries the controller of an earlier run. Errors are ignored because that run may have ended
+// before it started the controller. The steps report whatever conflicts remain.
+func (in *Installer) observeCluster(ctx context.Context) (c existingCluster) {
+	if in.first().marker == "" || !in.first().hasDatabase {
+		return c
+	}
+	if version, err := in.api.Controller.Version(ctx); err == nil {
+		c.fingerprint = version.Cluster
+		c.nodes, _ = in.api.Nodes.List(ctx)
+		c.pools, _ = in.api.StoragePools.View(ctx)
+	}
+	return c
+}
+
+// problemsOf returns the reasons, other than failed checks, for which a host cannot be installed. Membership
+// can be evaluated only if the first host has been inspected.
+func (in *Installer) problemsOf(h *host, existing existingCluster, firstIsKnown bool) []string {
+	problems := []string{in.systemProblem(h), in.identityProblem(h, existing), poolProblem(h, existing)}
+	if firstIsKnown {
+		problems = append(problems, in.membershipProblem(h, existing))
+	}
+	return slices.DeleteFunc(problems, func(p string) bool { return p == "" })
+}
+
+func (in *Installer) systemProblem(h *host) string {
+	switch {
+	case h.report.Family == "":
+		return "the distribution is not supported; use Debian, Ubuntu, RHEL, SUSE or a derivative"
+	case !h.hasSystemd:
+		return "systemd is not running; boot the host with systemd, or install Holdfast manually"
+	case h.version != "" && h.version != in.Version:
+		return fmt.Sprintf("Holdfast %s is installed, but this is %s; use the same release, or upgrade the "+
+			"packages first", h.version, in.Version)
+	}
+	for _, pkg := range h.packages() {
+		if _, _, err := in.release.packageFile(pkg, h); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
+// identityProblem checks that the host's name and address identify it in the cluster.
+func (in *Installer) identityProblem(h *host, existing existingCluster) string {
+	const rename = "set another with 'hostnamectl set-hostname'"
+	if err := name.CheckNode(h.name); err != nil {
+		return fmt.Sprintf("its host name cannot be a node name (%s); %s", err.Cause, rename)
+	}
+	address, err := netip.ParseAddr(h.address)
+	if err != nil || address.IsLoopback() || address.Zone() != "" {
+		return fmt.Sprintf("ssh arrived at the address %q, which other nodes cannot use; put the host's IP "+
+			"address on the replication network into --nodes", h.address)
+	}
+	for _, other := range in.hosts[:slices.Index(in.hosts, h)] {
+		if other.address == h.address {
+			return fmt.Sprintf("it has the same address as %s; list each host only once", other.target)
+		}
+		if strings.EqualFold(other.name, h.name) {
+			return fmt.Sprintf("it has the same host name (%s) as %s; %s", h.name, other.target, rename)
+		}
+	}
+	for _, n := range existing.nodes {
+		hasAddress := slices.ContainsFunc(n.NetInterfaces, func(i v1.NetInterface) bool { return i.Address == h.address })
+		if strings.EqualFold(n.Name, h.name) && !hasAddress {
+			return fmt.Sprintf("the cluster already has a node %s with another address; use that address in "+
+				"--nodes, or give a new host another name", n.Name)
+		}
+	}
+	return ""
+}
+
+// membershipProblem checks that the host is either unused or part of the cluster on the first host.
+func (in *Installer) membershipProblem(h *host, existing existingCluster) string {
+	const inOtherCluster = "it already belongs to a cluster (%s); leave it out of --nodes, or remove it from that " +
+		"cluster first"
+	first := in.first()
+	_, firstName, _ := strings.Cut(h.marker, " ")
+	joinedOurs := h.report.Cluster != "" && h.report.Cluster == existing.fingerprint
+	// If the controller is stopped, the marker is the only evidence.
+	mayHaveJoinedOurs := h.marker != "" && first.hasDatabase && existing.fingerprint == ""
+	joinedOther := h.report.Cluster != "" && !joinedOurs && !mayHaveJoinedOurs
+	switch {
+	case h.hasLinstor:
+		return "LINSTOR is installed; migrate that cluster with 'holdfast adopt', or remove its packages"
+	case h.marker != "" && (h.marker != first.marker || firstName != first.name):
+		return fmt.Sprintf("it belongs to the cluster that was installed with %[1]s as its first host; list %[1]s "+
+			"first in --nodes, or remove the host from that cluster and delete %[2]s", firstName, markerFile)
+	case h.hasDatabase && h.marker == "":
+		return fmt.Sprintf(inOtherCluster, "it has a controller's database")
+	case joinedOther:
+		return fmt.Sprintf(inOtherCluster, "its satellite has joined "+h.report.Cluster)
+	case h.hasDatabase && !h.isController:
+		return "it runs a controller; use the same --controllers and the same order of --nodes as before"
+	case h.report.PoolExists && h.marker == "" && !joinedOurs:
+		return "its disks hold the pool of another cluster; use other disks, or remove the volume group if its " +
+			"data is no longer needed"
+	}
+	return ""
+}
+
+// poolProblem checks that an existing storage pool is the one that was requested.
+func poolProblem(h *host, existing existingCluster) string {
+	for _, p := range existing.pools {
+		if !strings.EqualFold(p.NodeName, h.name) || p.StoragePoolName != hostcheck.StoragePool {
+			continue
+		}
+		onOtherDevices := len(h.devices) > 0 && !h.report.PoolExists
+		if p.ProviderKind != h.poolKind() || onOtherDevices {
+			return fmt.Sprintf("its storage pool %s (%s) was created with another --device; use the same as before",
+				p.StoragePoolName, p.ProviderKind)
+		}
+	}
+	return ""
+}
+
+func (h *host) poolKind() v1.ProviderKind {
+	if len(h.devices) == 0 {
+		return v1.ProviderKindFileThin
+	}
+	return v1.ProviderKindLvmThin
+}
