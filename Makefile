@@ -143,7 +143,7 @@ packages: build ## build deb and rpm packages into dist/
 dist: build ## build an archive of the binaries, units and examples into dist/
 	@mkdir -p dist
 	tar -C . --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w --transform 'flags=rSH;s,^,holdfast-$(VERSION)/,' -cf - \
-	  LICENSE $(BINARIES:%=bin/%) bin/linstor packaging/systemd/*.service packaging/examples docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
+	  LICENSE CHANGELOG.md $(BINARIES:%=bin/%) bin/linstor packaging/systemd/*.service packaging/examples docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
 
 site: ## build the documentation as HTML into dist/docs
 	cd packaging/site && $(GO) run . ../../README.md ../../docs ../../dist/docs
@@ -151,26 +151,23 @@ site: ## build the documentation as HTML into dist/docs
 # Releases always use the toolchain that go.mod pins, which has the current security fixes.
 release: export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" {print $$2}' go.mod)
 release: ## build packages, archives, images, charts, documentation, SBOMs and checksums for amd64 and arm64 into dist/
+	@case '$(VERSION)' in *-*) ;; *) grep -qxF '## $(VERSION)' CHANGELOG.md || \
+	  { echo 'CHANGELOG.md has no section "## $(VERSION)"; rename "## Unreleased" before you tag a release.' >&2; exit 1; } ;; esac
 	rm -rf dist .cache/images
 	@# The host's architecture is built last, so that bin/ ends up with binaries that run here.
 	@for a in $(filter-out $(ARCH),amd64 arm64) $(filter $(ARCH),amd64 arm64); do $(MAKE) packages dist components ARCH=$$a || exit 1; done
 	$(MAKE) site images charts ARCHES=amd64,arm64 TAG='$(or $(TAG),$(VERSION))'
 	tar -C dist --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w -cf - docs | gzip -n >dist/holdfast-$(VERSION)-docs.tar.gz
 	rm -r dist/docs
+	cp CHANGELOG.md dist/
 	cd dist && sha256sum *.* images/* charts/* >SHA256SUMS
 
 components: build # software bills of materials (SBOMs) in CycloneDX format
 	@for p in $(BINARIES); do GOFLAGS= $(GO) run $(SBOM) bin -json -noserial -version $(VERSION) -output dist/$$p-$(VERSION)-linux-$(ARCH).cdx.json bin/$$p && \
 	  sed -i 's/"timestamp": "[^"]*"/"timestamp": "$(BUILT_AT)"/' dist/$$p-$(VERSION)-linux-$(ARCH).cdx.json || exit 1; done
 
-install: build ## install into DESTDIR
-	install -D -m 755 bin/holdfast $(DESTDIR)$(PREFIX)/bin/holdfast
-	ln -sf holdfast $(DESTDIR)$(PREFIX)/bin/linstor
-	install -D -m 755 -t $(DESTDIR)$(PREFIX)/sbin bin/holdfast-controller bin/holdfast-satellite
-	install -d $(DESTDIR)$(PREFIX)/share/linstor-server/bin
-	ln -sf $(PREFIX)/sbin/holdfast-controller $(DESTDIR)$(PREFIX)/share/linstor-server/bin/linstor-database
-	install -D -m 644 -t $(DESTDIR)$(PREFIX)/lib/systemd/system packaging/systemd/*.service
-	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/holdfast/examples packaging/examples/*.toml
+install: build ## install the files of all three packages into DESTDIR
+	packaging/install.sh '$(BINDIR)' '$(DESTDIR)' '$(PREFIX)'
 
 clean: ## remove build results
 	rm -rf bin dist
