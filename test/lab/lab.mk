@@ -8,7 +8,7 @@
 
 HOLDFAST_LAB_BIN ?= $(CURDIR)/bin
 
-lab: build
+lab: packages dist
 	HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN='$(RUN)' go test -tags lab -count=1 -timeout 0 -v ./test/lab
 
 lab-shell: build

@@ -1,0 +1,123 @@
+package scenario
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// The paths are relative to test/lab. 'make lab' builds the release files.
+const (
+	releaseDir   = "../../dist"
+	tutorialPage = "../../docs/tutorials/first-cluster.md"
+)
+
+const (
+	clusterInit = "cd /root/release; holdfast-*/bin/holdfast cluster init "
+	// startSSH replaces the maintainer scripts of openssh-server. Connections are shared because a key exchange
+	// takes seconds under emulation.
+	startSSH = `useradd -r sshd; mkdir -p /run/sshd /root/.ssh; cd /root/.ssh
+cat >id_ed25519; chmod 600 id_ed25519; ssh-keygen -y -f id_ed25519 >authorized_keys
+printf '%s\n' 'StrictHostKeyChecking no' 'LogLevel ERROR' 'ControlMaster auto' 'ControlPersist 600' \
+	'ControlPath /run/ssh-%h' 'KexAlgorithms curve25519-sha256' >config
+systemd-run -q /usr/sbin/sshd -D -f /dev/null -h /root/.ssh/id_ed25519`
+	hostIsUntouched = `test ! -e /etc/linstor; test ! -e /usr/bin/holdfast; test -z "$(ls -A /root | grep holdfast)"`
+)
+
+// tutorialStep matches a command of the tutorial, or a condition to wait for.
+var tutorialStep = regexp.MustCompile(`(?m)^(?:\$ (.*)|<!-- test: wait (.*) -->)$`)
+
+// installCluster follows the first tutorial on hosts with systemd and sshd, from the release files. Before
+// that, it checks that bad hosts are refused, and interrupts an installation.
+func installCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
+	prepareHosts(ctx, t, l)
+	workstation := l.Node(1)
+	checkRefusals(ctx, t, l)
+
+	t.Log(mustShell(ctx, t, workstation, clusterInit+`--nodes n1,n2,n3 --controllers 3 --device /dev/vdb --yes \
+	>/run/init.log 2>&1 &
+while kill -0 $! && ! grep -q '^.3/5' /run/init.log; do sleep 1; done
+cat /run/init.log; pkill -KILL -f 'holdfast-controlle[r] cluster init' || { cat /run/init.log >&2; exit 1; }`))
+
+	if out := followTutorial(ctx, t, cluster{lab: l}); strings.TrimSpace(out) != "written on n2" {
+		t.Errorf("the tutorial's last command printed %q", out)
+	}
+	if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") {
+		t.Errorf("the test volume still exists:\n%s", out)
+	}
+	wantRefusal(ctx, t, workstation, "--nodes n3 --device /dev/vdb", "installed with n1 as its first host")
+}
+
+// prepareHosts boots the VMs with systemd and sshd, and puts the release files on node 1.
+func prepareHosts(ctx context.Context, t *testing.T, l *vm.Lab) {
+	t.Helper()
+	noError(t, l.AddPackages(ctx, "openssh-server"))
+	noError(t, l.BootSystemd(ctx))
+	key := mustShell(ctx, t, l.Node(1), "ssh-keygen -q -t ed25519 -N '' -f /run/key; cat /run/key")
+	noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
+		_, err := n.RunInput(ctx, strings.TrimSpace(key)+"\n", "bash", "-ec", startSSH)
+		return err
+	}))
+	mustShell(ctx, t, l.Node(1), "mkdir /root/release")
+	for _, pattern := range []string{"*_amd64.deb", "*-linux-amd64.tar.gz"} {
+		files, err := filepath.Glob(filepath.Join(releaseDir, pattern))
+		noError(t, err)
+		for _, path := range files {
+			f, err := os.Open(path)
+			noError(t, err)
+			noError(t, l.Node(1).Put(ctx, "/root/release/"+filepath.Base(path), 0o644, f))
+			_ = f.Close() // read-only, and the HTTP client may have closed it
+		}
+	}
+	mustShell(ctx, t, l.Node(1), "cd /root/release; tar xf *.tar.gz")
+}
+
+// checkRefusals checks that one run reports every bad host, and changes none of the hosts.
+func checkRefusals(ctx context.Context, t *testing.T, l *vm.Lab) {
+	t.Helper()
+	mustShell(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/vdb; udevadm trigger --settle /dev/vdb")
+	mustShell(ctx, t, l.Node(3), "mv /etc/os-release /run; echo ID=alpine >/etc/os-release")
+	wantRefusal(ctx, t, l.Node(1), "--nodes n1,n2,n3,10.77.0.9 --device /dev/vdb",
+		"it has the signature ext4", "the distribution is not supported", "cannot log in",
+		"Cannot install on n2, n3, 10.77.0.9. Nothing was changed.")
+	shellOnAll(ctx, t, l, hostIsUntouched)
+	mustShell(ctx, t, l.Node(2), "e2fsck -n /dev/vdb; wipefs -qa /dev/vdb; udevadm trigger --settle /dev/vdb")
+	mustShell(ctx, t, l.Node(3), "mv /run/os-release /etc")
+}
+
+func wantRefusal(ctx context.Context, t *testing.T, n *vm.Node, options string, messages ...string) {
+	t.Helper()
+	out := mustShell(ctx, t, n, clusterInit+options+" --yes 2>&1 && exit 1; true")
+	t.Log(out)
+	for _, m := range messages {
+		if !strings.Contains(out, m) {
+			t.Errorf("cluster init %s did not print %q", options, m)
+		}
+	}
+}
+
+// followTutorial runs the tutorial's commands on node 1, and returns the output of the last.
+func followTutorial(ctx context.Context, t *testing.T, c cluster) (out string) {
+	t.Helper()
+	page, err := os.ReadFile(tutorialPage)
+	noError(t, err)
+	n := c.lab.Node(1)
+	for _, step := range tutorialStep.FindAllStringSubmatch(string(page), -1) {
+		if condition := step[2]; condition != "" {
+			c.await(ctx, t, condition, func() (bool, string) {
+				_, err := n.Run(ctx, "bash", "-c", condition)
+				return err == nil, ""
+			})
+			continue
+		}
+		out, err = n.RunInput(ctx, "y\n", "bash", "-ec", "cd /root/release; "+step[1])
+		t.Logf("$ %s\n%s", step[1], out)
+		noError(t, err)
+	}
+	return out
+}
