@@ -1,5 +1,5 @@
 # Runs the controller in Nomad. Its database is stored in a directory on one host. With several hosts,
-# use an external database; see docs/howto/databases.md. The Nomad agent requires:
+# use an external database; see docs/operations/databases.md. The Nomad agent requires:
 #   host_volume "linstor-db" { path = "/var/lib/linstor" }
 job "linstor-controller" {
   datacenters = ["dc1"]

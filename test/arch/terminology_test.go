@@ -12,13 +12,16 @@ import (
 	"testing"
 )
 
-const glossaryPath = "docs/glossary.md"
+const (
+	glossaryPath   = "docs/glossary.md"
+	retiredHeading = "## Retired terms"
+)
 
 // retiredTerms reads the table of retired terms from the glossary, so that the list that contributors
 // read is the list that is enforced. It maps each term to its replacement.
 func retiredTerms(t *testing.T) map[string]string {
 	t.Helper()
-	_, table, _ := strings.Cut(readText(t, glossaryPath), "## Retired terms")
+	_, table, _ := strings.Cut(readText(t, glossaryPath), retiredHeading)
 	terms := map[string]string{}
 	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
@@ -105,7 +108,7 @@ func goText(f *ast.File) string {
 	return strings.Join(parts, ".")
 }
 
-// TestRetiredTerms checks the code, the web UI, scripts, manifests and the contributor documentation.
+// TestRetiredTerms checks the code, the web UI, scripts, manifests and the documentation.
 func TestRetiredTerms(t *testing.T) {
 	texts := map[string]string{}
 	for _, s := range sources(t) {
@@ -115,15 +118,17 @@ func TestRetiredTerms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	documents := []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "Makefile", "docs/commands.md"}
+	documents := []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "README.md", "Makefile"}
 	extensions := []string{".html", ".js", ".css", ".sh", ".yaml", ".yml", ".toml", ".service"}
 	for _, name := range names {
 		isSource := slices.Contains(extensions, path.Ext(name)) && !strings.Contains(name, "testdata/")
-		if isSource || slices.Contains(documents, name) {
+		isPage := strings.HasPrefix(name, "docs/") && path.Ext(name) != ".png"
+		if isSource || isPage || slices.Contains(documents, name) {
 			texts[name] = readText(t, name)
 		}
 	}
 	delete(texts, "test/arch/terminology_test.go")
+	texts[glossaryPath], _, _ = strings.Cut(texts[glossaryPath], retiredHeading)
 
 	terms, allowed := retiredTerms(t), allowedTerms()
 	for name, text := range texts {

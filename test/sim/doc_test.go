@@ -13,4 +13,11 @@
 // To reproduce a failure, use the command that it prints. The seed determines the operations and faults of a
 // run, but not how goroutines interleave at the same instant of simulated time, so a rare failure may need
 // -repeat.
+//
+// Two seeds have shown cases that docs/known-limits.md lists:
+//
+//   - 101334: 'node lost' removes the last diskful replica while another replica is becoming diskless, and the
+//     controller and a satellite are killed. That disk is kept, and the lost peer stays in its metadata.
+//   - 100058: with a slow database, a killed controller, lost messages and the deletion of a node, a deleted
+//     diskless replica once remained in its node's kernel and files. The cause is unknown.
 package sim_test
