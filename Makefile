@@ -5,8 +5,10 @@ NFPM     := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.43.0
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTER   := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast-test/$(notdir $(LINT))/golangci-lint
+# The name depends on the pinned versions, so that changing them creates a new environment.
+SITE_ENV := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast-test/mkdocs-$(firstword $(shell cksum packaging/site/requirements.txt))
 # All modules that contain code. test/s3/server and k8s/testbed/sidecars only pin versions of tools.
-MODULES  := . k8s k8s/image k8s/testbed/dns packaging/site test/golinstor
+MODULES  := . k8s k8s/image k8s/testbed/dns test/golinstor
 PKG      := github.com/holdfast-storage/holdfast
 BINARIES := holdfast holdfast-controller holdfast-satellite
 
@@ -40,7 +42,7 @@ STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help unit coverage upgrade-test site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help unit coverage upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -145,8 +147,18 @@ dist: build ## build an archive of the binaries, units and examples into dist/
 	tar -C . --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w --transform 'flags=rSH;s,^,holdfast-$(VERSION)/,' -cf - \
 	  LICENSE $(BINARIES:%=bin/%) bin/linstor packaging/systemd/*.service packaging/examples docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
 
-site: ## build the documentation as HTML into dist/docs
-	cd packaging/site && $(GO) run . ../../README.md ../../docs ../../dist/docs
+docs: ## regenerate the reference, the man pages, the OpenAPI document and docs/compatibility.md
+	$(GO) test ./test/reference -run TestReference -update
+	$(GO) test ./internal/cli/all -run TestReference -update
+	$(GO) test ./test/guide -run TestGuide -update
+
+site: $(SITE_ENV)/installed ## build the documentation as HTML into dist/docs, and check its links (needs Python 3)
+	NO_MKDOCS_2_WARNING=1 $(SITE_ENV)/bin/python -B -m mkdocs build -f packaging/site/mkdocs.yml -d $(abspath $(OUT))/docs
+
+$(SITE_ENV)/installed:
+	python3 -m venv --clear $(SITE_ENV)
+	$(SITE_ENV)/bin/pip install --quiet --disable-pip-version-check --no-deps -r packaging/site/requirements.txt
+	touch $@
 
 # Releases always use the toolchain that go.mod pins, which has the current security fixes.
 release: export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" {print $$2}' go.mod)

@@ -57,12 +57,14 @@ const (
 
 // Success codes and transport-level codes.
 const (
+	// Success.
+
 	Created            Code = 0x1
 	Deleted            Code = 0x2
 	Modified           Code = 0x3
 	PassphraseAccepted Code = 0x4
 
-	// These errors concern the request as a whole: its endpoint is unknown, it requires authentication, or it
+	// Errors of the request as a whole: its endpoint is unknown, it requires authentication, or it
 	// cannot be parsed.
 
 	UnknownAPICall      Code = 0xCFFFFFFFFFFFFFFF

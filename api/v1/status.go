@@ -47,7 +47,7 @@ const (
 
 // The kinds of alerts.
 const (
-	// AlertUnavailable means that a resource has no usable replica.
+	// AlertUnavailable means that a resource has no usable replica, or that its rollback is waiting.
 	AlertUnavailable = "unreachable"
 	// AlertUnknown means that the satellites of all possibly UpToDate replicas are offline.
 	AlertUnknown = "unknown"
@@ -66,20 +66,24 @@ const (
 	AlertUnauthenticated = "unauthenticated"
 	// AlertLocked means that encrypted volumes are waiting for the master passphrase.
 	AlertLocked = "locked"
-	// AlertNode means that a node is offline or has been evicted.
+	// AlertNode means that a node is offline or has been evicted, or that an evacuation or a migration is
+	// blocked.
 	AlertNode = "node"
 	// AlertController means that a controller of a highly available cluster is unreachable or cannot reach
 	// the leader.
 	AlertController = "controller"
-	// AlertFailed means that a satellite could not bring a resource to its desired state.
+	// AlertFailed means that a satellite could not bring a replica or a snapshot to its desired state, or
+	// that a rollback has failed.
 	AlertFailed = "failed"
 	// AlertPool means that a storage pool reports a problem.
 	AlertPool = "pool"
 	// AlertSpace means that a storage pool is nearly full.
 	AlertSpace = "space"
-	// AlertBackup means that the last backup of a resource has failed or is damaged.
+	// AlertBackup means that a backup, a restore test or an automatic snapshot has failed, or that a backup
+	// is damaged.
 	AlertBackup = "backup"
-	// AlertRedundancy means that resources have fewer replicas than desired.
+	// AlertRedundancy means that a replica is missing, outdated or out of sync, or that a replication link
+	// is down or stalled.
 	AlertRedundancy = "redundancy"
 	// AlertUnreplicated means that a resource has disks on several nodes but no DRBD layer.
 	AlertUnreplicated = "unreplicated"
@@ -96,6 +100,8 @@ type Alert struct {
 	Correction string `json:"correction,omitempty"`
 	// Command is a command line that fixes the problem or shows details.
 	Command string `json:"command,omitempty"`
+	// Runbook is the URL of the instructions for this kind of alert.
+	Runbook string `json:"runbook,omitempty"`
 	// Since is the start of the condition in Unix milliseconds, or 0 if it is unknown.
 	Since int64 `json:"since,omitempty"`
 	// Node, StoragePool and Resource identify the affected object, if there is exactly one.
@@ -115,6 +121,11 @@ func AlertKinds() []string {
 		AlertUnknown,
 		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertRedundancy, AlertUnreplicated,
 		AlertConfig, AlertUnauthenticated}
+}
+
+// RunbookURL returns the address of the instructions for a kind of alert.
+func RunbookURL(kind string) string {
+	return "https://github.com/holdfast-storage/holdfast/blob/main/docs/operations/runbooks.md#" + kind
 }
 
 // HeaderStandby marks a 503 response of a controller that has not executed the request, because it is not

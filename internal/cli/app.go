@@ -102,7 +102,7 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 		return a.reportResult(nil, err)
 	}
 	if values.Bool(args.HelpDest) {
-		fmt.Fprint(a.Env.Out, spec.Help(a.Env.Width))
+		fmt.Fprint(a.Env.Out, spec.Help(a.Env.Width), examplesHelp(a.Prog, cmd))
 		return ExitOK
 	}
 	if err := applyDefaults(conf, path, spec, values); err != nil {

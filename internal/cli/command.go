@@ -37,6 +37,8 @@ type Command struct {
 	// Short is a one-sentence description for the help.
 	Short  string
 	Hidden bool
+	// Examples are complete command lines, without the name of the binary.
+	Examples []string
 	// Sub lists the verbs of an object. If it is set, Args and Run are unused.
 	Sub  []*Command
 	Args func(*args.Spec)
@@ -134,6 +136,15 @@ func groupHelp(prog string, c *Command, width int) string {
 		}
 	}
 	return b.String()
+}
+
+// examplesHelp returns the section of a command's help that shows its examples, or "" if it has none.
+func examplesHelp(binary string, c *Command) string {
+	if len(c.Examples) == 0 {
+		return ""
+	}
+	prefix := "\n  " + binary + " "
+	return "\nexamples:" + prefix + strings.Join(c.Examples, prefix) + "\n"
 }
 
 // label returns a command's name with its aliases.

@@ -32,6 +32,9 @@ contents:
   - src: packaging/systemd/linstor-controller.service
     dst: /usr/lib/systemd/system/linstor-controller.service
     file_info: {mode: 0644}
+  - src: docs/man/holdfast-controller.8
+    dst: /usr/share/man/man8/holdfast-controller.8
+    file_info: {mode: 0644}
   - src: packaging/examples/linstor.toml
     dst: /usr/share/doc/holdfast-controller/examples/linstor.toml
     file_info: {mode: 0644}

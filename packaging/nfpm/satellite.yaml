@@ -37,6 +37,9 @@ contents:
   - src: packaging/systemd/linstor-satellite.service
     dst: /usr/lib/systemd/system/linstor-satellite.service
     file_info: {mode: 0644}
+  - src: docs/man/holdfast-satellite.8
+    dst: /usr/share/man/man8/holdfast-satellite.8
+    file_info: {mode: 0644}
   - src: packaging/examples/linstor_satellite.toml
     dst: /usr/share/doc/holdfast-satellite/examples/linstor_satellite.toml
     file_info: {mode: 0644}

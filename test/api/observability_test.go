@@ -94,3 +94,18 @@ func TestUnresponsiveSatelliteDoesNotBlockRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestAlertsLinkToTheirRunbooks(t *testing.T) {
+	run(t, 1, func(e *env) {
+		// The API of the test cluster requires no authentication, which raises an alert.
+		alerts := decode[v1.ClusterStatus](e.mustSend("GET", "/v1/status", "")).Alerts
+		if len(alerts) == 0 {
+			t.Fatal("there is no alert")
+		}
+		for _, a := range alerts {
+			if a.Runbook != v1.RunbookURL(a.Kind) {
+				t.Errorf("alert %s links to %q", a.Kind, a.Runbook)
+			}
+		}
+	})
+}

@@ -94,11 +94,12 @@ var extensionFields = []string{"cluster", "connection_reason", "connection_since
 	"resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
 	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
 
-// checkResponse validates a response against the specification and against the conventions that all clients
-// rely on.
+// checkResponse validates a response against Holdfast's OpenAPI document, LINSTOR's specification and the
+// conventions that all clients rely on.
 func checkResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	t.Helper()
 	request := r.Method + " " + r.URL.RequestURI()
+	checkAgainstOpenAPI(t, r, w)
 	if w.Code >= http.StatusBadRequest && strings.HasPrefix(r.URL.Path, "/v1") {
 		checkError(t, request, w)
 		return

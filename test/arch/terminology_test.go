@@ -115,7 +115,8 @@ func TestRetiredTerms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	documents := []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "Makefile", "docs/commands.md"}
+	documents := []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "Makefile",
+		"docs/reference/commands.md"}
 	extensions := []string{".html", ".js", ".css", ".sh", ".yaml", ".yml", ".toml", ".service"}
 	for _, name := range names {
 		isSource := slices.Contains(extensions, path.Ext(name)) && !strings.Contains(name, "testdata/")

@@ -1,5 +1,5 @@
 // Package all registers the CLI's commands and provides its entry point. A new top-level command needs one
-// line in Commands.
+// line in Commands, and every command needs a line in examples.txt.
 package all
 
 import (
@@ -42,7 +42,7 @@ import (
 
 // Commands returns all top-level commands.
 func Commands() []*cli.Command {
-	return append(append(builtin.Commands(), completion.Commands()...),
+	return withExamples(append(append(builtin.Commands(), completion.Commands()...),
 		controller.Command(),
 		node.Command(),
 		connection.NodeCommand(),
@@ -79,5 +79,5 @@ func Commands() []*cli.Command {
 		docker.Command(),
 		gateway.Command(),
 		upgrade.Command(),
-	)
+	))
 }

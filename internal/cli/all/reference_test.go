@@ -12,8 +12,8 @@ import (
 // the files.
 func TestReference(t *testing.T) {
 	for path, want := range map[string]string{
-		"../../../docs/commands.md":    reference.Markdown(all.Commands()),
-		"../../../docs/man/holdfast.1": reference.Man(all.Commands()),
+		"../../../docs/reference/commands.md": reference.Markdown(all.Commands()),
+		"../../../docs/man/holdfast.1":        reference.Man(all.Commands()),
 	} {
 		if *update {
 			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
@@ -22,7 +22,7 @@ func TestReference(t *testing.T) {
 			continue
 		}
 		if got, err := os.ReadFile(path); err != nil || string(got) != want {
-			t.Errorf("%s is out of date (%v); run go test ./internal/cli/all -run TestReference -update", path, err)
+			t.Errorf("%s is out of date (%v); run make docs", path, err)
 		}
 	}
 }

@@ -95,6 +95,9 @@ func showAlert(c *cli.Call, alert v1.Alert) {
 		// Commands are not wrapped, so that they can be copied.
 		c.Printf("    %s\n", alert.Command)
 	}
+	if alert.Runbook != "" {
+		c.Printf("  Runbook: %s\n", alert.Runbook)
+	}
 }
 
 func ellipsis(n int) string {

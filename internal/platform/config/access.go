@@ -30,21 +30,36 @@ const (
 func (c *Controller) accessFields() []*field {
 	return []*field{
 		{
-			key:   "access.mode",
+			key: "access.mode",
+			help: "How clients authenticate: `token`, `certificate` or `open` (not at all). If the key is not " +
+				"set, the first rule that applies decides: `token` with LDAP; `certificate` with HTTPS and " +
+				"`https.ca`; `open` if no `access` key is set but `db.connection_url`, `db.user` or " +
+				"`db.password` is, as in a file written for LINSTOR; otherwise `token`.",
 			ptr:   &c.Access.Mode,
 			check: orUnset(&c.Access.Mode, oneOf(&c.Access.Mode, accessToken, accessCertificate, accessOpen)),
 		},
-		{key: "access.public_read", ptr: &c.Access.PublicRead},
-		{key: "access.token_file", ptr: &c.Access.TokenFile},
-		{key: "access.origins", ptr: &c.Access.Origins},
-		{key: "access.hosts", ptr: &c.Access.Hosts},
-		{key: "access.roles", ptr: &c.Access.Roles},
-		{key: "ldap.enabled", ptr: &c.LDAP.Enabled},
-		{key: "ldap.allow_public_access", ptr: &c.LDAP.PublicAccess},
-		{key: "ldap.uri", ptr: &c.LDAP.URI},
-		{key: "ldap.dn", ptr: &c.LDAP.DN},
-		{key: "ldap.search_base", ptr: &c.LDAP.SearchBase},
-		{key: "ldap.search_filter", ptr: &c.LDAP.SearchFilter},
+		{key: "access.public_read", ptr: &c.Access.PublicRead,
+			help: "Whether unauthenticated clients have the role `reader`."},
+		{key: "access.token_file", ptr: &c.Access.TokenFile,
+			help: "File that stores the API token of this host's root user."},
+		{key: "access.origins", ptr: &c.Access.Origins,
+			help: "Origins of other websites that may use the API."},
+		{key: "access.hosts", ptr: &c.Access.Hosts,
+			help: "Host names under which browsers may access the controller."},
+		{key: "access.roles", ptr: &c.Access.Roles,
+			help: "Roles of certificate and LDAP users, each in the form `NAME=ROLE`."},
+		{key: "ldap.enabled", ptr: &c.LDAP.Enabled,
+			help: "Whether users can authenticate with a password that an LDAP server verifies."},
+		{key: "ldap.allow_public_access", ptr: &c.LDAP.PublicAccess,
+			help: "With LDAP, whether unauthenticated clients may read."},
+		{key: "ldap.uri", ptr: &c.LDAP.URI,
+			help: "Address of the LDAP server: `ldaps://HOST` or `ldap://HOST`."},
+		{key: "ldap.dn", ptr: &c.LDAP.DN,
+			help: "Distinguished name of a user, with `{user}` in place of the user name."},
+		{key: "ldap.search_base", ptr: &c.LDAP.SearchBase,
+			help: "Base DN of the search with `ldap.search_filter`."},
+		{key: "ldap.search_filter", ptr: &c.LDAP.SearchFilter,
+			help: "Filter that a user must match; it may contain `{user}`."},
 	}
 }
 

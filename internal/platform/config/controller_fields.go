@@ -23,30 +23,49 @@ const (
 
 func (c *Controller) buildFields() []*field {
 	fields := []*field{
-		{key: "http.enabled", ptr: &c.HTTP.Enabled},
-		{key: "http.listen_addr", ptr: &c.HTTP.Address, check: checkAddress(&c.HTTP.Address)},
-		{key: "http.port", ptr: &c.HTTP.Port, check: inRange(&c.HTTP.Port, 0, 65535)},
-		{key: "https.enabled", ptr: &c.HTTPS.Enabled},
-		{key: "https.listen_addr", ptr: &c.HTTPS.Address, check: checkAddress(&c.HTTPS.Address)},
-		{key: "https.port", ptr: &c.HTTPS.Port, check: inRange(&c.HTTPS.Port, 0, 65535)},
-		{key: "gateway.enabled", ptr: &c.Gateway.Enabled},
-		{key: "gateway.listen_addr", ptr: &c.Gateway.Address, check: checkAddress(&c.Gateway.Address)},
-		{key: "gateway.port", ptr: &c.Gateway.Port, check: inRange(&c.Gateway.Port, 0, 65535)},
-		{key: "webUi.directory", ptr: &c.GUIDir},
+		{key: "http.enabled", ptr: &c.HTTP.Enabled,
+			help: "Whether the API and the web UI are served over HTTP."},
+		{key: "http.listen_addr", ptr: &c.HTTP.Address, check: checkAddress(&c.HTTP.Address),
+			help: "Address of the HTTP listener; `::` means all addresses."},
+		{key: "http.port", ptr: &c.HTTP.Port, check: inRange(&c.HTTP.Port, 0, 65535),
+			help: "Port of the HTTP listener."},
+		{key: "https.enabled", ptr: &c.HTTPS.Enabled,
+			help: "Whether HTTPS is served with `https.certificate`. If the key is not set and authentication is " +
+				"on, HTTPS is served with a self-signed certificate."},
+		{key: "https.listen_addr", ptr: &c.HTTPS.Address, check: checkAddress(&c.HTTPS.Address),
+			help: "Address of the HTTPS listener."},
+		{key: "https.port", ptr: &c.HTTPS.Port, check: inRange(&c.HTTPS.Port, 0, 65535),
+			help: "Port of the HTTPS listener."},
+		{key: "gateway.enabled", ptr: &c.Gateway.Enabled,
+			help: "Whether the API is also served on the port that clients of LINSTOR Gateway use."},
+		{key: "gateway.listen_addr", ptr: &c.Gateway.Address, check: checkAddress(&c.Gateway.Address),
+			help: "Address of the gateway listener."},
+		{key: "gateway.port", ptr: &c.Gateway.Port, check: inRange(&c.Gateway.Port, 0, 65535),
+			help: "Port of the gateway listener."},
+		{key: "webUi.directory", ptr: &c.GUIDir,
+			help: "Directory of LINBIT's GUI, which is served under /ui/ if it exists."},
 	}
-	fields = append(fields, c.HTTPSPEM.fields("https")...)
-	fields = append(fields, c.SatellitePEM.fields("satellites")...)
+	fields = append(fields, c.HTTPSPEM.fields("https", "HTTPS", "client certificates")...)
+	fields = append(fields, c.SatellitePEM.fields("satellites", "satellites of type SSL", "their certificates")...)
 	fields = append(fields,
-		&field{key: "satellites.keystore", ptr: &c.SatelliteKeystores.Keystore},
-		&field{key: "satellites.keystore_password", ptr: &c.SatelliteKeystores.KeystorePassword, secret: true},
-		&field{key: "satellites.key_password", ptr: &c.SatelliteKeystores.KeyPassword, secret: true},
-		&field{key: "satellites.truststore", ptr: &c.SatelliteKeystores.Truststore},
-		&field{key: "satellites.truststore_password", ptr: &c.SatelliteKeystores.TruststorePassword, secret: true},
-		&field{key: "satellites.join_token", ptr: &c.RequireJoinToken},
+		&field{key: "satellites.keystore", ptr: &c.SatelliteKeystores.Keystore,
+			help: "Java keystore with the certificate for satellites of type SSL, instead of PEM files."},
+		&field{key: "satellites.keystore_password", ptr: &c.SatelliteKeystores.KeystorePassword, secret: true,
+			help: "Password of `satellites.keystore`."},
+		&field{key: "satellites.key_password", ptr: &c.SatelliteKeystores.KeyPassword, secret: true,
+			help: "Password of the key in `satellites.keystore`."},
+		&field{key: "satellites.truststore", ptr: &c.SatelliteKeystores.Truststore,
+			help: "Java keystore with the certificates that are trusted for satellites of type SSL."},
+		&field{key: "satellites.truststore_password", ptr: &c.SatelliteKeystores.TruststorePassword, secret: true,
+			help: "Password of `satellites.truststore`."},
+		&field{key: "satellites.join_token", ptr: &c.RequireJoinToken,
+			help: "Whether a new satellite needs the join token that `node create` prints."},
 	)
 	fields = append(fields,
-		&field{key: "encrypt.passphrase", ptr: &c.MasterPassphrase, secret: true},
-		&field{key: "controller.wait", ptr: &c.SatelliteTimeout},
+		&field{key: "encrypt.passphrase", ptr: &c.MasterPassphrase, secret: true,
+			help: "Master passphrase, which unlocks the cluster's secrets at startup."},
+		&field{key: "controller.wait", ptr: &c.SatelliteTimeout,
+			help: "How long an API request waits for the satellites."},
 	)
 	fields = append(fields, c.DB.fields()...)
 	fields = append(fields, c.accessFields()...)

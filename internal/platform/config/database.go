@@ -43,20 +43,36 @@ func (d Database) IsRemote() bool {
 
 func (d *Database) fields() []*field {
 	return []*field{
-		{key: "db.path", ptr: &d.Path, check: checkNotEmpty(&d.Path)},
-		{key: "db.in_memory", ptr: &d.InMemory},
+		{key: "db.path", ptr: &d.Path, check: checkNotEmpty(&d.Path),
+			help: "SQLite database file. If the key is not set, an existing database in /var/lib/linstor or " +
+				"/var/lib/holdfast is used, and a new one is created in /var/lib/linstor if that exists."},
+		{key: "db.in_memory", ptr: &d.InMemory,
+			help: "Keep the state in memory only; it is lost when the controller exits."},
 		// LINSTOR allows the URL to contain the user name and password.
-		{key: "db.connection_url", ptr: &d.URL, secret: true, check: d.checkURL},
-		{key: "db.user", ptr: &d.User},
-		{key: "db.password", ptr: &d.Password, secret: true},
-		{key: "db.ca_certificate", ptr: &d.PEM.CA},
-		{key: "db.client_certificate", ptr: &d.PEM.Certificate},
-		{key: "db.client_key_pkcs8_pem", alias: "db.client_key_pcks8_pem", ptr: &d.PEM.Key},
-		{key: "db.client_key_password", ptr: &d.KeyPassword, secret: true},
-		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix},
-		{key: "db.backup_interval", ptr: &d.BackupInterval},
-		{key: "db.backup_keep", ptr: &d.BackupKeep, check: inRange(&d.BackupKeep, 1, 10000)},
-		{key: "db.backup_to_kubernetes", ptr: &d.BackupToKubernetes},
+		{key: "db.connection_url", ptr: &d.URL, secret: true, check: d.checkURL,
+			help: "Database server to use instead of SQLite: `jdbc:postgresql://HOST/DATABASE`, " +
+				"`jdbc:mariadb://HOST/DATABASE`, `jdbc:mysql://HOST/DATABASE`, `etcd://HOST:2379` or `k8s`."},
+		{key: "db.user", ptr: &d.User,
+			help: "User name for the database server."},
+		{key: "db.password", ptr: &d.Password, secret: true,
+			help: "Password for the database server."},
+		{key: "db.ca_certificate", ptr: &d.PEM.CA,
+			help: "PEM file of the CA that signed the certificate of the database server."},
+		{key: "db.client_certificate", ptr: &d.PEM.Certificate,
+			help: "PEM file of the client certificate for the database server."},
+		{key: "db.client_key_pkcs8_pem", alias: "db.client_key_pcks8_pem", ptr: &d.PEM.Key,
+			help: "PEM file of the key of `db.client_certificate`."},
+		{key: "db.client_key_password", ptr: &d.KeyPassword, secret: true,
+			help: "Password of the client key, if it is encrypted."},
+		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix,
+			help: "Key prefix in an etcd cluster that is shared with other applications."},
+		{key: "db.backup_interval", ptr: &d.BackupInterval,
+			help: "Time between automatic database backups, which are stored next to `db.path`; `0s` disables " +
+				"them."},
+		{key: "db.backup_keep", ptr: &d.BackupKeep, check: inRange(&d.BackupKeep, 1, 10000),
+			help: "Number of automatic database backups to retain."},
+		{key: "db.backup_to_kubernetes", ptr: &d.BackupToKubernetes,
+			help: "In a pod, also store the automatic database backups as Kubernetes objects."},
 	}
 }
 

@@ -15,6 +15,8 @@ const sourceDefault = "default"
 // value.
 type field struct {
 	key string
+	// help describes the setting in the reference, in Markdown. A setting without an effect has none.
+	help string
 	// alias is an older spelling of the key.
 	alias string
 	// ptr is a *string, *bool, *int, *[]string or *time.Duration.

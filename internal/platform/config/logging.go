@@ -30,14 +30,18 @@ func (l Logging) SlogLevel() slog.Level {
 func (l *Logging) fields() []*field {
 	levels := []string{"ERROR", "WARN", "INFO", "DEBUG", "TRACE"}
 	return []*field{
-		{key: "logging.level", ptr: &l.Level, check: oneOf(&l.Level, levels...)},
+		{key: "logging.level", ptr: &l.Level, check: oneOf(&l.Level, levels...),
+			help: "Log level: `ERROR`, `WARN`, `INFO`, `DEBUG` or `TRACE`."},
 		{
 			key:   "logging.linstor_level",
+			help:  "Overrides `logging.level` if it is set.",
 			ptr:   &l.LinstorLevel,
 			check: orUnset(&l.LinstorLevel, oneOf(&l.LinstorLevel, levels...)),
 		},
-		{key: "logging.format", ptr: &l.Format, check: oneOf(&l.Format, logging.Formats()...)},
-		{key: "logging.directory", ptr: &l.Directory},
+		{key: "logging.format", ptr: &l.Format, check: oneOf(&l.Format, logging.Formats()...),
+			help: "Log format: `text`, `json`, `journal`, or `auto`, which detects the journal."},
+		{key: "logging.directory", ptr: &l.Directory,
+			help: "Directory for error reports."},
 	}
 }
 

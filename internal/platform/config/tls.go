@@ -10,11 +10,12 @@ type Certificates struct {
 // IsSet reports whether both a certificate and a key are configured.
 func (c Certificates) IsSet() bool { return c.Certificate != "" && c.Key != "" }
 
-func (c *Certificates) fields(section string) []*field {
+// fields returns the keys of a section. Their descriptions say what the certificate is for and what the CA signs.
+func (c *Certificates) fields(section, purpose, signed string) []*field {
 	return []*field{
-		{key: section + ".certificate", ptr: &c.Certificate},
-		{key: section + ".key", ptr: &c.Key},
-		{key: section + ".ca", ptr: &c.CA},
+		{key: section + ".certificate", ptr: &c.Certificate, help: "PEM file of the certificate for " + purpose + "."},
+		{key: section + ".key", ptr: &c.Key, help: "PEM file of the key of `" + section + ".certificate`."},
+		{key: section + ".ca", ptr: &c.CA, help: "PEM file of the CA that signs " + signed + "."},
 	}
 }
 

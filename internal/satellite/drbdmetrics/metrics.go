@@ -117,8 +117,8 @@ func boolToInt(set bool) uint64 {
 	return 0
 }
 
-// render converts the output of drbdsetup events2 and drbdadm --version to the Prometheus text format.
-func render(events, versions string, withEnums bool) []byte {
+// Render converts the output of drbdsetup events2 and drbdadm --version to the Prometheus text format.
+func Render(events, versions string, withEnums bool) []byte {
 	var b bytes.Buffer
 	writeHeader := func(name, kind, help string) {
 		fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)

@@ -14,7 +14,7 @@ exists device name:r0 volume:0 minor:1000 backing_dev:none disk:Diskless client:
 exists peer-device name:r0 peer-node-id:2 conn-name:n3 volume:0 replication:Off out-of-sync:4
 exists -
 `
-	got := string(render(events,
+	got := string(Render(events,
 		"DRBD_KERNEL_VERSION_CODE=0x090303\nDRBD_KERNEL_VERSION=9.3.3\nDRBDADM_VERSION=9.22.0\n", true))
 	for want := range strings.Lines(`drbd_version{kmod="9.3.3",utils="9.22.0"} 1
 drbd_resource_resources 1
@@ -32,7 +32,7 @@ drbd_device_written_bytes_total{name="r0",volume="0",minor="1000"} 3072
 			t.Errorf("missing: %s", want)
 		}
 	}
-	if bytes.Contains(render(events, "", false), []byte("drbd_resource_role")) {
+	if bytes.Contains(Render(events, "", false), []byte("drbd_resource_role")) {
 		t.Error("the per-state metric drbd_resource_role is rendered although the option enums is off")
 	}
 }

@@ -110,5 +110,5 @@ func (h *handler) collect(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the DRBD version: %w", err)
 	}
-	return render(string(events.Stdout), string(versions.Stdout), h.enums), nil
+	return Render(string(events.Stdout), string(versions.Stdout), h.enums), nil
 }

@@ -90,6 +90,7 @@ reader        GET                  /v1/nodes/{node}/net-interfaces/{netinterface
 reader        GET                  /v1/nodes/{node}/storage-pools
 reader        GET                  /v1/nodes/{node}/storage-pools/properties/info
 reader        GET                  /v1/nodes/{node}/storage-pools/{storagepool}
+reader        GET                  /v1/openapi.json
 reader        GET                  /v1/physical-storage
 reader        GET                  /v1/physical-storage/{node}
 reader        POST                 /v1/queries/resource-groups/query-all-size-info
@@ -297,6 +298,9 @@ func parseRouteTable() map[string]accessLevel {
 }
 
 func requiredLevel(route string) accessLevel { return levelsByRoute[route] }
+
+// RequiredRole returns the lowest role that may use a route.
+func RequiredRole(route string) Role { return requiredLevel(route).role() }
 
 // EffectiveRoute returns the route by which a request is authorized. Listing external files with their
 // content is equivalent to reading each file, and the files may contain passwords.

@@ -61,6 +61,7 @@ func (s *Server) registerRuntimeRoutes() {
 		return map[string]string{"reportText": space.Report(s.cfg.Engine.World(), s.cfg.Now())}, nil
 	})
 	handleJSON("POST /nodes/exec/drbd-reactorctl/{verb}", s.runReactorCommand)
+	s.handle("GET /v1/openapi.json", serveOpenAPI)
 	s.handle("GET /v1/sos-report", s.createSOS)
 	s.handle("GET /v1/sos-report/download", s.downloadSOS)
 	s.handle("POST /v1/controller/backup/db", s.backupDatabase)

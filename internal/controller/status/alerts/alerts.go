@@ -62,6 +62,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.checkDamagedBackups()
 	f.out.Alerts = make([]v1.Alert, 0, len(f.byKey))
 	for _, n := range f.byKey {
+		n.Runbook = v1.RunbookURL(n.Kind)
 		f.out.Alerts = append(f.out.Alerts, *n)
 	}
 	slices.SortFunc(f.out.Alerts, compareAlerts)

@@ -142,6 +142,18 @@ func Keys(class Class) []string {
 	return out
 }
 
+// All returns every entry, including namespaces, sorted by key.
+func All() []Property {
+	var out []Property
+	for _, table := range append(tables(), namespaceTable(), systemNamespaceTable()) {
+		for i := range table {
+			out = append(out, *compile(&table[i]))
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Property) int { return strings.Compare(a.Key, b.Key) })
+	return out
+}
+
 // List returns the entries of a class sorted by key, excluding namespaces.
 func List(class Class) []Property {
 	entries := loadCatalog().byClass[class]
