@@ -153,7 +153,8 @@ docs: ## regenerate the reference, the man pages, the OpenAPI document and docs/
 	$(GO) test ./test/guide -run TestGuide -update
 
 site: $(SITE_ENV)/installed ## build the documentation as HTML into dist/docs, and check its links (needs Python 3)
-	NO_MKDOCS_2_WARNING=1 $(SITE_ENV)/bin/python -B -m mkdocs build -f packaging/site/mkdocs.yml -d $(abspath $(OUT))/docs
+	SOURCE_DATE_EPOCH=$(or $(SOURCE_DATE_EPOCH),0) NO_MKDOCS_2_WARNING=1 \
+	  $(SITE_ENV)/bin/python -B -m mkdocs build -f packaging/site/mkdocs.yml -d $(abspath $(OUT))/docs
 
 $(SITE_ENV)/installed:
 	python3 -m venv --clear $(SITE_ENV)

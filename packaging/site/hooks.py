@@ -1,10 +1,16 @@
-"""MkDocs hook that makes links to the rest of the repository work on the site."""
+"""MkDocs hooks that complete the navigation and make links to the rest of the repository work on the site."""
 
 import re
 from pathlib import Path
 
 REPOSITORY = "https://github.com/holdfast-storage/holdfast/blob/main/"
 RELATIVE_LINK = re.compile(r"(?<=\]\()[\w./-]+(?=[#)])")
+
+
+def on_config(config):
+    """Appends the decision records, whose file names are in reading order, to the navigation."""
+    records = sorted(Path(config.docs_dir, "adr").glob("*.md"))
+    config.nav.append({"Decision records": ["adr/" + record.name for record in records]})
 
 
 def on_page_markdown(markdown, page, config, files):

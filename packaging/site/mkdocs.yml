@@ -110,16 +110,4 @@ nav:
       - design/replication.md
       - design/torture.md
       - design/dependencies.md
-      - Decisions:
-          - adr/0001-link-is-json-over-http.md
-          - adr/0002-status-is-not-stored.md
-          - adr/0003-failed-placement-leaves-nothing.md
-          - adr/0004-own-argument-parser.md
-          - adr/0005-devices-carry-their-identity.md
-          - adr/0006-no-automatic-chains-of-resyncs.md
-          - adr/0007-no-scripts-in-the-placer.md
-          - adr/0008-every-cluster-has-an-authority.md
-          - adr/0009-credentials-by-default.md
-          - adr/0010-pages-are-written-by-the-controller.md
-          - adr/0011-controllers-replicate-with-etcd.md
-          - adr/0012-shared-volumes-have-a-server-pod.md
+  # hooks.py appends the decision records.

@@ -27,7 +27,7 @@ func alertTables(t *testing.T, types apiTypes) string {
 	for _, c := range types.constants {
 		if _, text, ok := strings.Cut(commentText(c.Doc), " means that "); ok &&
 			strings.HasPrefix(c.Names[0].Name, "Alert") {
-			meanings[stringValue(c.Values[0])] = sentence(text)
+			meanings[stringValue(c.Values[0])] = sentence(strings.ReplaceAll(text, ", or that ", ", or "))
 		}
 	}
 	out := "\n## Severities\n" + tableHead("Severity", "Meaning")
