@@ -129,7 +129,9 @@ func TestReadsMatchOpenAPI(t *testing.T) {
 			if !isRead || strings.Contains(path, "/events") || strings.Contains(path, "/sos-report") {
 				continue
 			}
-			e.send("GET", fill.Replace(path), "")
+			r, w := httptest.NewRequest(http.MethodGet, fill.Replace(path), nil), httptest.NewRecorder()
+			e.Controller().API().ServeHTTP(w, r)
+			checkAgainstOpenAPI(e.t, r, w)
 		}
 	})
 }
