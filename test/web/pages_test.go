@@ -64,6 +64,10 @@ func TestEveryLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range linkPattern.FindAllStringSubmatch(got.Body.String(), -1) {
+			if strings.HasPrefix(m[1], v1.RunbookURL("")) {
+				seen[m[1]] = true // the only link that may leave the controller
+				continue
+			}
 			to, err := base.Parse(html.UnescapeString(m[1]))
 			if err != nil || to.Host != "" {
 				t.Errorf("%s links to %q", path, m[1])
@@ -74,7 +78,7 @@ func TestEveryLink(t *testing.T) {
 		}
 	}
 	for _, want := range []string{"/volumes/web", "/nodes/n1", "/do/grow?volume=web", "/protection/exports",
-		"/activity/sos", "/do/heal?volume=web&survivor=" + nodes[0]} {
+		"/activity/sos", "/do/heal?volume=web&survivor=" + nodes[0], v1.RunbookURL(v1.AlertStandAlone)} {
 		if !seen[want] {
 			t.Errorf("no page links to %s", want)
 		}
