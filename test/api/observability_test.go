@@ -8,6 +8,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
@@ -91,6 +92,21 @@ func TestUnresponsiveSatelliteDoesNotBlockRequest(t *testing.T) {
 		}
 		if !strings.Contains(string(r.body), "still connecting") {
 			t.Errorf("the response does not report the connection state: %s", r.body)
+		}
+	})
+}
+
+func TestAlertsLinkToTheirRunbooks(t *testing.T) {
+	run(t, 1, func(e *env) {
+		// The API of the test cluster requires no authentication, which raises an alert.
+		alerts := decode[v1.ClusterStatus](e.mustSend("GET", "/v1/status", "")).Alerts
+		if len(alerts) == 0 {
+			t.Fatal("there is no alert")
+		}
+		for _, a := range alerts {
+			if a.Runbook != v1.RunbookURL(a.Kind) {
+				t.Errorf("alert %s links to %q", a.Kind, a.Runbook)
+			}
 		}
 	})
 }
