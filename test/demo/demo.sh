@@ -1,188 +1,182 @@
 #!/usr/bin/env bash
-# Starts a small cluster on this host and demonstrates basic operations.
-#   demo.sh up      three satellites with FILE_THIN pools on real loop devices (root)
-#   demo.sh up 100  the same on 100 simulated nodes (no root, nothing is touched)
-#   demo.sh down    removes what 'up' has created, and nothing else
+# Runs a demo cluster on this host: a real controller, and real satellites on simulated hosts.
+#   demo.sh up      starts four nodes and shows a node failure; as root, it also tries a real volume
+#   demo.sh up 100  the same with 100 nodes, and without the real volume
+#   demo.sh start   only starts the cluster of four nodes, for tests
+#   demo.sh down    removes what the other commands have created, and nothing else
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")/../.." && pwd)
-dir=${HOLDFAST_DEMO_DIR:-/var/tmp/holdfast-demo}
+dir=$(realpath -m "${HOLDFAST_DEMO_DIR:-/var/tmp/holdfast-demo}")
 marker=$dir/.holdfast-demo
 port=${HOLDFAST_DEMO_PORT:-3370}
-satellite_port=${HOLDFAST_DEMO_SATELLITE_PORT:-13366}
-bin=${HOLDFAST_DEMO_BIN:-$here/bin}
-export LS_BEARER_TOKEN_FILE=$dir/auth.json
-cli() { "$bin/holdfast" --controllers "127.0.0.1:$port" "$@"; }
+# Each satellite has its own loopback address, so they can share a port: 3366 by default.
+satellite_port=${HOLDFAST_DEMO_SATELLITE_PORT:-$((port - 4))}
+bin=$(realpath -m "${HOLDFAST_DEMO_BIN:-$here/bin}")
+export HOLDFAST_DEMO_DIR=$dir LS_CONTROLLERS=127.0.0.1:$port LS_BEARER_TOKEN_FILE=$dir/auth.json PATH=$dir/bin:$PATH
 
-say() { printf '\n== %s\n' "$*"; }
+stop_prefix=
+[ "$dir" = /var/tmp/holdfast-demo ] || stop_prefix="HOLDFAST_DEMO_DIR=$dir "
+steps=0
+step() { printf '\n%d. %s\n' $((++steps)) "$*"; }
+note() { printf '   %s\n' "$@"; }
 die() { printf 'demo: %s\n' "$1" >&2; shift; for l in "$@"; do printf '      %s\n' "$l" >&2; done; exit 1; }
-show() { printf '\n$ linstor %s\n' "$*"; cli "$@"; }
-
-taken() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+show() { note "\$ $*"; "$@" | sed 's/^/   /'; }
+quiet() { local out; out=$("$@" 2>&1) || die "'$*' failed; clean up with 'make demo-down'" "$out"; }
+taken() { (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
 
 check() {
-  for b in holdfast holdfast-controller holdfast-satellite; do
+  for b in holdfast holdfast-controller holdfast-satellite holdfast-demo; do
     [ -x "$bin/$b" ] || die "$bin/$b is missing" "Run 'make demo', which builds it first."
   done
   [ -e "$dir" ] && [ ! -e "$marker" ] && die "$dir exists and is not from a demo" "Move it, or set HOLDFAST_DEMO_DIR to another directory."
   [ -e "$marker" ] && die "an earlier demo still exists ($dir)" "Remove it with 'make demo-down' and try again."
-  taken "$port" && die "port $port is already in use" "Stop the process that uses it ('ss -ltnp' shows it), or set HOLDFAST_DEMO_PORT to another port."
-  for i in $(seq 0 $(($1 - 1))); do
-    taken $((satellite_port + i)) && die "port $((satellite_port + i)) is already in use" "Set HOLDFAST_DEMO_SATELLITE_PORT to the first of $1 free ports."
-  done
+  taken 127.0.0.1 "$port" && die "port $port is already in use" "Stop the process that uses it ('ss -ltnp' shows it), or set HOLDFAST_DEMO_PORT to another port."
+  taken 127.0.10.1 "$satellite_port" && die "port $satellite_port is already in use" "Set HOLDFAST_DEMO_SATELLITE_PORT to another port."
   return 0
 }
 
-check_real() {
-  [ "$(id -u)" = 0 ] || die "loop devices need root" "Run 'sudo make demo', or 'make demo SIM=100' for simulated nodes."
-  for t in losetup truncate mkfs.ext4 mount findmnt; do
-    command -v "$t" >/dev/null || die "the command '$t' is missing" "Install it (packages util-linux, coreutils, e2fsprogs), or use 'make demo SIM=100'."
-  done
-  losetup -f >/dev/null 2>&1 || die "no loop device is available" "Load the module 'loop', or use 'make demo SIM=100'."
-}
-
-start() { # name, command…
+start() { # name, command...
   local name=$1; shift
-  "$@" >"$dir/$name.log" 2>&1 &
+  "$@" </dev/null >"$dir/$name.log" 2>&1 &
   echo "$! $(readlink -f "$1")" >"$dir/$name.pid"
 }
 
-wait_for() { # what, command…
-  local what=$1; shift
-  for _ in $(seq 1 150); do "$@" >/dev/null 2>&1 && return; sleep 0.1; done
-  die "$what did not come up" "See the logs in $dir, then clean up with 'make demo-down'."
-}
-
-start_controller() {
-  mkdir -p "$dir/etc" "$dir/log"
-  printf '[http]\nlisten_addr = "127.0.0.1"\nport = %s\n[db]\npath = "%s/holdfast.db"\n[access]\ntoken_file = "%s/auth.json"\n' "$port" "$dir" "$dir" >"$dir/etc/linstor.toml"
-  start controller "$bin/holdfast-controller" -c "$dir/etc" --logs "$dir/log"
-  wait_for "the controller" cli node list
-}
-
-start_real() {
-  for i in 1 2 3; do
-    mkdir -p "$dir/demo-$i/etc" "$dir/demo-$i/pool" "$dir/demo-$i/log"
-    printf '[satellite]\nstate_directory = "%s/demo-%s/state"\n' "$dir" "$i" >"$dir/demo-$i/etc/linstor_satellite.toml"
-    start "demo-$i" "$bin/holdfast-satellite" -c "$dir/demo-$i/etc" --logs "$dir/demo-$i/log" \
-      --bind-address 127.0.0.1 --port $((satellite_port + i - 1)) --override-node-name "demo-$i"
+wait_for() { # what, command...
+  local what=$1 deadline=$((SECONDS + 30)); shift
+  until "$@" >/dev/null 2>&1; do
+    [ $SECONDS -lt $deadline ] || die "timed out waiting for $what" "See the logs in $dir, then clean up with 'make demo-down'."
+    sleep 0.05
   done
 }
 
-add_nodes() { # number, pool directory of a node
-  for i in $(seq 1 "$1"); do
-    cli node create "demo-$i" 127.0.0.1 --port $((satellite_port + i - 1)) >"$dir/last.out" || { cat "$dir/last.out"; die "node demo-$i could not be added"; }
-    cli storage-pool create filethin "demo-$i" pool "$(printf "$2" "$i")" >"$dir/last.out" || { cat "$dir/last.out"; die "the storage pool of demo-$i could not be created"; }
-  done
+start_controller() { # name of the process, directory, address
+  mkdir -p "$2/etc" "$2/log"
+  printf '[http]\nlisten_addr = "%s"\nport = %s\n[db]\npath = "%s/holdfast.db"\n[access]\ntoken_file = "%s/auth.json"\n' "$3" "$port" "$2" "$2" >"$2/etc/linstor.toml"
+  start "$1" "$bin/holdfast-controller" -c "$2/etc" --logs "$2/log"
+  wait_for "the controller" holdfast node list
 }
 
-# replicated demonstrates a DRBD volume. It needs simulated nodes, because each DRBD node needs its
-# own kernel.
-replicated() { # number of nodes
-  if [ "$1" -lt 3 ]; then
-    say "No replicated volume is shown: it needs 3 nodes (make demo SIM=3)"; return
-  fi
-  say "Create a volume with three DRBD replicas (simulated)"
-  for i in 1 2 3; do
-    cli storage-pool create filethin "demo-$i" fast /fast >"$dir/last.out" || { cat "$dir/last.out"; die "the pool for caches of demo-$i could not be created"; }
-  done
-  show resource-group create safe --place-count 3 --storage-pool pool
-  show volume-group create safe
-  show resource-group spawn-resources safe gamma 1G
-  wait_for "the replicas of gamma" settled gamma
-  show resource list -r gamma
+write_env() {
+  {
+    printf 'export %s=%q\n' HOLDFAST_DEMO_DIR "$dir" LS_CONTROLLERS "$LS_CONTROLLERS" \
+      LS_BEARER_TOKEN_FILE "$LS_BEARER_TOKEN_FILE" DEMO_S3 "$(cat "$dir/s3")"
+    printf 'export PATH=%q:"$PATH"\n' "$dir/bin"
+  } >"$dir/env"
 }
 
-settled() { ! cli resource list -r "$1" | grep -q 'Connecting\|Unconnected\|Inconsistent\|Unknown'; }
+healthy() { [ "$(holdfast --no-color resource list -r demo | grep -c ' Ok .*UpToDate')" = 3 ]; }
 
-no_replication() {
-  say "No replicated volume is shown here"
-  if modinfo drbd 2>/dev/null | grep -q '^version: *9'; then
-    echo "This kernel has DRBD 9, but the three satellites share it, and DRBD needs one kernel per node."
-  else
-    echo "Replication needs the kernel module of DRBD 9 on every node; this kernel does not have it."
-  fi
-  echo "'make demo SIM=3' shows it on simulated nodes, 'make lab' on virtual machines."
+start_cluster() { # number of nodes
+  check
+  mkdir -p "$(dirname "$dir")"; mkdir -m 700 "$dir" "$dir/bin"; touch "$marker"
+  ln -s "$bin"/holdfast{,-controller,-satellite,-demo} "$dir/bin/"; ln -s holdfast "$dir/bin/linstor"
+  start_controller controller "$dir" 127.0.0.1
+  start nodes "$bin/holdfast-demo" serve -nodes "$1" -port "$satellite_port"
+  wait_for "the simulated nodes" test -e "$dir/nodes"
+  write_env
+  while read -r node address; do
+    quiet holdfast node create "$node" "$address" --port "$satellite_port"
+    for pool in data fast; do quiet holdfast storage-pool create lvmthin "$node" $pool $pool/thin; done
+  done <"$dir/nodes"
+  quiet holdfast resource-group create replicated --place-count 3 --storage-pool data
+  quiet holdfast volume-group create replicated
+  quiet holdfast resource-group spawn-resources replicated demo 1G --definition-only
+  quiet holdfast resource create alpha bravo charlie demo --storage-pool data
+  wait_for "the replicas of demo" healthy
 }
 
-tables() {
-  show node list
-  show storage-pool list -s pool
-  show resource-group list
-  show resource list
-  show volume list
+expect_data() { # node, the output of the last write
+  local data; data=$(holdfast-demo read "$1" demo)
+  [[ $2 == *"\"$data\""* ]] || die "the disk of $1 holds '$data', which is not the last write" "$2"
+  note "Checked in the simulator: the disk of $1 holds \"$data\"."
 }
 
-use_volume() { # resource; formats, mounts, writes, reads, grows
-  local dev mnt=$dir/mnt
-  dev=$(cli -m resource list-volumes -r "$1" | sed -n 's/.*"device_path": "\(\/dev\/loop[0-9]*\)".*/\1/p' | head -1)
-  [ -b "$dev" ] || die "no device of resource $1 was found on this machine"
-  say "Format $dev, mount it, write and read it back"
-  mkdir -p "$mnt"
+show_failover() {
+  local written
+  step "Write to the volume on alpha, then cut alpha's power (simulated)"
+  written=$(show holdfast-demo use alpha demo); echo "$written"
+  show holdfast-demo fail-node alpha
+  expect_data bravo "$written"
+  step "Continue on bravo, then let alpha catch up (simulated)"
+  written=$(show holdfast-demo use bravo demo); echo "$written"
+  show holdfast-demo start-node alpha
+  wait_for "the resync of alpha" healthy
+  expect_data alpha "$written"
+  quiet holdfast-demo release bravo demo
+  show holdfast status
+}
+
+# real_volume uses a cluster of its own, so that it leaves no trace in the demo cluster.
+real_volume() {
+  local real=$dir/real address=127.0.9.1 dev sum
+  export LS_CONTROLLERS=$address:$port LS_BEARER_TOKEN_FILE=$real/auth.json
+  start_controller real-controller "$real" $address
+  mkdir "$real/pool" "$real/mnt"
+  printf '[satellite]\nstate_directory = "%s/state"\n' "$real" >"$real/etc/linstor_satellite.toml"
+  start real-satellite "$bin/holdfast-satellite" -c "$real/etc" --logs "$real/log" \
+    --bind-address $address --port "$satellite_port" --override-node-name this-host
+  wait_for "the satellite" taken $address "$satellite_port"
+  quiet holdfast node create this-host $address --port "$satellite_port"
+  quiet holdfast storage-pool create filethin this-host files "$real/pool"
+  quiet holdfast resource-definition create local --layer-list storage
+  quiet holdfast volume-definition create local 64M
+  quiet holdfast resource create this-host local --storage-pool files
+  dev=$(holdfast -m volume list | sed -n 's/.*"device_path": "\(\/dev\/loop[0-9]*\)".*/\1/p' | sort -u)
+  [[ $(losetup --noheadings --output BACK-FILE "$dev") == "$real"/pool/* ]] || die "the volume has no loop device"
   mkfs.ext4 -q "$dev"
-  mount "$dev" "$mnt"
-  head -c 8M /dev/urandom >"$mnt/data"
-  local sum; sum=$(sha256sum <"$mnt/data")
-  sync; umount "$mnt"; mount "$dev" "$mnt"
-  [ "$(sha256sum <"$mnt/data")" = "$sum" ] || die "the data read back differs from what was written"
-  echo "8 MiB written, unmounted, mounted and read back: the checksum is the same."
-  say "Grow the volume to 600 MiB while it is mounted"
-  show volume-definition set-size "$1" 0 600M
-  if ! resize2fs "$dev" >"$dir/last.out" 2>&1; then
-    # Some sandboxes do not let a file system grow while it is mounted.
-    umount "$mnt"; e2fsck -fp "$dev" >/dev/null || true; resize2fs "$dev" >"$dir/last.out" 2>&1 || die "the file system could not be grown" "$(cat "$dir/last.out")"
-    mount "$dev" "$mnt"
-  fi
-  df -h "$mnt"
-  [ "$(sha256sum <"$mnt/data")" = "$sum" ] || die "the data differs after growing"
-  umount "$mnt"
+  mount "$dev" "$real/mnt"
+  sum=$(head -c 8M /dev/urandom | tee "$real/mnt/data" | sha256sum)
+  umount "$real/mnt"; mount "$dev" "$real/mnt"
+  [ "$(sha256sum <"$real/mnt/data")" = "$sum" ] || die "the data read back differs from what was written"
+  umount "$real/mnt"
+  quiet holdfast resource-definition delete local
+  note "A satellite on this host created $dev in a file pool. It was formatted and mounted, and" \
+    "8 MiB had the same checksum after a remount. The volume has been deleted again."
 }
 
-up() {
-  local nodes=${1:-0} real=1
-  [ "$nodes" -gt 0 ] && real=0 || nodes=3
-  check "$nodes"
-  [ $real = 1 ] && check_real
-  mkdir -p "$dir"; touch "$marker"
-  say "Start a controller and $nodes satellites"
-  start_controller
-  if [ $real = 1 ]; then
-    start_real
-    add_nodes 3 "$dir/demo-%s/pool"
+show_real() {
+  step "Try a volume without replication on this host (real)"
+  if [ "$(id -u)" != 0 ] || ! losetup -f >/dev/null 2>&1 || ! command -v mkfs.ext4 >/dev/null; then
+    note "Skipped: this step needs root, loop devices and mkfs.ext4."
+  elif ! "$0" real 2>"$dir/real.log"; then
+    note "This step failed; $dir/real.log says why. The simulated cluster is not affected."
+  fi
+  for p in "$dir"/real-*.pid; do [ ! -e "$p" ] || { stop_one "$p"; rm "$p"; }; done
+  if grep -qs '^version: 9' /proc/drbd; then
+    note "This host has DRBD 9, but replication needs one kernel per node, so the demo does not use it."
   else
-    start simnodes "$bin/holdfast-simnodes" -nodes "$nodes" -port "$satellite_port" -state "$dir"
-    for i in 1 "$nodes"; do wait_for "satellite demo-$i" taken $((satellite_port + i - 1)); done
-    add_nodes "$nodes" /pool
+    note "Real replication needs several hosts with DRBD 9, which is not loaded on this host."
   fi
-  # The pools share the host's file system, which may already be mostly full.
-  cli controller set-property Autoplacer/MinThinFreeSpace 1GiB >"$dir/last.out" || { cat "$dir/last.out"; die "cannot set the free space limit"; }
-  say "Create a resource group without replication (one disk per volume) and spawn volumes from it"
-  show resource-group create web --place-count 1 --layer-list storage --storage-pool pool
-  show volume-group create web
-  for r in alpha beta; do show resource-group spawn-resources web "$r" 400M; done
-  if [ $real = 1 ]; then use_volume alpha; else
-    say "Grow a volume"
-    show volume-definition set-size alpha 0 600M
-  fi
-  if [ $real = 1 ]; then no_replication; else replicated "$nodes"; fi
-  say "List the cluster's objects"
-  if [ "$nodes" -le 10 ]; then tables; else show resource list; show volume list; show resource-group list; fi
-  say "What would happen if we spawned a volume that is too large?"
-  show --dry-run resource-group spawn-resources web huge 100T >"$dir/last.out" || true
-  head -40 "$dir/last.out"
+}
+
+# login_link puts the token into the URL's fragment, which browsers send neither to servers nor as a referrer.
+login_link() {
+  local token
+  token=$(holdfast token create 'demo login link' --address 127.0.0.1 --expires "$(date -d '2 days' +%F)" | tail -1)
+  echo "http://127.0.0.1:$port/web/login#token=$token"
+}
+
+up() { # number of nodes, or nothing
+  local nodes=${1:-4} link
+  [[ $nodes =~ ^[1-9][0-9]*$ ]] && [ "$nodes" -ge 3 ] || die "the demo needs at least 3 nodes, not '$nodes'"
+  step "Start a controller and $nodes nodes, and create a volume with three replicas (simulated)"
+  note "The controller and the satellites are real. The hosts, with their disks, LVM and DRBD, are simulated."
+  start_cluster "$nodes"
+  show holdfast resource list
+  show_failover
+  [ -n "$1" ] || show_real
+  link=$(login_link)
   cat <<EOT
 
-== The cluster is running.
-Explore:       export LS_CONTROLLERS=127.0.0.1:$port LS_BEARER_TOKEN_FILE=$dir/auth.json PATH=$bin:\$PATH
-               linstor node list
-               linstor resource list
-               linstor volume list
-Try next:      linstor resource-group spawn-resources web other 1G
-               linstor --dry-run resource-definition delete beta
-               holdfast explain resource alpha
-               curl -s 127.0.0.1:$port/v1/controller/version
-Logs:          $dir/*.log
-Stop:          make demo-down
+The demo cluster is running.
+
+Web UI:  $link
+Shell:   . $dir/env
+Try:     holdfast resource-group spawn-resources replicated db 10G
+         holdfast-demo fail-node bravo
+         holdfast status
+Stop:    ${stop_prefix}make demo-down
 EOT
 }
 
@@ -193,7 +187,7 @@ stop_one() {
   # A binary that has been rebuilt since shows as deleted.
   [ "${now% (deleted)}" = "$exe" ] || return 0
   kill "$pid" 2>/dev/null || return 0
-  for _ in $(seq 1 100); do kill -0 "$pid" 2>/dev/null || return 0; sleep 0.1; done
+  for _ in $(seq 1 500); do [ -e "/proc/$pid/exe" ] || return 0; sleep 0.02; done
   kill -9 "$pid" 2>/dev/null || true
 }
 
@@ -205,19 +199,20 @@ down() {
     # Only loop devices whose image is in the demo's own directory.
     losetup --list --noheadings --output NAME,BACK-FILE | while read -r dev file _; do
       case $file in
-        "$dir"/demo-*/pool/*)
+        "$dir"/real/pool/*)
           { findmnt -rno TARGET -S "$dev" || true; } | while read -r m; do umount "$m"; done
           losetup -d "$dev" ;;
       esac
     done
-    ! findmnt -rno TARGET "$dir/mnt" >/dev/null || umount "$dir/mnt"
   fi
   rm -rf "$dir"
   echo "Removed the demo's processes, devices and files."
 }
 
 case ${1:-} in
-  up) up "${2:-0}" ;;
+  up) up "${2:-}" ;;
+  start) start_cluster 4 ;;
+  real) real_volume ;;
   down) down ;;
-  *) die "usage: demo.sh up [SIMULATED-NODES] | down" ;;
+  *) die "usage: demo.sh up [NODES] | start | down" ;;
 esac

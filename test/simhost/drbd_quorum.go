@@ -123,3 +123,18 @@ func (n *voteCount) addPeer(diskful, selfDiskless bool, disk string) {
 		}
 	}
 }
+
+// WriteIgnoringQuorum writes user data to volume 0 of a resource while quorum is switched off on this node, as
+// an operator who overrides quorum during a network partition would.
+func (d *DRBD) WriteIgnoringQuorum(resource, data string) error {
+	setQuorum := func(value string) (previous string) {
+		d.net.change(func() {
+			if r := d.res[resource]; r != nil && r.options["quorum"] != "" {
+				previous, r.options["quorum"] = r.options["quorum"], value
+			}
+		})
+		return previous
+	}
+	defer setQuorum(setQuorum("off"))
+	return d.m.WriteContent(d.Inspect(resource, 0).Path, KeyUserData, data)
+}

@@ -63,6 +63,8 @@ type logVol struct {
 	autoActivate bool
 	// health is the lv_health_status of a thin pool.
 	health string
+	// isFull is set for a thin pool whose data space is used up.
+	isFull bool
 }
 
 // NewLVM installs the tools of lvm2 on a machine.
@@ -181,6 +183,17 @@ func (l *LVM) SetHealth(vg, pool, health string) {
 	l.m.withLock(func() { l.vgs[vg].lvs[pool].health = health })
 }
 
+// SetThinPoolFull sets whether a thin pool reports that its data space is used up. Writes still succeed.
+func (l *LVM) SetThinPoolFull(vg, pool string, full bool) {
+	l.m.withLock(func() {
+		p := l.vgs[vg].lvs[pool]
+		p.isFull, p.health = full, ""
+		if full {
+			p.health = "out_of_data"
+		}
+	})
+}
+
 // SetPVMissing sets whether a physical volume of the volume group is missing.
 func (l *LVM) SetPVMissing(vg string, missing bool) {
 	l.m.withLock(func() { l.vgs[vg].pvMissing = missing })
@@ -288,6 +301,8 @@ func (v *logVol) dataPercent() string {
 		return ""
 	case v.segType == "thin":
 		used = v.mappedBytes()
+	case v.isFull:
+		used = v.size
 	default:
 		for _, o := range v.vg.lvs {
 			if o.pool == v {
