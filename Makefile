@@ -40,7 +40,7 @@ STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help unit coverage upgrade-test site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help unit coverage upgrade-test site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -106,12 +106,17 @@ fuzz: ## run every fuzz test for FUZZTIME
 	    echo "== $$dir $$f"; $(GO) test "$$dir" -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1x || exit 1; \
 	  done; done
 
-demo: build ## start a small cluster on this host (SIM=100 uses simulated nodes)
-	$(if $(SIM),CGO_ENABLED=0 $(GO) build -trimpath -o bin/holdfast-simnodes ./test/demo/simnodes)
-	test/demo/demo.sh up $(SIM)
+demo-binaries: build
+	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w' -o bin/ ./test/demo/holdfast-demo
+
+demo: demo-binaries ## start a cluster of four simulated nodes on this host (SIM=100 for more)
+	@test/demo/demo.sh up $(SIM)
 
 demo-down: ## stop the demo cluster and remove its files
-	test/demo/demo.sh down
+	@test/demo/demo.sh down
+
+docs-test: demo-binaries ## run the commands of the documentation on demo clusters (PAGES=howto-snapshots)
+	CGO_ENABLED=0 $(GO) test -trimpath -vet=off -count=1 ./test/docs -run 'TestPages/($(or $(PAGES),.))' -parallel 4 -args -bin $(CURDIR)/bin
 
 upgrade-test: ## test compatibility with an older version (FROM=revision; default: the last tag)
 	GO='$(GO)' test/upgrade/run.sh $(FROM)

@@ -53,6 +53,7 @@ stage "deterministic simulation" "$go" test -count=1 -vet=off -timeout 20m ./tes
 if [ "$(id -u)" = 0 ]; then
 	stage "torture test" make --no-print-directory torture GO="$go" DURATION=2m
 fi
+stage "README and tutorials" make --no-print-directory docs-test GO="$go" PAGES='^README|^tutorials-'
 stage "main module with the race detector" test_with_race_detector
 
 printf '\nAll tests passed.\n'
