@@ -114,3 +114,20 @@ func TestRoles(t *testing.T) {
 		}
 	}
 }
+
+// TestLoginLink checks that a login link leaves the address bar, and does not log in without the user's consent.
+func TestLoginLink(t *testing.T) {
+	s := clusterWithVolume(t, 1, "n1")
+	defer s.Close()
+	token := ""
+	for _, rc := range s.Must("POST", "/v1/controller/auth/token", map[string]any{"description": "link"}) {
+		token += rc.ObjRefs["token"]
+	}
+	s.Must("POST", "/v1/controller/properties",
+		v1.ControllerPropsModify{OverrideProps: map[string]string{"Auth/TokenAuthenticationEnabled": "true"}})
+	p := openTab(t, startBrowser(t), s, "/web/login#token="+token)
+	p.awaitText("The link has filled in a token")
+	p.await("the removal of the token", `location.hash === "" && location.pathname === "/web/login"`)
+	p.click("Log in")
+	p.awaitText("Overview")
+}

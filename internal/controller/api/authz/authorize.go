@@ -52,7 +52,6 @@ func Unauthenticated(why string) *apierror.Error {
 		Fix(`On the controller host, root can use the command line without further setup (use sudo). ` +
 			`For a browser or any other user, create a token there with 'linstor token create NAME'. ` +
 			`Paste it into the web UI, store it in the file named by LS_BEARER_TOKEN_FILE, ` +
-			`or store it in /var/lib/linstor.d/auth.json as {"token": "..."}. To disable authentication, ` +
-			`set 'mode = "open"' in the [access] section of the controller's linstor.toml.`).
+			`or store it in /var/lib/linstor.d/auth.json as {"token": "..."}.`).
 		WithStatus(statusUnauthorized)
 }

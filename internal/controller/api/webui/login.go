@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,14 +22,23 @@ func (s *Site) authorize(w http.ResponseWriter, r *http.Request) bool {
 	if status < http.StatusBadRequest {
 		return true
 	}
-	body := page.LoginPage{
-		Errors:    parseMessages(status, data),
-		Login:     status == http.StatusUnauthorized,
-		Passwords: s.cfg.PasswordLogin,
-		Next:      s.returnURL(r),
+	body := page.LoginPage{Login: status == http.StatusUnauthorized, Next: s.returnURL(r)}
+	if !body.Login {
+		body.Errors = parseMessages(status, data)
+	} else if len(r.CookiesNamed(tokenCookie)) > 0 {
+		body.Notice = "Your session has ended. Log in again."
 	}
-	s.render(w, r, status, "login", page.Frame{Title: "Access denied", Body: body})
+	s.renderLogin(w, r, status, body)
 	return false
+}
+
+func (s *Site) renderLogin(w http.ResponseWriter, r *http.Request, status int, body page.LoginPage) {
+	body.Passwords = s.cfg.PasswordLogin
+	frame := page.Frame{Title: "Access denied", Bare: true, Body: body}
+	if body.Login {
+		frame.Title = "Log in"
+	}
+	s.render(w, r, status, "login", frame)
 }
 
 // isReadOnly reports whether the user has read-only access.
@@ -43,10 +53,7 @@ func (s *Site) isReadOnly(r *http.Request) bool {
 
 // showLogin shows the login form, so that a user who already has access can log in with a higher role.
 func (s *Site) showLogin(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, http.StatusOK, "login", page.Frame{
-		Title: "Log in",
-		Body:  page.LoginPage{Login: true, Passwords: s.cfg.PasswordLogin, Next: "/"},
-	})
+	s.renderLogin(w, r, http.StatusOK, page.LoginPage{Login: true, Next: "/"})
 }
 
 // returnURL returns the URL to continue at after a login. It includes the submitted form values, except for
@@ -83,15 +90,13 @@ func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 	}
 	status, data := s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
 	if status >= http.StatusBadRequest {
-		s.render(w, r, status, "login", page.Frame{
-			Title: "Access denied",
-			Body: page.LoginPage{
-				Errors:    parseMessages(status, data),
-				Login:     true,
-				Passwords: s.cfg.PasswordLogin,
-				Next:      next,
-			},
-		})
+		body := page.LoginPage{Login: true, Next: next, Errors: parseMessages(status, data)}
+		if status == http.StatusUnauthorized && len(body.Errors) > 0 {
+			// The rest of the API's message is advice for clients other than browsers.
+			reason := cmp.Or(body.Errors[0].Cause, body.Errors[0].Message)
+			body.Notice, body.Errors = "Login failed: "+strings.TrimSuffix(reason, ".")+".", nil
+		}
+		s.renderLogin(w, r, status, body)
 		return
 	}
 	http.SetCookie(w, &http.Cookie{

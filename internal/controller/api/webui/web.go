@@ -88,7 +88,7 @@ func New(cfg Config) (*Site, error) {
 		s.cfg.Files = view.Files()
 	}
 	sum := sha256.New()
-	for _, name := range []string{"style.css", "live.js", "keys.js", "icon.svg"} {
+	for _, name := range []string{"style.css", "live.js", "keys.js", "login.js", "icon.svg"} {
 		data, err := fs.ReadFile(s.cfg.Files, "static/"+name)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read static file %s: %w", name, err)

@@ -132,6 +132,20 @@ func TestLogin(t *testing.T) {
 	}
 }
 
+// TestLoginPageIsNoErrorPage checks that a first visit shows the form, and neither the API's error nor links that
+// need a login.
+func TestLoginPageIsNoErrorPage(t *testing.T) {
+	body := get(newSite(t, model.NewWorld(), "secret"), "/").Body.String()
+	if !strings.Contains(body, "<title>Log in") || !strings.Contains(body, `name="token"`) {
+		t.Errorf("there is no login form: %s", body)
+	}
+	for _, unwanted := range []string{"notice bad", "notice attention", "<nav"} {
+		if strings.Contains(body, unwanted) {
+			t.Errorf("the page contains %q: %s", unwanted, body)
+		}
+	}
+}
+
 // TestLargeLoginFormIsRejected covers the login form, which is read before the user is authenticated.
 func TestLargeLoginFormIsRejected(t *testing.T) {
 	h := newSite(t, model.NewWorld(), "secret")

@@ -73,6 +73,8 @@ type Frame struct {
 	Scheme string
 	// ReadOnly means that the user has read-only access.
 	ReadOnly bool
+	// Bare omits the navigation and the search, for a user who may not be logged in.
+	Bare bool
 	// AlertCount is the number of active alerts.
 	AlertCount int
 	Body       any
