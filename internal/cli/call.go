@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -33,6 +34,8 @@ type Call struct {
 	conf         config
 	ownedClient  *client.Client
 	curlPrinted  bool // a curl command was printed
+	// tokenFileErr is the reason why no token was sent. It is reported if the controller requires one.
+	tokenFileErr error
 }
 
 // Prog returns the name of the binary for use in messages.
@@ -47,7 +50,7 @@ func (c *Call) Table() *table.Table {
 	return table.New(table.Options{UTF8: !c.Globals.NoUTF8 && !plain, Color: c.useColor() && !plain})
 }
 
-func (c *Call) useColor() bool { return !c.Globals.NoColor }
+func (c *Call) useColor() bool { return c.Env.OutTTY && !c.Globals.NoColor }
 
 // Paint colors text if color is enabled.
 func (c *Call) Paint(text string, color table.Color) string {
@@ -165,6 +168,7 @@ func (c *Call) token() (string, error) {
 		text, err := os.ReadFile(name)
 		if os.IsNotExist(err) {
 			// The controller decides whether a token is required.
+			c.tokenFileErr = fmt.Errorf("the token file %s, named by %s, does not exist", name, client.TokenFileEnv)
 			return "", nil
 		}
 		if err != nil {
@@ -174,6 +178,8 @@ func (c *Call) token() (string, error) {
 	}
 	text, err := c.Env.Files.Read(strings.TrimPrefix(client.TokenFile, "/"))
 	if os.IsNotExist(err) || os.IsPermission(err) {
+		c.tokenFileErr = fmt.Errorf("cannot read the token file %s (%w), and %s is not set", client.TokenFile,
+			errors.Unwrap(err), client.TokenFileEnv)
 		return "", nil
 	}
 	if err != nil {

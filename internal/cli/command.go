@@ -28,6 +28,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/platform/spelling"
 )
 
 // Command is an object, such as "node", or a verb, such as "list".
@@ -71,6 +72,9 @@ func findCommand(list []*Command, word string) (*Command, error) {
 	case 1:
 		return matches[0], nil
 	case 0:
+		if name := similarCommand(list, word); name != "" {
+			return nil, fmt.Errorf("invalid choice: '%s' (did you mean '%s'?)", word, name)
+		}
 		return nil, fmt.Errorf("invalid choice: '%s' (choose from %s)", word, quotedCommandNames(list))
 	default:
 		names := make([]string, len(matches))
@@ -79,6 +83,18 @@ func findCommand(list []*Command, word string) (*Command, error) {
 		}
 		return nil, fmt.Errorf("ambiguous choice: '%s' could be %s", word, strings.Join(names, ", "))
 	}
+}
+
+// similarCommand returns the name of the command that word most likely is a misspelling of, or "".
+func similarCommand(list []*Command, word string) (name string) {
+	// Swapping two letters counts as two edits. In a very short word, two edits could produce any name.
+	best := min(3, len(word)-1)
+	for _, c := range visibleCommands(list) {
+		if d := spelling.Distance(strings.ToLower(word), c.Name, best); d < best {
+			name, best = c.Name, d
+		}
+	}
+	return name
 }
 
 func quotedCommandNames(list []*Command) string {

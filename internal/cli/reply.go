@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -59,6 +60,9 @@ func rawList(raw []byte) []json.RawMessage {
 
 // showAPIError prints a failed request and returns the exit code.
 func (c *Call) showAPIError(e *client.APIError) int {
+	if e.Status == http.StatusUnauthorized && c.tokenFileErr != nil {
+		fmt.Fprintf(c.Env.Err, "Error: No token was sent: %s.\n", c.tokenFileErr)
+	}
 	if len(e.RCs) == 0 {
 		fmt.Fprintf(c.Env.Err, "Error: HTTP-Status(%d)/%s\n", e.Status, e.Error())
 		return ExitUnknown

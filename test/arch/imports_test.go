@@ -76,8 +76,10 @@ func partRules() []importRule {
 	}, {
 		reason:   "the CLI uses the public API like any other client",
 		packages: []string{"internal/cli/..."},
-		allowed:  []string{"api/v1", "client", "internal/cli/...", shared + "capability", shared + "model/prop"},
-		fix:      "use package client",
+		allowed: []string{
+			"api/v1", "client", "internal/cli/...", shared + "capability", shared + "model/prop", platform + "spelling",
+		},
+		fix: "use package client",
 	}, {
 		reason:   "the client is a public library",
 		packages: []string{"client"},

@@ -58,11 +58,16 @@ func TestMatchesLinstorClient(t *testing.T) {
 				compareJSON(t, want, out.Bytes())
 				return
 			}
-			if diff := cmp.Diff(tableRows(string(f.Data)), tableRows(out.String())); diff != "" {
+			if diff := cmp.Diff(tableRows(withDifferences(f.Data)), tableRows(out.String())); diff != "" {
 				t.Errorf("the output differs (-recorded +got):\n%s", diff)
 			}
 		})
 	}
+}
+
+// withDifferences applies the deliberate differences of test/guide/testdata/differences.txt to a recorded table.
+func withDifferences(recorded []byte) string {
+	return strings.NewReplacer("| 21474836480 ", "| 20 GiB ", "| 274877906944 ", "| 256 GiB ").Replace(string(recorded))
 }
 
 // recordedEnv returns an environment without a terminal, with the clock set to the time of the recording.

@@ -79,12 +79,13 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// inProcessApp returns a client that uses the script's environment and has no terminal.
+// inProcessApp returns a client that uses the script's environment and has no terminal for input.
+// Its output is colored as on a terminal.
 func inProcessApp(ts *testscript.TestScript) *cli.App {
 	errNoTerminal := errors.New("there is no terminal")
 	return &cli.App{Prog: "linstor", Version: "linstor-client 1.0.0", Commands: all.Commands(), Env: cli.Env{
 		Out: ts.Stdout(), Err: ts.Stderr(), In: strings.NewReader(""), Getenv: ts.Getenv, Width: 80,
-		Now: time.Now, Sleep: time.Sleep, Files: cli.Files{Root: ts.Getenv("WORK")},
+		OutTTY: true, Now: time.Now, Sleep: time.Sleep, Files: cli.Files{Root: ts.Getenv("WORK")},
 		ReadPassword: func(string) (string, error) { return "", errNoTerminal },
 		Edit:         func([]byte) ([]byte, error) { return nil, errNoTerminal },
 		LookupHost:   func(string) ([]string, error) { return nil, errNoTerminal },

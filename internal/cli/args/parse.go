@@ -248,7 +248,6 @@ func store(a *Arg, values []string, into *Values) error {
 // leaving enough for the positionals after it.
 func (p *parser) assignPositionals() error {
 	declared := p.spec.positionals()
-	var missing []string
 	need := 0
 	for _, a := range declared {
 		need += minValues(a)
@@ -257,13 +256,13 @@ func (p *parser) assignPositionals() error {
 		return err
 	}
 	words := p.positionalWords
-	for i, a := range declared {
+	if len(words) < need {
+		missing := requiredMetavars(declared)[len(words):]
+		return fmt.Errorf("too few arguments, missing: %s", strings.Join(missing, ", "))
+	}
+	for _, a := range declared {
 		need -= minValues(a)
-		n := min(maxValues(a), max(len(words)-need, 0))
-		if n < minValues(a) {
-			missing = append(missing, requiredMetavars(declared[i:])...)
-			break
-		}
+		n := min(maxValues(a), len(words)-need)
 		if n == 0 {
 			continue
 		}
@@ -271,9 +270,6 @@ func (p *parser) assignPositionals() error {
 			return err
 		}
 		words = words[n:]
-	}
-	if len(missing) > 0 {
-		return fmt.Errorf("too few arguments, missing: %s", strings.Join(missing, ", "))
 	}
 	p.unknown = append(p.unknown, words...)
 	return nil

@@ -108,7 +108,7 @@ func show(c *cli.Call, d v1.Diagnosis) {
 			text += " First seen " + time.UnixMilli(f.Since).Local().Format(time.DateTime) + "."
 		}
 		if f.OutOfSyncKiB != nil {
-			text += fmt.Sprintf(" Out of sync: %d KiB.", *f.OutOfSyncKiB)
+			text += fmt.Sprintf(" Out of sync: %s.", cli.FormatSize(*f.OutOfSyncKiB))
 		}
 		printWrapped(c, "  ", text)
 		for _, a := range f.Advice {

@@ -86,10 +86,20 @@ func show(c *cli.Call, nodes []v1.Node) error {
 func address(n v1.Node) string {
 	for _, i := range n.NetInterfaces {
 		if i.IsActive != nil && *i.IsActive && i.SatellitePort != nil {
-			return fmt.Sprintf("%s:%d (%s)", i.Address, *i.SatellitePort, i.SatelliteEncryptionType)
+			return fmt.Sprintf("%s:%d (%s)", i.Address, *i.SatellitePort, linkEncryption(n, i))
 		}
 	}
 	return ""
+}
+
+// linkEncryption returns the encryption of the controller's link to a node. The API calls a link PLAIN even if it
+// uses the cluster's built-in TLS, because SSL means an additional layer with the user's own certificates.
+func linkEncryption(n v1.Node, i v1.NetInterface) string {
+	hasBuiltinTLS := n.Identity != "" && !n.Unauthenticated
+	if hasBuiltinTLS && strings.EqualFold(i.SatelliteEncryptionType, "plain") {
+		return "TLS"
+	}
+	return i.SatelliteEncryptionType
 }
 
 func auxProps(props map[string]string) string {

@@ -3,7 +3,6 @@ package physicalstorage
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -41,7 +40,7 @@ func list() *cli.Command {
 						if p.Rotational {
 							rotational = "True"
 						}
-						t.TextRow(fmt.Sprint(p.Size), rotational, nodesText(p.Nodes))
+						t.TextRow(cli.FormatSize(p.Size/1024), rotational, nodesText(p.Nodes))
 					}
 					return t.Render(c.Env.Out)
 				})

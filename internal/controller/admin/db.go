@@ -37,8 +37,18 @@ const dbUsage = `expected one of these commands:
                                 EXPORT is the LINSTOR export from which the cluster was adopted
 Daemon options, such as -c DIR or --set db.path=FILE, must precede FILE.`
 
+// printHelp prints the usage error of a subcommand as its help.
+func printHelp(st daemon.Streams, usage string) int {
+	_, commands, _ := strings.Cut(usage, "\n")
+	fmt.Fprintf(st.Out, "usage: %s COMMAND [options]\n\n%s\n", binaryName, commands)
+	return daemon.ExitOK
+}
+
 // DB implements the "db" subcommand, which maintains the database.
 func DB(st daemon.Streams, args []string) int {
+	if daemon.WantsHelp(args) {
+		return printHelp(st, dbUsage)
+	}
 	verb := ""
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]

@@ -32,6 +32,9 @@ Daemon options, such as -c DIR, must precede NAME.`
 // Member implements the "member" subcommand, which manages highly available controllers with an embedded etcd
 // database.
 func Member(st daemon.Streams, args []string) int {
+	if daemon.WantsHelp(args) {
+		return printHelp(st, memberUsage)
+	}
 	verb := ""
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]

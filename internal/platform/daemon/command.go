@@ -57,6 +57,11 @@ func CutFlag(args []string, name string) (rest []string, found bool) {
 	return slices.Concat(args[:i], args[i+1:]), true
 }
 
+// WantsHelp reports whether the arguments of a subcommand ask for its help.
+func WantsHelp(args []string) bool {
+	return slices.Contains(args, "--help") || slices.Contains(args, "-h")
+}
+
 // MoveCommandFirst moves a two-word subcommand in front of the options that precede it. The parameter rest
 // holds the arguments after those options. Other command lines are returned unchanged.
 func MoveCommandFirst(args, rest []string, commands ...string) []string {
@@ -70,8 +75,14 @@ func MoveCommandFirst(args, rest []string, commands ...string) []string {
 // ShowConfig implements the subcommand "config show". It calls load to read the settings from the options
 // that follow.
 func ShowConfig(st Streams, binary, version string, args []string, load func(args []string) (Settings, error)) int {
+	usage := fmt.Errorf("usage: %s config show [--json]", binary)
+	if WantsHelp(args) {
+		fmt.Fprintf(st.Out, "%v [options]\n\nPrints each setting and its source. See '%s --help' for the options.\n",
+			usage, binary)
+		return ExitOK
+	}
 	if len(args) == 0 || args[0] != "show" {
-		return Fail(st.Err, ExitUsage, binary, fmt.Errorf("usage: %s config show [--json]", binary))
+		return Fail(st.Err, ExitUsage, binary, usage)
 	}
 	args, asJSON := CutFlag(args[1:], "--json")
 	s, err := load(args)

@@ -81,7 +81,8 @@ const defaultDelaySeconds = 20
 
 // Run runs one command.
 func Run(ctx context.Context, env Env, args []string) error {
-	if len(args) == 0 || slices.Contains([]string{"-h", "--help", "help"}, args[0]) {
+	hasHelpOption := slices.Contains(args, "--help") || slices.Contains(args, "-h")
+	if len(args) == 0 || args[0] == "help" || hasHelpOption {
 		fmt.Fprint(env.Out, Usage)
 		return nil
 	}
