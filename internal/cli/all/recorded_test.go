@@ -163,6 +163,9 @@ func tableRows(out string) []string {
 		if !strings.HasPrefix(line, "|") || strings.Trim(line, "|=") == "" {
 			continue
 		}
+		if strings.Trim(line, "|-") == "" {
+			line = "|-|" // a separator is as wide as its table
+		}
 		parts := strings.Split(line, "|")
 		for i := range parts {
 			parts[i] = strings.Join(strings.Fields(parts[i]), " ")
