@@ -33,8 +33,8 @@ func await(ctx context.Context, shown func() (bool, error)) error {
 	}
 }
 
-// awaitNode waits until a node is online and has reported its replicas, or until it is not online. It does not
-// wait for a node that has been evicted or removed from the cluster.
+// awaitNode waits until a node is online and has reported its replicas, or until it is offline and its peers have
+// noticed that. It does not wait for a node that has been evicted or removed from the cluster.
 func (d *demo) awaitNode(ctx context.Context, name string, online bool) error {
 	return await(ctx, func() (bool, error) {
 		nodes, err := d.api.Nodes.List(ctx)
@@ -42,14 +42,21 @@ func (d *demo) awaitNode(ctx context.Context, name string, online bool) error {
 		if i < 0 || slices.Contains(nodes[i].Flags, "EVICTED") {
 			return true, err
 		}
-		if isOnline := nodes[i].ConnectionStatus == "ONLINE"; !isOnline || !online {
-			return isOnline == online, nil
+		if (nodes[i].ConnectionStatus == "ONLINE") != online {
+			return false, nil
 		}
-		replicas, err := d.api.Resources.View(ctx, client.Filter("nodes", name))
+		replicas, err := d.api.Resources.View(ctx)
 		return !slices.ContainsFunc(replicas, func(r v1.ResourceWithVolumes) bool {
-			return diskState(r) == "Unknown"
+			if diskState(r) == "Unknown" {
+				return online && r.NodeName == name
+			}
+			return !online && isConnectedTo(r, name)
 		}), err
 	})
+}
+
+func isConnectedTo(r v1.ResourceWithVolumes, peer string) bool {
+	return r.LayerObject != nil && r.LayerObject.DRBD != nil && r.LayerObject.DRBD.Connections[peer].Connected
 }
 
 func (d *demo) awaitPool(ctx context.Context, node string, full bool) error {
