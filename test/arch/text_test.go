@@ -34,6 +34,9 @@ func TestTexts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if isScreenshot, _ := filepath.Match("docs/images/*.png", name); isScreenshot {
+			continue
+		}
 		if bytes.IndexByte(data, 0) >= 0 {
 			t.Errorf("%s is a binary file; the repository contains only sources", name)
 			continue
