@@ -9,19 +9,34 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // relayTransport sends API requests through the remote shell to Relay on the first host. The API port
 // therefore does not have to be reachable, and root's token never leaves that host.
 type relayTransport struct{ installer *Installer }
 
-// RoundTrip implements http.RoundTripper.
-func (t relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+// RoundTrip implements http.RoundTripper. It repeats a request that was not executed because there was no leader,
+// which happens when the installation overloads a small host.
+func (t relayTransport) RoundTrip(r *http.Request) (response *http.Response, err error) {
 	var request bytes.Buffer
 	if err := r.Write(&request); err != nil {
 		return nil, err
 	}
-	out, err := t.installer.run(r.Context(), t.installer.first(), "holdfast-controller cluster relay", request.Bytes())
+	// After the timeout, the last response explains the problem.
+	_ = await(r.Context(), func() error {
+		response, err = t.send(r, request.Bytes())
+		if err == nil && response.Header.Get(v1.HeaderStandby) != "" {
+			return errors.New("no leader")
+		}
+		return nil
+	})
+	return response, err
+}
+
+func (t relayTransport) send(r *http.Request, request []byte) (*http.Response, error) {
+	out, err := t.installer.run(r.Context(), t.installer.first(), "holdfast-controller cluster relay", request)
 	if err != nil {
 		return nil, errors.New(describe(err))
 	}
