@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -83,7 +84,7 @@ func (c *Call) ShowNodePlan(n v1.NodePlan) {
 		c.Printf("\nNode %s:\n", n.Node)
 	}
 	for i, s := range n.Steps {
-		command := s.Command
+		command := cmp.Or(s.Command, "(no command)")
 		if s.Destructive {
 			command = c.Paint(command, table.Red) + "   (destroys data)"
 		}
