@@ -22,6 +22,9 @@ const (
 	thinMetadataBytes = 32 << 20
 )
 
+// externalFileDirs returns the directories to which the documentation deploys files.
+func externalFileDirs() []string { return []string{"/etc/drbd-reactor.d", "/etc/systemd/system"} }
+
 // node is a simulated host with its satellite.
 type node struct {
 	name, listen, stateDir string
@@ -45,6 +48,9 @@ func newNode(name string, net *simhost.Network, f *simhost.Fabric, s *simhost.Se
 	simhost.NewBcache(m)
 	simhost.NewThrottles(m)
 	simhost.NewServices(m, s)
+	for _, dir := range externalFileDirs() {
+		m.MakeDir(dir)
+	}
 	m.AddDisk("/dev/vdb", name+"-b", 100<<30+thinMetadataBytes)
 	m.AddDisk("/dev/vdc", name+"-c", 100<<30)
 	m.AddDisk("/dev/vdd", name+"-d", 10<<30+thinMetadataBytes)
@@ -78,7 +84,7 @@ func (n *node) powerOn() error {
 			Disks:       process,
 			StateDir:    n.stateDir,
 			ClaimTime:   time.Hour,
-			ExtFileDirs: []string{"/etc"},
+			ExtFileDirs: externalFileDirs(),
 			Workers:     2,
 			Log:         n.log,
 			Level:       new(slog.LevelVar),
