@@ -27,7 +27,7 @@ relocate() {
 entries | while read -r kind destination source; do
 	target=$destdir$(relocate "$destination")
 	case $kind:$source in
-	symlink:*) install -d "${target%/*}" && ln -sfn "$(relocate "$source")" "$target" ;;
+	symlink:*) mkdir -p "${target%/*}" && ln -sfn "$(relocate "$source")" "$target" ;;
 	*:) test -d "$target" || install -d -m "$kind" "$target" ;;
 	*:bin/*) install -D -m "$kind" "$bindir/${source#bin/}" "$target" ;;
 	*.service) install -D -m "$kind" "$source" "$target" && sed -i "s,=/usr/sbin/holdfast,=$prefix/sbin/holdfast," "$target" ;;

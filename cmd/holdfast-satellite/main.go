@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
+	"github.com/holdfast-storage/holdfast/internal/satellite/nodecheck"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost/logged"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs/ec2"
@@ -46,8 +47,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return runDockerDriver(st, rest), true
 	case command == ec2.Name:
 		return runEBSHelper(st, rest), true
-	case command == checkCommand:
-		return runCheck(st, rest), true
+	case command == nodecheck.Command:
+		return nodecheck.Main(st, rest, load), true
 	case command == shadowCommand:
 		return runShadow(st, rest), true
 	case command == spdkrpc.Name:

@@ -48,6 +48,7 @@ func allowedTerms() map[string][]string {
 		satellite + "layer/filesystem/filesystem_test.go": unixUser,
 		shared + "model/prop/catalog_test.go":             unixUser,
 		shared + "model/prop/table_filesystem.go":         unixUser,
+		"docs/reference/properties.md":                    unixUser,
 		"test/dbserver/dbserver.go":                       unixUser,
 		"test/simhost/tool_users.go":                      unixUser,
 		"test/simhost/tools_test.go":                      unixUser,

@@ -101,12 +101,16 @@ func (in *Installer) first() *host { return in.hosts[0] }
 const asRoot = `$(test "$(id -u)" = 0 || echo sudo -n) env SSH_CONNECTION="$SSH_CONNECTION" LC_ALL=C ` +
 	`PATH=/usr/sbin:/usr/bin:/sbin:/bin `
 
+// outputStart separates the output of a script from whatever the login shell has printed before it.
+const outputStart = "holdfast-output"
+
 // run runs a script as root on a host. The script stops at the first failing command, and args become its
 // positional parameters, so that they are never interpreted by a shell.
 func (in *Installer) run(ctx context.Context, h *host, script string, input []byte, args ...string) (string, error) {
-	command := hostio.Command(append([]string{"sh", "-ec", script, "sh"}, args...)...)
+	command := hostio.Command(append([]string{"sh", "-ec", "echo " + outputStart + "; " + script, "sh"}, args...)...)
 	out, err := in.Shell.Remote(ctx, h.target, asRoot+command.String(), input)
-	return string(out), err
+	_, output, _ := strings.Cut(string(out), outputStart+"\n")
+	return output, err
 }
 
 // onHosts runs fn on all hosts concurrently.

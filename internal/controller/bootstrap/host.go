@@ -35,7 +35,9 @@ type host struct {
 	// hasDatabase means that the host is or was a controller. isMember means that its database is replicated.
 	hasDatabase, isMember  bool
 	hasSystemd, hasLinstor bool
-	report                 hostcheck.Report
+	// hasPoolFiles means that filePoolDir is not empty.
+	hasPoolFiles bool
+	report       hostcheck.Report
 }
 
 // probeScript prints facts about a host as KEY=VALUE lines.
@@ -47,10 +49,17 @@ for d in satellite controller; do
 	if [ -x /usr/sbin/holdfast-$d ]; then echo "version=$(holdfast-$d --version | cut -d' ' -f2)"; fi
 done
 for d in /var/lib/linstor /var/lib/holdfast; do
-	if [ -e $d/holdfast.db ] || [ -e $d/members ] || [ -e $d/linstordb.mv.db ]; then echo database=yes; fi
-	if [ -e $d/members/member.json ]; then echo member=yes; fi
+	if [ -e $d/holdfast.db ] || [ -e $d/linstordb.mv.db ]; then echo database=yes; fi
+	if [ -e $d/members/member.json ]; then echo member=yes; echo database=yes; fi
 done
-if grep -qs "^ *connection_url" /etc/linstor/linstor.toml; then echo database=yes; fi
+if grep -Eqs "^ *(connection_url|path) *=" /etc/linstor/linstor.toml; then echo database=yes; fi
+if systemctl -q is-active holdfast-controller || systemctl -q is-enabled holdfast-controller 2>/dev/null; then
+	echo database=yes
+fi
+if [ -n "$(ls -A ` + filePoolDir + ` 2>/dev/null)" ]; then echo files=yes; fi
+for f in /usr/bin/linstor /usr/sbin/linstor-gateway; do
+	if [ -f $f ] && [ ! -L $f ]; then echo linstor=yes; fi
+done
 for d in Satellite Controller; do
 	if [ -e /usr/share/linstor-server/bin/$d ]; then echo linstor=yes; fi
 done
@@ -72,8 +81,8 @@ func (in *Installer) probe(ctx context.Context, h *host) error {
 			"in once to accept the host key", describe(err), strings.Join(in.Shell.SSH, " "), h.target)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot run commands as root (%s). Log in as root, or allow sudo without a password",
-			describe(err))
+		return fmt.Errorf("cannot run commands as root (%s). Name a user who has sudo without a password: "+
+			"--ssh 'ssh -l USER -o BatchMode=yes'", describe(err))
 	}
 	facts := map[string]string{}
 	for line := range strings.Lines(out) {
@@ -84,6 +93,7 @@ func (in *Installer) probe(ctx context.Context, h *host) error {
 	h.marker, h.version = facts["marker"], facts["version"]
 	h.hasDatabase, h.isMember = facts["database"] != "", facts["member"] != ""
 	h.hasSystemd, h.hasLinstor = facts["systemd"] != "", facts["linstor"] != ""
+	h.hasPoolFiles = facts["files"] != ""
 	return nil
 }
 

@@ -47,12 +47,11 @@ func (in *Installer) install(ctx context.Context) error {
 	if in.id, _, _ = strings.Cut(in.first().marker, " "); in.id == "" {
 		in.id = strings.ToLower(rand.Text()[:12])
 	}
-	marker := in.id + " " + in.first().name + "\n"
-	if err := in.createFile(ctx, in.first(), markerFile, marker); err != nil {
+	if err := in.mark(ctx, in.first()); err != nil {
 		return fmt.Errorf("%s: %s", in.first().target, describe(err))
 	}
 	return in.onHosts(ctx, func(ctx context.Context, h *host) error {
-		if err := in.createFile(ctx, h, markerFile, marker); err != nil {
+		if err := in.mark(ctx, h); err != nil {
 			return err
 		}
 		if h.isController {
@@ -64,10 +63,22 @@ func (in *Installer) install(ctx context.Context) error {
 	})
 }
 
+// mark writes the marker file. It fails if another installation has marked the host since the checks.
+func (in *Installer) mark(ctx context.Context, h *host) error {
+	marker := in.id + " " + in.first().name
+	if err := in.createFile(ctx, h, markerFile, marker+"\n"); err != nil {
+		return err
+	}
+	const compare = `grep -qxF -e "$1" ` + markerFile + ` ||
+	{ echo "another installation has claimed it" >&2; exit 1; }`
+	_, err := in.run(ctx, h, compare, nil, marker)
+	return err
+}
+
 // createFile writes a file in /etc/linstor unless it exists.
 func (in *Installer) createFile(ctx context.Context, h *host, path, content string) error {
 	write := remoteshell.WriteFileScript(path, []byte(content), "640", "true")
-	_, err := in.run(ctx, h, "install -d /etc/linstor; test -e "+path+" || { "+write+"; }", []byte(content))
+	_, err := in.run(ctx, h, "mkdir -p /etc/linstor; test -e "+path+" || { "+write+"; }", []byte(content))
 	return err
 }
 
@@ -117,7 +128,7 @@ func (in *Installer) startControllers(ctx context.Context) error {
 			return fmt.Errorf("%s: %s", h.target, describe(err))
 		}
 	}
-	return await(ctx, func() error { _, err := in.api.Nodes.List(ctx); return err })
+	return in.recheck(ctx)
 }
 
 // addMember makes a host a controller, and waits until it has a vote.
@@ -132,7 +143,8 @@ func (in *Installer) addMember(ctx context.Context, h *host) error {
 		if err != nil {
 			return err
 		}
-		if _, err := in.run(ctx, h, "holdfast-controller member join; "+startController, []byte(invitation)); err != nil {
+		const join = "holdfast-controller member join; " + startController
+		if _, err := in.run(ctx, h, join, []byte(invitation)); err != nil {
 			return err
 		}
 	}

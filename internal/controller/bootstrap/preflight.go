@@ -1,7 +1,9 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -13,6 +15,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
+
+const inOtherCluster = "it already belongs to a cluster (%s); leave it out of --nodes, or remove it from that " +
+	"cluster first"
 
 // existingCluster is what an earlier run has created. It is empty if there was none, or if its controller is
 // not running.
@@ -31,7 +36,10 @@ func (in *Installer) preflight(ctx context.Context) error {
 		}
 		return in.check(ctx, h)
 	})
-	existing := in.observeCluster(ctx)
+	var existing existingCluster
+	if in.first().marker != "" && in.first().hasDatabase {
+		existing, _ = in.observeCluster(ctx) // the controller may be stopped; see recheck
+	}
 	var refused []string
 	for i, h := range in.hosts {
 		var problems []string
@@ -51,18 +59,35 @@ func (in *Installer) preflight(ctx context.Context) error {
 	return nil
 }
 
-// observeCluster queries the controller of an earlier run. Errors are ignored because that run may have ended
-// before it started the controller. The steps report whatever conflicts remain.
-func (in *Installer) observeCluster(ctx context.Context) (c existingCluster) {
-	if in.first().marker == "" || !in.first().hasDatabase {
-		return c
+func (in *Installer) observeCluster(ctx context.Context) (c existingCluster, err error) {
+	version, err := in.api.Controller.Version(ctx)
+	if err != nil {
+		return c, err
 	}
-	if version, err := in.api.Controller.Version(ctx); err == nil {
-		c.fingerprint = version.Cluster
-		c.nodes, _ = in.api.Nodes.List(ctx)
-		c.pools, _ = in.api.StoragePools.View(ctx)
+	c.fingerprint = version.Cluster
+	if c.nodes, err = in.api.Nodes.List(ctx); err != nil {
+		return c, err
 	}
-	return c
+	c.pools, err = in.api.StoragePools.View(ctx)
+	return c, err
+}
+
+// recheck compares the hosts with the running cluster, which preflight cannot do if the controller is stopped.
+func (in *Installer) recheck(ctx context.Context) error {
+	var existing existingCluster
+	err := await(ctx, func() (err error) {
+		existing, err = in.observeCluster(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return in.onHosts(ctx, func(_ context.Context, h *host) error {
+		if problems := in.problemsOf(h, existing, true); len(problems) > 0 {
+			return errors.New(strings.Join(problems, "; "))
+		}
+		return nil
+	})
 }
 
 // problemsOf returns the reasons, other than failed checks, for which a host cannot be installed. Membership
@@ -70,7 +95,7 @@ func (in *Installer) observeCluster(ctx context.Context) (c existingCluster) {
 func (in *Installer) problemsOf(h *host, existing existingCluster, firstIsKnown bool) []string {
 	problems := []string{in.systemProblem(h), in.identityProblem(h, existing), poolProblem(h, existing)}
 	if firstIsKnown {
-		problems = append(problems, in.membershipProblem(h, existing))
+		problems = append(problems, cmp.Or(in.controllerProblem(h), in.satelliteProblem(h, existing)))
 	}
 	return slices.DeleteFunc(problems, func(p string) bool { return p == "" })
 }
@@ -112,9 +137,9 @@ func (in *Installer) identityProblem(h *host, existing existingCluster) string {
 			return fmt.Sprintf("it has the same host name (%s) as %s; %s", h.name, other.target, rename)
 		}
 	}
+	hasAddress := func(i v1.NetInterface) bool { return i.Address == h.address }
 	for _, n := range existing.nodes {
-		hasAddress := slices.ContainsFunc(n.NetInterfaces, func(i v1.NetInterface) bool { return i.Address == h.address })
-		if strings.EqualFold(n.Name, h.name) && !hasAddress {
+		if strings.EqualFold(n.Name, h.name) && !slices.ContainsFunc(n.NetInterfaces, hasAddress) {
 			return fmt.Sprintf("the cluster already has a node %s with another address; use that address in "+
 				"--nodes, or give a new host another name", n.Name)
 		}
@@ -122,31 +147,53 @@ func (in *Installer) identityProblem(h *host, existing existingCluster) string {
 	return ""
 }
 
-// membershipProblem checks that the host is either unused or part of the cluster on the first host.
-func (in *Installer) membershipProblem(h *host, existing existingCluster) string {
-	const inOtherCluster = "it already belongs to a cluster (%s); leave it out of --nodes, or remove it from that " +
-		"cluster first"
+// controllerProblem checks that the host has neither the marker nor the controller of another cluster.
+func (in *Installer) controllerProblem(h *host) string {
 	first := in.first()
 	_, firstName, _ := strings.Cut(h.marker, " ")
-	joinedOurs := h.report.Cluster != "" && h.report.Cluster == existing.fingerprint
-	// If the controller is stopped, the marker is the only evidence.
-	mayHaveJoinedOurs := h.marker != "" && first.hasDatabase && existing.fingerprint == ""
-	joinedOther := h.report.Cluster != "" && !joinedOurs && !mayHaveJoinedOurs
 	switch {
 	case h.hasLinstor:
 		return "LINSTOR is installed; migrate that cluster with 'holdfast adopt', or remove its packages"
 	case h.marker != "" && (h.marker != first.marker || firstName != first.name):
 		return fmt.Sprintf("it belongs to the cluster that was installed with %[1]s as its first host; list %[1]s "+
-			"first in --nodes, or remove the host from that cluster and delete %[2]s", firstName, markerFile)
-	case h.hasDatabase && h.marker == "":
+			"first in --nodes, with that host name, or remove the host from that cluster and delete %[2]s",
+			firstName, markerFile)
+	case !h.hasDatabase:
+		return ""
+	case h.marker == "", h != first && !h.isMember:
 		return fmt.Sprintf(inOtherCluster, "it has a controller's database")
-	case joinedOther:
-		return fmt.Sprintf(inOtherCluster, "its satellite has joined "+h.report.Cluster)
-	case h.hasDatabase && !h.isController:
+	case !h.isController:
 		return "it runs a controller; use the same --controllers and the same order of --nodes as before"
-	case h.report.PoolExists && h.marker == "" && !joinedOurs:
+	}
+	return ""
+}
+
+// satelliteProblem checks that the host's satellite and storage are unused, or belong to our cluster.
+func (in *Installer) satelliteProblem(h *host, existing existingCluster) string {
+	isOurs := func(fingerprint string) bool {
+		if existing.fingerprint == "" {
+			// While the controller is stopped, the marker is the only evidence; see recheck.
+			return h.marker != "" && in.first().hasDatabase
+		}
+		return fingerprint == existing.fingerprint
+	}
+	switch r := h.report; {
+	case r.Cluster != "" && isOurs(r.Cluster):
+		return ""
+	case r.Cluster != "":
+		return fmt.Sprintf(inOtherCluster, "its satellite has joined "+r.Cluster)
+	case r.InvitedBy != "" && !isOurs(r.InvitedBy):
+		return fmt.Sprintf(inOtherCluster, "its satellite has a join token of "+r.InvitedBy)
+	case r.Resources > 0:
+		return fmt.Sprintf(inOtherCluster, "its satellite has resources")
+	case r.HasCustomLink:
+		return "its linstor_satellite.toml sets netcom.port, netcom.type or netcom.plain; remove these settings, " +
+			"or add the node manually"
+	case r.PoolExists:
 		return "its disks hold the pool of another cluster; use other disks, or remove the volume group if its " +
 			"data is no longer needed"
+	case h.hasPoolFiles && len(h.devices) == 0:
+		return filePoolDir + " holds the pool of another cluster; move it away, or use --device"
 	}
 	return ""
 }

@@ -73,6 +73,7 @@ func (f *fixture) respond(t *testing.T, c hostio.Cmd) (r hostio.Result, err erro
 	default:
 		t.Errorf("a script ran on %s without confirmation: %s", host, script)
 	}
+	r.Stdout = append([]byte("Welcome!\n"+outputStart+"\n"), r.Stdout...)
 	return r, err
 }
 
@@ -123,6 +124,12 @@ func TestNothingChangesBeforeConfirmation(t *testing.T) {
 		{"has joined theirs", func(f *fixture) { f.report.Cluster = "theirs" }, false},
 		{"has joined theirs", func(f *fixture) { f.markInstalled(); f.report.Cluster = "theirs" }, false},
 		{"pool of another cluster", func(f *fixture) { f.report.PoolExists = true }, false},
+		{"pool of another cluster", func(f *fixture) { f.markInstalled(); f.report.Cluster = "" }, false},
+		{"pool of another cluster", func(f *fixture) { f.facts["b"], f.Devices = "files=yes", nil }, false},
+		{"join token of theirs", func(f *fixture) { f.report.InvitedBy = "theirs" }, false},
+		{"has resources", func(f *fixture) { f.report.Resources = 1 }, false},
+		{"netcom.plain", func(f *fixture) { f.report.HasCustomLink = true }, false},
+		{"a controller's database", func(f *fixture) { f.markInstalled(); f.facts["b"] += "\ndatabase=yes" }, false},
 		{"list host-a first", func(f *fixture) { f.markInstalled(); f.Nodes = []string{"b", "a"} }, false},
 	} {
 		t.Run(tc.want, func(t *testing.T) {

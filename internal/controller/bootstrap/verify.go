@@ -16,7 +16,10 @@ const (
 	testVolumeKiB = 16 << 10
 	// maxTestPeers limits the number of nodes that share a test volume with the first.
 	maxTestPeers = 4
-	// The scripts transfer 1 MiB, bypassing the page cache.
+	// peersScript asks DRBD whether a resource has the given number of UpToDate peers.
+	peersScript = `test "$(drbdsetup status "$1" | grep -c peer-disk:UpToDate)" -ge "$2" ||
+	{ echo "it is not connected to all other nodes; check the TCP ports 7000 to 7999" >&2; exit 1; }`
+	// These scripts transfer 1 MiB, bypassing the page cache.
 	writeScript = `test -b "$1"; dd of="$1" bs=1M count=1 iflag=fullblock oflag=direct conv=fsync,nocreat status=none`
 	readScript  = `test -b "$1"; dd if="$1" bs=1M count=1 iflag=direct status=none`
 )
@@ -57,6 +60,9 @@ func (in *Installer) verifyOn(ctx context.Context, hosts []*host) error {
 		// Opening the device fails while udev on the writer is still probing it.
 		var got string
 		err := await(ctx, func() (err error) {
+			if _, err := in.run(ctx, h, peersScript, nil, in.testVolume(), fmt.Sprint(len(hosts)-1)); err != nil {
+				return err
+			}
 			got, err = in.run(ctx, h, readScript, nil, device)
 			return err
 		})

@@ -115,7 +115,8 @@ func (c *checker) checkMultipath(ctx context.Context) {
 	case hostio.IsNotInstalled(err):
 		c.pass("multipath", "not installed")
 	case err != nil:
-		c.add("multipath", hostcheck.Warning, "Cannot read its configuration: "+err.Error(), "Make 'multipath -t' work.")
+		c.add("multipath", hostcheck.Warning, "Cannot read its configuration: "+err.Error(),
+			"Make 'multipath -t' work.")
 	case multipathIgnores(config, sampleDevice):
 		c.pass("multipath", "DRBD devices are blacklisted")
 	default:

@@ -44,6 +44,12 @@ type Report struct {
 	Results []Result `json:"results"`
 	// Cluster is the fingerprint of the cluster that the host's satellite has joined, if any.
 	Cluster string `json:"cluster,omitempty"`
+	// InvitedBy is the fingerprint of the cluster whose join token the satellite holds, if any.
+	InvitedBy string `json:"invited_by,omitempty"`
+	// Resources is the number of resources in the satellite's stored desired state.
+	Resources int `json:"resources,omitempty"`
+	// HasCustomLink reports that the satellite is configured with another port or type of TLS than the default.
+	HasCustomLink bool `json:"has_custom_link,omitempty"`
 	// PoolExists reports that Holdfast has already created DevicePool on the checked devices.
 	PoolExists bool `json:"pool_exists,omitempty"`
 }

@@ -1,4 +1,4 @@
-package main
+package nodecheck
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
-	"github.com/holdfast-storage/holdfast/internal/satellite/nodecheck"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 )
 
-// checkCommand is the subcommand behind 'holdfast node check'.
-const checkCommand = "check"
+// Command is the satellite's subcommand behind 'holdfast node check'.
+const Command = "check"
+
+const binaryName = "holdfast-satellite"
 
 const checkUsage = `usage: holdfast-satellite check [--device PATH]... [--controller] [--json]
 Checks whether this host is ready to be a storage node; see 'holdfast node check --help'.`
@@ -27,9 +28,10 @@ Checks whether this host is ready to be a storage node; see 'holdfast node check
 // memberPort is the port on which highly available controllers replicate their database.
 const memberPort = 3380
 
-func runCheck(st daemon.Streams, args []string) int {
-	var options nodecheck.Options
-	flags := flag.NewFlagSet(checkCommand, flag.ContinueOnError)
+// Main runs Command on this host and returns its exit code. load reads the satellite's settings.
+func Main(st daemon.Streams, args []string, load func([]string) (*config.Satellite, error)) int {
+	var options Options
+	flags := flag.NewFlagSet(Command, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.Func("device", "", func(path string) error { options.Devices = append(options.Devices, path); return nil })
 	controller, asJSON := flags.Bool("controller", false, ""), flags.Bool("json", false, "")
@@ -55,8 +57,10 @@ func runCheck(st daemon.Streams, args []string) int {
 		defaults := config.DefaultController()
 		options.Ports = append(options.Ports, defaults.HTTP.Port, defaults.HTTPS.Port, memberPort)
 	}
-	report := nodecheck.Run(context.Background(), oshost.New(), options)
-	report.Cluster = membership.Cluster
+	report := Run(context.Background(), oshost.New(), options)
+	report.Cluster, report.InvitedBy = membership.Cluster, membership.TokenIssuer
+	report.Resources = len(membership.Resources)
+	report.HasCustomLink = s.DisableTLS || s.IsSSL() || s.Port != config.DefaultSatellite().Port
 	if err := printReport(st.Out, report, *asJSON); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
