@@ -39,7 +39,7 @@ func installCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	workstation := l.Node(1)
 	checkRefusals(ctx, t, l)
 
-	t.Log(mustShell(ctx, t, workstation, clusterInit+`--nodes n1,n2,n3 --controllers 3 --device /dev/vdb --yes \
+	t.Log(mustShell(ctx, t, workstation, clusterInit+`--nodes n1,n2,n3 --device /dev/vdb --yes \
 	>/run/init.log 2>&1 &
 while kill -0 $! && ! grep -q '^.3/5' /run/init.log; do sleep 1; done
 cat /run/init.log; pkill -KILL -f 'holdfast-controlle[r] cluster init' || { cat /run/init.log >&2; exit 1; }`))
