@@ -40,7 +40,8 @@ func Main(st daemon.Streams, args []string, load func([]string) (*config.Satelli
 		fmt.Fprintln(st.Out, checkUsage)
 		return daemon.ExitOK
 	case err != nil, flags.NArg() > 0:
-		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, errors.Join(err, errors.New(checkUsage)))
+		err = errors.Join(err, &config.UsageError{Message: checkUsage})
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, err)
 	case os.Geteuid() != 0:
 		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, errors.New("the checks need root; use sudo"))
 	}

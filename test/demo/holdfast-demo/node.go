@@ -94,7 +94,12 @@ func (n *node) powerOn() error {
 	}()
 	select {
 	case <-ready:
-		n.stop = func() { cancel(); <-done }
+		n.stop = func() {
+			cancel()
+			if err := <-done; err != nil {
+				n.log.Debug("the satellite has stopped", "err", err)
+			}
+		}
 		return nil
 	case err := <-done:
 		cancel()
