@@ -18,6 +18,8 @@ func TestSatelliteTools(t *testing.T) {
 	// it does not run in pods.
 	hostOnly := []string{"drbd-reactorctl", "ip6tables", "iptables", "journalctl", "ping", "rpc.nfsd", "systemctl",
 		"systemd-run"}
+	// 'node check' runs these to inspect the host's own services and configuration, which a pod cannot see.
+	hostOnly = append(hostOnly, "firewall-cmd", "lvmconfig", "multipath", "timedatectl", "ufw")
 	commands := commandsIn(satelliteSource(t))
 	delete(commands, "adjust") // a subcommand of drbdadm, in a variable named argv
 	for _, known := range []string{"flock", "lvextend", "mkfs.xfs", "getent", "zpool"} {

@@ -86,15 +86,19 @@ func (c *checker) checkClock(ctx context.Context) {
 
 // checkLVMFilter checks that the host's own LVM commands skip DRBD devices. Holdfast's commands always do.
 func (c *checker) checkLVMFilter(ctx context.Context) {
-	out, _ := c.output(ctx, "lvmconfig", "--typeconfig", "full", "devices/global_filter", "devices/use_devicesfile")
+	// The command fails on versions that lack one of the settings, but still prints the other.
+	out, err := c.output(ctx, "lvmconfig", "--typeconfig", "full", "devices/global_filter", "devices/use_devicesfile")
 	usesDevicesFile := strings.Contains(out, "use_devicesfile=1") &&
 		c.read(ctx, "/etc/lvm/devices/system.devices") != ""
 	if usesDevicesFile || lvmRejects(out, "/dev/"+sampleDevice) {
 		c.pass("LVM filter", "LVM does not scan DRBD devices")
 		return
 	}
-	c.add("LVM filter", hostcheck.Warning,
-		"LVM scans DRBD devices: it can hang, or activate a guest's volume groups.",
+	subject := "LVM scans"
+	if hostio.IsNotInstalled(err) {
+		subject = "Once installed, LVM may scan"
+	}
+	c.add("LVM filter", hostcheck.Warning, subject+" DRBD devices: it can hang, or activate a guest's volume groups.",
 		`In the devices section of /etc/lvm/lvm.conf, put "r|^/dev/drbd|" first in global_filter:`+"\n"+
 			`global_filter = [ "r|^/dev/drbd|" ]`)
 }
