@@ -15,8 +15,8 @@ type ResourceCounts struct {
 	Healthy int `json:"healthy"`
 	// Unreplicated resources have disks on several nodes, but no DRBD layer that keeps them in sync.
 	Unreplicated int `json:"unreplicated"`
-	// Pending resources have replicas on nodes that have not connected since the controller started. No
-	// problem is known.
+	// Pending resources have replicas on nodes that have not connected since the controller started, or
+	// replicas that DRBD is still connecting. No problem is known.
 	Pending int `json:"pending"`
 	// Syncing resources are usable while replicas are being created or resynchronized.
 	Syncing int `json:"syncing"`
@@ -41,7 +41,7 @@ type NodeCounts struct {
 const (
 	// AlertCritical means that data is unavailable, or is about to be lost or become unavailable.
 	AlertCritical = "critical"
-	// AlertWarning means that all data is available, but one more failure may change that.
+	// AlertWarning means that no data is known to be unavailable, but one more failure may change that.
 	AlertWarning = "warning"
 )
 

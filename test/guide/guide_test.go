@@ -73,7 +73,7 @@ type reader struct {
 }
 
 // readOnly matches commands that can be repeated until they show the expected output.
-var readOnly = regexp.MustCompile(` (list|l|list-properties)\b`)
+var readOnly = regexp.MustCompile(` (list|l|list-properties)\b|^status$`)
 
 func runSection(t *testing.T, file string, lines []string, first int, requests map[string]bool) {
 	c := cluster.New(t, nil)

@@ -63,9 +63,11 @@ func health(s v1.ClusterStatus) string {
 	switch {
 	case slices.ContainsFunc(s.Alerts, isCritical), r.Unavailable > 0:
 		return "CRITICAL"
+	case r.Unknown > 0:
+		return "UNKNOWN"
 	case len(s.Alerts) > 0, r.Degraded+r.Unreplicated > 0:
 		return "WARNING"
-	case r.Unknown+r.Pending > 0, s.Nodes.Online < s.Nodes.Total:
+	case r.Pending > 0, s.Nodes.Online < s.Nodes.Total:
 		return "UNKNOWN"
 	}
 	return "OK"

@@ -23,6 +23,10 @@ func TestSummary(t *testing.T) {
 		"Health: WARNING · Resources: 1/1 healthy · Nodes: 2/2 online · Alerts: 1": {
 			Resources: healthy, Nodes: online, Alerts: []v1.Alert{warning},
 		},
+		"Health: UNKNOWN · Resources: 0/1 healthy, 1 unknown · Nodes: 0/2 online · Alerts: 1": {
+			Resources: v1.ResourceCounts{Total: 1, Unknown: 1}, Nodes: v1.NodeCounts{Total: 2},
+			Alerts: []v1.Alert{warning},
+		},
 		"Health: CRITICAL · Resources: 1/1 healthy · Nodes: 2/2 online · Alerts: 2": {
 			Resources: healthy, Nodes: online, Alerts: []v1.Alert{critical, warning},
 		},

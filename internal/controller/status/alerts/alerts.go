@@ -129,7 +129,7 @@ func (f *collector) checkNodes() {
 					Message:    "Node " + n.Name + " was evicted.",
 					Cause:      "it was offline for too long, and its replicas are being replaced on other nodes",
 					Correction: "Restore the node when it is back online, or declare it lost if it will not return.",
-					Command:    "linstor node restore " + n.Name,
+					Command:    "holdfast node restore " + n.Name,
 				}
 			})
 		case f.w.Online(n.Name):
@@ -157,7 +157,7 @@ func (f *collector) addOfflineNode(n *model.Node) {
 		Message:    message,
 		Cause:      describe.OfflineReason(f.w, n.Name),
 		Correction: describe.OfflineCorrection(f.w, n.Name),
-		Command:    "linstor node info -n " + n.Name,
+		Command:    "holdfast node info -n " + n.Name,
 		Since:      st.Since.UnixMilli(),
 	}
 	if at, scheduled := replica.EvictionTime(f.w, n); scheduled {
@@ -187,7 +187,7 @@ func (f *collector) checkLockedVolumes() {
 					Message:    "Encrypted volumes are locked.",
 					Cause:      "the master passphrase has not been entered since the controller was started",
 					Correction: "Enter the master passphrase.",
-					Command:    "linstor encryption enter-passphrase",
+					Command:    "holdfast encryption enter-passphrase",
 				}
 			})
 			return

@@ -115,6 +115,13 @@ func TestStatus(t *testing.T) {
 		want   []string
 	}{
 		"healthy": {func(*tx) {}, v1.ResourceCounts{Healthy: 1}, nil},
+		"the replicas are still connecting": {func(c *tx) {
+			c.putReplica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
+				st.DRBD.Links = []link.DRBDLink{{Peer: "n2", State: "Connecting"}}
+			})
+		}, v1.ResourceCounts{Pending: 1}, nil},
+		"a disk has failed": {func(c *tx) { c.putReplica("n2", "Diskless", nil) }, v1.ResourceCounts{Degraded: 1},
+			[]string{"warning redundancy: The replica on n2 has no disk. (the disk has failed, or was detached)"}},
 		"a node is offline": {func(c *tx) { c.setNodeState("n2", model.ConnOffline) }, v1.ResourceCounts{Degraded: 1},
 			[]string{
 				"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)",

@@ -34,6 +34,12 @@ func (m member) hasData() bool {
 	})
 }
 
+// hasFailedDisk reports whether a diskful replica runs without one of its disks.
+func (m member) hasFailedDisk() bool {
+	isDetached := func(v model.VolumeStatus) bool { return v.DiskState == drbd.DiskDiskless }
+	return slices.ContainsFunc(m.status.Volumes, isDetached)
+}
+
 // isSeenDown reports whether an online node reports the state of its DRBD connection to the given node. The
 // caller has already found that no peer sees that node as UpToDate, so any such report is evidence that the
 // node provides no data.
@@ -136,4 +142,22 @@ func disconnectedNodes(h Health) (nodes []string) {
 		}
 	}
 	return nodes
+}
+
+// isConnecting reports whether two online replicas have no connection to each other. That raises an alert only
+// once it is overdue, but writes are not replicated in the meantime.
+func isConnecting(members []member) bool {
+	for _, m := range members {
+		if !m.isReporting() {
+			continue
+		}
+		for i := range m.status.DRBD.Links {
+			l := &m.status.DRBD.Links[i]
+			isOnlinePeer := func(o member) bool { return o.isReporting() && model.Key(o.Node) == model.Key(l.Peer) }
+			if l.State != drbd.Connected && slices.ContainsFunc(members, isOnlinePeer) {
+				return true
+			}
+		}
+	}
+	return false
 }

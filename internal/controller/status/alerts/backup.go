@@ -22,7 +22,7 @@ func (f *collector) checkAutoSnapshots(d *model.Definition) {
 			Message:    "Automatic snapshots are failing.",
 			Cause:      d.AutoSnapshotFailure.Reason,
 			Correction: "Fix the cause; the snapshots then resume automatically.",
-			Command:    "linstor snapshot list",
+			Command:    "holdfast snapshot list",
 			Since:      d.AutoSnapshotFailure.Since.UnixMilli(),
 		}
 	})
@@ -47,7 +47,7 @@ func (f *collector) checkLostSnapshots() {
 					Message:    "Snapshot " + s.Name + " is missing from the storage of node " + n.Node + ".",
 					Cause:      "something other than Holdfast removed it, or its storage was replaced",
 					Correction: "Restore the storage, or delete the snapshot on that node.",
-					Command:    "linstor snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node,
+					Command:    "holdfast snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node,
 				}
 			})
 		}
@@ -79,19 +79,19 @@ func (f *collector) checkFailedBackups() {
 			Message:    "The last backup of " + t.Definition + " to " + t.Remote + " failed.",
 			Cause:      t.Problem,
 			Correction: "Fix the cause and create a new backup.",
-			Command:    "linstor backup create " + t.Remote + " " + t.Definition,
+			Command:    "holdfast backup create " + t.Remote + " " + t.Definition,
 			Since:      t.Requested.UnixMilli(),
 		}
 		if replica.UnreplicatedNodes(f.w, t.Definition) != nil {
 			alert.Command += " --node " + cmp.Or(t.PreferredNode, "NODE")
 		}
 		if t.To != nil || t.Remote == model.LocalRemote {
-			alert.Command = "linstor backup list " + t.Remote
+			alert.Command = "holdfast backup list " + t.Remote
 		}
 		if t.Kind != model.TransferBackup {
 			alert.Message = "A backup of " + t.Definition + " at " + t.Remote +
 				" failed its restore test or verification."
-			alert.Command = "linstor backup list " + t.Remote
+			alert.Command = "holdfast backup list " + t.Remote
 		}
 		f.add("backup "+key, t.Definition, func() v1.Alert { return alert })
 	}
@@ -115,7 +115,7 @@ func (f *collector) checkFailedSnapshots() {
 				Message:    withFinalPeriod(p.Message),
 				Cause:      p.Cause,
 				Correction: p.Correction,
-				Command:    "linstor snapshot list -r " + st.Definition,
+				Command:    "holdfast snapshot list -r " + st.Definition,
 			}
 		})
 	}

@@ -19,7 +19,7 @@ func (f *collector) checkControllers() {
 		return // no standby can send heartbeats
 	}
 	for _, name := range c.Unreachable {
-		remove := "linstor key-value-store modify " + model.ControllerRegistry + " " + name
+		remove := "holdfast key-value-store modify " + model.ControllerRegistry + " " + name
 		if c.EmbeddedDB {
 			remove = "holdfast-controller member remove " + name
 		}

@@ -22,7 +22,7 @@ func (f *collector) checkDamagedBackups() {
 					Message:  "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
 					Correction: "Create a new backup; it will not be based on the damaged one. Then delete the " +
 						"damaged backup, or repair it and run 'backup verify'.",
-					Command: "linstor backup delete id --cascade " + r.Name + " " + d.Backup,
+					Command: "holdfast backup delete id --cascade " + r.Name + " " + d.Backup,
 				}
 			})
 		}

@@ -44,7 +44,7 @@ func (f *collector) addImmovable(n *model.Node, r *model.Resource) {
 			Cause:   "their layer list has no DRBD, so an evacuation cannot copy their data",
 			Correction: "Copy the data to another node, for example with 'backup ship @local RESOURCE NEW " +
 				"--source-node " + n.Name + " --target-node NODE', then delete the resource on " + n.Name + ".",
-			Command: "linstor resource list -n " + n.Name}
+			Command: "holdfast resource list -n " + n.Name}
 	})
 }
 
@@ -65,7 +65,7 @@ func (f *collector) checkRemainingSnapshots(n *model.Node) {
 				Cause:    "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
 				Correction: "Back up the snapshots that you need, then delete them with 'snapshot delete RESOURCE " +
 					"SNAPSHOT -n " + n.Name + "'.",
-				Command: "linstor snapshot list -n " + n.Name,
+				Command: "holdfast snapshot list -n " + n.Name,
 			}
 		})
 	}

@@ -42,7 +42,8 @@ const (
 	StateHealthy State = "healthy"
 	// StateUnreplicated means that the resource has usable disks on several nodes, each with different data.
 	StateUnreplicated State = "unreplicated"
-	// StatePending means that the resource may be healthy, but some of its nodes have not reported yet.
+	// StatePending means that the resource may be healthy, but some of its nodes have not reported yet, or
+	// DRBD is still connecting them.
 	StatePending     State = "pending"
 	StateCreating    State = "making"
 	StateSyncing     State = "syncing"
@@ -85,6 +86,18 @@ type Health struct {
 // HealthOf evaluates the state of a resource's data.
 func HealthOf(w *model.World, d *model.Definition) Health {
 	return evaluateHealth(w, d, membersOf(w, d.Name))
+}
+
+// IsSynced reports whether all diskful replicas are known to be up to date, and all online replicas are
+// connected. It does not compare their number with the place count.
+func (h Health) IsSynced() bool {
+	for _, state := range h.Replicas {
+		if state != ReplicaHealthy && state != ReplicaUnreplicated {
+			return false
+		}
+	}
+	hasDiverged := h.StandAlone || h.hasDifferences
+	return h.State != StateUnavailable && !hasDiverged && !isConnecting(h.members)
 }
 
 func evaluateHealth(w *model.World, d *model.Definition, members []member) Health {
@@ -150,6 +163,8 @@ func overallState(h Health, inProgress, pending int) State {
 		return StateDegraded
 	case inProgress > 0:
 		return StateSyncing
+	case isConnecting(h.members):
+		return StatePending
 	}
 	return StateHealthy
 }

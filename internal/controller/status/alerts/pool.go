@@ -45,7 +45,7 @@ func (f *collector) checkPools() {
 func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Alert {
 	alert := v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
 		Message: withFinalPeriod(problem.Message), Cause: problem.Cause, Correction: problem.Correction,
-		Command: "linstor storage-pool list -n " + p.Node}
+		Command: "holdfast storage-pool list -n " + p.Node}
 	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
 		alert.Severity, alert.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
 		alert.Correction += " Then run 'holdfast doctor' for the replicas whose disks were detached."
@@ -91,7 +91,7 @@ func (f *collector) checkSpaceForecast(p *model.Pool, fill float64) {
 				p.Name, p.Node, forecast.FullInDays),
 			Cause:      fmt.Sprintf("it has grown by %s a day over the last weeks", name.FormatKiB(forecast.DailyKiB)),
 			Correction: "Add space to it, or move volumes to other nodes.",
-			Command:    "linstor space-reporting query",
+			Command:    "holdfast space-reporting query",
 		}
 	})
 }
@@ -110,7 +110,7 @@ func (f *collector) checkPoolSpace(p *model.Pool, st *model.PoolStatus) {
 		Message:     fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
 		Cause:       "a full thin pool blocks all writes to it",
 		Correction:  "Add space to it, or move volumes to other nodes.",
-		Command:     "linstor storage-pool list -n " + p.Node,
+		Command:     "holdfast storage-pool list -n " + p.Node,
 	}
 	if meta {
 		alert.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)

@@ -16,7 +16,7 @@ func (f *collector) checkReferences() {
 		pools[model.Key(p.Name)] = true
 	}
 	for g := range f.w.Groups.All {
-		owner, modify := "Resource group "+g.Name, "linstor resource-group modify "+g.Name
+		owner, modify := "Resource group "+g.Name, "holdfast resource-group modify "+g.Name
 		for _, pool := range slices.Concat(g.Filter.StoragePoolList, g.Filter.StoragePoolDisklessList) {
 			if !pools[model.Key(pool)] {
 				f.addDanglingReference(owner, "storage pool "+pool,

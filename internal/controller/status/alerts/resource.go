@@ -67,7 +67,7 @@ func (f *collector) addNoReplica(d *model.Definition) {
 			Message:    "No node has a diskful replica.",
 			Cause:      "the last replica was removed, or none was created yet",
 			Correction: "Restore a backup or a snapshot, create new, empty replicas, or delete the resource.",
-			Command:    "linstor " + replica.PlaceCommand(f.w, d),
+			Command:    "holdfast " + replica.PlaceCommand(f.w, d),
 		}
 	})
 }
@@ -99,7 +99,7 @@ func (f *collector) addUnavailable(d *model.Definition, h Health) {
 		alert.Message, alert.Cause = "The data is lost: no node has a disk anymore.",
 			"the last disk was deleted or lost"
 		alert.Correction = "Restore a backup or a snapshot, or delete the resource definition."
-		alert.Command, alert.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
+		alert.Command, alert.Since = "holdfast snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(offline) > 0:
 		alert.Cause = "replicas are on offline nodes: " + describe.List(offline)
 		alert.Correction = "Bring " + describe.List(offline) +
@@ -129,7 +129,7 @@ func (f *collector) addUnknown(d *model.Definition, h Health) {
 			Cause: "the satellite is offline on " + describe.List(offline) +
 				"; I/O continues if only the satellite has stopped",
 			Correction: "Start the satellite or the host of " + describe.List(offline) + ".",
-			Command:    "linstor node list",
+			Command:    "holdfast node list",
 		}
 	})
 }
@@ -147,7 +147,14 @@ func (f *collector) offlineSince(nodes []string) int64 {
 // addDegraded reports why a resource is degraded. It skips offline nodes and satellite failures, which have
 // alerts of their own.
 func (f *collector) addDegraded(d *model.Definition, h Health) {
-	if stale := h.nodesIn(ReplicaStale); len(stale) > 0 && !h.StandAlone {
+	stale := h.nodesIn(ReplicaStale)
+	for _, m := range h.members {
+		if i := slices.Index(stale, m.Node); i >= 0 && m.hasFailedDisk() {
+			f.addFailedDisk(d, m.Node)
+			stale = slices.Delete(stale, i, i+1)
+		}
+	}
+	if len(stale) > 0 && !h.StandAlone {
 		f.add("stale "+describe.List(stale), d.Name, func() v1.Alert {
 			return v1.Alert{
 				Kind:       v1.AlertRedundancy,
@@ -189,10 +196,24 @@ func (f *collector) addDegraded(d *model.Definition, h Health) {
 				Message:       fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
 				Cause:         fmt.Sprintf("its place count is %d", h.Desired),
 				Correction:    "Place the missing replicas; the plan shows whether there is enough space.",
-				Command:       "linstor resource-group adjust " + d.Group,
+				Command:       "holdfast resource-group adjust " + d.Group,
 			}
 		})
 	}
+}
+
+func (f *collector) addFailedDisk(d *model.Definition, node string) {
+	f.add("disk "+node, d.Name, func() v1.Alert {
+		return v1.Alert{
+			Kind:       v1.AlertRedundancy,
+			Severity:   v1.AlertWarning,
+			Node:       node,
+			Message:    "The replica on " + node + " has no disk.",
+			Cause:      "the disk has failed, or was detached",
+			Correction: "Check the disk, and replace or reattach it as the runbook describes.",
+			Command:    "holdfast volume list -n " + node,
+		}
+	})
 }
 
 // addStandAlone reports StandAlone connections. The wording leaves open whether the data has diverged,
@@ -214,6 +235,9 @@ func (f *collector) addStandAlone(d *model.Definition) {
 		}
 	}
 	names := describe.List(slices.Sorted(maps.Keys(nodes)))
+	if len(nodes) > 2 {
+		names = "Some of " + names
+	}
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{
 			Kind:       v1.AlertStandAlone,

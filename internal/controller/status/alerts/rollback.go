@@ -29,7 +29,7 @@ func (f *collector) checkRollback(d *model.Definition) {
 	}
 	if rollback.IsReversible(d) {
 		alert.Correction += " To cancel it and restore the previous data, roll back to the safety snapshot."
-		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.SafetySnapshot
+		alert.Command = "holdfast snapshot rollback " + d.Name + " " + d.Rollback.SafetySnapshot
 	}
 	f.add("rollback "+d.Name, d.Name, func() v1.Alert { return alert })
 }
@@ -49,7 +49,7 @@ func (f *collector) checkFailedRollbacks() {
 				Message:  "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
 				Correction: "Snapshot " + s.Name + " has the data from before the rollback. Check that the resource " +
 					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
-				Command: "linstor snapshot delete " + s.Definition + " " + s.Name,
+				Command: "holdfast snapshot delete " + s.Definition + " " + s.Name,
 			}
 		})
 	}

@@ -16,7 +16,7 @@ func (f *collector) checkSafety() {
 				Cause:    g.SafeModeReason,
 				Correction: "Review what would change on the nodes. Then confirm the changes, " +
 					"or stop the controller and restore a more recent backup of its database.",
-				Command: "linstor controller compare",
+				Command: "holdfast controller compare",
 			}
 		})
 	}
@@ -30,7 +30,7 @@ func (f *collector) checkSafety() {
 				Cause: "the access mode is 'open', which is always the case with a LINSTOR configuration",
 				Correction: `Create tokens for the other API clients, then set 'mode = "token"' in the [access] ` +
 					`section of linstor.toml and restart the controller.`,
-				Command: "linstor token create NAME",
+				Command: "holdfast token create NAME",
 			}
 		})
 	}
@@ -45,7 +45,7 @@ func (f *collector) checkSafety() {
 						" is unauthenticated: any client that reaches it controls its disks.",
 					Cause:      "the connection to it does not use TLS",
 					Correction: "Upgrade the satellite, or remove netcom.plain from its settings.",
-					Command:    "linstor node info -n " + st.Node,
+					Command:    "holdfast node info -n " + st.Node,
 				}
 			})
 		}

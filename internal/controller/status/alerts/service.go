@@ -66,7 +66,7 @@ func (f *collector) checkIOPolicy(t *model.Target) {
 			Message:    "Clients of the gateway target get I/O errors if its node loses its replication links.",
 			Cause:      "on-no-quorum or on-no-data-accessible is not suspend-io",
 			Correction: "Set both options to suspend-io.",
-			Command: "linstor resource-definition drbd-options --on-no-quorum suspend-io " +
+			Command: "holdfast resource-definition drbd-options --on-no-quorum suspend-io " +
 				"--on-no-data-accessible suspend-io " + d.Name}
 	})
 }
@@ -87,5 +87,5 @@ func (f *collector) checkFiles(n *model.Node) {
 		}
 	}
 	add(v1.AlertService, st.TargetProblems, "holdfast gateway check-health")
-	add(v1.AlertConfig, st.FileProblems, "linstor file list")
+	add(v1.AlertConfig, st.FileProblems, "holdfast file list")
 }

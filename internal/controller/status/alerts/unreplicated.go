@@ -39,6 +39,6 @@ func (f *collector) addUnreplicated(d *model.Definition) {
 			Cause:   "the layer list has no DRBD, so each node has different data and none of it is redundant",
 			Correction: "Delete the disks that you do not use. For redundancy, clone the disk with the data: " +
 				"'resource-definition clone RESOURCE NEW --node NODE --layer-list drbd,storage', then add replicas.",
-			Command: "linstor volume list -r " + d.Name}
+			Command: "holdfast volume list -r " + d.Name}
 	})
 }

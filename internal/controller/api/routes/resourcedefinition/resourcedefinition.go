@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -273,7 +274,7 @@ func syncStatus(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	synced := true
+	synced := alerts.HealthOf(w, d).IsSynced()
 	for res := range w.Resources.Under(d.Name) {
 		if st, ok := w.ResourceStatus.Get(d.Name, res.Node); !ok || st.Progress != model.ProgressReady {
 			synced = false
