@@ -5,6 +5,7 @@ package advise
 
 import (
 	"context"
+	"fmt"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -35,7 +36,13 @@ func Command() *cli.Command {
 				},
 				Run: func(ctx context.Context, c *cli.Call) error {
 					return run(ctx, c, func(prog string, s clusterState) []issue {
-						return maintenanceIssues(prog, s, c.Args.Str("node"))
+						node := c.Args.Str("node")
+						if !s.hasNode(node) {
+							// This is not an error, because the linstor client exits with 0.
+							fmt.Fprintf(c.Env.Err, "Warning: there is no storage node '%s'; see '%s node list'.\n",
+								node, prog)
+						}
+						return maintenanceIssues(prog, s, node)
 					})
 				},
 			},
@@ -44,7 +51,7 @@ func Command() *cli.Command {
 
 func adviseArgs(s *args.Spec) {
 	s.Opt("-f,--filter", "only these issues").OneOrMore().Choose(singleReplica, splitBrain, disklessInUse, tooFew,
-		tooMany, noTiebreaker)
+		tooMany, noTiebreaker, degraded)
 	s.Opt("-r,--resources", "only these resources").OneOrMore()
 	cli.DeclarePastable(s)
 }

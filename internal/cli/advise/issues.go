@@ -3,6 +3,7 @@ package advise
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
@@ -16,6 +17,7 @@ const (
 	tooFew        = "too-few-replicas"
 	tooMany       = "too-many-replicas"
 	noTiebreaker  = "no-tiebreaker"
+	degraded      = "degraded"
 )
 
 type issue struct {
@@ -131,12 +133,19 @@ func maintenanceIssues(prog string, s clusterState, node string) []issue {
 	var out []issue
 	for _, d := range s.definitions {
 		diskful, diskless := s.replicas(d.Name)
-		onNode := false
-		for _, r := range append(append([]v1.ResourceWithVolumes{}, diskful...), diskless...) {
-			onNode = onNode || cli.SameName(r.NodeName, node)
+		isOnNode := func(r v1.ResourceWithVolumes) bool { return cli.SameName(r.NodeName, node) }
+		if !slices.ContainsFunc(slices.Concat(diskful, diskless), isOnNode) {
+			continue
+		}
+		if others := slices.DeleteFunc(impairedNodes(diskful, diskless), func(n string) bool {
+			return cli.SameName(n, node)
+		}); len(others) > 0 {
+			out = append(out, issue{degraded, d.Name,
+				fmt.Sprintf("Resource is not UpToDate or not connected on %s. Without '%s', I/O may stop.",
+					strings.Join(others, ", "), node),
+				fmt.Sprintf("%s doctor %s", prog, d.Name)})
 		}
 		switch {
-		case !onNode:
 		case isUnreplicated(diskful):
 			out = append(out, issue{singleReplica, d.Name,
 				fmt.Sprintf("Resource is not replicated; its data on node '%s' exists on no other node.", node),
@@ -156,4 +165,30 @@ func maintenanceIssues(prog string, s clusterState, node string) []issue {
 		}
 	}
 	return out
+}
+
+// impairedNodes returns the nodes whose DRBD replica is not known to be UpToDate, or is not connected to a peer.
+func impairedNodes(diskful, diskless []v1.ResourceWithVolumes) []string {
+	var nodes []string
+	isImpaired := func(v v1.Volume) bool { return v.State == nil || v.State.DiskState != "UpToDate" }
+	for i, r := range slices.Concat(diskful, diskless) {
+		if r.LayerObject == nil || r.LayerObject.DRBD == nil {
+			continue
+		}
+		if i < len(diskful) && slices.ContainsFunc(r.Volumes, isImpaired) {
+			nodes = append(nodes, r.NodeName)
+		}
+		for peer, connection := range r.LayerObject.DRBD.Connections {
+			if !connection.Connected {
+				nodes = append(nodes, peer)
+			}
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// hasNode reports whether a node exists. Every satellite has at least its diskless pool.
+func (s clusterState) hasNode(node string) bool {
+	return slices.ContainsFunc(s.pools, func(p v1.StoragePool) bool { return cli.SameName(p.NodeName, node) })
 }
