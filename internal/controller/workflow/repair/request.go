@@ -162,7 +162,24 @@ func resolveSplitBrain(
 	}
 	// Also take the safe actions for the other nodes.
 	Heal(tx, d, diagnosis)
-	return []v1.ApiCallRc{out}, nil
+	return append([]v1.ApiCallRc{out}, offlineWarnings(d, diagnosis)...), nil
+}
+
+// offlineWarnings warns that the choice of a survivor does not cover the nodes that could not be examined.
+func offlineWarnings(d *model.Definition, diagnosis v1.Diagnosis) (out []v1.ApiCallRc) {
+	for _, f := range diagnosis.Findings {
+		if f.Kind != v1.DoctorUnreachable {
+			continue
+		}
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.WarnNotConnected,
+			Message:    "The choice does not apply to " + strings.Join(f.Nodes, " and ") + ".",
+			Cause:      "the data on an offline node cannot be compared, so the split brain may return with the node",
+			Correction: fmt.Sprintf("When it is online again, run 'holdfast doctor %s'.", d.Name),
+			ObjRefs:    refs(d),
+		})
+	}
+	return out
 }
 
 // markLastReplica requests that the last diskful replica be marked UpToDate.

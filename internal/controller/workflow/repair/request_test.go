@@ -71,3 +71,19 @@ func TestHealCountsAttempts(t *testing.T) {
 		t.Errorf("remaining actions are %+v", found.SafeActions)
 	}
 }
+
+func TestSurvivorWarnsAboutOfflineNodes(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	d := &model.Definition{Name: "web", UUID: "web"}
+	tx.PutDefinition(d)
+	for i, n := range []string{"n1", "n2", "n3"} {
+		tx.PutResource(&model.Resource{Definition: "web", Node: n, UUID: n, DRBD: &model.ReplicaDRBD{NodeID: i}})
+	}
+	got, err := Apply(tx, d, v1.Diagnosis{
+		Findings: []v1.DoctorFinding{{Kind: v1.DoctorUnreachable, Nodes: []string{"n3"}}},
+		Choices:  []v1.DoctorChoice{{Survivor: "n1", Victims: []string{"n2"}}},
+	}, v1.DoctorRequest{Survivor: "n1", WithoutSnapshot: true})
+	if err != nil || len(got) != 2 || got[1].Message != "The choice does not apply to n3." {
+		t.Errorf("Apply() = %+v, %v", got, err)
+	}
+}
