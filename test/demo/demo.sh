@@ -7,16 +7,20 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")/../.." && pwd)
-dir=$(realpath -m "${HOLDFAST_DEMO_DIR:-/var/tmp/holdfast-demo}")
+default_dir=/var/tmp/holdfast-demo
+dir=$(realpath -m "${HOLDFAST_DEMO_DIR:-$default_dir}")
 marker=$dir/.holdfast-demo
 port=${HOLDFAST_DEMO_PORT:-3370}
+if ! [[ $port =~ ^[1-9][0-9]{3,4}$ ]] || [ "$port" -lt 1028 ] || [ "$port" -gt 65535 ]; then
+  echo "demo: HOLDFAST_DEMO_PORT must be a number from 1028 to 65535, not '$port'" >&2; exit 1
+fi
 # Each satellite has its own loopback address, so they can share a port: 3366 by default.
 satellite_port=${HOLDFAST_DEMO_SATELLITE_PORT:-$((port - 4))}
 bin=$(realpath -m "${HOLDFAST_DEMO_BIN:-$here/bin}")
 export HOLDFAST_DEMO_DIR=$dir LS_CONTROLLERS=127.0.0.1:$port LS_BEARER_TOKEN_FILE=$dir/auth.json PATH=$dir/bin:$PATH
 
 stop_prefix=
-[ "$dir" = /var/tmp/holdfast-demo ] || stop_prefix="HOLDFAST_DEMO_DIR=$dir "
+[ "$dir" = "$default_dir" ] || stop_prefix=$(printf 'HOLDFAST_DEMO_DIR=%q ' "$dir")
 steps=0
 step() { printf '\n%d. %s\n' $((++steps)) "$*"; }
 note() { printf '   %s\n' "$@"; }
@@ -25,12 +29,19 @@ show() { note "\$ $*"; "$@" | sed 's/^/   /'; }
 quiet() { local out; out=$("$@" 2>&1) || die "'$*' failed; clean up with 'make demo-down'" "$out"; }
 taken() { (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
 
+# The directory names the processes to stop, and any user can create it in /var/tmp.
+check_owner() {
+  [ ! -L "$default_dir" ] || [ "$dir" != "$(realpath -m "$default_dir")" ] || die "$default_dir is a symbolic link" "Remove it, or set HOLDFAST_DEMO_DIR to another directory."
+  [ ! -e "$dir" ] || [ -O "$dir" ] || die "$dir belongs to another user" "Run the command as that user, or set HOLDFAST_DEMO_DIR to another directory."
+}
+
 check() {
+  check_owner
   for b in holdfast holdfast-controller holdfast-satellite holdfast-demo; do
     [ -x "$bin/$b" ] || die "$bin/$b is missing" "Run 'make demo', which builds it first."
   done
   [ -e "$dir" ] && [ ! -e "$marker" ] && die "$dir exists and is not from a demo" "Move it, or set HOLDFAST_DEMO_DIR to another directory."
-  [ -e "$marker" ] && die "an earlier demo still exists ($dir)" "Remove it with 'make demo-down' and try again."
+  [ -e "$marker" ] && die "an earlier demo still exists ($dir)" "Remove it with '${stop_prefix}make demo-down' and try again."
   taken 127.0.0.1 "$port" && die "port $port is already in use" "Stop the process that uses it ('ss -ltnp' shows it), or set HOLDFAST_DEMO_PORT to another port."
   taken 127.0.10.1 "$satellite_port" && die "port $satellite_port is already in use" "Set HOLDFAST_DEMO_SATELLITE_PORT to another port."
   return 0
@@ -53,6 +64,8 @@ wait_for() { # what, command...
 start_controller() { # name of the process, directory, address
   mkdir -p "$2/etc" "$2/log"
   printf '[http]\nlisten_addr = "%s"\nport = %s\n[db]\npath = "%s/holdfast.db"\n[access]\ntoken_file = "%s/auth.json"\n' "$3" "$port" "$2" "$2" >"$2/etc/linstor.toml"
+  # A demo on another port must not take the default HTTPS port from a real controller.
+  [ "$port" = 3370 ] || printf '[https]\nenabled = false\n' >>"$2/etc/linstor.toml"
   start "$1" "$bin/holdfast-controller" -c "$2/etc" --logs "$2/log"
   wait_for "the controller" holdfast node list
 }
@@ -172,7 +185,7 @@ up() { # number of nodes, or nothing
 The demo cluster is running.
 
 Web UI:  $link
-Shell:   . $dir/env
+Shell:   . $(printf %q "$dir/env")
 Try:     holdfast resource-group spawn-resources replicated db 10G
          holdfast-demo fail-node bravo
          holdfast status
@@ -192,6 +205,7 @@ stop_one() {
 }
 
 down() {
+  check_owner
   [ -e "$dir" ] || { echo "There is no demo."; return; }
   [ -e "$marker" ] || die "$dir is not from a demo; it is not removed"
   for p in "$dir"/*.pid; do [ -e "$p" ] && stop_one "$p"; done
