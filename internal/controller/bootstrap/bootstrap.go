@@ -61,7 +61,7 @@ func (in *Installer) Run(ctx context.Context) (err error) {
 	if in.hosts, err = in.parseHosts(); err != nil {
 		return err
 	}
-	if in.api, err = client.New(client.Config{Transport: relayTransport{in}}); err != nil {
+	if in.api, err = client.New(client.Config{Transport: &relayTransport{installer: in}}); err != nil {
 		return err
 	}
 	fmt.Fprintln(in.Out, "Checking the hosts.")

@@ -31,7 +31,7 @@ func (o Options) parseHosts() ([]*host, error) {
 			return nil, fmt.Errorf("--nodes: %q is not a host name or an IP address; separate hosts with commas, "+
 				"and put a user or a port into --ssh", node)
 		}
-		if slices.Contains(o.Nodes[:i], node) {
+		if slices.ContainsFunc(o.Nodes[:i], func(n string) bool { return strings.EqualFold(n, node) }) {
 			return nil, fmt.Errorf("--nodes: %s is listed twice", node)
 		}
 	}
@@ -73,6 +73,9 @@ func (o Options) devicesByNode() (map[string][]string, error) {
 		}
 		if !deviceSyntax.MatchString(path) {
 			return nil, fmt.Errorf("--device: %q is not the path of a disk, such as /dev/sdb", path)
+		}
+		if slices.Contains(devices[node], path) {
+			return nil, fmt.Errorf("--device: %s is listed twice", device)
 		}
 		devices[node] = append(devices[node], path)
 	}

@@ -3,30 +3,53 @@ package bootstrap
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 )
 
-// printFindings prints a host's problems and the checks that did not pass, and reports whether the host can
-// be installed. Missing packages are omitted because the installation provides them.
-func (in *Installer) printFindings(h *host, problems []string) bool {
-	var lines []string
-	ready := len(problems) == 0
+// findingsOf returns a host's problems and the checks that did not pass, and reports whether the host can be
+// installed. Missing packages are omitted because the installation provides them.
+func findingsOf(h *host, problems []string) (findings []string, ready bool) {
+	ready = len(problems) == 0
 	for _, p := range problems {
-		lines = append(lines, hostcheck.Result{Name: "host", Status: hostcheck.Failed, Message: p}.String())
+		findings = append(findings, hostcheck.Result{Name: "host", Status: hostcheck.Failed, Message: p}.String())
 	}
 	for _, r := range h.report.Results {
 		if r.Status != hostcheck.OK && r.Package == "" {
-			lines = append(lines, r.String())
+			findings = append(findings, r.String())
 			ready = ready && r.Status != hostcheck.Failed
 		}
 	}
-	if len(lines) > 0 {
-		fmt.Fprintf(in.Out, "\n%s:\n  %s\n", h.target, strings.ReplaceAll(strings.Join(lines, "\n"), "\n", "\n  "))
+	return findings, ready
+}
+
+// printFindings prints each finding once, under the names of the hosts that have it. byHost has the order of
+// in.hosts.
+func (in *Installer) printFindings(byHost [][]string) {
+	var headings []string
+	sections := map[string][]string{}
+	for _, finding := range slices.Concat(byHost...) {
+		var targets []string
+		for i, h := range in.hosts {
+			if slices.Contains(byHost[i], finding) {
+				targets = append(targets, h.target)
+			}
+		}
+		heading := strings.Join(targets, ", ")
+		if sections[heading] == nil {
+			headings = append(headings, heading)
+		}
+		if !slices.Contains(sections[heading], finding) {
+			sections[heading] = append(sections[heading], finding)
+		}
 	}
-	return ready
+	for _, heading := range headings {
+		text := strings.Join(sections[heading], "\n")
+		fmt.Fprintf(in.Out, "\n%s:\n  %s\n", heading, strings.ReplaceAll(text, "\n", "\n  "))
+	}
 }
 
 func (in *Installer) printPlan() {

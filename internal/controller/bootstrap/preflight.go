@@ -41,6 +41,7 @@ func (in *Installer) preflight(ctx context.Context) error {
 		existing, _ = in.observeCluster(ctx) // the controller may be stopped; see recheck
 	}
 	var refused []string
+	findings := make([][]string, len(in.hosts))
 	for i, h := range in.hosts {
 		var problems []string
 		if errs[i] != nil {
@@ -48,10 +49,12 @@ func (in *Installer) preflight(ctx context.Context) error {
 		} else {
 			problems = in.problemsOf(h, existing, errs[0] == nil)
 		}
-		if !in.printFindings(h, problems) {
+		var ready bool
+		if findings[i], ready = findingsOf(h, problems); !ready {
 			refused = append(refused, h.target)
 		}
 	}
+	in.printFindings(findings)
 	if len(refused) > 0 {
 		return apierror.New(v1.FailInvalidRequest, "Cannot install on %s. Nothing was changed.",
 			strings.Join(refused, ", ")).Fix("Fix the failures above, and run the command again.")

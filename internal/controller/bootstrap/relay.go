@@ -9,17 +9,23 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // relayTransport sends API requests through the remote shell to Relay on the first host. The API port
 // therefore does not have to be reachable, and root's token never leaves that host.
-type relayTransport struct{ installer *Installer }
+type relayTransport struct {
+	installer *Installer
+	// mu allows one request at a time. Each is a login and a process on the first host: sshd drops more than ten
+	// concurrent logins by default, and the load can make the leader on a small host lose its lease.
+	mu sync.Mutex
+}
 
 // RoundTrip implements http.RoundTripper. It repeats a request that was not executed because there was no leader,
 // which happens when the installation overloads a small host.
-func (t relayTransport) RoundTrip(r *http.Request) (response *http.Response, err error) {
+func (t *relayTransport) RoundTrip(r *http.Request) (response *http.Response, err error) {
 	var request bytes.Buffer
 	if err := r.Write(&request); err != nil {
 		return nil, err
@@ -35,8 +41,10 @@ func (t relayTransport) RoundTrip(r *http.Request) (response *http.Response, err
 	return response, err
 }
 
-func (t relayTransport) send(r *http.Request, request []byte) (*http.Response, error) {
-	out, err := t.installer.run(r.Context(), t.installer.first(), "holdfast-controller cluster relay", request)
+func (t *relayTransport) send(r *http.Request, request []byte) (*http.Response, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out, err := t.installer.run(r.Context(), t.installer.first(), "nice holdfast-controller cluster relay", request)
 	if err != nil {
 		return nil, errors.New(describe(err))
 	}

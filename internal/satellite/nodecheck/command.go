@@ -58,6 +58,8 @@ func Main(st daemon.Streams, args []string, load func([]string) (*config.Satelli
 		defaults := config.DefaultController()
 		options.Ports = append(options.Ports, defaults.HTTP.Port, defaults.HTTPS.Port, memberPort)
 	}
+	// After a plain 'su', PATH omits the directories in which the satellite's service finds the tools.
+	_ = os.Setenv("PATH", os.Getenv("PATH")+":/usr/local/sbin:/usr/sbin:/sbin") // fails only for invalid names
 	report := Run(context.Background(), oshost.New(), options)
 	report.Cluster, report.InvitedBy = membership.Cluster, membership.TokenIssuer
 	report.Resources = len(membership.Resources)

@@ -86,7 +86,7 @@ func (c *checker) checkClock(ctx context.Context) {
 
 // checkLVMFilter checks that the host's own LVM commands skip DRBD devices. Holdfast's commands always do.
 func (c *checker) checkLVMFilter(ctx context.Context) {
-	// The command fails on versions that lack one of the settings, but still prints the other.
+	// The command fails on versions without one of the settings, but still prints the other.
 	out, err := c.output(ctx, "lvmconfig", "--typeconfig", "full", "devices/global_filter", "devices/use_devicesfile")
 	usesDevicesFile := strings.Contains(out, "use_devicesfile=1") &&
 		c.read(ctx, "/etc/lvm/devices/system.devices") != ""
