@@ -88,7 +88,11 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 			return a.reportResult(nil, Exitf(ExitArgs, "Error: '%s' does not support --dry-run; nothing was done",
 				prog))
 		}
-		return a.reportResult(nil, cmd.RunVerbatim(ctx, &a.Env, rest))
+		err := cmd.RunVerbatim(ctx, &a.Env, rest)
+		if err == nil && (slices.Equal(rest, []string{"--help"}) || slices.Equal(rest, []string{"-h"})) {
+			fmt.Fprint(a.Env.Out, examplesHelp(a.Prog, cmd))
+		}
+		return a.reportResult(nil, err)
 	}
 	if cmd.Run == nil {
 		return a.runGroup(cmd, prog, rest)
@@ -187,7 +191,8 @@ func (a *App) runGroup(cmd *Command, prog string, rest []string) int {
 
 func (a *App) help() string {
 	text := globalSpec(a.Prog, true).Help(a.Env.Width)
-	return text + "\n" + strings.TrimPrefix(groupHelp(a.Prog, &Command{Sub: a.Commands}, a.Env.Width), "")
+	root := &Command{Sub: a.Commands, Examples: []string{"status", "resource list", "resource create --help"}}
+	return text + "\n" + groupHelp(a.Prog, root, a.Env.Width)
 }
 
 // withCommandList appends the list of commands to the usage text of an error in the global options.

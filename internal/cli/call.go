@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -26,9 +27,8 @@ type Call struct {
 	Args *args.Values
 	// Path is the command's full name.
 	Path []string
-	// PlacementFirst prints the placer's decisions before the rest of a plan. It is for commands that mainly
-	// report placement.
-	PlacementFirst bool
+	// PlacementOnly reduces the plan of a dry run to the placer's decisions, warnings and errors.
+	PlacementOnly bool
 
 	globalValues *args.Values // the parsed global options, from which Globals is built
 	conf         config
@@ -174,7 +174,13 @@ func (c *Call) token() (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("cannot read the token file named by %s: %w", client.TokenFileEnv, err)
 		}
-		return client.ParseToken(text), nil
+		token := client.ParseToken(text)
+		if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
+			c.tokenFileErr = fmt.Errorf("the token file %s, named by %s, does not contain exactly one token",
+				name, client.TokenFileEnv)
+			return "", nil
+		}
+		return token, nil
 	}
 	text, err := c.Env.Files.Read(strings.TrimPrefix(client.TokenFile, "/"))
 	if os.IsNotExist(err) || os.IsPermission(err) {

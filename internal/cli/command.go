@@ -151,16 +151,33 @@ func groupHelp(prog string, c *Command, width int) string {
 			b.WriteString(args.Wrap(s.Short, width-2, "        ") + "\n")
 		}
 	}
-	return b.String()
+	binary, _, _ := strings.Cut(prog, " ")
+	return b.String() + examplesHelp(binary, c)
+}
+
+// examplesOf returns a command's examples or, if it has none, one for each of its first subcommands.
+func examplesOf(c *Command) []string {
+	if len(c.Examples) > 0 {
+		return c.Examples
+	}
+	const limit = 3
+	var examples []string
+	for _, sub := range c.Sub {
+		if own := examplesOf(sub); len(own) > 0 && len(examples) < limit {
+			examples = append(examples, own[0])
+		}
+	}
+	return examples
 }
 
 // examplesHelp returns the section of a command's help that shows its examples, or "" if it has none.
 func examplesHelp(binary string, c *Command) string {
-	if len(c.Examples) == 0 {
+	examples := examplesOf(c)
+	if len(examples) == 0 {
 		return ""
 	}
 	prefix := "\n  " + binary + " "
-	return "\nexamples:" + prefix + strings.Join(c.Examples, prefix) + "\n"
+	return "\nexamples:" + prefix + strings.Join(examples, prefix) + "\n"
 }
 
 // label returns a command's name with its aliases.

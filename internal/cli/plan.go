@@ -15,12 +15,32 @@ func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 	if c.Globals.MachineReadable {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
-	if c.PlacementFirst {
-		if err := c.showPlacement(p.Placement); err != nil {
-			return err
-		}
-		c.Printf("\n")
+	show := c.showFullPlan
+	if c.PlacementOnly {
+		show = c.showPlacementAndProblems
 	}
+	if err := show(p); err != nil {
+		return err
+	}
+	if v1.HasError(p.Messages) {
+		return &Exit{Code: ExitAPI}
+	}
+	return nil
+}
+
+func (c *Call) showPlacementAndProblems(p *v1.Plan) error {
+	if err := c.showPlacement(p.Placement); err != nil {
+		return err
+	}
+	for _, rc := range p.Messages {
+		if rc.RetCode.IsError() || rc.RetCode.IsWarning() {
+			c.ShowReply(rc)
+		}
+	}
+	return nil
+}
+
+func (c *Call) showFullPlan(p *v1.Plan) error {
 	c.Printf("%s\n", c.Paint("DRY RUN: nothing was changed", table.Yellow))
 	for _, rc := range p.Messages {
 		c.ShowReply(rc)
@@ -33,18 +53,10 @@ func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 		c.ShowNodePlan(n)
 	}
 	c.showRedundancyChanges(p.Redundancy)
-	if !c.PlacementFirst {
-		if len(p.Placement) > 0 {
-			c.Printf("\n")
-		}
-		if err := c.showPlacement(p.Placement); err != nil {
-			return err
-		}
+	if len(p.Placement) > 0 {
+		c.Printf("\n")
 	}
-	if v1.HasError(p.Messages) {
-		return &Exit{Code: ExitAPI}
-	}
-	return nil
+	return c.showPlacement(p.Placement)
 }
 
 func (c *Call) showPlanChanges(changes []v1.PlanChange) {

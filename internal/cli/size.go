@@ -41,6 +41,10 @@ func ParseSize(text, unit string) (int64, error) {
 	if n == "" {
 		return 0, fmt.Errorf("'%s' is not a valid size; use a number with a unit, such as 500M or 10GiB", text)
 	}
+	if strings.HasPrefix(suffix, ".") {
+		return 0, fmt.Errorf("'%s' is not a valid size: use a whole number and a smaller unit, such as 1536M for 1.5G",
+			text)
+	}
 	if suffix == "" {
 		suffix = unit
 	}

@@ -73,7 +73,7 @@ func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 				r.wantStatus(want)
 				if want != http.StatusOK &&
 					(r.header.Get("WWW-Authenticate") == "" ||
-						!strings.Contains(string(r.body), "linstor token create")) {
+						!strings.Contains(string(r.body), "holdfast token create")) {
 					t.Errorf("%s does not say how to authenticate: %v %s", endpoint, r.header, r.body)
 				}
 			}

@@ -85,10 +85,12 @@ func manPage(t *testing.T, d daemon) string {
 		out += roff(line) + "\n.br\n"
 	}
 	out += ".SH DESCRIPTION\n" + readText(t, "testdata/"+d.binary+".8") + ".SH OPTIONS\n"
+	options, example, _ := strings.Cut(options, "\nexample:\n")
 	for line := range strings.Lines(options) {
 		name, help, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		out += ".TP\n.B " + roff(name) + "\n" + roff(help) + "\n"
 	}
+	out += ".SH EXAMPLE\n" + roff(example) + "\n"
 	out += ".SH CONFIGURATION\nThe configuration file is\n.IR " + config.DefaultDir + "/" + d.file + " .\n" +
 		roff(precedence) + "\n"
 	effective, _ := d.keys()

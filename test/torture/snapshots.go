@@ -267,7 +267,7 @@ func (w *worker) acknowledgeFailedRollback(ctx context.Context, res *resource) (
 		return err
 	})
 	for _, alert := range status.Alerts {
-		safety, ok := strings.CutPrefix(alert.Command, "linstor snapshot delete "+res.name+" ")
+		safety, ok := strings.CutPrefix(alert.Command, "holdfast snapshot delete "+res.name+" ")
 		if ok && strings.Contains(alert.Message, "rollback") {
 			return true, errors.Join(err, w.removeSnapshot(ctx, res.name, safety))
 		}

@@ -69,7 +69,7 @@ func (p *parser) run() error {
 		return err
 	}
 	if len(p.unknown) > 0 {
-		return fmt.Errorf("unrecognized arguments: %s", strings.Join(p.unknown, " "))
+		return fmt.Errorf("unrecognized arguments: %s%s", strings.Join(p.unknown, " "), p.spec.suggest(p.unknown[0]))
 	}
 	return p.finish()
 }

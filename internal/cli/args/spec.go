@@ -3,6 +3,8 @@ package args
 import (
 	"slices"
 	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/spelling"
 )
 
 // Spec declares the arguments of one command.
@@ -85,6 +87,20 @@ func (s *Spec) findExact(name string) *Arg {
 		}
 	}
 	return nil
+}
+
+// suggest returns a question that names the long option of which word is probably a misspelling, or "".
+func (s *Spec) suggest(word string) (question string) {
+	name, _, _ := strings.Cut(word, "=")
+	best := 3 // swapping two letters counts as two edits
+	for _, a := range s.args {
+		for _, n := range a.Names {
+			if d := spelling.Distance(name, n, best); d < best && strings.HasPrefix(n, "--") && !a.Hidden {
+				question, best = " (did you mean '"+n+"'?)", d
+			}
+		}
+	}
+	return question
 }
 
 // matchAbbreviation returns the options that an abbreviated long option matches.

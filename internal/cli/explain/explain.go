@@ -52,7 +52,7 @@ func placement() *cli.Command {
 			// This is a dry run, so the name is only a placeholder.
 			req.ResourceDefinitionName = "explain"
 			req.Partial = true
-			c.Globals.DryRun, c.PlacementFirst = true, true
+			c.Globals.DryRun, c.PlacementOnly = true, true
 			api, err := c.API()
 			if err != nil {
 				return err

@@ -39,8 +39,8 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	}
 	nodes := c.Args.List("node_name")
 	if len(nodes) == 0 {
-		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; "+
-			"name the nodes or use --auto-place", c.Prog())
+		return cli.Usagef("%s resource create: error: too few arguments: '%s' is taken as the resource; "+
+			"put the nodes before the resource, or use --auto-place", c.Prog(), name)
 	}
 	base, err := requestTemplate(c)
 	if err != nil {

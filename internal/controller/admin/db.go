@@ -242,7 +242,8 @@ func (d dbCommand) importDocument(ctx context.Context, in io.Reader) error {
 	if r.SafeModeReason != "" {
 		fmt.Fprintf(d.Out,
 			"The controller will start in safe mode: %s.\nStart it, "+
-				"review the pending changes with 'linstor controller compare', then run that command with --confirm.\n",
+				"review the pending changes with 'holdfast controller compare', then run that command with "+
+				"--confirm.\n",
 			r.SafeModeReason)
 	}
 	return nil

@@ -120,7 +120,7 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 	c := &conversion{tables: t, tx: tx, names: displayNamesOf(t), props: propsOf(t)}
 	if !strings.HasPrefix(d.Version, testedVersion+".") {
 		c.addFinding("LINSTOR "+d.Version, "the conversion has been verified for version "+testedVersion+" only",
-			"Review the output of 'linstor controller compare' carefully before you confirm. "+
+			"Review the output of 'holdfast controller compare' carefully before you confirm. "+
 				"It is safer to upgrade LINSTOR to "+testedVersion+" first.")
 	}
 	for _, step := range []func() error{c.convertController, c.convertNodes, c.convertPools, c.convertGroups,

@@ -264,7 +264,7 @@ var (
 	// ErrLeaseExpired is returned by CheckCurrent and CanInstruct until the lease is acquired again.
 	ErrLeaseExpired = errors.New("the database lease has expired and could not be renewed")
 	errSafeMode     = errors.New("the controller is in safe mode because its database may be incomplete, " +
-		"so it changes nothing on the nodes: review and confirm the pending changes with 'linstor controller " +
+		"so it changes nothing on the nodes: review and confirm the pending changes with 'holdfast controller " +
 		"compare', or restore a newer database backup")
 )
 

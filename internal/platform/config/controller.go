@@ -196,4 +196,5 @@ func (c *Controller) Usage(w io.Writer) {
 
 `)
 	c.writeOptions(w)
+	fmt.Fprint(w, "\nexample:\n  holdfast-controller db export /root/cluster.json\n")
 }

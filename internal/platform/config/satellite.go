@@ -149,6 +149,7 @@ func (s *Satellite) Usage(w io.Writer) {
 
 `)
 	s.writeOptions(w)
+	fmt.Fprint(w, "\nexample:\n  holdfast-satellite status\n")
 }
 
 func (s *Satellite) buildFields() []*field {

@@ -25,7 +25,7 @@ func (s *Switchover) nodesOf(w *model.World) ([]node, error) {
 		if _, ok := w.Nodes.Get(name); !ok {
 			return nil, apierror.New(v1.FailNotFoundNode,
 				"Option --without names the node %q, which is not in the cluster.", name).
-				Fix("See 'linstor node list'.")
+				Fix("See 'holdfast node list'.")
 		}
 	}
 	var out []node

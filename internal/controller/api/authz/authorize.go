@@ -50,7 +50,7 @@ func accessDeniedError(format string, args ...any) *apierror.Error {
 func Unauthenticated(why string) *apierror.Error {
 	return accessDeniedError("Authentication required.").Because("%s", why).
 		Fix(`On the controller host, root can use the command line without further setup (use sudo). ` +
-			`For a browser or any other user, create a token there with 'linstor token create NAME'. ` +
+			`For a browser or any other user, create a token there with 'holdfast token create NAME'. ` +
 			`Paste it into the web UI, store it in the file named by LS_BEARER_TOKEN_FILE, ` +
 			`or store it in /var/lib/linstor.d/auth.json as {"token": "..."}.`).
 		WithStatus(statusUnauthorized)

@@ -21,7 +21,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 	world := s.cfg.Engine.World()
 	if world.ControllerStatus().SafeModeReason != "" {
 		fmt.Fprintln(w, "warning: the controller is in safe mode and changes nothing on the nodes until an operator "+
-			"confirms: see 'linstor status'")
+			"confirms: see 'holdfast status'")
 	}
 	if world.ControllerStatus().Unauthenticated {
 		fmt.Fprintln(w, "warning: authentication is disabled; any client that reaches this controller's API can "+

@@ -214,7 +214,7 @@ func TestVanishedSnapshot(t *testing.T) {
 			t.Errorf("per-node snapshots = %+v", s.Snapshots)
 		}
 		alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts
-		if len(alerts) != 2 || alerts[0].Command != "linstor snapshot delete aa s1 -n n2" {
+		if len(alerts) != 2 || alerts[0].Command != "holdfast snapshot delete aa s1 -n n2" {
 			t.Errorf("alerts = %+v", alerts)
 		}
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"})

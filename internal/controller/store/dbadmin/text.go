@@ -50,7 +50,7 @@ func (r Report) summary() string {
 		return "data is missing"
 	}
 	if slices.ContainsFunc(r.Unresolved, Problem.requiresSafeMode) {
-		return "readable; the controller stays in safe mode until you review 'linstor controller compare' and confirm"
+		return "readable; the controller stays in safe mode until you review 'holdfast controller compare' and confirm"
 	}
 	return "some records are damaged and are not used; 'db repair' acknowledges them"
 }
@@ -71,7 +71,7 @@ func (r RepairResult) WriteText(w io.Writer) error {
 	}
 	writeList(&b, "Done", r.Done)
 	writeList(&b, "Acknowledged (kept in quarantine)", lines(r.Acknowledged))
-	writeList(&b, "Safe mode remains active until 'linstor controller compare --confirm'", lines(r.SafeMode))
+	writeList(&b, "Safe mode remains active until 'holdfast controller compare --confirm'", lines(r.SafeMode))
 	_, err := b.WriteTo(w)
 	return err
 }

@@ -30,7 +30,7 @@ func (d *DB) checkFile(ctx context.Context) error {
 				d.fileInfo.Size(), info.Size()).
 			Fix("Stop the controller and restore the file from a backup. If there is no backup, " +
 				"restart the controller: it loads the records that are still readable and stays in safe mode " +
-				"until you confirm the differences with 'linstor controller compare --confirm'.")
+				"until you confirm the differences with 'holdfast controller compare --confirm'.")
 	}
 	d.fileInfo = info
 	return nil

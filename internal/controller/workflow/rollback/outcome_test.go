@@ -28,7 +28,7 @@ func waitingRollback(t *testing.T) (*clustertest.Cluster, string) {
 		c.Close()
 		t.Fatalf("alert = %+v", alert)
 	}
-	return c, strings.TrimPrefix(alert.Command, "linstor snapshot rollback aa ")
+	return c, strings.TrimPrefix(alert.Command, "holdfast snapshot rollback aa ")
 }
 
 func TestRollbackWaitsForAnOfflineNode(t *testing.T) {
@@ -73,7 +73,7 @@ func TestFailedRollbackIsStoredAndShown(t *testing.T) {
 		time.Sleep(2 * time.Minute) // simulated time
 		c.ExpectData("aa", "after", "n2")
 		alert, ok := c.AlertAbout("rollback of aa to snapshot s1 failed")
-		if !ok || alert.Command != "linstor snapshot delete aa "+safety {
+		if !ok || alert.Command != "holdfast snapshot delete aa "+safety {
 			t.Fatalf("alert = %+v", alert)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/aa/snapshots/"+safety, nil)
@@ -132,7 +132,7 @@ func stuckRollback(t *testing.T) (c *clustertest.Cluster, safety string) {
 		c.Close()
 		t.Fatalf("alerts = %+v", cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts)
 	}
-	return c, strings.TrimPrefix(alert.Command, "linstor snapshot rollback aa ")
+	return c, strings.TrimPrefix(alert.Command, "holdfast snapshot rollback aa ")
 }
 
 func TestRollbackWithStuckReplicasCanBeCanceled(t *testing.T) {

@@ -67,10 +67,10 @@ func spawnResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func checkSpawn(g *model.Group, in *v1.ResourceGroupSpawn) error {
 	if len(g.Volumes) > 0 && len(in.VolumeSizes) != len(g.Volumes) && !in.Partial {
 		return apierror.New(v1.FailInvalidVolumeSizes,
-			"Resource group '%s' has %d volume groups, but %d sizes were given.",
-			g.Name, len(g.Volumes), len(in.VolumeSizes)).
+			"The number of volume sizes is %d, but resource group '%s' needs %d.",
+			len(in.VolumeSizes), g.Name, len(g.Volumes)).
 			Because("field 'volume_sizes' must have one size for each volume group").
-			Fix("Specify %d sizes, or request a partial spawn.", len(g.Volumes)).Ref("RscGrp", g.Name)
+			Fix("Specify a size, such as 10G, for each volume, or request a partial spawn.").Ref("RscGrp", g.Name)
 	}
 	if n := len(in.VolumePassphrases); n > 0 && n != len(in.VolumeSizes) {
 		return apierror.New(v1.FailInvalidRequest, "%d passphrases were given for %d volumes.", n, len(in.VolumeSizes)).

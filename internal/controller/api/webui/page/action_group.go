@@ -136,7 +136,7 @@ func addGroupAction() Action {
 				Method:  "POST",
 				Path:    "/v1/resource-groups",
 				Body:    v1.ResourceGroup{Name: n, SelectFilter: filter},
-				Command: commandLine(append([]string{"linstor", "resource-group", "create", n}, args...)...),
+				Command: commandLine(append([]string{"holdfast", "resource-group", "create", n}, args...)...),
 			}, checkRequired(v, "name")
 		},
 	}
@@ -160,7 +160,7 @@ func changeGroupAction() Action {
 				Method: "PUT",
 				Path:   apiPath("resource-groups", v.Get("group")),
 				Body:   v1.ResourceGroupModify{SelectFilter: filter},
-				Command: commandLine(append([]string{"linstor", "resource-group", "modify", v.Get("group")},
+				Command: commandLine(append([]string{"holdfast", "resource-group", "modify", v.Get("group")},
 					args...)...),
 			}, nil
 		},
@@ -213,7 +213,7 @@ func deleteGroupAction() Action {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-groups", v.Get("group")),
-				Command: commandLine("linstor", "resource-group", "delete", v.Get("group")),
+				Command: commandLine("holdfast", "resource-group", "delete", v.Get("group")),
 			}, nil
 		},
 	}
@@ -234,7 +234,7 @@ func moveToGroupAction() Action {
 				Method: "PUT",
 				Path:   apiPath("resource-definitions", v.Get("volume")),
 				Body:   v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
-				Command: commandLine("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group",
+				Command: commandLine("holdfast", "resource-definition", "modify", v.Get("volume"), "--resource-group",
 					v.Get("group")),
 			}, checkRequired(v, "group")
 		},
@@ -254,7 +254,7 @@ func adjustGroupAction() Action {
 				Method:  "POST",
 				Path:    apiPath("resource-groups", v.Get("group"), "adjust"),
 				Body:    v1.ResourceGroupAdjust{},
-				Command: commandLine("linstor", "resource-group", "adjust", v.Get("group")),
+				Command: commandLine("holdfast", "resource-group", "adjust", v.Get("group")),
 			}, nil
 		},
 	}

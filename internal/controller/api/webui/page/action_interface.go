@@ -33,7 +33,7 @@ func addInterfaceAction() Action {
 				Method:  "POST",
 				Path:    apiPath("nodes", v.Get("node"), "net-interfaces"),
 				Body:    v1.NetInterface{Name: n, Address: addr},
-				Command: commandLine("linstor", "node", "interface", "create", v.Get("node"), n, addr),
+				Command: commandLine("holdfast", "node", "interface", "create", v.Get("node"), n, addr),
 			}, checkRequired(v, "name", "address")
 		},
 	}
@@ -63,7 +63,7 @@ func changeInterfaceAction() Action {
 				Method: "PUT",
 				Path:   apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
 				Body:   v1.NetInterface{Name: v.Get("interface"), Address: addr},
-				Command: commandLine("linstor", "node", "interface", "modify", v.Get("node"), v.Get("interface"),
+				Command: commandLine("holdfast", "node", "interface", "modify", v.Get("node"), v.Get("interface"),
 					"--ip", addr),
 			}, checkRequired(v, "address")
 		},
@@ -80,7 +80,7 @@ func deleteInterfaceAction() Action {
 		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("node"), hiddenField("interface")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
-				Command: commandLine("linstor", "node", "interface", "delete", v.Get("node"), v.Get("interface"))}, nil
+				Command: commandLine("holdfast", "node", "interface", "delete", v.Get("node"), v.Get("interface"))}, nil
 		},
 	}
 }

@@ -55,7 +55,7 @@ func maintenanceAction(end bool) Action {
 			body, value = v1.NodeModify{DeleteProps: []string{keyAutoplaceTarget, keyAllowEviction}}, nil
 		}
 		set := func(key string) string {
-			return commandLine(append([]string{"linstor", "node", "set-property", v.Get("node"), key}, value...)...)
+			return commandLine(append([]string{"holdfast", "node", "set-property", v.Get("node"), key}, value...)...)
 		}
 		return Call{
 			Method:  "PUT",
@@ -80,7 +80,7 @@ func nodeAction(name, button, title, text, method, path, subcommand string) Acti
 			return Call{
 				Method:  method,
 				Path:    p,
-				Command: commandLine("linstor", "node", subcommand, v.Get("node")),
+				Command: commandLine("holdfast", "node", subcommand, v.Get("node")),
 			}, nil
 		}}
 }
@@ -137,7 +137,7 @@ func addNodeAction() Action {
 						SatelliteEncryptionType: "PLAIN",
 					}},
 				},
-				Command: commandLine("linstor", "node", "create", n, addr),
+				Command: commandLine("holdfast", "node", "create", n, addr),
 			}, checkRequired(v, "name", "address")
 		}}
 }

@@ -57,7 +57,7 @@ func restoreBackupAction() Action {
 				Method: "POST",
 				Path:   apiPath("remotes", v.Get("remote"), "backups", "restore"),
 				Body:   v1.BackupRestore{SrcRscName: source, TargetRscName: n, NodeName: v.Get("node")},
-				Command: commandLine("linstor", "backup", "restore", v.Get("remote"), v.Get("node"), n,
+				Command: commandLine("holdfast", "backup", "restore", v.Get("remote"), v.Get("node"), n,
 					"--resource", source),
 			}, checkRequired(v, "remote", "source", "name", "node")
 		},
@@ -106,7 +106,7 @@ func addBucketAction() Action {
 					AccessKey:  get("key"),
 					SecretKey:  get("secret"),
 				},
-				Command: commandLine("linstor", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"),
+				Command: commandLine("holdfast", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"),
 					get("region"), get("key")),
 			}, checkRequired(v, "name", "endpoint", "bucket", "region", "key", "secret")
 		},
@@ -124,7 +124,7 @@ func addScheduleAction() Action {
 		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
 			full, incremental := strings.TrimSpace(v.Get("full")), strings.TrimSpace(v.Get("incremental"))
-			args := []string{"linstor", "schedule", "create", n, full}
+			args := []string{"holdfast", "schedule", "create", n, full}
 			if incremental != "" {
 				args = append(args, "--incremental-cron", incremental)
 			}
@@ -178,7 +178,7 @@ func toggleScheduleAction(verb, label, text string) Action {
 			return []Field{hiddenField("volume"), schedule, remoteField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			args := []string{"linstor", "backup", "schedule", verb, v.Get("remote"), v.Get("schedule")}
+			args := []string{"holdfast", "backup", "schedule", verb, v.Get("remote"), v.Get("schedule")}
 			if n := v.Get("volume"); n != "" {
 				args = append(args, "--rd", n)
 			}
@@ -206,7 +206,7 @@ func verifyBackupAction() Action {
 				Method: "POST",
 				Path:   apiPath("remotes", v.Get("remote"), "backups", "verify"),
 				Body:   v1.BackupVerify{RscName: v.Get("volume"), Restore: true},
-				Command: commandLine("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"),
+				Command: commandLine("holdfast", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"),
 					"--restore"),
 			}, nil
 		},
@@ -227,7 +227,7 @@ func abortBackupAction() Action {
 				Method:  "POST",
 				Path:    apiPath("remotes", v.Get("remote"), "backups", "abort"),
 				Body:    v1.BackupAbort{RscName: v.Get("volume")},
-				Command: commandLine("linstor", "backup", "abort", v.Get("remote"), v.Get("volume")),
+				Command: commandLine("holdfast", "backup", "abort", v.Get("remote"), v.Get("volume")),
 			}, nil
 		},
 	}
@@ -246,7 +246,7 @@ func deleteRemoteAction() Action {
 			return Call{
 				Method:  "DELETE",
 				Path:    "/v1/remotes?remote_name=" + url.QueryEscape(v.Get("remote")),
-				Command: commandLine("linstor", "remote", "delete", v.Get("remote")),
+				Command: commandLine("holdfast", "remote", "delete", v.Get("remote")),
 			}, nil
 		},
 	}
@@ -264,7 +264,7 @@ func deleteScheduleAction() Action {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("schedules", v.Get("schedule")),
-				Command: commandLine("linstor", "schedule", "delete", v.Get("schedule")),
+				Command: commandLine("holdfast", "schedule", "delete", v.Get("schedule")),
 			}, nil
 		},
 	}

@@ -44,13 +44,13 @@ func addReplicaAction() Action {
 				additional := v1.FlexInt(1)
 				return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "autoplace"),
 					Body:    v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: &additional}},
-					Command: commandLine("linstor", "resource", "create", volume, "--auto-place", "+1")}, nil
+					Command: commandLine("holdfast", "resource", "create", volume, "--auto-place", "+1")}, nil
 			}
 			return Call{
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", volume, "resources", node, "make-available"),
 				Body:    v1.ResourceMakeAvailable{Diskful: true},
-				Command: commandLine("linstor", "resource", "make-available", node, volume, "--diskful"),
+				Command: commandLine("holdfast", "resource", "make-available", node, volume, "--diskful"),
 			}, nil
 		},
 	}
@@ -75,7 +75,7 @@ func makeDisklessAction() Action {
 				Method: "PUT",
 				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk",
 					"diskless"),
-				Command: commandLine("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"),
+				Command: commandLine("holdfast", "resource", "toggle-disk", v.Get("node"), v.Get("volume"),
 					"--diskless"),
 			}, nil
 		},
@@ -95,7 +95,7 @@ func removeReplicaAction() Action {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
-				Command: commandLine("linstor", "resource", "delete", v.Get("node"), v.Get("volume")),
+				Command: commandLine("holdfast", "resource", "delete", v.Get("node"), v.Get("volume")),
 			}, nil
 		},
 	}
@@ -139,7 +139,7 @@ func moveReplicaAction() Action {
 				Method: "PUT",
 				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk",
 					v.Get("node")),
-				Command: commandLine("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"),
+				Command: commandLine("holdfast", "resource", "toggle-disk", v.Get("to"), v.Get("volume"),
 					"--migrate-from",
 					v.Get("node")),
 			}, checkRequired(v, "to")

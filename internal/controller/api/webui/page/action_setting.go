@@ -116,7 +116,7 @@ func setPropertyAction() Action {
 					})
 			}
 			o := propOwnerOf(v)
-			args := []string{"linstor", o.noun, "set-property"}
+			args := []string{"holdfast", o.noun, "set-property"}
 			if strings.HasPrefix(value, "-") {
 				args = append(args, "--")
 			}
@@ -208,7 +208,7 @@ func passphraseAction(
 				Method:  method,
 				Path:    "/v1/encryption/passphrase",
 				Body:    body(v),
-				Command: "linstor encryption " + subcommand,
+				Command: "holdfast encryption " + subcommand,
 			}, invalid
 		},
 	}
@@ -264,7 +264,7 @@ func logLevelAction() Action {
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			log := v1.ControllerConfigLog{Level: v1.LogLevel(v.Get("level"))}
-			args := []string{"linstor", "controller", "set-log-level"}
+			args := []string{"holdfast", "controller", "set-log-level"}
 			if v.Get("where") == "all" {
 				log, args = v1.ControllerConfigLog{LevelGlobal: log.Level}, append(args, "--global")
 			}

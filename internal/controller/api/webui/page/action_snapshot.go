@@ -32,7 +32,7 @@ func takeSnapshotAction() Action {
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots"),
 				Body:    v1.Snapshot{Name: n},
-				Command: commandLine("linstor", "snapshot", "create", v.Get("volume"), n),
+				Command: commandLine("holdfast", "snapshot", "create", v.Get("volume"), n),
 			}, checkRequired(v, "name")
 		},
 	}
@@ -48,7 +48,7 @@ func multiSnapshotCall(name string, volumes []string) Call {
 		Method: "POST",
 		Path:   "/v1/actions/snapshot/multi",
 		Body:   body,
-		Command: commandLine(append([]string{"linstor", "snapshot", "create-multiple", name, "--resource_names"},
+		Command: commandLine(append([]string{"holdfast", "snapshot", "create-multiple", name, "--resource_names"},
 			volumes...)...),
 	}
 }
@@ -66,7 +66,7 @@ func deleteSnapshotAction() Action {
 			return Call{
 				Method:  "DELETE",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
-				Command: commandLine("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot")),
+				Command: commandLine("holdfast", "snapshot", "delete", v.Get("volume"), v.Get("snapshot")),
 			}, nil
 		},
 	}
@@ -86,7 +86,7 @@ func rollBackAction() Action {
 				Method:  "POST",
 				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")),
 				Body:    v1.SnapshotRollback{},
-				Command: commandLine("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot")),
+				Command: commandLine("holdfast", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot")),
 			}, nil
 		},
 	}
@@ -114,10 +114,11 @@ func cloneAction() Action {
 		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
 			return Call{
-					Method:  "POST",
-					Path:    apiPath("resource-definitions", v.Get("volume"), "clone"),
-					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
-					Command: commandLine("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v),
+					Method: "POST",
+					Path:   apiPath("resource-definitions", v.Get("volume"), "clone"),
+					Body:   v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
+					Command: commandLine("holdfast", "resource-definition", "clone", v.Get("volume"), n) +
+						nodeOption(v),
 				},
 				checkRequired(v, "name")
 		},
@@ -140,7 +141,7 @@ func backUpAction() Action {
 					Method: "POST",
 					Path:   apiPath("remotes", v.Get("remote"), "backups"),
 					Body:   v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
-					Command: commandLine("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) +
+					Command: commandLine("holdfast", "backup", "create", v.Get("remote"), v.Get("volume")) +
 						nodeOption(v),
 				},
 				checkRequired(v, "remote")

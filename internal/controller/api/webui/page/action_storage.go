@@ -45,7 +45,7 @@ func createPoolAction() Action {
 				deviceNode, path, _ := strings.Cut(d, ":")
 				node, devices = deviceNode, append(devices, path)
 			}
-			args := append([]string{"linstor", "physical-storage", "create-device-pool",
+			args := append([]string{"holdfast", "physical-storage", "create-device-pool",
 				strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
 			return Call{
 				Method: "POST",
@@ -113,6 +113,6 @@ func deletePoolAction() Action {
 		Fields: func(Facts, url.Values) []Field { return []Field{hiddenField("node"), hiddenField("pool")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool")),
-				Command: commandLine("linstor", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
+				Command: commandLine("holdfast", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
 		}}
 }

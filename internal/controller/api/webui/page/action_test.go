@@ -30,30 +30,32 @@ func TestCalls(t *testing.T) {
 		"one volume": {"grow", url.Values{
 			"volume": {"web"},
 			"size":   {"2G"},
-		}, []string{"linstor volume-definition set-size web 0 2GiB"}},
+		}, []string{"holdfast volume-definition set-size web 0 2GiB"}},
 		"several volumes": {"grow", url.Values{
 			"volume": {"web", "mail"},
 			"size":   {"2G"},
-		}, []string{"linstor volume-definition set-size web 0 2GiB", "linstor volume-definition set-size mail 0 2GiB"}},
+		}, []string{
+			"holdfast volume-definition set-size web 0 2GiB", "holdfast volume-definition set-size mail 0 2GiB",
+		}},
 		"multi-volume snapshot": {"take-snapshot", url.Values{
 			"volume": {"web", "mail"},
 			"name":   {"s"},
-		}, []string{"linstor snapshot create-multiple s --resource_names web mail"}},
+		}, []string{"holdfast snapshot create-multiple s --resource_names web mail"}},
 		"disks by node": {"create-pool", url.Values{
 			"device": {"a:/dev/sdb", "b:/dev/sdb", "a:/dev/sdc"},
 			"name":   {"ssd"},
 			"kind":   {"LVM_THIN"},
 		}, []string{
-			"linstor physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd " +
+			"holdfast physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd " +
 				"--storage-pool ssd",
-			"linstor physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd",
+			"holdfast physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd",
 		}},
 		"duplicate volume": {"add-replica", url.Values{"volume": {"web", "WEB"}},
-			[]string{"linstor resource create web --auto-place +1"}},
+			[]string{"holdfast resource create web --auto-place +1"}},
 		"quoted": {"grow", url.Values{
 			"volume": {"a'; $(reboot)"},
 			"size":   {"2G"},
-		}, []string{`linstor volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
+		}, []string{`holdfast volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
 		"option as a name": {"delete-volume", url.Values{"volume": {"--controllers=evil.example"}},
 			[]string{""}},
 		"option in a list": {"create-pool", url.Values{
@@ -65,13 +67,13 @@ func TestCalls(t *testing.T) {
 		"option as a value": {"set-property", url.Values{
 			"key":   {"StorDriver/LvcreateOptions"},
 			"value": {"-K"},
-		}, []string{"linstor controller set-property -- StorDriver/LvcreateOptions -K"}},
+		}, []string{"holdfast controller set-property -- StorDriver/LvcreateOptions -K"}},
 		"settings": {"set-property", url.Values{
 			"on":     {"volume"},
 			"volume": {"web", "mail"},
 			"key":    {"Aux/team"},
-		}, []string{"linstor resource-definition set-property web Aux/team",
-			"linstor resource-definition set-property mail Aux/team"}},
+		}, []string{"holdfast resource-definition set-property web Aux/team",
+			"holdfast resource-definition set-property mail Aux/team"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -43,7 +43,7 @@ func spawnAction() Action {
 					ResourceDefinitionName: strings.TrimSpace(v.Get("name")),
 					VolumeSizes:            []int64{kib},
 				},
-				Command: commandLine("linstor", "resource-group", "spawn-resources", v.Get("group"),
+				Command: commandLine("holdfast", "resource-group", "spawn-resources", v.Get("group"),
 					strings.TrimSpace(v.Get("name")), sizeArg(kib)),
 			}, invalid
 		}}
@@ -107,10 +107,11 @@ func growAction() Action {
 				number = "0"
 			}
 			return Call{
-				Method:  "PUT",
-				Path:    apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
-				Body:    v1.VolumeDefinitionModify{SizeKiB: &kib},
-				Command: commandLine("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib)),
+				Method: "PUT",
+				Path:   apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
+				Body:   v1.VolumeDefinitionModify{SizeKiB: &kib},
+				Command: commandLine("holdfast", "volume-definition", "set-size", v.Get("volume"), number,
+					sizeArg(kib)),
 			}, invalid
 		},
 	}
@@ -137,7 +138,7 @@ func deleteVolumeAction() Action {
 		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
-				Command: commandLine("linstor", "resource-definition", "delete", v.Get("volume"))}, nil
+				Command: commandLine("holdfast", "resource-definition", "delete", v.Get("volume"))}, nil
 		},
 	}
 }

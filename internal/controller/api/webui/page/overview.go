@@ -86,7 +86,7 @@ func alertRow(alert v1.Alert) AlertRow {
 }
 
 // backupCommand is the prefix of the command of an alert that a new backup resolves.
-const backupCommand = "linstor backup create "
+const backupCommand = "holdfast backup create "
 
 // alertAction returns the link to the page on which an alert can be resolved.
 func alertAction(alert v1.Alert, subject Link) Link {
@@ -205,15 +205,15 @@ func setupSteps(f Facts) []Step {
 			Done:    f.Status.Nodes.Online > 0,
 			Title:   "Add a node",
 			Text:    "Install the satellite on a host with disks, and register its address with the controller.",
-			Command: "linstor node create NAME ADDRESS",
+			Command: "holdfast node create NAME ADDRESS",
 			Action:  Link{"Add node", "/do/add-node"},
 		},
 		{
 			Done:  hasPools,
 			Title: "Add storage",
 			Text: "Create a storage pool from an unused disk. For an existing volume group or zpool, " +
-				"use 'linstor storage-pool create'.",
-			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin " +
+				"use 'holdfast storage-pool create'.",
+			Command: "holdfast physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin " +
 				"NAME /dev/DISK",
 			Action: Link{"Add storage", "/storage/disks"},
 		},
@@ -227,7 +227,7 @@ func firstVolumeStep(w *model.World) Step {
 	out := Step{
 		Title:   "Create the first volume",
 		Text:    "Volumes are spawned from a resource group, which determines their number of replicas.",
-		Command: "linstor resource-group spawn-resources GROUP VOLUME SIZE",
+		Command: "holdfast resource-group spawn-resources GROUP VOLUME SIZE",
 		Action:  Link{"New volume", "/do/spawn"},
 	}
 	storageNodes := map[string]bool{}
@@ -247,7 +247,7 @@ func firstVolumeStep(w *model.World) Step {
 	}
 	out.Text = "With storage on only one node, a volume can have only one replica. " +
 		"Create a resource group with one replica, and then create the volume from it."
-	out.Command = "linstor resource-group create single --place-count 1"
+	out.Command = "holdfast resource-group create single --place-count 1"
 	out.Action = Link{"New group with one replica",
 		"/do/add-group?name=single&replicas=1"}
 	return out
