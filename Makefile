@@ -171,6 +171,10 @@ release: export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" {print $$2}' go.m
 release: ## build packages, archives, images, charts, documentation, SBOMs and checksums for amd64 and arm64 into dist/
 	@case '$(VERSION)' in *-*) ;; *) grep -qxF '## $(VERSION)' CHANGELOG.md || \
 	  { echo 'CHANGELOG.md has no section "## $(VERSION)"; rename "## Unreleased" before you tag a release.' >&2; exit 1; } ;; esac
+	@# The images and charts are built last; without these checks, a missing tool would show only after all the compiling.
+	@for t in helm kubectl; do command -v $$t >/dev/null || { echo "A release needs $$t." >&2; exit 1; }; done
+	@command -v mmdebstrap >/dev/null && arch-test amd64 >/dev/null 2>&1 && arch-test arm64 >/dev/null 2>&1 || \
+	  { echo 'A release needs the packages mmdebstrap, arch-test and qemu-user-static, with binfmt_misc mounted.' >&2; exit 1; }
 	rm -rf dist .cache/images
 	@# The host's architecture is built last, so that bin/ ends up with binaries that run here.
 	@for a in $(filter-out $(ARCH),amd64 arm64) $(filter $(ARCH),amd64 arm64); do $(MAKE) packages dist components ARCH=$$a || exit 1; done

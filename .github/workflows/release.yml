@@ -28,8 +28,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
-      - name: Install mmdebstrap, which builds the images from Debian packages
-        run: sudo apt-get update && sudo apt-get install -y mmdebstrap debian-archive-keyring
+      - name: Install the tools that build the images of both architectures from Debian packages
+        run: sudo apt-get update && sudo apt-get install -y mmdebstrap debian-archive-keyring arch-test qemu-user-static
       - name: Build packages, archives, images and charts
         run: make release REGISTRY="$REGISTRY"
       - uses: docker/login-action@v3
