@@ -43,6 +43,10 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		e.send("PUT", "/v1/controller/comparison", "").wantStatus(500)
 		e.Node("n2").AllowConnections()
 		e.mustSend("PUT", "/v1/controller/comparison", "")
+		time.Sleep(time.Second) // simulated time, less than the backoff that the connections have reached
+		if nodes := cluster.Get[v1.ClusterStatus](e.Cluster, "/v1/status").Nodes; nodes.Online != 3 {
+			t.Errorf("nodes after the confirmation: %+v", nodes)
+		}
 		for _, node := range []string{"n1", "n2", "n3"} {
 			if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool {
 				return n.ConnectionStatus == "ONLINE" && !slices.Contains(n.Flags, "EVICTED")

@@ -88,8 +88,14 @@ func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 		}
 	}
 	if t.All {
-		for _, s := range m.sessions {
+		leftSafeMode := old.ControllerStatus().SafeModeReason != "" && now.ControllerStatus().SafeModeReason == ""
+		for key, s := range m.sessions {
 			s.markAll()
+			if leftSafeMode && !now.Online(key) {
+				// A new session connects immediately, instead of after the backoff.
+				s.stop()
+				delete(m.sessions, key)
+			}
 		}
 		m.signal()
 	}

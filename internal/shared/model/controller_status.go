@@ -65,12 +65,16 @@ func (tx *Tx) EnterSafeMode(kind, key, reason string) {
 
 // LeaveSafeMode resumes instructions to nodes and deletes the safe mode record. It resets the time since
 // which each node counts as offline, because it was safe mode, not the node, that kept the node from coming
-// online.
+// online. A node that has not connected yet becomes pending again, as after a start of the controller.
 func (tx *Tx) LeaveSafeMode(kind, key string) {
 	tx.status.SafeModeReason = ""
 	tx.record(kind, key, nil)
 	tx.touched.All = true
 	for _, st := range slices.Collect(tx.NodeStatus.All) {
+		if st.State == ConnOffline && st.Host == nil {
+			tx.NodeStatus.m.Delete(Key(st.Node))
+			continue
+		}
 		next := *st
 		next.Since = tx.Now
 		tx.SetNodeStatus(&next)
