@@ -175,8 +175,8 @@ func Plan(targets []Target, s *State) ([]layer.Step, error) {
 			return nil, apierror.New(v1.FailInvalidProp, "Cannot set the I/O limits of volume %d.", t.Volume).
 				Because("the node has no control groups with I/O limits: neither %s nor %s exists",
 					blkioPrefix+"*", cgroupRoot+"/*/io.max").
-				Fix("Enable the 'io' controller in %s/cgroup.subtree_control, "+
-					"or remove the sys/fs/blkio_throttle_* properties.", cgroupRoot)
+				Fix("Enable the 'io' controller with 'systemctl set-property system.slice IOAccounting=yes', " +
+					"or remove the sys/fs/blkio_throttle_* properties.")
 		}
 		if number := s.deviceNumbers[t.Path]; number != "" {
 			steps = append(steps, s.steps(t, number, want)...)
