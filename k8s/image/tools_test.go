@@ -18,8 +18,9 @@ func TestSatelliteTools(t *testing.T) {
 	// it does not run in pods.
 	hostOnly := []string{"drbd-reactorctl", "ip6tables", "iptables", "journalctl", "ping", "rpc.nfsd", "systemctl",
 		"systemd-run"}
-	// 'node check' runs these to inspect the host's own services and configuration, which a pod cannot see.
-	hostOnly = append(hostOnly, "firewall-cmd", "lvmconfig", "multipath", "timedatectl", "ufw")
+	// 'node check' runs these to inspect the host's own services and configuration, and its disks before an
+	// installation. A pod does neither.
+	hostOnly = append(hostOnly, "cmp", "firewall-cmd", "lvmconfig", "multipath", "timedatectl", "ufw")
 	commands := commandsIn(satelliteSource(t))
 	delete(commands, "adjust") // a subcommand of drbdadm, in a variable named argv
 	for _, known := range []string{"flock", "lvextend", "mkfs.xfs", "getent", "zpool"} {

@@ -5,14 +5,9 @@ package nodecheck
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
-	"github.com/holdfast-storage/holdfast/internal/satellite/provider/physical"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -107,31 +102,4 @@ func (c *checker) missingTool(command, pkg string) {
 	c.report.Results = append(c.report.Results, hostcheck.Result{
 		Name: command, Status: hostcheck.Failed, Message: command + " is not installed.", Fix: fix, Package: pkg,
 	})
-}
-
-// checkDevices plans the pool as the satellite would, so that both accept the same devices.
-func (c *checker) checkDevices(ctx context.Context, devices []string) {
-	request := v1.PhysicalStorageCreate{
-		ProviderKind: v1.ProviderKindLvmThin, PoolName: hostcheck.DevicePool, DevicePaths: devices,
-	}
-	creator := physical.NewCreator(lvm.New())
-	observed, err := creator.Observe(ctx, c.host, request)
-	// Without LVM, the disks have still been scanned, and a physical volume shows as a signature.
-	if err == nil || (hostio.IsNotInstalled(err) && observed.Disks != nil) {
-		_, err = creator.PlanCreate(request, observed)
-	}
-	list := strings.Join(devices, ", ")
-	apiErr, hasFix := errors.AsType[*apierror.Error](err)
-	switch {
-	case hasFix:
-		c.add("disks", hostcheck.Failed, fmt.Sprintf("Cannot use %s: %s.", list, apiErr.Cause),
-			strings.ReplaceAll(apiErr.Correction, "the list of physical storage", "the output of 'lsblk --nodeps'"))
-	case err != nil:
-		c.add("disks", hostcheck.Failed, err.Error(), "Make 'lsblk' and 'vgs' work.")
-	case observed.Pool.Exists:
-		c.report.PoolExists = true
-		c.pass("disks", list+": in a pool that Holdfast has created")
-	default:
-		c.pass("disks", list+": empty")
-	}
 }

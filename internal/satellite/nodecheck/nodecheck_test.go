@@ -44,7 +44,7 @@ func check(t *testing.T, changes map[string]string) hostcheck.Report {
 	facts := map[string]string{
 		"/etc/os-release": "ID=debian\n", "modinfo -F version": "9.3.3", "drbdadm": "", "lvm version": "",
 		"thin_check": "", "udevadm": "", "ss": "", "timedatectl": "yes", "lsblk": disk(""),
-		"lvmconfig": `global_filter=["r|^/dev/drbd|"]`,
+		"lvmconfig": `global_filter=["r|^/dev/drbd|"]`, "wipefs": "", "cmp": "",
 	}
 	maps.Copy(facts, changes)
 	return Run(t.Context(), fakeHost{facts: facts}, Options{Ports: []int{3366}, Devices: []string{"/dev/sdb"}})
@@ -85,6 +85,9 @@ func TestRun(t *testing.T) {
 		"multipath":        {facts{"multipath": "blacklist {\n\tdevnode \"^loop\"\n}"}, hostcheck.Warning, "blacklist"},
 		"multipath denies": {changes: facts{"multipath": "blacklist {\n\tdevnode \"!^(sd[a-z]|nvme[0-9])\"\n}"}},
 		"disk not empty":   {facts{"lsblk": disk("ext4")}, hostcheck.Failed, "signature ext4"},
+		"udev is stale":    {facts{"wipefs": "xfs\n"}, hostcheck.Failed, "signature xfs"},
+		"disk unreadable":  {facts{"wipefs": absent}, hostcheck.Failed, "cannot read /dev/sdb"},
+		"raw data":         {facts{"cmp": absent}, hostcheck.Warning, "may contain data"},
 		"disks unknown":    {facts{"lsblk": absent}, hostcheck.Failed, "cannot list block devices"},
 	} {
 		t.Run(name, func(t *testing.T) {
