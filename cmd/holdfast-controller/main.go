@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/admin"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
@@ -130,6 +131,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	cfg.TokenFile = c.Access.TokenFile
 	cfg.HA = c.DB.IsRemote() || dbconfig.MemberDir(c).IsMember()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
+	cfg.LeaseTTL = time.Duration(c.DB.LeaseSeconds) * time.Second
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)

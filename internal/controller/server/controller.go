@@ -47,6 +47,9 @@ const (
 )
 
 func (cfg Config) leaseTTL() time.Duration {
+	if cfg.LeaseTTL > 0 {
+		return cfg.LeaseTTL
+	}
 	if cfg.InKubernetes {
 		return leaseTTLKubernetes
 	}
@@ -81,6 +84,8 @@ type Config struct {
 	HA bool
 	// InKubernetes means that the store is the Kubernetes API server.
 	InKubernetes bool
+	// LeaseTTL overrides the default duration of the database lease. It is zero, or at least three seconds.
+	LeaseTTL time.Duration
 	// InPod means that Kubernetes supervises this controller and replaces it under another name.
 	InPod bool
 	// LogDir is the directory for error reports and the audit log. If empty, reports are kept in memory.

@@ -26,6 +26,8 @@ type Database struct {
 	// BackupToKubernetes also stores the automatic backups as Kubernetes objects in the controller's
 	// namespace.
 	BackupToKubernetes bool
+	// LeaseSeconds is how long the leader's lease lasts without renewal. Zero selects the default for the store.
+	LeaseSeconds int
 }
 
 // serverURLPrefixes are the prefixes of URLs that name a database server.
@@ -39,6 +41,13 @@ func (d Database) IsRemote() bool {
 		}
 	}
 	return false
+}
+
+func (d *Database) checkLeaseSeconds() (problem, fix string) {
+	if d.LeaseSeconds == 0 {
+		return "", ""
+	}
+	return inRange(&d.LeaseSeconds, 3, 60)()
 }
 
 func (d *Database) fields() []*field {
@@ -66,6 +75,9 @@ func (d *Database) fields() []*field {
 			help: "Password of the client key, if it is encrypted."},
 		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix,
 			help: "Key prefix in an etcd cluster that is shared with other applications."},
+		{key: "db.lease_seconds", ptr: &d.LeaseSeconds, check: d.checkLeaseSeconds,
+			help: "Time without renewal after which a standby replaces the leader, from 3 to 60. Raise it on slow " +
+				"hosts, to the same value on all controllers. `0` selects 3, or 9 with the Kubernetes store."},
 		{key: "db.backup_interval", ptr: &d.BackupInterval,
 			help: "Time between automatic database backups, which are stored next to `db.path`; `0s` disables " +
 				"them."},
