@@ -146,8 +146,13 @@ func (d daemonBinary) run(ctx context.Context, words []string) error {
 	cmd := exec.CommandContext(ctx, d.path(), words...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let the binary report how far it got
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	// An installation or a migration must not continue unseen after this process has been killed.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		if !exit.Exited() {
+			return fmt.Errorf("%s was terminated: %w", d, err)
+		}
 		return &cli.Exit{Code: exit.ExitCode()}
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,6 +27,14 @@ cat >id_ed25519; chmod 600 id_ed25519; ssh-keygen -y -f id_ed25519 >authorized_k
 printf '%s\n' 'StrictHostKeyChecking no' 'LogLevel ERROR' 'ControlMaster auto' 'ControlPersist 600' \
 	'ControlPath /run/ssh-%h' 'KexAlgorithms curve25519-sha256' >config
 systemd-run -q /usr/sbin/sshd -D -f /dev/null -h /root/.ssh/id_ed25519`
+	// interruptedInit kills the CLI in the third step, and checks that the installer stops with it.
+	interruptedInit = `--nodes n1,n2,n3 --device /dev/vdb --yes >/run/init.log 2>&1 &
+while kill -0 $! && ! grep -q '^.3/5' /run/init.log; do sleep 1; done
+cat /run/init.log; kill -KILL $! || { cat /run/init.log >&2; exit 1; }
+timeout 30 sh -c "while pgrep -f 'holdfast-controlle[r] cluster init'; do sleep 1; done" >/dev/null`
+	// configureSlowHost follows "Slow hosts" in docs/operations/controller-ha.md.
+	configureSlowHost = `mkdir /etc/linstor
+printf '[db]\nlease_seconds = 30\n[satellites]\njoin_token = true\n' >/etc/linstor/linstor.toml`
 	hostIsUntouched = `test ! -e /etc/linstor; test ! -e /usr/bin/holdfast; test -z "$(ls -A /root | grep holdfast)"`
 )
 
@@ -34,23 +43,29 @@ var tutorialStep = regexp.MustCompile(`(?m)^(?:\$ (.*)|<!-- test: wait (.*) -->)
 
 // installCluster follows the first tutorial on hosts with systemd and sshd, from the release files. Before
 // that, it checks that bad hosts are refused, and interrupts an installation.
-func installCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
-	prepareHosts(ctx, t, l)
-	workstation := l.Node(1)
-	checkRefusals(ctx, t, l)
+func installCluster(controllers int) func(context.Context, *testing.T, *vm.Lab) {
+	return func(ctx context.Context, t *testing.T, l *vm.Lab) {
+		prepareHosts(ctx, t, l)
+		workstation := l.Node(1)
+		checkRefusals(ctx, t, l)
+		options := ""
+		if controllers > 1 {
+			options = fmt.Sprintf("--controllers %d ", controllers)
+			shellOnAll(ctx, t, l, configureSlowHost)
+		}
+		t.Log(mustShell(ctx, t, workstation, clusterInit+options+interruptedInit))
 
-	t.Log(mustShell(ctx, t, workstation, clusterInit+`--nodes n1,n2,n3 --device /dev/vdb --yes \
-	>/run/init.log 2>&1 &
-while kill -0 $! && ! grep -q '^.3/5' /run/init.log; do sleep 1; done
-cat /run/init.log; pkill -KILL -f 'holdfast-controlle[r] cluster init' || { cat /run/init.log >&2; exit 1; }`))
-
-	if out := followTutorial(ctx, t, cluster{lab: l}); strings.TrimSpace(out) != "written on n2" {
-		t.Errorf("the tutorial's last command printed %q", out)
+		if out := followTutorial(ctx, t, cluster{lab: l}, options); strings.TrimSpace(out) != "written on n2" {
+			t.Errorf("the tutorial's last command printed %q", out)
+		}
+		if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") {
+			t.Errorf("the test volume still exists:\n%s", out)
+		}
+		if controllers > 1 {
+			t.Log(mustShell(ctx, t, l.Node(3), "holdfast-controller member list; holdfast resource list | grep db"))
+		}
+		wantRefusal(ctx, t, workstation, "--nodes n3 --device /dev/vdb", "installed with n1 as its first host")
 	}
-	if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") {
-		t.Errorf("the test volume still exists:\n%s", out)
-	}
-	wantRefusal(ctx, t, workstation, "--nodes n3 --device /dev/vdb", "installed with n1 as its first host")
 }
 
 // prepareHosts boots the VMs with systemd and sshd, and puts the release files on node 1.
@@ -101,8 +116,9 @@ func wantRefusal(ctx context.Context, t *testing.T, n *vm.Node, options string, 
 	}
 }
 
-// followTutorial runs the tutorial's commands on node 1, and returns the output of the last.
-func followTutorial(ctx context.Context, t *testing.T, c cluster) (out string) {
+// followTutorial runs the tutorial's commands on node 1, with further options for 'cluster init', and returns
+// the output of the last.
+func followTutorial(ctx context.Context, t *testing.T, c cluster, options string) (out string) {
 	t.Helper()
 	page, err := os.ReadFile(tutorialPage)
 	noError(t, err)
@@ -115,8 +131,9 @@ func followTutorial(ctx context.Context, t *testing.T, c cluster) (out string) {
 			})
 			continue
 		}
-		out, err = n.RunInput(ctx, "y\n", "bash", "-ec", "cd /root/release; "+step[1])
-		t.Logf("$ %s\n%s", step[1], out)
+		command := strings.Replace(step[1], "cluster init ", "cluster init "+options, 1)
+		out, err = n.RunInput(ctx, "y\n", "bash", "-ec", "cd /root/release; "+command)
+		t.Logf("$ %s\n%s", command, out)
 		noError(t, err)
 	}
 	return out

@@ -34,7 +34,8 @@ func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
 	return slices.Concat(labScenarios(drbd), []Scenario{
 		{Name: "holdfast/spawn-grow-delete", Binaries: true, Run: spawnGrowDelete},
-		{Name: "holdfast/install-cluster", Modules: drbd, Run: installCluster},
+		{Name: "holdfast/install-cluster", Modules: drbd, Run: installCluster(1)},
+		{Name: "holdfast/install-three-controllers", Modules: drbd, Run: installCluster(3)},
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
 		{Name: "holdfast/zfs-shipped", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsShipped},
