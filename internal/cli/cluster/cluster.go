@@ -17,7 +17,7 @@ func initialize() *cli.Command {
 	return &cli.Command{
 		Name: "init",
 		Short: "Installs Holdfast on hosts over ssh, creates a storage pool and a resource group, and verifies them " +
-			"with a test volume. Run it again to resume, or to add hosts.",
+			"with a test volume. Run it again to resume, or to add hosts. --dry-run stops after the plan.",
 		Local: true,
 		Args: func(s *args.Spec) {
 			s.Opt("--nodes", "comma-separated host names or IP addresses, on the network for replication").Require()

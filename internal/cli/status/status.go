@@ -83,6 +83,9 @@ func showAlert(c *cli.Call, alert v1.Alert) {
 			alert.Count, strings.Join(alert.Resources[:min(3, len(alert.Resources))], ", ")+
 				ellipsis(len(alert.Resources)))
 	}
+	if alert.Node != "" && !strings.Contains(alert.Message, alert.Node) {
+		text += "On " + alert.Node + ": "
+	}
 	text += alert.Message
 	if alert.Since > 0 {
 		text += " Since " + time.UnixMilli(alert.Since).Local().Format(time.DateTime) + "."

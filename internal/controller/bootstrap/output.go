@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"fmt"
+	"io/fs"
 	"net"
 	"slices"
 	"strings"
@@ -72,6 +73,9 @@ func (in *Installer) printPlan() {
 	fmt.Fprintf(in.Out, "\n  Create the resource group %q (replicas: %d), unless it exists.\n"+
 		"  Write to a test volume, read it back on the other nodes, and delete it.\n\n",
 		resourceGroup, in.groupReplicas())
+	if _, err := fs.Stat(in.Release, checksumFile); err != nil {
+		fmt.Fprintf(in.Out, "Warning: the release files are not verified, because %s is missing.\n\n", checksumFile)
+	}
 	if len(in.hosts) < maxGroupReplicas {
 		fmt.Fprint(in.Out, "Warning: volumes need three nodes to fail over safely. You can add nodes later.\n\n")
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostcheck"
 )
 
+const checksumFile = "SHA256SUMS"
+
 // release reads the files of one release. It is safe for concurrent use.
 type release struct {
 	dir     fs.FS
@@ -103,7 +105,7 @@ func (r *release) read(pattern string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the release: %w", err)
 	}
-	sums, err := fs.ReadFile(r.dir, "SHA256SUMS")
+	sums, err := fs.ReadFile(r.dir, checksumFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return content, nil
 	}
@@ -111,7 +113,7 @@ func (r *release) read(pattern string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot read the release: %w", err)
 	}
 	if !bytes.Contains(sums, fmt.Appendf(nil, "%x ", sha256.Sum256(content))) {
-		return nil, fmt.Errorf("the checksum of %s is not in SHA256SUMS; download both files again", names[0])
+		return nil, fmt.Errorf("the release file %s does not match SHA256SUMS; download both files again", names[0])
 	}
 	return content, nil
 }

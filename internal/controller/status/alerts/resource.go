@@ -240,13 +240,14 @@ func (f *collector) addStandAlone(d *model.Definition) {
 	}
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{
-			Kind:       v1.AlertStandAlone,
-			Severity:   v1.AlertCritical,
-			Message:    fmt.Sprintf("%s no longer replicate to each other.", names),
-			Cause:      "DRBD is disconnected (StandAlone); this may be a split brain",
-			Since:      first.UnixMilli(),
-			Correction: "Run 'holdfast doctor' to see whether the data has diverged and how to reconnect.",
-			Command:    "holdfast doctor " + d.Name,
+			Kind:     v1.AlertStandAlone,
+			Severity: v1.AlertCritical,
+			Message:  fmt.Sprintf("%s no longer replicate to each other.", names),
+			Cause:    "DRBD is disconnected (StandAlone); this may be a split brain",
+			Since:    first.UnixMilli(),
+			Correction: "Run 'holdfast doctor' to see whether the data has diverged. If it has not, " +
+				"the nodes reconnect automatically, unless automatic repair is disabled.",
+			Command: "holdfast doctor " + d.Name,
 		}
 	})
 }
