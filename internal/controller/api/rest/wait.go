@@ -332,7 +332,7 @@ func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCal
 		Message:    "No active connection to satellite '" + r.node + "'.",
 		Cause:      describe.OfflineReason(w, r.node),
 		Details:    "The change to " + name + " is saved and will be applied when the satellite reconnects.",
-		Correction: "See 'node list'; if the node is permanently lost, use 'node lost " + r.node + "'.",
+		Correction: "Check the node with 'node info -n " + r.node + "'. The controller reconnects automatically.",
 		ObjRefs:    objRefsOf(r),
 	}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {
