@@ -24,7 +24,7 @@ step "the database and the controller's pod were deleted, and the pods still wri
 k get databasechunks -n "$ns" -l "$label=$backup" -o go-template='{{range .items}}{{base64decode .data}}{{end}}' | gunzip |
   k exec -i -n "$ns" deploy/linstor-controller -- holdfast-controller db import --force - >/dev/null
 restart_controller
-until_ok linstor controller compare --confirm
+until_ok shows 'has left safe mode' linstor controller compare --confirm
 until_ok shows "$original" fingerprint
 until_ok shows "$(volume_of data-jenkins-0).*UpToDate" linstor resource list
 await linstorcluster/linbit-sds --for=condition=Available

@@ -179,24 +179,24 @@ func notEmptyError(name string, snap store.Snapshot, doc document) error {
 		Fix("Use --force to replace them; the database is backed up first.")
 }
 
-// staleReason explains why the nodes may have changed since a document was exported. It returns "" if the
-// database being replaced shows no later change.
+// staleReason explains why the nodes may have changed since a document was exported. It returns "" only if the
+// document is known to be current. The revision of the replaced database cannot prove that: a controller that has
+// started on an empty database counts from zero again.
 func staleReason(before store.Snapshot, doc document) string {
 	origin := fmt.Sprintf("the definitions come from an export of %s UTC, at revision %d",
 		doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
 	switch {
 	case doc.isCurrent:
-	case before.Rev == 0:
+		return doc.safeModeReason
+	case before.Rev == 0, doc.Rev > before.Rev:
 		return origin + "; the nodes may have been changed since then"
 	case doc.Rev == before.Rev:
 		// Importing an export over the same revision suggests that the database was itself a stale copy that
 		// the nodes no longer followed.
 		return origin + ", the same revision as the replaced database; newer definitions may have changed the nodes"
-	case doc.Rev < before.Rev:
-		return fmt.Sprintf("%s, but the database was at revision %d: %s",
-			origin, before.Rev, describeDifferences(before.Records, doc))
 	}
-	return doc.safeModeReason
+	return fmt.Sprintf("%s, but the database was at revision %d: %s",
+		origin, before.Rev, describeDifferences(before.Records, doc))
 }
 
 // kindJournal is the kind of the records that every change writes. Comparisons ignore them.

@@ -92,6 +92,28 @@ func TestOldExportCausesSafeMode(t *testing.T) {
 	}
 }
 
+// TestImportOverYoungerDatabaseCausesSafeMode covers the usual disaster: the database is lost, and a controller has
+// written a few revisions to a new one before the backup is imported.
+func TestImportOverYoungerDatabaseCausesSafeMode(t *testing.T) {
+	exportAt := func(rev uint64) *bytes.Buffer {
+		var text bytes.Buffer
+		if err := dbadmin.Write(&text, store.Snapshot{Rev: rev}, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		return &text
+	}
+	for _, db := range []dbadmin.Database{
+		dbadmin.File(filepath.Join(t.TempDir(), "new.db")),
+		dbadmin.Server{Name: "server", Store: mem.New(), BackupDir: t.TempDir()},
+	} {
+		for _, rev := range []uint64{2, 500} {
+			if in, err := db.Import(t.Context(), exportAt(rev), true); err != nil || in.SafeModeReason == "" {
+				t.Errorf("%T: import of revision %d = %+v, %v; want safe mode", db, rev, in, err)
+			}
+		}
+	}
+}
+
 // importIntoNewFile imports an old export into a new SQLite file.
 func importIntoNewFile(t *testing.T, text string) dbadmin.File {
 	t.Helper()
