@@ -173,19 +173,21 @@ func placeAndAdd(
 	return append([]v1.ApiCallRc{done}, out...), nil
 }
 
-// Adjust adds the replicas that a definition is missing. A placement failure is returned as a warning, so
-// that it does not undo the change that required the replicas.
-func Adjust(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter) []v1.ApiCallRc {
+// Adjust adds the replicas that a definition is missing, and reports whether it has enough now. A placement
+// failure is returned as a warning, so that it does not undo the change that required the replicas.
+func Adjust(
+	tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter,
+) (messages []v1.ApiCallRc, complete bool) {
 	if d, ok := tx.Definitions.Get(definition); ok && d.DataLost != nil {
 		return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message: "No disk was added to resource '" + d.Name + "'.",
 			Cause:   "Its last disk was deleted or lost, so a new disk would be empty.",
 			Correction: "Restore a backup or a snapshot, or create empty disks with '" +
-				replica.PlaceCommand(tx.World, d) + "'."}}
+				replica.PlaceCommand(tx.World, d) + "'."}}, false
 	}
 	out, err := Autoplace(tx, trace, definition, override, nil)
 	if err == nil {
-		return out
+		return out, true
 	}
 	f, ok := apierror.As(err)
 	if !ok {
@@ -194,7 +196,7 @@ func Adjust(tx *model.Tx, trace *placer.Trace, definition string, override *v1.A
 	rc := f.RC()
 	rc.RetCode = rc.RetCode&^v1.MaskBitsType | v1.MaskWarn
 	rc.Message = "Resource definition '" + definition + "': " + rc.Message
-	return []v1.ApiCallRc{rc}
+	return []v1.ApiCallRc{rc}, false
 }
 
 // placeCountOrAll places the desired number of replicas, or as many as possible if the place count is

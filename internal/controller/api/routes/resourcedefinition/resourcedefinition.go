@@ -161,7 +161,8 @@ func adjustToNewGroup(tx *model.Tx, r *routes.Request, old, d *model.Definition)
 	}
 	for res := range tx.Resources.Under(d.Name) {
 		if res.Diskless == model.Diskful && res.Deleting == nil {
-			return placement.Adjust(tx, &r.Placements, d.Name, nil)
+			messages, _ := placement.Adjust(tx, &r.Placements, d.Name, nil) // they include any failure
+			return messages
 		}
 	}
 	return nil

@@ -215,7 +215,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		out = append(out, warnUnreplicated(&next)...)
 	}
 	if in.SelectFilter != nil && in.SelectFilter.PlaceCount != nil && next.PlaceCount() > 0 {
-		out = append(out, adjustGroup(tx, r, &next, nil)...)
+		messages, _ := adjustGroups(tx, r, nil, &next) // they include any failure
+		out = append(out, messages...)
 	}
 	return out, nil
 }
@@ -239,19 +240,35 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Deleted(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, nil
 }
 
-// adjustGroup adds missing replicas to each resource definition of a group.
-func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, override *v1.AutoSelectFilter) []v1.ApiCallRc {
+// adjustGroups adds missing replicas to each resource definition of the groups, and reports whether all have
+// enough now.
+func adjustGroups(
+	tx *model.Tx, r *routes.Request, override *v1.AutoSelectFilter, groups ...*model.Group,
+) (out []v1.ApiCallRc, complete bool) {
 	var defs []*model.Definition
-	for d := range tx.DefinitionsOf(g.Name) {
-		if d.Deleting == nil {
-			defs = append(defs, d)
+	for _, g := range groups {
+		for d := range tx.DefinitionsOf(g.Name) {
+			if d.Deleting == nil {
+				defs = append(defs, d)
+			}
 		}
 	}
-	var out []v1.ApiCallRc
+	complete = true
 	for _, d := range defs {
-		out = append(out, placement.Adjust(tx, &r.Placements, d.Name, override)...)
+		messages, ok := placement.Adjust(tx, &r.Placements, d.Name, override)
+		out, complete = append(out, messages...), complete && ok
 	}
-	return out
+	return out, complete
+}
+
+// adjustWithSummary adjusts the groups. The response starts with success only if no replicas remain missing.
+func adjustWithSummary(tx *model.Tx, r *routes.Request, success string, groups ...*model.Group) []v1.ApiCallRc {
+	messages, complete := adjustGroups(tx, r, filterOf(r), groups...)
+	summary := apicall.Info(v1.Modified, success)
+	if !complete {
+		summary = apicall.Info(v1.WarnInvalidConfig, "Some resources still have too few replicas.")
+	}
+	return append([]v1.ApiCallRc{summary}, messages...)
 }
 
 func adjust(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -259,8 +276,7 @@ func adjust(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []v1.ApiCallRc{apicall.Info(v1.Modified, "Resource group '"+g.Name+"' adjusted.")}
-	return append(out, adjustGroup(tx, r, g, filterOf(r))...), nil
+	return adjustWithSummary(tx, r, "Resource group '"+g.Name+"' adjusted.", g), nil
 }
 
 func filterOf(r *routes.Request) *v1.AutoSelectFilter {
@@ -271,13 +287,5 @@ func filterOf(r *routes.Request) *v1.AutoSelectFilter {
 }
 
 func adjustAll(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	var groups []*model.Group
-	for g := range tx.Groups.All {
-		groups = append(groups, g)
-	}
-	out := []v1.ApiCallRc{apicall.Info(v1.Modified, "All resource groups adjusted.")}
-	for _, g := range groups {
-		out = append(out, adjustGroup(tx, r, g, filterOf(r))...)
-	}
-	return out, nil
+	return adjustWithSummary(tx, r, "All resource groups adjusted.", slices.Collect(tx.Groups.All)...), nil
 }
