@@ -16,6 +16,7 @@ import (
 const (
 	releaseDir   = "../../dist"
 	tutorialPage = "../../docs/tutorials/first-cluster.md"
+	recoveryPage = "../../docs/operations/disaster-recovery.md"
 )
 
 const (
@@ -35,11 +36,18 @@ timeout 30 sh -c "while pgrep -f 'holdfast-controlle[r] cluster init'; do sleep 
 	// configureSlowHost follows "Slow hosts" in docs/operations/controller-ha.md.
 	configureSlowHost = `mkdir /etc/linstor
 printf '[db]\nlease_seconds = 30\n[satellites]\njoin_token = true\n' >/etc/linstor/linstor.toml`
+	// loseDatabase leaves a controller running on an empty database, as after a reinstallation.
+	loseDatabase = `systemctl stop holdfast-controller; rm -r /var/lib/linstor/holdfast.db*
+systemctl start holdfast-controller`
+	readGreeting    = `mount /dev/drbd1000 /mnt; grep -qx 'written on n2' /mnt/hello; umount /mnt`
 	hostIsUntouched = `test ! -e /etc/linstor; test ! -e /usr/bin/holdfast; test -z "$(ls -A /root | grep holdfast)"`
 )
 
 // tutorialStep matches a command of the tutorial, or a condition to wait for.
 var tutorialStep = regexp.MustCompile(`(?m)^(?:\$ (.*)|<!-- test: wait (.*) -->)$`)
+
+// labBlock matches a block of commands that a page leaves to the lab.
+var labBlock = regexp.MustCompile("(?s)<!-- test: lab -->\n```console\n(.*?)```")
 
 // installCluster follows the first tutorial on hosts with systemd and sshd, from the release files. Before
 // that, it checks that bad hosts are refused, and interrupts an installation.
@@ -61,11 +69,54 @@ func installCluster(controllers int) func(context.Context, *testing.T, *vm.Lab) 
 		if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") {
 			t.Errorf("the test volume still exists:\n%s", out)
 		}
+		checkRecovery(ctx, t, cluster{lab: l})
 		if controllers > 1 {
-			t.Log(mustShell(ctx, t, l.Node(3), "holdfast-controller member list; holdfast resource list | grep db"))
+			t.Log(mustShell(ctx, t, l.Node(3), "holdfast-controller member list"))
+		} else {
+			checkDisasterRecovery(ctx, t, cluster{lab: l})
 		}
 		wantRefusal(ctx, t, workstation, "--nodes n3 --device /dev/vdb", "installed with n1 as its first host")
 	}
+}
+
+// checkRecovery ends the tutorial: the failed node boots, and its replica catches up without any help.
+func checkRecovery(ctx context.Context, t *testing.T, c cluster) {
+	t.Helper()
+	failed := c.lab.Node(2)
+	failed.PowerOff() // the guest has halted, but the lab still considers it running
+	noError(t, failed.PowerOn(ctx))
+	awaitHealthy(ctx, t, c)
+	mustShell(ctx, t, c.lab.Node(3), "umount /mnt")
+	mustShell(ctx, t, failed, readGreeting)
+}
+
+// checkDisasterRecovery loses the controller's database, and restores it with the commands of the guide.
+func checkDisasterRecovery(ctx context.Context, t *testing.T, c cluster) {
+	t.Helper()
+	page, err := os.ReadFile(recoveryPage)
+	noError(t, err)
+	var blocks []string
+	for _, b := range labBlock.FindAllStringSubmatch(string(page), -1) {
+		blocks = append(blocks, strings.ReplaceAll(b[1], "$ ", ""))
+	}
+	if len(blocks) != 3 {
+		t.Fatalf("%s has %d blocks for the lab, want export, import and confirm", recoveryPage, len(blocks))
+	}
+	n := c.lab.Node(1)
+	t.Log(mustShell(ctx, t, n, blocks[0]+loseDatabase+"\n"+blocks[1]))
+	if out := mustShell(ctx, t, n, blocks[2]); !strings.Contains(out, "has left safe mode") {
+		t.Errorf("the restored controller was not in safe mode:\n%s", out)
+	}
+	awaitHealthy(ctx, t, c)
+	mustShell(ctx, t, n, readGreeting)
+}
+
+func awaitHealthy(ctx context.Context, t *testing.T, c cluster) {
+	t.Helper()
+	c.await(ctx, t, "a healthy cluster", func() (bool, string) {
+		out, _ := c.lab.Node(1).Run(ctx, "holdfast", "status") // it fails until the cluster is healthy
+		return strings.Contains(out, "1/1 healthy"), out
+	})
 }
 
 // prepareHosts boots the VMs with systemd and sshd, and puts the release files on node 1.
