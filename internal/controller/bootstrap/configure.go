@@ -71,7 +71,8 @@ func (in *Installer) awaitOnline(ctx context.Context, h *host) error {
 		}
 		// Reconnecting skips the controller's backoff.
 		_, err = in.api.Nodes.Reconnect(ctx, h.name)
-		return errors.Join(fmt.Errorf("the node is %s; check that %s can reach %s on port %d",
+		return errors.Join(fmt.Errorf("the node is %s; check that %s can reach %s on port %d, "+
+			"and look for errors there with 'journalctl -u holdfast-controller'",
 			node.ConnectionStatus, in.first().name, h.address, satellitePort), err)
 	})
 	if reasons := node.UnsupportedLayers[string(v1.LayerTypeDrbd)]; err == nil && len(reasons) > 0 {
