@@ -15,6 +15,10 @@ func (a *Agent) Explain(ctx context.Context, node string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("cannot list the volumes of node %s: %w", node, err)
 	}
+	if len(replicas) == 0 {
+		fmt.Fprintf(out, "No volume has a replica on node %s.\n", node)
+		return nil
+	}
 	var names []string
 	var attached []attachment
 	for _, r := range replicas {
