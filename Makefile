@@ -133,14 +133,14 @@ push: ## push the images in dist/images to a registry (REGISTRY=registry.example
 charts: ## build the Helm charts and the operator's manifest into dist/charts (REGISTRY and TAG: where the images are)
 	k8s/deploy/package.sh $(OUT)/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
 
-k8s-test: images ## test on a real Kubernetes cluster on this host (root; builds it on first use)
+k8s-test: images kubernetes ## test on a real Kubernetes cluster on this host (root; builds it on first use)
 	GO='$(GO)' k8s/testbed/build.sh
 	GO='$(GO)' k8s/testbed/test.sh $(RUN)
 
 k8s-lab: images ## test the images on Kubernetes with real DRBD and LVM, in virtual machines (root; HOLDFAST_LAB_MODULES)
 	GO='$(GO)' k8s/testbed/build.sh
 	k8s/testbed/lab/build.sh
-	GO='$(GO)' k8s/testbed/test.sh lab
+	GO='$(GO)' k8s/testbed/test.sh $(or $(RUN),tutorials-kubernetes lab)
 
 packages: build ## build deb and rpm packages into dist/
 	@mkdir -p dist

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 go=${GO:-go} root=$(cd ../.. && pwd)
 export BIN=${BIN:-$root/.cache/k8s} CGO_ENABLED=0
 need=()
-for p in etcd=etcd-server containerd=containerd runc=runc nft=nftables mkfs.xfs=xfsprogs ganesha.nfsd=nfs-ganesha nfs-cat=libnfs-utils curl=curl socat=socat ip=iproute2 openssl=openssl; do
+for p in etcd=etcd-server containerd=containerd runc=runc nft=nftables mkfs.xfs=xfsprogs ganesha.nfsd=nfs-ganesha nfs-cat=libnfs-utils curl=curl socat=socat ip=iproute2 openssl=openssl docker-registry=docker-registry python3=python3 jq=jq; do
   PATH=$PATH:/usr/sbin:/sbin command -v "${p%%=*}" >/dev/null || need+=("${p#*=}")
 done
 compgen -G '/usr/lib/*/ganesha/libfsalvfs.so' >/dev/null || need+=(nfs-ganesha-vfs)

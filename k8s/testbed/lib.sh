@@ -1,9 +1,11 @@
 # shellcheck shell=bash
 # Helpers for the testbed scripts, which run in this directory. BIN and BED are as in bed.sh.
 ns=linbit-sds
+testbed=$PWD
+registry=10.77.0.1:5000/storage
 wait_timeout=${WAIT_TIMEOUT:-300} # timeout of every wait, in seconds
-k() { ./bed.sh k "$@"; }
-helm() { HELM_CONFIG_HOME=$BED/helm HELM_CACHE_HOME=$BED/helm ./bed.sh in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
+k() { "$testbed/bed.sh" k "$@"; }
+helm() { HELM_CONFIG_HOME=$BED/helm HELM_CACHE_HOME=$BED/helm "$testbed/bed.sh" in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
 linstor() { k -n "$ns" exec deploy/linstor-controller -- linstor --no-color "$@"; }
 step() { printf '%4ds  %s\n' "$SECONDS" "$*"; }
 fail() { echo "k8s-test: $*" >&2; exit 1; }
@@ -17,6 +19,17 @@ until_ok() {
     [ "$SECONDS" -lt "$end" ] || fail "timed out: $*: $output"
     sleep 1
   done
+}
+
+# daemon NAME COMMAND…: runs a command on n1 for as long as that node exists.
+daemon() { setsid "$testbed/bed.sh" in 1 "${@:2}" >"$BED/$1.log" 2>&1 </dev/null & }
+
+# start_registry CHARTS: starts an empty image registry on n1, and serves the directory CHARTS on port 8080.
+start_registry() {
+  cat >"$BED/registry.yaml" <<<"{version: 0.1, storage: {filesystem: {rootdirectory: $BED/registry}}, http: {addr: '10.77.0.1:5000'}}"
+  daemon registry docker-registry serve "$BED/registry.yaml"
+  daemon charts python3 -m http.server -b 10.77.0.1 -d "$1" 8080
+  until_ok "$testbed/bed.sh" in 1 curl -fs http://10.77.0.1:5000/v2/
 }
 
 # shows PATTERN COMMAND…: checks that the command's output matches the pattern, regardless of its exit code.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# test.sh [local] [replicated] [lab]: runs each scenario on a new, real Kubernetes cluster on this host.
+# test.sh [local] [replicated] [lab] [PAGE]: runs each scenario on a new, real Kubernetes cluster on this host.
+# PAGE, such as howto-kubernetes, runs the commands of a page of the documentation; see pages/.
 # BIN and BED are as in build.sh and bed.sh. KEEP=1 leaves the last cluster running.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -20,15 +21,20 @@ on_exit() {
 }
 trap on_exit EXIT
 
-[ $# != 0 ] || set -- local replicated
+[ $# != 0 ] || set -- local replicated howto-kubernetes howto-kubernetes-manifests
 for scenario in "$@"; do
   [ ! -e "$BED" ] || down
   ./bed.sh up
-  if [ "$scenario" != lab ]; then # the lab uses virtual machines instead
+  if [[ $scenario != lab && $scenario != tutorials-* ]]; then # those use virtual machines instead
     ./bed.sh node 2 &
     ./bed.sh node 3
     wait $!
   fi
   echo "$scenario: Kubernetes is running; the host's load is $(cut -d' ' -f1 /proc/loadavg)"
-  "./$scenario.sh"
+  if [ -e "pages/$scenario.sh" ]; then
+    ns=piraeus-datastore
+    "${GO:-go}" test -C ../../test/docs -count=1 -timeout 0 -run TestKubernetesPage -args -testbed "$PWD/pages/$scenario.sh"
+  else
+    "./$scenario.sh"
+  fi
 done

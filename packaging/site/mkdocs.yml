@@ -90,6 +90,7 @@ nav:
       - howto/containers.md
       - howto/from-linstor.md
       - howto/kubernetes.md
+      - howto/kubernetes-manifests.md
       - howto/kubernetes-migration.md
       - howto/kubernetes-eks.md
       - howto/kubernetes-openshift.md

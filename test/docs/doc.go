@@ -6,6 +6,7 @@
 //	<!-- test: demo -->           run on a demo cluster; every command must succeed
 //	<!-- test: demo fails -->     the same, but the last command must fail
 //	<!-- test: lab -->            a lab scenario runs it on real hosts
+//	<!-- test: kubernetes -->     run in the Kubernetes testbed; see k8s/testbed/pages
 //	<!-- test: manual REASON -->  cannot be run by a test
 //
 // Two more comments prepare the following commands:

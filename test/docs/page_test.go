@@ -10,12 +10,13 @@ import (
 
 // The kinds of steps. All but kindFails are also the first word of a marker.
 const (
-	kindDemo   = "demo"
-	kindFails  = "fails"
-	kindLab    = "lab"
-	kindManual = "manual"
-	kindWait   = "wait"
-	kindFile   = "file"
+	kindDemo       = "demo"
+	kindFails      = "fails"
+	kindLab        = "lab"
+	kindKubernetes = "kubernetes"
+	kindManual     = "manual"
+	kindWait       = "wait"
+	kindFile       = "file"
 )
 
 // step is one command of a page, or a file to write.
@@ -84,8 +85,8 @@ func blockSteps(marker, language string, body []string, firstLine int) ([]step, 
 		return nil, nil
 	case language != "console":
 		return nil, fmt.Errorf("the marker %q needs a console block", marker)
-	case !isManual && !slices.Contains([]string{kindDemo, kindDemo + " " + kindFails, kindLab}, marker):
-		return nil, errors.New("a console block needs the marker demo, demo fails, lab or manual REASON")
+	case !isManual && !slices.Contains([]string{kindDemo, kindDemo + " " + kindFails, kindLab, kindKubernetes}, marker):
+		return nil, errors.New("a console block needs the marker demo, demo fails, lab, kubernetes or manual REASON")
 	}
 	var steps []step
 	for i := 0; i < len(body); i++ {

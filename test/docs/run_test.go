@@ -17,6 +17,7 @@ import (
 var (
 	binaries   = flag.String("bin", "", "directory with the binaries and holdfast-demo; without it, no page is run")
 	demoScript = flag.String("demo", "../demo/demo.sh", "script that starts and stops the demo")
+	testbed    = flag.String("testbed", "", "shell file that adapts one page to a running Kubernetes testbed")
 )
 
 const (
@@ -32,10 +33,10 @@ _demo() { echo "\$ $1"; eval "$1" || _abort "exit code $?"; }
 _fails() { echo "\$ $1"; if eval "$1"; then _abort "the command should have failed"; fi; }
 _file() { mkdir -p "$(dirname "$2")" && printf %s "$1" >"$2" || _abort "cannot write $2"; }
 _wait() {
-	local deadline=$((SECONDS + 90))
+	local deadline=$((SECONDS + ${wait_timeout:-90}))
 	until eval "$1" >/dev/null 2>&1; do
 		[ $SECONDS -lt $deadline ] || _abort "timed out waiting for: $1"
-		sleep 0.1
+		sleep ${wait_interval:-0.1}
 	done
 }
 make() {
@@ -68,6 +69,27 @@ func TestPages(t *testing.T) {
 			t.Log(out)
 		}
 	})
+}
+
+// TestKubernetesPage runs the page after which the file in -testbed is named. k8s/testbed/test.sh calls it.
+func TestKubernetesPage(t *testing.T) {
+	if *testbed == "" {
+		t.Skip("run 'make k8s-test' and 'make k8s-lab'")
+	}
+	script := ""
+	forEachPage(t, func(t *testing.T, page string, steps []step) {
+		if filepath.Base(t.Name())+".sh" == filepath.Base(*testbed) {
+			script = prelude + ". " + quote(*testbed) + "\n" + stepCalls(page, steps)
+		}
+	})
+	if script == "" {
+		t.Fatalf("no page belongs to %s", *testbed)
+	}
+	shell := exec.CommandContext(t.Context(), "bash", "-c", script)
+	shell.Stdout, shell.Stderr = os.Stdout, os.Stderr
+	if err := shell.Run(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func nextFreePort(t *testing.T, after int) int {
@@ -115,6 +137,11 @@ func pageScript(page string, steps []step) string {
 	if !slices.ContainsFunc(steps, startsDemo) {
 		script += `"$_script" start && . "$HOLDFAST_DEMO_DIR/env" || exit` + "\n"
 	}
+	return script + stepCalls(page, steps)
+}
+
+// stepCalls returns one call of a shell function for each step that a shell can run.
+func stepCalls(page string, steps []step) (script string) {
 	for _, s := range steps {
 		if s.kind != kindLab && s.kind != kindManual {
 			script += fmt.Sprintf("_where=%s:%d; _%s %s %s\n", page, s.line, s.kind, quote(s.text), quote(s.file))

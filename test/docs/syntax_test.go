@@ -53,6 +53,12 @@ func forEachPage(t *testing.T, test func(t *testing.T, page string, steps []step
 func TestSyntax(t *testing.T) {
 	commands := withoutEffects(all.Commands())
 	forEachPage(t, func(t *testing.T, page string, steps []step) {
+		setup := filepath.Join(*root, "k8s/testbed/pages", filepath.Base(t.Name())+".sh")
+		if slices.ContainsFunc(steps, func(s step) bool { return s.kind == kindKubernetes }) {
+			if _, err := os.Stat(setup); err != nil {
+				t.Errorf("no test runs the Kubernetes commands of %s: %v", page, err)
+			}
+		}
 		for _, s := range steps {
 			if s.kind == kindFile || s.kind == kindFails {
 				continue

@@ -1,5 +1,5 @@
 # Holdfast on Kubernetes without an operator: kubectl apply -k k8s/deploy/base
-# See docs/howto/kubernetes.md for the complete procedure.
+# See docs/howto/kubernetes-manifests.md for the complete procedure.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: holdfast

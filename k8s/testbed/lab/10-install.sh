@@ -1,10 +1,7 @@
 # shellcheck shell=bash
 # Three virtual machines with DRBD join the cluster, and Helm installs Holdfast from a repository and a registry.
-cat >"$BED/registry.yaml" <<<"{version: 0.1, storage: {filesystem: {rootdirectory: $BED/registry}}, http: {addr: '10.77.0.1:5000'}}"
-daemon registry docker-registry serve "$BED/registry.yaml"
-daemon charts python3 -m http.server -b 10.77.0.1 -d "$BIN/lab/old/charts" 8080
+start_registry "$BIN/lab/old/charts"
 daemon witness socat -u UDP-RECV:9000 -
-until_ok ./bed.sh in 1 curl -fs http://10.77.0.1:5000/v2/
 push old operator controller satellite csi ha affinity nfs pools
 lab/vms.sh up $registry/holdfast-{satellite,csi,ha,pools}:old
 step "Kubernetes runs in three virtual machines"

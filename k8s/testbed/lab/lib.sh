@@ -1,12 +1,9 @@
 # shellcheck shell=bash
 # Helpers for the lab steps, which run in the parent directory.
 . ./lib.sh
-registry=10.77.0.1:5000/storage
 replicated=linstor-csi-lvm-thin-r3
 
 vm() { lab/vms.sh in "${1#n}" "$2"; }
-# daemon NAME COMMAND…: runs a command on n1 for as long as that node exists.
-daemon() { setsid ./bed.sh in 1 "${@:2}" >"$BED/$1.log" 2>&1 </dev/null & }
 volume_of() { k get pvc "$1" -o jsonpath='{.spec.volumeName}'; }
 condition() { k get "$1" -o jsonpath="{.status.conditions[?(@.type==\"$2\")].message}"; }
 events() { k get events --field-selector "involvedObject.name=$1" -o jsonpath='{.items[*].message}'; }
