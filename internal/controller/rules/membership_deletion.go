@@ -39,7 +39,8 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		return false
 	}
 	if r.Diskless != model.Diskful {
-		return len(replica.NodesNeedingVote(tx.World, r)) > 0
+		isUndecided := membership.IsDeletionDeferred(r) && awaitsFirstReports(tx, d)
+		return isUndecided || len(replica.NodesNeedingVote(tx.World, r)) > 0
 	}
 	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
 	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool {
@@ -62,6 +63,15 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	}
 	canReconnect := slices.ContainsFunc(others, func(o *model.Resource) bool { return !isStandAloneTo(st, o) })
 	return membership.IsDeletionDeferred(r) && canReconnect && mayHaveValidData(st, volumes)
+}
+
+// awaitsFirstReports reports whether a node with a replica has neither reported nor been found offline yet, as
+// after a controller restart.
+func awaitsFirstReports(tx *model.Tx, d *model.Definition) bool {
+	return slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
+		st, known := tx.NodeStatus.Get(r.Node)
+		return !known || st.State == model.ConnConnected
+	})
 }
 
 // isJustDeleted reports whether the deletion of a replica was requested in this transaction.

@@ -137,10 +137,14 @@ func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
 
 // recordDeletion counts a newly requested deletion and renews the grant to create the replica's volumes. If
 // the deletion is canceled, the satellite may have to recreate volumes that it has already destroyed.
+//
+// A deletion that is deferred after it has begun counts as well. Otherwise, once it resumes, a late report about
+// the first attempt would remove the record of a replica that the satellite has recreated in the meantime.
 func recordDeletion(tx *model.Tx, r *model.Resource) {
 	deletions := 1
 	if old, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && old.UUID == r.UUID {
-		if old.Deleting != nil {
+		isDeferredAgain := membership.IsDeletionDeferred(r) && !membership.IsDeletionDeferred(old)
+		if old.Deleting != nil && !isDeferredAgain {
 			return
 		}
 		deletions = old.DeletionCount + 1

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -170,5 +172,26 @@ func TestVoteStaysWhileDiskfulNodeIsOffline(t *testing.T) {
 		if r, exists := v.World().Resources.Get("data", v.tiebreaker); exists {
 			t.Errorf("the deletion did not continue: %+v", r)
 		}
+	})
+}
+
+// TestNeededVoteSurvivesAControllerRestart checks that missing reports do not end the deferral of a deletion.
+func TestNeededVoteSurvivesAControllerRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newQuorumCluster(t)
+		defer v.Close()
+		v.powerOff(v.secondary)
+		v.Must("DELETE", "/v1/resource-definitions/data/resources/"+v.tiebreaker, nil)
+		v.StopController()
+		v.OnControllerStart = func(c *server.Controller) {
+			c.Engine().Listen(func(_, w *model.World, _ model.Touched) {
+				if r, ok := w.Resources.Get("data", v.tiebreaker); !ok || !membership.IsDeletionDeferred(r) {
+					t.Errorf("revision %d releases the tiebreaker", w.Rev)
+				}
+			})
+		}
+		v.StartController()
+		time.Sleep(time.Minute) // simulated time
+		v.expectQuorum("after the restart")
 	})
 }
