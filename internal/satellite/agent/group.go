@@ -312,14 +312,7 @@ func (a *Agent) takeGroup(ctx context.Context, group string) error {
 	eg, ctx := errgroup.WithContext(ctx)
 	for resource, steps := range g.steps {
 		eg.Go(func() error {
-			return a.runAsOwner(group, resource, steps, func() error {
-				for _, st := range steps {
-					if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
-						return stepError(resource, st, err)
-					}
-				}
-				return nil
-			})
+			return a.runAsOwner(group, resource, steps, func() error { return a.takeDevices(ctx, resource, steps) })
 		})
 	}
 	err := eg.Wait()
@@ -327,6 +320,27 @@ func (a *Agent) takeGroup(ctx context.Context, group string) error {
 		a.rescanGroup(g)
 	}
 	return err
+}
+
+// takeDevices snapshots the devices of a resource concurrently, because writes are suspended until the last is
+// done. The steps of one device run in order.
+func (a *Agent) takeDevices(ctx context.Context, resource string, steps []plannedStep) error {
+	byDevice := map[string][]plannedStep{}
+	for _, st := range steps {
+		byDevice[st.snapshot] = append(byDevice[st.snapshot], st)
+	}
+	var eg errgroup.Group
+	for _, steps := range byDevice {
+		eg.Go(func() error {
+			for _, st := range steps {
+				if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
+					return stepError(resource, st, err)
+				}
+			}
+			return nil
+		})
+	}
+	return eg.Wait()
 }
 
 // runAsOwner runs execute as the only owner of the snapshots that the steps create. Meanwhile, the reconciler
