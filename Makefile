@@ -95,6 +95,7 @@ microbench: ## run the benchmarks of individual packages
 sim: ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
 	$(GO) test ./internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
+	$(GO) test ./internal/controller/operations -run TestFaults -count=1 -timeout 0 -args -every-write
 
 torture: build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
 	$(GO) test ./test/torture -run TestFilePools -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)

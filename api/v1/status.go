@@ -82,6 +82,8 @@ const (
 	// AlertBackup means that a backup, a restore test or an automatic snapshot has failed, or that a backup
 	// is damaged.
 	AlertBackup = "backup"
+	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated.
+	AlertOperation = "operation"
 	// AlertRedundancy means that a replica is missing, outdated or out of sync, or that a replication link
 	// is down or stalled.
 	AlertRedundancy = "redundancy"
@@ -119,8 +121,8 @@ type Alert struct {
 func AlertKinds() []string {
 	return []string{AlertStandAlone, AlertUnavailable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
 		AlertUnknown,
-		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertRedundancy, AlertUnreplicated,
-		AlertConfig, AlertUnauthenticated}
+		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertOperation, AlertRedundancy,
+		AlertUnreplicated, AlertConfig, AlertUnauthenticated}
 }
 
 // RunbookURL returns the address of the instructions for a kind of alert.

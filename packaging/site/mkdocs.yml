@@ -64,6 +64,7 @@ nav:
       - operations/authentication.md
       - operations/web-ui.md
       - operations/maintenance.md
+      - operations/long-running.md
       - operations/replace-disk.md
       - operations/replace-node.md
       - operations/upgrades.md

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +12,9 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // dryRun sends a request as a dry run, checks that it changes nothing, and returns the plan.
@@ -54,6 +58,8 @@ func (e *env) countMutations() int {
 const mutatingRequests = `
 POST /v1/nodes {"name":"n9","type":"Auxiliary"}
 PUT /v1/nodes/n1 {"override_props":{"Aux/x":"1"}}
+POST /v1/operations/failed/acknowledge
+POST /v1/operations/running/cancel
 DELETE /v1/nodes/n3
 DELETE /v1/nodes/aux1/lost
 PUT /v1/nodes/aux1/restore
@@ -152,6 +158,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		e.mustSend("PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`)
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
 		e.mustSend("POST", "/v1/controller/auth/token", `{"description":"first"}`)
+		e.addOperations()
 		synctest.Wait()
 		var covered [][2]string
 		for line := range strings.SplitSeq(strings.TrimSpace(mutatingRequests), "\n") {
@@ -183,6 +190,19 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 			}
 		}
 	})
+}
+
+// addOperations stores the operations "failed" and "running". The latter is a queued backup.
+func (e *env) addOperations() {
+	if _, err := e.Controller().Engine().Do(e.t.Context(), "test", func(tx *model.Tx) error {
+		workflow.Start(tx, model.Operation{ID: "failed", Kind: "snapshot", Resources: []string{"kept"}})
+		workflow.End(tx, "failed", errors.New("no space"))
+		backingup.Start(tx, &model.Transfer{ID: "running", Kind: model.TransferBackup, Definition: "kept",
+			Phase: model.TransferQueued})
+		return nil
+	}); err != nil {
+		e.t.Fatal(err)
+	}
 }
 
 func pathMatches(template, path string) bool {

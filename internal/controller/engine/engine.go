@@ -337,6 +337,16 @@ func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error)
 	}
 }
 
+// DoIfChanges is like Do, but runs fn in a preview first and returns the zero Outcome if there is nothing to
+// store. Background work uses it so that it does not delay requests.
+func (e *Engine) DoIfChanges(ctx context.Context, actor string, fn func(*model.Tx) error) (Outcome, error) {
+	tx := e.beginOn(e.World(), actor)
+	if err := e.runRequest(tx, &request{fn: fn}); err != nil || !tx.HasDurableChanges() {
+		return Outcome{}, err
+	}
+	return e.Do(ctx, actor, fn)
+}
+
 // MayBeStored reports whether a change may have been stored although Do has returned err. The caller
 // must then not undo the steps that led up to it.
 func MayBeStored(err error) bool { return errors.Is(err, store.ErrUnknownOutcome) }

@@ -23,15 +23,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
 	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
+	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/snapshotrunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
@@ -90,15 +94,27 @@ func (c *Controller) addRunners() {
 	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
 	c.targets = gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.files = filerunner.New(filerunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
-	c.snapshots = snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	snapshots := snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.backups = backuprunner.New(backuprunner.Config{
 		Engine:           eng,
 		Peer:             peer,
 		Fence:            fence,
-		Snapshots:        c.snapshots,
 		OpenStore:        c.cfg.OpenRemote,
 		NewClusterClient: clusterDialer{c.cfg.ClusterTransport}.open,
 		Log:              log,
+	})
+	c.operations = operations.New(operations.Config{
+		Engine:   eng,
+		Kind:     flows.Kind,
+		Effects:  map[model.Effect]operations.Effect{model.EffectTakeSnapshots: snapshots.Take},
+		Validate: rest.ValidateChange,
+		Log:      log,
+	})
+	c.schedules = schedulerunner.New(schedulerunner.Config{
+		Engine:     eng,
+		Operations: c.operations,
+		Catalog:    c.backups.Catalog,
+		Log:        log,
 	})
 }
 
@@ -130,7 +146,8 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		Compare:          c.links.Compare,
 		RequireJoinToken: cfg.RequireJoinToken,
 		DefaultWait:      cfg.DefaultWait,
-		Snapshots:        c.snapshots,
+		Operations:       c.operations,
+		Progress:         c.backups.Progress,
 		ProbeRemote:      remoteCheck(cfg.OpenRemote),
 		ProbeCluster:     clusterDialer{cfg.ClusterTransport}.discover,
 		LoadCatalog:      c.backups.Catalog,

@@ -22,10 +22,11 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/snapshotrunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
@@ -135,14 +136,15 @@ type Config struct {
 
 // Controller is an assembled controller. Run starts it.
 type Controller struct {
-	cfg       Config
-	db        store.Store
-	eng       *engine.Engine
-	links     *satlink.Manager
-	snapshots *snapshotrunner.Taker
-	targets   *gatewayrunner.Runner
-	files     *filerunner.Runner
-	backups   *backuprunner.Runner
+	cfg        Config
+	db         store.Store
+	eng        *engine.Engine
+	links      *satlink.Manager
+	operations *operations.Runner
+	schedules  *schedulerunner.Runner
+	targets    *gatewayrunner.Runner
+	files      *filerunner.Runner
+	backups    *backuprunner.Runner
 	// changeLog records the changes to the database. It is nil if automatic backups are disabled.
 	changeLog *pitr.ChangeLog
 	api       http.Handler
@@ -262,10 +264,6 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 		stopEngine()
 		return errors.Join(err, <-done)
 	}
-	if err := c.snapshots.Recover(gctx); err != nil {
-		c.cfg.Log.Error("failed to abort the snapshots that a controller restart interrupted", "err", err)
-	}
-	c.backups.Recover(gctx)
 	c.recordAccessMode(gctx)
 	c.ensureRootToken(gctx)
 	c.unlock(gctx)
@@ -273,9 +271,8 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	if c.changeLog != nil {
 		g.Go(func() error { c.changeLog.Run(gctx); return nil })
 	}
-	for _, work := range []func(context.Context){c.runBalancer, c.targets.Run, c.files.Run, c.snapshots.Run,
-		c.backups.Run,
-		c.runDoctor, c.housekeeping} {
+	for _, work := range []func(context.Context){c.runBalancer, c.targets.Run, c.files.Run, c.operations.Run,
+		c.schedules.Run, c.backups.Run, c.runDoctor, c.housekeeping} {
 		g.Go(func() error {
 			// Background workers do not start while the database may be stale (safe mode).
 			if c.eng.Await(gctx, func(w *model.World) bool {

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -32,7 +31,6 @@ func (c *Controller) housekeeping(ctx context.Context) {
 		}
 		retry := round%retryRounds == 0
 		c.runMaintenance(ctx, retry)
-		c.continueRollbacks(ctx)
 		if retry {
 			c.backUpDatabase(ctx)
 		}
@@ -65,8 +63,7 @@ func (c *Controller) recordSpace(ctx context.Context) {
 	}
 }
 
-// runMaintenance runs the maintenance tasks that are due. It tries them in a preview first, so that requests
-// are not delayed if there is nothing to do.
+// runMaintenance runs the maintenance tasks that are due.
 func (c *Controller) runMaintenance(ctx context.Context, retry bool) {
 	var done []string
 	due := func(tx *model.Tx) error {
@@ -76,36 +73,15 @@ func (c *Controller) runMaintenance(ctx context.Context, retry bool) {
 		}
 		return nil
 	}
-	tx, err := c.eng.Preview("housekeeping", due)
-	if err == nil && !tx.HasDurableChanges() {
-		return
-	}
-	if err == nil {
-		_, err = c.eng.Do(ctx, "housekeeping", due)
-	}
+	out, err := c.eng.DoIfChanges(ctx, "housekeeping", due)
 	if err != nil && ctx.Err() == nil {
 		c.cfg.Log.Error("automatic maintenance failed", "err", err)
+	}
+	if out.World == nil {
 		return
 	}
 	for _, action := range done {
 		c.cfg.Log.Info("automatic maintenance", "action", action)
-	}
-}
-
-// continueRollbacks continues the rollbacks whose clients no longer wait. An error here concerns the
-// database, not the rollback, so the next round retries.
-func (c *Controller) continueRollbacks(ctx context.Context) {
-	for d := range c.eng.World().Definitions.All {
-		if d.Rollback == nil {
-			continue
-		}
-		next := func(tx *model.Tx) error { _, err := rollback.Continue(tx, d.Name); return err }
-		if tx, err := c.eng.Preview("housekeeping", next); err == nil && !tx.HasDurableChanges() {
-			continue
-		}
-		if _, err := c.eng.Do(ctx, "housekeeping", next); err != nil && ctx.Err() == nil {
-			c.cfg.Log.Error("cannot continue a rollback", "res", d.Name, "snapshot", d.Rollback.Snapshot, "err", err)
-		}
 	}
 }
 

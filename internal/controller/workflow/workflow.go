@@ -29,6 +29,9 @@ type Workflow struct {
 	// to take. It is used for plans, and its writes are never stored. It is nil if the later steps require no
 	// work on the nodes.
 	Simulate func(tx *model.Tx, d *model.Definition) bool
+	// Kinds defines the operations of a workflow that users can list, wait for and cancel. Advance ends them,
+	// so that the result is stored together with the change that decides it.
+	Kinds []Kind
 }
 
 // Wait describes a phase that has not completed yet.

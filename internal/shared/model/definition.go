@@ -46,6 +46,8 @@ type AutoSnapshotFailure struct {
 // Rollback is the state of a rollback to a snapshot. A rollback deletes the replicas and creates new replicas
 // from the snapshot.
 type Rollback struct {
+	// Operation is the ID of the operation, which runs as long as the rollback exists.
+	Operation string `json:",omitempty"`
 	// Snapshot is the name of the snapshot to roll back to.
 	Snapshot string
 	// SafetySnapshot is the name of the snapshot that preserves the data from before the rollback. It is
@@ -63,6 +65,8 @@ type Rollback struct {
 
 // Clone describes the source and the progress of a cloned resource.
 type Clone struct {
+	// Operation is the ID of the operation that creates the clone.
+	Operation string `json:",omitempty"`
 	// Source is the name of the resource definition that was cloned.
 	Source string
 	// Snapshot is the snapshot of the source from which the volumes are created. It is empty once all volumes

@@ -82,6 +82,7 @@ func (w *World) putRemote(r *Remote) { w.Remotes.m.Set(Key(r.Name), r) }
 func (tx *Tx) PutRemote(r *Remote) {
 	tx.putRemote(r)
 	tx.record(kindRemote, Key(r.Name), r)
+	tx.touched.Schedules = true
 }
 
 // DeleteRemote removes a remote.

@@ -24,6 +24,7 @@ func (w *World) putSchedule(s *Schedule) { w.Schedules.m.Set(Key(s.Name), s) }
 func (tx *Tx) PutSchedule(s *Schedule) {
 	tx.putSchedule(s)
 	tx.record(kindSchedule, Key(s.Name), s)
+	tx.touched.Schedules = true
 }
 
 // DeleteSchedule removes a schedule.

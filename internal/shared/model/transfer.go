@@ -75,6 +75,8 @@ type Transfer struct {
 	DownloadOnly bool `json:",omitempty"`
 	// Replace allows a restore to replace the data of its resource.
 	Replace bool `json:",omitempty"`
+	// Rollback is the ID of the operation that replaces the data, once it has been started.
+	Rollback string `json:",omitempty"`
 	// CreatedDefinition is the UUID of the resource definition that a restore created; empty if it created
 	// none.
 	CreatedDefinition string `json:"Made,omitempty"`
@@ -169,6 +171,7 @@ func (w *World) putTransfer(t *Transfer) { w.Transfers.m.Set(Key(t.Definition, t
 func (tx *Tx) PutTransfer(t *Transfer) {
 	tx.putTransfer(t)
 	tx.record(kindTransfer, Key(t.Definition, t.ID), t)
+	tx.touchOperation(t.ID)
 }
 
 // DeleteTransfer removes the record of a transfer.

@@ -52,6 +52,10 @@ type Touched struct {
 	// DirectNodes lists the keys of the Nodes whose own record or status was written, in write order. The
 	// other Nodes are touched only through objects that are located on them.
 	DirectNodes []string
+	// Operations lists the IDs of the operations whose record or transfer was written, possibly repeatedly.
+	Operations []string
+	// Schedules is set if a schedule or a remote was written.
+	Schedules bool
 	// All is set if the change affects every node.
 	All bool
 	// Status is set if volatile state has changed.

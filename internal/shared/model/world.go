@@ -32,6 +32,7 @@ type World struct {
 	Targets         Table[Target]
 	Transfers       Table[Transfer]
 	SpaceDays       Table[SpaceDay]
+	Operations      Table[Operation]
 
 	// The status tables are volatile: they are filled from satellite reports and are never stored.
 	NodeStatus     Table[NodeStatus]
@@ -81,6 +82,7 @@ func NewWorld() *World {
 		Targets:         newTable[Target](),
 		Transfers:       newTable[Transfer](),
 		SpaceDays:       newTable[SpaceDay](),
+		Operations:      newTable[Operation](),
 		NodeStatus:      newTable[NodeStatus](),
 		PoolStatus:      newTable[PoolStatus](),
 		ResourceStatus:  newTable[ResourceStatus](),
@@ -120,6 +122,7 @@ func (w *World) copy() *World {
 		Targets:         w.Targets.copy(),
 		Transfers:       w.Transfers.copy(),
 		SpaceDays:       w.SpaceDays.copy(),
+		Operations:      w.Operations.copy(),
 		NodeStatus:      w.NodeStatus.copy(),
 		PoolStatus:      w.PoolStatus.copy(),
 		ResourceStatus:  w.ResourceStatus.copy(),
@@ -225,6 +228,7 @@ const (
 	kindTarget         = "gateway-target"
 	kindTransfer       = "transfer"
 	kindSpaceDay       = "space-day"
+	kindOperation      = "operation"
 )
 
 const controllerKey = "controller"
@@ -250,6 +254,7 @@ func kinds() []recordKind {
 		kindOf(kindTarget, (*World).putTarget),
 		kindOf(kindTransfer, (*World).putTransfer),
 		kindOf(kindSpaceDay, (*World).putSpaceDay),
+		kindOf(kindOperation, (*World).putOperation),
 	}
 }
 

@@ -91,6 +91,8 @@ reader        GET                  /v1/nodes/{node}/storage-pools
 reader        GET                  /v1/nodes/{node}/storage-pools/properties/info
 reader        GET                  /v1/nodes/{node}/storage-pools/{storagepool}
 reader        GET                  /v1/openapi.json
+reader        GET                  /v1/operations
+reader        GET                  /v1/operations/{operation}
 reader        GET                  /v1/physical-storage
 reader        GET                  /v1/physical-storage/{node}
 reader        POST                 /v1/queries/resource-groups/query-all-size-info
@@ -204,6 +206,8 @@ operator      POST                 /api/v2/nvme-of/{target}/revert
 operator      PUT,DELETE           /api/v2/nvme-of/{target}/{volume}
 operator      GET                  /v1/key-value-store
 operator      GET,PUT,DELETE       /v1/key-value-store/{instance}
+operator      POST                 /v1/operations/{operation}/acknowledge
+operator      POST                 /v1/operations/{operation}/cancel
 operator      POST                 /v1/remotes/{remote}/backups
 operator      POST                 /v1/remotes/{remote}/backups/abort
 operator      POST                 /v1/remotes/{remote}/backups/restore

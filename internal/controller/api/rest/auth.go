@@ -76,6 +76,11 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 			return err
 		}
 	}
+	return ValidateChange(tx)
+}
+
+// ValidateChange rejects a transaction that exceeds the quota of a group or breaks a gateway target.
+func ValidateChange(tx *model.Tx) error {
 	if err := gateway.CheckChange(tx); err != nil {
 		return err
 	}

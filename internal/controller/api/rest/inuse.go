@@ -6,6 +6,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -15,7 +17,8 @@ import (
 // unmount.
 const closeTimeout = time.Second
 
-// awaitDeviceClosed reports whether the open device that caused err is reported closed within closeTimeout.
+// awaitDeviceClosed reports whether the open device that caused err is reported closed, by its node and by the
+// peers, within closeTimeout.
 func (s *Server) awaitDeviceClosed(r *http.Request, err error) bool {
 	f, ok := apierror.As(err)
 	if !ok || f.Code != v1.FailInUse {
@@ -23,14 +26,16 @@ func (s *Server) awaitDeviceClosed(r *http.Request, err error) bool {
 	}
 	definition, node := f.Refs["RscDfn"], f.Refs["Node"]
 	inUse := func(w *model.World) bool {
-		st, ok := w.ResourceStatus.Get(definition, node)
-		return ok && st.InUse != nil && *st.InUse
+		res, ok := w.Resources.Get(definition, node)
+		return ok && (replica.IsInUse(w, res) || snapshotting.MayBePrimary(w, res))
 	}
-	if definition == "" || node == "" || !inUse(s.cfg.Engine.World()) {
+	if definition == "" || node == "" {
 		return false
 	}
-	// Not every open or close triggers a report, so request a scan.
-	s.cfg.Satellites.Rescan(node, definition)
+	// Not every open or close triggers a report, so request a scan. The peers report the node's role as well.
+	for res := range s.cfg.Engine.World().Resources.Under(definition) {
+		s.cfg.Satellites.Rescan(res.Node, definition)
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), closeTimeout)
 	defer cancel()
 	return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !inUse(w) }) == nil

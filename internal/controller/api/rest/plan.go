@@ -8,6 +8,8 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,13 +23,9 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 		if rcs, err = rt.Write(tx, req); err != nil {
 			return err
 		}
-		if req.SnapshotGroup != "" && req.AfterSnapshots != nil {
-			snapshots = snapshotting.InGroup(tx.World, req.SnapshotGroup)
-			more, err := simulateAfterSnapshots(tx, req, snapshots)
-			if err != nil {
-				return err
-			}
-			rcs = append(rcs, more...)
+		snapshots = snapshotting.InGroup(tx.World, req.Operation)
+		if err := simulateEffect(tx, req.Operation, snapshots); err != nil {
+			return err
 		}
 		return authorizeChange(r, tx)
 	})
@@ -52,19 +50,19 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 	s.write(w, http.StatusOK, plan)
 }
 
-// simulateAfterSnapshots runs the part of a change that follows its snapshots (Request.AfterSnapshots) as if they had
-// been taken. It then resets the snapshots to pending, so that the node plans include taking them.
-func simulateAfterSnapshots(
-	tx *model.Tx, req *routes.Request, wanted []*model.SnapshotDefinition,
-) ([]v1.ApiCallRc, error) {
-	for _, s := range wanted {
-		snapshotting.MarkComplete(tx, s)
+// simulateEffect takes the step that follows the effect of an operation, as if its snapshots had been taken. It
+// then resets the snapshots to pending, so that the node plans include taking them.
+func simulateEffect(tx *model.Tx, id string, snapshots []*model.SnapshotDefinition) error {
+	op, ok := tx.Operations.Get(id)
+	if !ok || op.Effect == "" {
+		return nil
 	}
-	rcs, err := req.AfterSnapshots(tx, req)
-	for _, s := range wanted {
+	kind, _ := flows.Kind(op.Kind)
+	_, err := kind.Resume(tx, id, workflow.EffectResult{Simulated: true})
+	for _, s := range snapshots {
 		tx.PutSnapshot(s)
 	}
-	return rcs, err
+	return err
 }
 
 func placementDecisions(in []placer.Row) []v1.PlacementDecision {

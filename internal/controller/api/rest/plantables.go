@@ -21,6 +21,12 @@ func diffOtherObjects(base, now *model.World, add addChangeFunc) {
 		return []string{k.Name}
 	}, add)
 	diffFiles(base, now, add)
+	for old := range base.Operations.All {
+		// A new operation is not listed, because the plan shows what it would do.
+		if op, ok := now.Operations.Get(old.ID); ok && op != old {
+			add("operation", op.ID, "", true, true, true, "")
+		}
+	}
 	diffTable(base.Tokens, now.Tokens, "token", func(t *model.Token) []string { return []string{t.Key()} }, add)
 	diffTable(base.NodeConns, now.NodeConns, "node-connection", func(c *model.NodeConnection) []string {
 		return []string{c.A, c.B}

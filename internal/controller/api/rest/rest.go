@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
+	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -56,8 +57,9 @@ type Config struct {
 	// token.
 	CreateJoinToken  func(node string) (string, error)
 	RequireJoinToken bool
-	// Snapshots takes the snapshots that requests ask for.
-	Snapshots routes.Snapshotter
+	// Operations drives the operations that requests start. Progress returns that of their transfers by ID.
+	Operations *operations.Runner
+	Progress   func() map[string]v1.BackupProgress
 	// Compare asks all satellites which steps they would perform to reach the desired state.
 	Compare func(ctx context.Context) []satlink.Comparison
 	// ProbeRemote checks that a remote is reachable and writable.

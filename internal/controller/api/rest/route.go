@@ -8,7 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -28,7 +28,7 @@ func (s *Server) handlerFor(rt routes.Route) http.HandlerFunc {
 
 func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, estimate *sizeEstimate) {
 	req := newRequest(r, rt.Path)
-	req.Now = s.cfg.Now()
+	req.Now, req.Progress = s.cfg.Now(), s.cfg.Progress
 	if rt.Body != nil {
 		req.Body = rt.Body()
 		if err := decode(r, req.Body, rt.BodyOptional); err != nil {
@@ -128,13 +128,14 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	var rcs []v1.ApiCallRc
 	var applied routes.Request
 	var satellitesConnecting atomic.Bool
+	var follower *operations.Follower
+	defer func() { follower.Stop() }()
 	change := func(tx *model.Tx) error {
 		if err := r.Context().Err(); err != nil {
 			return err
 		}
 		attempt := *req
 		attempt.Placements, attempt.AwaitNodes, attempt.AwaitPools, attempt.AwaitReplicas = nil, nil, nil, nil
-		attempt.AfterSnapshots, attempt.Undo, attempt.CanFinish, attempt.Finish = nil, nil, nil, nil
 		var err error
 		rcs, err = rt.Write(tx, &attempt)
 		// Free the placer's trace, which is not used here, because the wait may be long.
@@ -144,10 +145,13 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 			satellitesConnecting.Store(failedWhileConnecting(tx.Base(), err))
 			return err
 		}
+		if follower.Stop(); attempt.Operation != "" {
+			follower = s.cfg.Operations.Follow(attempt.Operation)
+		}
 		return authorizeChange(r, tx)
 	}
-	// Once a change has run, wait for its result even if the client has disconnected: the snapshots that it
-	// requested must be taken or aborted.
+	// Once a change has run, wait for its result even if the client has disconnected, because it writes to the
+	// variables above.
 	detached := context.WithoutCancel(r.Context())
 	out, err := s.cfg.Engine.Do(detached, actor(r), change)
 	if err != nil && satellitesConnecting.Load() {
@@ -157,26 +161,16 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	if err != nil && s.awaitDeviceClosed(r, err) {
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
-	if engine.MayBeStored(err) && applied.SnapshotGroup != "" {
-		s.cfg.Snapshots.Abort(detached, applied.SnapshotGroup, applied.Undo)
-	}
 	if err != nil {
 		return nil, err
 	}
-	rcs = append(rcs, out.Notes...)
-	if applied.SnapshotGroup != "" {
-		more, next, err := s.takeSnapshots(r, &applied)
-		if err != nil || applied.AfterSnapshots == nil {
-			return append(rcs, more...), err
-		}
-		rcs, out = append(rcs, more...), next
-	}
-	if applied.Finish != nil {
-		more, next, err := s.finish(ctx, r, &applied)
-		rcs, out = append(rcs, more...), next
+	rcs = append(withOperationRef(rcs, applied.Operation), out.Notes...)
+	if applied.Operation != "" {
+		more, last, err := s.awaitOperation(ctx, r, follower, applied.Operation, out)
 		if err != nil {
 			return nil, err
 		}
+		rcs, out = append(rcs, more...), last
 	}
 	if rt.ChangesFiles {
 		rcs = append(rcs, s.deployFileChange(r)...)

@@ -7,7 +7,6 @@
 package routes
 
 import (
-	"context"
 	"iter"
 	"net/url"
 	"strings"
@@ -76,20 +75,6 @@ type OtherCluster struct {
 	IsHoldfast bool
 }
 
-// SnapshotResult describes how a group of snapshots was taken.
-type SnapshotResult struct {
-	// SuspendedFor is how long writes were suspended.
-	SuspendedFor time.Duration
-	// InUse maps the key of a resource to the nodes on which its device was open.
-	InUse map[string][]string
-	// NotAtomic lists the resources that consist of several volumes or devices and remained writable while
-	// these were snapshotted one after another. Their snapshots may reflect different points in time.
-	NotAtomic []string
-	// FreezeError is the reason why a mounted file system could not be frozen. It is empty if no freeze
-	// failed.
-	FreezeError string
-}
-
 // Request is a decoded API request.
 type Request struct {
 	Path  map[string]string
@@ -97,6 +82,8 @@ type Request struct {
 	Body  any
 	// Now is the time of a read-only request.
 	Now time.Time
+	// Progress returns the progress of the running transfers by ID, for a read-only request.
+	Progress func() map[string]v1.BackupProgress
 	// Catalog lists the backups on the remote. It is set for routes with NeedsCatalog.
 	Catalog *backupmanifest.Catalog
 	// OtherCluster is the cluster that ProbeCluster returned, including its response, or nil.
@@ -109,20 +96,9 @@ type Request struct {
 	// AwaitReplicas lists replicas, by resource definition and node, to wait for although the request did not
 	// change them, because the requested operation is already in progress.
 	AwaitReplicas [][2]string
-	// SnapshotResult is set once the snapshots of SnapshotGroup have been taken.
-	SnapshotResult SnapshotResult
-	// SnapshotGroup names the group of snapshots to take after the change is committed; see package
-	// snapshotrunner.
-	SnapshotGroup string
-	// AfterSnapshots, if set, completes the change after the snapshots have been taken. If it fails, Undo
-	// rolls back what Write changed. Undo may run late and must do nothing if AfterSnapshots was committed
-	// after all.
-	AfterSnapshots func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
-	Undo           func(tx *model.Tx) error
-	// Finish is the final step and runs once CanFinish reports true. If the request does not wait that long,
-	// the controller performs the step in the background.
-	CanFinish func(w *model.World) bool
-	Finish    func(tx *model.Tx) ([]v1.ApiCallRc, error)
+	// Operation is the ID of the operation that the request has started. The response waits until it has ended
+	// or continues in the background.
+	Operation string
 }
 
 // Param returns the value of a path wildcard.
@@ -221,15 +197,6 @@ func HasProps(r *Request, props map[string]string) bool {
 
 // New allocates an empty request body of type T.
 func New[T any]() any { return new(T) }
-
-// Snapshotter takes the snapshots of a request; see package snapshotrunner.
-type Snapshotter interface {
-	// Take takes the snapshots of a group that has been committed.
-	Take(ctx context.Context, group string) (SnapshotResult, error)
-	// Abort deletes the incomplete snapshots of a group and runs undo, as soon as that change can be
-	// committed.
-	Abort(ctx context.Context, group string, undo func(*model.Tx) error)
-}
 
 // TransferKindName returns the name of a transfer kind for use in messages.
 func TransferKindName(kind model.TransferKind) string {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -118,4 +119,21 @@ func (s *Runner) deleteBackups(ctx context.Context, t *model.Transfer) {
 		backup.FinishDelete(tx, t, reason)
 		return nil
 	})
+}
+
+// applyRetention deletes the backups that have expired under the schedule of a new backup.
+func (s *Runner) applyRetention(ctx context.Context, t *model.Transfer) {
+	if t.Schedule == "" {
+		return
+	}
+	var c *backupmanifest.Catalog
+	var err error
+	if t.To == nil { // another cluster applies its own retention
+		c, err = s.Catalog(ctx, t.Remote)
+	}
+	if err != nil {
+		s.cfg.Log.Warn("cannot list backups; retention postponed", "res", t.Definition, "remote", t.Remote, "err", err)
+		return
+	}
+	s.update(ctx, "retain", func(tx *model.Tx) error { backup.ApplyRetention(tx, t, c); return nil })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -104,7 +105,7 @@ func (s *Runner) fail(ctx context.Context, t *model.Transfer, err error) {
 		return
 	}
 	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-		backup.Fail(tx, t, errorText(err), false)
+		backingup.Fail(tx, t, errorText(err), false)
 		return nil
 	})
 }

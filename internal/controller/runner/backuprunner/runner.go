@@ -17,6 +17,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
@@ -25,6 +27,8 @@ import (
 const (
 	// pollInterval is how often transfers are checked and nodes with jobs are polled.
 	pollInterval = 500 * time.Millisecond
+	// pollKey is the only key in the queue.
+	pollKey = "transfers"
 	// requestTimeout limits how long a node may take to respond.
 	requestTimeout = 30 * time.Second
 )
@@ -35,8 +39,6 @@ type Config struct {
 	// Peer returns the connection to an online node.
 	Peer  func(node string) (link.Peer, bool)
 	Fence func() wire.Fence
-	// Snapshots takes the snapshots for backups.
-	Snapshots routes.Snapshotter
 	// OpenStore opens the object store of a remote.
 	OpenStore func(wire.Remote) (shipping.Store, error)
 	// NewClusterClient returns a client for the controller of another cluster.
@@ -46,7 +48,9 @@ type Config struct {
 
 // Runner drives backup transfers.
 type Runner struct {
-	cfg Config
+	cfg   Config
+	queue *workqueue.Queue
+	tasks sync.WaitGroup
 
 	mu sync.Mutex
 	// nodes holds the nodes that have been sent jobs, by name.
@@ -78,9 +82,9 @@ type nodeState struct {
 	lastSeen time.Time
 }
 
-// New returns a Runner.
+// New returns a Runner. It registers a listener with the engine, so the engine must not be running yet.
 func New(cfg Config) *Runner {
-	return &Runner{
+	s := &Runner{
 		cfg:        cfg,
 		nodes:      map[string]*nodeState{},
 		busy:       map[string]bool{},
@@ -91,39 +95,59 @@ func New(cfg Config) *Runner {
 		lastPolled: map[string]time.Time{},
 		manifests:  manifestCache{entries: map[string]cachedManifest{}},
 	}
-}
-
-// Recover aborts the backups whose snapshot was being taken when the controller stopped. It must be called
-// before new backups can be requested.
-func (s *Runner) Recover(ctx context.Context) {
-	s.update(ctx, "recover", func(tx *model.Tx) error { backup.Recover(tx); return nil })
+	s.queue = workqueue.New(1, s.poll)
+	cfg.Engine.Listen(func(_, _ *model.World, touched model.Touched) {
+		if touched.All || len(touched.Operations) > 0 {
+			s.queue.AddAfter(pollKey, pollInterval)
+		}
+	})
+	return s
 }
 
 // Run drives transfers until ctx is canceled.
 func (s *Runner) Run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { s.runSchedules(ctx) })
-	t := time.NewTicker(pollInterval)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-		for _, task := range s.dueTasks(ctx) {
-			wg.Go(func() { task(ctx) })
+	s.queue.AddAfter(pollKey, pollInterval)
+	s.queue.Run(ctx)
+	s.tasks.Wait()
+}
+
+// poll starts the tasks that are due. It is repeated only while there are transfers or jobs on nodes.
+func (s *Runner) poll(ctx context.Context, _ string) (again time.Duration, _ error) {
+	for _, task := range s.dueTasks(ctx) {
+		s.tasks.Go(func() { task(ctx) })
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range s.nodes {
+		if n.polling || len(n.jobIDs) > 0 {
+			return pollInterval, nil
 		}
 	}
+	if len(activeTransfers(s.cfg.Engine.World())) > 0 {
+		return pollInterval, nil
+	}
+	s.forgetEnded(nil)
+	return 0, nil
+}
+
+func activeTransfers(w *model.World) []*model.Transfer {
+	return slices.DeleteFunc(slices.Collect(w.Transfers.All), func(t *model.Transfer) bool { return !t.Active() })
+}
+
+// replace replaces a resource with the backup that a forced restore has fetched.
+func (s *Runner) replace(ctx context.Context, t *model.Transfer) {
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		if err := backup.Replace(tx.BeginTrial(), t); err != nil {
+			backingup.Fail(tx, t, errorText(err), false)
+			return nil
+		}
+		return backup.Replace(tx, t)
+	})
 }
 
 // dueTasks advances the state of the transfers and returns the slow operations that must run next.
 func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
-	active := func(w *model.World) []*model.Transfer {
-		return slices.DeleteFunc(slices.Collect(w.Transfers.All), func(t *model.Transfer) bool { return !t.Active() })
-	}
-	if len(active(s.cfg.Engine.World())) > 0 {
+	if len(activeTransfers(s.cfg.Engine.World())) > 0 {
 		s.update(ctx, "advance transfers", func(tx *model.Tx) error {
 			backup.FailOrphaned(tx)
 			backup.FinishRestores(tx)
@@ -132,7 +156,7 @@ func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
 		})
 	}
 	w := s.cfg.Engine.World()
-	transfers, byNode := active(w), map[string][]*model.Transfer{}
+	transfers, byNode := activeTransfers(w), map[string][]*model.Transfer{}
 	var out []func(context.Context)
 	for _, t := range transfers {
 		switch {
@@ -201,16 +225,9 @@ func (s *Runner) exclusiveTask(t *model.Transfer, fn func(context.Context, *mode
 	}
 }
 
-// update applies f in a transaction and reports whether it succeeded. It previews f first, so that API
-// requests are not blocked if there is nothing to write.
+// update applies f in a transaction and reports whether it succeeded.
 func (s *Runner) update(ctx context.Context, op string, f func(*model.Tx) error) bool {
-	tx, err := s.cfg.Engine.Preview("backup", f)
-	if err == nil && !tx.HasDurableChanges() {
-		return true
-	}
-	if err == nil {
-		_, err = s.cfg.Engine.Do(ctx, "backup", f)
-	}
+	_, err := s.cfg.Engine.DoIfChanges(ctx, "backup", f)
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Error("failed to update backup transfers", "op", op, "err", err)
 	}

@@ -16,14 +16,16 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 const (
-	// pollInterval is how often the desired files are compared with the files last sent to each node.
-	pollInterval = 500 * time.Millisecond
+	// changeDelay is the time between a change and the comparison of the desired files with the files last sent
+	// to each node. It combines changes.
+	changeDelay = 500 * time.Millisecond
 	// retryInterval is how often files are resent to a node that reported problems.
 	retryInterval = time.Minute
 	// requestTimeout limits how long a node may take to respond.
@@ -41,7 +43,8 @@ type Config struct {
 
 // Runner keeps the external files on the nodes up to date.
 type Runner struct {
-	cfg Config
+	cfg   Config
+	queue *workqueue.Queue
 
 	mu    sync.Mutex
 	nodes map[string]*nodeState
@@ -58,29 +61,19 @@ type nodeState struct {
 	problems map[string]string
 }
 
-// New returns a Runner.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*nodeState{}} }
+// New returns a Runner. It registers a listener with the engine, so the engine must not be running yet.
+func New(cfg Config) *Runner {
+	r := &Runner{cfg: cfg, nodes: map[string]*nodeState{}}
+	r.queue = workqueue.New(1, func(ctx context.Context, _ string) (time.Duration, error) {
+		r.Settle(ctx)
+		return retryInterval, nil
+	})
+	cfg.Engine.Listen(func(_, _ *model.World, _ model.Touched) { r.queue.AddAfter("files", changeDelay) })
+	return r
+}
 
 // Run distributes files until ctx is canceled.
-func (r *Runner) Run(ctx context.Context) {
-	t := time.NewTicker(pollInterval)
-	defer t.Stop()
-	var seen *model.World
-	lastPoll := time.Time{}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-		w := r.cfg.Engine.World()
-		if w == seen && time.Since(lastPoll) < retryInterval {
-			continue
-		}
-		seen, lastPoll = w, time.Now()
-		r.Settle(ctx)
-	}
-}
+func (r *Runner) Run(ctx context.Context) { r.queue.Run(ctx) }
 
 // Settle sends pending changes to all online nodes. It returns a warning for each file that is not in its
 // desired state.

@@ -14,11 +14,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"weak"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -26,8 +28,11 @@ import (
 
 // Intervals and timeouts of a Runner.
 const (
-	// pollInterval is how often the desired state is compared with the request last sent to each node.
-	pollInterval = 500 * time.Millisecond
+	// queueKey is the only key in the queue.
+	queueKey = "targets"
+	// changeDelay is the time between a change and the comparison of the desired state with the request last
+	// sent to each node. It combines changes.
+	changeDelay = 500 * time.Millisecond
 	// activeInterval is how often nodes are polled while a target is not in its desired state, and
 	// idleInterval how often they are polled otherwise.
 	activeInterval = 2 * time.Second
@@ -47,7 +52,9 @@ type Config struct {
 
 // Runner reconciles gateway targets.
 type Runner struct {
-	cfg Config
+	cfg      Config
+	queue    *workqueue.Queue
+	requests sync.WaitGroup
 
 	mu    sync.Mutex
 	nodes map[string]*nodeState
@@ -56,6 +63,9 @@ type Runner struct {
 // nodeState records the last request to a satellite and its response.
 type nodeState struct {
 	busy bool
+	// hash is that of the desired services in world.
+	world weak.Pointer[model.World]
+	hash  [32]byte
 	// connection identifies the connection over which the request was sent.
 	connection string
 	sentHash   [32]byte
@@ -65,39 +75,43 @@ type nodeState struct {
 	wire.ServicesResponse
 }
 
-// New returns a Runner.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*nodeState{}} }
+// New returns a Runner. It registers a listener with the engine, so the engine must not be running yet.
+func New(cfg Config) *Runner {
+	g := &Runner{cfg: cfg, nodes: map[string]*nodeState{}}
+	g.queue = workqueue.New(1, g.reconcile)
+	cfg.Engine.Listen(func(old, w *model.World, touched model.Touched) {
+		// Without targets, the nodes are polled only to learn which services they are configured for.
+		if old.Targets.Len()+w.Targets.Len() == 0 {
+			g.queue.AddAfter(queueKey, idleInterval/4)
+		} else if len(touched.Definitions)+len(touched.DirectNodes) > 0 || !touched.Status || touched.All {
+			g.queue.AddAfter(queueKey, changeDelay)
+		}
+	})
+	return g
+}
 
 // Run reconciles targets until ctx is canceled.
 func (g *Runner) Run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	t := time.NewTicker(pollInterval)
-	defer t.Stop()
-	var polled time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-		// Without targets, the nodes are polled only to learn which services they are configured for.
-		if g.cfg.Engine.World().Targets.Len() == 0 && time.Since(polled) < idleInterval/4 {
-			continue
-		}
-		polled = time.Now()
-		g.updateTargets(ctx)
-		w := g.cfg.Engine.World()
-		for n := range w.Nodes.All {
-			if send := g.dueRequest(w, n.Name); send != nil {
-				wg.Go(func() { send(ctx) })
-			}
-		}
+	g.queue.AddAfter(queueKey, changeDelay)
+	g.queue.Run(ctx)
+	g.requests.Wait()
+}
+
+// reconcile updates the targets and sends the requests that are due. It returns the time until the next.
+func (g *Runner) reconcile(ctx context.Context, _ string) (time.Duration, error) {
+	err := g.updateTargets(ctx)
+	w, again := g.cfg.Engine.World(), idleInterval
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	isActive := !g.allInDesiredState(w)
+	for n := range w.Nodes.All {
+		again = min(again, g.sendIfDue(ctx, w, n.Name, isActive))
 	}
+	return again, err
 }
 
 // updateTargets records which volumes are ready, and finishes deleting the targets that are no longer served.
-func (g *Runner) updateTargets(ctx context.Context) {
+func (g *Runner) updateTargets(ctx context.Context) error {
 	var finishErr error
 	change := func(tx *model.Tx) error {
 		for _, t := range slices.Collect(tx.Targets.All) {
@@ -113,16 +127,14 @@ func (g *Runner) updateTargets(ctx context.Context) {
 		}
 		return nil
 	}
-	tx, err := g.cfg.Engine.Preview("gateway", change)
-	if err == nil && tx.HasDurableChanges() {
-		_, err = g.cfg.Engine.Do(ctx, "gateway", change)
-	}
+	_, err := g.cfg.Engine.DoIfChanges(context.WithoutCancel(ctx), "gateway", change)
 	if err == nil {
 		err = finishErr
 	}
 	if err != nil && ctx.Err() == nil {
 		g.cfg.Log.Warn("failed to update gateway targets", "err", err)
 	}
+	return err
 }
 
 // desiredServices returns the desired state of a node's services.
@@ -153,35 +165,48 @@ func hashRequest(req wire.ServicesRequest) [32]byte {
 	return sha256.Sum256(data)
 }
 
-// dueRequest returns a function that sends a node its next request, or nil if no request is due.
-func (g *Runner) dueRequest(w *model.World, name string) func(context.Context) {
+// desiredHash returns the hash of a node's desired services. Rendering them is expensive, so it is done once
+// per World. The caller must hold mu.
+func (n *nodeState) desiredHash(w *model.World, name string) [32]byte {
+	if n.world.Value() != w {
+		n.world, n.hash = weak.Make(w), hashRequest(desiredServices(w, name))
+	}
+	return n.hash
+}
+
+// sendIfDue starts a request to a node if one is due, and returns the time until the next. isActive is set if
+// a target is not in its desired state. The caller must hold mu.
+func (g *Runner) sendIfDue(ctx context.Context, w *model.World, name string, isActive bool) time.Duration {
 	peer, online := g.cfg.Peer(name)
-	req := desiredServices(w, name)
-	sum, connection := hashRequest(req), connectionOf(w, name)
-	g.mu.Lock()
-	defer g.mu.Unlock()
 	if !online {
 		delete(g.nodes, name) // its last response is stale
-		return nil
+		return idleInterval
 	}
 	n := g.nodes[name]
 	if n == nil {
 		n = &nodeState{}
 		g.nodes[name] = n
 	}
-	interval := idleInterval
-	if len(n.Problems) > 0 || !g.allInDesiredState(w) {
+	interval, connection := idleInterval, connectionOf(w, name)
+	if len(n.Problems) > 0 || isActive {
 		interval = activeInterval
 	}
-	upToDate := n.connection == connection && n.sentHash == sum && time.Since(n.sentAt) < interval
-	if n.busy || upToDate {
-		return nil
+	if n.busy {
+		return interval
 	}
 	if n.connection != connection {
 		n.connection, n.sentHash = connection, [32]byte{}
 	}
+	sum := n.desiredHash(w, name)
+	if remaining := interval - time.Since(n.sentAt); n.sentHash == sum && remaining > 0 {
+		return remaining
+	}
 	n.busy = true
-	return func(ctx context.Context) { g.sendRequest(ctx, n, name, peer, req, sum) }
+	g.requests.Go(func() {
+		g.sendRequest(ctx, n, name, peer, desiredServices(w, name), sum)
+		g.queue.AddAfter(queueKey, changeDelay)
+	})
+	return interval
 }
 
 // connectionOf returns a value that changes when a satellite restarts or reconnects.
@@ -240,7 +265,7 @@ func (g *Runner) allInDesiredState(w *model.World) bool {
 func (g *Runner) servingNode(w *model.World, t *model.Target) string {
 	for name, n := range g.nodes {
 		if missing, ok := n.LocalServices[gatewayconf.Path(t)]; ok && missing == "" &&
-			n.sentHash == hashRequest(desiredServices(w, name)) {
+			n.sentHash == n.desiredHash(w, name) {
 			return name
 		}
 	}
@@ -262,7 +287,7 @@ func (g *Runner) isStoppedEverywhere(w *model.World, t *model.Target) bool {
 			continue
 		}
 		n := g.nodes[r.Node]
-		if n == nil || n.sentHash != hashRequest(desiredServices(w, r.Node)) || n.Problems[gatewayconf.Path(t)] != "" {
+		if n == nil || n.sentHash != n.desiredHash(w, r.Node) || n.Problems[gatewayconf.Path(t)] != "" {
 			return false
 		}
 	}

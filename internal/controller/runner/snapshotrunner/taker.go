@@ -22,10 +22,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -61,54 +59,14 @@ type Config struct {
 }
 
 // Taker takes snapshots.
-type Taker struct {
-	cfg Config
-
-	mu sync.Mutex
-	// aborts holds the aborts that could not be stored yet.
-	aborts []func(*model.Tx) error
-}
+type Taker struct{ cfg Config }
 
 // New returns a Taker.
 func New(cfg Config) *Taker { return &Taker{cfg: cfg} }
 
-// Recover aborts the snapshots that were being taken when the controller last stopped. Their existing parts
-// are not consistent with each other.
-func (t *Taker) Recover(ctx context.Context) error {
-	_, err := t.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
-		for _, s := range slices.Collect(tx.Snapshots.All) {
-			if s.Group != "" {
-				snapshotting.Abort(tx, s)
-			} else {
-				rollback.DiscardUnused(tx, s)
-			}
-		}
-		for _, d := range slices.Collect(tx.Definitions.All) {
-			cloning.Abort(tx, d.Name)
-		}
-		return nil
-	})
-	return err
-}
-
-// Take takes the snapshots of a group that has been stored and returns details about them. It continues even
-// if ctx is canceled. After an error the caller must call Abort.
-func (t *Taker) Take(ctx context.Context, group string) (routes.SnapshotResult, error) {
-	ctx = context.WithoutCancel(ctx)
-	result, err := t.take(ctx, group)
-	if err != nil {
-		return result, err
-	}
-	_, err = t.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
-		for _, s := range snapshotting.InGroup(tx.World, group) {
-			snapshotting.MarkComplete(tx, s)
-		}
-		return nil
-	})
-	return result, err
-}
-
-func (t *Taker) take(ctx context.Context, group string) (out routes.SnapshotResult, err error) {
+// Take takes the snapshots of a group that has been stored, and returns details about them. It implements
+// model.EffectTakeSnapshots. Canceling ctx has no effect after the preparation, because I/O must be resumed.
+func (t *Taker) Take(ctx context.Context, group string) (out workflow.EffectResult, err error) {
 	if err := t.awaitAcknowledged(ctx, group); err != nil {
 		return out, err
 	}
@@ -122,7 +80,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.SnapshotResu
 		return out, err
 	}
 	out.InUse, out.NotAtomic = prepared.inUse, nonAtomicResources(w, group, prepared.unsuspendable)
-	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), groupTimeout)
 	defer cancel()
 	defer t.startHeartbeat(ctx, group, nodes)()
 	out.FreezeError = t.freeze(ctx, group, prepared.inUse)

@@ -53,6 +53,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.checkFailedSnapshots()
 	f.checkLostSnapshots()
 	f.checkFailedRollbacks()
+	f.checkFailedOperations()
 	f.checkSafety()
 	f.checkControllers()
 	f.checkNodes()

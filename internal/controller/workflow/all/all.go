@@ -70,3 +70,13 @@ func Simulate(w *model.World, definitions []string) *model.World {
 	}
 	return tx.World
 }
+
+// Kind returns the kind of operation with the given name.
+func Kind(name string) (workflow.Kind, bool) {
+	for _, f := range workflows() {
+		if i := slices.IndexFunc(f.Kinds, func(k workflow.Kind) bool { return k.Name == name }); i >= 0 {
+			return f.Kinds[i], true
+		}
+	}
+	return workflow.Kind{}, false
+}

@@ -10,7 +10,7 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "ship backups", Waits: waits}
+	return workflow.Workflow{Name: "ship backups", Waits: waits, Kinds: kinds()}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
@@ -23,7 +23,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 			Object:  describeObject(t),
 			Desired: desiredState(t.Kind),
 			Missing: "its completion",
-			Reason:  describePhase(t),
+			Reason:  describePhase(w, t),
 		}
 		if t.Phase != model.TransferCleaning && t.Kind != model.TransferDelete {
 			wait.Correction = "'backup list " + t.Remote + "' shows the progress; 'backup abort " + t.Remote + " " +
@@ -56,13 +56,24 @@ func desiredState(kind model.TransferKind) string {
 }
 
 // describePhase describes the current phase of a transfer.
-func describePhase(t *model.Transfer) string {
+func describePhase(w *model.World, t *model.Transfer) string {
+	_, unlocked := w.MasterKey()
+	needsBucket := t.Phase == model.TransferRunning && t.To == nil && t.From == nil
+	if needsBucket && !unlocked {
+		return "it is waiting for the master passphrase; run 'encryption enter-passphrase'"
+	}
 	switch t.Phase {
 	case model.TransferPreparing:
 		return "snapshot '" + t.Snapshot + "' is being taken for it"
 	case model.TransferQueued:
 		return "it is waiting for a free node"
 	case model.TransferRunning:
+		if t.Kind == model.TransferDelete {
+			return "the objects are being deleted from the remote"
+		}
+		if !w.Online(t.Node) {
+			return "node '" + t.Node + "' is offline"
+		}
 		return "node '" + t.Node + "' is transferring the data"
 	case model.TransferReplacing, model.TransferRestoring:
 		return "the data is on node '" + t.Node + "', and replicas are being created from it"

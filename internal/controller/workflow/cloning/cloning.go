@@ -13,7 +13,7 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "finish clones", Advance: advance, Waits: waits}
+	return workflow.Workflow{Name: "finish clones", Advance: advance, Waits: waits, Kinds: []workflow.Kind{kind()}}
 }
 
 func waits(_ *model.World, d *model.Definition) []workflow.Wait {
@@ -58,21 +58,13 @@ func advance(tx *model.Tx, d *model.Definition) {
 	clone.Failed = volumes == 0
 	next.Clone = &clone
 	tx.PutDefinition(&next)
-}
-
-// Abort cancels a clone whose replicas have not been defined yet.
-func Abort(tx *model.Tx, name string) {
-	d, ok := tx.Definitions.Get(name)
-	if !ok || d.Clone == nil {
-		return
+	var err error
+	if d.Deleting != nil {
+		workflow.Update(tx, clone.Operation, func(op *model.Operation) { op.Canceled = true })
+	} else if clone.Failed {
+		err = notClonedError(d.Name, "its replicas were deleted or lost before they had their data")
 	}
-	if d.Clone.Copying || d.Clone.Snapshot == "" {
-		return
-	}
-	if s, ok := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot); ok {
-		snapshotting.Abort(tx, s)
-	}
-	tx.DeleteDefinition(d.Name)
+	workflow.End(tx, clone.Operation, err)
 }
 
 // IsComplete reports whether a clone has a replica with all of its data.

@@ -27,8 +27,8 @@ type Request struct {
 	Nodes []string
 	// Pools maps the snapshot's storage pools to new names.
 	Pools map[string]string
-	// Passphrases lists new passphrases for encrypted volumes, in volume order.
-	Passphrases []string
+	// Keys holds new encrypted passphrases by volume number; see NewKeys.
+	Keys map[int]string
 }
 
 // CreateReplicas creates replicas with the data of a snapshot on the nodes that hold it. It also creates the
@@ -41,13 +41,9 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := checkUnreplicated(in); err != nil {
 		return nil, err
 	}
-	keys, err := newKeys(tx, s, in.Passphrases)
-	if err != nil {
-		return nil, err
-	}
 	var out []v1.ApiCallRc
 	if len(in.To.Volumes) == 0 {
-		created, err := createVolumeDefinitions(tx, s, in.To, keys)
+		created, err := createVolumeDefinitions(tx, s, in.To, in.Keys)
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +61,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	for _, n := range parts {
-		rcs, err := CreateReplica(tx, in, n, NodeNames(parts), keys, nil)
+		rcs, err := CreateReplica(tx, in, n, NodeNames(parts), nil)
 		if err != nil {
 			return nil, err
 		}
@@ -104,7 +100,7 @@ func NodeNames(parts []model.SnapshotNode) []string {
 // CreateReplica creates the replica on one node, with the given properties. addedNodes lists all nodes that
 // get a replica from the snapshot in the same transaction.
 func CreateReplica(
-	tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, keys map[int]string, props map[string]string,
+	tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, props map[string]string,
 ) ([]v1.ApiCallRc, error) {
 	d, _ := tx.Definitions.Get(in.To.Name)
 	stack, err := StackFor(in.Snapshot, d, n)
@@ -134,7 +130,7 @@ func CreateReplica(
 				}),
 			},
 		}
-		if k := keys[dev.Number]; k != "" {
+		if k := in.Keys[dev.Number]; k != "" {
 			v.Key, v.FormerKey = k, dev.Key
 		}
 		spec.Restored[dev.Number] = v
@@ -142,8 +138,8 @@ func CreateReplica(
 	return replica.Add(tx, spec)
 }
 
-// newKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.
-func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (map[int]string, error) {
+// NewKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.
+func NewKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (map[int]string, error) {
 	if len(passphrases) == 0 {
 		return nil, nil
 	}

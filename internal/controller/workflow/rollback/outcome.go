@@ -6,8 +6,8 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -26,9 +26,12 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return recreateReplicas(tx, definition)
 	}
 	if IsReversible(d) && d.Deleting != nil && !isRecoverable(tx.World, d) {
-		failure := failAndRevert(tx, d, errorText(err))
+		failure := failureError(d, errorText(err)).
+			Fix("The resource is reverted to its previous data. Roll back to another snapshot, or restore a backup.")
+		recordFailure(tx, d, failure)
+		revertToSafetySnapshot(tx, d)
 		more, err := Continue(tx, definition)
-		return append([]v1.ApiCallRc{failure}, more...), err
+		return append([]v1.ApiCallRc{failure.RC()}, more...), err
 	}
 	setBlocked(tx, d, errorText(err))
 	return []v1.ApiCallRc{{
@@ -46,7 +49,8 @@ func IsReversible(d *model.Definition) bool {
 
 // Cancel makes a reversible rollback start again from its safety snapshot. It fails if a replica that
 // already has the target's data is in use.
-func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition) error {
+func Cancel(tx *model.Tx, d *model.Definition) error {
+	safety := &model.SnapshotDefinition{Name: d.Rollback.SafetySnapshot}
 	for r := range tx.Resources.Under(d.Name) {
 		if r.Deleting == nil && replica.IsInUse(tx.World, r) {
 			return rollbackError(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'",
@@ -54,11 +58,13 @@ func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition)
 		}
 	}
 	revertToSafetySnapshot(tx, d)
+	workflow.Update(tx, d.Rollback.Operation, func(op *model.Operation) { op.Canceled, op.Background = true, false })
 	return nil
 }
 
 func revertToSafetySnapshot(tx *model.Tx, d *model.Definition) {
 	deleteReplicas(tx, d, model.Rollback{
+		Operation:       d.Rollback.Operation,
 		Snapshot:        d.Rollback.SafetySnapshot,
 		SafetySnapshot:  d.Rollback.SafetySnapshot,
 		MissingReplicas: d.Rollback.MissingReplicas,
@@ -100,14 +106,6 @@ func hasRestoredReplica(w *model.World, d *model.Definition) bool {
 // HasFailed reports whether a snapshot is the safety snapshot of a failed rollback.
 func HasFailed(s *model.SnapshotDefinition) bool { return s.Safety != nil && s.Safety.Failure != "" }
 
-// DiscardUnused deletes a safety snapshot whose rollback never started.
-func DiscardUnused(tx *model.Tx, s *model.SnapshotDefinition) {
-	liveSafety := s.Safety != nil && s.Deleting == nil && !HasFailed(s)
-	if liveSafety && !IsSnapshotNeeded(tx.World, s) {
-		snapshotting.Abort(tx, s)
-	}
-}
-
 // clearFailures ends the alerts of earlier failures, which a new rollback supersedes.
 func clearFailures(tx *model.Tx, definition string) {
 	for _, s := range slices.Collect(tx.Snapshots.Under(definition)) {
@@ -121,26 +119,24 @@ func clearFailures(tx *model.Tx, definition string) {
 	}
 }
 
-// recordFailure stores the reason for a failed rollback in its safety snapshot, which is then kept.
-func recordFailure(tx *model.Tx, d *model.Definition, cause string) {
+// recordFailure stores the reason for a failed rollback in its operation and in its safety snapshot, which is
+// then kept and raises the alert.
+func recordFailure(tx *model.Tx, d *model.Definition, failure *apierror.Error) {
+	workflow.Update(tx, d.Rollback.Operation, func(op *model.Operation) {
+		op.Problem, op.Canceled, op.NoAlert = new(failure.RC()), false, true
+	})
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot)
 	if !ok || HasFailed(s) {
 		return
 	}
 	next := *s
-	next.Safety = &model.SafetyInfo{Target: d.Rollback.Snapshot, Failure: cause, FailedAt: tx.Now}
+	next.Safety = &model.SafetyInfo{Target: d.Rollback.Snapshot, Failure: failure.Cause, FailedAt: tx.Now}
 	tx.PutSnapshot(&next)
 }
 
-// failAndRevert records the failure of a rollback and returns to its safety snapshot.
-func failAndRevert(tx *model.Tx, d *model.Definition, cause string) v1.ApiCallRc {
-	recordFailure(tx, d, cause)
-	revertToSafetySnapshot(tx, d)
+func failureError(d *model.Definition, cause string) *apierror.Error {
 	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.",
-		d.Name, d.Rollback.Snapshot).
-		Because("%s", cause).
-		Fix("The resource is reverted to its previous data. Roll back to another snapshot, or restore a backup.").
-		Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot).RC()
+		d.Name, d.Rollback.Snapshot).Because("%s", cause).Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot)
 }
 
 // isRecoverable reports whether the target snapshot can still provide the data, now or when an offline node

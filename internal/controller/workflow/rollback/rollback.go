@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -105,6 +106,11 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 			"without DRBD, each node has its own data, and node '"+r.Node+"' is offline",
 			"Bring the node back online, or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
+	if r.DRBD == nil {
+		if _, _, err := restoring.UsableParts(w, s, []string{r.Node}); err != nil {
+			return err
+		}
+	}
 	if blocking := snapshotting.SnapshotBlockingDeletion(w, r); blocking != nil {
 		return rollbackError(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+
 			" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
@@ -113,9 +119,11 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 	return nil
 }
 
-// Start deletes all replicas of a resource after the safety snapshot has been taken. inUse lists the nodes on
-// which the resource was in use at that time.
-func Start(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinition, inUse []string) error {
+// removeReplicas deletes all replicas of a resource after the safety snapshot has been taken. inUse lists the
+// nodes on which the resource was in use at that time.
+func removeReplicas(
+	tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinition, operation string, inUse []string,
+) error {
 	if err := Check(tx.World, d, s); err != nil {
 		return err
 	}
@@ -132,7 +140,7 @@ func Start(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 		}
 	}
 	clearFailures(tx, d.Name)
-	deleteReplicas(tx, d, model.Rollback{Snapshot: s.Name, SafetySnapshot: safety.Name})
+	deleteReplicas(tx, d, model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name})
 	return nil
 }
 
@@ -212,7 +220,7 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		rcs, err := restoring.CreateReplica(tx, restoring.Request{
 			Snapshot: s,
 			To:       d,
-		}, n, restoring.NodeNames(parts), nil, d.Rollback.MissingReplicas[i].Props)
+		}, n, restoring.NodeNames(parts), d.Rollback.MissingReplicas[i].Props)
 		if err != nil {
 			return nil, err
 		}
@@ -316,14 +324,16 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 // advance deletes the safety snapshot once the new replicas have all the data, and ends the rollback when no
 // replica is missing.
 func advance(tx *model.Tx, d *model.Definition) {
-	if d.Rollback == nil || d.Deleting != nil {
+	if d = ensureOperation(tx, d); d.Rollback == nil || d.Deleting != nil {
 		return
 	}
 	next, rollback := *d, *d.Rollback
 	if rollback.SafetySnapshot != "" && !hasRestoredReplica(tx.World, d) {
-		recordFailure(tx, d, "the replicas that were being created from the snapshot were deleted")
+		recordFailure(tx, d, failureError(d, "the replicas that were being created from the snapshot were deleted").
+			Fix("Restore snapshot '%s', which has the previous data.", rollback.SafetySnapshot))
 		next.Rollback = nil
 		tx.PutDefinition(&next)
+		workflow.End(tx, rollback.Operation, nil)
 		return
 	}
 	if rollback.SafetySnapshot != "" {
@@ -340,6 +350,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 	next.Rollback = &rollback
 	if len(rollback.MissingReplicas) == 0 {
 		next.Rollback = nil
+		workflow.End(tx, rollback.Operation, nil)
 	}
 	tx.PutDefinition(&next)
 }

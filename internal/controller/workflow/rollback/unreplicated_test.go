@@ -49,3 +49,14 @@ func TestRollbackWithoutDRBD(t *testing.T) {
 		}
 	})
 }
+
+// TestRollbackWithoutDRBDOnAnEvacuatingNode checks that no disk is deleted that could not be recreated.
+func TestRollbackWithoutDRBDOnAnEvacuatingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := plainPair(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshot-rollback/s1", nil, "evacuated")
+	})
+}

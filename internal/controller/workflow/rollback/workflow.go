@@ -8,7 +8,7 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "finish rollbacks", Advance: advance, Waits: waits}
+	return workflow.Workflow{Name: "finish rollbacks", Advance: advance, Waits: waits, Kinds: []workflow.Kind{kind()}}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {

@@ -9,12 +9,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// InGroup returns the snapshots of a snapshot group, which are being taken at the same point in time.
+// InGroup returns the snapshots that are being taken at the same point in time for an operation. The group is
+// named by the ID of the operation.
 func InGroup(w *model.World, group string) []*model.SnapshotDefinition {
+	op, ok := w.Operations.Get(group)
+	if !ok {
+		return nil
+	}
 	var out []*model.SnapshotDefinition
-	for s := range w.Snapshots.All {
-		if s.Group == group {
-			out = append(out, s)
+	for _, name := range op.Resources {
+		for s := range w.Snapshots.Under(name) {
+			if s.Group == group {
+				out = append(out, s)
+			}
 		}
 	}
 	return out

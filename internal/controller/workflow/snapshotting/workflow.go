@@ -11,7 +11,7 @@ import (
 // Workflow returns the workflow in which nodes take and remove their parts of snapshots, for registration in
 // package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "record snapshots", Advance: advance, Waits: waits}
+	return workflow.Workflow{Name: "record snapshots", Advance: advance, Waits: waits, Kinds: []workflow.Kind{kind()}}
 }
 
 func advance(tx *model.Tx, d *model.Definition) {

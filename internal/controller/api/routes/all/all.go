@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/keyvalue"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/operation"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
@@ -41,6 +42,7 @@ func Routes() []routes.Route {
 		remote.Routes(),
 		backup.Routes(),
 		schedule.Routes(),
+		operation.Routes(),
 		token.Routes(),
 		view.Routes(),
 	)

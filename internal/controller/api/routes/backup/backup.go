@@ -13,6 +13,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -142,7 +143,7 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		if !abortable || !matchesAbort(t, in) || model.Key(t.Remote) != model.Key(rem.Name) {
 			continue
 		}
-		Fail(tx, t, "it was aborted", true)
+		backingup.Fail(tx, t, "it was aborted", true)
 		out = append(out, v1.ApiCallRc{
 			RetCode: v1.Modified,
 			Message: "The " + routes.TransferKindName(t.Kind) + " of resource '" + t.Definition + "' was aborted.",

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -26,7 +27,7 @@ func MarkClaimed(tx *model.Tx, t *model.Transfer) {
 	n, valid := backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	_, _, _, validVolume := backupmanifest.ParseVolumeKey(n.VolumeKey("", 0))
 	if !ok || !valid || !validVolume {
-		Fail(tx, t, "its snapshot was deleted, or property "+keyNameSuffix+" makes its name invalid", false)
+		backingup.Fail(tx, t, "its snapshot was deleted, or property "+keyNameSuffix+" makes its name invalid", false)
 		return
 	}
 	next := *t

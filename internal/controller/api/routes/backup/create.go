@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -64,7 +64,7 @@ func enqueue(
 		return nil, err
 	}
 	if in.SnapName == "" || !exists {
-		if s, out, err = requestSnapshot(tx, r, t); err != nil {
+		if s, out, err = requestSnapshot(tx, t); err != nil {
 			return nil, err
 		}
 	} else if f := checkAvailable(s); f != nil {
@@ -85,7 +85,8 @@ func enqueue(
 	if t.To == nil {
 		t.Objects = []string{ClaimKey(t)}
 	}
-	tx.PutTransfer(t)
+	backingup.Start(tx, t)
+	r.Operation = t.ID
 	started := v1.ApiCallRc{
 		RetCode: v1.Created,
 		Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, rem.Name),
@@ -123,9 +124,7 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 }
 
 // requestSnapshot requests a new snapshot for a backup.
-func requestSnapshot(
-	tx *model.Tx, r *routes.Request, t *model.Transfer,
-) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
+func requestSnapshot(tx *model.Tx, t *model.Transfer) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
 	n := t.Snapshot
 	for at := tx.Now; n == ""; at = at.Add(time.Second) {
 		// Snapshot names have a resolution of one second.
@@ -133,36 +132,15 @@ func requestSnapshot(
 			n = backupmanifest.SnapshotName(at)
 		}
 	}
-	r.SnapshotGroup = tx.NewUUID()
 	want := v1.Snapshot{ResourceName: t.Definition, Name: n}
 	if t.Schedule == periodicSchedule || replica.UnreplicatedNodes(tx.World, t.Definition) != nil {
 		want.Nodes = []string{t.PreferredNode}
 	}
-	_, notes, err := snapshot.Request(tx, want, r.SnapshotGroup)
+	_, notes, err := snapshot.Request(tx, want, t.ID)
 	if err != nil {
 		return nil, nil, err
 	}
 	t.OwnsSnapshot, t.Phase = true, model.TransferPreparing
-	id, definition := t.ID, t.Definition
-	r.AfterSnapshots = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-		if t, ok := tx.Transfers.Get(definition, id); ok && t.Phase == model.TransferPreparing {
-			next := *t
-			next.Phase = model.TransferQueued
-			tx.PutTransfer(&next)
-		}
-		return nil, nil
-	}
-	r.Undo = func(tx *model.Tx) error {
-		t, ok := tx.Transfers.Get(definition, id)
-		if !ok || t.Phase != model.TransferPreparing {
-			return nil
-		}
-		if s, ok := tx.Snapshots.Get(definition, t.Snapshot); ok && s.UUID == t.SnapshotUUID {
-			snapshotting.Abort(tx, s)
-		}
-		tx.DeleteTransfer(t)
-		return nil
-	}
 	s, _ := tx.Snapshots.Get(t.Definition, n)
 	return s, notes, nil
 }

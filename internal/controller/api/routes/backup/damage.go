@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -100,7 +101,7 @@ func FailOnNode(tx *model.Tx, t *model.Transfer, reason string, problem *v1.ApiC
 		d.Backup, d.Resource = name.ID(), name.Resource
 		editDamage(tx, t.Remote, nil, d)
 	}
-	Fail(tx, &next, reason, false)
+	backingup.Fail(tx, &next, reason, false)
 }
 
 // RecordSuccessfulRead removes the damage records that a successful job has disproved by reading all of its

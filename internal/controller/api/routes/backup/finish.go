@@ -4,23 +4,12 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// Fail marks a transfer as failed or aborted. Its partial data is removed before it counts as done.
-func Fail(tx *model.Tx, t *model.Transfer, reason string, aborted bool) {
-	next := *t
-	next.Phase, next.Problem, next.Aborted = model.TransferCleaning, reason, aborted
-	tx.PutTransfer(&next)
-	status := "Failed"
-	if aborted {
-		status = "Aborted"
-	}
-	setShippingStatus(tx, &next, status)
-}
 
 // FinishCleanup ends a transfer whose partial data has been removed from its node and its remote.
 func FinishCleanup(tx *model.Tx, t *model.Transfer) {
@@ -74,6 +63,7 @@ func markDone(tx *model.Tx, t *model.Transfer) {
 	next := *t
 	next.Phase, next.Ended, next.From = model.TransferDone, &tx.Now, nil
 	tx.PutTransfer(&next)
+	backingup.End(tx, &next)
 	for _, o := range transfersOf(tx.World, t.Definition, t.Remote, t.Kind) {
 		isLastSuccess := o.Problem == "" && t.Problem != ""
 		hasNewerData := hasOlderData && o.ID == last.ID
@@ -89,6 +79,7 @@ func FinishDelete(tx *model.Tx, t *model.Transfer, reason string) {
 	if reason == "" {
 		editDamage(tx, t.Remote, func(d model.Damage) bool { return slices.Contains(t.Objects, d.Backup+".meta") })
 		tx.DeleteTransfer(t)
+		backingup.End(tx, t)
 		return
 	}
 	next := *t
@@ -100,7 +91,7 @@ func FinishDelete(tx *model.Tx, t *model.Transfer, reason string) {
 func FinishUpload(tx *model.Tx, t *model.Transfer, bytes int64) {
 	next := *t
 	next.Bytes, next.Problem = bytes, ""
-	setShippingStatus(tx, &next, "Success")
+	backingup.SetShippingStatus(tx, &next, "Success")
 	markDone(tx, &next)
 }
 
@@ -108,7 +99,7 @@ func FinishUpload(tx *model.Tx, t *model.Transfer, bytes int64) {
 func FinishDownload(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if !ok || s.UUID != t.SnapshotUUID {
-		Fail(tx, t, "its snapshot was deleted in the meantime", false)
+		backingup.Fail(tx, t, "its snapshot was deleted in the meantime", false)
 		return nil
 	}
 	next := *s
@@ -117,19 +108,19 @@ func FinishDownload(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error 
 		next.Nodes[i].Created, next.Nodes[i].Incoming = &tx.Now, false
 	}
 	tx.PutSnapshot(&next)
-	setShippingStatus(tx, t, "Success")
+	backingup.SetShippingStatus(tx, t, "Success")
 	updated := *t
 	updated.Bytes = rep.TransferredKiB * 1024
 	if t.DownloadOnly {
 		if t.From != nil && t.From.Keep > 0 {
-			deleteSnapshots(tx, expiredSnapshots(tx.World, t, targetPropPrefix, t.From.Keep))
+			deleteSnapshots(tx, expiredSnapshots(tx.World, t, backingup.TargetPropPrefix, t.From.Keep))
 		}
 		markDone(tx, &updated)
 		return nil
 	}
 	d, ok := tx.Definitions.Get(t.Definition)
 	if !ok || d.Deleting != nil {
-		Fail(tx, t, "its resource definition was deleted in the meantime", false)
+		backingup.Fail(tx, t, "its resource definition was deleted in the meantime", false)
 		return nil
 	}
 	if t.Replace && hasReplicas(tx.World, d.Name) {
@@ -154,8 +145,8 @@ func FinishRestores(tx *model.Tx) {
 			continue
 		}
 		if isReverted(tx.World, t) {
-			Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to its previous "+
-				"data; 'holdfast status' shows the reason", false)
+			backingup.Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to "+
+				"its previous data; 'holdfast status' shows the reason", false)
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
@@ -186,20 +177,11 @@ func FailOrphaned(tx *model.Tx) {
 		_, hasNode := tx.Nodes.Get(t.Node)
 		switch {
 		case !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil:
-			Fail(tx, t, "its snapshot was deleted", false)
+			backingup.Fail(tx, t, "its snapshot was deleted", false)
 		case !hasRemote:
-			Fail(tx, t, "its remote was deleted", false)
+			backingup.Fail(tx, t, "its remote was deleted", false)
 		case t.Node != "" && !hasNode:
-			Fail(tx, t, "its node was deleted", false)
-		}
-	}
-}
-
-// Recover fails the backups whose snapshot was being taken when the controller stopped.
-func Recover(tx *model.Tx) {
-	for _, t := range allTransfers(tx.World) {
-		if t.Phase == model.TransferPreparing {
-			Fail(tx, t, "the controller stopped while the snapshot was being taken", false)
+			backingup.Fail(tx, t, "its node was deleted", false)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -259,7 +260,7 @@ func handleLinstorReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, erro
 		}
 		ports, reason := portsOf(in)
 		if reason != "" {
-			Fail(tx, t, reason, false)
+			backingup.Fail(tx, t, reason, false)
 			return []v1.ApiCallRc{{
 				RetCode: v1.Modified,
 				Message: "The snapshot will not be sent: " + reason + ".",
@@ -307,7 +308,7 @@ func handleLinstorAbort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error)
 		_, named := in.RscAndSnapNamesToAbort[t.Definition]
 		fromCaller := t.From != nil && t.From.Linstor != nil && t.From.Cluster == in.ClusterID
 		if named && t.Phase == model.TransferRunning && fromCaller {
-			Fail(tx, t, "the sending cluster aborted it", true)
+			backingup.Fail(tx, t, "the sending cluster aborted it", true)
 		}
 	}
 	return []v1.ApiCallRc{}, nil

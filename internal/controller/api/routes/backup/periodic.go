@@ -27,34 +27,33 @@ const (
 // schedule.
 const periodicSchedule = "@SnapshotShipping"
 
-// DuePeriodicRuns returns the shipments within the cluster that are due.
-func DuePeriodicRuns(w *model.World, now time.Time) (out []schedule.Run) {
-	for d := range w.Definitions.All {
-		if inheritedProp(w, d, keyTargetNode) == "" || d.Deleting != nil {
-			continue
-		}
-		minutes, err := strconv.Atoi(inheritedProp(w, d, keyRunEvery))
-		recent := func(t *model.Transfer) bool {
-			return t.Active() || now.Sub(t.Requested).Minutes() < float64(minutes)
-		}
-		if err != nil || minutes <= 0 ||
-			slices.ContainsFunc(transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
-			continue
-		}
-		out = append(out, schedule.Run{
-			Definition:  d.Name,
-			Remote:      model.LocalRemote,
-			Schedule:    periodicSchedule,
-			Node:        inheritedProp(w, d, keySourceNode),
-			Incremental: true,
-			To: model.Destination{
-				Definition:   d.Name,
-				Node:         inheritedProp(w, d, keyTargetNode),
-				DownloadOnly: true,
-			},
-		})
+// NextPeriodicRuns returns the next shipment of a resource within the cluster, if it has one.
+func NextPeriodicRuns(w *model.World, d *model.Definition) []schedule.Run {
+	target := inheritedProp(w, d, keyTargetNode)
+	if target == "" || d.Deleting != nil {
+		return nil
 	}
-	return out
+	minutes, err := strconv.Atoi(inheritedProp(w, d, keyRunEvery))
+	if err != nil || minutes <= 0 {
+		return nil
+	}
+	run := schedule.Run{
+		Definition:  d.Name,
+		Remote:      model.LocalRemote,
+		Schedule:    periodicSchedule,
+		Node:        inheritedProp(w, d, keySourceNode),
+		Incremental: true,
+		To:          model.Destination{Definition: d.Name, Node: target, DownloadOnly: true},
+	}
+	for _, t := range transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup) {
+		if t.Active() {
+			return nil
+		}
+		if at := t.Requested.Add(time.Duration(minutes) * time.Minute); at.After(run.At) {
+			run.At = at
+		}
+	}
+	return []schedule.Run{run}
 }
 
 // shipPeriodic starts a shipment within the cluster.

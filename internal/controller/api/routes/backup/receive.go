@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -244,7 +245,7 @@ func AbortReceive(tx *model.Tx, id string) []v1.ApiCallRc {
 	if !active || t.Phase == model.TransferCleaning || t.Phase == model.TransferRestoring {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No transfer with that ID is in progress."}}
 	}
-	Fail(tx, t, "the sending cluster aborted it", true)
+	backingup.Fail(tx, t, "the sending cluster aborted it", true)
 	return []v1.ApiCallRc{{
 		RetCode: v1.Deleted,
 		Message: "The snapshot of resource '" + t.Definition + "' is no longer being fetched.",

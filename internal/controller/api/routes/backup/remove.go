@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -55,16 +56,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return append(out,
 			apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
 	}
-	t := startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
-	id, definition := t.ID, t.Definition
-	r.CanFinish = func(w *model.World) bool { t, ok := w.Transfers.Get(definition, id); return !ok || !t.Active() }
-	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) {
-		if t, ok := tx.Transfers.Get(definition, id); ok && t.Problem != "" {
-			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).
-				Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote)
-		}
-		return nil, nil
-	}
+	r.Operation = startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false)).ID
 	return append(out, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Successfully deleted " + text + "."}), nil
 }
 
@@ -86,7 +78,7 @@ func startDelete(
 		t.Objects = append(append(t.Objects, b.ManifestKey()), b.OwnObjects()...)
 		forgetBackup(tx, rem, b, keepSnapshots)
 	}
-	tx.PutTransfer(t)
+	backingup.Start(tx, t)
 	return t
 }
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -61,31 +61,22 @@ func replicaNode(w *model.World, definition string) string {
 	return ""
 }
 
-// errAborted means that a transfer was aborted while one of its steps was running.
-var errAborted = errors.New("the restore was aborted")
-
-// Replace starts the rollback of a forced restore whose snapshot has been downloaded. It sets r.SnapshotGroup
-// and r.AfterSnapshots, which the caller must execute.
-func Replace(tx *model.Tx, t *model.Transfer, r *routes.Request) error {
+// Replace starts the rollback of a forced restore whose snapshot has been downloaded, unless it is running. It
+// returns an error if the rollback has failed before it changed anything. A rollback that was merely
+// interrupted is repeated.
+func Replace(tx *model.Tx, t *model.Transfer) error {
+	if op, ok := tx.Operations.Get(t.Rollback); ok && !op.Interrupted {
+		return workflow.ErrorOf(op)
+	}
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if !ok || s.UUID != t.SnapshotUUID {
 		return errors.New("its snapshot was deleted in the meantime")
 	}
-	if _, err := snapshot.RollBack(tx, s, r); err != nil {
-		return err
-	}
-	startRollback := r.AfterSnapshots
-	r.AfterSnapshots = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-		current, ok := tx.Transfers.Get(t.Definition, t.ID)
-		if !ok || current.Phase != model.TransferReplacing {
-			return nil, errAborted
-		}
-		next := *current
-		next.Phase = model.TransferRestoring
-		tx.PutTransfer(&next)
-		return startRollback(tx, r)
-	}
-	return nil
+	next := *t
+	next.Rollback = tx.NewUUID()
+	tx.PutTransfer(&next)
+	_, err := snapshot.RollBack(tx, s, next.Rollback, t.ID)
+	return err
 }
 
 // isReverted reports whether the rollback of a forced restore has reverted to the old data.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -38,7 +39,8 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
 		return nil, err
 	}
-	out, err := startDownload(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
+	r.Operation = tx.NewUUID()
+	out, err := startDownload(tx, in, b, &model.Transfer{ID: r.Operation, Remote: rem.Name})
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +102,7 @@ func startDownload(
 	if created {
 		t.CreatedDefinition = d.UUID
 	}
-	tx.PutTransfer(t)
+	backingup.Start(tx, t)
 	out := []v1.ApiCallRc{{
 		RetCode: v1.Created,
 		Message: fmt.Sprintf("Restore of backup '%s' into resource '%s' on node '%s' started.",

@@ -10,20 +10,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Snapshot properties below BackupShipping/Source/REMOTE/.
-const (
-	keySchedule = "Schedule"
-	keyBase     = "BaseSnapshot"
-)
+// StartScheduled starts the backup of a schedule run and returns the ID of its operation.
+func StartScheduled(tx *model.Tx, run schedule.Run) (string, error) {
+	r := &routes.Request{Path: map[string]string{"remote": run.Remote}}
+	err := startScheduled(tx, run, r)
+	return r.Operation, err
+}
 
-// StartScheduled starts the backup of a schedule run. It sets r.SnapshotGroup and r.AfterSnapshots, which the
-// caller must execute.
-func StartScheduled(tx *model.Tx, run schedule.Run, r *routes.Request) error {
-	r.Path = map[string]string{"remote": run.Remote}
+func startScheduled(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 	if run.Schedule == periodicSchedule {
 		return shipPeriodic(tx, run, r)
 	}
@@ -55,7 +55,7 @@ func RecordMissed(tx *model.Tx, run schedule.Run, reason string) {
 	if run.Schedule != periodicSchedule {
 		schedule.RecordStart(tx, run)
 	}
-	markDone(tx, &model.Transfer{
+	recordMissed(tx, &model.Transfer{
 		ID:          tx.NewUUID(),
 		Kind:        model.TransferBackup,
 		Remote:      run.Remote,
@@ -69,12 +69,19 @@ func RecordMissed(tx *model.Tx, run schedule.Run, reason string) {
 	})
 }
 
+// recordMissed stores a scheduled transfer that has failed before it could start.
+func recordMissed(tx *model.Tx, t *model.Transfer) {
+	backingup.Start(tx, t)
+	workflow.Update(tx, t.ID, func(op *model.Operation) { op.Scheduled = true })
+	markDone(tx, t)
+}
+
 // ApplyRetention deletes the backups and snapshots that exceed the retention of a schedule after a new
 // backup. Only full backups are counted; incrementals are kept or deleted together with their base.
 func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) {
 	if t.Schedule == periodicSchedule {
 		// The source needs only the base of the next shipment.
-		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourcePropPrefix(t.Remote), 1))
+		deleteSnapshots(tx, expiredSnapshots(tx.World, t, backingup.SourcePropPrefix(t.Remote), 1))
 	}
 	s, ok := tx.Schedules.Get(t.Schedule)
 	if !ok {
@@ -86,7 +93,7 @@ func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) 
 		}
 	}
 	if s.KeepLocal != nil {
-		deleteSnapshots(tx, expiredSnapshots(tx.World, t, sourcePropPrefix(t.Remote), max(*s.KeepLocal, 1)))
+		deleteSnapshots(tx, expiredSnapshots(tx.World, t, backingup.SourcePropPrefix(t.Remote), max(*s.KeepLocal, 1)))
 	}
 }
 
@@ -128,19 +135,13 @@ func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog
 	})
 }
 
-// sourcePropPrefix and targetPropPrefix are the prefixes of the snapshot properties for outgoing and incoming
-// transfers.
-func sourcePropPrefix(rem string) string { return "BackupShipping/Source/" + rem + "/" }
-
-const targetPropPrefix = "BackupShipping/Target/"
-
 // expiredSnapshots returns the snapshots of a schedule that exceed its retention. The parameter keep is the
 // number of snapshots to retain. Only snapshots that were sent in full count toward it, except in periodic
 // shipping, where every snapshot counts.
 func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int) []*model.SnapshotDefinition {
 	var scheduled []*model.SnapshotDefinition
 	for s := range w.Snapshots.Under(t.Definition) {
-		if s.Deleting == nil && t.Schedule != "" && s.Props[prefix+keySchedule] == t.Schedule {
+		if s.Deleting == nil && t.Schedule != "" && s.Props[prefix+backingup.KeySchedule] == t.Schedule {
 			scheduled = append(scheduled, s)
 		}
 	}
@@ -149,7 +150,7 @@ func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int
 	})
 	fullCount := 0
 	for i, s := range slices.Backward(scheduled) {
-		if s.Props[prefix+keyBase] != "" && t.Schedule != periodicSchedule {
+		if s.Props[prefix+backingup.KeyBase] != "" && t.Schedule != periodicSchedule {
 			continue
 		}
 		if fullCount++; fullCount == keep {

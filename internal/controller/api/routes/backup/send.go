@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -149,7 +150,8 @@ func RestartAsFull(tx *model.Tx, t *model.Transfer) {
 	next.Incremental, next.Base, next.BaseBackup, next.BaseSnapshot, next.To = false, "", "", "", &to
 	tx.PutTransfer(&next)
 	old.OwnsSnapshot = false // the new transfer owns the snapshot
-	Fail(tx, &old, "the other cluster no longer has the base snapshot; sending a full snapshot instead", false)
+	backingup.Fail(tx, &old,
+		"the other cluster no longer has the base snapshot; sending a full snapshot instead", false)
 }
 
 // MarkAccepted records that the other cluster has started to fetch a snapshot.

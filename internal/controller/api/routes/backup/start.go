@@ -2,12 +2,11 @@ package backup
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -20,7 +19,7 @@ func StartQueued(tx *model.Tx) {
 			next.Node, next.Phase, next.Started = node, model.TransferRunning, &tx.Now
 			setBase(tx.World, &next)
 			tx.PutTransfer(&next)
-			setShippingStatus(tx, &next, "Shipping")
+			backingup.SetShippingStatus(tx, &next, "Shipping")
 		}
 	}
 }
@@ -187,38 +186,6 @@ func LastSuccessful(w *model.World, definition, rem string) *model.Transfer {
 		}
 	}
 	return out
-}
-
-// setShippingStatus records the status of a transfer in the properties of its snapshot, where clients read
-// it.
-func setShippingStatus(tx *model.Tx, t *model.Transfer, status string) {
-	if t.Kind != model.TransferBackup && t.Kind != model.TransferRestore {
-		return
-	}
-	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
-	if !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil {
-		return
-	}
-	prefix := sourcePropPrefix(t.Remote)
-	if t.Kind == model.TransferRestore {
-		prefix = targetPropPrefix
-	}
-	next := *s
-	next.Props = map[string]string{}
-	maps.Copy(next.Props, s.Props)
-	next.Props[prefix+"ShippingStatus"] = status
-	if t.Kind == model.TransferBackup {
-		next.Props[prefix+"BackupTargetRemote"] = t.Remote
-		next.Props[prefix+"BackupStartTimestamp"] = strconv.FormatInt(t.Requested.UnixMilli(), 10)
-		next.Props[prefix+"SrcNode"] = t.Node
-	}
-	if t.Schedule != "" {
-		next.Props[prefix+keySchedule] = t.Schedule
-	}
-	if t.BaseSnapshot != "" {
-		next.Props[prefix+keyBase] = t.BaseSnapshot
-	}
-	tx.PutSnapshot(&next)
 }
 
 // formatTime formats a time as the API does.

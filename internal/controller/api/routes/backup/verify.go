@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -31,6 +32,7 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.Operation = t.ID
 	action := "read back and checked"
 	if in.Restore {
 		action = "restored as a test"
@@ -74,7 +76,7 @@ func startVerification(
 			err = addScratchSnapshot(tx, t, b, n)
 		}
 		if err == nil {
-			tx.PutTransfer(t)
+			backingup.Start(tx, t)
 			return t, nil
 		}
 		if firstErr == nil {
@@ -150,7 +152,7 @@ func RecordMissedRestoreTest(tx *model.Tx, run schedule.Run, reason string) {
 		return
 	}
 	schedule.RecordRestoreTest(tx, run)
-	markDone(tx, &model.Transfer{
+	recordMissed(tx, &model.Transfer{
 		ID:         tx.NewUUID(),
 		Kind:       model.TransferRestoreTest,
 		Remote:     run.Remote,

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -265,6 +266,11 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *d
 	if next.Deleting == nil {
 		next.Deleting = &now
+	}
+	if d.Rollback != nil {
+		// Its snapshots are deleted, so the rollback has taken effect and only waits for offline nodes.
+		next.Rollback = nil
+		workflow.End(tx, d.Rollback.Operation, nil)
 	}
 	tx.PutDefinition(&next)
 	return []v1.ApiCallRc{apicall.Deleted(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil

@@ -62,55 +62,54 @@ type Run struct {
 	To model.Destination
 	// Retries is the number of preceding failed attempts.
 	Retries int
+	// At is when the run is due. It may be in the past.
+	At time.Time
 }
 
 // retryDelay is the delay before a failed backup is retried.
 const retryDelay = time.Minute
 
-// DueBackups returns the backups that should start now. The parameter since is the time at which the
-// controller started polling. A run that was due before that time is caught up only if the resource has been
-// backed up by the schedule before.
-func DueBackups(w *model.World, now, since time.Time) []Run {
-	return dueRuns(w, func(r *Run, b binding, s *model.Schedule, d *model.Definition) bool {
-		return r.isDue(w, s, b.lastTime(d, keyLastBackupTime, since), now)
+// NextBackups returns the next run of each schedule of a resource. The parameter since is the time at which the
+// controller started. A run that was due before that time is caught up only if the resource has been backed up
+// by the schedule before.
+func NextBackups(w *model.World, d *model.Definition, now, since time.Time) []Run {
+	return nextRuns(w, d, func(r *Run, b binding, s *model.Schedule) {
+		r.plan(w, s, b.lastTime(d, keyLastBackupTime, since), now)
 	})
 }
 
-// DueRestoreTests returns the runs for which a restore test of the newest backup is due.
-func DueRestoreTests(w *model.World, now, since time.Time) []Run {
-	return dueRuns(w, func(_ *Run, b binding, s *model.Schedule, d *model.Definition) bool {
-		if rem, _ := w.Remotes.Get(b.remote); rem.Kind != model.RemoteS3 {
-			return false // restore tests apply only to backups in a bucket
+// NextRestoreTests returns the next restore test of each schedule of a resource.
+func NextRestoreTests(w *model.World, d *model.Definition, since time.Time) []Run {
+	return nextRuns(w, d, func(r *Run, b binding, s *model.Schedule) {
+		// Restore tests apply only to backups in a bucket.
+		if rem, _ := w.Remotes.Get(b.remote); rem.Kind == model.RemoteS3 {
+			r.At = nextTick(s.RestoreTestCron, b.lastTime(d, keyLastRestoreTest, since))
 		}
-		at := nextTick(s.RestoreTestCron, b.lastTime(d, keyLastRestoreTest, since))
-		return !at.IsZero() && !at.After(now)
 	})
 }
 
-// dueRuns returns a run for each enabled binding for which due returns true.
-func dueRuns(w *model.World, due func(*Run, binding, *model.Schedule, *model.Definition) bool) []Run {
+// nextRuns returns a run for each enabled binding for which plan sets a time.
+func nextRuns(w *model.World, d *model.Definition, plan func(*Run, binding, *model.Schedule)) []Run {
+	if w.Schedules.Len() == 0 || d.Deleting != nil || !hasDiskful(w, d) {
+		return nil
+	}
 	var out []Run
-	for d := range w.Definitions.All {
-		if d.Deleting != nil || !hasDiskful(w, d) {
+	levels := w.Scope(d).DefinitionOptions()
+	for _, b := range bindingsOn(levels) {
+		props, enabled := b.resolve(levels)
+		s, known := w.Schedules.Get(b.schedule)
+		if _, hasRemote := w.Remotes.Get(b.remote); !enabled || !known || !hasRemote {
 			continue
 		}
-		levels := w.Scope(d).DefinitionOptions()
-		for _, b := range bindingsOn(levels) {
-			props, enabled := b.resolve(levels)
-			s, known := w.Schedules.Get(b.schedule)
-			if _, hasRemote := w.Remotes.Get(b.remote); !enabled || !known || !hasRemote {
-				continue
-			}
-			run := Run{
-				Definition: d.Name,
-				Remote:     b.remote,
-				Schedule:   s.Name,
-				Node:       props[b.key(keyPreferredNode)],
-				To:         b.destination(props, d),
-			}
-			if due(&run, b, s, d) {
-				out = append(out, run)
-			}
+		run := Run{
+			Definition: d.Name,
+			Remote:     b.remote,
+			Schedule:   s.Name,
+			Node:       props[b.key(keyPreferredNode)],
+			To:         b.destination(props, d),
+		}
+		if plan(&run, b, s); !run.At.IsZero() {
+			out = append(out, run)
 		}
 	}
 	return out
@@ -150,24 +149,24 @@ func (b binding) lastTime(d *model.Definition, key string, fallback time.Time) t
 	return fallback
 }
 
-// isDue reports whether a run should start, and fills in its remaining fields. If a full and an incremental
-// backup are both due, only the full backup is created.
-func (r *Run) isDue(w *model.World, s *model.Schedule, last, now time.Time) bool {
-	reached := func(expr string) bool { at := nextTick(expr, last); return !at.IsZero() && !at.After(now) }
+// plan fills in the time and the remaining fields of a run. If several are due, a full backup takes precedence
+// over an incremental, and both over a retry. The time stays zero if no run is planned.
+func (r *Run) plan(w *model.World, s *model.Schedule, last, now time.Time) {
 	newest := newestTransfer(w, r)
-	switch {
-	case newest != nil && newest.Active():
-		return false // the run is caught up afterwards
-	case reached(s.FullCron):
-		return true
-	case reached(s.IncCron):
-		r.Incremental = true
-		return true
-	case !shouldRetry(s, newest):
-		return false
+	if newest != nil && newest.Active() {
+		return // the run is caught up afterwards
 	}
-	r.Incremental, r.Retries = newest.Incremental, newest.Retries+1
-	return newest.Ended != nil && !newest.Ended.Add(retryDelay).After(now)
+	consider := func(at time.Time, incremental bool, retries int) {
+		isSooner := r.At.IsZero() || (r.At.After(now) && at.Before(r.At))
+		if !at.IsZero() && isSooner {
+			r.At, r.Incremental, r.Retries = at, incremental, retries
+		}
+	}
+	consider(nextTick(s.FullCron, last), false, 0)
+	consider(nextTick(s.IncCron, last), true, 0)
+	if shouldRetry(s, newest) && newest.Ended != nil {
+		consider(newest.Ended.Add(retryDelay), newest.Incremental, newest.Retries+1)
+	}
 }
 
 // newestTransfer returns the most recent transfer that the schedule of a run has started, or nil.

@@ -61,22 +61,18 @@ func automaticSnapshots(w *model.World, definition string) (out []*model.Snapsho
 	return out
 }
 
-// DueAutomatic returns the resource definitions for which an automatic snapshot is due. The first snapshot is
-// due as soon as automatic snapshots are enabled.
-func DueAutomatic(w *model.World, now time.Time) (out []string) {
-	for d := range w.Definitions.All {
-		intervalMinutes := intProp(w, d, keyIntervalMinutes, 0)
-		ready := d.Deleting == nil && d.Rollback == nil && len(d.Volumes) > 0
-		if intervalMinutes <= 0 || !ready || !hasDiskful(w, d.Name) {
-			continue
-		}
-		existing := automaticSnapshots(w, d.Name)
-		if len(existing) == 0 ||
-			!now.Before(existing[len(existing)-1].ScheduledAt.Add(time.Duration(intervalMinutes)*time.Minute)) {
-			out = append(out, d.Name)
-		}
+// NextAutomatic returns when the next automatic snapshot of a resource is due, if it takes any. The first
+// snapshot is due as soon as automatic snapshots are enabled.
+func NextAutomatic(w *model.World, d *model.Definition) (at time.Time, enabled bool) {
+	intervalMinutes := intProp(w, d, keyIntervalMinutes, 0)
+	ready := d.Deleting == nil && d.Rollback == nil && len(d.Volumes) > 0
+	if intervalMinutes <= 0 || !ready || !hasDiskful(w, d.Name) {
+		return at, false
 	}
-	return out
+	if existing := automaticSnapshots(w, d.Name); len(existing) > 0 {
+		at = existing[len(existing)-1].ScheduledAt.Add(time.Duration(intervalMinutes) * time.Minute)
+	}
+	return at, true
 }
 
 func hasDiskful(w *model.World, definition string) bool {
@@ -88,7 +84,7 @@ func hasDiskful(w *model.World, definition string) bool {
 	return false
 }
 
-// RequestAutomatic requests the next automatic snapshot of a resource in its own snapshot group.
+// RequestAutomatic starts the operation with ID group, which takes the next automatic snapshot of a resource.
 func RequestAutomatic(tx *model.Tx, definition, group string) error {
 	d, err := resourcedefinition.Find(tx.World, definition)
 	if err != nil {
@@ -115,6 +111,7 @@ func RequestAutomatic(tx *model.Tx, definition, group string) error {
 	now := tx.Now
 	marked.ScheduledAt = &now
 	tx.PutSnapshot(&marked)
+	snapshotting.Start(tx, group, v1.Snapshot{ResourceName: d.Name, Name: freeName})
 	return nil
 }
 

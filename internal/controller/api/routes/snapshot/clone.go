@@ -34,23 +34,21 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.Operation = tx.NewUUID()
 	next := *d
-	next.Clone = &model.Clone{Source: source.Name, Snapshot: snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name)}
+	next.Clone = &model.Clone{
+		Operation: r.Operation,
+		Source:    source.Name,
+		Snapshot:  snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name),
+	}
 	tx.PutDefinition(&next)
-	r.SnapshotGroup = tx.NewUUID()
 	_, notes, err := Request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
-		r.SnapshotGroup)
+		r.Operation)
 	if err != nil {
 		return nil, err
 	}
-	r.AfterSnapshots = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-		return createCloneReplicas(tx, d.Name, in)
-	}
-	r.Undo = func(tx *model.Tx) error {
-		if current, ok := tx.Definitions.Get(d.Name); ok && current.UUID == d.UUID {
-			cloning.Abort(tx, d.Name)
-		}
-		return nil
+	if err := cloning.Start(tx, &next, in.VolumePassphrases); err != nil {
+		return nil, err
 	}
 	out := []v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
 	return append(append(out, warnings...), notes...), nil
@@ -76,27 +74,6 @@ func cloneDefinition(
 		spec.Stack = source.Stack
 	}
 	return definition.Create(tx, spec)
-}
-
-// createCloneReplicas creates the replicas of a clone from the snapshot that was taken for it.
-func createCloneReplicas(tx *model.Tx, name string, in *v1.ResourceDefinitionCloneRequest) ([]v1.ApiCallRc, error) {
-	d, ok := tx.Definitions.Get(name)
-	if !ok || d.Clone == nil {
-		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' was not cloned.", name).
-			Because("it was deleted in the meantime").
-			Fix("Repeat the command if you still need the clone.").Ref("RscDfn", name)
-	}
-	s, ok := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
-	if !ok {
-		return nil, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' was not cloned.", name).
-			Because("the snapshot that was taken for it was deleted in the meantime").
-			Fix("Repeat the command.").Ref("RscDfn", name)
-	}
-	next, started := *d, *d.Clone
-	started.Copying = true
-	next.Clone = &started
-	tx.PutDefinition(&next)
-	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
 }
 
 // cloneResponse builds the response that clients expect for a clone request.

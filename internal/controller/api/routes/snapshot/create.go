@@ -24,9 +24,7 @@ import (
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.Snapshot)
 	in.ResourceName = r.Param("resource")
-	r.SnapshotGroup = tx.NewUUID()
-	created, notes, err := Request(tx, in, r.SnapshotGroup)
-	return append([]v1.ApiCallRc{created}, notes...), err
+	return startSnapshots(tx, r, in)
 }
 
 // createMulti takes snapshots of several resources at the same point in time.
@@ -36,15 +34,20 @@ func createMulti(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no snapshots.").
 			Because("field 'snapshots' is empty").Fix("Specify at least one resource and a snapshot name.")
 	}
-	r.SnapshotGroup = tx.NewUUID()
+	return startSnapshots(tx, r, in.Snapshots...)
+}
+
+func startSnapshots(tx *model.Tx, r *routes.Request, snapshots ...v1.Snapshot) ([]v1.ApiCallRc, error) {
+	r.Operation = tx.NewUUID()
 	var out []v1.ApiCallRc
-	for _, s := range in.Snapshots {
-		created, notes, err := Request(tx, s, r.SnapshotGroup)
+	for _, s := range snapshots {
+		created, notes, err := Request(tx, s, r.Operation)
 		if err != nil {
 			return nil, err
 		}
 		out = append(append(out, created), notes...)
 	}
+	snapshotting.Start(tx, r.Operation, snapshots...)
 	return out, nil
 }
 

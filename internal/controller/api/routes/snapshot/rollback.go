@@ -6,8 +6,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -34,20 +32,19 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) &&
 		s.Name == d.Rollback.SafetySnapshot {
-		return cancelRollback(tx, d, s, r)
+		return cancelRollback(tx, d, r)
 	}
-	return RollBack(tx, s, r)
+	r.Operation = tx.NewUUID()
+	return RollBack(tx, s, r.Operation, "")
 }
 
 // cancelRollback cancels a rollback that is still waiting. The user requests that by rolling back to its
 // safety snapshot.
-func cancelRollback(
-	tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition, r *routes.Request,
-) ([]v1.ApiCallRc, error) {
-	if err := rollback.Cancel(tx, d, safety); err != nil {
+func cancelRollback(tx *model.Tx, d *model.Definition, r *routes.Request) ([]v1.ApiCallRc, error) {
+	if err := rollback.Cancel(tx, d); err != nil {
 		return nil, err
 	}
-	continueAfterRemoval(r, d.Name)
+	r.Operation = d.Rollback.Operation
 	return []v1.ApiCallRc{{
 		RetCode: v1.Modified,
 		ObjRefs: map[string]string{"RscDfn": d.Name},
@@ -56,15 +53,9 @@ func cancelRollback(
 	}}, nil
 }
 
-func continueAfterRemoval(r *routes.Request, definition string) {
-	r.CanFinish = func(w *model.World) bool { return rollback.OldReplicasRemoved(w, definition) }
-	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
-}
-
 // RollBack rolls a resource back to one of its snapshots. The current data is kept in a safety snapshot until
-// the replicas have been recreated. RollBack sets r.SnapshotGroup and the follow-up steps in r, which the
-// caller must execute.
-func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v1.ApiCallRc, error) {
+// the replicas have been recreated. The parameter id names the new operation; for transfer, see rollback.Start.
+func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, s.Definition)
 	if err != nil {
 		return nil, err
@@ -73,8 +64,7 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 		return nil, err
 	}
 	safety := snapshotting.FreeName(tx.World, d.Name, safetyPrefix+strings.ReplaceAll(tx.NewUUID(), "-", "")[:10])
-	r.SnapshotGroup = tx.NewUUID()
-	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, r.SnapshotGroup)
+	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, id)
 	if err != nil {
 		return nil, err
 	}
@@ -82,16 +72,7 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 	marked := *requested
 	marked.Safety = &model.SafetyInfo{Target: s.Name}
 	tx.PutSnapshot(&marked)
-	r.AfterSnapshots = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-		return nil, startRollback(tx, d.Name, s.Name, safety, r.SnapshotResult.InUse[model.Key(d.Name)])
-	}
-	r.Undo = func(tx *model.Tx) error {
-		if unused, ok := tx.Snapshots.Get(d.Name, safety); ok {
-			rollback.DiscardUnused(tx, unused)
-		}
-		return nil
-	}
-	continueAfterRemoval(r, d.Name)
+	rollback.Start(tx, &marked, transfer)
 	rc := v1.ApiCallRc{
 		RetCode: v1.Modified,
 		Message: "Resource '" + d.Name + "' is being rolled back to snapshot '" + s.Name + "'.",
@@ -100,19 +81,4 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name},
 	}
 	return append([]v1.ApiCallRc{rc}, notes...), nil
-}
-
-// startRollback starts the rollback with the current state of both snapshots.
-func startRollback(tx *model.Tx, definition, name, safety string, inUseOn []string) error {
-	d, err := resourcedefinition.Find(tx.World, definition)
-	if err != nil {
-		return err
-	}
-	s, ok := tx.Snapshots.Get(definition, name)
-	safetySnapshot, hasSafety := tx.Snapshots.Get(definition, safety)
-	if !ok || !hasSafety {
-		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition,
-			"Snapshot", name)
-	}
-	return rollback.Start(tx, d, s, safetySnapshot, inUseOn)
 }

@@ -1,0 +1,51 @@
+package render
+
+import (
+	"cmp"
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Operations returns all operations, newest first. progress holds the progress of the transfers by ID.
+func Operations(w *model.World, progress map[string]v1.BackupProgress) []v1.Operation {
+	out := make([]v1.Operation, 0, w.Operations.Len())
+	for op := range w.Operations.All {
+		out = append(out, Operation(w, op, progress))
+	}
+	slices.SortStableFunc(out, func(a, b v1.Operation) int { return cmp.Compare(b.Started, a.Started) })
+	return out
+}
+
+// Operation converts an operation to its API form.
+func Operation(w *model.World, op *model.Operation, progress map[string]v1.BackupProgress) v1.Operation {
+	out := v1.Operation{
+		ID:        op.ID,
+		Kind:      op.Kind,
+		Subject:   op.Subject,
+		Resources: op.Resources,
+		Requester: op.Requester,
+		State:     op.State(),
+		Started:   op.Started.UnixMilli(),
+		Warnings:  op.Warnings,
+		Alert:     op.RaisesAlert(),
+	}
+	if !op.Canceled {
+		out.Problem = op.Problem
+	}
+	if !op.Running() {
+		out.Ended = op.Ended.UnixMilli()
+		return out
+	}
+	if p, ok := progress[op.ID]; ok {
+		p.Kind, out.Progress = op.Kind, &p
+	}
+	if op.Effect != "" {
+		out.Phase = "taking the snapshot"
+	} else if kind, _ := flows.Kind(op.Kind); kind.Phase != nil {
+		out.Phase = kind.Phase(w, op)
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+package cloning
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const kindName = "clone"
+
+func kind() workflow.Kind {
+	return workflow.Kind{Name: kindName, Step: step, Undo: undo, Cancel: cancel, Phase: phase}
+}
+
+// Start starts the operation for a new clone whose snapshot has been requested. The passphrases replace those
+// of the source's volumes, in volume order.
+func Start(tx *model.Tx, d *model.Definition, passphrases []string) error {
+	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
+	keys, err := restoring.NewKeys(tx, s, passphrases)
+	if err != nil {
+		return err
+	}
+	op := model.Operation{
+		ID:        d.Clone.Operation,
+		Kind:      kindName,
+		Resources: []string{d.Clone.Source, d.Name},
+		Subject:   d.Clone.Source + " to " + d.Name,
+		Effect:    model.EffectTakeSnapshots,
+		Args:      map[string]string{},
+	}
+	for number, key := range keys {
+		op.Args[keyArg(number)] = key
+	}
+	workflow.Start(tx, op)
+	return nil
+}
+
+// keyArg returns the name of the argument with the encrypted passphrase of a volume.
+func keyArg(number int) string { return "key/" + strconv.Itoa(number) }
+
+// cloneOf returns the definition that an operation creates, or nil if it has been deleted.
+func cloneOf(w *model.World, op *model.Operation) *model.Definition {
+	if d, ok := w.Definitions.Get(op.Resources[1]); ok && d.Clone != nil && d.Clone.Operation == op.ID {
+		return d
+	}
+	return nil
+}
+
+// step creates the replicas once the snapshot has been taken. The rest is up to the nodes and to advance.
+func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (time.Duration, error) {
+	if result == nil {
+		return 0, nil
+	}
+	d := cloneOf(tx.World, op)
+	if d == nil {
+		return 0, notClonedError(op.Resources[1], "it was deleted in the meantime")
+	}
+	if err := snapshotting.CompleteGroup(tx, op.ID, result, d.Clone.Source); err != nil {
+		return 0, err
+	}
+	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
+	keys := map[int]string{}
+	for _, v := range s.Volumes {
+		keys[v.Number] = op.Args[keyArg(v.Number)]
+	}
+	next, started := *d, *d.Clone
+	started.Copying, next.Clone = true, &started
+	tx.PutDefinition(&next)
+	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys})
+	for _, rc := range rcs {
+		tx.Note(rc)
+	}
+	workflow.Update(tx, op.ID, func(op *model.Operation) { op.Background = true })
+	return 0, err
+}
+
+func notClonedError(name, cause string) error {
+	return apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' was not cloned.", name).Because("%s", cause).
+		Fix("Repeat the command if you still need the clone.").Ref("RscDfn", name)
+}
+
+// undo deletes the definition of a clone, unless a user has given it replicas in the meantime.
+func undo(tx *model.Tx, op *model.Operation) {
+	snapshotting.AbortGroup(tx, op)
+	d := cloneOf(tx.World, op)
+	if d == nil {
+		return
+	}
+	if len(tx.Resources.AppendUnder(nil, d.Name)) == 0 {
+		tx.DeleteDefinition(d.Name)
+		return
+	}
+	next, failed := *d, *d.Clone
+	failed.Snapshot, failed.Failed, next.Clone = "", true, &failed
+	tx.PutDefinition(&next)
+}
+
+// cancel deletes a clone that cannot have been used yet.
+func cancel(tx *model.Tx, op *model.Operation) error {
+	d := cloneOf(tx.World, op)
+	if IsComplete(tx.World, d) {
+		return workflow.TooLateError(op, "one of its replicas is complete and may be in use")
+	}
+	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
+		if r.Deleting == nil {
+			deleted := *r
+			deleted.Deleting = &tx.Now
+			tx.PutResource(&deleted)
+		}
+	}
+	next := *d
+	next.Deleting = &tx.Now
+	tx.PutDefinition(&next)
+	return nil
+}
+
+func phase(w *model.World, op *model.Operation) string {
+	for r := range w.Resources.Under(op.Resources[1]) {
+		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }) {
+			continue
+		}
+		if !w.Online(r.Node) {
+			return "node '" + r.Node + "' is offline"
+		}
+		if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && st.Problem != nil {
+			return "node '" + r.Node + "' is retrying: " + st.Problem.Cause
+		}
+	}
+	return "the nodes are creating the volumes from a snapshot"
+}
