@@ -21,6 +21,7 @@ type Client struct {
 	Snapshots           *SnapshotService
 	Controller          *ControllerService
 	KeyValues           *KeyValueService
+	Operations          *OperationService
 	ErrorReports        *ErrorReportService
 	Encryption          *EncryptionService
 	Files               *FileService
@@ -77,6 +78,7 @@ func (c *Client) addServices() {
 	c.Snapshots = &SnapshotService{c}
 	c.Controller = &ControllerService{c}
 	c.KeyValues = &KeyValueService{c}
+	c.Operations = &OperationService{c}
 	c.ErrorReports = &ErrorReportService{c}
 	c.Encryption = &EncryptionService{c}
 	c.Files = &FileService{c}

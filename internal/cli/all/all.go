@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/gateway"
 	"github.com/holdfast-storage/holdfast/internal/cli/keyvalue"
 	"github.com/holdfast-storage/holdfast/internal/cli/node"
+	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 	"github.com/holdfast-storage/holdfast/internal/cli/physicalstorage"
 	"github.com/holdfast-storage/holdfast/internal/cli/reactor"
 	"github.com/holdfast-storage/holdfast/internal/cli/remote"
@@ -69,6 +70,7 @@ func Commands() []*cli.Command {
 		sosreport.Command(),
 		sosreport.SpaceCommand(),
 		drbdproxy.Command(),
+		operation.Command(),
 		explain.Command(),
 		apply.Command(),
 		apply.ExportCommand(),

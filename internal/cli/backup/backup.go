@@ -7,6 +7,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 	"github.com/holdfast-storage/holdfast/internal/cli/snapshot"
 )
 
@@ -29,6 +30,7 @@ func create() *cli.Command {
 			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
 			s.Opt("-s,--snapshot,--source-snapshot",
 				"snapshot to send; it is created if it does not exist")
+			operation.DeclareWait(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "resource to back up")
 		},
@@ -43,7 +45,8 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.ShowChange(api.Backups.Create(ctx, c.Args.Str("remote"), b, c.Opts()...))
+			reply, err := api.Backups.Create(ctx, c.Args.Str("remote"), b, c.Opts()...)
+			return operation.ShowStarted(ctx, c, reply, err)
 		},
 	}
 }
@@ -75,6 +78,7 @@ func restore() *cli.Command {
 			s.Opt("--passphrase", "passphrase of the source cluster; prompted for if no value is given").
 				Optional().Secret()
 			targetArgs(s)
+			operation.DeclareWait(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("target_node", "node to restore to")
 			s.Pos("target_resource", "name of the new resource")
@@ -95,7 +99,7 @@ func restore() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.ShowChange(api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
+			reply, err := api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
 				SrcRscName:    c.Args.Str("resource"),
 				SrcSnapName:   c.Args.Str("snapshot"),
 				LastBackup:    c.Args.Str("id"),
@@ -107,7 +111,8 @@ func restore() *cli.Command {
 				ForceRestore:  c.Args.Bool("force-restore"),
 				DstRscGrp:     c.Args.Str("target-resource-group"),
 				ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
-			}, c.Opts()...))
+			}, c.Opts()...)
+			return operation.ShowStarted(ctx, c, reply, err)
 		},
 	}
 }
@@ -123,6 +128,7 @@ func ship() *cli.Command {
 			targetArgs(s)
 			s.Flag("--force-full,--full", "send all data, not only the changes")
 			s.Opt("--source-snapshot", "snapshot to send; it is created if it does not exist")
+			operation.DeclareWait(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("source_resource", "resource to send")
 			s.Pos("target_resource", "name of the resource in the target cluster")
@@ -136,7 +142,7 @@ func ship() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.ShowChange(api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
+			reply, err := api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
 				SrcNodeName:      c.Args.Str("source-node"),
 				SrcRscName:       c.Args.Str("source_resource"),
 				DstRscName:       c.Args.Str("target_resource"),
@@ -150,7 +156,8 @@ func ship() *cli.Command {
 				SrcSnapName:      c.Args.Str("source-snapshot"),
 				DstRscGrp:        c.Args.Str("target-resource-group"),
 				ForceMvRscGrp:    c.Args.Bool("force-move-resource-group"),
-			}, c.Opts()...))
+			}, c.Opts()...)
+			return operation.ShowStarted(ctx, c, reply, err)
 		},
 	}
 }
@@ -189,6 +196,7 @@ func verify() *cli.Command {
 			s.Opt("-n,--node", "node that performs the verification")
 			s.Flag("--restore",
 				"run a restore test: restore into a temporary volume, check its file system, and delete the volume")
+			operation.DeclareWait(s)
 			s.Pos("remote", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -196,12 +204,13 @@ func verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.ShowChange(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{
+			reply, err := api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{
 				RscName:    c.Args.Str("resource"),
 				LastBackup: c.Args.Str("id"),
 				NodeName:   c.Args.Str("node"),
 				Restore:    c.Args.Bool("restore"),
-			}, c.Opts()...))
+			}, c.Opts()...)
+			return operation.ShowStarted(ctx, c, reply, err)
 		},
 	}
 }

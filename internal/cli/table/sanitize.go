@@ -9,11 +9,14 @@ import (
 // ClearScreen moves the cursor home and clears the screen.
 const ClearScreen = "\x1b[H\x1b[2J"
 
+// ClearLine moves the cursor to the start of its line and clears the line.
+const ClearLine = "\r\x1b[K"
+
 // NewSanitizer returns a writer that sanitizes text for a terminal. Names and values are untrusted, and a
 // control character in them could move the cursor, hide lines or inject input. Such a character is replaced
-// with '?'. Newlines, tabs, the colors of this package and ClearScreen are preserved.
+// with '?'. Newlines, tabs, the colors of this package, ClearScreen and ClearLine are preserved.
 func NewSanitizer(w io.Writer) io.Writer {
-	allowed := []string{ClearScreen, reset}
+	allowed := []string{ClearScreen, ClearLine, reset}
 	for _, c := range []Color{DarkPink, Green, DarkBlue, Red, Lime, Yellow, Blue, Pink} {
 		allowed = append(allowed, string(c))
 	}

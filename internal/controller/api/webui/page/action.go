@@ -91,7 +91,8 @@ type ActionPage struct {
 // Actions returns all actions of the web UI.
 func Actions() []Action {
 	return slices.Concat(volumeActions(), replicaActions(), nodeActions(), interfaceActions(),
-		storageActions(), groupActions(), snapshotActions(), protectionActions(), exportActions(), settingActions())
+		storageActions(), groupActions(), snapshotActions(), protectionActions(), exportActions(), settingActions(),
+		operationActions())
 }
 
 // FindAction returns the action with the given name.

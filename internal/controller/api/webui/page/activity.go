@@ -10,13 +10,13 @@ import (
 
 // Activity is the page that lists alerts, running operations, changes and error reports.
 type Activity struct {
-	Filter  ActivityFilter
-	Alerts  []AlertRow
-	Syncs   []Sync
-	Running []TransferRow
-	Changes []Change
-	More    int
-	Reports []Report
+	Filter     ActivityFilter
+	Alerts     []AlertRow
+	Syncs      []Sync
+	Operations []OperationRow
+	Changes    []Change
+	More       int
+	Reports    []Report
 	// Periods are the selectable time ranges.
 	Periods []Option
 }
@@ -64,9 +64,9 @@ const (
 // BuildActivity builds the activity page.
 func BuildActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, filter ActivityFilter) Activity {
 	out := Activity{
-		Filter:  filter,
-		Running: activeTransfers(f, filter.Text),
-		Periods: []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}},
+		Filter:     filter,
+		Operations: operationRows(f, filter),
+		Periods:    []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}},
 	}
 	for _, n := range f.Status.Alerts {
 		if len(out.Alerts) < maxActivityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {

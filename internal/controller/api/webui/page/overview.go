@@ -93,6 +93,8 @@ func alertAction(alert v1.Alert, subject Link) Link {
 	switch {
 	case alert.Kind == v1.AlertStandAlone:
 		return Link{"View diagnosis", subject.Href}
+	case alert.Kind == v1.AlertOperation:
+		return Link{"View operations", "/activity#operations"}
 	case alert.Kind == v1.AlertLocked:
 		return Link{"Enter passphrase", "/settings"}
 	case strings.HasPrefix(alert.Command, backupCommand) && alert.Resource != "":
@@ -123,7 +125,7 @@ func alertLabel(alert v1.Alert) Label {
 		v1.AlertSpace:      "Nearly full",
 		v1.AlertRedundancy: "Degraded", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
 		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
-		v1.AlertUnreplicated: "Not replicated"}
+		v1.AlertUnreplicated: "Not replicated", v1.AlertOperation: "Failed"}
 	if alert.Severity == v1.AlertCritical {
 		return Label{ToneBad, "bad", texts[alert.Kind]}
 	}

@@ -1,0 +1,144 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/table"
+)
+
+const (
+	pollInterval = 500 * time.Millisecond
+	// outageTimeout is how long a wait tolerates an unreachable controller, for example during a failover.
+	outageTimeout = time.Minute
+	barWidth      = 20
+)
+
+func wait() *cli.Command {
+	return &cli.Command{
+		Name: "wait", Aliases: []string{"w"},
+		Short: "Shows the progress of an operation until it ends, and fails unless it succeeds.",
+		Args: func(s *args.Spec) {
+			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(1, 1<<31-1)
+			s.Pos("id", idHelp)
+		},
+		Run: func(ctx context.Context, c *cli.Call) error { return await(ctx, c, c.Args.Str("id")) },
+	}
+}
+
+// DeclareWait declares the option --wait of a command that starts an operation and calls ShowStarted.
+func DeclareWait(s *args.Spec) {
+	s.Flag("--wait", "show the progress until the operation has ended, and fail unless it succeeds")
+}
+
+// ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
+func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
+	isSimulated := c.Globals.DryRun || c.Globals.Curl
+	if err != nil || !c.Args.Bool("wait") || isSimulated {
+		return c.ShowChange(reply, err)
+	}
+	if !c.Globals.MachineReadable { // which prints only the result
+		err = c.ShowChange(reply, nil)
+	}
+	id := reply.Ref(v1.RefOperation)
+	if id == "" {
+		return cli.Exitf(cli.ExitReply, "Error: The operation was started, but the controller is too old for --wait.")
+	}
+	return cmp.Or(await(ctx, c, id), err)
+}
+
+// await waits until an operation has ended, shows its progress on a terminal, and prints its result. It honors
+// the command's --wait-timeout. The error is nil only if the operation has succeeded.
+func await(ctx context.Context, c *cli.Call, id string) error {
+	api, err := c.API()
+	if err != nil {
+		return err
+	}
+	op, err := api.Operations.Get(ctx, id)
+	if err != nil || c.Globals.Curl {
+		return err
+	}
+	if op, err = follow(ctx, c, api, op); err != nil {
+		return err
+	}
+	if c.Globals.MachineReadable {
+		err = c.PrintJSON(op)
+	} else {
+		showMessages(c, op)
+		c.Printf("The %s of %s %s after %s.\n", op.Kind, op.Subject,
+			strings.Replace(string(op.State), "canceled", "was canceled", 1), duration(c, op))
+	}
+	warned := len(op.Warnings) > 0 && c.Globals.WarnAsError
+	if op.State != v1.OperationSucceeded || warned {
+		return &cli.Exit{Code: cli.ExitAPI}
+	}
+	return err
+}
+
+// follow polls an operation until it has ended.
+func follow(ctx context.Context, c *cli.Call, api *client.Client, op v1.Operation) (v1.Operation, error) {
+	draw := func(string) {}
+	if c.Env.OutTTY && !c.Globals.MachineReadable {
+		// The last column stays empty, so that the cursor does not move to the next line.
+		draw = func(line string) { c.Printf("%s%.*s", table.ClearLine, c.Env.Width-1, line) }
+		defer draw("")
+	}
+	continues := fmt.Sprintf("The operation continues. Follow it with '%[1]s operation wait %[2]s', "+
+		"or stop it with '%[1]s operation cancel %[2]s'.", c.Prog(), shortID(op))
+	start, lastResponse := c.Env.Now(), c.Env.Now()
+	for op.State == v1.OperationRunning {
+		draw(statusLine(op))
+		if limit := c.Args.Int("wait-timeout"); limit > 0 && c.Env.Now().Sub(start).Seconds() >= float64(limit) {
+			return op, cli.Exitf(cli.ExitTimeout, "Error: Timed out; the last phase was: %s. %s", op.Phase, continues)
+		}
+		c.Env.Sleep(pollInterval)
+		current, err := api.Operations.Get(ctx, op.ID)
+		switch {
+		case ctx.Err() != nil:
+			return op, cli.Exitf(cli.ExitUnknown, "Interrupted. %s", continues)
+		case err == nil:
+			op, lastResponse = current, c.Env.Now()
+		case !isOutage(err) || c.Env.Now().Sub(lastResponse) > outageTimeout:
+			return op, err
+		}
+	}
+	return op, nil
+}
+
+// isOutage reports whether a request failed because no controller is serving.
+func isOutage(err error) bool {
+	api, responded := errors.AsType[*client.APIError](err)
+	return !responded || api.Status >= 500
+}
+
+func statusLine(op v1.Operation) string {
+	if op.Progress == nil {
+		return op.Kind + ": " + op.Phase
+	}
+	done := min(max(op.Progress.Percent, 0), 100) * barWidth / 100
+	return fmt.Sprintf("%s [%s%s] %s", op.Kind, strings.Repeat("#", done), strings.Repeat("-", barWidth-done),
+		progress(op.Progress))
+}
+
+// progress formats the percentage, the rate and the remaining time, as far as they are known.
+func progress(p *v1.BackupProgress) string {
+	if p == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%d%%", p.Percent)
+	if p.RateKiB > 0 {
+		text += ", " + cli.FormatSize(p.RateKiB) + "/s"
+	}
+	if p.RemainingMS > 0 {
+		text += ", " + (time.Duration(p.RemainingMS) * time.Millisecond).Round(time.Second).String() + " left"
+	}
+	return text
+}
