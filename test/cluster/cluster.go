@@ -212,6 +212,7 @@ func (c *Cluster) Node(name string) *Node { return c.nodes[name] }
 
 // Start starts the host's satellite.
 func (n *Node) Start(log *slog.Logger) {
+	log = log.With("satellite", n.Name)
 	n.Machine.Restart()
 	process := n.Machine.Process()
 	var host hostio.Host = process

@@ -6,6 +6,9 @@
 // partitions between nodes, slow resyncs, disk failures and host outages. Writes to the volumes are tracked:
 // the latest write must be on every UpToDate replica at the end, and no node with quorum may serve older data.
 //
+// Every fifth seed, or with -operations every seed, adds snapshots, rollbacks, clones, backups and their
+// cancellation. Each must end, and its result must be true.
+//
 // To run more seeds, use
 //
 //	go test ./test/sim -run TestSim -count=1 -args -runs=10000
@@ -18,6 +21,6 @@
 //
 //   - 101334: 'node lost' removes the last diskful replica while another replica is becoming diskless, and the
 //     controller and a satellite are killed. That disk is kept, and the lost peer stays in its metadata.
-//   - 100058: with a slow database, a killed controller, lost messages and the deletion of a node, a deleted
-//     diskless replica once remained in its node's kernel and files. The cause is unknown.
+//   - 1518, with -replicated: the last up-to-date disk fails while the other is outdated, and a replica is added.
+//     The older data becomes usable.
 package sim_test

@@ -151,7 +151,7 @@ func (s *simulation) enterPassphrase() op {
 // unlockMasterKey enters the passphrase until it is accepted.
 func (s *simulation) unlockMasterKey() {
 	for range 10 {
-		if !s.encrypted {
+		if !s.encrypted && !hasOperations(s.seed) {
 			return
 		}
 		s.call(s.enterPassphrase())

@@ -46,6 +46,9 @@ func (s *simulation) checkReplicaCount(old, now *model.World) {
 		if !ok || prev.UUID != d.UUID || !replica.IsReplicated(d) {
 			continue
 		}
+		if prev.Rollback != nil || (prev.Clone != nil && prev.Clone.Snapshot != "") {
+			continue // an operation creates the replicas that its request asked for
+		}
 		before, after := replica.EventualDiskfulCount(old, d.Name), replica.EventualDiskfulCount(now, d.Name)
 		if after > before && after > replica.DesiredCount(now, d) {
 			s.fail("revision %d: %s has %d diskful replicas, up from %d, "+

@@ -43,7 +43,7 @@ func (s *simulation) pendingWork() (out []string) {
 			}
 		}
 	}
-	return out
+	return append(out, s.pendingOperations(w)...)
 }
 
 // replicaWaitReason returns why a replica has not reached its final state, or "" if it has.
@@ -176,11 +176,18 @@ func (s *simulation) checkMachine(m *machine) {
 			}
 		}
 	}
+	snapshots := snapshotDevices(w, m.Name)
 	for _, p := range m.pools {
 		devices := m.devices(p)
 		for _, name := range sortedKeys(devices) {
-			s.checkDevice(m, p, name, devices[name], want)
+			if snapshots[devices[name].UUID] == nil {
+				s.checkDevice(m, p, name, devices[name], want)
+			}
+			delete(snapshots, devices[name].UUID)
 		}
+	}
+	for _, uuid := range sortedKeys(snapshots) {
+		s.fail("snapshot %s of %s is missing on %s", snapshots[uuid].Name, snapshots[uuid].Definition, m.Name)
 	}
 	for _, uuid := range sortedKeys(want) {
 		if x := want[uuid]; !x.optional && !s.hasNameConflict(x.r) {
@@ -200,6 +207,8 @@ func (s *simulation) checkDevice(
 		return
 	case !isDesired && s.watcher.isLost(d.UUID):
 		return
+	case !isDesired && strings.Contains(name, "_deleted_") && m.zfs.HasDependents(p.Backing+"/"+d.Name):
+		return // ZFS cannot destroy it yet
 	case !isDesired:
 		s.fail("%s/%s on %s (UUID %s) should not exist", p.Name, name, m.Name, d.UUID)
 		return

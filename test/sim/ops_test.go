@@ -67,6 +67,9 @@ func (s *simulation) randomOp() op {
 	if s.replicated {
 		ops = append(ops, s.replicatedOps()...)
 	}
+	if hasOperations(s.seed) {
+		ops = append(ops, s.longRunningOps()...)
+	}
 	total := 0
 	for _, o := range ops {
 		total += o.weight
@@ -336,7 +339,7 @@ func formatBody(body any) string {
 
 // isUnknownOutcome reports whether an error message leaves open whether the request has taken effect.
 func isUnknownOutcome(message string) bool {
-	return strings.Contains(message, "not known whether") ||
+	return strings.Contains(message, "is not known") ||
 		strings.Contains(message, store.ErrUnknownOutcome.Error()) ||
 		strings.Contains(message, "unexpected error")
 }

@@ -127,6 +127,9 @@ func (s *simulation) buildCluster() {
 	if s.encrypted {
 		s.call(op{method: "POST", path: passphrasePath, body: v1.PassPhraseCreate{NewPassphrase: passphrase}})
 	}
+	if hasOperations(s.seed) {
+		s.createRemote()
+	}
 	for _, g := range s.groups() {
 		s.call(op{method: "POST", path: "/v1/resource-groups", body: g})
 	}

@@ -22,10 +22,11 @@ var (
 	randomSeed = flag.Bool("fresh", false, "start at a random seed")
 	// Replicated runs are off by default here. Package test/sim/replay runs them instead, because it can
 	// reproduce a failure exactly.
-	withDRBD    = flag.Bool("replicated", false, "use DRBD for every second seed, and LUKS below it for every sixth")
-	printResult = flag.Bool("result", false, "print a machine-readable result for test/sim/replay")
-	printLogs   = flag.Bool("log", false, "print the controller and satellite logs")
-	maxFailures = flag.Int("failures", 3, "stop after this many failures")
+	withDRBD       = flag.Bool("replicated", false, "use DRBD for every second seed, and LUKS below it for every sixth")
+	withOperations = flag.Bool("operations", false, "use long-running operations in every seed, not every fifth")
+	printResult    = flag.Bool("result", false, "print a machine-readable result for test/sim/replay")
+	printLogs      = flag.Bool("log", false, "print the controller and satellite logs")
+	maxFailures    = flag.Int("failures", 3, "stop after this many failures")
 )
 
 // TestSim runs the simulation for a range of seeds and stops early after too many failures.

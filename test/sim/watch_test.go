@@ -96,6 +96,7 @@ func (w *watcher) beginRequest() (responded func()) {
 
 // checkTransition checks the difference between two Worlds. They are consecutive unless mayHaveGap is set.
 func (w *watcher) checkTransition(old, now *model.World, mayHaveGap bool) {
+	w.checkOperations(old, now, mayHaveGap)
 	for r := range old.Resources.All {
 		node, exists := now.Nodes.Get(r.Node)
 		oldNode, _ := old.Nodes.Get(r.Node)
@@ -182,6 +183,8 @@ func dumpDurable(w *model.World) string {
 	dump(enc, w.NodeConns)
 	dump(enc, w.ResourceConns)
 	dump(enc, w.KeyValueStores)
+	dump(enc, w.Snapshots)
+	dump(enc, w.Operations)
 	return b.String()
 }
 

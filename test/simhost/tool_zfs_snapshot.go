@@ -165,3 +165,13 @@ func (z *ZFS) send(c hostio.Cmd) hostio.Result {
 			zfsstream.Change{Data: append(text, make([]byte, maxContentBytes-len(text))...)}),
 	}
 }
+
+// HasDependents reports whether a volume has a snapshot, or a snapshot has a clone.
+func (z *ZFS) HasDependents(name string) (found bool) {
+	z.m.withLock(func() {
+		for _, d := range z.datasets {
+			found = found || d.origin == name || strings.HasPrefix(d.name, name+"@")
+		}
+	})
+	return found
+}
