@@ -67,7 +67,7 @@ func main() {
 	flag.StringVar(&b.bin, "bin", "bin", "directory of the binaries")
 	flag.IntVar(&b.runs, "runs", 5, "number of runs of each measurement; the median is reported")
 	flag.StringVar(&only, "only", "",
-		"run one measurement: start, growth, closed, paced, stored, replicated, view, restart, cli, idle")
+		"run one measurement: start, growth, closed, paced, stored, replicated, view, restart, cli, idle, quiet")
 	var profiling profiles
 	flag.StringVar(&profiling.cpu, "cpuprofile", "", "write a CPU profile of the measurements to a file")
 	flag.StringVar(&profiling.memory, "memprofile", "", "write an allocation profile of the measurements to a file")
@@ -85,7 +85,7 @@ func main() {
 	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closedLoop}, {"paced", b.pacedLoop},
 		{"stored", b.commitOnly},
 		{"replicated", b.measureDRBDOperations}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli},
-		{"idle", b.idle}} {
+		{"idle", b.idle}, {"quiet", b.idleController}} {
 		if only == "" || only == m.name {
 			m.run()
 		}

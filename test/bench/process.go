@@ -43,8 +43,8 @@ func fill(path string, definitions, replicas int) {
 	fillStore(ctx, db, definitions, replicas)
 }
 
-// fillStore writes the objects to db, with one node for every 100 resource definitions.
-func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
+// fillStore writes the objects to db, with one node for every 100 resource definitions, and any that more adds.
+func fillStore(ctx context.Context, db store.Store, definitions, replicas int, more ...func(*model.Tx)) {
 	nodes := definitions / 100
 	lease, err := db.Lead(ctx, "bench", time.Now(), time.Minute)
 	if err != nil {
@@ -79,6 +79,9 @@ func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 				Volumes:    []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}},
 			})
 		}
+	}
+	for _, add := range more {
+		add(tx)
 	}
 	changes, err := tx.Changes()
 	if err != nil {
