@@ -59,14 +59,29 @@ type Config struct {
 }
 
 // Taker takes snapshots.
-type Taker struct{ cfg Config }
+type Taker struct {
+	cfg Config
+
+	mu sync.Mutex
+	// busy holds the keys of the resources whose snapshot is being taken. A channel is closed when it is done.
+	busy map[string]chan struct{}
+}
 
 // New returns a Taker.
-func New(cfg Config) *Taker { return &Taker{cfg: cfg} }
+func New(cfg Config) *Taker { return &Taker{cfg: cfg, busy: map[string]chan struct{}{}} }
 
 // Take takes the snapshots of a group that has been stored, and returns details about them. It implements
 // model.EffectTakeSnapshots. Canceling ctx has no effect after the preparation, because I/O must be resumed.
 func (t *Taker) Take(ctx context.Context, group string) (out workflow.EffectResult, err error) {
+	var resources []string
+	for _, s := range snapshotting.InGroup(t.cfg.Engine.World(), group) {
+		resources = append(resources, s.Definition)
+	}
+	unlock, err := t.lockResources(ctx, resources)
+	if err != nil {
+		return out, err
+	}
+	defer unlock()
 	if err := t.awaitAcknowledged(ctx, group); err != nil {
 		return out, err
 	}
@@ -347,6 +362,6 @@ func (t *Taker) send(ctx context.Context, node string, req wire.SnapshotRequest)
 // nodeError returns the error for a snapshot that failed on a node.
 func nodeError(node string, err error) error {
 	return apierror.New(v1.FailUnknownError, "The snapshot was not created.").Because("on node '%s': %v", node, err).
-		Fix("Fix the problem and run the command again. Writes have resumed, and no part of the snapshot remains.").
+		Fix("Fix the problem and run the command again. Writes have resumed, and the partial snapshot is removed.").
 		Ref("Node", node).Wrap(err)
 }
