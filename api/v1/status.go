@@ -64,7 +64,7 @@ const (
 	AlertSafeMode = "safe-mode"
 	// AlertUnauthenticated means that unauthenticated clients can control the cluster or a node.
 	AlertUnauthenticated = "unauthenticated"
-	// AlertLocked means that encrypted volumes are waiting for the master passphrase.
+	// AlertLocked means that encrypted volumes or backup transfers are waiting for the master passphrase.
 	AlertLocked = "locked"
 	// AlertNode means that a node is offline or has been evicted, or that an evacuation or a migration is
 	// blocked.

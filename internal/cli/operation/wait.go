@@ -42,8 +42,12 @@ func DeclareWait(s *args.Spec) {
 // ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
 func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
 	isSimulated := c.Globals.DryRun || c.Globals.Curl
-	if err != nil || !c.Args.Bool("wait") || isSimulated {
+	if !c.Args.Bool("wait") || isSimulated {
 		return c.ShowChange(reply, err)
+	}
+	if err != nil {
+		// With --machine-readable, ShowChange does not fail.
+		return cmp.Or[error](c.ShowChange(reply, err), &cli.Exit{Code: cli.ExitAPI})
 	}
 	if !c.Globals.MachineReadable { // which prints only the result
 		err = c.ShowChange(reply, nil)

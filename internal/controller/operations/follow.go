@@ -21,8 +21,10 @@ type Follower struct {
 	closeEffectDone  func()
 
 	// The following fields are guarded by the runner's mutex.
-	report Report
-	err    error
+	// waiting is set by Wait. Before that, the state may not include the requester's transaction yet.
+	waiting bool
+	report  Report
+	err     error
 }
 
 // Report describes the steps that an operation took while it was followed.
@@ -67,7 +69,13 @@ func (f *Follower) Stop() {
 // Wait waits for the operation's effect until ctx is canceled, and for its other steps until timeout is closed.
 // It returns an error if the operation has failed, or if its result is not known.
 func (f *Follower) Wait(ctx context.Context, timeout <-chan struct{}) (Report, error) {
-	f.runner.queue.Add(f.id) // the transaction may not have changed the operation
+	f.runner.mu.Lock()
+	f.waiting = true
+	if op, ok := f.runner.cfg.Engine.World().Operations.Get(f.id); ok && op.Effect == "" && !f.runner.started {
+		f.closeEffectDone() // in safe mode, nothing else would
+	}
+	f.runner.mu.Unlock()
+	f.runner.queue.Add(f.id)
 	select {
 	case <-f.effectDone:
 	case <-ctx.Done():
@@ -127,6 +135,7 @@ func (r *Runner) notify(id string, transientErr error) {
 	defer r.mu.Unlock()
 	op, ok := r.cfg.Engine.World().Operations.Get(id)
 	var err error
+	isOver := true
 	switch {
 	case transientErr != nil:
 		err = pendingError(id, "its progress cannot be stored: "+transientErr.Error())
@@ -136,30 +145,34 @@ func (r *Runner) notify(id string, transientErr error) {
 		err = workflow.ErrorOf(op)
 	case op.Effect != "":
 		return
-	case !op.Background:
-		for _, f := range r.followers[id] {
-			f.closeEffectDone()
+	default:
+		isOver = op.Background
+	}
+	r.followers[id] = slices.DeleteFunc(r.followers[id], func(f *Follower) bool {
+		if !f.waiting {
+			return false
 		}
-		return
+		if isOver {
+			f.finish(err)
+		}
+		f.closeEffectDone()
+		return isOver
+	})
+	if len(r.followers[id]) == 0 {
+		delete(r.followers, id)
 	}
-	r.finishFollowers(id, err)
-}
-
-// finishFollowers ends the wait of an operation's followers. The caller must hold mu.
-func (r *Runner) finishFollowers(id string, err error) {
-	for _, f := range r.followers[id] {
-		f.finish(err)
-	}
-	delete(r.followers, id)
 }
 
 func (r *Runner) stopFollowers() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stopped = true
-	for id := range r.followers {
-		r.finishFollowers(id, pendingError(id, "the controller is stopping"))
+	for id, followers := range r.followers {
+		for _, f := range followers {
+			f.finish(pendingError(id, "the controller is stopping"))
+		}
 	}
+	clear(r.followers)
 }
 
 func pendingError(id, cause string) error {

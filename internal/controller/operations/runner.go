@@ -65,7 +65,8 @@ type Runner struct {
 	// executing holds the functions that cancel the effects in progress.
 	executing map[string]context.CancelFunc
 	followers map[string][]*Follower
-	stopped   bool
+	// started and stopped are set when Run is called and when it returns.
+	started, stopped bool
 }
 
 // New returns a Runner. It registers a listener with the engine, so the engine must not be running yet.
@@ -80,6 +81,9 @@ func New(cfg Config) *Runner {
 
 // Run drives operations until ctx is canceled.
 func (r *Runner) Run(ctx context.Context) {
+	r.mu.Lock()
+	r.started = true
+	r.mu.Unlock()
 	r.queue.AddAfter(pruneKey, pruneDelay)
 	r.queue.Run(ctx)
 	r.stopFollowers()
@@ -157,6 +161,9 @@ func (r *Runner) process(ctx context.Context, id string) (again time.Duration, e
 // transient errors.
 func (r *Runner) advance(ctx context.Context, id string) (time.Duration, error) {
 	if err := r.cfg.Engine.CheckResolved(); err != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.requested, id) // the requester gets an error, so the effect must not run later
 		return 0, err
 	}
 	op, ok := r.cfg.Engine.World().Operations.Get(id)
@@ -174,7 +181,8 @@ func (r *Runner) advance(ctx context.Context, id string) (time.Duration, error) 
 	}
 	result, effectErr := r.execute(ctx, op)
 	// The result is stored even during a shutdown, because the effect cannot be repeated.
-	return r.step(context.WithoutCancel(ctx), kind, id, func(tx *model.Tx, _ *model.Operation) (time.Duration, error) {
+	ctx = context.WithoutCancel(ctx)
+	again, err := r.step(ctx, kind, id, func(tx *model.Tx, _ *model.Operation) (time.Duration, error) {
 		if effectErr != nil {
 			return 0, effectErr
 		}
@@ -184,6 +192,11 @@ func (r *Runner) advance(ctx context.Context, id string) (time.Duration, error) 
 		}
 		return again, r.cfg.Validate(tx)
 	})
+	if err != nil && !engine.MayBeStored(err) {
+		// The step is not retried, so this error is the cause of the failure.
+		return 0, r.abort(ctx, kind, id, err)
+	}
+	return again, err
 }
 
 // step commits one step of an operation that is still running. If the step fails, it aborts the operation.

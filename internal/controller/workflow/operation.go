@@ -142,7 +142,7 @@ func (k Kind) RequestCancel(tx *model.Tx, op *model.Operation) error {
 }
 
 // TooLateError returns the error for an operation that can no longer be canceled.
-func TooLateError(op *model.Operation, cause string) error {
+func TooLateError(op *model.Operation, cause string) *apierror.Error {
 	return apierror.New(v1.FailInUse, "Cannot cancel the %s of %s.", op.Kind, op.Subject).Because("%s", cause).
 		Fix("Wait for it with 'operation wait %s'.", op.ID).Ref(v1.RefOperation, op.ID)
 }

@@ -9,7 +9,7 @@ import (
 // Operation is long-running work that the controller has accepted, such as a clone or a backup. After the
 // work has ended, it records the result for a limited time.
 type Operation struct {
-	// ID also names the operation's snapshot group and its transfer, if it has them.
+	// ID also names the operation's snapshot group and its first transfer, if it has them.
 	ID   string
 	Kind string
 	// Resources lists the resource definitions that the operation concerns. The first is the source of the
@@ -24,6 +24,8 @@ type Operation struct {
 	Effect Effect `json:",omitempty"`
 	// Background is set once the request that started the operation no longer waits for it.
 	Background bool `json:",omitempty"`
+	// Transfer is the ID of the current transfer of the first resource, if the operation has one.
+	Transfer string `json:",omitempty"`
 	// Args holds the parameters that the kind needs in later steps. Secrets must be encrypted.
 	Args map[string]string `json:",omitempty"`
 

@@ -75,6 +75,8 @@ type Transfer struct {
 	DownloadOnly bool `json:",omitempty"`
 	// Replace allows a restore to replace the data of its resource.
 	Replace bool `json:",omitempty"`
+	// Operation is the ID of the operation that tracks the transfer.
+	Operation string `json:",omitempty"`
 	// Rollback is the ID of the operation that replaces the data, once it has been started.
 	Rollback string `json:",omitempty"`
 	// CreatedDefinition is the UUID of the resource definition that a restore created; empty if it created
@@ -171,7 +173,7 @@ func (w *World) putTransfer(t *Transfer) { w.Transfers.m.Set(Key(t.Definition, t
 func (tx *Tx) PutTransfer(t *Transfer) {
 	tx.putTransfer(t)
 	tx.record(kindTransfer, Key(t.Definition, t.ID), t)
-	tx.touchOperation(t.ID)
+	tx.touchOperation(t.Operation)
 }
 
 // DeleteTransfer removes the record of a transfer.

@@ -1,38 +1,60 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // awaitOperation waits for the operation with the given ID, which the committed change has started or
-// canceled. It returns the operation's messages and its last change, for which the caller may wait in turn.
+// canceled, and then calls awaitNodes for the operation's last change. It returns the messages of both.
 func (s *Server) awaitOperation(
-	ctx context.Context, r *http.Request, f *operations.Follower, id string, committed engine.Outcome,
-) ([]v1.ApiCallRc, engine.Outcome, error) {
+	ctx context.Context, r *http.Request, f *operations.Follower, id string, committed *model.World,
+	awaitNodes func(engine.Outcome) []v1.ApiCallRc,
+) ([]v1.ApiCallRc, error) {
+	accepted, _ := committed.Operations.Get(id)
 	report, err := f.Wait(r.Context(), ctx.Done())
-	accepted, _ := committed.World.Operations.Get(id)
-	if op, ok := s.cfg.Engine.World().Operations.Get(id); ok && op.Canceled {
-		err = workflow.ErrorOf(op)
-		if accepted.Canceled {
-			err = nil // this request is the cancellation
-		}
+	rcs := report.Notes
+	if err == nil && !report.TimedOut && leavesWorkToNodes(report.Last, id) {
+		rcs = append(rcs, awaitNodes(report.Last)...)
 	}
-	if report.TimedOut {
-		return append(report.Notes, v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change is still in progress.",
-			Correction: "It continues in the background; follow it with 'operation wait " + id + "'.",
-		}), engine.Outcome{}, err
+	op, _ := s.cfg.Engine.World().Operations.Get(id)
+	op = cmp.Or(op, accepted)
+	switch {
+	case op.Canceled && !accepted.Canceled:
+		return nil, workflow.ErrorOf(op)
+	case err != nil && !op.Canceled: // otherwise, this request is the cancellation
+		return nil, err
+	case report.TimedOut || (op.Running() && v1.HasError(rcs)):
+		rcs = append(rcs, v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change is still in progress.",
+			Correction: "It continues in the background; follow it with 'operation wait " + id + "'."})
 	}
-	if op, ok := s.cfg.Engine.World().Operations.Get(id); ok && op.State() == v1.OperationSucceeded {
-		return report.Notes, engine.Outcome{}, nil
+	return rcs, nil
+}
+
+// leavesWorkToNodes reports whether an operation was still running after one of its steps.
+func leavesWorkToNodes(step engine.Outcome, id string) bool {
+	if step.World == nil {
+		return false
 	}
-	return report.Notes, report.Last, err
+	op, ok := step.World.Operations.Get(id)
+	return ok && op.Running()
+}
+
+// storeWarnings adds the warnings of the request that has started an operation to that operation.
+func storeWarnings(tx *model.Tx, id string, rcs []v1.ApiCallRc) {
+	warnings := slices.DeleteFunc(slices.Clone(rcs), func(rc v1.ApiCallRc) bool { return !rc.RetCode.IsWarning() })
+	if len(warnings) > 0 {
+		workflow.Update(tx, id, func(op *model.Operation) { op.Warnings = warnings })
+	}
 }
 
 // withOperationRef adds the ID of an operation to the first message of a response.

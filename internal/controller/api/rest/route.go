@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -146,6 +147,7 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 			return err
 		}
 		if follower.Stop(); attempt.Operation != "" {
+			storeWarnings(tx, attempt.Operation, rcs)
 			follower = s.cfg.Operations.Follow(attempt.Operation)
 		}
 		return authorizeChange(r, tx)
@@ -165,19 +167,19 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 		return nil, err
 	}
 	rcs = append(withOperationRef(rcs, applied.Operation), out.Notes...)
-	if applied.Operation != "" {
-		more, last, err := s.awaitOperation(ctx, r, follower, applied.Operation, out)
-		if err != nil {
-			return nil, err
+	awaitNodes := func(out engine.Outcome) []v1.ApiCallRc {
+		if rt.NoWait {
+			return nil
 		}
-		rcs, out = append(rcs, more...), last
+		// Wait for the changes that rules added as well as for the requested changes.
+		return s.wait(ctx, pendingWorkOf(out.Base, out.World, out.Touched, &applied))
+	}
+	if applied.Operation != "" {
+		more, err := s.awaitOperation(ctx, r, follower, applied.Operation, out.World, awaitNodes)
+		return append(rcs, more...), err
 	}
 	if rt.ChangesFiles {
 		rcs = append(rcs, s.deployFileChange(r)...)
 	}
-	if rt.NoWait {
-		return rcs, nil
-	}
-	// Wait for the changes that rules added as well as for the requested changes.
-	return append(rcs, s.wait(ctx, pendingWorkOf(out.Base, out.World, out.Touched, &applied))...), nil
+	return append(rcs, awaitNodes(out)...), nil
 }

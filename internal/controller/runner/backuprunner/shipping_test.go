@@ -235,3 +235,22 @@ func TestShipWithLinstorProtocol(t *testing.T) {
 		}
 	})
 }
+
+// TestOperationFollowsARestartAsFull checks that the loss of the base is not reported as a failure.
+func TestOperationFollowsARestartAsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, dst := twoClusters(t)
+		defer src.Close()
+		defer dst.Close()
+		for range 2 {
+			refs := src.Must("POST", "/v1/remotes/far/backups/ship",
+				v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DownloadOnly: true})[0].ObjRefs
+			time.Sleep(time.Minute) // simulated time
+			op := cluster.Get[v1.Operation](src, "/v1/operations/"+refs[v1.RefOperation])
+			if op.State != v1.OperationSucceeded || dst.World().Snapshots.Len() != 1 {
+				t.Fatalf("the operation is %+v with %+v", op, op.Problem)
+			}
+			dst.Must("DELETE", "/v1/resource-definitions/copy/snapshots/"+refs["Snapshot"], nil)
+		}
+	})
+}

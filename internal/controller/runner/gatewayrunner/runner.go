@@ -112,25 +112,21 @@ func (g *Runner) reconcile(ctx context.Context, _ string) (time.Duration, error)
 
 // updateTargets records which volumes are ready, and finishes deleting the targets that are no longer served.
 func (g *Runner) updateTargets(ctx context.Context) error {
-	var finishErr error
 	change := func(tx *model.Tx) error {
 		for _, t := range slices.Collect(tx.Targets.All) {
 			switch {
 			case t.Deleting == nil:
 				gateway.MarkReady(tx, t)
-			case g.isStoppedEverywhere(tx.World, t):
+			case g.isStoppedEverywhere(tx.Base(), t):
 				// A target that cannot be deleted yet must not block the others.
 				if err := gateway.FinishDelete(tx, t); err != nil {
-					finishErr = err
+					g.cfg.Log.Warn("cannot delete a gateway target yet", "target", t.ID, "err", err)
 				}
 			}
 		}
 		return nil
 	}
 	_, err := g.cfg.Engine.DoIfChanges(context.WithoutCancel(ctx), "gateway", change)
-	if err == nil {
-		err = finishErr
-	}
 	if err != nil && ctx.Err() == nil {
 		g.cfg.Log.Warn("failed to update gateway targets", "err", err)
 	}

@@ -13,6 +13,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -179,18 +180,27 @@ func (f *collector) checkLockedVolumes() {
 	if _, unlocked := f.w.MasterKey(); unlocked || f.w.WrappedKey() == nil {
 		return
 	}
+	add := func(severity, message string) {
+		f.add("locked", "", func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertLocked,
+				Severity:   severity,
+				Message:    message,
+				Cause:      "the master passphrase has not been entered since the controller was started",
+				Correction: "Enter the master passphrase.",
+				Command:    "holdfast encryption enter-passphrase",
+			}
+		})
+	}
 	for r := range f.w.Resources.All {
 		if model.HasLayer(r.Stack, v1.LayerTypeLuks) {
-			f.add("locked", "", func() v1.Alert {
-				return v1.Alert{
-					Kind:       v1.AlertLocked,
-					Severity:   v1.AlertCritical,
-					Message:    "Encrypted volumes are locked.",
-					Cause:      "the master passphrase has not been entered since the controller was started",
-					Correction: "Enter the master passphrase.",
-					Command:    "holdfast encryption enter-passphrase",
-				}
-			})
+			add(v1.AlertCritical, "Encrypted volumes are locked.")
+			return
+		}
+	}
+	for t := range f.w.Transfers.All {
+		if backingup.IsLocked(f.w, t) {
+			add(v1.AlertWarning, "Backups or restores are waiting for the master passphrase.")
 			return
 		}
 	}

@@ -28,7 +28,8 @@ func (f *collector) checkRollback(d *model.Definition) {
 		alert.Kind, alert.Severity, alert.Since = v1.AlertUnavailable, v1.AlertCritical, d.Deleting.UnixMilli()
 	}
 	if rollback.IsReversible(d) {
-		alert.Correction += " To cancel it and restore the previous data, roll back to the safety snapshot."
+		alert.Correction += " To cancel it and restore the previous data, roll back to the safety snapshot; " +
+			"anything written since the rollback began is then lost."
 		alert.Command = "holdfast snapshot rollback " + d.Name + " " + d.Rollback.SafetySnapshot
 	}
 	f.add("rollback "+d.Name, d.Name, func() v1.Alert { return alert })

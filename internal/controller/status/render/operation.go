@@ -39,13 +39,16 @@ func Operation(w *model.World, op *model.Operation, progress map[string]v1.Backu
 		out.Ended = op.Ended.UnixMilli()
 		return out
 	}
-	if p, ok := progress[op.ID]; ok {
+	if p, ok := progress[op.Transfer]; ok {
 		p.Kind, out.Progress = op.Kind, &p
 	}
 	if op.Effect != "" {
 		out.Phase = "taking the snapshot"
 	} else if kind, _ := flows.Kind(op.Kind); kind.Phase != nil {
 		out.Phase = kind.Phase(w, op)
+	}
+	if op.Canceled || op.Problem != nil {
+		out.Phase = "being undone; " + out.Phase
 	}
 	return out
 }

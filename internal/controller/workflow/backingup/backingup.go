@@ -55,11 +55,16 @@ func desiredState(kind model.TransferKind) string {
 	return "to be removed"
 }
 
-// describePhase describes the current phase of a transfer.
-func describePhase(w *model.World, t *model.Transfer) string {
+// IsLocked reports whether a transfer is waiting for the master passphrase, which protects the bucket's keys.
+func IsLocked(w *model.World, t *model.Transfer) bool {
 	_, unlocked := w.MasterKey()
 	needsBucket := t.Phase == model.TransferRunning && t.To == nil && t.From == nil
-	if needsBucket && !unlocked {
+	return needsBucket && !unlocked
+}
+
+// describePhase describes the current phase of a transfer.
+func describePhase(w *model.World, t *model.Transfer) string {
+	if IsLocked(w, t) {
 		return "it is waiting for the master passphrase; run 'encryption enter-passphrase'"
 	}
 	switch t.Phase {

@@ -34,9 +34,11 @@ func kindName(k model.TransferKind) string {
 
 // Start stores a new transfer and starts the operation that tracks it. Both have the same ID.
 func Start(tx *model.Tx, t *model.Transfer) {
+	t.Operation = t.ID
 	tx.PutTransfer(t)
 	op := model.Operation{
 		ID:         t.ID,
+		Transfer:   t.ID,
 		Kind:       kindName(t.Kind),
 		Resources:  []string{t.Definition},
 		Subject:    strings.TrimSpace(t.Definition + " at " + t.Remote),
@@ -52,16 +54,16 @@ func Start(tx *model.Tx, t *model.Transfer) {
 
 // End ends the operation of a transfer with the transfer's result.
 func End(tx *model.Tx, t *model.Transfer) {
-	workflow.Update(tx, t.ID, func(op *model.Operation) { op.Canceled = t.Aborted && t.Problem != "" })
+	workflow.Update(tx, t.Operation, func(op *model.Operation) { op.Canceled = t.Aborted && t.Problem != "" })
 	if t.Problem == "" {
-		workflow.End(tx, t.ID, nil)
+		workflow.End(tx, t.Operation, nil)
 		return
 	}
 	message := "The " + kindName(t.Kind) + " of resource '" + t.Definition + "' failed."
 	if t.Kind == model.TransferDelete {
 		message = "Not all backups were deleted."
 	}
-	workflow.End(tx, t.ID, apierror.New(v1.FailUnknownError, "%s", message).Because("%s", t.Problem).
+	workflow.End(tx, t.Operation, apierror.New(v1.FailUnknownError, "%s", message).Because("%s", t.Problem).
 		Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote))
 }
 
@@ -70,7 +72,7 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 	if result == nil {
 		return 0, nil
 	}
-	if t, ok := tx.Transfers.Get(op.Resources[0], op.ID); ok && t.Phase == model.TransferPreparing {
+	if t, ok := tx.Transfers.Get(op.Resources[0], op.Transfer); ok && t.Phase == model.TransferPreparing {
 		next := *t
 		next.Phase = model.TransferQueued
 		tx.PutTransfer(&next)
@@ -81,7 +83,7 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 
 func undo(tx *model.Tx, op *model.Operation) {
 	snapshotting.AbortGroup(tx, op)
-	if t, ok := tx.Transfers.Get(op.Resources[0], op.ID); ok && t.Phase == model.TransferPreparing {
+	if t, ok := tx.Transfers.Get(op.Resources[0], op.Transfer); ok && t.Phase == model.TransferPreparing {
 		next := *t
 		next.Objects = nil // nothing has been written to the remote
 		Fail(tx, &next, workflow.ErrorOf(op).Error(), op.Canceled)
@@ -89,7 +91,7 @@ func undo(tx *model.Tx, op *model.Operation) {
 }
 
 func cancel(tx *model.Tx, op *model.Operation) error {
-	t, _ := tx.Transfers.Get(op.Resources[0], op.ID)
+	t, _ := tx.Transfers.Get(op.Resources[0], op.Transfer)
 	switch {
 	case t.Kind == model.TransferDelete:
 		return workflow.TooLateError(op, "a partly deleted backup cannot be restored")
@@ -103,7 +105,7 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 }
 
 func phase(w *model.World, op *model.Operation) string {
-	t, ok := w.Transfers.Get(op.Resources[0], op.ID)
+	t, ok := w.Transfers.Get(op.Resources[0], op.Transfer)
 	if !ok {
 		return ""
 	}

@@ -1,7 +1,6 @@
 package rollback
 
 import (
-	"errors"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -41,10 +40,13 @@ func newOperation(id, definition, snapshot string) model.Operation {
 		Subject: definition + " to " + snapshot}
 }
 
-// ensureOperation starts an operation for a rollback from a database that is older than operations. Nothing
-// else would continue it.
+// ensureOperation starts an operation for a rollback that has none, for example because its database is from an
+// older version. Nothing else would continue it.
 func ensureOperation(tx *model.Tx, d *model.Definition) *model.Definition {
-	if d.Rollback == nil || d.Rollback.Operation != "" {
+	if d.Rollback == nil {
+		return d
+	}
+	if op, ok := tx.Operations.Get(d.Rollback.Operation); ok && op.Running() {
 		return d
 	}
 	next, rollback := *d, *d.Rollback
@@ -72,6 +74,16 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 
 func begin(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) error {
 	name := op.Resources[0]
+	if id := op.Args[argTransfer]; id != "" {
+		t, ok := tx.Transfers.Get(name, id)
+		if !ok || t.Phase != model.TransferReplacing {
+			kind().Abort(tx, op.ID, nil) // the restore has been aborted
+			return nil
+		}
+		next := *t
+		next.Phase = model.TransferRestoring
+		tx.PutTransfer(&next)
+	}
 	if err := snapshotting.CompleteGroup(tx, op.ID, result, name); err != nil {
 		return err
 	}
@@ -80,25 +92,21 @@ func begin(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) err
 		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(name, op.Args[argSnapshot]),
 			"RscDfn", name, "Snapshot", op.Args[argSnapshot])
 	}
-	if id := op.Args[argTransfer]; id != "" {
-		t, ok := tx.Transfers.Get(name, id)
-		if !ok || t.Phase != model.TransferReplacing {
-			return errors.New("the restore was aborted")
-		}
-		next := *t
-		next.Phase = model.TransferRestoring
-		tx.PutTransfer(&next)
-	}
 	d, _ := tx.Definitions.Get(name)
 	safety, _ := tx.Snapshots.Get(name, op.Args[argSafety])
 	return removeReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)])
 }
 
-// cancel makes a rollback start again from its safety snapshot.
+// cancel makes a rollback start again from its safety snapshot, provided that this cannot lose any writes.
 func cancel(tx *model.Tx, op *model.Operation) error {
 	d, _ := tx.Definitions.Get(op.Resources[0])
 	if !IsReversible(d) {
 		return workflow.TooLateError(op, "the previous data has already been deleted, or is being restored")
+	}
+	if len(d.Rollback.RestoredUUIDs) > 0 {
+		return workflow.TooLateError(op, "its new replicas exist and may have been written to").
+			Fix("Wait for it. To return to the previous data and lose any such writes, run 'snapshot rollback %s %s'.",
+				d.Name, d.Rollback.SafetySnapshot)
 	}
 	return Cancel(tx, d)
 }

@@ -196,3 +196,19 @@ func TestRollbackToSnapshotWithoutReplica(t *testing.T) {
 		c.ExpectData("aa", "before", "n1", "n2")
 	})
 }
+
+// TestCancelKeepsWritesToTheNewReplicas checks a rollback that is usable on n1 but stuck on n2.
+func TestCancelKeepsWritesToTheNewReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Node("n2").Machine.SetFaults(clustertest.FailCommands("drbdmeta"))
+		_, resp := c.Call("POST", "/v1/resource-definitions/aa/snapshot-rollback/s1", nil)
+		d, _ := c.World().Definitions.Get("aa")
+		if d.Rollback == nil || !strings.Contains(string(resp), "operation wait "+d.Rollback.Operation) {
+			t.Fatalf("the response does not say that the rollback continues: %s", resp)
+		}
+		c.ExpectRejected("POST", "/v1/operations/"+d.Rollback.Operation+"/cancel", nil, "may have been written to")
+	})
+}

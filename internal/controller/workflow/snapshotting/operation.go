@@ -63,7 +63,7 @@ func CompleteGroup(tx *model.Tx, group string, result *workflow.EffectResult, re
 	rc := consistencyRC(result)
 	tx.Note(rc)
 	if rc.RetCode.IsWarning() {
-		workflow.Update(tx, group, func(op *model.Operation) { op.Warnings = []v1.ApiCallRc{rc} })
+		workflow.Update(tx, group, func(op *model.Operation) { op.Warnings = append(slices.Clip(op.Warnings), rc) })
 	}
 	return nil
 }

@@ -176,12 +176,12 @@ func FailOrphaned(tx *model.Tx) {
 		hasRemote = hasRemote || t.From != nil || t.Remote == model.LocalRemote
 		_, hasNode := tx.Nodes.Get(t.Node)
 		switch {
+		case t.Node != "" && !hasNode:
+			backingup.Fail(tx, t, "its node '"+t.Node+"' was deleted or declared lost", false)
 		case !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil:
 			backingup.Fail(tx, t, "its snapshot was deleted", false)
 		case !hasRemote:
 			backingup.Fail(tx, t, "its remote was deleted", false)
-		case t.Node != "" && !hasNode:
-			backingup.Fail(tx, t, "its node was deleted", false)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
@@ -149,7 +150,9 @@ func RestartAsFull(tx *model.Tx, t *model.Transfer) {
 	next.ID, next.Phase, next.Requested, next.Started = tx.NewUUID(), model.TransferQueued, tx.Now, nil
 	next.Incremental, next.Base, next.BaseBackup, next.BaseSnapshot, next.To = false, "", "", "", &to
 	tx.PutTransfer(&next)
-	old.OwnsSnapshot = false // the new transfer owns the snapshot
+	// The new transfer takes over the snapshot and the operation.
+	old.OwnsSnapshot, old.Operation = false, ""
+	workflow.Update(tx, t.Operation, func(op *model.Operation) { op.Transfer = next.ID })
 	backingup.Fail(tx, &old,
 		"the other cluster no longer has the base snapshot; sending a full snapshot instead", false)
 }
