@@ -46,7 +46,7 @@ func list() *cli.Command {
 			}, nil, func(ops []v1.Operation) error {
 				t := c.Table().Columns("Id", "Kind", "Subject", "Started", "Duration", "State")
 				for _, op := range slices.Backward(ops) {
-					t.TextRow(shortID(op), op.Kind, op.Subject, cli.FormatDate(op.Started), duration(c, op), state(op))
+					t.TextRow(shortID(op.ID), op.Kind, op.Subject, cli.FormatDate(op.Started), duration(c, op), state(op))
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -64,7 +64,8 @@ func show() *cli.Command {
 			}, nil, func(op v1.Operation) error {
 				for _, row := range [][2]string{{"Id", op.ID}, {"Kind", op.Kind}, {"Subject", op.Subject},
 					{"Requester", op.Requester}, {"Started", cli.FormatDate(op.Started)}, {"Duration", duration(c, op)},
-					{"State", string(op.State)}, {"Phase", op.Phase}, {"Progress", progress(op.Progress)}} {
+					{"State", string(op.State)}, {"Phase", op.Phase}, {"Progress", progress(op.Progress)},
+					{"Alert", alertState(op)}} {
 					if row[1] != "" {
 						c.Printf("%-11s%s\n", row[0]+":", row[1])
 					}
@@ -95,6 +96,16 @@ func change(name, short string, send request) *cli.Command {
 	}
 }
 
+func alertState(op v1.Operation) string {
+	switch {
+	case op.Alert:
+		return "active"
+	case op.State == v1.OperationFailed:
+		return "acknowledged, superseded, or covered by another alert"
+	}
+	return ""
+}
+
 func showMessages(c *cli.Call, op v1.Operation) {
 	for _, rc := range op.Warnings {
 		c.ShowReply(rc)
@@ -104,7 +115,7 @@ func showMessages(c *cli.Call, op v1.Operation) {
 	}
 }
 
-func shortID(op v1.Operation) string { return op.ID[:min(len(op.ID), shortIDLength)] }
+func shortID(id string) string { return id[:min(len(id), shortIDLength)] }
 
 func duration(c *cli.Call, op v1.Operation) string {
 	end := op.Ended

@@ -41,22 +41,28 @@ func DeclareWait(s *args.Spec) {
 
 // ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
 func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
-	isSimulated := c.Globals.DryRun || c.Globals.Curl
-	if !c.Args.Bool("wait") || isSimulated {
+	wait, id := c.Args.Bool("wait"), ""
+	switch {
+	case c.Globals.DryRun || c.Globals.Curl:
 		return c.ShowChange(reply, err)
-	}
-	if err != nil {
+	case err != nil && wait:
 		// With --machine-readable, ShowChange does not fail.
 		return cmp.Or[error](c.ShowChange(reply, err), &cli.Exit{Code: cli.ExitAPI})
+	case err == nil:
+		id = reply.Ref(v1.RefOperation)
 	}
-	if !c.Globals.MachineReadable { // which prints only the result
-		err = c.ShowChange(reply, nil)
+	if !wait || !c.Globals.MachineReadable { // which prints only the result
+		err = c.ShowChange(reply, err)
 	}
-	id := reply.Ref(v1.RefOperation)
-	if id == "" {
+	switch {
+	case wait && id == "":
 		return cli.Exitf(cli.ExitReply, "Error: The operation was started, but the controller is too old for --wait.")
+	case wait:
+		return cmp.Or(await(ctx, c, id), err)
+	case id != "" && !c.Globals.MachineReadable:
+		c.Printf("Follow it with '%s operation wait %s'.\n", c.Prog(), shortID(id))
 	}
-	return cmp.Or(await(ctx, c, id), err)
+	return err
 }
 
 // await waits until an operation has ended, shows its progress on a terminal, and prints its result. It honors
@@ -96,7 +102,7 @@ func follow(ctx context.Context, c *cli.Call, api *client.Client, op v1.Operatio
 		defer draw("")
 	}
 	continues := fmt.Sprintf("The operation continues. Follow it with '%[1]s operation wait %[2]s', "+
-		"or stop it with '%[1]s operation cancel %[2]s'.", c.Prog(), shortID(op))
+		"or stop it with '%[1]s operation cancel %[2]s'.", c.Prog(), shortID(op.ID))
 	start, lastResponse := c.Env.Now(), c.Env.Now()
 	for op.State == v1.OperationRunning {
 		draw(statusLine(op))

@@ -1,9 +1,9 @@
 package backingup
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
-	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -32,16 +32,19 @@ func kindName(k model.TransferKind) string {
 	return string(k)
 }
 
-// Start stores a new transfer and starts the operation that tracks it. Both have the same ID.
+// Start stores a new transfer and starts the operation that tracks it. Both have the same ID, unless
+// another cluster has chosen that of the transfer.
 func Start(tx *model.Tx, t *model.Transfer) {
-	t.Operation = t.ID
+	if t.Operation = t.ID; t.From != nil {
+		t.Operation = tx.NewUUID()
+	}
 	tx.PutTransfer(t)
 	op := model.Operation{
-		ID:         t.ID,
+		ID:         t.Operation,
 		Transfer:   t.ID,
 		Kind:       kindName(t.Kind),
 		Resources:  []string{t.Definition},
-		Subject:    strings.TrimSpace(t.Definition + " at " + t.Remote),
+		Subject:    subject(t),
 		Background: t.Kind != model.TransferDelete && t.Phase != model.TransferPreparing,
 		// The other kinds have the alert "backup", which lasts until the next success.
 		NoAlert: t.Kind != model.TransferRestore && t.Kind != model.TransferDelete,
@@ -50,6 +53,18 @@ func Start(tx *model.Tx, t *model.Transfer) {
 		op.Effect = model.EffectTakeSnapshots
 	}
 	workflow.Start(tx, op)
+}
+
+func subject(t *model.Transfer) string {
+	switch {
+	case t.From != nil:
+		return t.Definition + " from a shipment"
+	case t.Kind == model.TransferBackup:
+		return t.Definition + " to " + t.Remote
+	case t.Kind == model.TransferRestore:
+		return t.Definition + " from " + t.Backup + " at " + t.Remote
+	}
+	return cmp.Or(t.Backup, t.Definition, "objects") + " at " + t.Remote
 }
 
 // End ends the operation of a transfer with the transfer's result.
