@@ -46,7 +46,8 @@ func list() *cli.Command {
 			}, nil, func(ops []v1.Operation) error {
 				t := c.Table().Columns("Id", "Kind", "Subject", "Started", "Duration", "State")
 				for _, op := range slices.Backward(ops) {
-					t.TextRow(shortID(op.ID), op.Kind, op.Subject, cli.FormatDate(op.Started), duration(c, op), state(op))
+					t.TextRow(shortID(op.ID), op.Kind, op.Subject, cli.FormatDate(op.Started), duration(c, op),
+						state(op))
 				}
 				return t.Render(c.Env.Out)
 			})
