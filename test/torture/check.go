@@ -73,11 +73,37 @@ func (r *run) checkSettled(ctx context.Context) error {
 	if slices.Sort(got); !slices.Equal(got, want) {
 		return fmt.Errorf("the resources and snapshots are %v, want %v", got, want)
 	}
+	if err := r.acknowledgeFailedOperations(ctx); err != nil {
+		return err
+	}
 	status, err := r.API.Status(ctx)
 	if err != nil {
 		return err
 	}
 	return r.checkStatus(status, resources)
+}
+
+// acknowledgeFailedOperations requires that every operation has ended. An operation that a fault made fail is
+// an alert until it is acknowledged, unless its retry was for the same resource.
+func (r *run) acknowledgeFailedOperations(ctx context.Context) error {
+	operations, err := r.API.Operations.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, op := range operations {
+		if op.State == v1.OperationRunning {
+			return fmt.Errorf("the %s of %s is still running: %s", op.Kind, op.Subject, op.Phase)
+		}
+		if !op.Alert {
+			continue
+		}
+		r.logf("acknowledge the failed %s of %s: %s", op.Kind, op.Subject, op.Problem.Cause)
+		r.count("check: failed operation acknowledged", 1)
+		if _, err := r.API.Operations.Acknowledge(ctx, op.ID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkStatus requires a healthy status, except that unrelated disks must not pass for replicas.
