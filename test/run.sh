@@ -36,11 +36,9 @@ test_other_modules() {
 	(cd test/golinstor && "$go" test -vet=off -timeout 5m ./...)
 }
 
-# The race detector makes two things ten times slower that it has no reason to check: test/arch, which only parses
-# sources, and SQLite, which is translated from C and manages its own memory.
+# test/arch only parses sources, which the race detector makes ten times slower.
 test_with_race_detector() {
-	"$go" list ./... | grep -v '/test/arch$' |
-		CGO_ENABLED=1 xargs "$go" test -race -gcflags='modernc.org/...=-race=false' -vet=off -timeout 25m
+	"$go" list ./... | grep -v '/test/arch$' | CGO_ENABLED=1 xargs "$go" test -race -vet=off -timeout 25m
 }
 
 # shellcheck source=test/install.sh
