@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -58,6 +60,9 @@ func (p *httpPeer) send(ctx context.Context, path string, in any) (*http.Respons
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := p.client.Do(req)
+	if inner, ok := errors.AsType[*url.Error](err); ok {
+		return nil, inner.Err // the URL would suggest that the connection is not encrypted
+	}
 	if err != nil {
 		return nil, err
 	}

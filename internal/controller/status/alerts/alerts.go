@@ -159,12 +159,12 @@ func (f *collector) addOfflineNode(n *model.Node) {
 		Message:    message,
 		Cause:      describe.OfflineReason(f.w, n.Name),
 		Correction: describe.OfflineCorrection(f.w, n.Name),
-		Command:    "holdfast node info -n " + n.Name,
+		Command:    "holdfast explain node " + n.Name,
 		Since:      st.Since.UnixMilli(),
 	}
 	if at, scheduled := replica.EvictionTime(f.w, n); scheduled {
-		alert.Cause += "; unless it returns, its replicas will be replaced on other nodes starting at " + at.UTC().
-			Format("15:04 UTC")
+		alert.Cause += "; unless it returns, it is evicted at " + at.UTC().Format("15:04 UTC") +
+			", and its replicas are replaced if other nodes can take them"
 	}
 	f.add("node "+n.Name, "", func() v1.Alert { return alert })
 }
