@@ -16,7 +16,6 @@ import (
 const (
 	releaseDir   = "../../dist"
 	tutorialPage = "../../docs/tutorials/first-cluster.md"
-	recoveryPage = "../../docs/operations/disaster-recovery.md"
 )
 
 const (
@@ -45,9 +44,6 @@ systemctl start holdfast-controller`
 
 // tutorialStep matches a command of the tutorial, or a condition to wait for.
 var tutorialStep = regexp.MustCompile(`(?m)^(?:\$ (.*)|<!-- test: wait (.*) -->)$`)
-
-// labBlock matches a block of commands that a page leaves to the lab.
-var labBlock = regexp.MustCompile("(?s)<!-- test: lab -->\n```console\n(.*?)```")
 
 // installCluster follows the first tutorial on hosts with systemd and sshd, from the release files. Before
 // that, it checks that bad hosts are refused, and interrupts an installation.
@@ -93,18 +89,10 @@ func checkRecovery(ctx context.Context, t *testing.T, c cluster) {
 // checkDisasterRecovery loses the controller's database, and restores it with the commands of the guide.
 func checkDisasterRecovery(ctx context.Context, t *testing.T, c cluster) {
 	t.Helper()
-	page, err := os.ReadFile(recoveryPage)
-	noError(t, err)
-	var blocks []string
-	for _, b := range labBlock.FindAllStringSubmatch(string(page), -1) {
-		blocks = append(blocks, strings.ReplaceAll(b[1], "$ ", ""))
-	}
-	if len(blocks) != 3 {
-		t.Fatalf("%s has %d blocks for the lab, want export, import and confirm", recoveryPage, len(blocks))
-	}
+	g := openGuide(t, "operations/disaster-recovery.md")
 	n := c.lab.Node(1)
-	t.Log(mustShell(ctx, t, n, blocks[0]+loseDatabase+"\n"+blocks[1]))
-	if out := mustShell(ctx, t, n, blocks[2]); !strings.Contains(out, "has left safe mode") {
+	t.Log(mustShell(ctx, t, n, g.script("db export")+loseDatabase+"\n"+g.script("db import")))
+	if out := g.run(ctx, n, "--confirm"); !strings.Contains(out, "has left safe mode") {
 		t.Errorf("the restored controller was not in safe mode:\n%s", out)
 	}
 	awaitHealthy(ctx, t, c)
@@ -129,18 +117,24 @@ func prepareHosts(ctx context.Context, t *testing.T, l *vm.Lab) {
 		_, err := n.RunInput(ctx, strings.TrimSpace(key)+"\n", "bash", "-ec", startSSH)
 		return err
 	}))
-	mustShell(ctx, t, l.Node(1), "mkdir /root/release")
-	for _, pattern := range []string{"*_amd64.deb", "*-linux-amd64.tar.gz"} {
+	putRelease(ctx, t, l.Node(1), "*_amd64.deb", "*-linux-amd64.tar.gz")
+	mustShell(ctx, t, l.Node(1), "cd /root/release; tar xf *.tar.gz")
+}
+
+// putRelease copies the release files that match the patterns to /root/release.
+func putRelease(ctx context.Context, t *testing.T, n *vm.Node, patterns ...string) {
+	t.Helper()
+	mustShell(ctx, t, n, "mkdir /root/release")
+	for _, pattern := range patterns {
 		files, err := filepath.Glob(filepath.Join(releaseDir, pattern))
 		noError(t, err)
 		for _, path := range files {
 			f, err := os.Open(path)
 			noError(t, err)
-			noError(t, l.Node(1).Put(ctx, "/root/release/"+filepath.Base(path), 0o644, f))
+			noError(t, n.Put(ctx, "/root/release/"+filepath.Base(path), 0o644, f))
 			_ = f.Close() // read-only, and the HTTP client may have closed it
 		}
 	}
-	mustShell(ctx, t, l.Node(1), "cd /root/release; tar xf *.tar.gz")
 }
 
 // checkRefusals checks that one run reports every bad host, and changes none of the hosts.

@@ -27,14 +27,12 @@ func sharedPool(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, first, "vgcreate --config global/sanlock_lv_extend=128 --shared san /dev/nvme0n1")
 	mustShell(ctx, t, second, "vgchange --lockstart san")
 	c.startDaemons(ctx, t)
-	mustShell(ctx, t, first, `
-for i in 1 2; do
-	holdfast node create n$i 10.77.0.$i
-	holdfast storage-pool create lvm --external-locking --shared-space array n$i san san
-done
-holdfast resource-definition create vol --layer-list storage
-holdfast volume-definition create vol 16M
-holdfast resource create n1 vol --storage-pool san`)
+	mustShell(ctx, t, first, "for i in 1 2; do holdfast node create n$i 10.77.0.$i; done")
+	g := openGuide(t, "howto/shared-pools.md", "alpha", "n1", "bravo", "n2", "shared_vg", "san", "vm1", "vol",
+		"10G", "16M")
+	g.run(ctx, first, "storage-pool create")
+	g.run(ctx, first, "make-available")
+	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
 	const (
 		device = "/dev/san/vol_00000"
 		read   = "dd if=" + device + " bs=1M count=4 iflag=direct status=none | sha256sum"

@@ -41,6 +41,14 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+loadScript)
 	before := c.onEach(ctx, t, connectionCounts)
 
+	g := openGuide(t, "howto/from-linstor.md", "adopt shadow\n", "adopt shadow --ssh labsh\n",
+		"adopt switch\n", "adopt switch --ssh labsh\n", "adopt revert\n", "adopt revert --ssh labsh\n",
+		"$ linstor-database", "$ /usr/share/linstor-server/bin/linstor-database")
+	putRelease(ctx, t, l.Node(1), "*-linux-amd64.tar.gz")
+	mustShell(ctx, t, l.Node(1), "cd /root/release; "+g.script("tar xf")+"which holdfast | grep -q release")
+	g.run(ctx, l.Node(1), "adopt inspect")
+	g.run(ctx, l.Node(1), "adopt shadow")
+
 	// A change that was made outside LINSTOR is reported and aborts the switch.
 	mustShell(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
 	out := mustShell(ctx, t, l.Node(1),
@@ -51,15 +59,16 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Log(out)
 	mustShell(ctx, t, l.Node(3), "drbdadm adjust vol")
 
-	c.switchOver(ctx, t)
+	c.switchOver(ctx, t, g)
 	c.runCLI(ctx, t, "resource-definition", "create", "meanwhile")
-	t.Log(c.runCLI(ctx, t, "adopt", "revert", "--ssh", "labsh"))
+	g.run(ctx, l.Node(1), "adopt revert")
 	shellOnAll(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
 	c.awaitWrites(ctx, t, l.Node(2))
-	c.switchOver(ctx, t)
+	c.switchOver(ctx, t, g)
 	if out := c.runCLI(ctx, t, "resource-definition", "list"); !strings.Contains(out, "meanwhile") {
 		t.Errorf("a resource definition was lost between revert and switch:\n%s", out)
 	}
+	c.migrateManually(ctx, t, g)
 	if after := c.onEach(ctx, t, connectionCounts); !slices.Equal(before, after) {
 		t.Errorf("established and lost connections per node: before %q, after %q", before, after)
 	}
@@ -72,6 +81,20 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitUnused(ctx, t, "vol")
 	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
+}
+
+// migrateManually reverts to LINSTOR and migrates again without `holdfast adopt`.
+func (c cluster) migrateManually(ctx context.Context, t *testing.T, g guide) {
+	t.Helper()
+	n := c.lab.Node(1)
+	mustShell(ctx, t, n, "systemctl disable --now holdfast-controller")
+	g.run(ctx, n, "import-db")
+	mustShell(ctx, t, n, "rm -r /var/lib/linstor/holdfast.db*")
+	g.run(ctx, n, "db import")
+	mustShell(ctx, t, n, "systemctl enable --now holdfast-controller")
+	c.awaitOnline(ctx, t)
+	g.run(ctx, n, "--confirm")
+	c.awaitListed(ctx, t, "vol", 3)
 }
 
 // stubs provides replacements for what the VMs do not have: systemctl, a remote shell and LINSTOR's commands.
@@ -89,13 +112,14 @@ func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 	}
 	shellOnAll(ctx, t, c.lab, stubs+imitateLinstor)
 	mustShell(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
+cp /root/linstor.json /root/linstor-db.json
 rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
 systemctl enable -q --now linstor-controller`)
 }
 
-func (c cluster) switchOver(ctx context.Context, t *testing.T) {
+func (c cluster) switchOver(ctx context.Context, t *testing.T, g guide) {
 	t.Helper()
-	t.Log(c.runCLI(ctx, t, "adopt", "switch", "--ssh", "labsh"))
+	g.run(ctx, c.lab.Node(1), "adopt switch")
 	c.awaitOnline(ctx, t)
 	for _, n := range c.lab.Nodes() {
 		c.await(ctx, t, "the ownership tag on "+n.Name(), func() (bool, string) {

@@ -24,7 +24,7 @@ END
 
 cat >/usr/share/linstor-server/bin/linstor-database <<'END'
 #!/bin/sh
-if [ "$1" = export-db ]; then cp /root/linstor.json "$2"; else cp "$2" /root/linstor.json; fi
+if [ "$1" = export-db ]; then cp /root/linstor-db.json "$2"; else cp "$2" /root/linstor-db.json; fi
 END
 
 # labsh ADDRESS SCRIPT: sends the script and its input, and returns its exit code and output.

@@ -72,8 +72,11 @@ func (l *Lab) PutBinaries(ctx context.Context, dir string) error {
 }
 
 // StartController starts the controller on node 1 and waits for its port.
-func (l *Lab) StartController(ctx context.Context) error {
-	return l.Node(1).startAndAwait(ctx, BinaryController, controllerPort, l.daemons.controllerArgs)
+func (l *Lab) StartController(ctx context.Context) error { return l.Node(1).StartController(ctx) }
+
+// StartController starts a controller on the VM and waits for its port.
+func (n *Node) StartController(ctx context.Context) error {
+	return n.startAndAwait(ctx, BinaryController, controllerPort, n.lab.daemons.controllerArgs)
 }
 
 // StartSatellites starts the satellites on all VMs and waits for their ports.
