@@ -40,3 +40,7 @@ type Operation struct {
 	// Alert is set if the failure is an alert that can be acknowledged.
 	Alert bool `json:"alert,omitempty"`
 }
+
+// RefCopyTarget is the key in ObjRefs of the message that a clone or a restore is copying data in the
+// background. Its value is the name of the new resource.
+const RefCopyTarget = "CopyTarget"

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost/logged"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs/ec2"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk/spdkrpc"
+	"github.com/holdfast-storage/holdfast/internal/satellite/rawimage"
 	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
@@ -49,6 +50,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return runEBSHelper(st, rest), true
 	case command == nodecheck.Command:
 		return nodecheck.Main(st, rest, load), true
+	case command == rawimage.ImportCommand, command == rawimage.ExportCommand:
+		return rawimage.Main(st, command, rest, load), true
 	case command == shadowCommand:
 		return runShadow(st, rest), true
 	case command == spdkrpc.Name:

@@ -21,8 +21,9 @@ func (s *simulation) longRunningOps() []weightedOp {
 		{40, func() op { return op{"POST", definition() + "/snapshots", v1.Snapshot{Name: name("s")}, nil, nil} }},
 		{10, func() op { return op{"DELETE", definition() + "/snapshots/" + name("s"), nil, nil, nil} }},
 		{20, func() op {
+			pool := []string{"", "", "pool", "pool2"}[s.rnd.IntN(4)] // another pool needs a copy
 			return op{"POST", definition() + "/clone",
-				v1.ResourceDefinitionCloneRequest{Name: name("c"), Node: s.sourceNode()}, nil, nil}
+				v1.ResourceDefinitionCloneRequest{Name: name("c"), Node: s.sourceNode(), StoragePool: pool}, nil, nil}
 		}},
 		{6, func() op { return op{"DELETE", "/v1/resource-definitions/" + name("c"), nil, nil, nil} }},
 		{15, func() op {

@@ -203,7 +203,25 @@ func (h *luksHeader) applyOptions(o options) bool {
 	return allValid
 }
 
+// openContainer opens a device or an image. For an image, cryptsetup attaches a loop device that disappears
+// together with the mapping.
 func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
+	image := l.m.files.at(c.args[0])
+	if image == nil || image.kind != 'f' || len(c.args) != 2 {
+		return l.openDevice(c)
+	}
+	c.args[0] = autoLoopPath(c.args[1])
+	l.m.addDevice(&Device{Path: c.args[0], Type: "loop", SizeBytes: image.size, Content: image.content})
+	r := l.openDevice(c)
+	if r.ExitCode != 0 {
+		l.m.removeDevice(c.args[0])
+	}
+	return r
+}
+
+func autoLoopPath(mapping string) string { return "/dev/loop-of-" + mapping }
+
+func (l *LUKS) openDevice(c *cryptCall) hostio.Result {
 	d, h, bad := l.luksDevice(c)
 	if bad != nil {
 		return *bad

@@ -218,6 +218,7 @@ func (l *LUKS) activate(p *mapping) {
 func (l *LUKS) drop(name string) {
 	if p := l.open[name]; p != nil {
 		l.m.removeDevice(p.dev.Path)
+		l.m.removeDevice(autoLoopPath(name))
 		delete(l.open, name)
 		l.m.noteChange()
 	}

@@ -17,7 +17,7 @@ const extentBytes = 4 << 20
 // LVM models the volume groups, thin pools and logical volumes of a machine.
 //
 // The model covers extents per physical volume, tags, activation, stale signatures in freed extents, thin
-// pools whose usage grows with writes, and thin snapshots. It does not cover RAID, thick snapshots, locking
+// pools whose usage grows with writes, and snapshots. It does not cover RAID, locking
 // or other extent sizes.
 type LVM struct {
 	m   *Machine

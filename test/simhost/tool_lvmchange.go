@@ -1,6 +1,7 @@
 package simhost
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -94,21 +95,23 @@ func (l *LVM) createThin(c hostio.Cmd, v *logVol, o options) hostio.Result {
 // createSnapshot models a snapshot of a thin volume. It stays inactive unless --setactivationskip is n.
 func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	thinSnapshot := o.has("setactivationskip") && !o.has("size") && !o.has("extents")
-	if len(o.args) != 1 || o.values["name"] == "" || !thinSnapshot {
-		return notModeled(c, "anything but a thin snapshot with --setactivationskip")
+	if len(o.args) != 1 || o.values["name"] == "" {
+		return notModeled(c, "a snapshot without volume or name")
 	}
 	origin, notFound := l.find(o.args[0])
 	if notFound != nil {
 		return *notFound
 	}
 	switch {
-	case origin.pool == nil:
-		return notModeled(c, "a snapshot of a thick volume")
+	case thinSnapshot != (origin.pool != nil):
+		return notModeled(c, "anything but a thin snapshot with --setactivationskip, or a thick snapshot with --size")
 	case origin.vg.pvMissing:
 		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s",
 			origin.vg.name, origin.vg.name)
 	case origin.vg.lvs[o.values["name"]] != nil:
 		return fail(5, "  Logical Volume %q already exists in volume group %q", o.values["name"], origin.vg.name)
+	case origin.pool == nil:
+		return l.createThickSnapshot(c, origin, o)
 	case l.m.diskFull || origin.pool.health != "":
 		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.",
 			origin.vg.name, origin.pool.name)
@@ -131,6 +134,45 @@ func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	}
 	l.m.noteChange()
 	return ok("  Logical volume %q created.\n", v.name)
+}
+
+// createThickSnapshot models a snapshot with space of its own, which never overflows.
+func (l *LVM) createThickSnapshot(c hostio.Cmd, origin *logVol, o options) hostio.Result {
+	n, valid := sizeExtents(o.values["size"])
+	if !valid {
+		return notModeled(c, "this size of a snapshot")
+	}
+	v := &logVol{vg: origin.vg, name: o.values["name"], tags: tagList(o), segType: "linear", size: origin.size,
+		origin: origin.name, content: origin.content.clone()}
+	if l.m.diskFull || !v.allocate(v.vg.pvs, n) {
+		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
+			v.vg.name, v.vg.freeExtents(), n)
+	}
+	v.vg.lvs[v.name] = v
+	l.activate(v)
+	l.m.noteChange()
+	return ok("  Logical volume %q created.\n", v.name)
+}
+
+func (v *logVol) isThickSnapshot() bool { return v.pool == nil && v.origin != "" }
+
+func (v *logVol) isThickOrigin() bool {
+	for _, o := range v.vg.lvs {
+		if o.isThickSnapshot() && o.origin == v.name {
+			return true
+		}
+	}
+	return false
+}
+
+// activateWithSnapshots activates a volume together with its thick snapshots.
+func (l *LVM) activateWithSnapshots(v *logVol) {
+	l.activate(v)
+	for _, name := range slices.Sorted(maps.Keys(v.vg.lvs)) {
+		if o := v.vg.lvs[name]; o.isThickSnapshot() && o.origin == v.name {
+			l.activate(o)
+		}
+	}
 }
 
 func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
@@ -190,7 +232,7 @@ func matchesSelect(o options, v *logVol) (matched, known bool) {
 	if m == nil {
 		return false, false
 	}
-	return slices.Contains(v.tags, m[1]), true
+	return slices.Contains(v.tags, m[1]) && (m[2] == "" || !v.isThickOrigin()), true
 }
 
 func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
@@ -247,8 +289,10 @@ func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
 		return notModeled(c, "this --select expression")
 	case !matched:
 		return ok("")
+	case v.isThickSnapshot() && o.has("activate"):
+		return notModeled(c, "the activation of a thick snapshot, which also affects its origin")
 	case o.values["activate"] == "y":
-		l.activate(v)
+		l.activateWithSnapshots(v)
 	case o.values["activate"] == "n":
 		if v.isOpen() {
 			return fail(5, "  Logical volume %s/%s in use.", v.vg.name, v.name)
@@ -281,6 +325,8 @@ func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
 	}
 	current := v.size / extentBytes
 	switch {
+	case v.isThickOrigin() && v.active:
+		return fail(5, "  Snapshot origin volumes can be resized only while inactive: try lvchange -an.")
 	case n == current:
 		return fail(5, "  New size (%d extents) matches existing size (%d extents).", n, current)
 	case n < current:

@@ -92,6 +92,12 @@ func (v *logVol) row() map[string]string {
 	if v.pool != nil {
 		kind, target, r["pool_lv"] = "V", "t", v.pool.name
 	}
+	if v.isThickSnapshot() {
+		kind, target, r["lv_role"] = "s", "s", "public,snapshot,thicksnapshot"
+	}
+	if v.isThickOrigin() {
+		kind, target, r["lv_role"] = "o", "s", "public,origin,thickorigin"
+	}
 	if v.segType == "thin-pool" {
 		kind, target = "t", "t"
 		r["chunk_size"], r["lv_check_needed"], r["lv_path"], r["lv_role"] = "65536", "", "", "private"

@@ -188,6 +188,8 @@ type Volume struct {
 	// From is the snapshot from which the new volume is created, or nil for an empty volume. It applies only
 	// together with Create, and is not part of the fingerprint.
 	From *Origin `json:"from,omitempty"`
+	// Copy replaces From while the data of the snapshot must be copied block by block.
+	Copy *Copy `json:"copy,omitempty"`
 	// Format is the grant to create the file system named by the property FileSystem/Type on the new volume.
 	// It ends once a file system has been reported, and is not part of the fingerprint.
 	Format bool `json:"format,omitempty"`
@@ -308,6 +310,8 @@ type VolumeReport struct {
 	Deleted      bool   `json:"gone,omitempty"`
 	// FileSystem is the file system that was found or created if Volume.Format is set. It is empty otherwise.
 	FileSystem string `json:"file_system,omitempty"`
+	// Copy is the progress of Volume.Copy, once it has started.
+	Copy *CopyReport `json:"copy,omitempty"`
 	// Identity is the UUID that the volume must have to be adopted from LINSTOR, because a layer's device
 	// already carries that UUID. It is empty if there is no such device.
 	Identity string `json:"identity,omitempty"`

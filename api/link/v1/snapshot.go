@@ -52,7 +52,39 @@ type Origin struct {
 	// snapshot was taken; an encrypted snapshot still carries it in its header.
 	UUID   string `json:"uuid"`
 	Source string `json:"source"`
+	// Copied reports that the volume has already received the data through a Copy.
+	Copied bool `json:"copied,omitempty"`
 }
+
+// Copy requests that a new volume is filled with the data of a snapshot on the same node. The replica is not
+// brought up while one of its volumes has a Copy.
+type Copy struct {
+	Origin
+	// Pool is the storage pool of the snapshot.
+	Pool string `json:"pool"`
+	// SizeKiB is the amount of data. The rest of the volume is zeroed.
+	SizeKiB int64 `json:"size_kib"`
+	// Layer is the layer to whose device the data is written.
+	Layer v1.LayerType `json:"layer"`
+	// Decrypt requests that the snapshot is decrypted with the passphrase in Volume.LUKS.
+	Decrypt bool `json:"decrypt,omitempty"`
+	// RateKiB limits the copy, in KiB/s. 0 means unlimited.
+	RateKiB int64 `json:"rate_kib,omitempty"`
+}
+
+// CopyReport is the progress of a Copy.
+type CopyReport struct {
+	// Done reports that all data is durable and has been verified.
+	Done      bool  `json:"done,omitempty"`
+	TotalKiB  int64 `json:"total_kib"`
+	CopiedKiB int64 `json:"copied_kib"`
+	// RateKiB is the average rate in KiB/s. RemainingMS is 0 if it is unknown.
+	RateKiB     int64 `json:"rate_kib,omitempty"`
+	RemainingMS int64 `json:"remaining_ms,omitempty"`
+}
+
+// RefFailedCopy is a key in the ObjRefs of a problem. It names a volume whose Copy has failed permanently.
+const RefFailedCopy = "FailedCopy"
 
 // SnapshotPhase is a phase of a coordinated snapshot. All participating nodes complete a phase before the
 // next phase starts.
@@ -144,4 +176,5 @@ type SnapshotVolumeReport struct {
 	// Device is the name of the snapshot in its pool.
 	Device       string `json:"device"`
 	AllocatedKiB int64  `json:"allocated_kib"`
+	SizeKiB      int64  `json:"size_kib,omitempty"`
 }

@@ -65,6 +65,18 @@ func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err erro
 	return err
 }
 
+// AwaitCopy waits for the operation of a clone or a restore if its messages say that it copies data.
+func AwaitCopy(ctx context.Context, c *cli.Call, messages []v1.ApiCallRc) (isCopy bool, err error) {
+	id := ""
+	for _, rc := range messages {
+		id, isCopy = cmp.Or(id, rc.ObjRefs[v1.RefOperation]), isCopy || rc.ObjRefs[v1.RefCopyTarget] != ""
+	}
+	if !isCopy || id == "" || c.Globals.DryRun {
+		return false, nil
+	}
+	return true, await(ctx, c, id)
+}
+
 // await waits until an operation has ended, shows its progress on a terminal, and prints its result. It honors
 // the command's --wait-timeout. The error is nil only if the operation has succeeded.
 func await(ctx context.Context, c *cli.Call, id string) error {

@@ -6,6 +6,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 )
 
 func clone() *cli.Command {
@@ -19,6 +20,7 @@ func clone() *cli.Command {
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
 			s.Opt("-l,--layer-list", "layers of the clone, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
+			s.Opt("-s,--storage-pool", "storage pool of the clone; the data is copied unless it is the source's pool")
 			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
 			s.Pos("source_resource", "resource to clone")
 			s.Pos("clone_name", "name of the clone").Optional()
@@ -41,6 +43,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		ExternalName:      c.Args.Str("external-name"),
 		UseZfsClone:       c.Args.Bool("use-zfs-clone"),
 		LayerList:         layers,
+		StoragePool:       c.Args.Str("storage-pool"),
 		VolumePassphrases: c.Args.List("volume-passphrase"),
 		ResourceGroup:     c.Args.Str("resource-group"),
 		Node:              c.Args.Str("node"),
@@ -68,6 +71,13 @@ func runClone(ctx context.Context, c *cli.Call) error {
 	}
 	if c.Args.Bool("no-wait") {
 		return nil
+	}
+	var messages []v1.ApiCallRc
+	for _, rc := range started.Messages {
+		messages = append(messages, *rc)
+	}
+	if isCopy, err := operation.AwaitCopy(ctx, c, messages); isCopy {
+		return err
 	}
 	return awaitClone(c, func() (string, error) {
 		st, err := api.ResourceDefinitions.CloneStatus(ctx, source, started.CloneName)

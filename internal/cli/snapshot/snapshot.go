@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 )
 
 // Command returns the snapshot command.
@@ -161,6 +162,7 @@ func restoreResource() *cli.Command {
 		Args: func(s *args.Spec) {
 			restoreArgs(s)
 			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
+			s.Flag("--no-wait", "do not wait until the data has been copied to another pool or other layers")
 			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -172,13 +174,18 @@ func restoreResource() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.ShowChange(api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"),
+			reply, err := api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"),
 				c.Args.Str("from-snapshot"),
 				v1.SnapshotRestore{
 					ToResource:     c.Args.Str("to-resource"),
 					Nodes:          c.Args.List("node_name"),
 					StorPoolRename: pools,
-				}, c.Opts()...))
+				}, c.Opts()...)
+			if shown := c.ShowChange(reply, err); err != nil || shown != nil || c.Args.Bool("no-wait") {
+				return shown
+			}
+			_, err = operation.AwaitCopy(ctx, c, reply.RCs)
+			return err
 		},
 	}
 }

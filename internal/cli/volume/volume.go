@@ -13,8 +13,12 @@ import (
 // Command returns the volume command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "volume", Aliases: []string{"v"}, Short: "Shows volumes and sets their properties.",
-		Sub: []*cli.Command{ListCommand("list", "l", true), listProperties(), setProperty()},
+		Name: "volume", Aliases: []string{"v"}, Short: "Shows volumes, sets their properties, and copies raw images.",
+		Sub: []*cli.Command{ListCommand("list", "l", true), listProperties(), setProperty(),
+			imageCommand("import", "Writes a raw image to a volume. Run it on a node that has the resource.",
+				"raw image, or - for standard input", "overwrite a volume that is not empty"),
+			imageCommand("export", "Writes a volume to a raw image. Run it on a node that has the resource.",
+				"raw image, or - for standard output", "replace an existing file")},
 	}
 }
 

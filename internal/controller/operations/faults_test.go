@@ -125,6 +125,17 @@ func scenarios() []scenario {
 			}},
 		{"clone", "clone", "POST", aa + "/clone", v1.ResourceDefinitionCloneRequest{Name: "cc"},
 			created("cc", "after")},
+		{"copy", "clone", "POST", aa + "/clone",
+			v1.ResourceDefinitionCloneRequest{Name: "cc", StoragePool: "other"}, created("cc", "after")},
+		{"copying restore", "snapshot-restore", "POST", aa + "/snapshot-restore-resource/s1",
+			v1.SnapshotRestore{ToResource: "empty", StorPoolRename: map[string]string{"pool": "other"}},
+			func(_ *testing.T, c *clustertest.Cluster) bool {
+				restored := len(c.DiskStates("empty")) > 0
+				if restored {
+					c.ExpectData("empty", "before", "n1", "n2")
+				}
+				return restored
+			}},
 		{"rollback", "rollback", "POST", aa + "/snapshot-rollback/s1", nil, reverted},
 		{"backup", "backup", "POST", backups, v1.BackupCreate{RscName: "aa"}, hasBackups(2)},
 		{"delete", "delete-backup", "DELETE", backups + "?all=true", nil, hasBackups(0)},
@@ -166,6 +177,12 @@ func runWithFault(t *testing.T, s scenario, f fault, write int) (fired bool) {
 	c.StartWithDRBD(2)
 	c.CreateS3Remote()
 	c.Spawn("two", "aa")
+	c.NewRestoreTarget("empty")
+	for _, n := range []string{"n1", "n2"} {
+		c.Node(n).Machine.MakeDir("/pool/other")
+		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "other",
+			ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/pool/other"}})
+	}
 	c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	c.Must("PUT", "/v1/resource-definitions/aa",
 		v1.ResourceDefinitionModify{OverrideProps: map[string]string{"BackupShipping/AllowForceRestore": "true"}})

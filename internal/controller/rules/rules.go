@@ -108,6 +108,7 @@ func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 		vs, ok := st.Volume(v.Number)
 		recorded := v.Created && !v.TakeOver
 		exists := ok && vs.UsableKiB != 0 && isMetadataReady(r, &vs)
+		exists = exists && !v.IsCopying()
 		if !granted || recorded || !exists {
 			continue
 		}

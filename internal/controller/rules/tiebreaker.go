@@ -46,6 +46,7 @@ func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 	// If no node was found earlier, do not search again on every report. RevisitAll triggers a periodic
 	// searchAgain.
 	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
+	keepOpenedTiebreakers(tx, d)
 	for range maxDecisions {
 		in := replica.QuorumInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)
@@ -67,6 +68,28 @@ func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 			return
 		}
 	}
+}
+
+// keepOpenedTiebreakers cancels the automatic deletion of tiebreakers that turn out to be in use. The decision
+// was made on a report from before they were opened.
+func keepOpenedTiebreakers(tx *model.Tx, d *model.Definition) {
+	for _, r := range replicas(tx, d.Name) {
+		deletedAutomatically := r.Surplus && r.Deleting != nil
+		if !deletedAutomatically || !isOpen(tx.World, r) || replica.IsNodeVacating(tx.World, r.Node) {
+			continue
+		}
+		if kept, err := replica.CancelDeletion(tx, d, r); err == nil {
+			kept.Diskless = model.DRBDDiskless
+			tx.PutResource(kept)
+		}
+	}
+}
+
+// isOpen reports whether a replica is in use, or its node has refused to delete it for that reason.
+func isOpen(w *model.World, r *model.Resource) bool {
+	st, ok := replica.CurrentStatus(w, r)
+	refused := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailInUse.Number()
+	return refused || replica.IsInUse(w, r)
 }
 
 // countJoiningAsActive marks the joining replicas in members as active and reports whether there are any, so
@@ -120,7 +143,8 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason,
 			"The tiebreaker on node '"+decision.Node+"' became an ordinary diskless replica.")
 	case drbd.TiebreakerDelete:
-		replica.Delete(tx, r)
+		next.Surplus = true
+		replica.Delete(tx, &next)
 		if deleted, ok := tx.Resources.Get(d.Name, r.Node); ok && deleted.DRBD != nil {
 			setDeletionDeferred(tx, deleted, mustDeferDeletion(tx, d, deleted))
 		}
@@ -138,7 +162,7 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 // that was possible.
 func convertToTiebreaker(tx *model.Tx, d *model.Definition, r *model.Resource, decision drbd.TiebreakerDecision) bool {
 	next := *r
-	next.Deleting = nil
+	next.Deleting, next.Surplus = nil, false
 	if !decision.RemoveDisk && r.Toggle == model.ToggleNone {
 		next.Diskless = model.Tiebreaker
 		tx.PutResource(&next)

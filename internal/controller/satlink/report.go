@@ -257,6 +257,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 			StorageDestroyed: v.Dropped,
 			FileSystem:       v.FileSystem,
 			Identity:         v.Identity,
+			Copy:             v.Copy,
 			DRBD:             v.DRBD,
 		}
 		for _, l := range v.Layers {

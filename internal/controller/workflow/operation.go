@@ -28,6 +28,8 @@ type Kind struct {
 	Cancel func(tx *model.Tx, op *model.Operation) error
 	// Phase says what a running operation without a pending effect is doing or waiting for. It may be nil.
 	Phase func(w *model.World, op *model.Operation) string
+	// Progress returns the progress that the nodes have reported for a phase, or nil. It may be nil.
+	Progress func(w *model.World, op *model.Operation) *v1.BackupProgress
 }
 
 // EffectResult describes how the snapshots of an operation were taken.

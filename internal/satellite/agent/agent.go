@@ -108,6 +108,8 @@ type workItem struct {
 	// completed records what has been observed as complete since the agent started. Volumes and parts are
 	// keyed by UUID, and their layers by UUID and layer kind.
 	completed map[string]bool
+	// copies holds the block copies that have been started, by volume UUID.
+	copies map[string]*volumeCopy
 	// failure is the text of the current unexpected failure, and errorID identifies its error report.
 	failure, errorID string
 }

@@ -166,6 +166,10 @@ func (a *Agent) forget(name string) {
 		return
 	}
 	it.stopTimer()
+	for _, c := range it.copies {
+		c.cancel()
+	}
+	it.copies = nil
 	a.outbox.forgetResource(name)
 	if it.running {
 		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -27,6 +28,8 @@ type resourcePlan struct {
 	spec    link.Resource
 	steps   []plannedStep
 	volumes []link.VolumeReport
+	// copies lists the volumes that can receive their data once no steps remain.
+	copies []copyTask
 	// completed lists the keys of the devices and layers that were observed as complete. Their create grants
 	// no longer apply.
 	completed []string
@@ -176,6 +179,12 @@ func (p *resourcePlan) toAPI() []link.PlanStep {
 	for _, s := range p.steps {
 		out = append(out, link.PlanStep{Resource: resource, Volume: s.volume, Layer: s.layer,
 			Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
+	}
+	for _, c := range p.copies {
+		in := c.volume.Copy
+		out = append(out, link.PlanStep{Resource: resource, Volume: c.volume.Number, Layer: in.Layer,
+			Command: fmt.Sprintf("write %s (%d KiB)", c.target.Path, in.SizeKiB), Reason: describeCopy(in),
+			Effect: string(provider.EffectModify)})
 	}
 	if p.err != nil {
 		out = append(out, link.PlanStep{Resource: resource, Problem: toProblem(p.err)})

@@ -205,6 +205,10 @@ func (w *planner) planUp() {
 		return
 	}
 	lower := w.planStorageUp(kept)
+	if slices.ContainsFunc(kept, isCopying) {
+		w.planCopies(kept, lower)
+		return
+	}
 	if w.spec.Inactive {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 // planDown plans the removal of volumes, starting at the top of the stack. A layer is planned only after all
 // layers above it have released their devices.
 func (w *planner) planDown() {
-	entire := w.spec.Delete || w.spec.Inactive
+	entire := w.spec.Delete || (w.spec.Inactive && !slices.ContainsFunc(w.spec.Volumes, isCopying))
 	removing, dropping := w.volumesWithGoal(layer.GoalDestroy), w.volumesWithGoal(layer.GoalDropDisk)
 	if entire {
 		removing, dropping = slices.Clone(w.spec.Volumes), nil

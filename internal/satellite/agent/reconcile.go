@@ -25,6 +25,10 @@ const maxRounds = 12
 func (a *Agent) reconcile(
 	ctx context.Context, it *workItem, spec link.Resource, generation uint64,
 ) link.ResourceReport {
+	// A failed cleanup leaves only a small file, or is repeated before the copy is.
+	if err := a.discardCopies(ctx, it, spec, func(v link.Volume) bool { return !isCopying(v) }); err != nil {
+		a.cfg.Log.Warn("cannot clean up after a copy", "res", spec.Name, "err", err)
+	}
 	a.mu.Lock()
 	forgetFinisherResults(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
@@ -48,7 +52,13 @@ func (a *Agent) reconcile(
 		}
 		completed = a.recordCompleted(it, p)
 		if len(p.steps) == 0 {
+			if err := a.runCopies(it, p); err != nil {
+				return p.report(progressFailed, err)
+			}
 			return p.report(p.progress(), nil)
+		}
+		if err := a.discardCopies(ctx, it, spec, p.rebuilds); err != nil {
+			return p.report(progressFailed, err)
 		}
 		if p.isDestructive() && (len(fresh) == 0 || !isAtLeastAsFresh(required, fresh)) {
 			// Never destroy anything based on an older scan.

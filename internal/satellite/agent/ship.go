@@ -26,12 +26,24 @@ type transferSet struct {
 	limiter bandwidthLimiter
 	// metadataMu is held while a thin pool's metadata is read.
 	metadataMu sync.Mutex
+	// readers counts the transfers and copies that have a snapshot device open, by path. It is guarded by mu.
+	readers map[string]int
 	// swept is true once the progress files of earlier runs have been cleaned up.
 	swept bool
 }
 
 func newTransferSet() *transferSet {
-	return &transferSet{byID: map[string]*transfer{}, limiter: newBandwidthLimiter()}
+	return &transferSet{byID: map[string]*transfer{}, limiter: newBandwidthLimiter(), readers: map[string]int{}}
+}
+
+// addReaders changes the number of readers of a device, and returns the new number.
+func (s *transferSet) addReaders(path string, n int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.readers[path] += n; s.readers[path] == 0 {
+		delete(s.readers, path)
+	}
+	return s.readers[path]
 }
 
 // transfer is a job that has been started.

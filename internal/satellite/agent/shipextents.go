@@ -35,9 +35,10 @@ func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]sh
 }
 
 // clipExtents removes the ranges beyond the end of a disk.
-func clipExtents(extents []hostio.Extent, size int64) []shipping.Extent {
+func clipExtents[E hostio.Extent | shipping.Extent](extents []E, size int64) []shipping.Extent {
 	var out []shipping.Extent
-	for _, e := range extents {
+	for _, extent := range extents {
+		e := shipping.Extent(extent)
 		if n := min(e.Length, size-e.Offset); n > 0 {
 			out = append(out, shipping.Extent{Offset: e.Offset, Length: n})
 		}

@@ -30,9 +30,16 @@ func (b bandwidthLimiter) setLimit(kib int64) {
 // throttle counts n transferred bytes and blocks until the limits of the node and the job allow more.
 func (t *transfer) throttle(ctx context.Context, n int64) {
 	t.transferredBytes.Add(n)
+	// Small steps let the two limits overlap instead of adding up.
+	for ; n > 0; n -= burstBytes {
+		t.a.transfers.limiter.wait(ctx, min(n, burstBytes))
+		t.limiter.wait(ctx, min(n, burstBytes))
+	}
+}
+
+// wait blocks until the limit allows n more bytes, or until ctx is canceled.
+func (b bandwidthLimiter) wait(ctx context.Context, n int64) {
 	for ; n > 0 && ctx.Err() == nil; n -= burstBytes {
-		for _, b := range []bandwidthLimiter{t.a.transfers.limiter, t.limiter} {
-			_ = b.limiter.WaitN(ctx, int(min(n, burstBytes))) // fails only when the transfer is canceled
-		}
+		_ = b.limiter.WaitN(ctx, int(min(n, burstBytes))) // fails only when ctx is canceled
 	}
 }

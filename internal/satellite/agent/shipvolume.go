@@ -72,8 +72,16 @@ func (t *transfer) open(
 		return nil, nil, apierror.New(v1.FailImplementationError, "This satellite cannot read its volumes.").
 			Fix("Report this as a bug.")
 	}
+	// Only the last of several readers may deactivate the device.
+	t.a.transfers.addReaders(access.Path, 1)
+	release := func(deactivate bool) error {
+		if t.a.transfers.addReaders(access.Path, -1) > 0 || !deactivate {
+			return nil
+		}
+		return t.runSteps(context.WithoutCancel(ctx), access.Close)
+	}
 	if err := t.runSteps(ctx, access.Open); err != nil {
-		return nil, nil, err
+		return nil, nil, errors.Join(err, release(false))
 	}
 	disk, err := disks.OpenDisk(ctx, access.Path, write)
 	if err == nil && !write && disk.Size() < d.observed.SizeKiB<<10 {
@@ -83,18 +91,18 @@ func (t *transfer) open(
 			disk.Close())
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, t.runSteps(context.WithoutCancel(ctx), access.Close))
+		return nil, nil, errors.Join(err, release(true))
 	}
 	return disk, func(complete bool) error {
 		if complete && write {
 			if err := disk.Sync(); err != nil {
-				return errors.Join(fmt.Errorf("cannot sync %s: %w", access.Path, err), disk.Close())
+				return errors.Join(fmt.Errorf("cannot sync %s: %w", access.Path, err), disk.Close(), release(false))
 			}
 		}
 		if err := disk.Close(); err != nil || (!complete && write) {
-			return err
+			return errors.Join(err, release(false))
 		}
-		return t.runSteps(context.WithoutCancel(ctx), access.Close)
+		return release(true)
 	}, nil
 }
 

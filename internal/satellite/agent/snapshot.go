@@ -103,6 +103,7 @@ func (w *planner) planSnapshotDevice(
 			Suffix:       v.Suffix,
 			Device:       have.Name,
 			AllocatedKiB: have.AllocatedKiB,
+			SizeKiB:      have.SizeKiB,
 		})
 	}
 	if s.Delete && !needsTakeOver(snap, have) {

@@ -119,7 +119,8 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 	if !scanned {
 		return layer.Device{}, nil, nil, notScannedError(pool)
 	}
-	mayCreate := pd.create && !w.completed[pd.uuid]
+	wasCopied := pd.from != nil && pd.from.Copied
+	mayCreate := pd.create && !w.completed[pd.uuid] && !wasCopied
 	want := provider.Volume{
 		UUID:      pd.uuid,
 		Name:      StorageName(w.spec.Name, pd.suffix, pd.volume),

@@ -121,8 +121,13 @@ func (d *disk) ZeroRange(off, length int64) error {
 	return nil
 }
 
-// Sync flushes written data to stable storage.
-func (d *disk) Sync() error { return d.f.Sync() }
+// Sync flushes written data to stable storage, and drops it from the page cache.
+func (d *disk) Sync() error {
+	if err := d.f.Sync(); err != nil {
+		return err
+	}
+	return unix.Fadvise(int(d.f.Fd()), 0, 0, unix.FADV_DONTNEED)
+}
 
 // Close closes the device.
 func (d *disk) Close() error { return d.f.Close() }

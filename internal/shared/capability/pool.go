@@ -43,6 +43,9 @@ const (
 	ZeroFilled
 	// Snapshots means that the kind supports snapshots.
 	Snapshots
+	// TemporarySnapshots means that the kind has snapshots only as the source of a clone, because they slow
+	// down their volume and can overflow.
+	TemporarySnapshots
 	// Shippable means that snapshots can be sent to other clusters and to backup remotes.
 	Shippable
 	// SnapshotsBlockDeletion means that a volume cannot be removed while it has snapshots.

@@ -16,7 +16,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "LVM",
 		Backing:  volumeGroup,
 		Families: []string{"lvm"},
-		Traits:   Implemented | CreatableOnDevices | Mixable,
+		Traits:   Implemented | CreatableOnDevices | Mixable | TemporarySnapshots,
 	},
 	{
 		Kind:     v1.ProviderKindLvmThin,

@@ -26,7 +26,7 @@ type Disk interface {
 	DataRanges(yield func(offset, length int64) bool) error
 	// ZeroRange makes a range read as zeros, and deallocates it if possible.
 	ZeroRange(offset, length int64) error
-	// Sync makes all previous writes durable.
+	// Sync makes all previous writes durable. Later reads come from the storage, not from a cache.
 	Sync() error
 }
 

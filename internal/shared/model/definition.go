@@ -118,6 +118,9 @@ type VolumeDefinition struct {
 	SizeKiB int64
 	Props   map[string]string `json:",omitempty"`
 	Gross   bool              `json:",omitempty"`
+	// MinSizeKiB is a lower bound for the usable size. It is set if the data comes from a device that was
+	// larger than SizeKiB, and never together with Gross.
+	MinSizeKiB int64 `json:",omitempty"`
 	// Encrypted is set if the volume must be encrypted with LUKS.
 	Encrypted bool `json:",omitempty"`
 	// Minor is the DRBD minor number, or -1 if the layer stack has no DRBD.
@@ -129,6 +132,9 @@ type VolumeDefinition struct {
 	// Resize is the resize in progress; nil if there is none.
 	Resize *Resize `json:",omitempty"`
 }
+
+// RequiredKiB returns the size with which the nodes create the volume.
+func (v VolumeDefinition) RequiredKiB() int64 { return max(v.SizeKiB, v.MinSizeKiB) }
 
 // Resize is the state of a volume resize, which the nodes perform in coordinated steps.
 type Resize struct {
@@ -182,6 +188,8 @@ type Resource struct {
 	// EBSInitiator is set if the replica attaches the volumes that were created by the replica on an EBS
 	// target node.
 	EBSInitiator bool `json:",omitempty"`
+	// Surplus is set if a tiebreaker is being deleted because it is no longer needed, not by request.
+	Surplus bool `json:",omitempty"`
 	// DeletionCount counts how often deletion was requested. A deletion can be canceled and requested again;
 	// the count keeps a report about the earlier deletion from being mistaken for a report about the current
 	// one.

@@ -106,6 +106,8 @@ type SnapshotDevice struct {
 	Source string
 	Pool   string
 	Parts  []VolumePart `json:",omitempty"`
+	// UsableKiB is the size of the volume's top device at the time of the snapshot; 0 if it is unknown.
+	UsableKiB int64 `json:",omitempty"`
 	// Key and FormerKey are the volume's passphrases at the time of the snapshot; see Volume.Key.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`
@@ -123,7 +125,23 @@ type Origin struct {
 	DataID string `json:"Same,omitempty"`
 	// ExternalMetadata is set if DRBD's metadata was not on the same device as the data.
 	ExternalMetadata bool `json:"MetaApart,omitempty"`
+	// Copy is set while the data must be copied, because the volume cannot share the snapshot's blocks. Copied
+	// is set once all replicas have completed their copies.
+	Copy   *Copy `json:",omitempty"`
+	Copied bool  `json:",omitempty"`
 }
+
+// Copy describes a block copy from a snapshot; see link.Copy.
+type Copy struct {
+	Pool    string
+	SizeKiB int64
+	Layer   v1.LayerType
+	// Key is the passphrase with which the snapshot is decrypted, if it is; see Volume.Key.
+	Key string `json:",omitempty"`
+}
+
+// IsCopying reports whether the volume is waiting for a block copy to complete.
+func (v Volume) IsCopying() bool { return v.From != nil && v.From.Copy != nil }
 
 // OnNode returns the part of the snapshot that is stored on the given node.
 func (s *SnapshotDefinition) OnNode(node string) (SnapshotNode, bool) {
@@ -137,11 +155,12 @@ func (s *SnapshotDefinition) OnNode(node string) (SnapshotNode, bool) {
 
 // SnapshotVolume records a volume definition as it was when the snapshot was taken.
 type SnapshotVolume struct {
-	Number    int
-	UUID      string
-	SizeKiB   int64
-	Gross     bool `json:",omitempty"`
-	Encrypted bool `json:",omitempty"`
+	Number     int
+	UUID       string
+	SizeKiB    int64
+	MinSizeKiB int64 `json:",omitempty"`
+	Gross      bool  `json:",omitempty"`
+	Encrypted  bool  `json:",omitempty"`
 	// Resizing is set if a resize was in progress, so that some nodes may not have reached SizeKiB yet.
 	Resizing bool              `json:",omitempty"`
 	Props    map[string]string `json:",omitempty"`

@@ -161,6 +161,8 @@ type VolumeStatus struct {
 	DiskState    string
 	// Deleted is set once the volume has been deleted on the node.
 	Deleted bool
+	// Copy is the progress of a block copy to the volume; nil if none is running.
+	Copy *link.CopyReport
 	// FileSystem is the file system found on a volume that was to be formatted.
 	FileSystem string
 	// Identity is the UUID that the volume must have in order to be adopted from LINSTOR.

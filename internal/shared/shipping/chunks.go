@@ -14,7 +14,7 @@ type ReadableTarget interface {
 // ZeroingTarget wraps a target in a thin pool that does not zero new chunks. In such a pool, the first write
 // to a chunk would expose stale data of other volumes in the rest of the chunk, where the backup has zeros.
 // ZeroingTarget therefore zeroes a chunk before it is first partially written. chunk and size are in bytes.
-func ZeroingTarget(to ReadableTarget, chunk, size int64) Target {
+func ZeroingTarget(to ReadableTarget, chunk, size int64) ReadableTarget {
 	return &zeroingTarget{
 		ReadableTarget: to,
 		chunkBytes:     chunk,

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -47,6 +48,9 @@ func (r replicaRef) instructionName() string {
 func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Request) pendingWork {
 	out := pendingWork{nodes: r.AwaitNodes, pools: r.AwaitPools}
 	for _, name := range touched.Definitions {
+		if len(restoring.CopyingReplicas(now, name)) > 0 {
+			continue // a copy may take hours; its operation shows the result
+		}
 		for res := range now.Resources.Under(name) {
 			old, existed := base.Resources.Get(res.Definition, res.Node)
 			unchanged := existed && isSameInstruction(base, now, old, res)
@@ -332,7 +336,7 @@ func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCal
 		Message:    "No active connection to satellite '" + r.node + "'.",
 		Cause:      describe.OfflineReason(w, r.node),
 		Details:    "The change to " + name + " is saved and will be applied when the satellite reconnects.",
-		Correction: "Check the node with 'node info -n " + r.node + "'. The controller reconnects automatically.",
+		Correction: "Check the node with 'explain node " + r.node + "'. The controller reconnects automatically.",
 		ObjRefs:    objRefsOf(r),
 	}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {

@@ -150,6 +150,8 @@ func EnsureDefaultGroup(tx *model.Tx) {
 
 // VolumeSpec describes a volume definition to be created.
 type VolumeSpec struct {
+	// MinSizeKiB is copied to VolumeDefinition.MinSizeKiB.
+	MinSizeKiB int64
 	// Number is nil to use the lowest free volume number.
 	Number    *int
 	SizeKiB   int64
@@ -200,13 +202,14 @@ func CreateVolume(tx *model.Tx, definition string, in VolumeSpec) (*model.Volume
 		return nil, err
 	}
 	v := model.VolumeDefinition{
-		Number:    nr,
-		UUID:      tx.NewUUID(),
-		SizeKiB:   in.SizeKiB,
-		Gross:     in.Gross,
-		Encrypted: in.Encrypted,
-		Props:     props,
-		Minor:     -1,
+		Number:     nr,
+		UUID:       tx.NewUUID(),
+		SizeKiB:    in.SizeKiB,
+		MinSizeKiB: in.MinSizeKiB,
+		Gross:      in.Gross,
+		Encrypted:  in.Encrypted,
+		Props:      props,
+		Minor:      -1,
 	}
 	if err := drbdalloc.PrepareVolumeDefinition(tx.World, d, &v, in.Minor); err != nil {
 		return nil, err

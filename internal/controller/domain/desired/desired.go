@@ -54,7 +54,7 @@ func volumeInstruction(
 		Number:        v.Number,
 		UUID:          v.UUID,
 		Pool:          v.Pool,
-		SizeKiB:       vd.SizeKiB,
+		SizeKiB:       vd.RequiredKiB(),
 		Gross:         vd.Gross,
 		Create:        notCreatedYet && (r.Deleting == nil || shouldDelete(w, r)),
 		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
@@ -71,17 +71,35 @@ func volumeInstruction(
 		p, ok := w.Pools.Get(r.Node, v.Pool)
 		out.Release, out.Create = ok && p.UsesLvmlockd(), false
 	}
-	if v.From != nil && out.Create {
-		out.From = &link.Origin{
-			Resource: v.From.Definition,
-			Snapshot: v.From.Snapshot,
-			UUID:     v.From.UUID,
-			Source:   v.From.Source,
-		}
-	}
 	addLUKS(w, r, v, &out)
+	addOrigin(w, d, v, &out)
 	return out
 }
+
+// addOrigin adds the snapshot from which a volume is created to its instruction.
+func addOrigin(w *model.World, d *model.Definition, v model.Volume, out *link.Volume) {
+	if v.From == nil {
+		return
+	}
+	origin := link.Origin{Resource: v.From.Definition, Snapshot: v.From.Snapshot, UUID: v.From.UUID,
+		Source: v.From.Source, Copied: v.From.Copied}
+	c := v.From.Copy
+	if c == nil {
+		if out.Create {
+			out.From = &origin
+		}
+		return
+	}
+	text, _ := w.Prop(d, keyCopyRate)
+	rate, _ := strconv.ParseInt(text, 10, 64) // an unset limit is 0
+	out.Copy = &link.Copy{Origin: origin, Pool: c.Pool, SizeKiB: c.SizeKiB, Layer: c.Layer, Decrypt: c.Key != "",
+		RateKiB: max(rate, 0)}
+	if c.Key != "" {
+		out.LUKS = luksOf(w, c.Key, "")
+	}
+}
+
+const keyCopyRate = "Clone/MaxRate"
 
 // shouldDelete reports whether the node should delete the replica now.
 func shouldDelete(w *model.World, r *model.Resource) bool {

@@ -206,7 +206,7 @@ func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) i
 		}
 	}
 	if out == 0 {
-		return vd.SizeKiB
+		return vd.RequiredKiB()
 	}
 	return out
 }
@@ -235,7 +235,7 @@ func BackingKiB(vd model.VolumeDefinition, r *model.Resource, netKiB int64) int6
 // size, the replica's internal metadata is subtracted.
 func NetKiB(vd model.VolumeDefinition, v link.DRBDVolume) int64 {
 	if !vd.Gross || v.ExternalMeta {
-		return vd.SizeKiB
+		return vd.RequiredKiB()
 	}
 	net, err := drbd.NetKiB(vd.SizeKiB, drbd.LayoutOf(v))
 	if err != nil {

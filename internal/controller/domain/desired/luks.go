@@ -21,25 +21,30 @@ func addLUKS(w *model.World, r *model.Resource, v model.Volume, out *link.Volume
 		return
 	}
 	out.Props = luksProps(w, r, v, out.Props)
+	out.LUKS = luksOf(w, v.Key, v.FormerKey)
+}
+
+// luksOf returns the settings for the encrypted passphrases of a volume.
+func luksOf(w *model.World, current, former string) *link.LUKS {
 	l := &link.LUKS{}
-	out.LUKS = l
 	key, unlocked := w.MasterKey()
-	if unlocked && v.Key != "" {
+	if unlocked && current != "" {
 		var err error
-		if l.Passphrase, err = key.Decrypt(v.Key); err != nil || l.Passphrase == "" {
+		if l.Passphrase, err = key.Decrypt(current); err != nil || l.Passphrase == "" {
 			l.Passphrase, l.Corrupt = "", true
 		}
-		if v.FormerKey != "" && !l.Corrupt {
+		if former != "" && !l.Corrupt {
 			// A former key that cannot be decrypted is useless, so the error is ignored.
-			l.Previous, _ = key.Decrypt(v.FormerKey)
+			l.Previous, _ = key.Decrypt(former)
 		}
 	}
 	// The ciphertext is randomized, so its hash reveals nothing about the passphrase.
-	sum := sha256.Sum256([]byte(v.Key + "/" + v.FormerKey))
+	sum := sha256.Sum256([]byte(current + "/" + former))
 	l.ChangeToken = hex.EncodeToString(sum[:8])
 	if l.Passphrase == "" {
 		l.ChangeToken += " locked"
 	}
+	return l
 }
 
 // luksProps adds the encryption properties inherited from the pool, the node and the controller.

@@ -112,6 +112,9 @@ func chooseStartMode(
 // identical data. Otherwise it returns "". The location of the DRBD metadata must be unchanged, because it
 // determines which part of the storage is data.
 func restoredDataID(v model.Volume) string {
+	if v.IsCopying() {
+		return v.From.DataID
+	}
 	if v.From == nil || v.From.ExternalMetadata != hasMetaPart(v) {
 		return ""
 	}

@@ -16,7 +16,7 @@ func StorageKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	if vd.Gross {
 		return vd.SizeKiB, nil
 	}
-	kib := vd.SizeKiB
+	kib := vd.RequiredKiB()
 	if model.HasLayer(stack, v1.LayerTypeDrbd) {
 		gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{Peers: drbdalloc.PeerSlots(w, d, nil)})
 		if err != nil {

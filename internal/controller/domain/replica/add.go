@@ -181,7 +181,7 @@ func withDeletionCanceled(
 	tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource,
 ) (*model.Resource, error) {
 	next := *old
-	next.Deleting = nil
+	next.Deleting, next.Surplus = nil, false
 	// The satellite may already have destroyed the volumes, so allow it to create them again.
 	next.Volumes = slices.Clone(old.Volumes)
 	in := Spec{Diskless: old.Diskless, Props: old.Props}

@@ -40,12 +40,18 @@ func Operation(w *model.World, op *model.Operation, progress map[string]v1.Backu
 		return out
 	}
 	if p, ok := progress[op.Transfer]; ok {
-		p.Kind, out.Progress = op.Kind, &p
+		out.Progress = &p
 	}
 	if op.Effect != "" {
 		out.Phase = "taking the snapshot"
 	} else if kind, _ := flows.Kind(op.Kind); kind.Phase != nil {
 		out.Phase = kind.Phase(w, op)
+		if kind.Progress != nil {
+			out.Progress = kind.Progress(w, op)
+		}
+	}
+	if out.Progress != nil {
+		out.Progress.Kind = op.Kind
 	}
 	if op.Canceled || op.Problem != nil {
 		out.Phase = "being undone; " + out.Phase

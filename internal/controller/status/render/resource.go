@@ -135,7 +135,8 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	vs, known := st.Volume(v.Number)
 	out.LayerDataList = volumeLayers(d, r, v, vs)
 	out.Flags = volumeFlags(d, r, v, vs)
-	if v.From != nil && r.DRBD == nil && w.Online(r.Node) {
+	restoring := v.IsCopying() || (v.From != nil && r.DRBD == nil)
+	if restoring && w.Online(r.Node) {
 		// The device may exist before all of the snapshot's data has been written to it.
 		out.State = &v1.VolumeState{DiskState: v1.DiskStateRestoring}
 		if st != nil && st.Problem != nil {

@@ -149,7 +149,7 @@ func TestCloneRejected(t *testing.T) {
 		for want, in := range map[string]v1.ResourceDefinitionCloneRequest{
 			"already exists":       {Name: "bb"},
 			"'none'":               {Name: "copy", ResourceGroup: "none"},
-			"luks":                 {Name: "copy", LayerList: []v1.LayerType{"DRBD", "LUKS", "STORAGE"}},
+			"master passphrase":    {Name: "copy", LayerList: []v1.LayerType{"DRBD", "LUKS", "STORAGE"}},
 			"'volume_passphrases'": {Name: "copy", VolumePassphrases: []string{"x"}},
 			"name":                 {},
 		} {

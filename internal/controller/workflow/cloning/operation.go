@@ -1,11 +1,13 @@
 package cloning
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -13,33 +15,63 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-const kindName = "clone"
+const (
+	// KindName is the kind of the operation.
+	KindName = "clone"
+	// poolArg is the name of the argument with the storage pool.
+	poolArg = "pool"
+)
 
 func kind() workflow.Kind {
-	return workflow.Kind{Name: kindName, Step: step, Undo: undo, Cancel: cancel, Phase: phase}
+	return workflow.Kind{Name: KindName, Step: step, Undo: undo, Cancel: cancel, Phase: restoring.Phase,
+		Progress: restoring.CopyProgress}
 }
 
-// Start starts the operation for a new clone whose snapshot has been requested. The passphrases replace those
-// of the source's volumes, in volume order.
-func Start(tx *model.Tx, d *model.Definition, passphrases []string) error {
+// Start starts the operation for a new clone whose snapshot has been requested. pool is the clone's
+// storage pool, or empty for the default. The passphrases replace those of the source's volumes, in volume order.
+func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string) error {
 	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
-	keys, err := restoring.NewKeys(tx, s, passphrases)
+	keys, err := restoring.NewKeys(tx, s, d.Stack, passphrases)
 	if err != nil {
 		return err
 	}
 	op := model.Operation{
 		ID:        d.Clone.Operation,
-		Kind:      kindName,
+		Kind:      KindName,
 		Resources: []string{d.Clone.Source, d.Name},
 		Subject:   d.Clone.Source + " to " + d.Name,
 		Effect:    model.EffectTakeSnapshots,
-		Args:      map[string]string{},
+		Args:      map[string]string{poolArg: cmp.Or(pool, groupPool(tx.World, s, d))},
 	}
 	for number, key := range keys {
 		op.Args[keyArg(number)] = key
 	}
 	workflow.Start(tx, op)
 	return nil
+}
+
+// groupPool returns the storage pool for a clone in another resource group than its source, if that group does
+// not allow the source's pool but allows one that all nodes of the snapshot have. Otherwise it returns "".
+func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition) string {
+	source, _ := w.Definitions.Get(s.Definition)
+	g, ok := w.Groups.Get(d.Group)
+	if !ok || model.Key(source.Group) == model.Key(d.Group) {
+		return ""
+	}
+	pools := restoring.GroupPools(g)
+	current := model.Key(s.Nodes[0].Devices[0].Pool)
+	if slices.ContainsFunc(pools, func(p string) bool { return model.Key(p) == current }) {
+		return ""
+	}
+	for _, pool := range pools {
+		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+			_, exists := w.Pools.Get(n.Node, pool)
+			return !exists
+		}) {
+			return pool
+		}
+	}
+	return ""
 }
 
 // keyArg returns the name of the argument with the encrypted passphrase of a volume.
@@ -56,7 +88,7 @@ func cloneOf(w *model.World, op *model.Operation) *model.Definition {
 // step creates the replicas once the snapshot has been taken. The rest is up to the nodes and to advance.
 func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (time.Duration, error) {
 	if result == nil {
-		return 0, nil
+		return 0, restoring.CopyError(tx.World, op.Resources[1])
 	}
 	d := cloneOf(tx.World, op)
 	if d == nil {
@@ -73,7 +105,8 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 	next, started := *d, *d.Clone
 	started.Copying, next.Clone = true, &started
 	tx.PutDefinition(&next)
-	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys})
+	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys,
+		Pool: op.Args[poolArg], MayCopy: true})
 	for _, rc := range rcs {
 		tx.Note(rc)
 	}
@@ -93,6 +126,10 @@ func undo(tx *model.Tx, op *model.Operation) {
 	if d == nil {
 		return
 	}
+	if len(restoring.CopyingReplicas(tx.World, d.Name)) > 0 {
+		deleteClone(tx, d)
+		return
+	}
 	if len(tx.Resources.AppendUnder(nil, d.Name)) == 0 {
 		tx.DeleteDefinition(d.Name)
 		return
@@ -108,30 +145,15 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 	if IsComplete(tx.World, d) {
 		return workflow.TooLateError(op, "one of its replicas is complete and may be in use")
 	}
+	deleteClone(tx, d)
+	return nil
+}
+
+func deleteClone(tx *model.Tx, d *model.Definition) {
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if r.Deleting == nil {
-			deleted := *r
-			deleted.Deleting = &tx.Now
-			tx.PutResource(&deleted)
-		}
+		replica.Delete(tx, r)
 	}
 	next := *d
 	next.Deleting = &tx.Now
 	tx.PutDefinition(&next)
-	return nil
-}
-
-func phase(w *model.World, op *model.Operation) string {
-	for r := range w.Resources.Under(op.Resources[1]) {
-		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }) {
-			continue
-		}
-		if !w.Online(r.Node) {
-			return "node '" + r.Node + "' is offline"
-		}
-		if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && st.Problem != nil {
-			return "node '" + r.Node + "' is retrying: " + st.Problem.Cause
-		}
-	}
-	return "the nodes are creating the volumes from a snapshot"
 }

@@ -91,7 +91,7 @@ func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspec
 		n := doctor.NodeFactsOf(r.Node, diskless, inspection.Response)
 		// On a file system without reflinks, a snapshot is a full copy that may include concurrent writes. It
 		// is therefore not a sufficient safeguard for discarding data.
-		n.NoSnapshot = cmp.Or(snapshotting.UnsupportedReason(w, r), snapshotting.FullCopyReason(w, r))
+		n.NoSnapshot = cmp.Or(snapshotting.UnsupportedReason(w, r, false), snapshotting.FullCopyReason(w, r))
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
 			for peer, since := range st.StandAloneSince {
 				if l, ok := n.Links[peer]; ok {

@@ -23,19 +23,24 @@ func WarnGroupMismatch(tx *model.Tx, d *model.Definition, pool string, stack []v
 			Cause:   "A clone or a restored resource has the " + setting + " of its snapshot.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "RscGrp": g.Name}})
 	}
-	pools := g.Filter.StoragePoolList
-	if len(pools) == 0 && g.Props[model.KeyPool] != "" {
-		pools = []string{g.Props[model.KeyPool]}
-	}
+	pools := GroupPools(g)
 	if len(pools) > 0 && !slices.ContainsFunc(pools, func(p string) bool { return model.Key(p) == model.Key(pool) }) {
 		warn("storage pool", pool, strings.Join(pools, ", "), fmt.Sprintf("With DRBD, move each replica with "+
 			"'resource toggle-disk NODE %s --storage-pool %s --migrate-from OLD_NODE'. "+
-			"Otherwise restore a backup with --storpool-rename %s=%s.", d.Name, pools[0], pool, pools[0]))
+			"Otherwise restore it with --storpool-rename %s=%s.", d.Name, pools[0], pool, pools[0]))
 	}
 	// The storage layer is implied if a list omits it.
 	normalize := func(list string) string { return strings.TrimSuffix(strings.ToLower(list), ",storage") }
 	if want := strings.Join(g.Filter.LayerStack, ","); want != "" && normalize(want) != normalize(formatStack(stack)) {
 		warn("layer list", formatStack(stack), strings.ToLower(want),
-			"To add or remove DRBD, clone the resource with --layer-list. Other layers cannot be changed.")
+			"To change the layers, clone the resource with --layer-list.")
 	}
+}
+
+// GroupPools returns the storage pools that a resource group allows. It is empty if all are allowed.
+func GroupPools(g *model.Group) []string {
+	if len(g.Filter.StoragePoolList) == 0 && g.Props[model.KeyPool] != "" {
+		return []string{g.Props[model.KeyPool]}
+	}
+	return g.Filter.StoragePoolList
 }

@@ -29,6 +29,23 @@ type Request struct {
 	Pools map[string]string
 	// Keys holds new encrypted passphrases by volume number; see NewKeys.
 	Keys map[int]string
+	// Pool, if not empty, is the storage pool of all volumes.
+	Pool string
+	// MayCopy allows other pools and layers than the snapshot's, for which the nodes must copy the data. The
+	// caller must then run an operation that handles CopyError.
+	MayCopy bool
+	// copies is set if the data is copied.
+	copies bool
+}
+
+// poolName returns the name of the storage pool into which a device is restored.
+func (in Request) poolName(dev model.SnapshotDevice) string {
+	for from, to := range in.Pools {
+		if model.Key(from) == model.Key(dev.Pool) {
+			return to
+		}
+	}
+	return cmp.Or(in.Pool, dev.Pool)
 }
 
 // CreateReplicas creates replicas with the data of a snapshot on the nodes that hold it. It also creates the
@@ -60,6 +77,10 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	in.copies = in.MayCopy && slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
+		return needsCopy(tx.World, in, n)
+	})
+	reserveSizes(tx, in, parts)
 	for _, n := range parts {
 		rcs, err := CreateReplica(tx, in, n, NodeNames(parts), nil)
 		if err != nil {
@@ -73,6 +94,9 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 				WarnGroupMismatch(tx, d, v.Pool, r.Stack)
 			}
 		}
+	}
+	if in.copies {
+		notes = append(notes, copyNotes(d, parts[0])...)
 	}
 	return append(out, notes...), nil
 }
@@ -104,14 +128,17 @@ func CreateReplica(
 ) ([]v1.ApiCallRc, error) {
 	d, _ := tx.Definitions.Get(in.To.Name)
 	stack, err := StackFor(in.Snapshot, d, n)
-	if err != nil {
+	if err != nil && !in.copies {
 		return nil, err
+	}
+	if len(d.Stack) > 0 {
+		stack = d.Stack
 	}
 	spec := replica.Spec{Definition: d.Name, Node: n.Node, Stack: stack, Props: props, Restored: map[int]model.Volume{}}
 	spec.DRBD = drbdalloc.Request{PeerSlots: n.PeerSlots, AddedNodes: addedNodes}
 	for _, dev := range n.Devices {
 		vd, _ := d.Volume(dev.Number)
-		pool, err := poolFor(tx.World, n.Node, dev.Pool, in.Pools)
+		pool, err := poolFor(tx.World, in, n.Node, dev)
 		if err != nil {
 			return nil, err
 		}
@@ -133,13 +160,26 @@ func CreateReplica(
 		if k := in.Keys[dev.Number]; k != "" {
 			v.Key, v.FormerKey = k, dev.Key
 		}
+		if in.copies {
+			if err := copyFor(tx.World, in, n, dev, stack, &v); err != nil {
+				return nil, err
+			}
+		}
 		spec.Restored[dev.Number] = v
+	}
+	if in.copies {
+		if err := checkSpace(tx.World, d, spec); err != nil {
+			return nil, err
+		}
 	}
 	return replica.Add(tx, spec)
 }
 
 // NewKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.
-func NewKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (map[int]string, error) {
+// stack is the layer stack of the new resource, or empty if it is that of the snapshot.
+func NewKeys(
+	tx *model.Tx, s *model.SnapshotDefinition, stack []v1.LayerType, passphrases []string,
+) (map[int]string, error) {
 	if len(passphrases) == 0 {
 		return nil, nil
 	}
@@ -150,9 +190,12 @@ func NewKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (m
 			len(passphrases), len(s.Volumes)).Fix("Specify one passphrase for each volume, or none.")
 	}
 	for _, n := range s.Nodes {
-		if !model.HasLayer(n.Stack, v1.LayerTypeLuks) {
+		if len(stack) == 0 {
+			stack = n.Stack
+		}
+		if !model.HasLayer(stack, v1.LayerTypeLuks) {
 			return nil, invalid.Because("field 'volume_passphrases': the volumes on node '%s' are not encrypted",
-				n.Node).Fix("Omit the field.")
+				n.Node).Fix("Omit the field, or use a layer list with luks.")
 		}
 		if slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.FormerKey != "" }) {
 			return nil, invalid.Because("a passphrase change was in progress on node '%s'", n.Node).
@@ -267,15 +310,11 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 	return nil
 }
 
-// StackFor returns the layer stack of a restored replica. DRBD may be added or removed, because it does not
-// move the data. The other layers must match, because they determine the format of the data, for example its
-// encryption.
+// StackFor returns the layer stack of a replica that shares the blocks of a snapshot. All layers except DRBD
+// must match, because they determine the format of the data, for example its encryption.
 func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.SnapshotNode) ([]v1.LayerType, error) {
 	if len(d.Stack) == 0 {
 		return n.Stack, nil
-	}
-	withoutDRBD := func(stack []v1.LayerType) []v1.LayerType {
-		return slices.DeleteFunc(slices.Clone(stack), func(l v1.LayerType) bool { return l == v1.LayerTypeDrbd })
 	}
 	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {
 		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.",
@@ -306,27 +345,21 @@ func CheckPoolRenames(s *model.SnapshotDefinition, pools map[string]string) erro
 	return nil
 }
 
-// poolFor returns the storage pool of a restored volume, which shares its blocks with the snapshot.
-func poolFor(w *model.World, node, old string, renamed map[string]string) (*model.Pool, error) {
-	name := old
-	for from, to := range renamed {
-		if model.Key(from) == model.Key(old) {
-			name = to
-		}
-	}
+// poolFor returns the storage pool of a restored volume.
+func poolFor(w *model.World, in Request, node string, dev model.SnapshotDevice) (*model.Pool, error) {
+	old, name := dev.Pool, in.poolName(dev)
 	p, ok := w.Pools.Get(node, name)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(node, name), "Node", node,
 			"StorPoolDfn", name)
 	}
 	source, ok := w.Pools.Get(node, old)
-	if !ok || backingStorage(p) != backingStorage(source) {
+	if !in.copies && (!ok || backingStorage(p) != backingStorage(source)) {
 		return nil, apierror.New(v1.FailInvalidStoragePoolName,
 			"The snapshot cannot be restored into storage pool '%s' on node '%s'.", p.Name, node).
 			Because("a restored volume shares its blocks with the snapshot, "+
 				"which is in storage pool '%s' on different storage", old).
-			Fix("Restore it without renaming the pool. Then add a replica in '%s' on another node, "+
-				"or move it there with 'resource toggle-disk'.", p.Name).
+			Fix("Use 'snapshot resource restore', which copies the data.").
 			Ref("Node", node).Ref("StorPoolDfn", p.Name)
 	}
 	return p, nil

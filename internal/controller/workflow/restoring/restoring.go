@@ -37,15 +37,14 @@ func createVolumeDefinitions(
 		return nil, err
 	}
 	var out []v1.ApiCallRc
+	// An explicit layer list without LUKS requests that the data is decrypted.
+	mayEncrypt := len(d.Stack) == 0 || model.HasLayer(d.Stack, v1.LayerTypeLuks)
 	for _, v := range s.Volumes {
-		created, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{
-			Number:              &v.Number,
-			SizeKiB:             v.SizeKiB,
-			Gross:               v.Gross,
-			Encrypted:           v.Encrypted,
-			Props:               CopyableProps(prop.VolumeDefinition, v.Props),
-			EncryptedPassphrase: cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase]),
-		})
+		key := cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase])
+		if !mayEncrypt {
+			v.Encrypted, key = false, ""
+		}
+		created, err := createVolumeDefinition(tx, d.Name, v, key)
 		if err != nil {
 			return nil, err
 		}
@@ -53,6 +52,25 @@ func createVolumeDefinitions(
 			d.Name, "VlmNr", strconv.Itoa(v.Number)))
 	}
 	return out, nil
+}
+
+// CreateVolumeDefinition creates one volume definition as it was when a snapshot was taken.
+func CreateVolumeDefinition(tx *model.Tx, name string, v model.SnapshotVolume) (*model.VolumeDefinition, error) {
+	return createVolumeDefinition(tx, name, v, v.Props[volumekey.PropPassphrase])
+}
+
+func createVolumeDefinition(
+	tx *model.Tx, name string, v model.SnapshotVolume, key string,
+) (*model.VolumeDefinition, error) {
+	return definition.CreateVolume(tx, name, definition.VolumeSpec{
+		Number:              &v.Number,
+		SizeKiB:             v.SizeKiB,
+		MinSizeKiB:          v.MinSizeKiB,
+		Gross:               v.Gross,
+		Encrypted:           v.Encrypted,
+		Props:               CopyableProps(prop.VolumeDefinition, v.Props),
+		EncryptedPassphrase: key,
+	})
 }
 
 // CopyableProps returns the properties of an object that also apply to its copy. It omits the properties

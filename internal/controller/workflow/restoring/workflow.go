@@ -6,10 +6,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Workflow returns the workflow for registration in package all. The workflow ends with the first report of
-// the volumes, which the rule that records creation handles.
+// Workflow returns the workflow for registration in package all. It advances only block copies. A restore
+// ends with the first report of the volumes, which the rule that records creation handles.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "restore snapshots", Waits: waits}
+	return workflow.Workflow{Name: "restore snapshots", Advance: finishCopies, Waits: waits,
+		Kinds: []workflow.Kind{kind()}}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {

@@ -35,9 +35,6 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
-	if err := restoring.CheckVolumes(s, d); err != nil {
-		return err
-	}
 	parts, _, err := restoring.UsableParts(w, s, nil)
 	if err != nil {
 		return err
@@ -141,7 +138,9 @@ func removeReplicas(
 	}
 	clearFailures(tx, d.Name)
 	deleteReplicas(tx, d, model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name})
-	return nil
+	// Doing this now lets the quotas and the gateway refuse the rollback before anything is deleted.
+	_, err := alignVolumes(tx, d.Name, s)
+	return err
 }
 
 // deleteReplicas starts the first phase of a rollback and records the replicas that must be recreated.
@@ -206,6 +205,9 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if err := checkUnreplicated(tx.World, d, s); err != nil {
+		return nil, err
+	}
+	if d, err = alignVolumes(tx, d.Name, s); err != nil {
 		return nil, err
 	}
 	d = resetGeneration(tx, d)
@@ -304,6 +306,7 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 		spec.DRBD.Client = old.DRBD != nil && old.DRBD.Client
 		for _, v := range old.Volumes {
 			spec.Restored[v.Number] = model.Volume{Pool: v.Pool}
+			spec.Pool = cmp.Or(spec.Pool, v.Pool) // for volumes that the rollback has brought back
 		}
 		rcs, err := replica.Add(tx, spec)
 		if err != nil {

@@ -62,6 +62,44 @@ func TestRollback(t *testing.T) {
 	})
 }
 
+// TestRollbackAcrossVolumeChanges rolls back to before a volume was added, and then forward again.
+func TestRollbackAcrossVolumeChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		const aa = "/v1/resource-definitions/aa"
+		secondDevice := func(node string) string {
+			return cluster.Get[v1.Volume](c, aa+"/resources/"+node+"/volumes/1").DevicePath
+		}
+		c.Must("POST", aa+"/snapshots", v1.Snapshot{Name: "one"})
+		c.Must("POST", aa+"/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8192}})
+		time.Sleep(time.Minute) // simulated time
+		if err := c.Node("n1").Machine.WriteContent(secondDevice("n1"), simhost.KeyUserData, "second"); err != nil {
+			t.Fatal(err)
+		}
+		c.Must("POST", aa+"/snapshots", v1.Snapshot{Name: "two", Nodes: []string{"n1"}})
+
+		clustertest.ExpectWarning(t, c.Must("POST", rollbackAA+"one", nil), "deletes volume 1")
+		remainingSnapshots(t, c, "aa")
+		_, imageExists := c.Node("n2").Machine.File("/pool/aa_00001.img")
+		if got := cluster.Get[[]v1.VolumeDefinition](c, aa+"/volume-definitions"); len(got) != 1 || imageExists {
+			t.Errorf("volumes = %+v; the image of volume 1 exists: %t", got, imageExists)
+		}
+
+		c.Must("POST", rollbackAA+"two", nil)
+		if got := remainingSnapshots(t, c, "aa"); got != "one two" {
+			t.Errorf("snapshots = %s", got)
+		}
+		c.ExpectData("aa", "before", "n1", "n2", "n3")
+		for _, n := range []string{"n1", "n2", "n3"} {
+			if got := c.Node(n).Machine.ReadContent(secondDevice(n), simhost.KeyUserData); got != "second" {
+				t.Errorf("volume 1 on %s holds %q", n, got)
+			}
+		}
+	})
+}
+
 // TestRollbackOnAnyStorage checks that on each kind of storage, the old volume can be removed while its
 // snapshots remain.
 func TestRollbackOnAnyStorage(t *testing.T) {

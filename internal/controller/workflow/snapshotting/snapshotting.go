@@ -14,6 +14,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -23,7 +24,8 @@ import (
 const KeySequence = "SequenceNumber"
 
 // UnsupportedReason returns why a replica cannot be snapshotted, or "" if no obstacle is known.
-func UnsupportedReason(w *model.World, r *model.Resource) string {
+// A temporary snapshot exists only while a clone is being created.
+func UnsupportedReason(w *model.World, r *model.Resource, temporary bool) string {
 	if r.Diskless != model.Diskful {
 		return "it has no disk there"
 	}
@@ -44,7 +46,7 @@ func UnsupportedReason(w *model.World, r *model.Resource) string {
 			pools = append(pools, p.Pool)
 		}
 		for _, p := range pools {
-			if reason := poolUnsupportedReason(w, r.Node, p); reason != "" {
+			if reason := poolUnsupportedReason(w, r.Node, p, temporary); reason != "" {
 				return reason
 			}
 		}
@@ -52,12 +54,16 @@ func UnsupportedReason(w *model.World, r *model.Resource) string {
 	return ""
 }
 
-func poolUnsupportedReason(w *model.World, node, pool string) string {
+func poolUnsupportedReason(w *model.World, node, pool string, temporary bool) string {
 	p, ok := w.Pools.Get(node, pool)
 	if !ok {
 		return fmt.Sprintf("storage pool '%s' is unknown", pool)
 	}
-	if !capability.Of(p.Kind).Has(capability.Snapshots) {
+	kind := capability.Of(p.Kind)
+	if temporary && kind.Has(capability.TemporarySnapshots) {
+		return ""
+	}
+	if !kind.Has(capability.Snapshots) {
 		return fmt.Sprintf("storage pool '%s' is of kind %s, which does not support snapshots", p.Name, p.Kind)
 	}
 	return ""
@@ -98,13 +104,14 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	for _, vd := range d.Volumes {
 		if vd.Deleting == nil {
 			s.Volumes = append(s.Volumes, model.SnapshotVolume{
-				Number:    vd.Number,
-				UUID:      tx.NewUUID(),
-				SizeKiB:   vd.SizeKiB,
-				Gross:     vd.Gross,
-				Encrypted: vd.Encrypted,
-				Resizing:  vd.Resize != nil,
-				Props:     vd.Props,
+				Number:     vd.Number,
+				UUID:       tx.NewUUID(),
+				SizeKiB:    vd.SizeKiB,
+				MinSizeKiB: vd.MinSizeKiB,
+				Gross:      vd.Gross,
+				Encrypted:  vd.Encrypted,
+				Resizing:   vd.Resize != nil,
+				Props:      vd.Props,
 			})
 		}
 	}
@@ -120,6 +127,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 					UUID:      tx.NewUUID(),
 					Source:    v.UUID,
 					Pool:      v.Pool,
+					UsableKiB: usableKiB(tx.World, r, vd),
 					Parts:     slices.Clone(v.Parts),
 					Key:       v.Key,
 					FormerKey: v.FormerKey,
@@ -130,6 +138,15 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	}
 	tx.PutSnapshot(s)
 	return s
+}
+
+// usableKiB returns the reported size of a volume's top device, or 0 if it is unknown or may be changing.
+func usableKiB(w *model.World, r *model.Resource, vd model.VolumeDefinition) int64 {
+	st, ok := replica.FinishedStatus(w, r)
+	if vs, _ := st.Volume(vd.Number); ok && vd.Resize == nil && vs.DevicePath != "" {
+		return vs.UsableKiB
+	}
+	return 0
 }
 
 // AddIncoming stores a snapshot whose content is received from elsewhere.

@@ -34,8 +34,9 @@ func (*Provider) PlanDelete(
 	name := b.qualifiedName(want.Name)
 	if have.Notes[noteOrigin] != "" {
 		return nil, apierror.New(v1.FailInUse, "cannot remove logical volume %s", name).
-			Because("it has snapshots that Holdfast did not create, which would be removed with it").
-			Fix("Remove the snapshots first; lvs -S 'origin=%s' %s lists them.", want.Name, b.vg)
+			Because("it has snapshots, which would be removed with it").
+			Fix("Wait for its clones to complete, or remove the snapshots; lvs -S 'origin=%s' %s lists them.",
+				want.Name, b.vg)
 	}
 	if have.Open {
 		return nil, apierror.New(v1.FailInUse, "cannot remove logical volume %s", name).
@@ -46,7 +47,7 @@ func (*Provider) PlanDelete(
 		return nil, err
 	}
 	var steps []provider.Step
-	if have.Path != "" {
+	if have.Path != "" && have.Notes[noteThickSnapshot] == "" {
 		steps = append(steps, newStep(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", name),
 			command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(want.UUID), name)))
 	}

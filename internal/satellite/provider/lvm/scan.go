@@ -181,6 +181,8 @@ const (
 	noteForeign = "foreign"
 	// noteOrigin marks a volume with thick snapshots, which would be removed along with it.
 	noteOrigin = "origin"
+	// noteThickSnapshot marks a snapshot that can only be activated and deactivated together with its volume.
+	noteThickSnapshot = "thick-snapshot"
 	// noteSuspended marks a volume whose I/O is suspended.
 	noteSuspended = "suspended"
 	// notePVs lists the physical volumes of a pool to allocate from.
@@ -199,6 +201,9 @@ func observedDevice(p provider.Pool, b backing, l lvRow) provider.ObservedDevice
 	}
 	if c := attr(l.Attr, 0); c == 'o' || c == 'O' || strings.Contains(l.Role, "thickorigin") {
 		o.Notes[noteOrigin] = "true"
+	}
+	if c := attr(l.Attr, 0); c == 's' || c == 'S' {
+		o.Notes[noteThickSnapshot] = "true"
 	}
 	if c := attr(l.Attr, 4); c == 's' || c == 'S' {
 		o.Notes[noteSuspended] = "true"

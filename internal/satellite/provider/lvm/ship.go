@@ -26,6 +26,9 @@ func (*Provider) PlanRead(
 	if err := checkOwnership(b, snap, have); err != nil {
 		return provider.Access{}, err
 	}
+	if have.Notes[noteThickSnapshot] != "" {
+		return provider.Access{Path: "/dev/" + b.qualifiedName(snap.Name)}, nil
+	}
 	return provider.Access{
 		Path:  "/dev/" + b.qualifiedName(snap.Name),
 		Open:  []provider.Step{activateStep(b, snap)},

@@ -17,7 +17,7 @@ var _ provider.Snapshotter = (*Provider)(nil)
 // SnapshotName returns the on-disk name of a snapshot of a volume.
 func (*Provider) SnapshotName(volume, snapshot string) string { return volume + "_" + snapshot }
 
-// PlanSnapshot takes a snapshot of a thin volume. The snapshot is left inactive, with the activation skip
+// PlanSnapshot takes a snapshot of a volume. A thin snapshot is left inactive, with the activation skip
 // flag set, so that nothing on the node mistakes it for the original.
 func (*Provider) PlanSnapshot(
 	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
@@ -26,11 +26,6 @@ func (*Provider) PlanSnapshot(
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
-	}
-	if pool.Kind != v1.ProviderKindLvmThin {
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s does not support snapshots", pool.Name).
-			Because("its volumes are thick provisioned").
-			Fix("Use a pool of kind LVM_THIN for snapshots.").Ref("StorPool", pool.Name)
 	}
 	if err := validateVolume(pool, b, provider.Volume{Name: snap.Name, UUID: snap.UUID, SizeKiB: 1}); err != nil {
 		return nil, err
@@ -54,6 +49,9 @@ func (*Provider) PlanSnapshot(
 	}
 	if err := checkNotSuspended(b, haveSource); err != nil {
 		return nil, err
+	}
+	if pool.Kind == v1.ProviderKindLvm {
+		return planThickSnapshot(pool, b, state, haveSource, snap)
 	}
 	opts, err := parseOptions(KeySnapshotOptions, toolopt.LvcreateSnapshot(), source.Props, pool.Props)
 	if err != nil {
@@ -89,6 +87,10 @@ func (*Provider) PlanRestore(
 	}
 	if have != nil {
 		return nil, checkOwnership(b, want, have)
+	}
+	if pool.Kind != v1.ProviderKindLvmThin {
+		return nil, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s cannot restore snapshots", pool.Name).
+			Because("its volumes are thick provisioned").Fix("Clone the resource instead.").Ref("StorPool", pool.Name)
 	}
 	if haveSnap == nil {
 		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create logical volume %s",

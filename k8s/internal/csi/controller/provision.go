@@ -144,10 +144,16 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	if err != nil {
 		return rpcError(err, "cannot list the replicas of volume %s", spec.id)
 	}
-	if len(replicas) > 0 {
-		return nil
+	if len(replicas) == 0 {
+		if err := s.startRestore(ctx, spec, snap, nodes); err != nil {
+			return err
+		}
 	}
-	_, err = s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name,
+	return s.awaitRestore(ctx, spec.id)
+}
+
+func (s *Server) startRestore(ctx context.Context, spec volumeSpec, snap v1.Snapshot, nodes nodeList) error {
+	_, err := s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name,
 		v1.SnapshotRestore{ToResource: spec.id})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
 		return rpcError(err, "cannot restore the definition of snapshot %s", snap.Name)
@@ -160,13 +166,26 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	if err := spec.checkFileSystem(source, vd.Props[propFS]); err != nil {
 		return err
 	}
-	targetNodes, err := spec.sourceNodes(nodes, source, snapshotPools(snap))
+	pools, renames := snapshotPools(snap), map[string]string{}
+	pool, err := s.targetPool(ctx, spec, pools)
+	if err != nil {
+		return err
+	}
+	for _, names := range snapshotPools(snap) {
+		for _, name := range names {
+			if pool != "" {
+				renames[name] = pool
+			}
+		}
+	}
+	targetNodes, err := spec.sourceNodes(nodes, source, pools)
 	if err != nil {
 		return err
 	}
 	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{
-		ToResource: spec.id,
-		Nodes:      targetNodes[:min(len(targetNodes), spec.replicaCount())],
+		ToResource:     spec.id,
+		Nodes:          targetNodes[:min(len(targetNodes), spec.replicaCount())],
+		StorPoolRename: renames,
 	})
 	if err != nil {
 		return cmp.Or(layerStackError(err, source), rpcError(err, "cannot restore snapshot %s", snap.Name))
@@ -218,11 +237,17 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 	if err != nil {
 		return err
 	}
-	targetNodes, err := spec.sourceNodes(nodes, "volume "+source, replicaPools(disks))
+	pools := replicaPools(disks)
+	pool, err := s.targetPool(ctx, spec, pools)
 	if err != nil {
 		return err
 	}
-	r := v1.ResourceDefinitionCloneRequest{Name: spec.id, ResourceGroup: spec.class.Group, LayerList: spec.class.Layers}
+	targetNodes, err := spec.sourceNodes(nodes, "volume "+source, pools)
+	if err != nil {
+		return err
+	}
+	r := v1.ResourceDefinitionCloneRequest{Name: spec.id, ResourceGroup: spec.class.Group, LayerList: spec.class.Layers,
+		StoragePool: pool}
 	if len(targetNodes) < len(disks) {
 		// the class excludes some nodes of the source: clone on one node, and DRBD syncs the others
 		r.Node = targetNodes[0]

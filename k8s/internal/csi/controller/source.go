@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -52,12 +53,12 @@ func containsFold(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) })
 }
 
-// wrongPoolError returns the error for a source in a pool that the class does not allow. A restored or cloned
-// volume shares its blocks with the source, so it must be in the same pool.
+// wrongPoolError returns the error for a source that is in a pool that the class does not allow, and cannot be
+// copied, because the data is copied within a node.
 func (spec volumeSpec) wrongPoolError(source, pool string) error {
 	return status.Errorf(codes.InvalidArgument,
 		"storage class: parameter storagePool is %q, but %s is in storage pool %s "+
-			"and cannot be copied to another pool; use a class with storagePool %s",
+			"and its nodes have none of these pools; use a class with storagePool %s",
 		strings.Join(spec.class.Filter.StoragePoolList, " "), source, pool, pool)
 }
 
@@ -68,8 +69,7 @@ func layerStackError(err error, source string) error {
 		return nil
 	}
 	return status.Errorf(codes.InvalidArgument,
-		"storage class: parameters encryption and layerList do not match %s: only DRBD can be added or removed; "+
-			"use a class with the same encryption and caches as the source (%v)", source, err)
+		"storage class: parameters encryption and layerList cannot be applied to %s: %v", source, err)
 }
 
 // checkFileSystem rejects a source whose file system differs from the claim's. An empty type means unknown or
@@ -81,6 +81,59 @@ func (spec volumeSpec) checkFileSystem(source, have string) error {
 	return status.Errorf(codes.InvalidArgument,
 		"storage class: parameter csi.storage.k8s.io/fstype is %s, but %s has the "+
 			"file system %s; use a class with fstype %s", spec.fs, source, have, have)
+}
+
+// targetPool returns the pool to which the data of a source must be copied, or "" if the class allows the
+// source's own pools on a node. It also removes the nodes without that pool from pools, and updates the others.
+func (s *Server) targetPool(ctx context.Context, spec volumeSpec, pools map[string][]string) (string, error) {
+	for _, have := range pools {
+		if !slices.ContainsFunc(have, func(pool string) bool { return !spec.allowsPool(pool) }) {
+			return "", nil
+		}
+	}
+	for _, pool := range spec.class.Filter.StoragePoolList {
+		found, err := s.cfg.Client.StoragePools.View(ctx, client.Filter("storage_pools", pool))
+		if err != nil {
+			return "", rpcError(err, "cannot list the storage pools %s", pool)
+		}
+		found = slices.DeleteFunc(found, func(p v1.StoragePool) bool {
+			return pools[strings.ToLower(p.NodeName)] == nil
+		})
+		if len(found) == 0 {
+			continue
+		}
+		clear(pools)
+		for _, p := range found {
+			pools[strings.ToLower(p.NodeName)] = []string{pool}
+		}
+		return pool, nil
+	}
+	return "", nil
+}
+
+// awaitRestore waits until the data of a restored volume has been copied, if that is necessary.
+func (s *Server) awaitRestore(ctx context.Context, id string) error {
+	tick := time.NewTicker(clonePollInterval)
+	defer tick.Stop()
+	for {
+		ops, err := s.cfg.Client.Operations.List(ctx, client.Filter("resources", id))
+		i := slices.IndexFunc(ops, func(op v1.Operation) bool { return op.Kind == "snapshot-restore" }) // the newest
+		switch {
+		case err != nil:
+			return rpcError(err, "cannot get the status of the restore of volume %s", id)
+		case i < 0 || ops[i].State == v1.OperationSucceeded:
+			return nil
+		case ops[i].State != v1.OperationRunning:
+			// This code causes the volume to be rolled back.
+			return status.Errorf(codes.ResourceExhausted, "the data of volume %s was not copied; "+
+				"'holdfast operation show %s' shows why", id, ops[i].ID)
+		}
+		select {
+		case <-ctx.Done():
+			return rpcError(ctx.Err(), "cannot wait for the restore of volume %s", id)
+		case <-tick.C:
+		}
+	}
 }
 
 // sourceNodes selects the nodes that create their replica from the source. pools holds the storage pools that

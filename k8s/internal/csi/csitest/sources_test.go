@@ -73,8 +73,8 @@ func (c fixture) createSources(r *csi.CreateVolumeRequest) map[string]*csi.Volum
 	}
 }
 
-// TestSourceAndTargetClasses restores and clones between all pairs of classes. Each volume must either
-// satisfy its class and have the data on every replica, or be rejected and leave nothing behind.
+// TestSourceAndTargetClasses restores and clones between all pairs of classes. Each volume must
+// satisfy its class and have the data on every replica.
 func TestSourceAndTargetClasses(t *testing.T) {
 	c := newFixture(t)
 	c.sim.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
@@ -90,10 +90,6 @@ func TestSourceAndTargetClasses(t *testing.T) {
 					c.t = t
 					r := newRequest(name, "n1", class.parameters)
 					r.VolumeContentSource = source
-					if class.encrypted != classes[from].encrypted {
-						c.expectCleanRejection(r, "parameters encryption and layerList")
-						return
-					}
 					c.checkSatisfies(c.create(r), class, from)
 				})
 			}
@@ -115,6 +111,27 @@ func TestSourceInAnotherPoolOrFileSystem(t *testing.T) {
 				r.VolumeCapabilities[0].GetMount().FsType = "xfs"
 			}
 			c.expectCleanRejection(r, want)
+		}
+	}
+}
+
+func TestSourceIsCopiedToThePoolOfTheClass(t *testing.T) {
+	c := newFixture(t)
+	class := sampleClass{parameters: map[string]string{"autoPlace": "2", "storagePool": "fast"}, diskfulReplicas: 2,
+		replicated: true}
+	sources := c.createSources(newRequest("source", "n1", sampleClasses()["double"].parameters))
+	for _, n := range []string{"n1", "n2", "n3"} {
+		c.sim.Node(n).Machine.MakeDir("/pool/fast")
+		c.sim.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "fast",
+			ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{"StorDriver/StorPoolName": "/pool/fast"}})
+	}
+	for method, source := range sources {
+		r := newRequest(method, "n1", class.parameters)
+		r.VolumeContentSource = source
+		c.checkSatisfies(c.create(r), class, "source")
+		v, err := c.storage.Resources.Volume(t.Context(), method, "n1", 0)
+		if err != nil || v.StoragePoolName != "fast" {
+			t.Errorf("%s: the volume is in pool %q (%v)", method, v.StoragePoolName, err)
 		}
 	}
 }
@@ -144,6 +161,10 @@ func (c fixture) checkSatisfies(v *csi.Volume, class sampleClass, data string) {
 		}
 		if class.replicated != strings.HasPrefix(volume.DevicePath, "/dev/drbd") {
 			c.t.Errorf("the device on %s is %s", n, volume.DevicePath)
+		}
+		isLUKS := func(l v1.VolumeLayer) bool { return l.Type == v1.LayerTypeLuks }
+		if slices.ContainsFunc(volume.LayerDataList, isLUKS) != class.encrypted {
+			c.t.Errorf("the layers on %s are %+v", n, volume.LayerDataList)
 		}
 		if got := c.sim.Node(n).Machine.ReadContent(volume.DevicePath, simhost.KeyUserData); got != data {
 			c.t.Errorf("%s on %s holds %q, want %q", volume.DevicePath, n, got, data)

@@ -31,8 +31,8 @@ func hasReplicas(w *model.World, definition string) bool {
 
 // checkReplaceable performs, before the download, the checks that the rollback would perform after it.
 func checkReplaceable(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition) error {
-	if !hasReplicas(tx.World, d.Name) {
-		return restoring.CheckVolumes(s, d)
+	if err := restoring.CheckVolumes(s, d); err != nil || !hasReplicas(tx.World, d.Name) {
+		return err
 	}
 	rejection := apierror.New(v1.FailExistsResource, "Cannot replace the data of resource '%s'.",
 		d.Name).Ref("RscDfn", d.Name)

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"strings"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
@@ -42,12 +44,12 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		Snapshot:  snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name),
 	}
 	tx.PutDefinition(&next)
-	_, notes, err := Request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
-		r.Operation)
+	_, notes, err := request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
+		r.Operation, true)
 	if err != nil {
 		return nil, err
 	}
-	if err := cloning.Start(tx, &next, in.VolumePassphrases); err != nil {
+	if err := cloning.Start(tx, &next, in.StoragePool, in.VolumePassphrases); err != nil {
 		return nil, err
 	}
 	out := []v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
@@ -71,9 +73,28 @@ func cloneDefinition(
 		spec.Group = source.Group
 	}
 	if len(spec.Stack) == 0 {
-		spec.Stack = source.Stack
+		spec.Stack = defaultStack(tx.World, source, spec.Group)
 	}
 	return definition.Create(tx, spec)
+}
+
+// defaultStack returns the layers of a clone whose request has no layer list. Another resource group decides
+// them, but only an explicit layer list can remove encryption.
+func defaultStack(w *model.World, source *model.Definition, group string) []v1.LayerType {
+	g, ok := w.Groups.Get(group)
+	if !ok || model.Key(group) == model.Key(source.Group) || len(g.Filter.LayerStack) == 0 {
+		return source.Stack
+	}
+	var stack []v1.LayerType
+	for _, l := range g.Filter.LayerStack {
+		stack = append(stack, v1.LayerType(strings.ToUpper(l)))
+	}
+	for r := range w.Resources.Under(source.Name) {
+		if model.HasLayer(r.Stack, v1.LayerTypeLuks) && !model.HasLayer(stack, v1.LayerTypeLuks) {
+			return source.Stack
+		}
+	}
+	return stack
 }
 
 // cloneResponse builds the response that clients expect for a clone request.
@@ -105,8 +126,8 @@ func cloneStatus(w *model.World, r *routes.Request) (any, error) {
 	if !ok || d.Clone == nil || model.Key(d.Clone.Source) != model.Key(source) {
 		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.",
 			name, source).
-			Because("no clone has that name").Fix("Create the clone with 'resource-definition clone %s %s'.",
-			source, name).Ref("RscDfn", name)
+			Because("%s", missingCloneReason(w, source, name)).
+			Fix("Create the clone with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
 	}
 	out := v1.ResourceDefinitionCloneStatus{Status: "CLONING"}
 	switch {
@@ -116,4 +137,15 @@ func cloneStatus(w *model.World, r *routes.Request) (any, error) {
 		out.Status = "COMPLETE"
 	}
 	return out, nil
+}
+
+// missingCloneReason explains why a clone does not exist. A clone whose copy has failed is deleted.
+func missingCloneReason(w *model.World, source, name string) string {
+	for op := range w.Operations.All {
+		isClone := op.Kind == cloning.KindName && op.RaisesAlert()
+		if isClone && model.Key(op.Resources[0]) == model.Key(source) && model.Key(op.Resources[1]) == model.Key(name) {
+			return "the last attempt failed: " + op.Problem.Cause
+		}
+	}
+	return "no clone has that name"
 }

@@ -54,6 +54,13 @@ func startSnapshots(tx *model.Tx, r *routes.Request, snapshots ...v1.Snapshot) (
 // Request records a snapshot that is to be taken. It fails if any required replica cannot be snapshotted. The
 // notes are warnings about skipped nodes.
 func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
+	return request(tx, in, group, false)
+}
+
+// request implements Request. A temporary snapshot exists only while a clone is being created.
+func request(
+	tx *model.Tx, in v1.Snapshot, group string, temporary bool,
+) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
 	d, err := resourcedefinition.Find(tx.World, in.ResourceName)
 	if err != nil {
 		return created, nil, err
@@ -66,7 +73,7 @@ func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, 
 			describe.SnapshotName(d.Name, in.Name)).
 			Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
-	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes)
+	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes, temporary)
 	if err != nil {
 		return created, nil, err
 	}
@@ -90,7 +97,9 @@ func nodesOf(replicas []*model.Resource) []string {
 
 // sourceReplicas returns the replicas to snapshot. If nodes are specified, all of their replicas must be
 // usable. Otherwise it returns all usable replicas and a warning for each skipped replica.
-func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*model.Resource, []v1.ApiCallRc, error) {
+func sourceReplicas(
+	w *model.World, d *model.Definition, nodes []string, temporary bool,
+) ([]*model.Resource, []v1.ApiCallRc, error) {
 	var out []*model.Resource
 	var notes []v1.ApiCallRc
 	if len(nodes) > 0 {
@@ -103,7 +112,7 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
 					d.Name, "Node", n)
 			}
-			if f := checkSource(w, r); f != nil {
+			if f := checkSource(w, r, temporary); f != nil {
 				return nil, nil, f
 			}
 			out = append(out, r)
@@ -115,7 +124,7 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 		if r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
 		}
-		f := checkSource(w, r)
+		f := checkSource(w, r, temporary)
 		if f == nil {
 			out = append(out, r)
 			continue
@@ -157,7 +166,7 @@ func usedPercent(st *model.PoolStatus) float64 {
 }
 
 // checkSource returns the reason why a replica cannot be snapshotted now, or nil if it can.
-func checkSource(w *model.World, r *model.Resource) *apierror.Error {
+func checkSource(w *model.World, r *model.Resource, temporary bool) *apierror.Error {
 	reject := func(code v1.Code, reason, fix string) *apierror.Error {
 		return apierror.New(code, "Cannot take a snapshot of %s.", describe.ResourceName(r.Definition, r.Node)).
 			Because("%s", reason).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
@@ -166,9 +175,13 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node),
 			"Bring its satellite online, or specify other nodes.")
 	}
-	if reason := snapshotting.UnsupportedReason(w, r); reason != "" {
+	if reason := snapshotting.UnsupportedReason(w, r, temporary); reason != "" {
 		return reject(v1.FailSnapshotsNotSupported, reason,
 			"Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
+	}
+	if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }) {
+		return reject(v1.FailSnapshotNotUpToDate, "it is still being created from another snapshot",
+			"Wait until 'operation list' shows that its clone or restore has ended.")
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
 		return reject(v1.FailSnapshotNotUpToDate, "its data is not up to date",

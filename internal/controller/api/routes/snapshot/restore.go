@@ -27,12 +27,17 @@ func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	in := r.Body.(*v1.SnapshotRestore)
-	return restoring.CreateReplicas(tx, restoring.Request{
+	out, err := restoring.CreateReplicas(tx, restoring.Request{
 		Snapshot: s,
 		To:       to,
 		Nodes:    in.Nodes,
 		Pools:    in.StorPoolRename,
+		MayCopy:  true,
 	})
+	if err == nil {
+		r.Operation = restoring.Start(tx, s, to)
+	}
+	return out, err
 }
 
 // findSourceAndTarget returns the snapshot in a request and the resource definition to restore it into.

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -80,5 +81,5 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([
 			"' preserves it until all replicas have been recreated.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name},
 	}
-	return append([]v1.ApiCallRc{rc}, notes...), nil
+	return slices.Concat([]v1.ApiCallRc{rc}, rollback.VolumeWarnings(d, s), notes), nil
 }

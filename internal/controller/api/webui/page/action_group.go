@@ -42,12 +42,7 @@ func policyFields(f Facts, g *model.Group) []Field {
 		Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (tolerates one failure)"},
 			{"3", "3 (tolerates two failures)"}},
 	}
-	pool := Field{Name: "pool", Label: "Storage pool", Kind: "select", Options: []Option{{"", "any"}}}
-	for p := range f.World.PoolDefinitions.All {
-		if !strings.HasPrefix(p.Name, "Dflt") {
-			pool.Options = append(pool.Options, Option{p.Name, p.Name})
-		}
-	}
+	pool := poolField(f, "any")
 	spread := Field{
 		Name:    "spread",
 		Label:   "Spread replicas by",
@@ -258,4 +253,15 @@ func adjustGroupAction() Action {
 			}, nil
 		},
 	}
+}
+
+// poolField returns a choice of storage pools. none describes the empty choice.
+func poolField(f Facts, none string) Field {
+	pool := Field{Name: "pool", Label: "Storage pool", Kind: "select", Options: []Option{{"", none}}}
+	for p := range f.World.PoolDefinitions.All {
+		if !strings.HasPrefix(p.Name, "Dflt") {
+			pool.Options = append(pool.Options, Option{p.Name, p.Name})
+		}
+	}
+	return pool
 }

@@ -109,16 +109,19 @@ func cloneAction() Action {
 		Back:   newVolumeLink,
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hiddenField("volume"),
-				Field{Name: "name", Label: "Name of the new volume", Kind: "text"})
+				Field{Name: "name", Label: "Name of the new volume", Kind: "text"}, poolField(f, "same as the source"))
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			n := strings.TrimSpace(v.Get("name"))
+			n, pool := strings.TrimSpace(v.Get("name")), v.Get("pool")
+			words := []string{"holdfast", "resource-definition", "clone", v.Get("volume"), n}
+			if pool != "" {
+				words = append(words, "--storage-pool", pool)
+			}
 			return Call{
-					Method: "POST",
-					Path:   apiPath("resource-definitions", v.Get("volume"), "clone"),
-					Body:   v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
-					Command: commandLine("holdfast", "resource-definition", "clone", v.Get("volume"), n) +
-						nodeOption(v),
+					Method:  "POST",
+					Path:    apiPath("resource-definitions", v.Get("volume"), "clone"),
+					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node"), StoragePool: pool},
+					Command: commandLine(words...) + nodeOption(v),
 				},
 				checkRequired(v, "name")
 		},

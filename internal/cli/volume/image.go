@@ -1,0 +1,121 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/args"
+)
+
+const pipe = "-"
+
+// imageCommand returns the command "import" or "export". The data does not pass through the controller: the
+// satellite binary on this host copies it.
+func imageCommand(verb, short, fileHelp, forceHelp string) *cli.Command {
+	return &cli.Command{
+		Name: verb, Short: short,
+		Args: func(s *args.Spec) {
+			s.Flag("-f,--force", forceHelp)
+			s.Pos("resource_name", "name of the resource")
+			s.Pos("file", fileHelp)
+			cli.InsertVolumeNumber(s, 1, "volume_number")
+		},
+		Run: func(ctx context.Context, c *cli.Call) error { return copyImage(ctx, c, verb) },
+	}
+}
+
+func copyImage(ctx context.Context, c *cli.Call, verb string) error {
+	file := c.Args.Str("file")
+	toPipe := file == pipe && verb == "export"
+	isTerminal := c.Env.InTTY
+	if toPipe {
+		isTerminal = c.Env.OutTTY
+	}
+	if file == pipe && isTerminal {
+		return cli.Usagef("%s volume %s: error: - is a terminal; use a pipe or a file", c.Prog(), verb)
+	}
+	api, err := c.API()
+	if err != nil {
+		return err
+	}
+	name, number := c.Args.Str("resource_name"), int32(c.Args.Int("volume_number"))
+	if _, err := api.VolumeDefinitions.Get(ctx, name, number); err != nil || c.Globals.Curl {
+		return err
+	}
+	node, err := localNode(ctx, c, api)
+	if err != nil {
+		return err
+	}
+	device, err := deviceOn(ctx, c, api, node.Name)
+	if err != nil {
+		return err
+	}
+	done := fmt.Sprintf("%sed volume %d of '%s' (%s)", verb, number, name, device)
+	if c.Globals.DryRun {
+		c.Printf("Would have %s. Nothing was changed.\n", done)
+		return nil
+	}
+	err = c.Env.RunSatellite(ctx, []string{verb + "-image", "--device=" + device, "--file=" + file,
+		"--identity=" + node.Identity,
+		fmt.Sprint("--force=", c.Args.Bool("force")), fmt.Sprint("--progress=", c.Env.OutTTY)})
+	if err == nil && !toPipe && !c.Globals.MachineReadable {
+		c.Printf("Successfully %s.\n", done)
+	}
+	return err
+}
+
+// deviceOn returns the device of the requested volume on a node, provided that it is not in use anywhere.
+func deviceOn(ctx context.Context, c *cli.Call, api *client.Client, node string) (string, error) {
+	name, number := c.Args.Str("resource_name"), int32(c.Args.Int("volume_number"))
+	replicas, err := api.Resources.View(ctx, client.Filter("resources", name))
+	if err != nil {
+		return "", err
+	}
+	device := ""
+	for _, r := range replicas {
+		if !cli.SameName(r.Name, name) {
+			continue // the filter is a pattern
+		}
+		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
+			return "", cli.Exitf(cli.ExitAPI, "Error: Resource '%s' is in use on node '%s'. Stop the application "+
+				"that uses it. To export it while it is in use, export a clone.", name, r.NodeName)
+		}
+		i := slices.IndexFunc(r.Volumes, func(v v1.Volume) bool { return v.VolumeNumber == number })
+		if i >= 0 && cli.SameName(r.NodeName, node) {
+			device = r.Volumes[i].DevicePath
+		}
+	}
+	if device == "" {
+		return "", cli.Exitf(cli.ExitAPI, "Error: Resource '%[2]s' has no usable device on this host. Run the command "+
+			"on one of its nodes, or first run '%[1]s resource make-available %[3]s %[2]s'.", c.Prog(), name, node)
+	}
+	return device, nil
+}
+
+// localNode returns the node with the name of this host.
+func localNode(ctx context.Context, c *cli.Call, api *client.Client) (v1.Node, error) {
+	host, err := c.Env.Files.Read("proc/sys/kernel/hostname")
+	if err != nil {
+		return v1.Node{}, fmt.Errorf("cannot get the name of this host: %w", err)
+	}
+	nodes, err := api.Nodes.List(ctx)
+	if err != nil {
+		return v1.Node{}, err
+	}
+	name := strings.TrimSpace(string(host))
+	i := slices.IndexFunc(nodes, func(n v1.Node) bool { return cli.SameName(n.Props["NodeUname"], name) })
+	if i < 0 {
+		return v1.Node{}, cli.Exitf(cli.ExitAPI, "Error: This host (%s) is not a node of the cluster. "+
+			"Run the command on a node; over ssh, use - for the file.", name)
+	}
+	if nodes[i].ConnectionStatus != "ONLINE" {
+		return v1.Node{}, cli.Exitf(cli.ExitAPI, "Error: The satellite on this host is not online. "+
+			"See '%s explain node %s'.", c.Prog(), nodes[i].Name)
+	}
+	return nodes[i], nil
+}

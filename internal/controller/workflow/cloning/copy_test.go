@@ -1,0 +1,212 @@
+package cloning_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+)
+
+// withSource returns a cluster whose resource "data" holds "payload" in a pool of the given kind. The nodes also
+// have the file pool "pool".
+func withSource(t *testing.T, kind v1.ProviderKind) *clustertest.Cluster {
+	c := clustertest.WithDRBD(t, 2)
+	c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+	c.CreatePair(kind, nil)
+	err := c.Node("n1").Machine.WriteContent(c.DevicePath("data", "n1"), simhost.KeyUserData, "payload")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func layers(list string) (out []v1.LayerType) {
+	for l := range strings.SplitSeq(strings.ToUpper(list), ",") {
+		out = append(out, v1.LayerType(l))
+	}
+	return out
+}
+
+func lastOperation(c *clustertest.Cluster) v1.Operation {
+	return cluster.Get[[]v1.Operation](c, "/v1/operations")[0]
+}
+
+// TestCopyBetweenPoolsAndLayers passes the data along a chain of clones that changes the pool or the layers in
+// each step. No resync may be needed unless the ciphertext is copied, and no clone may be smaller than its source.
+func TestCopyBetweenPoolsAndLayers(t *testing.T) {
+	for _, kind := range []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindLvmThin, v1.ProviderKindZfsThin} {
+		t.Run(string(kind), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := withSource(t, kind)
+				defer c.Close()
+				source, m := "data", c.Node("n1").Machine
+				for i, step := range []struct{ pool, layers string }{
+					{"", "drbd,storage"},
+					{"pool", "drbd,storage"},
+					{clustertest.PairPool, "drbd,luks,storage"},
+					{"pool", "drbd,luks,storage"},
+					{clustertest.PairPool, "storage"},
+					{"", "drbd,storage"},
+				} {
+					name := fmt.Sprint("clone", i)
+					in := v1.ResourceDefinitionCloneRequest{Name: name, StoragePool: step.pool,
+						LayerList: layers(step.layers)}
+					if i >= 4 {
+						in.Node = "n1"
+					}
+					c.Network.HoldResync(i != 3)
+					started := mustClone(t, c, source, in)
+					time.Sleep(time.Minute) // simulated time
+					op := lastOperation(c)
+					if op.State != v1.OperationSucceeded || cloneStatus(c, started.Location) != "COMPLETE" {
+						t.Fatalf("%s: %+v", name, op)
+					}
+					if c.ExpectData(name, "payload", "n1"); in.Node == "" {
+						c.AwaitDisks(name, map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
+						c.ExpectData(name, "payload", "n2")
+					}
+					r, _ := c.World().Resources.Get(name, "n1")
+					if step.pool != "" && r.Volumes[0].Pool != step.pool {
+						t.Errorf("%s is in pool %s", name, r.Volumes[0].Pool)
+					}
+					got, want := m.DeviceSize(c.DevicePath(name, "n1")), m.DeviceSize(c.DevicePath(source, "n1"))
+					if got < want {
+						t.Errorf("%s has %d bytes, but its source has %d", name, got, want)
+					}
+					source = name
+				}
+				expectNothingLeft(t, c)
+			})
+		})
+	}
+}
+
+// expectNothingLeft checks that the copies have left no snapshots, decrypted devices or progress files.
+func expectNothingLeft(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	if left := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(left) > 0 {
+		t.Errorf("leftover snapshots: %+v", left)
+	}
+	for _, n := range []string{"n1", "n2"} {
+		m := c.Node(n).Machine
+		for _, device := range []string{"/dev/vg/data_00000_CF_copy", "/dev/vg/data_00000_CF_clone0"} {
+			if m.DeviceSize(device) >= 0 {
+				t.Errorf("%s has %s", n, device)
+			}
+		}
+		for _, pattern := range []string{"/dev/mapper/holdfast-copy-*", "/var/lib/copy-*"} {
+			if left, err := m.Glob(t.Context(), pattern); err != nil || len(left) > 0 {
+				t.Errorf("%s has %v (%v)", n, left, err)
+			}
+		}
+	}
+}
+
+// startSlowCopy starts an encrypting clone that takes about a minute.
+func startSlowCopy(t *testing.T, c *clustertest.Cluster) v1.Operation {
+	mustClone(t, c, "data", v1.ResourceDefinitionCloneRequest{Name: "copy", LayerList: layers("drbd,luks,storage"),
+		OverrideProps: map[string]string{"Clone/MaxRate": "1024"}})
+	time.Sleep(10 * time.Second) // simulated time
+	op := lastOperation(c)
+	hasProgress := op.Progress != nil && op.Progress.Percent > 0 && op.Progress.RemainingMS > 0
+	if op.State != v1.OperationRunning || !hasProgress {
+		t.Fatalf("operation = %+v, progress = %+v", op, op.Progress)
+	}
+	if path := c.DevicePath("copy", "n1"); path != "" {
+		t.Fatalf("the incomplete clone has the device %s", path)
+	}
+	if files, err := c.Node("n1").Machine.Glob(t.Context(), "/var/lib/copy-*"); len(files) != 1 {
+		t.Fatalf("progress files: %v, %v", files, err)
+	}
+	return op
+}
+
+func TestInterruptedCopy(t *testing.T) {
+	cancel := func(c *clustertest.Cluster, id string) { c.Must("POST", "/v1/operations/"+id+"/cancel", nil) }
+	tests := map[string]struct {
+		interrupt func(c *clustertest.Cluster, id string)
+		want      v1.OperationState
+	}{
+		"reboot": {func(c *clustertest.Cluster, _ string) { c.Reboot("n1") }, v1.OperationSucceeded},
+		"cancel": {cancel, v1.OperationCanceled},
+		"cancel while a node is offline": {func(c *clustertest.Cluster, id string) {
+			c.Node("n1").Stop()
+			time.Sleep(time.Minute) // simulated time
+			c.Call("POST", "/v1/operations/"+id+"/cancel", nil)
+			c.Reboot("n1")
+		}, v1.OperationCanceled},
+		"clone deleted": {func(c *clustertest.Cluster, _ string) {
+			c.Must("DELETE", "/v1/resource-definitions/copy", nil)
+		}, v1.OperationCanceled},
+		"source deleted": {func(c *clustertest.Cluster, _ string) {
+			c.ExpectRejected("DELETE", "/v1/resource-definitions/data", nil, "snapshot")
+			c.ExpectRejected("DELETE", "/v1/resource-definitions/data/snapshots/CF_copy", nil, "copy")
+		}, v1.OperationSucceeded},
+		"write error": {func(c *clustertest.Cluster, _ string) {
+			c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+				if p.Op == simhost.OpWrite && strings.HasPrefix(p.Path, "/dev/") {
+					return simhost.Fault{Kind: simhost.Fail}
+				}
+				return simhost.Fault{}
+			}))
+		}, v1.OperationFailed},
+	}
+	for _, name := range slices.Sorted(maps.Keys(tests)) {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := withSource(t, v1.ProviderKindLvm)
+				defer c.Close()
+				tests[name].interrupt(c, startSlowCopy(t, c).ID)
+				time.Sleep(5 * time.Minute) // simulated time
+				op := lastOperation(c)
+				_, exists := c.World().Definitions.Get("copy")
+				if op.State != tests[name].want || exists != (op.State == v1.OperationSucceeded) {
+					t.Fatalf("the clone exists: %t; operation: %+v", exists, op)
+				}
+				if exists {
+					c.ExpectData("copy", "payload", "n1", "n2")
+				}
+				c.ExpectData("data", "payload", "n1", "n2")
+				expectNothingLeft(t, c)
+			})
+		})
+	}
+}
+
+func TestRejectedCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSource(t, v1.ProviderKindLvm)
+		defer c.Close()
+		for _, n := range []string{"n1", "n2"} {
+			c.Node(n).Machine.MakeDir("/tiny")
+			c.Node(n).Machine.MountFS("/tiny", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 20})
+			c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "tiny",
+				ProviderKind: v1.ProviderKindFile, Props: map[string]string{model.KeyPoolBacking: "/tiny"}})
+		}
+		for want, in := range map[string]v1.ResourceDefinitionCloneRequest{
+			"enough space":   {StoragePool: "tiny"},
+			"nowhere":        {StoragePool: "nowhere"},
+			"no local block": {StoragePool: "DfltDisklessStorPool"},
+			"contains NVME":  {LayerList: layers("nvme,storage"), Node: "n1"},
+			"not encrypted":  {VolumePassphrases: []string{"secret"}},
+		} {
+			in.Name = "copy"
+			c.ExpectRejected("POST", "/v1/resource-definitions/data/clone", in, want)
+			time.Sleep(time.Minute) // simulated time
+			if _, exists := c.World().Definitions.Get("copy"); exists {
+				t.Fatalf("%s: the clone exists", want)
+			}
+		}
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "does not support")
+		expectNothingLeft(t, c)
+	})
+}

@@ -1,0 +1,257 @@
+package restoring
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// needsCopy reports whether a replica cannot share the blocks of a snapshot. DRBD may be added or removed,
+// because it does not move the data.
+func needsCopy(w *model.World, in Request, n model.SnapshotNode) bool {
+	if len(in.To.Stack) > 0 && !slices.Equal(withoutDRBD(in.To.Stack), withoutDRBD(n.Stack)) {
+		return true
+	}
+	return slices.ContainsFunc(n.Devices, func(dev model.SnapshotDevice) bool {
+		from, exists := w.Pools.Get(n.Node, dev.Pool)
+		to, targetExists := w.Pools.Get(n.Node, in.poolName(dev))
+		if !exists || !targetExists {
+			return false
+		}
+		return backingStorage(from) != backingStorage(to) || !capability.Of(from.Kind).Has(capability.Snapshots)
+	})
+}
+
+func withoutDRBD(stack []v1.LayerType) []v1.LayerType {
+	return slices.DeleteFunc(slices.Clone(stack), func(l v1.LayerType) bool { return l == v1.LayerTypeDrbd })
+}
+
+// dataKiB returns the size of the device that users of a snapshotted volume saw. It may exceed the size of the
+// volume definition, because pools round sizes up, and a file system may fill all of it. If the size was not
+// recorded, the result is an upper bound. It is 0 if nothing is known.
+func dataKiB(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode, dev model.SnapshotDevice) int64 {
+	if dev.UsableKiB > 0 {
+		return dev.UsableKiB
+	}
+	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
+	rep, _ := st.Snapshot(n.UUID)
+	for _, v := range rep.Volumes {
+		if v.Number == dev.Number && v.Suffix == "" {
+			return max(v.SizeKiB-headerKiB(n.Stack), 0)
+		}
+	}
+	return 0
+}
+
+// headerKiB returns the size of the header that precedes the data of a snapshot.
+func headerKiB(stack []v1.LayerType) int64 {
+	if luks, _ := capability.LayerOf(v1.LayerTypeLuks); model.HasLayer(stack, luks.Type) {
+		return luks.HeaderKiB
+	}
+	return 0
+}
+
+// reserveSizes ensures that the volumes of a definition hold all data of a snapshot, although another pool or
+// another layer stack rounds sizes differently.
+func reserveSizes(tx *model.Tx, in Request, parts []model.SnapshotNode) {
+	d, _ := tx.Definitions.Get(in.To.Name)
+	for _, vd := range d.Volumes {
+		before := vd.MinSizeKiB
+		for _, n := range parts {
+			addsDRBD := model.HasLayer(d.Stack, v1.LayerTypeDrbd) && !model.HasLayer(n.Stack, v1.LayerTypeDrbd)
+			for _, dev := range n.Devices {
+				if dev.Number == vd.Number && (in.copies || addsDRBD) {
+					vd.MinSizeKiB = max(vd.MinSizeKiB, dataKiB(tx.World, in.Snapshot, n, dev))
+				}
+			}
+		}
+		if vd.MinSizeKiB != before {
+			vd.Gross = false
+			tx.PutVolumeDefinition(d.Name, vd)
+		}
+	}
+}
+
+// copyFor turns a volume that is restored from a snapshot into the target of a copy.
+func copyFor(
+	w *model.World, in Request, n model.SnapshotNode, dev model.SnapshotDevice, stack []v1.LayerType, v *model.Volume,
+) error {
+	if err := checkCopy(w, in, n, stack, v.Pool); err != nil {
+		return err
+	}
+	c := &model.Copy{Pool: dev.Pool, SizeKiB: dataKiB(w, in.Snapshot, n, dev), Layer: v1.LayerTypeStorage}
+	if c.SizeKiB == 0 {
+		return apierror.New(v1.FailNotConnected, "The snapshot cannot be copied on node '%s' yet.", n.Node).
+			Because("the node has not reported the size of volume %d", dev.Number).
+			Fix("Repeat the command in a moment. If that does not help, upgrade the satellite.").Ref("Node", n.Node)
+	}
+	v.From.Copy, v.From.DataID, v.From.ExternalMetadata = c, "", false
+	wasEncrypted, isEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks), model.HasLayer(stack, v1.LayerTypeLuks)
+	switch {
+	case wasEncrypted && isEncrypted:
+		// The ciphertext is copied with its header, so that unallocated ranges stay unallocated.
+		c.SizeKiB += headerKiB(n.Stack)
+		return nil
+	case wasEncrypted:
+		if _, err := volumekey.MasterKey(w); err != nil {
+			return err
+		}
+		c.Key, v.Key, v.FormerKey = dev.Key, "", ""
+	case isEncrypted:
+		c.Layer = v1.LayerTypeLuks
+	}
+	if model.HasLayer(stack, v1.LayerTypeBcache) {
+		c.Layer = v1.LayerTypeBcache // its superblock precedes the data
+	}
+	if in.Snapshot.ReplicasIdentical && model.HasLayer(n.Stack, v1.LayerTypeDrbd) && dev.UsableKiB > 0 {
+		// Every replica gets the same data, followed by zeros.
+		v.From.DataID = in.Snapshot.UUID + "/copy"
+	}
+	return nil
+}
+
+// copyNotes returns the messages for a request that has started a copy.
+func copyNotes(d *model.Definition, n model.SnapshotNode) []v1.ApiCallRc {
+	out := []v1.ApiCallRc{{RetCode: v1.MaskInfo, ObjRefs: map[string]string{v1.RefCopyTarget: d.Name},
+		Message: "The nodes are copying the data. Resource '" + d.Name + "' can be used once they have finished."}}
+	if len(d.Stack) > 0 && model.HasLayer(n.Stack, v1.LayerTypeLuks) && !model.HasLayer(d.Stack, v1.LayerTypeLuks) {
+		out = append(out, v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
+			Message:    "Resource '" + d.Name + "' stores the data unencrypted, although its source is encrypted.",
+			Cause:      "Its layer list has no LUKS.",
+			Correction: "If that is not intended, delete it and use a layer list with luks."})
+	}
+	return out
+}
+
+// checkCopy rejects the targets that a node cannot write to.
+func checkCopy(w *model.World, in Request, n model.SnapshotNode, stack []v1.LayerType, pool string) error {
+	reject := func(code v1.Code) *apierror.Error {
+		return apierror.New(code, "The data of '%s' cannot be copied to resource '%s' on node '%s'.",
+			in.Snapshot.Definition, in.To.Name, n.Node).Ref("RscDfn", in.To.Name).Ref("Node", n.Node)
+	}
+	p, _ := w.Pools.Get(n.Node, pool)
+	staysEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks) && model.HasLayer(stack, v1.LayerTypeLuks)
+	switch {
+	case p.Diskless() || capability.Of(p.Kind).Stack != nil:
+		return reject(v1.FailInvalidStoragePoolName).
+			Because("storage pool '%s' is of kind %s, which has no local block devices", p.Name, p.Kind).
+			Fix("Choose another storage pool.").Ref("StorPoolDfn", p.Name)
+	case model.HasLayer(stack, v1.LayerTypeNvme):
+		return reject(v1.FailInvalidLayerStack).Because("the layer list contains NVME").
+			Fix("Use a layer list without it, such as %s.", formatStack(n.Stack))
+	case staysEncrypted && model.HasLayer(stack, v1.LayerTypeBcache):
+		return reject(v1.FailInvalidLayerStack).Because("BCACHE cannot be added to encrypted data").
+			Fix("Use the layer CACHE or WRITECACHE instead.")
+	}
+	return nil
+}
+
+// checkSpace rejects a copy whose storage pools are too small.
+func checkSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
+	for _, vd := range d.Volumes {
+		one := *d
+		one.Volumes, spec.Pool = []model.VolumeDefinition{vd}, spec.Restored[vd.Number].Pool
+		if err := placement.CheckReplicaSpace(w, &one, spec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CopyingReplicas returns the replicas of a definition that are waiting for a copy to complete.
+func CopyingReplicas(w *model.World, definition string) []*model.Resource {
+	var out []*model.Resource
+	for r := range w.Resources.Under(definition) {
+		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// finishCopies lets the replicas of a definition start once all of them have their data. Until then, the
+// resource cannot be used, so a copy that fails or is canceled can always be deleted.
+func finishCopies(tx *model.Tx, d *model.Definition) {
+	replicas := CopyingReplicas(tx.World, d.Name)
+	for _, r := range replicas {
+		if !isCopied(tx.World, d, r) {
+			return
+		}
+	}
+	markCopied(tx, replicas)
+}
+
+func isCopied(w *model.World, d *model.Definition, r *model.Resource) bool {
+	st, ok := replica.CurrentStatus(w, r)
+	return ok && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+		vd, _ := d.Volume(v.Number)
+		vs, _ := st.Volume(v.Number)
+		done := vs.Copy != nil && vs.Copy.Done
+		return v.IsCopying() && vd.Deleting == nil && !done
+	})
+}
+
+func markCopied(tx *model.Tx, replicas []*model.Resource) {
+	for _, r := range replicas {
+		next := *r
+		next.Volumes = slices.Clone(r.Volumes)
+		for i, v := range next.Volumes {
+			if v.IsCopying() {
+				from := *v.From
+				from.Copy, from.Copied = nil, true
+				next.Volumes[i].From = &from
+			}
+		}
+		tx.PutResource(&next)
+	}
+}
+
+// CopyError returns why a copy to a definition cannot succeed, or nil. The nodes retry after other problems.
+func CopyError(w *model.World, definition string) error {
+	for _, r := range CopyingReplicas(w, definition) {
+		st, ok := replica.CurrentStatus(w, r)
+		if !ok || st.Problem == nil {
+			continue
+		}
+		p := st.Problem
+		isPermanent := slices.ContainsFunc([]v1.Code{v1.FailNotEnoughFreeSpace, v1.FailNotFoundSnapshot},
+			func(c v1.Code) bool { return c.Number() == p.RetCode.Number() })
+		if isPermanent || p.ObjRefs[link.RefFailedCopy] != "" {
+			return apierror.New(p.RetCode, "The data was not copied to resource '%s' on node '%s'.",
+				definition, r.Node).
+				Because("%s", p.Cause).Fix("%s", p.Correction).Ref("RscDfn", definition).Ref("Node", r.Node)
+		}
+	}
+	return nil
+}
+
+// Progress returns the progress of the slowest replica of a copy, or nil if none has reported any.
+func Progress(w *model.World, definition string) (out *v1.BackupProgress) {
+	for _, r := range CopyingReplicas(w, definition) {
+		st, ok := replica.CurrentStatus(w, r)
+		if !ok || !w.Online(r.Node) || st.Problem != nil {
+			return nil
+		}
+		var sum link.CopyReport
+		for _, v := range st.Volumes {
+			if c := v.Copy; c != nil {
+				sum.TotalKiB, sum.CopiedKiB = sum.TotalKiB+c.TotalKiB, sum.CopiedKiB+c.CopiedKiB
+				sum.RateKiB, sum.RemainingMS = sum.RateKiB+c.RateKiB, max(sum.RemainingMS, c.RemainingMS)
+			}
+		}
+		if sum.TotalKiB == 0 {
+			return nil
+		}
+		if percent := int(min(100*sum.CopiedKiB/sum.TotalKiB, 99)); out == nil || percent < out.Percent {
+			out = &v1.BackupProgress{Percent: percent, RateKiB: sum.RateKiB, RemainingMS: sum.RemainingMS}
+		}
+	}
+	return out
+}

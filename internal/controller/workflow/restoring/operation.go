@@ -1,0 +1,96 @@
+package restoring
+
+import (
+	"slices"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const kindName = "snapshot-restore"
+
+func kind() workflow.Kind {
+	return workflow.Kind{Name: kindName, Step: step, Undo: undo, Cancel: cancel, Phase: Phase, Progress: CopyProgress}
+}
+
+// Start starts the operation for a restore that copies data, and returns its ID. A restore that shares the
+// blocks of its snapshot completes within its request; the ID is then empty.
+func Start(tx *model.Tx, s *model.SnapshotDefinition, to *model.Definition) (id string) {
+	if len(CopyingReplicas(tx.World, to.Name)) == 0 {
+		return ""
+	}
+	id = tx.NewUUID()
+	workflow.Start(tx, model.Operation{ID: id, Kind: kindName, Resources: []string{s.Definition, to.Name},
+		Subject: s.Name + " of " + s.Definition + " to " + to.Name, Background: true})
+	return id
+}
+
+func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
+	name, restored := op.Resources[1], false
+	if err := CopyError(tx.World, name); err != nil {
+		return 0, err
+	}
+	for _, r := range replica.Replicas(tx.World, name) {
+		if r.Deleting == nil && isRestoring(r) {
+			return 0, nil
+		}
+		restored = restored || (r.Deleting == nil && r.Diskless == model.Diskful)
+	}
+	if !restored {
+		return 0, apierror.New(v1.FailNotFoundResource, "The snapshot was not restored into resource '%s'.", name).
+			Because("its replicas were deleted or lost before they had their data").
+			Fix("Repeat the command if you still need the resource.").Ref("RscDfn", name)
+	}
+	workflow.End(tx, op.ID, nil)
+	return 0, nil
+}
+
+func isRestoring(r *model.Resource) bool {
+	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
+}
+
+// undo deletes the replicas if they have never been usable. The definition belongs to the user.
+func undo(tx *model.Tx, op *model.Operation) {
+	if len(CopyingReplicas(tx.World, op.Resources[1])) == 0 {
+		return
+	}
+	for _, r := range replica.Replicas(tx.World, op.Resources[1]) {
+		replica.Delete(tx, r)
+	}
+}
+
+func cancel(tx *model.Tx, op *model.Operation) error {
+	if len(CopyingReplicas(tx.World, op.Resources[1])) == 0 {
+		return workflow.TooLateError(op, "the data has been copied, and the resource may be in use")
+	}
+	kind().Abort(tx, op.ID, nil)
+	return nil
+}
+
+// CopyProgress implements Kind.Progress for an operation that restores into its second resource.
+func CopyProgress(w *model.World, op *model.Operation) *v1.BackupProgress {
+	return Progress(w, op.Resources[1])
+}
+
+// Phase implements Kind.Phase for an operation that restores into its second resource.
+func Phase(w *model.World, op *model.Operation) string {
+	for r := range w.Resources.Under(op.Resources[1]) {
+		if !isRestoring(r) {
+			continue
+		}
+		if !w.Online(r.Node) {
+			return "node '" + r.Node + "' is offline"
+		}
+		if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && st.Problem != nil {
+			return "node '" + r.Node + "' is retrying: " + st.Problem.Cause
+		}
+	}
+	if len(CopyingReplicas(w, op.Resources[1])) > 0 {
+		return "the nodes are copying the data"
+	}
+	return "the nodes are creating the volumes from a snapshot"
+}

@@ -1,0 +1,184 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+)
+
+// copyTask is a volume whose target device is ready to receive the data of a snapshot.
+type copyTask struct {
+	volume link.Volume
+	target layer.Device
+	pool   provider.PoolState
+}
+
+// volumeCopy is a block copy that runs in the background, because it may take hours.
+type volumeCopy struct {
+	copyTask
+	limiter bandwidthLimiter
+	started time.Time
+	cancel  context.CancelFunc
+	// resumedAt and position are offsets in the target. written counts the bytes since the copy was started.
+	resumedAt, position, written atomic.Int64
+	// err may be read once done is closed.
+	done chan struct{}
+	err  error
+}
+
+// isCopying reports whether a volume is waiting for the data of a snapshot.
+func isCopying(v link.Volume) bool { return v.Copy != nil && !v.Delete }
+
+func describeCopy(c *link.Copy) string {
+	return fmt.Sprintf("copy the data of snapshot '%s' of '%s'", c.Snapshot, c.Resource)
+}
+
+// planCopies brings up only the layers through which the copies are written. The other layers stay down, and no
+// device is reported, until the controller has recorded that the copies are complete. A copy can therefore
+// always be repeated without overwriting a user's data.
+func (w *planner) planCopies(kept []link.Volume, devices map[int]layer.Device) {
+	top := kept[slices.IndexFunc(kept, isCopying)].Copy.Layer
+	needed := 1 + slices.IndexFunc(w.layers, func(l scannedLayer) bool { return l.layer.Kind() == top })
+	kept = slices.Clone(kept)
+	for i := range kept {
+		kept[i].From = nil // these layers start empty
+	}
+	for _, l := range w.layers[:needed] {
+		devices = w.planLayerUp(l, kept, devices)
+	}
+	for _, v := range kept {
+		rep := w.reports[v.Number]
+		rep.DevicePath = ""
+		for i := range rep.Layers {
+			rep.Layers[i].DevicePath = ""
+		}
+		if !isCopying(v) {
+			continue
+		}
+		w.plan.waiting = append(w.plan.waiting, describeCopy(v.Copy))
+		pool, _, obs, err := w.poolOf(poolDevice{volume: v.Number, pool: v.Pool})
+		d := devices[v.Number]
+		if exists := d.Present || d.Planned; err == nil && v.Create && exists {
+			w.plan.copies = append(w.plan.copies, copyTask{volume: v, target: d, pool: obs.Pools[pool.Name]})
+		}
+	}
+	w.plan.inUse = nil // only the copy can have the devices open
+}
+
+// runCopies starts the copies of a plan that has no steps left, and adds their progress to its reports.
+func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.attachOnly || it.forgotten {
+		return nil
+	}
+	for _, task := range p.copies {
+		c := it.copies[task.volume.UUID]
+		if c == nil {
+			var err error
+			if c, err = a.startCopy(p.spec.Name, it, task); err != nil {
+				return err
+			}
+		}
+		c.limiter.setLimit(task.volume.Copy.RateKiB)
+		rep := c.report()
+		if rep.Done && c.err != nil {
+			delete(it.copies, task.volume.UUID) // the next pass resumes it
+			return c.err
+		}
+		i := slices.IndexFunc(p.volumes, func(v link.VolumeReport) bool { return v.Number == task.volume.Number })
+		p.volumes[i].Copy = &rep
+	}
+	return nil
+}
+
+// startCopy starts a copy. The caller must hold mu.
+func (a *Agent) startCopy(name string, it *workItem, task copyTask) (*volumeCopy, error) {
+	if task.target.Open {
+		return nil, targetInUseError(name, task)
+	}
+	ctx, cancel := context.WithCancel(a.lifecycle.ctx)
+	c := &volumeCopy{copyTask: task, limiter: newBandwidthLimiter(), started: time.Now(), cancel: cancel,
+		done: make(chan struct{})}
+	c.limiter.setLimit(task.volume.Copy.RateKiB)
+	err := a.lifecycle.start(func() {
+		defer cancel()
+		c.err = a.copyVolume(ctx, name, c)
+		close(c.done)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.items[name] == it {
+			it.freshness = a.requireAllFreshScans() // earlier scans show the target as open
+			a.enqueue(name, it)
+		}
+	})
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	if it.copies == nil {
+		it.copies = map[string]*volumeCopy{}
+	}
+	it.copies[task.volume.UUID] = c
+	return c, nil
+}
+
+func (c *volumeCopy) report() link.CopyReport {
+	total, position := c.target.SizeKiB<<10, c.position.Load()
+	rep := link.CopyReport{TotalKiB: total >> 10, CopiedKiB: position >> 10}
+	select {
+	case <-c.done:
+		rep.Done, rep.CopiedKiB = true, rep.TotalKiB
+		return rep
+	default:
+	}
+	ms, covered := time.Since(c.started).Milliseconds(), position-c.resumedAt.Load()
+	if ms > 0 && covered > 0 {
+		rep.RateKiB = (c.written.Load() >> 10) * 1000 / ms
+		rep.RemainingMS = int64(float64(total-position) / float64(covered) * float64(ms))
+	}
+	return rep
+}
+
+// discardCopies stops the copies of the volumes that match, and removes their saved progress.
+func (a *Agent) discardCopies(
+	ctx context.Context, it *workItem, spec link.Resource, match func(link.Volume) bool,
+) error {
+	var errs error
+	for _, v := range spec.Volumes {
+		wasCopied := v.From != nil && v.From.Copied
+		if (v.Copy == nil && !wasCopied) || !match(v) {
+			continue
+		}
+		a.mu.Lock()
+		c := it.copies[v.UUID]
+		delete(it.copies, v.UUID)
+		a.mu.Unlock()
+		if c != nil {
+			c.cancel()
+			select {
+			case <-c.done:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+			a.raiseFreshness(it, a.requireAllFreshScans())
+		}
+		errs = errors.Join(errs, a.cleanUpCopy(ctx, v))
+	}
+	return errs
+}
+
+// rebuilds reports whether a plan creates or changes a device of a volume. What was copied before may then be
+// lost.
+func (p *resourcePlan) rebuilds(v link.Volume) bool {
+	return slices.ContainsFunc(p.steps, func(s plannedStep) bool {
+		return s.volume == v.Number && s.Effect != provider.EffectAttach
+	})
+}
