@@ -73,6 +73,8 @@ type Welcome struct {
 	UnsupportedProviders map[string][]string `json:"unsupported_providers,omitempty"`
 	UnsupportedLayers    map[string][]string `json:"unsupported_layers,omitempty"`
 	Warnings             []string            `json:"warnings,omitempty"`
+	// CanCopy reports that the satellite supports Volume.Copy. An older satellite would create an empty volume.
+	CanCopy bool `json:"can_copy,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.
 	Plain bool `json:"-"`
 	// HashAlgorithms lists the hash algorithms of the host's kernel that DRBD can use for online verification.

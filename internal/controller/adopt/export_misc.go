@@ -44,7 +44,7 @@ func (e *exporter) exportSnapshots() {
 					"resource_name": key(d.Name),
 					"snapshot_name": name,
 					"vlm_nr":        v.Number,
-					"vlm_size":      v.SizeKiB,
+					"vlm_size":      max(v.SizeKiB, v.MinSizeKiB),
 					"vlm_flags":     0,
 				})
 			e.setProps("/SNAP_VLM_DFNS_VLM_DFN/"+key(d.Name)+"/"+name+"/"+decimal(v.Number), object,

@@ -65,7 +65,7 @@ func (e *exporter) exportDefinitions() {
 					"resource_name": key(d.Name),
 					"snapshot_name": "",
 					"vlm_nr":        v.Number,
-					"vlm_size":      v.SizeKiB,
+					"vlm_size":      v.RequiredKiB(),
 					"vlm_flags":     flags,
 				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)

@@ -32,6 +32,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		Warnings:             w.Warnings,
 		HashAlgorithms:       w.HashAlgorithms,
 		Versions:             w.Versions,
+		CanCopy:              w.CanCopy,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
 		LayerSet:             map[v1.LayerType]bool{},

@@ -28,6 +28,8 @@ type volumeCopy struct {
 	cancel  context.CancelFunc
 	// resumedAt and position are offsets in the target. written counts the bytes since the copy was started.
 	resumedAt, position, written atomic.Int64
+	// maxWritten is the value of written at which the pool would be full.
+	maxWritten atomic.Int64
 	// err may be read once done is closed.
 	done chan struct{}
 	err  error
@@ -87,7 +89,7 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 				return err
 			}
 		}
-		c.limiter.setLimit(task.volume.Copy.RateKiB)
+		c.applyLimits(task)
 		rep := c.report()
 		if rep.Done && c.err != nil {
 			delete(it.copies, task.volume.UUID) // the next pass resumes it
@@ -107,7 +109,7 @@ func (a *Agent) startCopy(name string, it *workItem, task copyTask) (*volumeCopy
 	ctx, cancel := context.WithCancel(a.lifecycle.ctx)
 	c := &volumeCopy{copyTask: task, limiter: newBandwidthLimiter(), started: time.Now(), cancel: cancel,
 		done: make(chan struct{})}
-	c.limiter.setLimit(task.volume.Copy.RateKiB)
+	c.applyLimits(task)
 	err := a.lifecycle.start(func() {
 		defer cancel()
 		c.err = a.copyVolume(ctx, name, c)

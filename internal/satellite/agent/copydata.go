@@ -85,12 +85,8 @@ func (c *volumeCopy) copier(ctx context.Context, to hostio.Disk, resumed bool) *
 	case c.target.ZeroFilled:
 		out.Zeros = shipping.SkipZeros
 	}
-	budget := int64(math.MaxInt64)
-	if space := c.pool.Space; c.target.Thin {
-		budget = (space.FreeKiB - space.TotalKiB*reservePercent/100) << 10
-	}
 	out.OnBlock = func(end, bytes int64) error {
-		if c.written.Add(bytes) > budget && bytes > 0 {
+		if c.written.Add(bytes) > c.maxWritten.Load() && bytes > 0 {
 			return errPoolFull
 		}
 		c.limiter.wait(ctx, bytes)
@@ -98,6 +94,17 @@ func (c *volumeCopy) copier(ctx context.Context, to hostio.Disk, resumed bool) *
 		return nil
 	}
 	return out
+}
+
+// applyLimits takes the rate limit and the pool's free space from a current plan. Other volumes use that space
+// too.
+func (c *volumeCopy) applyLimits(task copyTask) {
+	c.limiter.setLimit(task.volume.Copy.RateKiB)
+	limit := int64(math.MaxInt64)
+	if space := task.pool.Space; task.target.Thin {
+		limit = c.written.Load() + (space.FreeKiB-space.TotalKiB*reservePercent/100)<<10
+	}
+	c.maxWritten.Store(limit)
 }
 
 // openCopySource opens the snapshot of a copy, decrypted if necessary, and returns the ranges to be copied.

@@ -184,7 +184,7 @@ func (p *resourcePlan) toAPI() []link.PlanStep {
 		in := c.volume.Copy
 		out = append(out, link.PlanStep{Resource: resource, Volume: c.volume.Number, Layer: in.Layer,
 			Command: fmt.Sprintf("write %s (%d KiB)", c.target.Path, in.SizeKiB), Reason: describeCopy(in),
-			Effect: string(provider.EffectModify)})
+			Effect: string(provider.EffectModify), Destructive: !c.target.Planned})
 	}
 	if p.err != nil {
 		out = append(out, link.PlanStep{Resource: resource, Problem: toProblem(p.err)})

@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -73,9 +75,11 @@ func (t *transfer) open(
 			Fix("Report this as a bug.")
 	}
 	// Only the last of several readers may deactivate the device.
-	t.a.transfers.addReaders(access.Path, 1)
+	// ZFS exposes all snapshots of a volume together.
+	device, _, _ := strings.Cut(access.Path, "@")
+	t.a.transfers.addReaders(device, 1)
 	release := func(deactivate bool) error {
-		if t.a.transfers.addReaders(access.Path, -1) > 0 || !deactivate {
+		if t.a.transfers.addReaders(device, -1) > 0 || !deactivate {
 			return nil
 		}
 		return t.runSteps(context.WithoutCancel(ctx), access.Close)
@@ -227,6 +231,12 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		rep.SizeKiB = d.observed.SizeKiB
 		return rep, nil
 	}
+	defer func() {
+		// Scan again. According to an earlier scan, a complete snapshot would be lost, and an incomplete one
+		// would need no cleanup.
+		_, scanErr := t.findSnapshotDevice(t.a.lifecycle.ctx, v, t.job.Snapshot, v.UUID)
+		err = cmp.Or(err, scanErr)
+	}()
 	from, err := t.resumePosition(ctx, v, d, access)
 	if err != nil {
 		return rep, err
@@ -249,12 +259,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		rep.FileSystem, err = t.checkFileSystem(ctx, v.Number, access.Path)
 	}
 	rep.SizeKiB = disk.Size() / 1024
-	if err = errors.Join(err, done(err == nil)); err != nil {
-		return rep, err
-	}
-	// Scan again, because the scan from before the download would report the snapshot as missing.
-	_, err = t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
-	return rep, err
+	return rep, errors.Join(err, done(err == nil))
 }
 
 // planTarget plans write access to a snapshot device. The device starts out zeroed or as a copy of the base

@@ -20,6 +20,7 @@ import (
 // installed.
 func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	w := wire.Welcome{
+		CanCopy:              true,
 		Program:              cfg.Version,
 		Uname:                uname(ctx, cfg),
 		OS:                   osName(ctx, cfg.Host),

@@ -88,6 +88,8 @@ type SnapshotNode struct {
 	// TakeOver is the grant to put Holdfast's ownership tag on snapshots that LINSTOR took. Such a snapshot
 	// counts as created. The grant ends once the satellite has reported the snapshot as taken.
 	TakeOver bool `json:",omitempty"`
+	// Moving is set while the part is waiting to follow its replica off an evacuated node.
+	Moving bool `json:",omitempty"`
 	// Incoming is set while the content is still being downloaded from a backup.
 	Incoming bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil otherwise. The entry remains until the satellite reports
@@ -108,6 +110,8 @@ type SnapshotDevice struct {
 	Parts  []VolumePart `json:",omitempty"`
 	// UsableKiB is the size of the volume's top device at the time of the snapshot; 0 if it is unknown.
 	UsableKiB int64 `json:",omitempty"`
+	// HeaderKiB is the size of the LUKS header that precedes the data. It is known together with UsableKiB.
+	HeaderKiB int64 `json:",omitempty"`
 	// Key and FormerKey are the volume's passphrases at the time of the snapshot; see Volume.Key.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`

@@ -60,6 +60,8 @@ type HostInfo struct {
 	UnsupportedProviders map[string][]string
 	UnsupportedLayers    map[string][]string
 	Warnings             []string
+	// CanCopy is set if the satellite supports block copies.
+	CanCopy bool
 	// Plaintext is set if the connection to the satellite does not use TLS.
 	Plaintext bool
 	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.

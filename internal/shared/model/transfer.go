@@ -14,6 +14,8 @@ const (
 	// from its name because it is part of the database format.
 	TransferRestoreTest TransferKind = "drill"
 	TransferDelete      TransferKind = "delete"
+	// TransferMove is the sender or, with From, the receiver of a snapshot that follows an evacuated replica.
+	TransferMove TransferKind = "move"
 )
 
 // TransferPhase is the state of a transfer.
@@ -105,6 +107,10 @@ type Transfer struct {
 	To *Destination `json:",omitempty"`
 	// From describes the node of another cluster from which a restore reads; nil for a bucket.
 	From *Sender `json:",omitempty"`
+	// NewPart is the part that a move adds to its snapshot. SizesKiB holds the sizes of its devices by volume
+	// number, once the sender has reported them.
+	NewPart  *SnapshotNode `json:",omitempty"`
+	SizesKiB map[int]int64 `json:",omitempty"`
 }
 
 // DataTime returns the point in time whose data a backup contains.

@@ -42,7 +42,7 @@ func blockCopies(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.allowSlowSnapshots(ctx, t)
 	mustShell(ctx, t, n, `holdfast encryption create-passphrase --passphrase secret
 for kv in "Writecache/PoolName fast" "Writecache/Size 32768" \
-	"StorDriver/LuksFormatOptions --pbkdf=pbkdf2 --pbkdf-force-iterations=1000"; do
+	"StorDriver/LuksFormatOptions --pbkdf=pbkdf2 --pbkdf-force-iterations=1000 --offset=40960"; do
 	holdfast controller set-property -- ${kv%% *} "${kv#* }"
 done
 for n in n1 n2; do holdfast storage-pool create filethin $n files /srv/files; done`)
@@ -115,6 +115,35 @@ func (c copyTest) expectImage(ctx context.Context, t *testing.T, resource string
 		got := mustShell(ctx, t, n, fmt.Sprintf(sum, c.awaitDevice(ctx, t, n, resource), c.bytes))
 		if got != c.sum {
 			t.Errorf("%s on %s differs from the image", resource, n.Name())
+		}
+	}
+}
+
+// snapshotFollowsEvacuation moves a snapshot with its replica. It then rolls back across an added volume, using
+// only the moved snapshot.
+func snapshotFollowsEvacuation(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUp(ctx, t, l)
+	c.allowSlowSnapshots(ctx, t)
+	c.defineResource(ctx, t, "vol", "16M", "drbd,storage")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
+	want := mustShell(ctx, t, l.Node(1), writeRandomData+sumData)
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "before")
+	mustShell(ctx, t, l.Node(1), writeRandomData)
+	c.awaitUnused(ctx, t, "vol")
+	t.Log(c.runCLI(ctx, t, "node", "evacuate", "n1"))
+	c.await(ctx, t, "no volumes on n1", func() (bool, string) {
+		left := c.volumes(ctx, t, l.Node(1))
+		return len(left) == 0, fmt.Sprint(left)
+	})
+	c.runCLI(ctx, t, "snapshot", "delete", "vol", "before", "-n", "n2")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "8M")
+	c.runCLI(ctx, t, "resource-definition", "wait-sync", "vol")
+	t.Log(c.runCLI(ctx, t, "snapshot", "rollback", "vol", "before"))
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	for _, n := range l.Nodes()[1:] {
+		if got := mustShell(ctx, t, n, sumData+"; ! lvs vg/vol_00001 2>/dev/null"); got != want {
+			t.Errorf("%s reads %s, want %s", n.Name(), got, want)
 		}
 	}
 }

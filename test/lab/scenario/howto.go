@@ -115,12 +115,12 @@ holdfast storage-pool create lvmthin $HOSTNAME data vg/pool`)
 	g.run(ctx, source, "create-passphrase")
 	want := mustShell(ctx, t, source, "holdfast resource-group spawn-resources DfltRscGrp db 16M --place-count 1 "+
 		">/dev/null\n"+writeRandomData+sumData)
-	answer := "exec <<<" + lastLine(g.run(ctx, target, "from-primary")) + "\n"
-	script := g.script("remote create linstor")
-	refusal := mustShell(ctx, t, source, answer+"bash -ec '"+script+"' 2>&1 && exit 1; true")
+	token := lastLine(g.run(ctx, target, "from-primary"))
+	// Without a terminal, the command cannot prompt for the token.
+	script := strings.Replace(g.script("remote create linstor"), "--token", "--token "+token, 1)
+	refusal := mustShell(ctx, t, source, "bash -ec '"+script+"' 2>&1 && exit 1; true")
 	t.Log(refusal)
-	script = strings.Replace(script, "--token", confirmation.FindString(refusal)+" --token", 1)
-	t.Log(mustShell(ctx, t, source, answer+script))
+	t.Log(mustShell(ctx, t, source, strings.Replace(script, "--token", confirmation.FindString(refusal)+" --token", 1)))
 	cluster{lab: l}.await(ctx, t, "the data in the other cluster", func() (bool, string) {
 		got := mustShell(ctx, t, target, sumData+" || true")
 		return strings.HasPrefix(got, want), got

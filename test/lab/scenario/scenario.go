@@ -78,6 +78,7 @@ func All() []Scenario {
 		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
 		{Name: "snapshots/block-copies", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true, Run: blockCopies},
+		{Name: "snapshots/follow-evacuation", Modules: drbd, Binaries: true, Run: snapshotFollowsEvacuation},
 		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},

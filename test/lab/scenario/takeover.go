@@ -41,7 +41,10 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+loadScript)
 	before := c.onEach(ctx, t, connectionCounts)
 
-	g := openGuide(t, "howto/from-linstor.md", "adopt shadow\n", "adopt shadow --ssh labsh\n",
+	g := openGuide(t, "howto/from-linstor.md",
+		// The stand-in for LINSTOR has no H2 database, only its export.
+		"adopt inspect\n", "adopt inspect /root/linstor.json\n",
+		"adopt shadow\n", "adopt shadow --ssh labsh /root/linstor.json\n",
 		"adopt switch\n", "adopt switch --ssh labsh\n", "adopt revert\n", "adopt revert --ssh labsh\n",
 		"$ linstor-database", "$ /usr/share/linstor-server/bin/linstor-database")
 	putRelease(ctx, t, l.Node(1), "*-linux-amd64.tar.gz")

@@ -77,6 +77,11 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		volume.Number, volume.UUID, volume.Pool = vd.Number, tx.NewUUID(), pool.Name
 		r.Volumes = append(r.Volumes, volume)
 	}
+	if in.Diskless == model.Diskful && !slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+		if err := checkNotCopying(tx.World, d, n.Name); err != nil {
+			return nil, err
+		}
+	}
 	d, err := prepareReplica(tx, d, r, in.DRBD)
 	if err != nil {
 		return nil, err
@@ -100,6 +105,20 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		})
 	}
 	return out, nil
+}
+
+// checkNotCopying rejects an empty disk while a resource is receiving a block copy. If the copy then failed, the
+// empty disk would pass for its result.
+func checkNotCopying(w *model.World, d *model.Definition, node string) error {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+			return apierror.New(v1.FailInUse, "Cannot add a disk to resource '%s' on node '%s' yet.", d.Name, node).
+				Because("its data is still being copied").
+				Fix("Repeat the command when 'operation list --resources %s' shows that the copy has ended.", d.Name).
+				Ref("RscDfn", d.Name).Ref("Node", node)
+		}
+	}
+	return nil
 }
 
 func checkNode(n *model.Node, d *model.Definition) error {

@@ -37,6 +37,9 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 	if err := checkStack(tx.World, d, r, stack); err != nil {
 		return nil, err
 	}
+	if err := checkNotCopying(tx.World, d, r.Node); err != nil {
+		return nil, err
+	}
 	if err := CheckPeerSlots(tx.World, d, r.Node); err != nil {
 		return nil, err
 	}

@@ -145,7 +145,7 @@ func (s *Runner) jobFor(ctx context.Context, t *model.Transfer) (wire.ShipJob, e
 // prepare reads the catalog of a transfer's remote or, for a new backup, reserves its name.
 func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalog, error) {
 	switch {
-	case t.To != nil:
+	case t.To != nil, t.Kind == model.TransferMove:
 		return nil, nil
 	case t.From != nil:
 		return backup.OfferedCatalog(t.From)
@@ -220,6 +220,13 @@ func (s *Runner) openStore(w *model.World, name string) (shipping.Store, error) 
 
 // applyReport processes a node's report about a transfer.
 func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
+	if t.Kind == model.TransferMove && r.Problem == nil {
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.AdvanceMove(tx, t, r)
+			return nil
+		})
+		return
+	}
 	if r.Done && t.Kind != model.TransferBackup {
 		s.mu.Lock()
 		job := s.jobs[t.ID]

@@ -1,6 +1,6 @@
-// Package backingup is the workflow that creates, restores and verifies backups at remotes. Package
-// backuprunner takes the steps, because they require access to the remote. Each phase is stored in a transfer
-// before any work is done for it, and is resumed after a controller restart.
+// Package backingup is the workflow that creates, restores and verifies backups at remotes, and moves
+// snapshots between nodes. Package backuprunner takes the steps, because they require I/O. Each phase is stored in a
+// transfer before any work is done for it, and is resumed after a controller restart.
 package backingup
 
 import (
@@ -10,13 +10,14 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "ship backups", Waits: waits, Kinds: kinds()}
+	return workflow.Workflow{Name: "ship backups", Advance: startMoves, DependsOnOnline: true, Waits: waits,
+		Kinds: kinds()}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for t := range w.Transfers.Under(d.Name) {
-		if !t.Active() {
+		if !t.Active() || t.Kind == model.TransferMove {
 			continue
 		}
 		wait := workflow.Wait{

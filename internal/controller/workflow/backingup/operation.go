@@ -15,7 +15,7 @@ import (
 
 func kinds() (out []workflow.Kind) {
 	for _, k := range []model.TransferKind{model.TransferBackup, model.TransferRestore, model.TransferVerify,
-		model.TransferRestoreTest, model.TransferDelete} {
+		model.TransferRestoreTest, model.TransferDelete, model.TransferMove} {
 		out = append(out, workflow.Kind{Name: kindName(k), Step: step, Undo: undo, Cancel: cancel, Phase: phase})
 	}
 	return out
@@ -28,6 +28,9 @@ func kindName(k model.TransferKind) string {
 	}
 	if k == model.TransferDelete {
 		return "delete-backup"
+	}
+	if k == model.TransferMove {
+		return "snapshot-move"
 	}
 	return string(k)
 }
@@ -47,7 +50,7 @@ func Start(tx *model.Tx, t *model.Transfer) {
 		Subject:    subject(t),
 		Background: t.Kind != model.TransferDelete && t.Phase != model.TransferPreparing,
 		// The other kinds have the alert "backup", which lasts until the next success.
-		NoAlert: t.Kind != model.TransferRestore && t.Kind != model.TransferDelete,
+		NoAlert: t.Kind != model.TransferRestore && t.Kind != model.TransferDelete && t.Kind != model.TransferMove,
 	}
 	if t.Phase == model.TransferPreparing {
 		op.Effect = model.EffectTakeSnapshots
@@ -57,6 +60,8 @@ func Start(tx *model.Tx, t *model.Transfer) {
 
 func subject(t *model.Transfer) string {
 	switch {
+	case t.Kind == model.TransferMove:
+		return t.Snapshot + " of " + t.Definition + " from " + t.PreferredNode + " to " + t.NewPart.Node
 	case t.From != nil:
 		return t.Definition + " from a shipment"
 	case t.Kind == model.TransferBackup:
@@ -78,8 +83,13 @@ func End(tx *model.Tx, t *model.Transfer) {
 	if t.Kind == model.TransferDelete {
 		message = "Not all backups were deleted."
 	}
+	command := "the command"
+	if t.Kind == model.TransferMove {
+		message = "Snapshot '" + t.Snapshot + "' of resource '" + t.Definition + "' was not moved."
+		command = "'node evacuate " + t.PreferredNode + "'"
+	}
 	workflow.End(tx, t.Operation, apierror.New(v1.FailUnknownError, "%s", message).Because("%s", t.Problem).
-		Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote))
+		Fix("Fix the cause and repeat %s.", command).Ref("Remote", t.Remote))
 }
 
 // step queues a backup once its snapshot has been taken. The later phases need the remote and the node.

@@ -151,6 +151,12 @@ func TestInterruptedCopy(t *testing.T) {
 			c.ExpectRejected("DELETE", "/v1/resource-definitions/data", nil, "snapshot")
 			c.ExpectRejected("DELETE", "/v1/resource-definitions/data/snapshots/CF_copy", nil, "copy")
 		}, v1.OperationSucceeded},
+		"empty disk added": {func(c *clustertest.Cluster, _ string) {
+			c.AddNode("n3", 64<<20)
+			c.Register("n3")
+			c.ExpectRejected("POST", "/v1/resource-definitions/copy/resources",
+				[]v1.ResourceCreate{clustertest.ReplicaRequest("n3", "pool")}, "still being copied")
+		}, v1.OperationSucceeded},
 		"write error": {func(c *clustertest.Cluster, _ string) {
 			c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 				if p.Op == simhost.OpWrite && strings.HasPrefix(p.Path, "/dev/") {
@@ -208,5 +214,25 @@ func TestRejectedCopy(t *testing.T) {
 		}
 		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "does not support")
 		expectNothingLeft(t, c)
+	})
+}
+
+// TestCloneKeepsTheEncryptionOfItsReplicas covers a replica that has other layers than its definition.
+func TestCloneKeepsTheEncryptionOfItsReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithEncryptedPair(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{
+				Name: "mixed", LayerData: []v1.ResourceDefinitionLayer{{Type: "DRBD"}, {Type: "STORAGE"}}}})
+		c.Must("POST", "/v1/resource-definitions/mixed/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8192}})
+		replica := clustertest.ReplicaRequest("n1", "pool")
+		replica.LayerList = layers("drbd,luks,storage")
+		c.Must("POST", "/v1/resource-definitions/mixed/resources", []v1.ResourceCreate{replica})
+		mustClone(t, c, "mixed", v1.ResourceDefinitionCloneRequest{Name: "copy"})
+		if r, _ := c.World().Resources.Get("copy", "n1"); !model.HasLayer(r.Stack, v1.LayerTypeLuks) {
+			t.Errorf("the clone has the layers %v", r.Stack)
+		}
 	})
 }

@@ -44,15 +44,19 @@ func dataKiB(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode, 
 	rep, _ := st.Snapshot(n.UUID)
 	for _, v := range rep.Volumes {
 		if v.Number == dev.Number && v.Suffix == "" {
-			return max(v.SizeKiB-headerKiB(n.Stack), 0)
+			return max(v.SizeKiB-headerKiB(n, dev), 0)
 		}
 	}
 	return 0
 }
 
-// headerKiB returns the size of the header that precedes the data of a snapshot.
-func headerKiB(stack []v1.LayerType) int64 {
-	if luks, _ := capability.LayerOf(v1.LayerTypeLuks); model.HasLayer(stack, luks.Type) {
+// headerKiB returns the size of the header that precedes the data of a snapshot. If it was not recorded, the
+// result is the default size.
+func headerKiB(n model.SnapshotNode, dev model.SnapshotDevice) int64 {
+	if dev.UsableKiB > 0 {
+		return dev.HeaderKiB
+	}
+	if luks, _ := capability.LayerOf(v1.LayerTypeLuks); model.HasLayer(n.Stack, luks.Type) {
 		return luks.HeaderKiB
 	}
 	return 0
@@ -90,17 +94,17 @@ func copyFor(
 	if c.SizeKiB == 0 {
 		return apierror.New(v1.FailNotConnected, "The snapshot cannot be copied on node '%s' yet.", n.Node).
 			Because("the node has not reported the size of volume %d", dev.Number).
-			Fix("Repeat the command in a moment. If that does not help, upgrade the satellite.").Ref("Node", n.Node)
+			Fix("Repeat the command in a moment.").Ref("Node", n.Node)
 	}
 	v.From.Copy, v.From.DataID, v.From.ExternalMetadata = c, "", false
 	wasEncrypted, isEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks), model.HasLayer(stack, v1.LayerTypeLuks)
 	switch {
 	case wasEncrypted && isEncrypted:
 		// The ciphertext is copied with its header, so that unallocated ranges stay unallocated.
-		c.SizeKiB += headerKiB(n.Stack)
+		c.SizeKiB += headerKiB(n, dev)
 		return nil
 	case wasEncrypted:
-		if _, err := volumekey.MasterKey(w); err != nil {
+		if err := checkDecryptable(w, in, dev); err != nil {
 			return err
 		}
 		c.Key, v.Key, v.FormerKey = dev.Key, "", ""
@@ -117,11 +121,26 @@ func copyFor(
 	return nil
 }
 
+// checkDecryptable rejects a snapshot whose passphrase or whose size of data is not certain.
+func checkDecryptable(w *model.World, in Request, dev model.SnapshotDevice) error {
+	if dev.Key == "" || dev.FormerKey != "" || dev.UsableKiB == 0 {
+		return apierror.New(v1.FailInvalidLayerStack, "Volume %d of '%s' cannot be decrypted into resource '%s'.",
+			dev.Number, in.Snapshot.Definition, in.To.Name).
+			Because("the snapshot is from a backup or an earlier version, or the volume was being changed").
+			Fix("Restore or clone it with its own layers first, and then clone the result with --layer-list.")
+	}
+	_, err := volumekey.MasterKey(w)
+	return err
+}
+
 // copyNotes returns the messages for a request that has started a copy.
-func copyNotes(d *model.Definition, n model.SnapshotNode) []v1.ApiCallRc {
+func copyNotes(d *model.Definition, parts []model.SnapshotNode) []v1.ApiCallRc {
 	out := []v1.ApiCallRc{{RetCode: v1.MaskInfo, ObjRefs: map[string]string{v1.RefCopyTarget: d.Name},
 		Message: "The nodes are copying the data. Resource '" + d.Name + "' can be used once they have finished."}}
-	if len(d.Stack) > 0 && model.HasLayer(n.Stack, v1.LayerTypeLuks) && !model.HasLayer(d.Stack, v1.LayerTypeLuks) {
+	wasEncrypted := slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
+		return model.HasLayer(n.Stack, v1.LayerTypeLuks)
+	})
+	if len(d.Stack) > 0 && wasEncrypted && !model.HasLayer(d.Stack, v1.LayerTypeLuks) {
 		out = append(out, v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
 			Message:    "Resource '" + d.Name + "' stores the data unencrypted, although its source is encrypted.",
 			Cause:      "Its layer list has no LUKS.",
@@ -138,7 +157,11 @@ func checkCopy(w *model.World, in Request, n model.SnapshotNode, stack []v1.Laye
 	}
 	p, _ := w.Pools.Get(n.Node, pool)
 	staysEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks) && model.HasLayer(stack, v1.LayerTypeLuks)
+	st, _ := w.NodeStatus.Get(n.Node)
 	switch {
+	case st.Host == nil || !st.Host.CanCopy:
+		return reject(v1.FailSnapshotsNotSupported).Because("its satellite is too old to copy data").
+			Fix("Upgrade the satellite.")
 	case p.Diskless() || capability.Of(p.Kind).Stack != nil:
 		return reject(v1.FailInvalidStoragePoolName).
 			Because("storage pool '%s' is of kind %s, which has no local block devices", p.Name, p.Kind).

@@ -96,7 +96,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	if in.copies {
-		notes = append(notes, copyNotes(d, parts[0])...)
+		notes = append(notes, copyNotes(d, parts)...)
 	}
 	return append(out, notes...), nil
 }

@@ -130,9 +130,9 @@ func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 		switch {
 		case !ok || vd.Deleting != nil:
 			return mismatch("volume %d of the snapshot is missing", v.Number)
-		case vd.SizeKiB < v.SizeKiB:
+		case vd.RequiredKiB() < v.SizeKiB:
 			return mismatch("volume %d has %d KiB, but %d KiB in the snapshot", v.Number, vd.SizeKiB, v.SizeKiB)
-		case vd.Gross != v.Gross:
+		case vd.Gross != v.Gross && vd.MinSizeKiB == 0: // otherwise, an earlier copy has converted the size
 			return mismatch("volume %d has a gross size in one of them and a net size in the other", v.Number)
 		}
 	}

@@ -122,12 +122,14 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		}
 		for _, v := range r.Volumes {
 			if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil {
+				usableKiB, headerKiB := sizes(tx.World, r, vd)
 				n.Devices = append(n.Devices, model.SnapshotDevice{
 					Number:    v.Number,
 					UUID:      tx.NewUUID(),
 					Source:    v.UUID,
 					Pool:      v.Pool,
-					UsableKiB: usableKiB(tx.World, r, vd),
+					UsableKiB: usableKiB,
+					HeaderKiB: headerKiB,
 					Parts:     slices.Clone(v.Parts),
 					Key:       v.Key,
 					FormerKey: v.FormerKey,
@@ -140,13 +142,19 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	return s
 }
 
-// usableKiB returns the reported size of a volume's top device, or 0 if it is unknown or may be changing.
-func usableKiB(w *model.World, r *model.Resource, vd model.VolumeDefinition) int64 {
+// sizes returns the reported sizes of a volume's top device and of its LUKS header. Both are 0 if they are
+// unknown or may be changing.
+func sizes(w *model.World, r *model.Resource, vd model.VolumeDefinition) (usableKiB, headerKiB int64) {
 	st, ok := replica.FinishedStatus(w, r)
-	if vs, _ := st.Volume(vd.Number); ok && vd.Resize == nil && vs.DevicePath != "" {
-		return vs.UsableKiB
+	vs, _ := st.Volume(vd.Number)
+	if !ok || vd.Resize != nil || vs.DevicePath == "" {
+		return 0, 0
 	}
-	return 0
+	if !model.HasLayer(r.Stack, v1.LayerTypeLuks) {
+		return vs.UsableKiB, 0
+	}
+	// This overestimates the header if the encrypted device does not fill its storage, which is harmless.
+	return vs.UsableKiB, replica.LayerKiB(vs, v1.LayerTypeStorage) - replica.LayerKiB(vs, v1.LayerTypeLuks)
 }
 
 // AddIncoming stores a snapshot whose content is received from elsewhere.

@@ -3,10 +3,10 @@ package lvm_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/providertest"
@@ -175,15 +175,19 @@ func TestSnapshotContract(t *testing.T) {
 	})
 }
 
-// A snapshot of a thick volume would need its own space and time, so the error recommends a thin pool
-// instead.
-func TestNoThickSnapshots(t *testing.T) {
-	steps, err := lvm.New().PlanSnapshot(thickPool(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil,
-		vol("r_00000_s1", uuidB, 1), nil)
-	f, ok := apierror.As(err)
-	explained := ok && f.Code == v1.FailSnapshotsNotSupported && f.Correction != ""
-	if len(steps) > 0 || !explained {
-		t.Errorf("plan = %v, %v", steps, err)
+// TestThickSnapshot checks the size of a thick snapshot, and that one that does not fit is refused.
+func TestThickSnapshot(t *testing.T) {
+	const gib = 1 << 20
+	state := provider.PoolState{Space: provider.Space{FreeKiB: 30 * gib, GranularityKiB: 4096}}
+	for sourceKiB, want := range map[int64]string{
+		8192: "--size 8192k", 2 * gib: "--size 1048576k", 100 * gib: "--size 20971520k", 200 * gib: "enough space",
+	} {
+		source := &provider.ObservedDevice{Name: "r_00000", UUID: uuidA, SizeKiB: sourceKiB}
+		steps, err := lvm.New().PlanSnapshot(thickPool(), state, vol("r_00000", uuidA, 1), source,
+			vol("r_00000_s1", uuidB, 1), nil)
+		if got := fmt.Sprint(steps, err); !strings.Contains(got, want) {
+			t.Errorf("%d KiB: got %s, want %s", sourceKiB, got, want)
+		}
 	}
 }
 

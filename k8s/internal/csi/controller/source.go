@@ -116,17 +116,13 @@ func (s *Server) awaitRestore(ctx context.Context, id string) error {
 	tick := time.NewTicker(clonePollInterval)
 	defer tick.Stop()
 	for {
-		ops, err := s.cfg.Client.Operations.List(ctx, client.Filter("resources", id))
-		i := slices.IndexFunc(ops, func(op v1.Operation) bool { return op.Kind == "snapshot-restore" }) // the newest
-		switch {
-		case err != nil:
+		ops, err := s.cfg.Client.Operations.List(ctx, client.Filter("resources", id),
+			client.Filter("states", "running"))
+		if err != nil {
 			return rpcError(err, "cannot get the status of the restore of volume %s", id)
-		case i < 0 || ops[i].State == v1.OperationSucceeded:
-			return nil
-		case ops[i].State != v1.OperationRunning:
-			// This code causes the volume to be rolled back.
-			return status.Errorf(codes.ResourceExhausted, "the data of volume %s was not copied; "+
-				"'holdfast operation show %s' shows why", id, ops[i].ID)
+		}
+		if !slices.ContainsFunc(ops, func(op v1.Operation) bool { return op.Kind == "snapshot-restore" }) {
+			return s.checkRestored(ctx, id)
 		}
 		select {
 		case <-ctx.Done():
@@ -134,6 +130,18 @@ func (s *Server) awaitRestore(ctx context.Context, id string) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// checkRestored fails if the controller has deleted the replicas of a volume because its copy failed.
+func (s *Server) checkRestored(ctx context.Context, id string) error {
+	disks, err := s.listDiskful(ctx, id)
+	isKept := func(r v1.ResourceWithVolumes) bool { return !slices.Contains(r.Flags, "DELETE") }
+	if err != nil || slices.ContainsFunc(disks, isKept) {
+		return err
+	}
+	// This code causes the volume to be rolled back.
+	return status.Errorf(codes.ResourceExhausted,
+		"the data of volume %s was not copied; 'holdfast operation list --resources %s' shows why", id, id)
 }
 
 // sourceNodes selects the nodes that create their replica from the source. pools holds the storage pools that

@@ -13,6 +13,10 @@ import (
 
 // FinishCleanup ends a transfer whose partial data has been removed from its node and its remote.
 func FinishCleanup(tx *model.Tx, t *model.Transfer) {
+	if t.Kind == model.TransferMove {
+		backingup.CleanUpMove(tx, t)
+		return
+	}
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	ownsSnapshot := ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID
 	if ownsSnapshot && s.Deleting == nil {
@@ -180,8 +184,31 @@ func FailOrphaned(tx *model.Tx) {
 			backingup.Fail(tx, t, "its node '"+t.Node+"' was deleted or declared lost", false)
 		case !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil:
 			backingup.Fail(tx, t, "its snapshot was deleted", false)
+		case t.Kind == model.TransferMove && !hasPart(s, t.PreferredNode):
+			backingup.Fail(tx, t, "its snapshot is no longer on node '"+t.PreferredNode+"'", false)
 		case !hasRemote:
 			backingup.Fail(tx, t, "its remote was deleted", false)
 		}
+	}
+}
+
+func hasPart(s *model.SnapshotDefinition, node string) bool {
+	n, ok := s.OnNode(node)
+	return ok && isAvailable(n)
+}
+
+// AdvanceMove processes a node's report about the sender or the receiver of a move.
+func AdvanceMove(tx *model.Tx, t *model.Transfer, rep link.ShipReport) {
+	n, _ := tx.Nodes.Get(t.Node)
+	switch {
+	case t.From != nil && rep.Done:
+		backingup.FinishMove(tx, t)
+	case rep.Offer != nil && n != nil:
+		from := &model.Sender{Addresses: rep.Offer.Addresses, Port: rep.Offer.Port,
+			Fingerprint: rep.Offer.Fingerprint, Token: rep.Offer.Token}
+		if len(from.Addresses) == 0 {
+			from.Addresses = addressesOf(n)
+		}
+		backingup.StartReceiver(tx, t, rep, from)
 	}
 }

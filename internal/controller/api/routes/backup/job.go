@@ -5,6 +5,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -19,6 +20,12 @@ func BuildJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (lin
 	job.Remote.Ports = listenPorts(w)
 	if t.To != nil {
 		job.Kind = link.ShipOffer
+	}
+	if t.Kind == model.TransferMove {
+		if job.Kind, job.Volumes = link.ShipOffer, backingup.MoveVolumes(w, t); t.From != nil {
+			job.Kind = link.ShipDownload
+		}
+		return job, nil
 	}
 	if t.Kind == model.TransferVerify {
 		job.Kind = link.ShipVerify
@@ -91,7 +98,7 @@ func setBaseDevices(w *model.World, t *model.Transfer, volumes []link.ShipVolume
 // the data.
 func jobRemote(w *model.World, t *model.Transfer) (link.Remote, error) {
 	switch {
-	case t.To != nil:
+	case t.To != nil, t.Kind == model.TransferMove && t.From == nil:
 		return link.Remote{}, nil
 	case t.From != nil && t.From.Linstor != nil:
 		return link.Remote{}, nil // the node listens for the data; see BuildJob

@@ -172,7 +172,7 @@ func addDefinitions(m *backupmanifest.Manifest, w *model.World, definition strin
 		vd := backupmanifest.VolumeDefinition{
 			SnapshotProps: map[string]string{},
 			Props:         nonNil(v.Props),
-			SizeKiB:       v.SizeKiB,
+			SizeKiB:       max(v.SizeKiB, v.MinSizeKiB),
 		}
 		if v.Encrypted {
 			vd.Flags |= backupmanifest.FlagEncrypted

@@ -111,7 +111,7 @@ func previousBackupNode(w *model.World, t *model.Transfer, s *model.SnapshotDefi
 // node is not just a preference, because the other nodes have different data.
 func requiredNode(t *model.Transfer, s *model.SnapshotDefinition) string {
 	unreplicated := func(n model.SnapshotNode) bool { return !model.HasLayer(n.Stack, v1.LayerTypeDrbd) }
-	if slices.ContainsFunc(s.Nodes, unreplicated) {
+	if t.Kind == model.TransferMove || slices.ContainsFunc(s.Nodes, unreplicated) {
 		return t.PreferredNode
 	}
 	return ""

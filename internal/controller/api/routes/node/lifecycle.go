@@ -238,8 +238,9 @@ func evacuate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Fix("Use 'node restore %s' first, or 'node lost %s'.", n.Name, n.Name).Ref("Node", n.Name)
 	}
 	out := []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
-	warnRemainingSnapshots(tx, n.Name)
-	return append(out, maintenance.StartEvacuation(tx, n, targets, excluded)...), nil
+	out = append(out, maintenance.StartEvacuation(tx, n, targets, excluded)...)
+	evacuateSnapshots(tx, n.Name)
+	return out, nil
 }
 
 // evict evicts an offline node without waiting for automatic eviction.

@@ -6,21 +6,29 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// warnRemainingSnapshots warns about each snapshot on a node that is being evacuated, because snapshots are
-// not moved.
-func warnRemainingSnapshots(tx *model.Tx, node string) {
+// evacuateSnapshots makes the snapshots on a node follow their replicas, and warns about those that cannot.
+func evacuateSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
+		part, _ := s.OnNode(node)
+		if backingup.CanMove(tx.World, part) && hasDestination(tx.World, s) {
+			backingup.SetMoving(tx, s, node, true)
+			tx.Note(v1.ApiCallRc{RetCode: v1.MaskInfo, ObjRefs: snapshotRefs(s, node),
+				Message: fmt.Sprintf("Snapshot '%s' of resource '%s' will follow its replica.", s.Name, s.Definition),
+				Details: "The move starts when the new replica is up to date; see 'operation list'."})
+			continue
+		}
 		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
 			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' remains on node '%s'.", s.Name, s.Definition, node),
-			Cause:   "An evacuation does not move snapshots. Another node also has this snapshot.",
+			Cause:   "It has no replica to follow, or cannot be transferred. Another node also has this snapshot.",
 			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition,
 				s.Name, node)}
 		if isOnlyOn(tx.World, s, node) {
-			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
+			rc.Cause = "It has no replica to follow, or cannot be transferred, and no other node has its data."
 			options := "--snapshot " + s.Name
 			if replica.UnreplicatedSnapshotNodes(s) != nil {
 				options += " --node " + node
@@ -31,6 +39,15 @@ func warnRemainingSnapshots(tx *model.Tx, node string) {
 		}
 		tx.Note(rc)
 	}
+}
+
+// hasDestination reports whether a resource has, or is getting, a replica on a node without the snapshot.
+func hasDestination(w *model.World, s *model.SnapshotDefinition) bool {
+	return slices.ContainsFunc(replica.Replicas(w, s.Definition), func(r *model.Resource) bool {
+		_, hasSnapshot := s.OnNode(r.Node)
+		hasDisk := r.Diskless == model.Diskful || replica.IsAddingDisk(r)
+		return hasDisk && !hasSnapshot && !replica.IsNodeVacating(w, r.Node)
+	})
 }
 
 // warnLostSnapshots warns about each snapshot whose last replica is on a node that is declared lost.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -81,17 +82,17 @@ func cloneDefinition(
 // defaultStack returns the layers of a clone whose request has no layer list. Another resource group decides
 // them, but only an explicit layer list can remove encryption.
 func defaultStack(w *model.World, source *model.Definition, group string) []v1.LayerType {
+	stack := source.Stack
 	g, ok := w.Groups.Get(group)
-	if !ok || model.Key(group) == model.Key(source.Group) || len(g.Filter.LayerStack) == 0 {
-		return source.Stack
-	}
-	var stack []v1.LayerType
-	for _, l := range g.Filter.LayerStack {
-		stack = append(stack, v1.LayerType(strings.ToUpper(l)))
+	if ok && model.Key(group) != model.Key(source.Group) && len(g.Filter.LayerStack) > 0 {
+		stack = nil
+		for _, l := range g.Filter.LayerStack {
+			stack = append(stack, v1.LayerType(strings.ToUpper(l)))
+		}
 	}
 	for r := range w.Resources.Under(source.Name) {
-		if model.HasLayer(r.Stack, v1.LayerTypeLuks) && !model.HasLayer(stack, v1.LayerTypeLuks) {
-			return source.Stack
+		if volumekey.IsEncrypted(r) && !model.HasLayer(stack, v1.LayerTypeLuks) {
+			return r.Stack
 		}
 	}
 	return stack

@@ -171,7 +171,12 @@ func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string)
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
 		}
 	}
-	if t := snapshotting.TransferUsing(w, s); t != nil {
+	if t := snapshotting.TransferUsing(w, s); t != nil && t.Kind == model.TransferMove {
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("it is being moved off node '%s'", t.PreferredNode).
+			Fix("Wait for that, or run 'operation cancel %s'.", t.Operation).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	} else if t != nil {
 		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 			Because("a %s with remote '%s' needs it", routes.TransferKindName(t.Kind), t.Remote).
 			Fix("Repeat the command when 'backup list %s' shows that it has finished, "+

@@ -221,6 +221,7 @@ func describeTransfer(t *model.Transfer) string {
 		model.TransferVerify:      "verification",
 		model.TransferRestoreTest: "restore test",
 		model.TransferDelete:      "deletion",
+		model.TransferMove:        "snapshot move",
 	}[t.Kind]
 	if t.Phase == model.TransferQueued || t.Phase == model.TransferPreparing {
 		return operation + ", queued"
