@@ -43,6 +43,18 @@ type NodeStatus struct {
 	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
 	// file or external file.
 	TargetProblems, FileProblems map[string]string
+	Targets                      TargetStatus
+}
+
+// TargetStatus is the result of the last request that sent a node the files of the gateway targets.
+type TargetStatus struct {
+	// Connection identifies the connection over which the request was sent.
+	Connection string
+	// Fingerprints identifies the files that were sent, by path. It is empty if Error says why the request failed.
+	Fingerprints map[string]string `json:"-"`
+	Error        string
+	// LocalServices is that of link.ServicesResponse.
+	LocalServices map[string]string
 }
 
 // HostInfo is a satellite's description of its host.

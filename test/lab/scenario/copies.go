@@ -14,7 +14,7 @@ const (
 	dirtyPools = `
 lvcreate -qq -L 300M -n old fastvg; lvcreate -qq -V 300M -T vg/pool -n old
 for d in /dev/{fastvg,vg}/old; do
-	tr '\0' x </dev/zero | dd of=$d bs=1M count=300 iflag=fullblock oflag=direct status=none
+	head -c 300M /dev/zero | tr '\0' x | dd of=$d bs=1M iflag=fullblock oflag=direct status=none
 done
 lvremove -qq -y fastvg/old vg/old; mkdir /srv/files`
 	// sparseImage creates an image as large as a device, with data that is not aligned to chunks, and at its end.

@@ -117,10 +117,11 @@ holdfast storage-pool create lvmthin $HOSTNAME data vg/pool`)
 		">/dev/null\n"+writeRandomData+sumData)
 	token := lastLine(g.run(ctx, target, "from-primary"))
 	// Without a terminal, the command cannot prompt for the token.
-	script := strings.Replace(g.script("remote create linstor"), "--token", "--token "+token, 1)
-	refusal := mustShell(ctx, t, source, "bash -ec '"+script+"' 2>&1 && exit 1; true")
-	t.Log(refusal)
-	t.Log(mustShell(ctx, t, source, strings.Replace(script, "--token", confirmation.FindString(refusal)+" --token", 1)))
+	warning := mustShell(ctx, t, source,
+		strings.Replace(g.script("remote create linstor"), "--token", "--token "+token, 1))
+	mustShell(ctx, t, source,
+		strings.Replace(g.script("FINGERPRINT"), "--fingerprint FINGERPRINT", confirmation.FindString(warning), 1))
+	g.run(ctx, source, "ship dr")
 	cluster{lab: l}.await(ctx, t, "the data in the other cluster", func() (bool, string) {
 		got := mustShell(ctx, t, target, sumData+" || true")
 		return strings.HasPrefix(got, want), got

@@ -92,7 +92,7 @@ func (c cluster) migrateManually(ctx context.Context, t *testing.T, g guide) {
 	n := c.lab.Node(1)
 	mustShell(ctx, t, n, "systemctl disable --now holdfast-controller")
 	g.run(ctx, n, "import-db")
-	mustShell(ctx, t, n, "rm -r /var/lib/linstor/holdfast.db*")
+	mustShell(ctx, t, n, "rm -r /var/lib/holdfast")
 	g.run(ctx, n, "db import")
 	mustShell(ctx, t, n, "systemctl enable --now holdfast-controller")
 	c.awaitOnline(ctx, t)

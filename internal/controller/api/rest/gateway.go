@@ -11,6 +11,8 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -20,17 +22,11 @@ const gatewayPath = "/api/v2"
 
 // Targets is the part of the gateway target reconciler that the server uses.
 type Targets interface {
-	// Settle waits until a target has reached its desired state. The error describes what prevents that.
-	Settle(ctx context.Context, kind model.TargetKind, id string) error
 	// Check asks the nodes whether a change to a target can be applied. next is the state that includes the
 	// change.
 	Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error
 	// Health reports which kinds of targets each node can serve.
 	Health(ctx context.Context) []v1.GatewayHealth
-	// Discard deletes a new target that failed to start.
-	Discard(ctx context.Context, kind model.TargetKind, id string) error
-	// Problems returns, for each node, the reason why it does not serve a target.
-	Problems(t *model.Target) map[string]string
 }
 
 // registerGatewayRoutes registers the LINSTOR Gateway API, which has its own response and error formats.
@@ -79,8 +75,9 @@ func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.R
 // addTargetProblems adds the problems that nodes report for a target. The status is a pointer that is shared
 // with the response body, so target may be a shallow copy.
 func (s *Server) addTargetProblems(kind model.TargetKind, target *v1.GatewayTarget) {
-	if t, ok := s.cfg.Engine.World().Targets.Get(string(kind), idOf(target)); ok {
-		target.Status.Problems = s.cfg.Targets.Problems(t)
+	w := s.cfg.Engine.World()
+	if t, ok := w.Targets.Get(string(kind), idOf(target)); ok {
+		target.Status.Problems = exporting.Problems(w, t)
 	}
 }
 
@@ -130,25 +127,17 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.
 	if creates {
 		status = http.StatusBadRequest
 	}
-	rcs, created, err := s.commitTarget(r, rt, req, id)
+	change, err := s.commitTarget(r, rt, req, id)
 	if err != nil {
 		s.failTarget(w, r, err, status)
 		return
 	}
-	if err = firstError(rcs); err == nil {
-		err = s.cfg.Targets.Settle(ctx, kindOf(rt), id)
+	if err = firstError(change.rcs); err == nil {
+		err = s.awaitTarget(ctx, change)
 	}
 	if err != nil {
-		if creates && created {
-			// Delete the failed target even if the client has disconnected.
-			undoCtx, cancelUndo := context.WithTimeout(context.WithoutCancel(r.Context()), undoTimeout)
-			defer cancelUndo()
-			if discardErr := s.cfg.Targets.Discard(undoCtx, kindOf(rt), id); discardErr == nil {
-				_ = s.cfg.Targets.Settle(undoCtx, kindOf(rt), id) // deletion continues in the background
-			}
-			if f, ok := apierror.As(err); ok {
-				f.Correction = "Fix the cause and repeat the command; the new target was removed."
-			}
+		if creates && change.created {
+			err = s.discardTarget(r, change, err)
 		}
 		s.failTarget(w, r, err, status)
 		return
@@ -156,19 +145,83 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.
 	s.respondTarget(w, rt, req, id)
 }
 
-// commitTarget commits a change and reports whether the target did not exist before that change.
-func (s *Server) commitTarget(
-	r *http.Request, rt routes.Route, req *routes.Request, id string,
-) (rcs []v1.ApiCallRc, created bool, err error) {
-	var missing atomic.Bool
+// targetChange is a committed change to a target.
+type targetChange struct {
+	kind, id string
+	// operation is empty if the target does not exist.
+	operation string
+	// created is set if the target did not exist before.
+	created bool
+	rcs     []v1.ApiCallRc
+}
+
+// commitTarget commits a change together with its operation.
+func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Request, id string) (targetChange, error) {
+	var committed atomic.Pointer[targetChange] // the engine runs the transaction in another goroutine
 	write, kind := rt.Write, string(kindOf(rt))
 	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
-		_, exists := tx.Targets.Get(kind, id)
-		missing.Store(!exists)
-		return write(tx, req)
+		_, existed := tx.Targets.Get(kind, id)
+		c := targetChange{kind: kind, id: id, created: !existed}
+		rcs, err := write(tx, req)
+		if t, exists := tx.Targets.Get(kind, id); exists && err == nil {
+			c.operation = exporting.Start(tx, t)
+		}
+		committed.Store(&c)
+		return rcs, err
 	}
-	rcs, err = s.commit(r, rt, req)
-	return rcs, missing.Load(), err
+	rcs, err := s.commit(r, rt, req)
+	if err != nil {
+		return targetChange{}, err
+	}
+	c := *committed.Load()
+	c.rcs = rcs
+	return c, nil
+}
+
+// awaitTarget waits for the operation of a change. If a later change supersedes it, the state that this change
+// leads to is awaited instead.
+func (s *Server) awaitTarget(ctx context.Context, c targetChange) (err error) {
+	timeout := s.cfg.Engine.Await(ctx, func(w *model.World) bool {
+		op, ok := w.Operations.Get(c.operation)
+		if ok && op.Canceled {
+			t, exists := w.Targets.Get(c.kind, c.id)
+			return !exists || exporting.IsSettled(w, t)
+		}
+		if ok && !op.Running() {
+			err = workflow.ErrorOf(op)
+		}
+		return !ok || !op.Running()
+	})
+	w := s.cfg.Engine.World()
+	if t, exists := w.Targets.Get(c.kind, c.id); exists && timeout != nil {
+		err = exporting.StateError(w, t, "the operation timed out")
+	}
+	if f, ok := apierror.As(err); ok {
+		return f.WithStatus(http.StatusInternalServerError)
+	}
+	return err
+}
+
+// discardTarget deletes a new target that has failed with cause, even if the client has disconnected. It returns
+// the error for the client.
+func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), undoTimeout)
+	defer cancel()
+	_, err := s.cfg.Engine.Do(ctx, actor(r), func(tx *model.Tx) error {
+		if t, ok := tx.Targets.Get(c.kind, c.id); ok {
+			exporting.Discard(tx, t, c.operation, cause)
+		}
+		return nil
+	})
+	if err != nil {
+		return cause
+	}
+	// After a timeout, the deletion continues in the background.
+	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !exists(w.Targets.Get(c.kind, c.id)) })
+	if f, ok := apierror.As(cause); ok {
+		f.Correction = "Fix the cause and repeat the command; the new target was removed."
+	}
+	return cause
 }
 
 // checkTarget has the nodes validate a change before it is committed.

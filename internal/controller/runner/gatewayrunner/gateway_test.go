@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -286,4 +287,34 @@ func TestTargetIsProtected(t *testing.T) {
 			t.Errorf("status of the unserved target = %+v", got)
 		}
 	})
+}
+
+// TestOperationSurvivesAControllerRestart restarts the controller at several points of a target's creation. A
+// target that was stored must end up served or removed, and its operation must say which.
+func TestOperationSurvivesAControllerRestart(t *testing.T) {
+	for _, delay := range []time.Duration{0, 600 * time.Millisecond, 1200 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newGatewayCluster(t)
+			defer c.Close()
+			go c.callGateway("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.99/24"],
+				"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`)
+			clustertest.Await(t, "the target to be stored", func() bool { return c.World().Targets.Len() > 0 })
+			time.Sleep(delay) // simulated time
+			c.StopController()
+			c.StartController()
+			time.Sleep(3 * time.Minute) // simulated time
+			ops := cluster.Get[[]v1.Operation](c.Cluster, "/v1/operations")
+			status, target, _ := c.callGateway("GET", "iscsi/"+diskTarget, "")
+			want := v1.OperationFailed
+			if status == http.StatusOK && target.Status.Service == "Started" {
+				want = v1.OperationSucceeded
+			} else if status != http.StatusNotFound || c.World().Definitions.Len() > 0 {
+				t.Errorf("restart after %s: the target is neither served nor removed: %+v", delay, target)
+			}
+			creation := ops[len(ops)-1]
+			if creation.State != want || creation.Subject != "iscsi "+diskTarget {
+				t.Errorf("restart after %s: operations = %+v", delay, ops)
+			}
+		})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/formatting"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/handover"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
@@ -40,6 +41,7 @@ var workflows = sync.OnceValue(func() []workflow.Workflow {
 		backingup.Workflow(),
 		repair.Workflow(),
 		handover.Workflow(),
+		exporting.Workflow(),
 	}
 })
 

@@ -70,6 +70,10 @@ func scenarios() []scenario {
 		d.Volumes[0].Resize = &model.Resize{FromKiB: 1024, Step: link.GrowZeroing}
 	}
 	return []scenario{
+		{dir: "exporting", wantMissing: "its resource",
+			change: func(tx *model.Tx, d *model.Definition, _, _ *model.Resource) {
+				tx.PutTarget(&model.Target{Kind: model.TargetNFS, ID: "r", Definition: d.Name, Deleting: &tx.Now})
+			}},
 		{
 			dir:            "joining",
 			wantMissing:    "the replica is waiting for node 'b'",

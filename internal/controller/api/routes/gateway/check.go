@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -114,7 +115,7 @@ func checkPortIDs(w *model.World, t *model.Target) error {
 			if o.ID != t.ID && slices.Contains(gatewayconf.PortIDs(o.Target), id) {
 				return invalidFieldError("nqn",
 					fmt.Sprintf("it results in the NVMe port ID %s, which the %s already uses",
-						id, DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
+						id, exporting.DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
 			}
 		}
 	}
@@ -214,7 +215,7 @@ func checkServiceAddress(w *model.World, t *model.Target, field, text string) (s
 		for _, a := range o.Addresses {
 			if other, err := netip.ParsePrefix(a); err == nil && other.Addr() == prefix.Addr() {
 				return "", invalidFieldError(field, fmt.Sprintf("%s belongs to the %s",
-					prefix.Addr(), DisplayName(o.Kind, o.ID)), "Use a separate address for each target.")
+					prefix.Addr(), exporting.DisplayName(o.Kind, o.ID)), "Use a separate address for each target.")
 			}
 		}
 	}
@@ -274,7 +275,7 @@ func setNFSServer(w *model.World, t *model.Target, requested string) error {
 			o.Implementation != gatewayconf.Ganesha {
 			return invalidFieldError("implementation",
 				"the kernel NFS server does not allow a second NFS target, and the "+
-					DisplayName(o.Kind, o.ID)+" exists",
+					exporting.DisplayName(o.Kind, o.ID)+" exists",
 				"Use the implementation ganesha for all NFS targets, or add a volume and an address to '%s'.", o.ID)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -69,7 +70,7 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 			return nil, err
 		}
 	}
-	out := []v1.ApiCallRc{apicall.Created(DisplayName(p.kind, id), t.UUID, "RscDfn", resource)}
+	out := []v1.ApiCallRc{apicall.Created(exporting.DisplayName(p.kind, id), t.UUID, "RscDfn", resource)}
 	placed, err := placement.Autoplace(tx, &r.Placements, resource, nil, nil)
 	if err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.Gatewa
 // checkUnused rejects a target ID that is already in use.
 func (p protocol) checkUnused(w *model.World, id string) error {
 	if t, err := Find(w, p.kind, id); err == nil {
-		f := apicall.AlreadyExists(v1.FailExistsResourceDefinition, DisplayName(p.kind, id))
+		f := apicall.AlreadyExists(v1.FailExistsResourceDefinition, exporting.DisplayName(p.kind, id))
 		if t.Deleting != nil {
 			return f.Because("it is still being deleted").Fix("Wait until the deletion has finished.")
 		}
@@ -261,7 +262,7 @@ func (p protocol) removeVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc,
 	}
 	return p.change(tx, r, func(t *model.Target) error {
 		if !t.Stopped {
-			return apierror.New(v1.FailInUse, "Volume %d of the %s is in use.", n, DisplayName(p.kind, t.ID)).
+			return apierror.New(v1.FailInUse, "Volume %d of the %s is in use.", n, exporting.DisplayName(p.kind, t.ID)).
 				Because("the target is started").Fix("Stop the target first, and start it again afterwards.")
 		}
 		t.Volumes = slices.DeleteFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })

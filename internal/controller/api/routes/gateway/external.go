@@ -6,6 +6,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -27,7 +28,7 @@ func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.Externa
 			return t, nil
 		}
 	}
-	return gatewayconf.ExternalTarget{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, DisplayName(kind, id))
+	return gatewayconf.ExternalTarget{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, exporting.DisplayName(kind, id))
 }
 
 func renderExternal(w *model.World, t gatewayconf.ExternalTarget) v1.GatewayTarget {
@@ -49,7 +50,7 @@ func (p protocol) findOrAdopt(tx *model.Tx, r *routes.Request) (*model.Target, e
 		return nil, err
 	}
 	if t.Err != nil {
-		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.", DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.", exporting.DisplayName(p.kind, t.ID)).
 			Because("%v", t.Err).
 			Fix("Nothing was changed. Use 'file modify %s' to correct the file or to continue managing it manually.",
 				gatewayconf.Path(t.Target))
@@ -69,9 +70,9 @@ func (p protocol) revert(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		return nil, err
 	}
 	if t.Deleting != nil || slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready }) {
-		return nil, apierror.New(v1.FailInUse, "Cannot revert the %s now.", DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailInUse, "Cannot revert the %s now.", exporting.DisplayName(p.kind, t.ID)).
 			Because("its volumes are being created or deleted").Fix("Repeat the command when that has finished.")
 	}
 	gatewayconf.Revert(tx, t)
-	return []v1.ApiCallRc{apicall.Modified(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+	return []v1.ApiCallRc{apicall.Modified(exporting.DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -22,7 +23,7 @@ func CheckChange(tx *model.Tx) error {
 		}
 		if setting := unsafeSetting(tx.World, t); setting != "" && setting != unsafeSetting(tx.Base(), t) {
 			return apierror.New(v1.FailInvalidRequest, "Two nodes could serve the %s at the same time.",
-				DisplayName(t.Kind, t.ID)).
+				exporting.DisplayName(t.Kind, t.ID)).
 				Because("resource '%s' would have %s", t.Definition, setting).
 				Fix("Keep targets in a resource group with DRBD, quorum and a single Primary.").
 				Ref("RscDfn", t.Definition)
@@ -31,7 +32,7 @@ func CheckChange(tx *model.Tx) error {
 			if isVolumeDeleting(tx.World, t, v.Number) && !isVolumeDeleting(tx.Base(), t, v.Number) {
 				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a gateway target.",
 					v.Number, t.Definition).
-					Because("the %s cannot start without it", DisplayName(t.Kind, t.ID)).
+					Because("the %s cannot start without it", exporting.DisplayName(t.Kind, t.ID)).
 					Fix("Delete the volume with the 'delete-volume' subcommand of 'holdfast gateway'.").
 					Ref("RscDfn", t.Definition)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -80,11 +81,6 @@ type protocol struct{ kind model.TargetKind }
 
 func protocolOf(kind model.TargetKind) protocol { return protocol{kind} }
 
-// DisplayName returns the name of a target for use in messages.
-func DisplayName(kind model.TargetKind, id string) string {
-	return string(kind) + " target '" + id + "'"
-}
-
 func (p protocol) list(w *model.World, _ *routes.Request) (any, error) {
 	out := []v1.GatewayTarget{}
 	for _, t := range allTargets(w) {
@@ -115,7 +111,7 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 		}
 	}
 	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
-		"volume "+r.Param("volume")+" of "+DisplayName(p.kind, t.ID))
+		"volume "+r.Param("volume")+" of "+exporting.DisplayName(p.kind, t.ID))
 }
 
 // change applies f to a copy of a target and stores the result. It rejects a target that is being deleted.
@@ -125,7 +121,7 @@ func (p protocol) change(tx *model.Tx, r *routes.Request, f func(*model.Target) 
 		return nil, err
 	}
 	if t.Deleting != nil {
-		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", exporting.DisplayName(p.kind, t.ID)).
 			Because("a deletion cannot be canceled").
 			Fix("Wait until the deletion has finished, and create a new target.")
 	}
@@ -135,7 +131,7 @@ func (p protocol) change(tx *model.Tx, r *routes.Request, f func(*model.Target) 
 		return nil, err
 	}
 	tx.PutTarget(&next)
-	return []v1.ApiCallRc{apicall.Modified(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+	return []v1.ApiCallRc{apicall.Modified(exporting.DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }
 
 func (p protocol) start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -150,27 +146,18 @@ func (p protocol) stop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	t, err := p.findOrAdopt(tx, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
-		return []v1.ApiCallRc{apicall.NothingToDelete(DisplayName(p.kind, r.Param("target")))}, nil
+		return []v1.ApiCallRc{apicall.NothingToDelete(exporting.DisplayName(p.kind, r.Param("target")))}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	for s := range tx.Snapshots.Under(t.Definition) {
-		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.", DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.", exporting.DisplayName(p.kind, t.ID)).
 			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
 			t.Definition).Ref("Snapshot", s.Name)
 	}
-	MarkDeleting(tx, t)
-	return []v1.ApiCallRc{apicall.Deleted(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
-}
-
-// MarkDeleting marks a target for deletion.
-func MarkDeleting(tx *model.Tx, t *model.Target) {
-	next, now := *t, tx.Now
-	if next.Deleting == nil {
-		next.Deleting = &now
-	}
-	tx.PutTarget(&next)
+	exporting.MarkDeleting(tx, t)
+	return []v1.ApiCallRc{apicall.Deleted(exporting.DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }
 
 // FinishDelete deletes the resource of a target that is no longer served, and then the target itself.

@@ -1,0 +1,113 @@
+// Package exporting is the workflow that brings a gateway target to its desired state: served by a node, stopped
+// on all nodes, or deleted. It decides what the nodes' responses mean; package gatewayrunner sends the requests.
+package exporting
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const (
+	kindName = "gateway"
+	// The arguments of an operation identify its target.
+	argKind, argID = "kind", "id"
+	// The nodes' responses do not wake an operation. It checks them every fastInterval while a request is
+	// likely to wait for it, and every slowInterval after fastPeriod.
+	fastInterval = 100 * time.Millisecond
+	slowInterval = 5 * time.Second
+	fastPeriod   = 3 * time.Minute
+)
+
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{
+		Name:  "serve gateway targets",
+		Waits: waits,
+		Kinds: []workflow.Kind{{Name: kindName, Step: step, Undo: func(*model.Tx, *model.Operation) {}, Phase: phase}},
+	}
+}
+
+func waits(w *model.World, d *model.Definition) []workflow.Wait {
+	for t := range w.Targets.All {
+		if t.Deleting != nil && t.Definition == d.Name && d.Deleting == nil {
+			return []workflow.Wait{{Object: DisplayName(t.Kind, t.ID), Desired: "deleted",
+				Missing: "the deletion of its resource", Reason: "the nodes must stop its services first"}}
+		}
+	}
+	return nil
+}
+
+// Start starts the operation for a change to a target, and returns its ID. It supersedes the target's earlier
+// operation.
+func Start(tx *model.Tx, t *model.Target) string {
+	for _, op := range slices.Collect(tx.Operations.All) {
+		if op.Running() && op.Kind == kindName && op.Resources[0] == t.Definition {
+			workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
+			workflow.End(tx, op.ID, nil)
+		}
+	}
+	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
+		Subject: string(t.Kind) + " " + t.ID, Args: map[string]string{argKind: string(t.Kind), argID: t.ID},
+		// The request reports a failure, and the alert "service" covers a target that is not served.
+		Background: true, NoAlert: true}
+	workflow.Start(tx, op)
+	return op.ID
+}
+
+func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
+	t, exists := tx.Targets.Get(op.Args[argKind], op.Args[argID])
+	switch {
+	case !exists || IsSettled(tx.World, t):
+		workflow.End(tx, op.ID, nil)
+		return 0, nil
+	case t.ShouldRun() && isRejectedByAll(tx.World, t):
+		return 0, StateError(tx.World, t, "no node can serve it")
+	case tx.Now.Sub(op.Started) > fastPeriod:
+		return slowInterval, nil
+	}
+	return fastInterval, nil
+}
+
+func phase(w *model.World, op *model.Operation) string {
+	t, exists := w.Targets.Get(op.Args[argKind], op.Args[argID])
+	if !exists {
+		return ""
+	}
+	return StateError(w, t, "waiting for the nodes").Cause
+}
+
+// StateError returns the error for a target that is not in its desired state. It adds the nodes' problems to cause.
+func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
+	state := "is not being served"
+	switch {
+	case t.Deleting != nil:
+		state = "has not been deleted yet"
+	case t.Stopped:
+		state = "has not stopped yet"
+	}
+	if activeNode := ActiveNode(w, t); activeNode != "" && !t.ShouldRun() {
+		cause += "; node '" + activeNode +
+			"' still uses its resource; the satellite log on that node shows which service does not stop"
+	}
+	problems := Problems(w, t)
+	for _, n := range slices.Sorted(maps.Keys(problems)) {
+		cause += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
+	}
+	return apierror.New(v1.FailUnknownError, "The %s %s.", DisplayName(t.Kind, t.ID), state).Because("%s", cause).
+		Fix("Fix the problem; the nodes keep retrying.")
+}
+
+// Discard deletes a new target that has failed to start, together with its resource. It fails the operation
+// that created the target. Only the waiting request may decide this: later, clients may have written to it.
+func Discard(tx *model.Tx, t *model.Target, operation string, cause error) {
+	workflow.End(tx, operation, cause)
+	MarkDeleting(tx, t)
+	Start(tx, t)
+}
