@@ -27,6 +27,8 @@ const (
 	DoctorDisklessMismatch = "diskless-mismatch"
 	// DoctorResync means that DRBD is resynchronizing a disk.
 	DoctorResync = "resync"
+	// DoctorCopying means that the resource is down because its data is still being copied from a snapshot.
+	DoctorCopying = "copying"
 	// DoctorNoReplica means that the resource has no diskful replica.
 	DoctorNoReplica = "no-replica"
 	// DoctorUnreplicated means that the resource has disks on several nodes without replication between them.

@@ -46,6 +46,8 @@ type hostNode struct {
 
 func (n *hostNode) pool() string { return filepath.Join(n.dir, "mnt", "pool") }
 
+func (n *hostNode) copyPool() string { return filepath.Join(n.dir, "mnt", "copies") }
+
 // startHost starts a cluster. The *.log files in the returned directory are kept if the test fails.
 func startHost(t *testing.T, binaries, store string) (bed Testbed, logs string) {
 	tools.Need(t, "losetup", "mkfs.ext4", "mkfs.xfs", "fallocate", "etcd")
@@ -157,7 +159,7 @@ func (h *host) startBucket() {
 // that a failed run has left in it.
 const (
 	mountPool = `mkdir -p $1/mnt; truncate -s 1G $1/disk; mkfs.$2 -q $1/disk; mount -o loop $1/disk $1/mnt; ` +
-		`mkdir $1/mnt/pool`
+		`mkdir $1/mnt/pool $1/mnt/copies`
 
 	unmountPool = `losetup --list --noheadings --output NAME,BACK-FILE | while read -r device file _; do
 	case $file in $1/mnt/*) losetup --detach $device ;; esac
@@ -187,12 +189,13 @@ func (h *host) startNode(name string, index int, fileSystem string) {
 		return err
 	})
 	h.check(errorOf(h.cli(h.t.Context(), "", "storage-pool", "create", "filethin", name, Pool, n.pool())))
+	h.check(errorOf(h.cli(h.t.Context(), "", "storage-pool", "create", "filethin", name, CopyPool, n.copyPool())))
 }
 
 func (h *host) leftovers(ctx context.Context) ([]string, error) {
 	roots := []string{h.dir + "/s3/backups"}
 	for _, n := range h.nodes {
-		roots = append(roots, n.pool())
+		roots = append(roots, n.pool(), n.copyPool())
 	}
 	var out []string
 	for _, root := range roots {
@@ -208,7 +211,7 @@ func (h *host) leftovers(ctx context.Context) ([]string, error) {
 	}
 	loops, err := shell(ctx, "losetup --list --noheadings --output BACK-FILE", nil)
 	for line := range strings.Lines(string(loops)) {
-		if strings.HasPrefix(line, h.dir) && strings.Contains(line, "/mnt/pool/") {
+		if strings.HasPrefix(line, h.dir) && strings.Contains(line, "/mnt/") {
 			out = append(out, "loop device of "+line)
 		}
 	}

@@ -185,6 +185,40 @@ func (w *worker) clone(ctx context.Context, res *resource) error {
 	return w.adopt(ctx, res, clone)
 }
 
+// copy clones a resource into another pool, which needs a block copy. The clone is not kept, because the other
+// operations expect a single pool.
+func (w *worker) copy(ctx context.Context, res *resource) error {
+	clone, err := w.derive(ctx, "copy", res.name, w.template(res), exactly(res.data),
+		func(ctx context.Context, to *resource, wait client.Option) error {
+			req := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(to.disks), Node: res.home,
+				StoragePool: CopyPool}
+			if _, err := w.API.ResourceDefinitions.Clone(ctx, res.name, req, wait); err != nil {
+				return err
+			}
+			return w.awaitClone(context.WithoutCancel(ctx), to.name)
+		})
+	if err != nil || clone == nil {
+		return err
+	}
+	return cmp.Or(w.verify(ctx, res, exactly(res.data)), w.destroy(ctx, clone))
+}
+
+// awaitClone waits for the result of the operation that creates a clone.
+func (w *worker) awaitClone(ctx context.Context, name string) error {
+	var failure error
+	err := w.await(ctx, "the copy to "+name, func(ctx context.Context) error {
+		ops, err := w.API.Operations.List(ctx, client.Filter("resources", name))
+		if err != nil || len(ops) == 0 || ops[0].State == v1.OperationRunning {
+			return cmp.Or(err, fmt.Errorf("its operations are %+v", ops))
+		}
+		if ops[0].State != v1.OperationSucceeded {
+			failure = fmt.Errorf("%w: %+v", errShownAsFailed, ops[0].Problem)
+		}
+		return nil
+	})
+	return cmp.Or(err, failure)
+}
+
 func (w *worker) rollBack(ctx context.Context, res *resource) error {
 	// Once per round, a rollback loses a node while others could continue without it.
 	interrupt := res.disks > 1 && w.faults.interrupted.CompareAndSwap(false, true)

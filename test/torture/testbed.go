@@ -11,6 +11,8 @@ import (
 const (
 	// Pool is a storage pool with snapshots that exists on every node.
 	Pool = "pool"
+	// CopyPool is a second storage pool on every node, to which clones are copied.
+	CopyPool = "copies"
 	// Remote is an S3 remote with an empty bucket.
 	Remote = "bucket"
 )

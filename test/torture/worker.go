@@ -34,7 +34,8 @@ type operation func(*worker, context.Context, *resource) error
 
 func operations() []operation {
 	return []operation{
-		(*worker).replace, (*worker).resize, (*worker).apply, (*worker).clone, (*worker).restore,
+		(*worker).replace, (*worker).resize, (*worker).apply, (*worker).clone, (*worker).copy,
+		(*worker).restore,
 		(*worker).snapshot, (*worker).snapshot, (*worker).rollBack, (*worker).rollBack,
 		(*worker).backUp, (*worker).backUp,
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -74,6 +75,13 @@ func AwaitCopy(ctx context.Context, c *cli.Call, messages []v1.ApiCallRc) (isCop
 	if !isCopy || id == "" || c.Globals.DryRun {
 		return false, nil
 	}
+	if !c.Globals.MachineReadable {
+		return true, await(ctx, c, id)
+	}
+	// The reply has been printed, and a second JSON document would make the output invalid.
+	out := c.Env.Out
+	c.Env.Out = io.Discard
+	defer func() { c.Env.Out = out }()
 	return true, await(ctx, c, id)
 }
 

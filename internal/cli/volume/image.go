@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -72,29 +73,56 @@ func copyImage(ctx context.Context, c *cli.Call, verb string) error {
 // deviceOn returns the device of the requested volume on a node, provided that it is not in use anywhere.
 func deviceOn(ctx context.Context, c *cli.Call, api *client.Client, node string) (string, error) {
 	name, number := c.Args.Str("resource_name"), int32(c.Args.Int("volume_number"))
-	replicas, err := api.Resources.View(ctx, client.Filter("resources", name))
+	replicas, err := unusedReplicas(ctx, c, api, name)
 	if err != nil {
 		return "", err
 	}
 	device := ""
 	for _, r := range replicas {
-		if !cli.SameName(r.Name, name) {
-			continue // the filter is a pattern
-		}
-		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
-			return "", cli.Exitf(cli.ExitAPI, "Error: Resource '%s' is in use on node '%s'. Stop the application "+
-				"that uses it. To export it while it is in use, export a clone.", name, r.NodeName)
-		}
 		i := slices.IndexFunc(r.Volumes, func(v v1.Volume) bool { return v.VolumeNumber == number })
-		if i >= 0 && cli.SameName(r.NodeName, node) {
-			device = r.Volumes[i].DevicePath
+		if i < 0 || !cli.SameName(r.NodeName, node) {
+			continue
+		}
+		if device = r.Volumes[i].DevicePath; device == "" {
+			return "", cli.Exitf(cli.ExitAPI, "Error: The device is not ready. '%s explain resource %s' shows why.",
+				c.Prog(), name)
 		}
 	}
 	if device == "" {
-		return "", cli.Exitf(cli.ExitAPI, "Error: Resource '%[2]s' has no usable device on this host. Run the command "+
+		return "", cli.Exitf(cli.ExitAPI, "Error: Resource '%[2]s' has no replica on this host. Run the command "+
 			"on one of its nodes, or first run '%[1]s resource make-available %[3]s %[2]s'.", c.Prog(), name, node)
 	}
 	return device, nil
+}
+
+// The controller learns with a delay that a device has been closed, for example by the previous command.
+const (
+	closeTimeout = 5 * time.Second
+	closePoll    = 200 * time.Millisecond
+)
+
+// unusedReplicas returns the replicas of a resource once none of them is in use.
+func unusedReplicas(
+	ctx context.Context, c *cli.Call, api *client.Client, name string,
+) ([]v1.ResourceWithVolumes, error) {
+	for waited := time.Duration(0); ; waited += closePoll {
+		replicas, err := api.Resources.View(ctx, client.Filter("resources", name))
+		// The filter is a pattern.
+		replicas = slices.DeleteFunc(replicas, func(r v1.ResourceWithVolumes) bool {
+			return !cli.SameName(r.Name, name)
+		})
+		i := slices.IndexFunc(replicas, func(r v1.ResourceWithVolumes) bool {
+			return r.State != nil && r.State.InUse != nil && *r.State.InUse
+		})
+		if err != nil || i < 0 {
+			return replicas, err
+		}
+		if waited >= closeTimeout {
+			return nil, cli.Exitf(cli.ExitAPI, "Error: Resource '%s' is in use on node '%s'. Stop the application "+
+				"that uses it. To export it while it is in use, export a clone.", name, replicas[i].NodeName)
+		}
+		c.Env.Sleep(closePoll)
+	}
 }
 
 // localNode returns the node with the name of this host.

@@ -16,7 +16,7 @@ func Command() *cli.Command {
 		Name: "volume", Aliases: []string{"v"}, Short: "Shows volumes, sets their properties, and copies raw images.",
 		Sub: []*cli.Command{ListCommand("list", "l", true), listProperties(), setProperty(),
 			imageCommand("import", "Writes a raw image to a volume. Run it on a node that has the resource.",
-				"raw image, or - for standard input", "overwrite a volume that is not empty"),
+				"raw image, or - for standard input", "overwrite the volume even if its first MiB contains data"),
 			imageCommand("export", "Writes a volume to a raw image. Run it on a node that has the resource.",
 				"raw image, or - for standard output", "replace an existing file")},
 	}

@@ -2,10 +2,12 @@ package rawimage
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -22,7 +24,7 @@ const (
 
 // Main runs one of the subcommands and returns its exit code. load reads the satellite's configuration.
 func Main(st daemon.Streams, command string, args []string, load func([]string) (*config.Satellite, error)) int {
-	job := Job{In: st.In, Out: st.Out, OnProgress: func(_, _ int64) {}}
+	job := Job{In: st.In, Out: st.Out, Log: st.Err, OnProgress: func(_, _ int64) {}}
 	flags := flag.NewFlagSet(command, flag.ContinueOnError)
 	flags.SetOutput(st.Err)
 	flags.StringVar(&job.Device, "device", "", "device of the volume")
@@ -50,7 +52,8 @@ func Main(st daemon.Streams, command string, args []string, load func([]string) 
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends a read from a pipe that is blocked
+	signal.Ignore(syscall.SIGPIPE) // a closed pipe is reported as an error
+	context.AfterFunc(ctx, stop)   // a second signal ends a read from a pipe that is blocked
 	run := job.Export
 	if command == ImportCommand {
 		run = job.Import
@@ -60,7 +63,8 @@ func Main(st daemon.Streams, command string, args []string, load func([]string) 
 		fmt.Fprint(st.Err, clearLine)
 	}
 	if err != nil {
-		return daemon.Fail(st.Err, 1, "Error", err)
+		return daemon.Fail(st.Err, 1, "Error", errors.New(strings.Replace(err.Error(), context.Canceled.Error(),
+			"the command was interrupted", 1)))
 	}
 	return daemon.ExitOK
 }
@@ -73,9 +77,15 @@ func checkIdentity(want string, load func([]string) (*config.Satellite, error)) 
 		return err
 	}
 	status, err := identity.ReadStatus(s.StateDir)
-	if err == nil && status.Identity != want {
-		err = fmt.Errorf("the cluster's node with this host name is another host than the satellite in %s; "+
-			"check that the command uses this host's controller", s.StateDir)
+	switch {
+	case errors.Is(err, os.ErrPermission):
+		return fmt.Errorf("%w; run the command as root", err)
+	case err == nil && status.Identity == "":
+		return fmt.Errorf("%s is not the state directory of this host's satellite; "+
+			"set HOLDFAST_SATELLITE_STATE_DIRECTORY", s.StateDir)
+	case err == nil && status.Identity != want:
+		return errors.New("the cluster's node with this host name is another host; " +
+			"check that the command uses this host's controller")
 	}
 	return err
 }

@@ -32,6 +32,8 @@ type Job struct {
 	// In and Out are used if File is Pipe.
 	In  io.Reader
 	Out io.Writer
+	// Log receives messages for the user.
+	Log io.Writer
 	// OnProgress is called with the bytes that have been processed and the size of the volume.
 	OnProgress func(done, total int64)
 }
@@ -47,15 +49,18 @@ func (j Job) Import(ctx context.Context) (err error) {
 	c := shipping.Copier{To: target, Size: to.Size(), Sync: to.Sync, OnBlock: j.onBlock(to.Size())}
 	var head []byte
 	pipe := &sequentialReader{r: bufio.NewReader(j.In)}
+	if isFile(j.In) && j.File == Pipe {
+		j.File = "/dev/stdin" // its size can be checked in advance
+	}
 	if j.File == Pipe {
 		c.From, c.Extents = pipe, []shipping.Extent{{Length: to.Size()}}
-		if head, err = pipe.r.Peek(len(qcow2Magic)); errors.Is(err, io.EOF) {
+		if head, err = pipe.r.Peek(magicBytes); errors.Is(err, io.EOF) {
 			err = nil
 		}
 	} else {
 		var from hostio.Disk
 		if from, err = oshost.New().OpenDisk(ctx, j.File, false); err != nil {
-			return fmt.Errorf("cannot read the image: %w", err)
+			return fmt.Errorf("cannot read the image: %w; for a pipe, use - as the file", err)
 		}
 		defer from.Close() // read-only
 		head, err = prepareFile(&c, from)
@@ -68,6 +73,7 @@ func (j Job) Import(ctx context.Context) (err error) {
 	}
 	if err = c.Run(ctx, 0); err == nil && j.File == Pipe {
 		err = pipe.checkEnd(to.Size())
+		fmt.Fprintf(j.Log, "Read %d bytes from the pipe; the volume has %d bytes.\n", pipe.bytes, to.Size())
 	}
 	if err == nil {
 		err = target.finish(ctx)
@@ -84,7 +90,7 @@ func prepareFile(c *shipping.Copier, from hostio.Disk) ([]byte, error) {
 		return nil, fmt.Errorf("the image has %d bytes, but the volume has only %d; "+
 			"grow it with 'holdfast volume-definition set-size'", from.Size(), c.Size)
 	}
-	head := make([]byte, min(from.Size(), int64(len(qcow2Magic))))
+	head := make([]byte, min(from.Size(), magicBytes))
 	_, err := from.ReadAt(head, 0)
 	c.From = from
 	return head, errors.Join(err, from.DataRanges(func(offset, length int64) bool {
@@ -93,7 +99,25 @@ func prepareFile(c *shipping.Copier, from hostio.Disk) ([]byte, error) {
 	}))
 }
 
-const qcow2Magic = "QFI\xfb"
+// isFile reports whether r is a regular file that has not been read yet.
+func isFile(r io.Reader) bool {
+	f, ok := r.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	offset, seekErr := f.Seek(0, io.SeekCurrent)
+	return errors.Join(err, seekErr) == nil && info.Mode().IsRegular() && offset == 0
+}
+
+// The signatures of formats that are mistaken for raw images.
+const (
+	magicBytes = 4
+	qcow2Magic = "QFI\xfb"
+	zstdMagic  = "\x28\xb5\x2f\xfd"
+	xzMagic    = "\xfd7zX"
+	gzipMagic  = "\x1f\x8b\x08"
+)
 
 // check rejects an import that is probably a mistake. head is the start of the image.
 func (j Job) check(head []byte, to hostio.Disk) error {
@@ -102,6 +126,8 @@ func (j Job) check(head []byte, to hostio.Disk) error {
 		return errors.New("the image is empty")
 	case string(head) == qcow2Magic:
 		return errors.New("the image is in qcow2 format; convert it with 'qemu-img convert -O raw'")
+	case string(head) == zstdMagic, string(head) == xzMagic, bytes.HasPrefix(head, []byte(gzipMagic)):
+		return errors.New("the image is compressed; decompress it into a pipe, and use - as the file")
 	case j.Force:
 		return nil
 	}
@@ -135,15 +161,19 @@ func (j Job) Export(ctx context.Context) (err error) {
 		return err
 	}
 	if info, err := os.Lstat(j.File); err == nil && !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file; use - and redirect the output", j.File)
+		return fmt.Errorf("%s is not a regular file; name a file, or use - and redirect the output", j.File)
 	} else if err == nil && !j.Force {
 		return fmt.Errorf("%s exists; pass --force to replace it", j.File)
 	}
-	return writeFile(ctx, j.File, size, func(to hostio.Disk) error {
+	err = writeFile(ctx, j.File, size, func(to hostio.Disk) error {
 		c := shipping.Copier{From: from, Extents: []shipping.Extent{{Length: size}}, To: to, Size: size,
 			Zeros: shipping.SkipZeros, Sync: to.Sync, OnBlock: j.onBlock(size)}
 		return c.Run(ctx, 0)
 	})
+	if err != nil {
+		return fmt.Errorf("%s was not written: %w", j.File, err)
+	}
+	return nil
 }
 
 func (j Job) onBlock(total int64) func(end, _ int64) error {

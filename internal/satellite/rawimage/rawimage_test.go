@@ -2,6 +2,7 @@ package rawimage
 
 import (
 	"bytes"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -15,7 +16,8 @@ const mib = 1 << 20
 // newJob returns a job whose device is a file with the given content, and whose image does not exist yet.
 func newJob(t *testing.T, device []byte) Job {
 	dir := t.TempDir()
-	j := Job{Device: filepath.Join(dir, "device"), File: filepath.Join(dir, "image"), OnProgress: func(_, _ int64) {}}
+	j := Job{Device: filepath.Join(dir, "device"), File: filepath.Join(dir, "image"), OnProgress: func(_, _ int64) {},
+		Log: io.Discard}
 	write(t, j.Device, device)
 	return j
 }
@@ -69,10 +71,11 @@ func TestImportAndExport(t *testing.T) {
 
 func TestRefusedImport(t *testing.T) {
 	for want, tt := range map[string]struct{ device, image []byte }{
-		"--force":  {slices.Concat(make([]byte, 4096), []byte{1}), []byte("data")},
-		"set-size": {make([]byte, 4096), make([]byte, 4097)},
-		"qcow2":    {make([]byte, 4096), []byte(qcow2Magic + "rest")},
-		"is empty": {make([]byte, 4096), nil},
+		"--force":    {slices.Concat(make([]byte, 4096), []byte{1}), []byte("data")},
+		"set-size":   {make([]byte, 4096), make([]byte, 4097)},
+		"qcow2":      {make([]byte, 4096), []byte(qcow2Magic + "rest")},
+		"compressed": {make([]byte, 4096), []byte(gzipMagic + "rest")},
+		"is empty":   {make([]byte, 4096), nil},
 	} {
 		j := newJob(t, tt.device)
 		write(t, j.File, tt.image)

@@ -14,10 +14,15 @@ import (
 )
 
 // sequentialReader presents a pipe, followed by endless zeros, to a caller that reads consecutive ranges.
-type sequentialReader struct{ r *bufio.Reader }
+type sequentialReader struct {
+	r *bufio.Reader
+	// bytes counts the bytes of the pipe.
+	bytes int64
+}
 
 func (s *sequentialReader) ReadAt(b []byte, _ int64) (int, error) {
 	n, err := io.ReadFull(s.r, b)
+	s.bytes += int64(n)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		clear(b[n:])
 		return len(b), nil
@@ -74,7 +79,7 @@ func (z *lateZeroer) finish(ctx context.Context) error {
 func writeFile(ctx context.Context, name string, size int64, fill func(hostio.Disk) error) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".partial-")
 	if err != nil {
-		return fmt.Errorf("cannot create the image: %w", err)
+		return fmt.Errorf("cannot create a file in %s: %w", filepath.Dir(name), errors.Unwrap(err))
 	}
 	defer func() {
 		if err != nil {

@@ -74,6 +74,8 @@ type Clone struct {
 	Snapshot string `json:",omitempty"`
 	// Copying is set once the snapshot has been taken and the replicas are being created.
 	Copying bool `json:",omitempty"`
+	// BlockCopy is set if the replicas do not share the blocks of the snapshot.
+	BlockCopy bool `json:",omitempty"`
 	// Failed is set if no remaining replica can receive the data.
 	Failed bool `json:",omitempty"`
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -142,6 +143,11 @@ type Copy struct {
 	Layer   v1.LayerType
 	// Key is the passphrase with which the snapshot is decrypted, if it is; see Volume.Key.
 	Key string `json:",omitempty"`
+}
+
+// IsCopying reports whether the replica is kept and is waiting for a block copy to complete.
+func (r *Resource) IsCopying() bool {
+	return r.Deleting == nil && slices.ContainsFunc(r.Volumes, Volume.IsCopying)
 }
 
 // IsCopying reports whether the volume is waiting for a block copy to complete.

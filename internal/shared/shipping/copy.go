@@ -162,7 +162,7 @@ func (c *Copier) writeBlock(b block) (err error) {
 		err = c.To.ZeroRange(b.Offset, b.Length)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write to the volume at byte %d: %w", b.Offset, err)
+		return fmt.Errorf("cannot write at byte %d: %w", b.Offset, err)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (c *Copier) verify(ctx context.Context, in <-chan segment) error {
 	buf := make([]byte, copyBlockBytes)
 	for s := range in {
 		if err := c.Sync(); err != nil {
-			return fmt.Errorf("cannot write to the volume before byte %d: %w", s.end, err)
+			return fmt.Errorf("cannot write before byte %d: %w", s.end, err)
 		}
 		for _, b := range s.blocks {
 			err := ctx.Err()
@@ -183,7 +183,7 @@ func (c *Copier) verify(ctx context.Context, in <-chan segment) error {
 				err = ErrMismatch
 			}
 			if err != nil {
-				return fmt.Errorf("cannot verify the volume at byte %d: %w", b.Offset, err)
+				return fmt.Errorf("cannot verify the data at byte %d: %w", b.Offset, err)
 			}
 		}
 		if c.OnCheckpoint != nil {

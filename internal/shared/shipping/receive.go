@@ -165,7 +165,7 @@ func writeSparse(to Target, b []byte, offset int64, targetIsZeroed bool) error {
 			err = to.ZeroRange(offset, int64(n))
 		}
 		if err != nil {
-			return fmt.Errorf("cannot write to the volume at byte %d: %w", offset, err)
+			return fmt.Errorf("cannot write at byte %d: %w", offset, err)
 		}
 		b, offset = b[n:], offset+int64(n)
 	}

@@ -92,11 +92,17 @@ func (c cluster) migrateManually(ctx context.Context, t *testing.T, g guide) {
 	n := c.lab.Node(1)
 	mustShell(ctx, t, n, "systemctl disable --now holdfast-controller")
 	g.run(ctx, n, "import-db")
-	mustShell(ctx, t, n, "rm -r /var/lib/holdfast")
+	mustShell(ctx, t, n, "rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json")
+	shellOnAll(ctx, t, c.lab, "systemctl disable --now holdfast-satellite; rm -r /var/lib/holdfast-satellite")
 	g.run(ctx, n, "db import")
 	mustShell(ctx, t, n, "systemctl enable --now holdfast-controller")
-	c.awaitOnline(ctx, t)
+	shellOnAll(ctx, t, c.lab, "systemctl enable --now holdfast-satellite")
+	c.await(ctx, t, "all satellites connected", func() (bool, string) {
+		out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "node", "list")
+		return strings.Count(out, `"CONNECTED"`) == len(c.lab.Nodes()), out
+	})
 	g.run(ctx, n, "--confirm")
+	c.awaitOnline(ctx, t)
 	c.awaitListed(ctx, t, "vol", 3)
 }
 

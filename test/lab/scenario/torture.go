@@ -26,6 +26,7 @@ modprobe dm_thin_pool; echo 0 >/sys/module/dm_thin_pool/parameters/no_space_time
 echo 'options dm_thin_pool no_space_timeout=0' >/etc/modprobe.d/thin.conf
 vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq --type thin-pool --zero y -L 256M -n pool vg
+lvcreate -qq --type thin-pool --zero y -L 256M -n copies vg
 udevadm settle; sync`
 
 // databaseDisk gives the controller's database a file system that can be frozen.
@@ -61,6 +62,7 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
 		c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.Pool, "vg/pool")
+		c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.CopyPool, "vg/copies")
 	}
 	c.allowSlowSnapshots(ctx, t)
 	if l.Emulated() {
@@ -111,7 +113,7 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 func (c cluster) leftovers(ctx context.Context) ([]string, error) {
 	var out []string
 	for _, n := range c.lab.Nodes() {
-		found, err := n.Shell(ctx, `lvs --noheadings -o lv_name -S pool_lv=pool vg
+		found, err := n.Shell(ctx, `lvs --noheadings -o lv_name -S 'pool_lv=pool || pool_lv=copies' vg
 drbdsetup status --json | jq -r '.[].name'
 find /var/lib/linstor.d -name '*.res'
 [ ! -d /srv/s3 ] || find /srv/s3/backups -type f`)

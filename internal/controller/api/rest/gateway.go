@@ -178,15 +178,10 @@ func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Requ
 	return c, nil
 }
 
-// awaitTarget waits for the operation of a change. If a later change supersedes it, the state that this change
-// leads to is awaited instead.
+// awaitTarget waits for the operation of a change.
 func (s *Server) awaitTarget(ctx context.Context, c targetChange) (err error) {
 	timeout := s.cfg.Engine.Await(ctx, func(w *model.World) bool {
 		op, ok := w.Operations.Get(c.operation)
-		if ok && op.Canceled {
-			t, exists := w.Targets.Get(c.kind, c.id)
-			return !exists || exporting.IsSettled(w, t)
-		}
 		if ok && !op.Running() {
 			err = workflow.ErrorOf(op)
 		}
@@ -208,6 +203,9 @@ func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) err
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), undoTimeout)
 	defer cancel()
 	_, err := s.cfg.Engine.Do(ctx, actor(r), func(tx *model.Tx) error {
+		if op, ok := tx.Operations.Get(c.operation); ok && op.Canceled {
+			return cause // another request has taken over the target
+		}
 		if t, ok := tx.Targets.Get(c.kind, c.id); ok {
 			exporting.Discard(tx, t, c.operation, cause)
 		}

@@ -62,6 +62,8 @@ func evacuateReplica(tx *model.Tx, n *model.Node, d *model.Definition, r *model.
 	case !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
 		return "it has no replication layer, so it cannot be migrated",
 			"Copy its data to another resource and delete it."
+	case r.IsCopying():
+		return "its data is still being copied from a snapshot", willRetry
 	case replica.IsAddingDisk(r):
 		if _, err := replica.StartRemoveDisk(tx, r, model.DRBDDiskless); err != nil {
 			return err.Error(), willRetry

@@ -77,7 +77,7 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 		volume.Number, volume.UUID, volume.Pool = vd.Number, tx.NewUUID(), pool.Name
 		r.Volumes = append(r.Volumes, volume)
 	}
-	if in.Diskless == model.Diskful && !slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+	if in.Diskless == model.Diskful && !r.IsCopying() {
 		if err := checkNotCopying(tx.World, d, n.Name); err != nil {
 			return nil, err
 		}
@@ -111,7 +111,7 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 // empty disk would pass for its result.
 func checkNotCopying(w *model.World, d *model.Definition, node string) error {
 	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+		if r.IsCopying() {
 			return apierror.New(v1.FailInUse, "Cannot add a disk to resource '%s' on node '%s' yet.", d.Name, node).
 				Because("its data is still being copied").
 				Fix("Repeat the command when 'operation list --resources %s' shows that the copy has ended.", d.Name).

@@ -14,7 +14,7 @@ func (f *collector) checkEvacuation(n *model.Node) {
 	for r := range f.w.ResourcesOn(n.Name) {
 		d, ok := f.w.Definitions.Get(r.Definition)
 		deleting := !ok || d.Deleting != nil || r.Deleting != nil
-		if deleting || isMovingAway(f.w, r) {
+		if deleting || isMovingAway(f.w, r) || r.IsCopying() {
 			continue
 		}
 		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -53,16 +53,19 @@ func isMovingAway(w *model.World, r *model.Resource) bool {
 	return r.Toggle != model.ToggleNone || replica.MigrationTarget(replica.Replicas(w, r.Definition), r.Node) != nil
 }
 
-// checkRemainingSnapshots reports the snapshots on an evacuating node. They are not moved.
+// checkRemainingSnapshots reports the snapshots on an evacuating node that do not follow their replica.
 func (f *collector) checkRemainingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.LiveOnNode(f.w, n.Name) {
+		if part, _ := s.OnNode(n.Name); part.Moving || snapshotting.IsTemporary(f.w, s) {
+			continue
+		}
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
 			return v1.Alert{
 				Kind:     v1.AlertNode,
 				Severity: v1.AlertWarning,
 				Node:     n.Name,
 				Message:  "Node " + n.Name + " is being evacuated, but still has snapshots.",
-				Cause:    "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+				Cause:    "snapshots such as " + s.Name + " of " + s.Definition + " could not follow their replica",
 				Correction: "Back up the snapshots that you need, then delete them with 'snapshot delete RESOURCE " +
 					"SNAPSHOT -n " + n.Name + "'.",
 				Command: "holdfast snapshot list -n " + n.Name,

@@ -79,12 +79,17 @@ func isBusy(w *model.World, d *model.Definition, s *model.SnapshotDefinition, n 
 	return isNeeded(w, s, n.Node)
 }
 
-// isNeeded reports whether a restore, a rollback or a transfer relies on the part of a snapshot.
+// isNeeded reports whether a restore, a rollback or a backup relies on the part of a snapshot.
 func isNeeded(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	_, isRestoring := restoring.ReplicaInProgress(w, s, node)
 	d, ok := w.Definitions.Get(s.Definition)
 	isRollingBack := ok && d.Rollback != nil
-	return isRestoring || isRollingBack || snapshotting.TransferUsing(w, s) != nil
+	for t := range w.Transfers.Under(s.Definition) {
+		if t.Kind != model.TransferMove && snapshotting.IsUsedBy(s, t) {
+			return true
+		}
+	}
+	return isRestoring || isRollingBack
 }
 
 // destination returns the new part for a node that has an up-to-date replica but not the snapshot.
@@ -129,7 +134,12 @@ const receiverSuffix = "-receiver"
 
 // StartReceiver starts the download of a snapshot that the sender's node offers, unless it is running.
 func StartReceiver(tx *model.Tx, sender *model.Transfer, rep link.ShipReport, from *model.Sender) {
-	if _, exists := tx.Transfers.Get(sender.Definition, sender.ID+receiverSuffix); exists {
+	if receiver, exists := tx.Transfers.Get(sender.Definition, sender.ID+receiverSuffix); exists {
+		if receiver.From.Token != from.Token {
+			restarted := *sender
+			restarted.Retries = 1
+			Fail(tx, &restarted, "the satellite on node '"+sender.Node+"' was restarted; the move is repeated", false)
+		}
 		return
 	}
 	t := *sender
@@ -178,14 +188,14 @@ func FinishMove(tx *model.Tx, receiver *model.Transfer) {
 		Fail(tx, receiver, "its snapshot was deleted", false) // an earlier failure of the sender takes precedence
 		return
 	}
+	if isNeeded(tx.World, s, sender.Node) {
+		return // the receiver's next report repeats this
+	}
 	tx.DeleteTransfer(receiver)
 	tx.DeleteTransfer(sender)
 	next := *s
 	next.Nodes = append(slices.Clone(s.Nodes), *sender.NewPart)
-	tx.PutSnapshot(&next)
-	if !isNeeded(tx.World, &next, sender.Node) {
-		snapshotting.Delete(tx, &next, sender.Node)
-	}
+	snapshotting.Delete(tx, &next, sender.Node)
 	stopMoving(tx, sender)
 }
 
@@ -226,10 +236,11 @@ func deleteNewPart(tx *model.Tx, t *model.Transfer) {
 	}
 }
 
-// stopMoving ends the operation of a move. A failed move is repeated only by another evacuation request.
+// stopMoving ends the operation of a move. Unless its sender was restarted, a failed move is repeated only by
+// another evacuation request.
 func stopMoving(tx *model.Tx, sender *model.Transfer) {
 	if s, ok := tx.Snapshots.Get(sender.Definition, sender.Snapshot); ok {
-		SetMoving(tx, s, sender.PreferredNode, false)
+		SetMoving(tx, s, sender.PreferredNode, sender.Retries > 0)
 	}
 	End(tx, sender)
 }

@@ -84,3 +84,15 @@ func TestFailedMoveKeepsTheSnapshot(t *testing.T) {
 		expectOn(t, c, "n3", "n1")
 	})
 }
+
+func TestMoveIsRepeatedAfterARestartOfItsSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSnapshots(t)
+		defer c.Close()
+		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
+		clustertest.Await(t, "the receiver", func() bool { return c.World().Transfers.Len() == 2 })
+		c.Reboot("n1")
+		c.ExpectAlerts()
+		expectOn(t, c, "n3", "n1")
+	})
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -40,7 +41,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 	if d.Clone == nil || !d.Clone.Copying {
 		return
 	}
-	volumes := 0
+	hasData := false
 	for r := range tx.Resources.Under(d.Name) {
 		if r.Deleting != nil || d.Deleting != nil {
 			continue
@@ -48,14 +49,14 @@ func advance(tx *model.Tx, d *model.Definition) {
 		if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }) {
 			return
 		}
-		volumes += len(r.Volumes)
+		hasData = hasData || restoring.HasData(r)
 	}
 	next, clone := *d, *d.Clone
 	if s, ok := tx.Snapshots.Get(clone.Source, clone.Snapshot); ok {
 		snapshotting.Abort(tx, s)
 	}
 	clone.Snapshot, clone.Copying = "", false
-	clone.Failed = volumes == 0
+	clone.Failed = !hasData
 	next.Clone = &clone
 	tx.PutDefinition(&next)
 	var err error
@@ -65,6 +66,9 @@ func advance(tx *model.Tx, d *model.Definition) {
 		err = notClonedError(d.Name, "its replicas were deleted or lost before they had their data")
 	}
 	workflow.End(tx, clone.Operation, err)
+	if clone.Failed && clone.BlockCopy && d.Deleting == nil {
+		deleteClone(tx, &next) // it has never been usable
+	}
 }
 
 // IsComplete reports whether a clone has a replica with all of its data.

@@ -124,6 +124,9 @@ func startSlowCopy(t *testing.T, c *clustertest.Cluster) v1.Operation {
 	if path := c.DevicePath("copy", "n1"); path != "" {
 		t.Fatalf("the incomplete clone has the device %s", path)
 	}
+	if found := c.Diagnosis("copy").Findings; len(found) != 1 || found[0].Kind != v1.DoctorCopying {
+		t.Errorf("findings = %+v", found)
+	}
 	if files, err := c.Node("n1").Machine.Glob(t.Context(), "/var/lib/copy-*"); len(files) != 1 {
 		t.Fatalf("progress files: %v, %v", files, err)
 	}
@@ -157,6 +160,9 @@ func TestInterruptedCopy(t *testing.T) {
 			c.ExpectRejected("POST", "/v1/resource-definitions/copy/resources",
 				[]v1.ResourceCreate{clustertest.ReplicaRequest("n3", "pool")}, "still being copied")
 		}, v1.OperationSucceeded},
+		"volume deleted": {func(c *clustertest.Cluster, _ string) {
+			c.Must("DELETE", "/v1/resource-definitions/copy/volume-definitions/0", nil)
+		}, v1.OperationFailed},
 		"write error": {func(c *clustertest.Cluster, _ string) {
 			c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 				if p.Op == simhost.OpWrite && strings.HasPrefix(p.Path, "/dev/") {
@@ -212,6 +218,9 @@ func TestRejectedCopy(t *testing.T) {
 				t.Fatalf("%s: the clone exists", want)
 			}
 		}
+		if ops := cluster.Get[[]v1.Operation](c, "/v1/operations"); len(ops) > 0 {
+			t.Errorf("refused requests have created operations: %+v", ops)
+		}
 		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "does not support")
 		expectNothingLeft(t, c)
 	})
@@ -234,5 +243,24 @@ func TestCloneKeepsTheEncryptionOfItsReplicas(t *testing.T) {
 		if r, _ := c.World().Resources.Get("copy", "n1"); !model.HasLayer(r.Stack, v1.LayerTypeLuks) {
 			t.Errorf("the clone has the layers %v", r.Stack)
 		}
+	})
+}
+
+func TestCopyingRestoreWithoutDRBD(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSource(t, v1.ProviderKindLvmThin)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{
+			ResourceDefinition: &v1.ResourceDefinition{Name: "plain",
+				LayerData: []v1.ResourceDefinitionLayer{{Type: "STORAGE"}}}})
+		c.Must("POST", "/v1/resource-definitions/data/snapshot-restore-resource/s1", v1.SnapshotRestore{
+			ToResource: "plain", Nodes: []string{"n1"},
+			StorPoolRename: map[string]string{clustertest.PairPool: "pool"}})
+		time.Sleep(time.Minute) // simulated time
+		if op := lastOperation(c); op.Kind != "snapshot-restore" || op.State != v1.OperationSucceeded {
+			t.Errorf("operation = %+v", op)
+		}
+		c.ExpectData("plain", "payload", "n1")
 	})
 }

@@ -47,7 +47,12 @@ func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string)
 		op.Args[keyArg(number)] = key
 	}
 	workflow.Start(tx, op)
-	return nil
+	// Refuse a pool or layers that cannot work before I/O is suspended for a snapshot.
+	_, err = kind().Resume(tx.BeginTrial(), op.ID, workflow.EffectResult{Simulated: true})
+	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotConnected {
+		return nil // the size of the data may be known only from the snapshot
+	}
+	return err
 }
 
 // groupPool returns the storage pool for a clone in another resource group than its source, if that group does
@@ -109,6 +114,12 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 		Pool: op.Args[poolArg], MayCopy: true})
 	for _, rc := range rcs {
 		tx.Note(rc)
+	}
+	if len(restoring.CopyingReplicas(tx.World, d.Name)) > 0 {
+		d = cloneOf(tx.World, op)
+		next, copying := *d, *d.Clone
+		copying.BlockCopy, next.Clone = true, &copying
+		tx.PutDefinition(&next)
 	}
 	workflow.Update(tx, op.ID, func(op *model.Operation) { op.Background = true })
 	return 0, err

@@ -16,8 +16,8 @@ import (
 
 const (
 	kindName = "gateway"
-	// The arguments of an operation identify its target.
-	argKind, argID = "kind", "id"
+	// The arguments of an operation identify its target and the state that it waits for.
+	argKind, argID, argGoal = "kind", "id", "goal"
 	// The nodes' responses do not wake an operation. It checks them every fastInterval while a request is
 	// likely to wait for it, and every slowInterval after fastPeriod.
 	fastInterval = 100 * time.Millisecond
@@ -44,21 +44,33 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	return nil
 }
 
-// Start starts the operation for a change to a target, and returns its ID. It supersedes the target's earlier
-// operation.
+// Start starts the operation for a change to a target, and returns its ID. It cancels the earlier operations
+// that wait for another state of the target.
 func Start(tx *model.Tx, t *model.Target) string {
 	for _, op := range slices.Collect(tx.Operations.All) {
-		if op.Running() && op.Kind == kindName && op.Resources[0] == t.Definition {
+		sameTarget := op.Kind == kindName && op.Resources[0] == t.Definition
+		if op.Running() && sameTarget && op.Args[argGoal] != goal(t) {
 			workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
 			workflow.End(tx, op.ID, nil)
 		}
 	}
 	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
-		Subject: string(t.Kind) + " " + t.ID, Args: map[string]string{argKind: string(t.Kind), argID: t.ID},
+		Subject: string(t.Kind) + " " + t.ID,
+		Args:    map[string]string{argKind: string(t.Kind), argID: t.ID, argGoal: goal(t)},
 		// The request reports a failure, and the alert "service" covers a target that is not served.
 		Background: true, NoAlert: true}
 	workflow.Start(tx, op)
 	return op.ID
+}
+
+func goal(t *model.Target) string {
+	switch {
+	case t.Deleting != nil:
+		return "deleted"
+	case t.Stopped:
+		return "stopped"
+	}
+	return "served"
 }
 
 func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {

@@ -68,6 +68,14 @@ func uninspectedNodes(w *model.World, definition string) []string {
 
 // Diagnose diagnoses a resource from the nodes' inspection results.
 func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspection) v1.Diagnosis {
+	if slices.ContainsFunc(w.Resources.AppendUnder(nil, d.Name), (*model.Resource).IsCopying) {
+		out := doctor.Diagnose(doctor.Facts{Resource: d.Name})
+		out.Healthy, out.Findings = false, []v1.DoctorFinding{{Kind: v1.DoctorCopying,
+			Message: "The resource cannot be used until its data has been copied from a snapshot.",
+			Advice: []v1.DoctorAdvice{{Text: "Show the progress:",
+				Command: "holdfast operation list --resources " + d.Name}}}}
+		return out
+	}
 	f := doctor.Facts{Resource: d.Name, Uninspected: uninspectedNodes(w, d.Name)}
 	for _, r := range activeReplicas(w, d.Name) {
 		inspection, inspected := inspections[r.Node]

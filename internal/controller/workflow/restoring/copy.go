@@ -192,7 +192,7 @@ func checkSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
 func CopyingReplicas(w *model.World, definition string) []*model.Resource {
 	var out []*model.Resource
 	for r := range w.Resources.Under(definition) {
-		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying) {
+		if r.IsCopying() {
 			out = append(out, r)
 		}
 	}

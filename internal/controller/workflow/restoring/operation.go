@@ -34,11 +34,11 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 	if err := CopyError(tx.World, name); err != nil {
 		return 0, err
 	}
-	for _, r := range replica.Replicas(tx.World, name) {
+	for r := range tx.Resources.Under(name) {
 		if r.Deleting == nil && isRestoring(r) {
 			return 0, nil
 		}
-		restored = restored || (r.Deleting == nil && r.Diskless == model.Diskful)
+		restored = restored || HasData(r)
 	}
 	if !restored {
 		return 0, apierror.New(v1.FailNotFoundResource, "The snapshot was not restored into resource '%s'.", name).
@@ -47,6 +47,11 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 	}
 	workflow.End(tx, op.ID, nil)
 	return 0, nil
+}
+
+// HasData reports whether a replica has volumes on a disk that is not being deleted.
+func HasData(r *model.Resource) bool {
+	return r.Deleting == nil && r.Diskless == model.Diskful && len(r.Volumes) > 0
 }
 
 func isRestoring(r *model.Resource) bool {
@@ -58,7 +63,7 @@ func undo(tx *model.Tx, op *model.Operation) {
 	if len(CopyingReplicas(tx.World, op.Resources[1])) == 0 {
 		return
 	}
-	for _, r := range replica.Replicas(tx.World, op.Resources[1]) {
+	for _, r := range tx.Resources.AppendUnder(nil, op.Resources[1]) {
 		replica.Delete(tx, r)
 	}
 }

@@ -35,6 +35,11 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
+	if isGatewayTarget(w, d) && restoring.CheckVolumes(s, d) != nil {
+		return rollbackError(d, s, v1.FailInvalidVolumeSize,
+			"it is a gateway target whose volumes have changed since then",
+			"Restore the snapshot into a new resource.")
+	}
 	parts, _, err := restoring.UsableParts(w, s, nil)
 	if err != nil {
 		return err
@@ -138,7 +143,7 @@ func removeReplicas(
 	}
 	clearFailures(tx, d.Name)
 	deleteReplicas(tx, d, model.Rollback{Operation: operation, Snapshot: s.Name, SafetySnapshot: safety.Name})
-	// Doing this now lets the quotas and the gateway refuse the rollback before anything is deleted.
+	// Doing this now lets the quotas refuse the rollback before anything is deleted.
 	_, err := alignVolumes(tx, d.Name, s)
 	return err
 }

@@ -60,3 +60,11 @@ func VolumeWarnings(d *model.Definition, s *model.SnapshotDefinition) (out []v1.
 	}
 	return out
 }
+
+// isGatewayTarget reports whether a target exports a resource. A rollback does not change the target's list of
+// volumes.
+func isGatewayTarget(w *model.World, d *model.Definition) bool {
+	return slices.ContainsFunc(slices.Collect(w.Targets.All), func(t *model.Target) bool {
+		return t.Definition == d.Name
+	})
+}

@@ -37,7 +37,7 @@ func backupTable() []Property {
 		},
 		{Key: "BackupShipping/MaxConcurrentBackupsPerNode", Constraint: integer(), Default: "3", in: ctrl | node,
 			Help: "Maximum number of backups that a node ships concurrently; a negative number means no limit"},
-		{Key: "Clone/MaxRate", Constraint: integer(), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,
+		{Key: "Clone/MaxRate", Constraint: between(0, 1<<31-1), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,
 			Help: "Rate limit for each volume that a clone or a restore has to copy; 0 means no limit"},
 		{Key: "BackupShipping/MaxRate", Constraint: integer(), Default: "0", Unit: "KiB/s", in: ctrl | node,
 			Help: "Combined bandwidth limit for all backups that a node sends and receives; 0 means no limit"},

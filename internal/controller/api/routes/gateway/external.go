@@ -28,7 +28,8 @@ func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.Externa
 			return t, nil
 		}
 	}
-	return gatewayconf.ExternalTarget{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, exporting.DisplayName(kind, id))
+	return gatewayconf.ExternalTarget{}, apicall.NotFound(v1.FailNotFoundResourceDefinition,
+		exporting.DisplayName(kind, id))
 }
 
 func renderExternal(w *model.World, t gatewayconf.ExternalTarget) v1.GatewayTarget {
@@ -50,7 +51,8 @@ func (p protocol) findOrAdopt(tx *model.Tx, r *routes.Request) (*model.Target, e
 		return nil, err
 	}
 	if t.Err != nil {
-		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.", exporting.DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.",
+			exporting.DisplayName(p.kind, t.ID)).
 			Because("%v", t.Err).
 			Fix("Nothing was changed. Use 'file modify %s' to correct the file or to continue managing it manually.",
 				gatewayconf.Path(t.Target))

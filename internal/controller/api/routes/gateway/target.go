@@ -152,7 +152,8 @@ func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		return nil, err
 	}
 	for s := range tx.Snapshots.Under(t.Definition) {
-		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.", exporting.DisplayName(p.kind, t.ID)).
+		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.",
+			exporting.DisplayName(p.kind, t.ID)).
 			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
 			t.Definition).Ref("Snapshot", s.Name)
 	}

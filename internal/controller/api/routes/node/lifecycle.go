@@ -196,6 +196,7 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc
 			if remains && upToDate {
 				survives = survives || replica.HoldSameData(w, res, o)
 			}
+			survives = survives || (remains && o.IsCopying())
 		}
 		if !survives {
 			names = append(names, "'"+res.Definition+"'")

@@ -14,6 +14,9 @@ import (
 // evacuateSnapshots makes the snapshots on a node follow their replicas, and warns about those that cannot.
 func evacuateSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
+		if snapshotting.IsTemporary(tx.World, s) {
+			continue
+		}
 		part, _ := s.OnNode(node)
 		if backingup.CanMove(tx.World, part) && hasDestination(tx.World, s) {
 			backingup.SetMoving(tx, s, node, true)
