@@ -23,7 +23,8 @@ truncate -s $(blockdev --getsize64 %s) /root/image; last=$(($(stat -c %%s /root/
 for range in 1:2000 3001:1 5000:7 $last:1; do
 	dd if=/dev/urandom of=/root/image bs=4k seek=${range%%:*} count=${range#*:} conv=notrunc status=none
 done; stat -c %%s /root/image`
-	copyLeftovers = `lvs --noheadings -o lv_name | grep CF_; dmsetup ls | grep holdfast-copy; ls /srv/files | grep CF_
+	copyLeftovers = `set +e
+lvs --noheadings -o lv_name | grep CF_; dmsetup ls | grep holdfast-copy; ls /srv/files | grep CF_
 find /var/lib -name 'copy-*.json'; true`
 )
 

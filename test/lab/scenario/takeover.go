@@ -97,9 +97,9 @@ func (c cluster) migrateManually(ctx context.Context, t *testing.T, g guide) {
 	g.run(ctx, n, "db import")
 	mustShell(ctx, t, n, "systemctl enable --now holdfast-controller")
 	shellOnAll(ctx, t, c.lab, "systemctl enable --now holdfast-satellite")
-	c.await(ctx, t, "all satellites connected", func() (bool, string) {
-		out := c.runCLI(ctx, t, "-m", "--output-version", "v1", "node", "list")
-		return strings.Count(out, `"CONNECTED"`) == len(c.lab.Nodes()), out
+	c.await(ctx, t, "the comparison with all nodes", func() (bool, string) {
+		out, _ := n.Run(ctx, vm.BinaryClient, "controller", "compare") // it fails until the nodes respond
+		return strings.Count(out, "\nNode ") == len(c.lab.Nodes()) && !strings.Contains(out, "cannot be queried"), out
 	})
 	g.run(ctx, n, "--confirm")
 	c.awaitOnline(ctx, t)
