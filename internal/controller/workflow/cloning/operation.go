@@ -41,7 +41,10 @@ func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string)
 		Resources: []string{d.Clone.Source, d.Name},
 		Subject:   d.Clone.Source + " to " + d.Name,
 		Effect:    model.EffectTakeSnapshots,
-		Args:      map[string]string{poolArg: cmp.Or(pool, groupPool(tx.World, s, d))},
+		Args:      map[string]string{},
+	}
+	if pool = cmp.Or(pool, groupPool(tx.World, s, d)); pool != "" {
+		op.Args[poolArg] = pool
 	}
 	for number, key := range keys {
 		op.Args[keyArg(number)] = key

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -26,6 +27,10 @@ func (*Provider) Differences(
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
+	}
+	if snap.Notes[noteThickSnapshot] != "" {
+		// Any block may hold data. The reported size is that of the snapshot's own space.
+		return []hostio.Extent{{Length: math.MaxInt64}}, nil
 	}
 	tool, err := differenceCommand(ctx, h, b, snap, base)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -48,6 +49,13 @@ func TestBackup(t *testing.T) {
 	listedAsReady := len(list.GetEntries()) == 1 && list.GetEntries()[0].GetSnapshot().GetReadyToUse()
 	if err != nil || !listedAsReady || snap.GetSnapshotId() != "S3://far/pvc-1/snapshot-1" {
 		t.Fatalf("the snapshot is %v, and listed as %v, %v", snap, list, err)
+	}
+	// The backup is complete in the bucket shortly before the controller releases its snapshot.
+	for running := true; running; {
+		ops, err := c.storage.Operations.List(t.Context(), client.Filter("states", "running"))
+		if running = len(ops) > 0; err != nil {
+			t.Fatal(err)
+		}
 	}
 	if _, err := c.storage.Snapshots.Delete(t.Context(), "pvc-1", "snapshot-1"); err != nil {
 		t.Fatal(err)

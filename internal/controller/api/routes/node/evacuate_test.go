@@ -16,6 +16,9 @@ func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "both"})
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "only", Nodes: []string{"n1"}})
+		for _, n := range []string{"n3", "n2", "n1"} { // the snapshots have no replica to follow
+			c.Must("DELETE", "/v1/resource-definitions/aa/resources/"+n, nil)
+		}
 		rcs := c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
 		clustertest.ExpectWarning(t, rcs, "'both' of resource 'aa' remains")
 		clustertest.ExpectWarning(t, rcs, "'only' of resource 'aa' remains")
@@ -23,7 +26,7 @@ func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 		if c.SnapshotData("n1", "aa", "only") != "before" {
 			t.Error("the snapshot did not remain on the evacuated node")
 		}
-		c.ExpectAlerts("still has snapshots")
+		c.ExpectAlerts("The data is lost", "still has snapshots")
 
 		c.Node("n1").Stop()
 		time.Sleep(time.Minute) // simulated time
