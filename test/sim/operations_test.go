@@ -117,6 +117,16 @@ func tookEffect(old, now *model.World, o *model.Operation) bool {
 	case "clone":
 		d, ok := now.Definitions.Get(o.Resources[1])
 		return ok && d.Deleting == nil && !d.Clone.Failed
+	case "snapshot-move":
+		words := strings.Fields(o.Subject) // NAME of RESOURCE from NODE to NODE
+		s, ok := now.Snapshots.Get(o.Resources[0], words[0])
+		if !ok {
+			return false
+		}
+		from, remains := s.OnNode(words[4])
+		to, _ := s.OnNode(words[6])
+		hasLeft := !remains || from.Deleting != nil
+		return hasLeft && to.Created != nil && to.Deleting == nil
 	case "rollback":
 		d, ok := old.Definitions.Get(o.Resources[0])
 		if !ok || d.Rollback == nil || d.Rollback.Operation != o.ID {
