@@ -51,7 +51,7 @@ func (s *simulation) rollBack() op {
 		n, snapshot = existing.Definition, existing.Name
 	}
 	return op{"POST", "/v1/resource-definitions/" + n + "/snapshot-rollback/" + snapshot, nil, nil,
-		[]string{ledgerKey("res", n, "*")}}
+		[]string{ledgerKey("res", n, "*"), ledgerKey("size", n, "*")}}
 }
 
 func (s *simulation) cancelOperation() op {
