@@ -203,8 +203,8 @@ func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) err
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), undoTimeout)
 	defer cancel()
 	_, err := s.cfg.Engine.Do(ctx, actor(r), func(tx *model.Tx) error {
-		if op, ok := tx.Operations.Get(c.operation); ok && op.Canceled {
-			return cause // another request has taken over the target
+		if op, ok := tx.Operations.Get(c.operation); ok && !op.Running() && op.Problem == nil {
+			return cause // the target has been served since then, or another request has taken it over
 		}
 		if t, ok := tx.Targets.Get(c.kind, c.id); ok {
 			exporting.Discard(tx, t, c.operation, cause)
@@ -214,10 +214,13 @@ func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) err
 	if err != nil {
 		return cause
 	}
-	// After a timeout, the deletion continues in the background.
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !exists(w.Targets.Get(c.kind, c.id)) })
+	correction := "Fix the cause and repeat the command; the new target was removed."
+	if s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !exists(w.Targets.Get(c.kind, c.id)) }) != nil {
+		correction = "The new target is still being deleted; see 'operation list'. " +
+			"Fix the cause, and repeat the command when the deletion has ended."
+	}
 	if f, ok := apierror.As(cause); ok {
-		f.Correction = "Fix the cause and repeat the command; the new target was removed."
+		f.Correction = correction
 	}
 	return cause
 }

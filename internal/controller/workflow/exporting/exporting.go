@@ -18,6 +18,7 @@ const (
 	kindName = "gateway"
 	// The arguments of an operation identify its target and the state that it waits for.
 	argKind, argID, argGoal = "kind", "id", "goal"
+	goalDeleted             = "deleted"
 	// The nodes' responses do not wake an operation. It checks them every fastInterval while a request is
 	// likely to wait for it, and every slowInterval after fastPeriod.
 	fastInterval = 100 * time.Millisecond
@@ -50,8 +51,7 @@ func Start(tx *model.Tx, t *model.Target) string {
 	for _, op := range slices.Collect(tx.Operations.All) {
 		sameTarget := op.Kind == kindName && op.Resources[0] == t.Definition
 		if op.Running() && sameTarget && op.Args[argGoal] != goal(t) {
-			workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
-			workflow.End(tx, op.ID, nil)
+			supersede(tx, op)
 		}
 	}
 	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
@@ -63,10 +63,16 @@ func Start(tx *model.Tx, t *model.Target) string {
 	return op.ID
 }
 
+// supersede ends an operation whose goal no longer applies. It is shown as canceled.
+func supersede(tx *model.Tx, op *model.Operation) {
+	workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
+	workflow.End(tx, op.ID, nil)
+}
+
 func goal(t *model.Target) string {
 	switch {
 	case t.Deleting != nil:
-		return "deleted"
+		return goalDeleted
 	case t.Stopped:
 		return "stopped"
 	}
@@ -76,6 +82,9 @@ func goal(t *model.Target) string {
 func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
 	t, exists := tx.Targets.Get(op.Args[argKind], op.Args[argID])
 	switch {
+	case !exists && op.Args[argGoal] != goalDeleted:
+		supersede(tx, op) // for example, the target was reverted to an external file
+		return 0, nil
 	case !exists || IsSettled(tx.World, t):
 		workflow.End(tx, op.ID, nil)
 		return 0, nil
