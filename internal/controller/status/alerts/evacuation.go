@@ -56,7 +56,7 @@ func isMovingAway(w *model.World, r *model.Resource) bool {
 // checkRemainingSnapshots reports the snapshots on an evacuating node that do not follow their replica.
 func (f *collector) checkRemainingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.LiveOnNode(f.w, n.Name) {
-		if part, _ := s.OnNode(n.Name); part.Moving || snapshotting.IsTemporary(f.w, s) {
+		if isFollowing(f.w, s, n.Name) || snapshotting.IsTemporary(f.w, s) {
 			continue
 		}
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
@@ -92,4 +92,19 @@ func (f *collector) checkMigrations(d *model.Definition, h Health) {
 				Command:    "holdfast explain resource " + d.Name}
 		})
 	}
+}
+
+// isFollowing reports whether a snapshot is waiting for its replica to move, or for its turn to be transferred.
+// Otherwise, it may wait forever, for example because the new replica's pool cannot hold snapshots.
+func isFollowing(w *model.World, s *model.SnapshotDefinition, node string) bool {
+	if part, _ := s.OnNode(node); !part.Moving {
+		return false
+	}
+	for t := range w.Transfers.Under(s.Definition) {
+		if t.Kind == model.TransferMove {
+			return true
+		}
+	}
+	r, hasReplica := w.Resources.Get(s.Definition, node)
+	return hasReplica && r.Diskless == model.Diskful
 }

@@ -1,6 +1,7 @@
 package backingup_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -94,5 +95,21 @@ func TestMoveIsRepeatedAfterARestartOfItsSender(t *testing.T) {
 		c.Reboot("n1")
 		c.ExpectAlerts()
 		expectOn(t, c, "n3", "n1")
+	})
+}
+
+func TestSnapshotWithoutADestinationRaisesAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSnapshots(t)
+		defer c.Close()
+		c.Network.HoldResync(true)
+		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
+		c.Must("DELETE", aa+"/resources/n3", nil)
+		c.Must("DELETE", aa+"/resources/n1", nil)
+		expectOn(t, c, "n1", "n3")
+		alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts
+		if !slices.ContainsFunc(alerts, func(a v1.Alert) bool { return strings.Contains(a.Message, "has snapshots") }) {
+			t.Errorf("alerts = %+v", alerts)
+		}
 	})
 }
