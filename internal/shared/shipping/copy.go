@@ -34,8 +34,8 @@ const (
 	WriteZeros
 )
 
-// Copier copies the content of a volume to another volume. It reads back everything that it writes, and
-// compares checksums. Offsets and sizes are in bytes.
+// Copier copies the content of a volume to another volume. It reads back the blocks with data, and compares
+// checksums. Ranges that it skips or clears are not read back. Offsets and sizes are in bytes.
 type Copier struct {
 	From io.ReaderAt
 	// Extents lists the ranges of From that are copied, in ascending order. The rest of the target becomes zeros.
@@ -67,7 +67,7 @@ type segment struct {
 }
 
 // Run copies everything after from, which is 0 or a checkpoint of an earlier run. The error is nil only if the
-// entire target is durable and verified.
+// entire target is durable and its data is verified.
 func (c *Copier) Run(ctx context.Context, from int64) error {
 	if n := len(c.Extents); n > 0 && c.Extents[n-1].Offset+c.Extents[n-1].Length > c.Size {
 		return tooSmallError(c.Extents[n-1].Offset+c.Extents[n-1].Length, c.Size)
