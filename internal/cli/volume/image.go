@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,10 @@ func imageCommand(verb, short, fileHelp, forceHelp string) *cli.Command {
 		Name: verb, Short: short,
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--force", forceHelp)
+			if verb == "import" {
+				s.Opt("--size-bytes", "size of the image; required for a pipe that does not fill the volume").
+					Range(1, math.MaxInt64)
+			}
 			s.Pos("resource_name", "name of the resource")
 			s.Pos("file", fileHelp)
 			cli.InsertVolumeNumber(s, 1, "volume_number")
@@ -62,7 +67,7 @@ func copyImage(ctx context.Context, c *cli.Call, verb string) error {
 		return nil
 	}
 	err = c.Env.RunSatellite(ctx, []string{verb + "-image", "--device=" + device, "--file=" + file,
-		"--identity=" + node.Identity,
+		"--identity=" + node.Identity, fmt.Sprint("--size-bytes=", c.Args.Int("size-bytes")),
 		fmt.Sprint("--force=", c.Args.Bool("force")), fmt.Sprint("--progress=", c.Env.OutTTY)})
 	if err == nil && !toPipe && !c.Globals.MachineReadable {
 		c.Printf("Successfully %s.\n", done)

@@ -24,12 +24,13 @@ const (
 
 // Main runs one of the subcommands and returns its exit code. load reads the satellite's configuration.
 func Main(st daemon.Streams, command string, args []string, load func([]string) (*config.Satellite, error)) int {
-	job := Job{In: st.In, Out: st.Out, Log: st.Err, OnProgress: func(_, _ int64) {}}
+	job := Job{In: st.In, Out: st.Out, OnProgress: func(_, _ int64) {}}
 	flags := flag.NewFlagSet(command, flag.ContinueOnError)
 	flags.SetOutput(st.Err)
 	flags.StringVar(&job.Device, "device", "", "device of the volume")
 	flags.StringVar(&job.File, "file", "", "raw image, or - for standard input or output")
 	flags.BoolVar(&job.Force, "force", false, "overwrite existing data")
+	flags.Int64Var(&job.SizeBytes, "size-bytes", 0, "expected size of the imported image")
 	node := flags.String("identity", "", "fingerprint of the satellite that has reported the device")
 	showProgress := flags.Bool("progress", false, "show the progress on standard error")
 	if flags.Parse(args) != nil {

@@ -5,6 +5,7 @@ package rawimage
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,8 +33,8 @@ type Job struct {
 	// In and Out are used if File is Pipe.
 	In  io.Reader
 	Out io.Writer
-	// Log receives messages for the user.
-	Log io.Writer
+	// SizeBytes is the expected size of an imported image. If it is 0, a pipe must fill the volume.
+	SizeBytes int64
 	// OnProgress is called with the bytes that have been processed and the size of the volume.
 	OnProgress func(done, total int64)
 }
@@ -63,7 +64,7 @@ func (j Job) Import(ctx context.Context) (err error) {
 			return fmt.Errorf("cannot read the image: %w; for a pipe, use - as the file", err)
 		}
 		defer from.Close() // read-only
-		head, err = prepareFile(&c, from)
+		head, err = j.prepareFile(&c, from)
 	}
 	if err == nil {
 		err = j.check(head, to)
@@ -72,8 +73,7 @@ func (j Job) Import(ctx context.Context) (err error) {
 		return fmt.Errorf("%w; the volume is unchanged", err)
 	}
 	if err = c.Run(ctx, 0); err == nil && j.File == Pipe {
-		err = pipe.checkEnd(to.Size())
-		fmt.Fprintf(j.Log, "Read %d bytes from the pipe; the volume has %d bytes.\n", pipe.bytes, to.Size())
+		err = pipe.checkEnd(to.Size(), cmp.Or(j.SizeBytes, to.Size()))
 	}
 	if err == nil {
 		err = target.finish(ctx)
@@ -85,10 +85,12 @@ func (j Job) Import(ctx context.Context) (err error) {
 }
 
 // prepareFile makes an image file the source of a copy, and returns its first bytes.
-func prepareFile(c *shipping.Copier, from hostio.Disk) ([]byte, error) {
+func (j Job) prepareFile(c *shipping.Copier, from hostio.Disk) ([]byte, error) {
+	if j.SizeBytes != 0 && j.SizeBytes != from.Size() {
+		return nil, fmt.Errorf("the image has %d bytes, but --size-bytes is %d", from.Size(), j.SizeBytes)
+	}
 	if from.Size() > c.Size {
-		return nil, fmt.Errorf("the image has %d bytes, but the volume has only %d; "+
-			"grow it with 'holdfast volume-definition set-size'", from.Size(), c.Size)
+		return nil, tooLargeError(from.Size(), c.Size)
 	}
 	head := make([]byte, min(from.Size(), magicBytes))
 	_, err := from.ReadAt(head, 0)
@@ -97,6 +99,11 @@ func prepareFile(c *shipping.Copier, from hostio.Disk) ([]byte, error) {
 		c.Extents = append(c.Extents, shipping.Extent{Offset: offset, Length: length})
 		return true
 	}))
+}
+
+func tooLargeError(imageBytes, volumeBytes int64) error {
+	return fmt.Errorf("the image has %d bytes, but the volume has only %d; "+
+		"grow it with 'holdfast volume-definition set-size'", imageBytes, volumeBytes)
 }
 
 // isFile reports whether r is a regular file that has not been read yet.
@@ -124,6 +131,8 @@ func (j Job) check(head []byte, to hostio.Disk) error {
 	switch {
 	case len(head) == 0:
 		return errors.New("the image is empty")
+	case j.SizeBytes > to.Size():
+		return tooLargeError(j.SizeBytes, to.Size())
 	case string(head) == qcow2Magic:
 		return errors.New("the image is in qcow2 format; convert it with 'qemu-img convert -O raw'")
 	case string(head) == zstdMagic, string(head) == xzMagic, bytes.HasPrefix(head, []byte(gzipMagic)):

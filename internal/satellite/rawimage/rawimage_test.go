@@ -2,7 +2,6 @@ package rawimage
 
 import (
 	"bytes"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -16,8 +15,7 @@ const mib = 1 << 20
 // newJob returns a job whose device is a file with the given content, and whose image does not exist yet.
 func newJob(t *testing.T, device []byte) Job {
 	dir := t.TempDir()
-	j := Job{Device: filepath.Join(dir, "device"), File: filepath.Join(dir, "image"), OnProgress: func(_, _ int64) {},
-		Log: io.Discard}
+	j := Job{Device: filepath.Join(dir, "device"), File: filepath.Join(dir, "image"), OnProgress: func(_, _ int64) {}}
 	write(t, j.Device, device)
 	return j
 }
@@ -52,7 +50,7 @@ func TestImportAndExport(t *testing.T) {
 		write(t, j.File, image)
 		var out bytes.Buffer
 		if j.Force, j.In, j.Out = true, bytes.NewReader(image), &out; usePipe {
-			j.File = Pipe
+			j.File, j.SizeBytes = Pipe, int64(len(image))
 		}
 		if err := j.Import(t.Context()); err != nil {
 			t.Fatal(err)
@@ -91,6 +89,31 @@ func TestPipeThatIsTooLong(t *testing.T) {
 	j.File, j.In = Pipe, bytes.NewReader(sampleImage())
 	if err := j.Import(t.Context()); err == nil || !strings.Contains(err.Error(), "incomplete") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestImportChecksTheLength(t *testing.T) {
+	for _, tt := range []struct {
+		pipe                  bool
+		imageBytes, sizeBytes int
+		want                  string
+	}{
+		{true, 2 * mib, 0, ""},
+		{true, mib, 0, "ended after 1048576 bytes instead of 2097152"},
+		{true, mib - 1, mib, "ended after 1048575 bytes instead of 1048576"},
+		{true, mib + 1, mib, "ended after 1048577 bytes instead of 1048576"},
+		{true, mib, 3 * mib, "set-size'; the volume is unchanged"},
+		{false, mib, mib + 1, "--size-bytes is 1048577; the volume is unchanged"},
+	} {
+		j, image := newJob(t, make([]byte, 2*mib)), sampleImage()[:tt.imageBytes]
+		write(t, j.File, image)
+		if j.SizeBytes = int64(tt.sizeBytes); tt.pipe {
+			j.File, j.In = Pipe, bytes.NewReader(image)
+		}
+		err := j.Import(t.Context())
+		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
+			t.Errorf("%+v: got %v", tt, err)
+		}
 	}
 }
 

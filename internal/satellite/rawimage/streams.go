@@ -30,14 +30,18 @@ func (s *sequentialReader) ReadAt(b []byte, _ int64) (int, error) {
 	return n, err
 }
 
-// checkEnd returns an error if the pipe has more data after size bytes have been read.
-func (s *sequentialReader) checkEnd(size int64) error {
-	_, err := s.r.Peek(1)
-	if errors.Is(err, io.EOF) {
-		return nil
+// checkEnd returns an error unless the pipe has ended after exactly imageBytes. Only the length shows whether the
+// command that wrote to the pipe has failed.
+func (s *sequentialReader) checkEnd(volumeBytes, imageBytes int64) error {
+	if _, err := s.r.Peek(1); !errors.Is(err, io.EOF) {
+		return errors.Join(err, fmt.Errorf("the image is larger than the volume's %d bytes; "+
+			"grow it with 'holdfast volume-definition set-size'", volumeBytes))
 	}
-	return errors.Join(err, fmt.Errorf("the image is larger than the volume's %d bytes; "+
-		"grow it with 'holdfast volume-definition set-size'", size))
+	if s.bytes != imageBytes {
+		return fmt.Errorf("the pipe ended after %d bytes instead of %d; check the command that writes to it, "+
+			"or pass the size of the image with --size-bytes", s.bytes, imageBytes)
+	}
+	return nil
 }
 
 // lateZeroer zeroes large ranges only after all data has been written. In a thin pool that does not zero new

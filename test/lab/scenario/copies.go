@@ -74,6 +74,10 @@ for n in n1 n2; do holdfast storage-pool create filethin $n files /srv/files; do
 	openGuide(t, "howto/snapshots.md", " db 0", " clone5 0").run(ctx, n, "volume export")
 	mustShell(ctx, t, n, "cmp -n "+c.bytes+" /root/image db.raw")
 	c.expectImage(ctx, t, "clone5", 1, 2)
+	const importPipe = " /root/image | holdfast volume import --force clone5 0 -"
+	mustShell(ctx, t, n, "if head -c 4096"+importPipe+" 2>/root/error; then exit 1; fi; grep 'after 4096' /root/error")
+	mustShell(ctx, t, n, "cat"+importPipe+" --size-bytes "+c.bytes)
+	c.expectImage(ctx, t, "clone5", 1, 2)
 	c.interruptCopy(ctx, t, device)
 	c.await(ctx, t, "no leftovers", func() (bool, string) {
 		left := strings.Join(c.onEach(ctx, t, copyLeftovers), "")
