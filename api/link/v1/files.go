@@ -1,11 +1,13 @@
 package link
 
-// PathFiles is the endpoint at which a satellite receives the external files of its node.
+// PathFiles is the endpoint for inspecting external files. Before VersionFiles, it also installed them.
 const PathFiles = "/link/files"
 
 // FilesRequest lists the external files that a node should have.
 type FilesRequest struct {
 	Fence Fence `json:"fence"`
+	// Fingerprint identifies this instruction. The response echoes it.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// Files is the complete list. The satellite removes any file that it wrote earlier and that is not
 	// listed.
 	Files []ExternalFile `json:"files,omitempty"`
@@ -26,7 +28,10 @@ type ExternalFile struct {
 
 // FilesResponse reports the state of each file by its requested path.
 type FilesResponse struct {
-	Files map[string]FileState `json:"files,omitempty"`
+	Fingerprint string               `json:"fingerprint,omitempty"`
+	Files       map[string]FileState `json:"files,omitempty"`
+	// Problem is an error that affects all files, including those that should have been removed.
+	Problem string `json:"problem,omitempty"`
 }
 
 // FileState is the state of a file on a node.

@@ -15,8 +15,10 @@ import (
 // Protocol versions. A change that an older peer cannot ignore increments Version. Each side supports
 // MinVersion through Version.
 const (
-	Version    = 1
+	Version    = 2
 	MinVersion = 1
+	// VersionFiles introduced Set.Services and Set.Files.
+	VersionFiles = 2
 )
 
 // Paths of the satellite's HTTP server.
@@ -104,6 +106,10 @@ type Set struct {
 	Number    uint64     `json:"number"`
 	Pools     []Pool     `json:"pools,omitempty"`
 	Resources []Resource `json:"resources,omitempty"`
+	// Services and Files replace the node's gateway targets and external files. In a difference, they are nil
+	// if they have not changed. They contain secrets, and are never saved with the rest of the set.
+	Services *ServicesRequest `json:"services,omitempty"`
+	Files    *FilesRequest    `json:"files,omitempty"`
 	// ForgetPools and ForgetResources list the objects that the controller no longer has a record of. The
 	// satellite stops reconciling them and does not touch their devices.
 	ForgetPools     []string `json:"forget_pools,omitempty"`
@@ -246,6 +252,9 @@ type Report struct {
 	Number    uint64           `json:"number,omitempty"`
 	Pools     []PoolReport     `json:"pools,omitempty"`
 	Resources []ResourceReport `json:"resources,omitempty"`
+	// Services and Files are the observed state for Set.Services and Set.Files, or nil if there is no update.
+	Services *ServicesResponse `json:"services,omitempty"`
+	Files    *FilesResponse    `json:"files,omitempty"`
 	// Errors lists unexpected failures. Each failure is reported once.
 	Errors []ErrorReport `json:"errors,omitempty"`
 }

@@ -1,6 +1,6 @@
 package link
 
-// PathServices is the endpoint at which a satellite receives the configuration files of gateway targets.
+// PathServices is the endpoint for checks of gateway targets. Before VersionFiles, it also installed their files.
 const PathServices = "/link/services"
 
 // ServicesRequest contains the configuration files for a node's promoter.
@@ -38,13 +38,22 @@ type ServiceFindings struct {
 type ServiceFile struct {
 	Path string `json:"path"`
 	Text string `json:"text"`
+	// Resource is the resource that the file's services use.
+	Resource string `json:"resource,omitempty"`
+	// Fingerprint identifies this instruction. The response echoes it.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// ExportedKiB is the size of the volumes whose file systems the target exports. When it changes, the node
 	// that serves the target grows the file systems. 0 leaves them unchanged.
 	ExportedKiB int64 `json:"exported_kib,omitempty"`
 }
 
+// FingerprintRemoved is the fingerprint of a file in ServicesRequest.Remove.
+const FingerprintRemoved = "removed"
+
 // ServicesResponse is the response to a ServicesRequest.
 type ServicesResponse struct {
+	// Fingerprints identifies, by path, the instructions to which the other fields refer.
+	Fingerprints map[string]string `json:"fingerprints,omitempty"`
 	// Problems holds error descriptions by path.
 	Problems map[string]string `json:"problems,omitempty"`
 	// LocalServices has an entry for each file whose resource is in use on the node. The key is the file's

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -111,7 +112,11 @@ func (r *Runner) onChange(old, w *model.World, touched model.Touched) {
 		}
 		r.track(op)
 	}
-	for key := range touched.Definitions {
+	keys := maps.Keys(touched.Definitions)
+	if touched.Files || len(touched.DirectNodes) > 0 {
+		keys = maps.Keys(r.byResource)
+	}
+	for key := range keys {
 		for id := range r.byResource[key] {
 			r.queue.Add(id)
 		}

@@ -15,7 +15,7 @@ import (
 
 func (c *cluster) runMaintenance() {
 	c.t.Helper()
-	c.do(func(tx *model.Tx) error { maintenance.RunDue(tx); RevisitAll(tx); return nil })
+	c.do(func(tx *model.Tx) error { maintenance.MaintainNodes(tx); revisitAll(tx); return nil })
 }
 
 func (c *cluster) evacuate(node string, targets, excluded []string) []v1.ApiCallRc {
@@ -250,4 +250,14 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 			}
 		}
 	})
+}
+
+// revisitAll does the housekeeping of every resource.
+func revisitAll(tx *model.Tx) {
+	for d := range tx.Base().Definitions.All {
+		maintenance.AutoDiskful(tx, d.Name)
+		if NeedsRevisit(tx.World, d) {
+			tx.Revisit(d.Name)
+		}
+	}
 }

@@ -47,7 +47,7 @@ func TestTwoNodes(t *testing.T) {
 		t.Errorf("a report caused a warning: %v", c.notes)
 	}
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	c.do(func(tx *model.Tx) error { RevisitAll(tx); return nil })
+	c.do(func(tx *model.Tx) error { revisitAll(tx); return nil })
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -25,14 +26,14 @@ func wasMissingTiebreaker(w *model.World, d *model.Definition) bool {
 	return drbd.DecideTiebreaker(in).Action == drbd.TiebreakerCreate
 }
 
-// RevisitAll makes the rules revisit all replicated definitions, to place tiebreakers for which no node was
-// found earlier and to catch anything that no report has triggered. A periodic task calls it.
-func RevisitAll(tx *model.Tx) {
-	for d := range tx.Definitions.All {
-		if d.Deleting == nil && replica.IsReplicated(d) {
-			tx.Revisit(d.Name)
-		}
+// NeedsRevisit reports whether the rules may change a definition although nothing has touched it. That is the
+// case while it is changing or is missing a tiebreaker, because any other node may become eligible.
+func NeedsRevisit(w *model.World, d *model.Definition) bool {
+	if d.Deleting != nil || !replica.IsReplicated(d) {
+		return false
 	}
+	isUndecided := drbd.DecideTiebreaker(replica.QuorumInput(w, d)).Action != drbd.TiebreakerKeep
+	return isUndecided || wasMissingTiebreaker(w, d) || len(flows.Waits(w, d)) > 0
 }
 
 // maxDecisions limits the number of consecutive tiebreaker decisions for one definition. The longest real
@@ -43,8 +44,7 @@ const maxDecisions = 8
 // reconcileTiebreaker creates, moves and removes tiebreakers as quorum requires. It applies all decisions at
 // once, so that the quorum rule never sees an intermediate state.
 func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
-	// If no node was found earlier, do not search again on every report. RevisitAll triggers a periodic
-	// searchAgain.
+	// If no node was found earlier, do not search again on every report. See NeedsRevisit for the retry.
 	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
 	keepOpenedTiebreakers(tx, d)
 	for range maxDecisions {

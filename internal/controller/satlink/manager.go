@@ -82,6 +82,12 @@ func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 			m.markSnapshots(w, name)
 		}
 	}
+	if changesFiles(old, now, t) {
+		for _, s := range m.sessions {
+			s.filesDirty.Store(true)
+			s.wake()
+		}
+	}
 	for _, p := range t.Pools {
 		if s, ok := m.sessions[model.Key(p[0])]; ok {
 			s.markPools()

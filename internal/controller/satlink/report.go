@@ -32,6 +32,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		Warnings:             w.Warnings,
 		HashAlgorithms:       w.HashAlgorithms,
 		Versions:             w.Versions,
+		Protocol:             w.Version,
 		CanCopy:              w.CanCopy,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
@@ -76,6 +77,9 @@ func (s *session) setState(ctx context.Context, c connStatus, host *model.HostIn
 		if old, ok := tx.NodeStatus.Get(n.Name); ok {
 			if old.State == c.state {
 				next.Since = old.Since
+			}
+			if c.state == model.ConnOnline {
+				next.NodeFiles = old.NodeFiles // reported since the handshake
 			}
 			if host == nil {
 				next.Host = old.Host
@@ -152,6 +156,7 @@ func (s *session) applyReport(ctx context.Context, rep wire.Report) {
 			s.m.cfg.OnErrorReport(s.node.Name, e)
 		}
 	}
+	s.applyFileReport(ctx, rep)
 	if len(rep.Pools)+len(rep.Resources) == 0 {
 		return
 	}

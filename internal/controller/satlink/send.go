@@ -20,12 +20,19 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	s.sent, s.sentPools = map[string]sentInstruction{}, map[string]wire.Pool{}
 	set := desired.Node(w, s.node.Name, fence)
 	set.Base, set.Number = s.setNumber, s.setNumber+1
+	s.addFileChanges(ctx, w, &set)
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d
 	}
 	for _, d := range set.Resources {
 		s.sent[model.Key(d.Name)] = sentInstruction{d.Name, d.Fingerprint}
 	}
+	return s.apply(ctx, peer, set)
+}
+
+// apply sends a set. After an error, for example if the satellite does not have the set numbered set.Base, the
+// session restarts with a full set.
+func (s *session) apply(ctx context.Context, peer link.Peer, set wire.Set) error {
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
 	s.m.recordDuration("Apply", s.node.Name, began)
@@ -48,6 +55,7 @@ func (s *session) takeDirty() (resources map[string]bool, pools, all bool) {
 // sendChanges sends the instructions that differ from those that were sent last.
 func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fence) error {
 	marked, pools, all := s.takeDirty()
+	files := s.filesDirty.Swap(false)
 	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
@@ -67,40 +75,25 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	if pools {
 		s.addPoolChanges(w, &set)
 	}
-	sent := map[string]sentInstruction{}
-	for key, resend := range marked {
-		s.addResourceChange(w, key, resend, &set, sent)
+	if files {
+		s.addFileChanges(ctx, w, &set)
 	}
-	if len(set.Pools)+len(set.Resources)+len(set.ForgetPools)+len(set.ForgetResources) == 0 {
+	for key, resend := range marked {
+		s.addResourceChange(w, key, resend, &set)
+	}
+	changes := len(set.Pools) + len(set.Resources) + len(set.ForgetPools) + len(set.ForgetResources)
+	if changes == 0 && set.Services == nil && set.Files == nil {
 		return nil
 	}
-	// If the satellite's instructions are not those numbered set.Base, Apply fails and the session restarts
-	// with a full set.
-	began := s.m.cfg.Now()
-	done, err := peer.Apply(ctx, set)
-	s.m.recordDuration("Apply", s.node.Name, began)
-	if err != nil {
-		return err
-	}
-	s.setNumber = done.Number
-	for k, t := range sent {
-		if t.fingerprint == "" {
-			delete(s.sent, k)
-			continue
-		}
-		s.sent[k] = t
-	}
-	return nil
+	return s.apply(ctx, peer, set)
 }
 
-func (s *session) addResourceChange(
-	w *model.World, key string, resend bool, set *wire.Set, sent map[string]sentInstruction,
-) {
+func (s *session) addResourceChange(w *model.World, key string, resend bool, set *wire.Set) {
 	d, ok := desired.Instruction(w, key, s.node.Name)
 	if !ok {
 		if was, known := s.sent[key]; known {
 			set.ForgetResources = append(set.ForgetResources, was.name)
-			sent[key] = sentInstruction{}
+			delete(s.sent, key)
 		}
 		return
 	}
@@ -113,7 +106,7 @@ func (s *session) addResourceChange(
 		set.ForgetResources = append(set.ForgetResources, was.name)
 	}
 	set.Resources = append(set.Resources, d)
-	sent[key] = sentInstruction{d.Name, d.Fingerprint}
+	s.sent[key] = sentInstruction{d.Name, d.Fingerprint}
 }
 
 func (s *session) addPoolChanges(w *model.World, set *wire.Set) {

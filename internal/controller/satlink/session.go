@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -28,13 +29,17 @@ type session struct {
 	dirtyResources map[string]bool
 	poolsDirty     bool
 	allDirty       bool
+	filesDirty     atomic.Bool
 	dirty          chan struct{}
 
 	// The remaining fields are used only by the session's goroutine.
-	sent      map[string]sentInstruction
-	sentPools map[string]wire.Pool
-	setNumber uint64
-	attempts  int
+	sent         map[string]sentInstruction
+	sentPools    map[string]wire.Pool
+	sentServices wire.ServicesRequest
+	sentFiles    string
+	protocol     int
+	setNumber    uint64
+	attempts     int
 }
 
 func newSession(m *Manager, n *model.Node) *session {
@@ -188,7 +193,7 @@ func (s *session) runOnce(ctx context.Context) error {
 		state:  model.ConnConnected,
 		reason: "the satellite is receiving its desired state",
 	}, host)
-	s.setNumber = welcome.SetNumber
+	s.setNumber, s.protocol = welcome.SetNumber, welcome.Version
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)
 	}

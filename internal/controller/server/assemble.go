@@ -26,8 +26,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/snapshotrunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
@@ -92,8 +90,7 @@ func (c *Controller) addRunners() {
 		c.cfg.OpenRemote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
 	}
 	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
-	c.targets = gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
-	c.files = filerunner.New(filerunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	c.housekeeping = newHousekeeping(c)
 	snapshots := snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.backups = backuprunner.New(backuprunner.Config{
 		Engine:           eng,
@@ -151,12 +148,10 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		ProbeRemote:      remoteCheck(cfg.OpenRemote),
 		ProbeCluster:     clusterDialer{cfg.ClusterTransport}.discover,
 		LoadCatalog:      c.backups.Catalog,
-		Files:            c.files,
 		Export:           newExporter(cfg, c.db, c.eng),
 		BackupDir:        cfg.BackupDir,
 		LogDir:           cfg.LogDir,
 		RecentLog:        recentLogReader(cfg.RecentLog),
-		Targets:          c.targets,
 		TargetRoutes:     gateway.Routes(),
 		Metrics:          collector.Handler(),
 		Observe:          collector.Observe,

@@ -24,8 +24,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
@@ -136,15 +134,14 @@ type Config struct {
 
 // Controller is an assembled controller. Run starts it.
 type Controller struct {
-	cfg        Config
-	db         store.Store
-	eng        *engine.Engine
-	links      *satlink.Manager
-	operations *operations.Runner
-	schedules  *schedulerunner.Runner
-	targets    *gatewayrunner.Runner
-	files      *filerunner.Runner
-	backups    *backuprunner.Runner
+	cfg          Config
+	db           store.Store
+	eng          *engine.Engine
+	links        *satlink.Manager
+	operations   *operations.Runner
+	schedules    *schedulerunner.Runner
+	backups      *backuprunner.Runner
+	housekeeping *housekeeping
 	// changeLog records the changes to the database. It is nil if automatic backups are disabled.
 	changeLog *pitr.ChangeLog
 	api       http.Handler
@@ -271,8 +268,7 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	if c.changeLog != nil {
 		g.Go(func() error { c.changeLog.Run(gctx); return nil })
 	}
-	for _, work := range []func(context.Context){c.runBalancer, c.targets.Run, c.files.Run, c.operations.Run,
-		c.schedules.Run, c.backups.Run, c.runDoctor, c.housekeeping} {
+	for _, work := range []func(context.Context){c.operations.Run, c.schedules.Run, c.backups.Run, c.housekeeping.run} {
 		g.Go(func() error {
 			// Background workers do not start while the database may be stale (safe mode).
 			if c.eng.Await(gctx, func(w *model.World) bool {

@@ -2,9 +2,13 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -12,7 +16,6 @@ import (
 // Timing of automatic repairs. The delay between two repairs of a resource starts at minRepairDelay and
 // doubles up to maxRepairDelay.
 const (
-	doctorInterval = 10 * time.Second
 	minRepairDelay = 20 * time.Second
 	maxRepairDelay = time.Hour
 )
@@ -23,78 +26,58 @@ type repairBackoff struct {
 	wait time.Duration
 }
 
-// runDoctor periodically reconnects replicas that DRBD has disconnected, if that cannot lose data, and cancels
-// reconnect requests that have expired.
-func (c *Controller) runDoctor(ctx context.Context) {
-	backoffs := map[string]repairBackoff{}
-	tick := time.NewTicker(doctorInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-tick.C:
-			c.expireReconnectRequests(ctx, now)
-			c.repairAll(ctx, now, backoffs)
+// checkResource handles the timeouts of a resource and starts its automatic repairs.
+func (h *housekeeping) checkResource(ctx context.Context, key string) (again time.Duration, err error) {
+	w := h.eng.World()
+	d, ok := w.Definitions.Get(key)
+	if !ok {
+		h.repairs.Delete(key)
+		return 0, nil
+	}
+	var errs []error
+	if overdue, pending := alerts.OverdueLinks(w, key, time.Now()); pending {
+		if again = checkInterval; len(overdue) > 0 {
+			_, err = h.eng.Do(ctx, "", func(tx *model.Tx) error { alerts.MarkOverdueLinks(tx, key); return nil })
 		}
 	}
+	if repair.HasRequests(w, key) {
+		expire := func(tx *model.Tx) []string { repair.ExpireRequests(tx, key); return nil }
+		again, errs = checkInterval, append(errs, h.commit(ctx, "doctor", expire))
+	}
+	if maintenance.NeedsAutoDiskful(w, d) {
+		adjust := func(tx *model.Tx) []string { return maintenance.AutoDiskful(tx, key) }
+		again, errs = checkInterval, append(errs, h.commit(ctx, "housekeeping", adjust))
+	}
+	if repair.NeedsAutoHeal(w, d) {
+		again, errs = checkInterval, append(errs, h.heal(ctx, w, d))
+	}
+	return again, errors.Join(append(errs, err)...)
 }
 
-func (c *Controller) expireReconnectRequests(ctx context.Context, now time.Time) {
-	expired := repair.ExpiredRequests(c.eng.World(), now)
-	if len(expired) == 0 {
-		return
-	}
-	_, err := c.eng.Do(ctx, "doctor", func(tx *model.Tx) error {
-		for _, r := range expired {
-			repair.ExpireRequest(tx, r.Definition, r.Node)
-		}
+// heal reconnects the replicas that DRBD has disconnected, if that cannot lose data.
+func (h *housekeeping) heal(ctx context.Context, w *model.World, d *model.Definition) error {
+	stored, _ := h.repairs.LoadOrStore(model.Key(d.Name), &repairBackoff{})
+	backoff, now := stored.(*repairBackoff), time.Now()
+	if now.Before(backoff.next) {
 		return nil
-	})
-	if err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("failed to cancel expired reconnect requests", "err", err)
 	}
-}
-
-func (c *Controller) repairAll(ctx context.Context, now time.Time, backoffs map[string]repairBackoff) {
-	w := c.eng.World()
-	unhealthy := map[string]bool{}
-	for _, d := range repair.AutoHealCandidates(w) {
-		unhealthy[d.Name] = true
-		backoff, retried := backoffs[d.Name]
-		if retried && now.Before(backoff.next) {
-			continue
-		}
-		diagnosis := repair.WithoutIneffective(rest.Diagnose(ctx, c.links, w, d))
-		if ctx.Err() != nil {
-			return
-		}
+	if now.After(backoff.next.Add(backoff.wait)) {
+		backoff.wait = 0 // the resource has been healthy for the length of its delay
+	}
+	diagnosis := repair.WithoutIneffective(rest.Diagnose(ctx, h.links, w, d))
+	if len(diagnosis.SafeActions) == 0 || ctx.Err() != nil {
 		backoff.next = now.Add(max(backoff.wait, minRepairDelay))
-		if len(diagnosis.SafeActions) == 0 {
-			backoffs[d.Name] = backoff
-			continue
-		}
-		backoff.wait = min(max(2*backoff.wait, minRepairDelay), maxRepairDelay)
-		backoff.next = now.Add(backoff.wait)
-		backoffs[d.Name] = backoff
-		if _, err := c.eng.Do(ctx, "doctor", func(tx *model.Tx) error {
-			repair.Heal(tx, d, diagnosis)
-			return nil
-		}); err != nil {
-			if ctx.Err() == nil {
-				c.cfg.Log.Error("failed to start an automatic repair", "res", d.Name, "err", err)
-			}
-			continue
-		}
-		for _, a := range diagnosis.SafeActions {
-			c.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer",
-				a.Peer, "reason", a.Reason)
-		}
+		return nil
 	}
-	for name, backoff := range backoffs {
-		// Reset the backoff of a resource that has been healthy for the length of its delay.
-		if !unhealthy[name] && now.After(backoff.next.Add(backoff.wait)) {
-			delete(backoffs, name)
-		}
+	backoff.wait = min(max(2*backoff.wait, minRepairDelay), maxRepairDelay)
+	backoff.next = now.Add(backoff.wait)
+	_, err := h.eng.Do(ctx, "doctor", func(tx *model.Tx) error { repair.Heal(tx, d, diagnosis); return nil })
+	if err != nil {
+		return fmt.Errorf("cannot start an automatic repair: %w", err)
 	}
+	for _, a := range diagnosis.SafeActions {
+		h.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer",
+			a.Peer, "reason", a.Reason)
+	}
+	return nil
 }

@@ -2,106 +2,216 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// housekeepingInterval is the time between two rounds of housekeeping. Every retryRounds rounds, placements
-// that failed earlier are retried.
 const (
-	housekeepingInterval = 10 * time.Second
-	retryRounds          = 6
+	housekeepingWorkers = 8
+	// checkInterval is the time between a change and the check of its object, and between further checks
+	// while the object waits for a timeout.
+	checkInterval = 10 * time.Second
+	// targetDelay combines the changes that may let a gateway target proceed.
+	targetDelay = 250 * time.Millisecond
+	// retryInterval is the time after which a placement that has failed is retried.
+	retryInterval = time.Minute
 )
 
-// housekeeping periodically runs the work that no request or report triggers.
-func (c *Controller) housekeeping(ctx context.Context) {
-	t := time.NewTicker(housekeepingInterval)
-	defer t.Stop()
-	for round := 1; ; round++ {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
+// Keys in the housekeeping queue. taskResource and taskRules are followed by a slash and the key of a resource.
+const (
+	taskResource = "resource"
+	taskRules    = "rules"
+	taskAll      = "all"
+	taskNodes    = "nodes"
+	taskTargets  = "targets"
+	taskSpace    = "space"
+	taskBalance  = "balance"
+	taskDatabase = "database"
+)
+
+// housekeeping runs the work that depends on time. A change wakes the tasks of its objects, and a task repeats
+// only while it has something to wait for, so healthy resources cost nothing.
+type housekeeping struct {
+	*Controller
+	queue *workqueue.Queue
+	// repairs holds a repairBackoff by resource key.
+	repairs sync.Map
+	// balanced is when the balancer last ran.
+	balanced time.Time
+}
+
+func newHousekeeping(c *Controller) *housekeeping {
+	h := &housekeeping{Controller: c}
+	h.queue = workqueue.New(housekeepingWorkers, h.process)
+	c.eng.Listen(h.onChange)
+	return h
+}
+
+func (h *housekeeping) run(ctx context.Context) {
+	h.balanced = time.Now()
+	h.onChange(nil, h.eng.World(), model.Touched{All: true})
+	h.queue.AddAfter(taskDatabase, retryInterval)
+	h.queue.Run(ctx)
+}
+
+func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
+	for key := range t.Definitions {
+		h.queue.AddAfter(taskResource+"/"+key, checkInterval)
+		h.queue.AddAfter(taskRules+"/"+key, retryInterval)
+	}
+	if t.All {
+		h.queue.Add(taskBalance)
+	}
+	hasChanged := func(node string) bool {
+		before, _ := old.Nodes.Get(node)
+		after, _ := w.Nodes.Get(node)
+		return before != after || old.Online(node) != w.Online(node)
+	}
+	if t.All || slices.ContainsFunc(t.DirectNodes, hasChanged) {
+		h.queue.AddAfter(taskAll, checkInterval)
+	}
+	if t.All || len(t.DirectNodes) > 0 {
+		h.queue.AddAfter(taskNodes, checkInterval)
+	}
+	h.queue.AddAfter(taskSpace, checkInterval)
+	for target := range w.Targets.All {
+		if target.Deleting != nil || !exporting.IsReady(target) {
+			h.queue.AddAfter(taskTargets, targetDelay)
+			break
 		}
-		retry := round%retryRounds == 0
-		c.runMaintenance(ctx, retry)
-		if retry {
-			c.backUpDatabase(ctx)
-		}
-		c.recordSpace(ctx)
-		c.markOverdueLinks(ctx)
 	}
 }
 
-// markOverdueLinks turns replication links that stay down into alerts.
-func (c *Controller) markOverdueLinks(ctx context.Context) {
-	if len(alerts.OverdueLinks(c.eng.World(), time.Now())) == 0 {
-		return
+func (h *housekeeping) process(ctx context.Context, key string) (again time.Duration, err error) {
+	switch task, resource, _ := strings.Cut(key, "/"); task {
+	case taskResource:
+		again, err = h.checkResource(ctx, resource)
+	case taskRules:
+		again, err = h.revisit(ctx, resource)
+	case taskAll:
+		for d := range h.eng.World().Definitions.All {
+			h.queue.Add(taskResource + "/" + model.Key(d.Name))
+			h.queue.AddAfter(taskRules+"/"+model.Key(d.Name), retryInterval-checkInterval)
+		}
+	case taskNodes:
+		if maintenance.NodesNeedAttention(h.eng.World()) {
+			again, err = checkInterval, h.commit(ctx, "housekeeping", maintenance.MaintainNodes)
+		}
+	case taskTargets:
+		err = h.updateTargets(ctx)
+	case taskSpace:
+		again, err = h.recordSpace(ctx)
+	case taskBalance:
+		again, err = h.balance(ctx)
+	case taskDatabase:
+		again = h.backUpDatabase(ctx)
 	}
-	if _, err := c.eng.Do(ctx, "", alerts.MarkOverdueLinks); err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("failed to mark replication links as down", "err", err)
+	if err != nil && ctx.Err() == nil {
+		h.cfg.Log.Error("automatic maintenance failed; retrying", "task", key, "err", err)
 	}
+	return again, err
+}
+
+// commit stores a change, if it changes anything, and logs the actions that it returns.
+func (h *housekeeping) commit(ctx context.Context, actor string, change func(*model.Tx) []string) error {
+	var actions []string
+	out, err := h.eng.DoIfChanges(ctx, actor, func(tx *model.Tx) error { actions = change(tx); return nil })
+	if err == nil && out.World != nil {
+		for _, action := range actions {
+			h.cfg.Log.Info("automatic maintenance", "action", action)
+		}
+	}
+	return err
+}
+
+// revisit applies the rules to a resource again, for example to place a tiebreaker for which no node was found.
+func (h *housekeeping) revisit(ctx context.Context, name string) (time.Duration, error) {
+	w := h.eng.World()
+	if d, ok := w.Definitions.Get(name); !ok || !rules.NeedsRevisit(w, d) {
+		return 0, nil
+	}
+	return retryInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string { tx.Revisit(name); return nil })
+}
+
+// updateTargets records which volumes of the gateway targets are ready. It deletes the resource of a deleted
+// target once all reachable nodes have stopped its services and no node uses it.
+func (h *housekeeping) updateTargets(ctx context.Context) (errs error) {
+	for listed := range h.eng.World().Targets.All {
+		if listed.Deleting == nil && exporting.IsReady(listed) {
+			continue
+		}
+		_, err := h.eng.DoIfChanges(ctx, "gateway", func(tx *model.Tx) error {
+			switch t, exists := tx.Targets.Get(string(listed.Kind), listed.ID); {
+			case !exists:
+			case t.Deleting == nil:
+				exporting.MarkReady(tx, t)
+			case exporting.IsStopped(tx.World, t):
+				return gateway.FinishDelete(tx, t)
+			}
+			return nil
+		})
+		errs = errors.Join(errs, err)
+	}
+	return errs
 }
 
 // recordSpace records the usage of the storage pools once an hour. The change has no actor, so it does not
 // appear in the journal.
-func (c *Controller) recordSpace(ctx context.Context) {
-	if !space.IsDue(c.eng.World(), time.Now()) {
-		return
+func (h *housekeeping) recordSpace(ctx context.Context) (again time.Duration, err error) {
+	now := time.Now()
+	if space.IsDue(h.eng.World(), now) {
+		_, err = h.eng.Do(ctx, "", func(tx *model.Tx) error { space.Record(tx); return nil })
 	}
-	if _, err := c.eng.Do(ctx, "", func(tx *model.Tx) error {
-		space.Record(tx)
-		return nil
-	}); err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("failed to record storage pool usage", "err", err)
-	}
+	return now.Truncate(time.Hour).Add(time.Hour).Sub(now), err
 }
 
-// runMaintenance runs the maintenance tasks that are due.
-func (c *Controller) runMaintenance(ctx context.Context, retry bool) {
-	var done []string
-	due := func(tx *model.Tx) error {
-		done = maintenance.RunDue(tx)
-		if retry {
-			rules.RevisitAll(tx)
+// balance adjusts the number of replicas to the place count of their resource group, at the configured interval.
+func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
+	interval := placement.BalanceInterval(h.eng.World())
+	if wait := interval - time.Since(h.balanced); wait > 0 {
+		return wait, nil
+	}
+	h.balanced = time.Now()
+	return interval, h.commit(ctx, "balance", func(tx *model.Tx) (actions []string) {
+		for _, a := range placement.Balance(tx) {
+			actions = append(actions, fmt.Sprintf("balanced resource '%s': %s", a.Definition, a.Message))
 		}
-		return nil
-	}
-	out, err := c.eng.DoIfChanges(ctx, "housekeeping", due)
-	if err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("automatic maintenance failed", "err", err)
-	}
-	if out.World == nil {
-		return
-	}
-	for _, action := range done {
-		c.cfg.Log.Info("automatic maintenance", "action", action)
-	}
+		return actions
+	})
 }
 
 // backUpDatabase writes the database backups that are due.
-func (c *Controller) backUpDatabase(ctx context.Context) {
-	export := newExporter(c.cfg, c.db, c.eng)
+func (h *housekeeping) backUpDatabase(ctx context.Context) time.Duration {
+	export := newExporter(h.cfg, h.db, h.eng)
 	if export == nil {
-		return
+		return 0
 	}
-	for _, archive := range c.cfg.Archives {
+	for _, archive := range h.cfg.Archives {
 		name, err := pitr.Scheduler{
 			Archive:  archive,
-			Interval: c.cfg.BackupInterval,
-			Keep:     c.cfg.BackupKeep,
+			Interval: h.cfg.BackupInterval,
+			Keep:     h.cfg.BackupKeep,
 			Export:   export,
 		}.BackupIfDue(ctx, time.Now())
 		if err != nil && ctx.Err() == nil {
-			c.cfg.Log.Error("database backup failed", "err", err)
+			h.cfg.Log.Error("database backup failed", "err", err)
 		} else if name != "" {
-			c.cfg.Log.Info("database backup written", "path", name)
+			h.cfg.Log.Info("database backup written", "path", name)
 		}
 	}
+	return retryInterval
 }

@@ -14,9 +14,10 @@ import (
 type Kind struct {
 	// Name is the value of Operation.Kind. It is part of the API and of the database format.
 	Name string
-	// Step takes the next step if there is one, and otherwise writes nothing. It is called when the operation
-	// or one of its resources has changed, and after the time that it returns, if that is positive. The result
-	// is nil unless the operation's effect has just succeeded. Messages for a waiting request go to tx.Note.
+	// Step takes the next step if there is one, and otherwise writes nothing. It is called when the operation,
+	// one of its resources, a node or a gateway target has changed, and after the time that it returns, if that
+	// is positive. The result is nil unless the operation's effect has just succeeded.
+	// Messages for a waiting request go to tx.Note.
 	//
 	// An error is permanent: the writes of the step are discarded, Undo runs, and the operation fails.
 	Step func(tx *model.Tx, op *model.Operation, result *EffectResult) (again time.Duration, err error)

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -72,12 +73,23 @@ type Service struct {
 
 	mu    sync.Mutex
 	fence wire.Fence
+
+	// services and files are the current instructions, or nil. filesMu serializes their updates and guards
+	// watches.
+	services atomic.Pointer[wire.ServicesRequest]
+	files    atomic.Pointer[wire.FilesRequest]
+	filesMu  sync.Mutex
+	watches  []*fileWatch
+	// installing is a semaphore that is held while files are written.
+	installing chan struct{}
 }
 
 var _ link.Peer = (*Service)(nil)
 
 // New returns a service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, fence: cfg.InitialFence} }
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, fence: cfg.InitialFence, installing: make(chan struct{}, 1)}
+}
 
 // admit checks the fence of a message. The caller's certificate determines its cluster and its maximum epoch,
 // regardless of what the message says. Without certificates, the satellite belongs to the first cluster that
@@ -166,7 +178,7 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, er
 	if err := s.admit(ctx, set.Fence, false); err != nil {
 		return wire.SetResponse{}, err
 	}
-	applied, err := s.cfg.Agent.Apply(set)
+	applied, err := s.applySet(set)
 	if errors.Is(err, agent.ErrNeedFull) {
 		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs its complete desired state.").
 			Because("%v", err).RC())
@@ -188,21 +200,28 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report
 	defer r.Close()
 	heartbeat := time.NewTicker(heartbeatInterval)
 	defer heartbeat.Stop()
-	for {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	files := newFileWatch(s)
+	go files.run(ctx)
+	<-r.Changed() // a new reader is signaled at once, and its complete state must be the first report
+	for rep := r.Take(); ctx.Err() == nil; {
+		files.observe(rep)
+		rep.Session, rep.Number = s.cfg.Session, s.cfg.Agent.SetNumber()
+		send(rep)
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
 		case <-r.Changed():
-			rep := r.Take()
-			rep.Session, rep.Number = s.cfg.Session, s.cfg.Agent.SetNumber()
-			send(rep)
+			rep = r.Take()
+		case rep = <-files.reports:
 		case <-heartbeat.C:
 			if err := s.admit(ctx, f, false); err != nil {
 				return err
 			}
-			send(wire.Report{Heartbeat: true, Session: s.cfg.Session, Number: s.cfg.Agent.SetNumber()})
+			rep = wire.Report{Heartbeat: true}
 		}
 	}
+	return ctx.Err()
 }
 
 // Ping implements link.Peer.

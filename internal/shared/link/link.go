@@ -34,9 +34,9 @@ type Peer interface {
 	Leave(ctx context.Context, req link.LeaveRequest) error
 	// Snapshot executes the node's part of one phase of a coordinated snapshot.
 	Snapshot(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error)
-	// Services sends the configuration files of the gateway targets.
+	// Services checks whether the node could serve gateway targets.
 	Services(ctx context.Context, req link.ServicesRequest) (link.ServicesResponse, error)
-	// Files sends the node's external files or queries their state.
+	// Files queries the state of external files.
 	Files(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error)
 	// Reactor runs a command that controls the node's promoter services.
 	Reactor(ctx context.Context, req link.ReactorRequest) (link.ReactorResponse, error)

@@ -23,10 +23,12 @@ func (w *World) File(path string) (*ExternalFile, bool) {
 func (tx *Tx) PutFile(f *ExternalFile) {
 	tx.putFile(f)
 	tx.record(kindFile, f.Path, f)
+	tx.touched.Files = true
 }
 
 // DeleteFile removes an external file.
 func (tx *Tx) DeleteFile(path string) {
 	tx.Files.m.Delete(path)
 	tx.record(kindFile, path, nil)
+	tx.touched.Files = true
 }

@@ -38,24 +38,27 @@ type NodeStatus struct {
 	Attempts int
 	// Host is the satellite's description of its host; nil before the first connection.
 	Host *HostInfo
-	// Services lists the resources for which the node has a promoter configuration.
-	Services []string
-	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
-	// file or external file.
-	TargetProblems, FileProblems map[string]string
-	Targets                      TargetStatus
+	// NodeFiles holds the reports of the current connection.
+	NodeFiles
 }
 
-// TargetStatus is the result of the last request that sent a node the files of the gateway targets.
-type TargetStatus struct {
-	// Connection identifies the connection over which the request was sent.
-	Connection string
-	// Fingerprints identifies the files that were sent, by path. It is empty if Error says why the request failed.
-	Fingerprints map[string]string `json:"-"`
-	Error        string
+// NodeFiles is the observed state of a node's gateway targets and external files.
+type NodeFiles struct {
+	// Services lists the resources for which the node has a promoter configuration.
+	Services []string
 	// LocalServices is that of link.ServicesResponse.
 	LocalServices map[string]string
+	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
+	// file or external file. FileProblems may also have the key AllFiles.
+	TargetProblems, FileProblems map[string]string
+	// TargetFingerprints, by path, and FilesFingerprint identify the instructions that the node has reported
+	// on. They are derived from secrets.
+	TargetFingerprints map[string]string `json:"-"`
+	FilesFingerprint   string            `json:"-"`
 }
+
+// AllFiles is the key in NodeFiles.FileProblems of a problem that affects every file.
+const AllFiles = "its external files"
 
 // HostInfo is a satellite's description of its host.
 type HostInfo struct {
@@ -72,6 +75,8 @@ type HostInfo struct {
 	UnsupportedProviders map[string][]string
 	UnsupportedLayers    map[string][]string
 	Warnings             []string
+	// Protocol is the protocol version of the session.
+	Protocol int
 	// CanCopy is set if the satellite supports block copies.
 	CanCopy bool
 	// Plaintext is set if the connection to the satellite does not use TLS.

@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -79,18 +80,20 @@ func (w *World) putTarget(t *Target) { w.Targets.m.Set(Key(string(t.Kind), t.ID)
 func (tx *Tx) PutTarget(t *Target) {
 	tx.putTarget(t)
 	tx.record(kindTarget, Key(string(t.Kind), t.ID), t)
+	tx.touched.Files = true
 }
 
 // DeleteTarget removes a target but not its resource definition.
 func (tx *Tx) DeleteTarget(kind TargetKind, id string) {
 	tx.Targets.m.Delete(Key(string(kind), id))
 	tx.record(kindTarget, Key(string(kind), id), nil)
+	tx.touched.Files = true
 }
 
 // TargetOf returns the target that is backed by the given resource definition.
 func (w *World) TargetOf(definition string) (*Target, bool) {
 	for t := range w.Targets.All {
-		if Key(t.Definition) == Key(definition) {
+		if strings.EqualFold(t.Definition, definition) {
 			return t, true
 		}
 	}

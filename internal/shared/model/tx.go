@@ -56,10 +56,12 @@ type Touched struct {
 	Operations []string
 	// Schedules is set if a schedule or a remote was written.
 	Schedules bool
+	// Files is set if a gateway target or an external file was written.
+	Files bool
 	// All is set if the change affects every node.
 	All bool
-	// Status is set if volatile state has changed.
-	Status bool
+	// Durable is set if stored state has changed, and Status if volatile state has changed.
+	Durable, Status bool
 }
 
 // Change is one durable write in the form that the store accepts. Data is nil for a deletion.
@@ -174,6 +176,7 @@ func (tx *Tx) Commit(rev uint64) *World {
 func (tx *Tx) record(kind, key string, v any) {
 	tx.changes[recordKey{kind, key}] = v
 	tx.writes++
+	tx.touched.Durable = true
 }
 
 func (tx *Tx) markRequested(definition string) {

@@ -1,36 +1,62 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
-	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Files deploys external files to the nodes.
-type Files interface {
-	// Settle sends pending changes to the nodes and returns a message for each file that is not in its
-	// desired state.
-	Settle(ctx context.Context) []v1.ApiCallRc
-	// Inspect returns the state of a file on a node.
-	Inspect(ctx context.Context, peer link.Peer, f wire.ExternalFile) (wire.FileState, error)
-}
+// fileTimeout limits how long a node may take to install or inspect external files.
+const fileTimeout = 20 * time.Second
 
 // filePath returns the file path in a request. Some clients omit the leading slash.
 func filePath(r *http.Request) string { return "/" + strings.TrimLeft(r.PathValue("file"), "/") }
 
-// deployFileChange sends the changes to the nodes and returns their messages for the file in the request.
-func (s *Server) deployFileChange(r *http.Request) []v1.ApiCallRc {
-	path := filePath(r)
-	return slices.DeleteFunc(s.cfg.Files.Settle(r.Context()), func(rc v1.ApiCallRc) bool {
-		return rc.ObjRefs["ExtFile"] != path
-	})
+// awaitFile waits for the nodes that have or had an external file, and returns a warning for each node on which
+// it is not in its desired state.
+func (s *Server) awaitFile(ctx context.Context, change engine.Outcome, path string) (out []v1.ApiCallRc) {
+	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
+	defer cancel()
+	for n := range change.World.Nodes.All {
+		hasFile := func(w *model.World) bool {
+			return slices.ContainsFunc(desired.Files(w, n.Name).Files,
+				func(f wire.ExternalFile) bool { return f.Path == path })
+		}
+		if removesFile := change.World.Online(n.Name) && hasFile(change.Base); !removesFile && !hasFile(change.World) {
+			continue
+		}
+		var st *model.NodeStatus
+		timeout := s.cfg.Engine.Await(ctx, func(w *model.World) bool {
+			st, _ = w.NodeStatus.Get(n.Name)
+			return !w.Online(n.Name) || st.FilesFingerprint == desired.Files(w, n.Name).Fingerprint
+		})
+		rc := v1.ApiCallRc{RetCode: v1.WarnNotConnected, ObjRefs: map[string]string{"Node": n.Name, "ExtFile": path},
+			Message: "The external file '" + path + "' is not up to date on node '" + n.Name + "'."}
+		switch {
+		case st == nil || st.State != model.ConnOnline:
+			rc.Cause, rc.Correction = "the satellite is not connected", "The file is updated when it reconnects."
+		case timeout != nil:
+			rc.Cause, rc.Correction = "the satellite has not reported a result yet", "'status' shows if it fails."
+		default:
+			rc.RetCode, rc.Cause = v1.WarnInvalidConfig, cmp.Or(st.FileProblems[path], st.FileProblems[model.AllFiles])
+			rc.Correction = "Fix the problem; the satellite retries every minute."
+		}
+		if rc.Cause != "" {
+			out = append(out, rc)
+		}
+	}
+	return out
 }
 
 // inspectFile returns the state of a file on the node named in the request.
@@ -43,11 +69,14 @@ func (s *Server) inspectFile(r *http.Request, f wire.ExternalFile) (wire.FileSta
 	if !ok {
 		return wire.FileState{}, offlineError(s.cfg.Engine.World(), n.Name)
 	}
-	state, err := s.cfg.Files.Inspect(r.Context(), peer, f)
+	ctx, cancel := context.WithTimeout(r.Context(), fileTimeout)
+	defer cancel()
+	resp, err := peer.Files(ctx,
+		wire.FilesRequest{Fence: s.cfg.Satellites.Fence(), Files: []wire.ExternalFile{f}, CheckOnly: true})
 	if err != nil {
-		return state, satelliteError(n.Name, err)
+		return wire.FileState{}, satelliteError(n.Name, err)
 	}
-	return state, nil
+	return resp.Files[f.Path], nil
 }
 
 // checkFile reports whether a node would accept a file. The file does not have to exist yet.
@@ -68,7 +97,7 @@ func (s *Server) fileStatus(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.inspectFile(r, extfile.ToLinkFile(f))
+	state, err := s.inspectFile(r, desired.File(f))
 	if err != nil {
 		return nil, err
 	}

@@ -20,15 +20,6 @@ import (
 // gatewayPath is the path prefix of LINSTOR Gateway's API.
 const gatewayPath = "/api/v2"
 
-// Targets is the part of the gateway target reconciler that the server uses.
-type Targets interface {
-	// Check asks the nodes whether a change to a target can be applied. next is the state that includes the
-	// change.
-	Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error
-	// Health reports which kinds of targets each node can serve.
-	Health(ctx context.Context) []v1.GatewayHealth
-}
-
 // registerGatewayRoutes registers the LINSTOR Gateway API, which has its own response and error formats.
 func (s *Server) registerGatewayRoutes() {
 	for _, rt := range s.cfg.TargetRoutes {
@@ -44,7 +35,7 @@ func (s *Server) registerGatewayRoutes() {
 		})
 	}
 	s.handle("GET "+gatewayPath+"/health", func(w http.ResponseWriter, r *http.Request) {
-		s.write(w, http.StatusOK, s.cfg.Targets.Health(r.Context()))
+		s.write(w, http.StatusOK, s.gatewayHealth(r.Context()))
 	})
 	s.handle("GET "+gatewayPath+"/events", func(w http.ResponseWriter, r *http.Request) {
 		s.serveEvents(w, r, s.streams.targets, initialTargetEvents)
@@ -239,7 +230,7 @@ func (s *Server) checkTarget(r *http.Request, rt routes.Route, req routes.Reques
 	if err != nil {
 		return nil //nolint:nilerr // the commit fails in the same way, with more detail
 	}
-	return s.cfg.Targets.Check(r.Context(), tx.World, kindOf(rt), id)
+	return s.checkOnNodes(r.Context(), tx.World, kindOf(rt), id)
 }
 
 // respondTarget writes the target, or an empty object if the target no longer exists.

@@ -21,6 +21,13 @@ func diffOtherObjects(base, now *model.World, add addChangeFunc) {
 		return []string{k.Name}
 	}, add)
 	diffFiles(base, now, add)
+	diffTable(base.Targets, now.Targets, "gateway-target", func(t *model.Target) []string {
+		return []string{string(t.Kind), t.ID}
+	}, add)
+	diffTable(base.Remotes, now.Remotes, "remote", func(r *model.Remote) []string { return []string{r.Name} }, add)
+	diffTable(base.Schedules, now.Schedules, "schedule", func(s *model.Schedule) []string {
+		return []string{s.Name}
+	}, add)
 	for old := range base.Operations.All {
 		// A new operation is not listed, because the plan shows what it would do.
 		if op, ok := now.Operations.Get(old.ID); ok && op != old {

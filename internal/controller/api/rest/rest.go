@@ -68,8 +68,6 @@ type Config struct {
 	ProbeCluster func(ctx context.Context, other *routes.OtherCluster) error
 	// LoadCatalog lists the backups on a remote.
 	LoadCatalog func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
-	// Files deploys external files to the nodes.
-	Files Files
 	// Export writes the entire database, and BackupDir is the directory for database backups. They are nil
 	// and empty if the database is not on disk.
 	Export    Exporter
@@ -78,8 +76,7 @@ type Config struct {
 	// controller's most recent log lines.
 	LogDir    string
 	RecentLog func() []byte
-	// Targets reconciles the gateway targets, and TargetRoutes are their endpoints below /api/v2.
-	Targets      Targets
+	// TargetRoutes are the endpoints of the gateway targets, below /api/v2.
 	TargetRoutes []routes.Route
 	// Metrics, if set, serves /metrics.
 	Metrics http.Handler

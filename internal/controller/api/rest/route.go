@@ -179,7 +179,7 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 		return append(rcs, more...), err
 	}
 	if rt.ChangesFiles {
-		rcs = append(rcs, s.deployFileChange(r)...)
+		rcs = append(rcs, s.awaitFile(ctx, out, filePath(r))...)
 	}
 	return append(rcs, awaitNodes(out)...), nil
 }

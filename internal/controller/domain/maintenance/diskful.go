@@ -20,37 +20,48 @@ const (
 
 // AutoDiskful adds disks to the diskless replicas that have been in use long enough, and removes surplus
 // replicas once such a disk is UpToDate. It returns log messages that describe its actions.
-func AutoDiskful(tx *model.Tx) []string {
-	var out []string
-	for _, d := range slices.Collect(tx.Definitions.All) {
-		if d.Deleting != nil || !replica.IsReplicated(d) {
-			continue
-		}
-		for _, r := range replica.Replicas(tx.World, d.Name) {
-			switch {
-			case isDiskDue(tx, d, r):
-				out = append(out, addDisk(tx, d, r)...)
-			case r.Props[replica.KeyDiskfulBy] == replica.ByAutoDiskful:
-				out = append(out, removeSurplus(tx, d, r)...)
-			}
+func AutoDiskful(tx *model.Tx, definition string) (out []string) {
+	d, ok := tx.Definitions.Get(definition)
+	if !ok || !NeedsAutoDiskful(tx.World, d) {
+		return nil
+	}
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		switch at, scheduled := diskDueAt(tx.World, d, r); {
+		case scheduled && !tx.Now.Before(at):
+			out = append(out, addDisk(tx, d, r)...)
+		case r.Props[replica.KeyDiskfulBy] == replica.ByAutoDiskful:
+			out = append(out, removeSurplus(tx, d, r)...)
 		}
 	}
 	return out
 }
 
-func isDiskDue(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
+// NeedsAutoDiskful reports whether AutoDiskful may have something to do, now or after some time.
+func NeedsAutoDiskful(w *model.World, d *model.Definition) bool {
+	if d.Deleting != nil || !replica.IsReplicated(d) {
+		return false
+	}
+	return slices.ContainsFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
+		_, scheduled := diskDueAt(w, d, r)
+		wasAdded := r.Props[replica.KeyDiskfulBy] == replica.ByAutoDiskful
+		return scheduled || (wasAdded && replica.EventualDiskfulCount(w, d.Name) > replica.DesiredCount(w, d))
+	})
+}
+
+// diskDueAt returns when a diskless replica gets a disk if it stays in use.
+func diskDueAt(w *model.World, d *model.Definition, r *model.Resource) (at time.Time, scheduled bool) {
 	diskless := r.Diskless != model.Diskful && r.Toggle == model.ToggleNone
 	active := r.Deleting == nil && !r.Inactive
-	if !diskless || !active || replica.IsNodeVacating(tx.World, r.Node) {
-		return false
+	if !diskless || !active || replica.IsNodeVacating(w, r.Node) {
+		return at, false
 	}
-	st, ok := tx.ResourceStatus.Get(d.Name, r.Node)
-	if !ok || st.InUseSince == nil || !replica.IsInUse(tx.World, r) {
-		return false
+	st, ok := w.ResourceStatus.Get(d.Name, r.Node)
+	if !ok || st.InUseSince == nil || !replica.IsInUse(w, r) {
+		return at, false
 	}
-	v, _ := prop.Get(keyAutoDiskful, tx.ExtendScopeToReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
+	v, _ := prop.Get(keyAutoDiskful, w.ExtendScopeToReplica(w.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
 	minutes, err := strconv.Atoi(v)
-	return err == nil && minutes > 0 && tx.Now.Sub(*st.InUseSince) >= time.Duration(minutes)*time.Minute
+	return st.InUseSince.Add(time.Duration(minutes) * time.Minute), err == nil && minutes > 0
 }
 
 func addDisk(tx *model.Tx, d *model.Definition, r *model.Resource) []string {

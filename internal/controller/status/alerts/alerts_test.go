@@ -199,7 +199,7 @@ func TestStatus(t *testing.T) {
 			}},
 		"a file cannot be written": {func(c *tx) {
 			c.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline,
-				FileProblems: map[string]string{"/etc/x": "not allowed"}})
+				NodeFiles: model.NodeFiles{FileProblems: map[string]string{"/etc/x": "not allowed"}}})
 		}, v1.ResourceCounts{Healthy: 1}, []string{"warning config: Node n1 cannot apply /etc/x. (not allowed)"}},
 		"settings refer to deleted objects": {func(c *tx) {
 			c.PutGroup(&model.Group{Name: "old", Filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL", "ssd"}}})

@@ -1,5 +1,5 @@
 // Package exporting is the workflow that brings a gateway target to its desired state: served by a node, stopped
-// on all nodes, or deleted. It decides what the nodes' responses mean; package gatewayrunner sends the requests.
+// on all nodes, or deleted. It derives the nodes' instructions and decides what their reports mean.
 package exporting
 
 import (
@@ -19,11 +19,6 @@ const (
 	// The arguments of an operation identify its target and the state that it waits for.
 	argKind, argID, argGoal = "kind", "id", "goal"
 	goalDeleted             = "deleted"
-	// The nodes' responses do not wake an operation. It checks them every fastInterval while a request is
-	// likely to wait for it, and every slowInterval after fastPeriod.
-	fastInterval = 100 * time.Millisecond
-	slowInterval = 5 * time.Second
-	fastPeriod   = 3 * time.Minute
 )
 
 // Workflow returns the workflow for registration in package all.
@@ -90,10 +85,8 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 		return 0, nil
 	case t.ShouldRun() && isRejectedByAll(tx.World, t):
 		return 0, StateError(tx.World, t, "no node can serve it")
-	case tx.Now.Sub(op.Started) > fastPeriod:
-		return slowInterval, nil
 	}
-	return fastInterval, nil
+	return 0, nil
 }
 
 func phase(w *model.World, op *model.Operation) string {

@@ -149,27 +149,21 @@ func isAutoHealEnabled(w *model.World, d *model.Definition) bool {
 	return !ok || (!strings.EqualFold(v, "false") && !strings.EqualFold(v, "no"))
 }
 
-// AutoHealCandidates returns the definitions with auto-heal enabled in which a node reports a StandAlone
+// NeedsAutoHeal reports whether a definition has auto-heal enabled, and a node reports a StandAlone
 // connection, a diskless node accepts no peer as UpToDate, or all diskful replicas are Outdated.
-func AutoHealCandidates(w *model.World) []*model.Definition {
-	var out []*model.Definition
-	for d := range w.Definitions.All {
-		if d.Deleting != nil || !replica.IsReplicated(d) {
-			continue
-		}
-		needsRepair := isAllOutdated(w, d.Name)
-		for r := range w.Resources.Under(d.Name) {
-			st, ok := w.ResourceStatus.Get(d.Name, r.Node)
-			active := ok && r.Deleting == nil && !r.Inactive
-			if active && !needsRepair {
-				needsRepair = len(st.StandAloneSince) > 0 || hasDisklessMismatch(st)
-			}
-		}
-		if needsRepair && isAutoHealEnabled(w, d) {
-			out = append(out, d)
+func NeedsAutoHeal(w *model.World, d *model.Definition) bool {
+	if d.Deleting != nil || !replica.IsReplicated(d) {
+		return false
+	}
+	needsRepair := isAllOutdated(w, d.Name)
+	for r := range w.Resources.Under(d.Name) {
+		st, ok := w.ResourceStatus.Get(d.Name, r.Node)
+		active := ok && r.Deleting == nil && !r.Inactive
+		if active && !needsRepair {
+			needsRepair = len(st.StandAloneSince) > 0 || hasDisklessMismatch(st)
 		}
 	}
-	return out
+	return needsRepair && isAutoHealEnabled(w, d)
 }
 
 // hasDisklessMismatch reports whether a diskless node is connected to diskful peers for some volume but sees
@@ -219,15 +213,20 @@ func isAllOutdated(w *model.World, definition string) bool {
 // requestTimeout is the time after which a repair request expires.
 const requestTimeout = 5 * time.Minute
 
-// ExpiredRequests returns the replicas whose repair requests have expired.
-func ExpiredRequests(w *model.World, now time.Time) []*model.Resource {
-	var out []*model.Resource
-	for r := range w.Resources.All {
-		if r.DRBD != nil && r.DRBD.RepairRequested != nil && now.Sub(*r.DRBD.RepairRequested) >= requestTimeout {
-			out = append(out, r)
+// HasRequests reports whether a replica of a definition has a repair request.
+func HasRequests(w *model.World, definition string) bool {
+	return slices.ContainsFunc(replica.Replicas(w, definition), hasRepairRequest)
+}
+
+func hasRepairRequest(r *model.Resource) bool { return r.DRBD != nil && r.DRBD.RepairRequested != nil }
+
+// ExpireRequests cancels the repair requests of a definition that have expired.
+func ExpireRequests(tx *model.Tx, definition string) {
+	for _, r := range replica.Replicas(tx.World, definition) {
+		if hasRepairRequest(r) && tx.Now.Sub(*r.DRBD.RepairRequested) >= requestTimeout {
+			ExpireRequest(tx, definition, r.Node)
 		}
 	}
-	return out
 }
 
 // ExpireRequest cancels the repair requests of a replica.

@@ -29,6 +29,7 @@ func New(h hostio.Host) Installer { return Installer{h} }
 // Install writes and removes files. A failure for one file does not affect the others.
 func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
 	out := link.ServicesResponse{
+		Fingerprints:  map[string]string{},
 		Problems:      map[string]string{},
 		LocalServices: map[string]string{},
 		Findings:      map[string]link.ServiceFindings{},
@@ -39,6 +40,7 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		}
 	}
 	for _, f := range req.Files {
+		out.Fingerprints[f.Path] = f.Fingerprint
 		err := p.write(ctx, f, req.ReplacedChecksums[f.Path])
 		if err == nil {
 			err = p.inspect(ctx, f, out.LocalServices)
@@ -46,6 +48,7 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		recordProblem(f.Path, err)
 	}
 	for _, path := range req.Remove {
+		out.Fingerprints[path] = link.FingerprintRemoved
 		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
 	}
 	for name, c := range req.Checks {

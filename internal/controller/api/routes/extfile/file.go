@@ -7,12 +7,12 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -20,9 +20,6 @@ import (
 
 // maxContentBytes is the maximum file size. Databases limit the size of a record.
 const maxContentBytes = 1 << 20
-
-// propNamespace is the namespace of the resource definition properties that reference files.
-const propNamespace = "files"
 
 // Routes returns the external file endpoints.
 func Routes() []routes.Route {
@@ -150,7 +147,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.DeleteFile(path)
 	for d := range tx.Definitions.All {
-		if referencesFile(d, path) {
+		if desired.ReferencesFile(d, path) {
 			removeReference(tx, d, path)
 		}
 	}
@@ -166,9 +163,9 @@ func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !referencesFile(d, f.Path) {
+	if !desired.ReferencesFile(d, f.Path) {
 		next := *d
-		next.Props = withTrueProp(d.Props, propNamespace+f.Path)
+		next.Props = withTrueProp(d.Props, desired.FileNamespace+f.Path)
 		tx.PutDefinition(&next)
 	}
 	return []v1.ApiCallRc{{
@@ -184,7 +181,7 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	path := filePath(r)
-	if !referencesFile(d, path) {
+	if !desired.ReferencesFile(d, path) {
 		return []v1.ApiCallRc{{
 			RetCode: v1.WarnNoEffect,
 			Message: "The " + displayName(path) + " is not deployed with " + describe.DefinitionName(d.Name) +
@@ -212,37 +209,7 @@ func withTrueProp(props map[string]string, key string) map[string]string {
 
 func removeReference(tx *model.Tx, d *model.Definition, path string) {
 	next := *d
-	next.Props = withTrueProp(d.Props, propNamespace+path)
-	delete(next.Props, propNamespace+path)
+	next.Props = withTrueProp(d.Props, desired.FileNamespace+path)
+	delete(next.Props, desired.FileNamespace+path)
 	tx.PutDefinition(&next)
-}
-
-func referencesFile(d *model.Definition, path string) bool {
-	return strings.EqualFold(d.Props[propNamespace+path], "true")
-}
-
-// FilesByNode returns the files that each node should have, by node key. A node has the files that its
-// resources reference.
-func FilesByNode(w *model.World) map[string][]link.ExternalFile {
-	out := map[string][]link.ExternalFile{}
-	for f := range w.Files.All {
-		nodes := map[string]bool{}
-		for d := range w.Definitions.All {
-			if !referencesFile(d, f.Path) {
-				continue
-			}
-			for r := range w.Resources.Under(d.Name) {
-				nodes[model.Key(r.Node)] = true
-			}
-		}
-		for n := range nodes {
-			out[n] = append(out[n], ToLinkFile(f))
-		}
-	}
-	return out
-}
-
-// ToLinkFile converts a file to the form that is sent to satellites.
-func ToLinkFile(f *model.ExternalFile) link.ExternalFile {
-	return link.ExternalFile{Path: f.Path, AltSuffixes: f.AltSuffixes, Content: f.Content}
 }

@@ -1,4 +1,4 @@
-package gatewayrunner_test
+package exporting_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package gatewayrunner
+package rest
 
 import (
 	"cmp"
@@ -23,21 +23,22 @@ const checkTimeout = 15 * time.Second
 
 // runChecks sends the same checks to several nodes in parallel. Nodes that do not respond are omitted from
 // the result.
-func (g *Runner) runChecks(
+func (s *Server) runChecks(
 	ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck,
 ) map[string]wire.ServicesResponse {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+	req := wire.ServicesRequest{Fence: s.cfg.Satellites.Fence(), Checks: checks}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	out := map[string]wire.ServicesResponse{}
 	for _, name := range nodes {
-		peer, online := g.cfg.Peer(name)
+		peer, online := s.cfg.Satellites.Peer(name)
 		if !online {
 			continue
 		}
 		wg.Go(func() {
-			if resp, err := peer.Services(ctx, wire.ServicesRequest{Fence: g.cfg.Fence(), Checks: checks}); err == nil {
+			if resp, err := peer.Services(ctx, req); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				out[name] = resp
@@ -48,17 +49,17 @@ func (g *Runner) runChecks(
 	return out
 }
 
-// Check validates a change to a target on the nodes before it is committed; next is the state with the change
+// checkOnNodes validates a change to a target before it is committed; next is the state with the change
 // applied. It rejects an address that is already in use, a target that no node can serve, and the deletion of
 // a target with connected clients.
-func (g *Runner) Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error {
+func (s *Server) checkOnNodes(ctx context.Context, next *model.World, kind model.TargetKind, id string) error {
 	t, ok := next.Targets.Get(string(kind), id)
 	if !ok || t.Stopped {
 		return nil
 	}
-	check := wire.ServiceCheck{Entries: gatewayconf.StartEntries(t), ProbeAddresses: g.newAddresses(t)}
+	check := wire.ServiceCheck{Entries: gatewayconf.StartEntries(t), ProbeAddresses: s.newAddresses(t)}
 	nodes := gateway.Render(next, t).Status.Nodes
-	responses := g.runChecks(ctx, nodes, map[string]wire.ServiceCheck{id: check})
+	responses := s.runChecks(ctx, nodes, map[string]wire.ServiceCheck{id: check})
 	var missing []string
 	for _, name := range nodes {
 		switch found := responses[name].Findings[id]; {
@@ -84,9 +85,9 @@ func (g *Runner) Check(ctx context.Context, next *model.World, kind model.Target
 }
 
 // newAddresses returns the IP addresses of a changed target that it does not hold yet.
-func (g *Runner) newAddresses(t *model.Target) (out []string) {
+func (s *Server) newAddresses(t *model.Target) (out []string) {
 	var held []string
-	w := g.cfg.Engine.World()
+	w := s.cfg.Engine.World()
 	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil &&
 		(!old.Stopped || exporting.ActiveNode(w, old.Target) != "") {
 		held = old.Addresses
@@ -100,8 +101,8 @@ func (g *Runner) newAddresses(t *model.Target) (out []string) {
 	return out
 }
 
-// Health reports, for every node with a satellite, which kinds of targets it can serve.
-func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
+// gatewayHealth reports, for every node with a satellite, which kinds of targets it can serve.
+func (s *Server) gatewayHealth(ctx context.Context) []v1.GatewayHealth {
 	checks := map[string]wire.ServiceCheck{}
 	for server, t := range map[string]model.Target{
 		"iscsi":       {Kind: model.TargetISCSI},
@@ -113,12 +114,12 @@ func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 		checks[server] = wire.ServiceCheck{Entries: gatewayconf.StartEntries(&t)}
 	}
 	var nodes []string
-	for n := range g.cfg.Engine.World().Nodes.All {
+	for n := range s.cfg.Engine.World().Nodes.All {
 		if n.Type.HasSatellite() && !n.Type.IsSpecial() {
 			nodes = append(nodes, n.Name)
 		}
 	}
-	responses, out := g.runChecks(ctx, nodes, checks), []v1.GatewayHealth{}
+	responses, out := s.runChecks(ctx, nodes, checks), []v1.GatewayHealth{}
 	for _, name := range nodes {
 		for _, server := range slices.Sorted(maps.Keys(checks)) {
 			found, responded := responses[name].Findings[server]
@@ -128,7 +129,7 @@ func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 			out = append(out, v1.GatewayHealth{
 				Node:    name,
 				Server:  server,
-				Problem: cmp.Or(found.Missing, g.drbdUnsupportedReason(name)),
+				Problem: cmp.Or(found.Missing, s.drbdUnsupportedReason(name)),
 			})
 		}
 	}
@@ -137,8 +138,8 @@ func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 
 // drbdUnsupportedReason returns the reason why a node cannot use DRBD, which every target requires, or "" if
 // it can.
-func (g *Runner) drbdUnsupportedReason(node string) string {
-	st, ok := g.cfg.Engine.World().NodeStatus.Get(node)
+func (s *Server) drbdUnsupportedReason(node string) string {
+	st, ok := s.cfg.Engine.World().NodeStatus.Get(node)
 	if !ok || st.Host == nil {
 		return ""
 	}

@@ -1,0 +1,110 @@
+package satlink
+
+import (
+	"context"
+	"reflect"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// changesFiles reports whether a change may affect the gateway targets or external files of a node. They
+// depend only on stored state.
+func changesFiles(old, now *model.World, t model.Touched) bool {
+	if t.Files || t.All {
+		return true
+	}
+	for _, name := range t.Definitions {
+		if t.Durable && (hasFiles(old, name) || hasFiles(now, name)) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasFiles(w *model.World, definition string) bool {
+	for f := range w.Files.All {
+		if d, ok := w.Definitions.Get(definition); ok && desired.ReferencesFile(d, f.Path) {
+			return true
+		}
+	}
+	_, isTarget := w.TargetOf(definition)
+	return isTarget
+}
+
+// addFileChanges adds the file instructions that differ from those that were sent last.
+func (s *session) addFileChanges(ctx context.Context, w *model.World, set *wire.Set) {
+	if req := exporting.Request(w, s.node.Name); set.Full || !reflect.DeepEqual(req, s.sentServices) {
+		set.Services, s.sentServices = &req, req
+	}
+	if req := desired.Files(w, s.node.Name); set.Full || req.Fingerprint != s.sentFiles {
+		set.Files, s.sentFiles = &req, req.Fingerprint
+	}
+	if s.protocol < wire.VersionFiles {
+		s.applyFileReport(ctx, unsupportedFiles(set))
+	}
+}
+
+// unsupportedFiles returns the report for a satellite that ignores the files of a set.
+func unsupportedFiles(set *wire.Set) (rep wire.Report) {
+	const problem = "the satellite is older than the controller and keeps its current files; upgrade it"
+	if set.Services != nil {
+		rep.Services = &wire.ServicesResponse{Problems: map[string]string{}}
+		for _, f := range set.Services.Files {
+			rep.Services.Problems[f.Path] = problem
+		}
+		for _, path := range set.Services.Remove {
+			rep.Services.Problems[path] = problem
+		}
+	}
+	if set.Files != nil {
+		rep.Files = &wire.FilesResponse{Fingerprint: set.Files.Fingerprint}
+		if !set.Full || len(set.Files.Files) > 0 {
+			rep.Files.Problem = problem
+		}
+	}
+	return rep
+}
+
+// applyFileReport stores the state of the node's files, if a report changes it.
+func (s *session) applyFileReport(ctx context.Context, rep wire.Report) {
+	if withFileReport(s.m.cfg.Engine.World(), s.node.Name, rep) == nil {
+		return
+	}
+	s.record(ctx, "files", func(tx *model.Tx) error {
+		if next := withFileReport(tx.World, s.node.Name, rep); next != nil {
+			tx.SetNodeStatus(next)
+		}
+		return nil
+	})
+}
+
+// withFileReport returns the status of a node after a report, or nil if it stays the same.
+func withFileReport(w *model.World, node string, rep wire.Report) *model.NodeStatus {
+	old, ok := w.NodeStatus.Get(node)
+	if !ok || (rep.Services == nil && rep.Files == nil) {
+		return nil
+	}
+	next := *old
+	if r := rep.Services; r != nil {
+		next.Services, next.LocalServices = r.Services, r.LocalServices
+		next.TargetProblems, next.TargetFingerprints = r.Problems, r.Fingerprints
+	}
+	if r := rep.Files; r != nil {
+		next.FilesFingerprint, next.FileProblems = r.Fingerprint, map[string]string{}
+		for path, state := range r.Files {
+			if state.Problem != "" {
+				next.FileProblems[path] = state.Problem
+			}
+		}
+		if r.Problem != "" {
+			next.FileProblems[model.AllFiles] = r.Problem
+		}
+	}
+	if reflect.DeepEqual(old.NodeFiles, next.NodeFiles) {
+		return nil
+	}
+	return &next
+}
