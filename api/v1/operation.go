@@ -17,7 +17,8 @@ const RefOperation = "Operation"
 // Operation is long-running work, such as a snapshot, a clone or a backup. It is a Holdfast extension.
 type Operation struct {
 	ID string `json:"id"`
-	// Kind is snapshot, clone, rollback, backup, restore, verify, restore-test or delete-backup.
+	// Kind is snapshot, clone, rollback, snapshot-restore, snapshot-move, backup, restore, verify,
+	// restore-test, delete-backup or gateway.
 	Kind string `json:"kind"`
 	// Subject describes the work, such as "db to db-copy".
 	Subject string `json:"subject"`
@@ -30,6 +31,10 @@ type Operation struct {
 	Phase string `json:"phase,omitempty"`
 	// Progress is set while the operation is transferring data.
 	Progress *BackupProgress `json:"progress,omitempty"`
+	// Attempts counts the consecutive failures of the controller's requests to a remote. NextAttempt is the Unix
+	// time in milliseconds of the next request. Both are 0 unless the operation is waiting for that.
+	Attempts    int   `json:"attempts,omitempty"`
+	NextAttempt int64 `json:"next_attempt,omitempty"`
 	// Started and Ended are Unix times in milliseconds. Ended is 0 while the operation is running.
 	Started int64 `json:"started"`
 	Ended   int64 `json:"ended,omitempty"`

@@ -52,6 +52,9 @@ type ResourceDefinitionCloneRequest struct {
 	// Node restricts the clone to the disk of one node. It is required if the source has unreplicated
 	// disks on several nodes. LINSTOR does not have this field.
 	Node string `json:"node,omitempty"`
+	// TargetNodes lists the nodes that get a diskful replica of the clone. The default is the source's nodes, unless
+	// they do not have the clone's storage pool. LINSTOR does not have this field.
+	TargetNodes []string `json:"target_nodes,omitempty"`
 	// StoragePool is the storage pool of the clone. The default is the source's pool, unless ResourceGroup
 	// requires another. LINSTOR does not have this field.
 	StoragePool string `json:"storage_pool,omitempty"`

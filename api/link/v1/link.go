@@ -19,6 +19,8 @@ const (
 	MinVersion = 1
 	// VersionFiles introduced Set.Services and Set.Files.
 	VersionFiles = 2
+	// VersionRemoteCopy introduced Copy.Node and Snapshot.OfferPorts.
+	VersionRemoteCopy = 2
 )
 
 // Paths of the satellite's HTTP server.

@@ -39,7 +39,7 @@ type Delivery struct {
 	Ports map[string]int `json:"ports"`
 }
 
-// Offer describes how a node of another cluster can fetch the volumes of one transfer.
+// Offer describes how another node can fetch the volumes of one transfer or block copy.
 type Offer struct {
 	// Addresses lists the addresses of the offering node; the first address that responds is used. If a
 	// satellite omits them, the addresses of its node are used.

@@ -38,6 +38,8 @@ type Snapshot struct {
 	// Group is set while the snapshot is being taken on several nodes simultaneously. In that case only a
 	// SnapshotRequest takes the snapshot; the instruction alone does not.
 	Group string `json:"group,omitempty"`
+	// OfferPorts, if not empty, requests that other nodes can read the snapshot at one of these ports.
+	OfferPorts []PortRange `json:"offer_ports,omitempty"`
 	// Delete is the grant to destroy the snapshot.
 	Delete  bool             `json:"delete,omitempty"`
 	Volumes []SnapshotVolume `json:"volumes"`
@@ -56,10 +58,14 @@ type Origin struct {
 	Copied bool `json:"copied,omitempty"`
 }
 
-// Copy requests that a new volume is filled with the data of a snapshot on the same node. The replica is not
-// brought up while one of its volumes has a Copy.
+// Copy requests that a new volume is filled with the data of a snapshot. The replica is not brought up
+// while one of its volumes has a Copy.
 type Copy struct {
 	Origin
+	// Node is the node of the snapshot if it is another node. The copy then waits until Offer says how to read
+	// from that node.
+	Node  string `json:"node,omitempty"`
+	Offer *Offer `json:"offer,omitempty"`
 	// Pool is the storage pool of the snapshot.
 	Pool string `json:"pool"`
 	// SizeKiB is the amount of data. The rest of the volume is zeroed.
@@ -163,6 +169,8 @@ type SnapshotReport struct {
 	InUse bool `json:"in_use,omitempty"`
 	// Deleted reports that all devices of the snapshot have been removed, as Snapshot.Delete allows.
 	Deleted bool `json:"gone,omitempty"`
+	// Offer is the result of Snapshot.OfferPorts. Its keys are the UUIDs of the snapshot's devices.
+	Offer *Offer `json:"offer,omitempty"`
 	// Lost reports that a device of the snapshot existed earlier and can no longer be found.
 	Lost    bool                   `json:"lost,omitempty"`
 	Problem *v1.ApiCallRc          `json:"problem,omitempty"`

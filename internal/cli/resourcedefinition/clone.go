@@ -22,6 +22,7 @@ func clone() *cli.Command {
 			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
 			s.Opt("-s,--storage-pool", "storage pool of the clone; the data is copied unless it is the source's pool")
 			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
+			s.Opt("--target-nodes", "nodes of the clone; the default is the nodes of the source").OneOrMore()
 			s.Pos("source_resource", "resource to clone")
 			s.Pos("clone_name", "name of the clone").Optional()
 		},
@@ -46,6 +47,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		StoragePool:       c.Args.Str("storage-pool"),
 		VolumePassphrases: c.Args.List("volume-passphrase"),
 		ResourceGroup:     c.Args.Str("resource-group"),
+		TargetNodes:       c.Args.List("target-nodes"),
 		Node:              c.Args.Str("node"),
 	}
 	source := c.Args.Str("source_resource")

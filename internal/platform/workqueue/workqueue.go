@@ -17,6 +17,9 @@ const (
 	maxBackoff = 30 * time.Second
 )
 
+// Backoff returns the delay after a number of consecutive errors, which is at least 1.
+func Backoff(failures int) time.Duration { return min(minBackoff<<min(failures-1, 16), maxBackoff) }
+
 // Func processes a key. If again is positive, the key is processed again after that time at the latest. After
 // an error, it is retried with backoff. The function must log its errors.
 type Func func(ctx context.Context, key string) (again time.Duration, err error)
@@ -39,7 +42,7 @@ type Queue struct {
 // entry is the state of a key that is waiting, is being processed or has a timer.
 type entry struct {
 	pending, running bool
-	backoff          time.Duration
+	failures         int
 	timer            *time.Timer
 	due              time.Time
 }
@@ -138,10 +141,10 @@ func (q *Queue) work() {
 		q.mu.Lock()
 		e.running = false
 		if err == nil {
-			e.backoff = 0
+			e.failures = 0
 		} else {
-			e.backoff = min(max(2*e.backoff, minBackoff), maxBackoff)
-			again = e.backoff
+			e.failures++
+			again = Backoff(e.failures)
 		}
 		switch {
 		case e.pending:

@@ -49,11 +49,11 @@ type Config struct {
 	Disks hostio.DiskOpener
 	// OpenRemote opens a backup store. If it is nil, remotes are not supported.
 	OpenRemote func(link.Remote) (shipping.Store, error)
-	// Offer serves backup streams for a node of another cluster to fetch, until stop is called. If it is nil,
-	// this node cannot ship to other clusters.
-	Offer func(streams map[string]*shipping.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error)
+	// Offer serves streams for other nodes to fetch, until stop is called. If it is nil, this node cannot
+	// send data to other nodes.
+	Offer func(streams map[string]shipping.Offered, ports []link.PortRange) (at link.Offer, stop func(), err error)
 	// Deliver sends a stream to a waiting node of a LINSTOR cluster.
-	Deliver func(ctx context.Context, host string, port int, s *shipping.Stream) error
+	Deliver func(ctx context.Context, host string, port int, s shipping.Offered) error
 	// StateDir stores the progress of transfers across restarts. If it is empty, progress is not stored.
 	StateDir string
 	// Node and Version are included in error reports.
@@ -110,6 +110,8 @@ type workItem struct {
 	completed map[string]bool
 	// copies holds the block copies that have been started, by volume UUID.
 	copies map[string]*volumeCopy
+	// offers holds the snapshots that other nodes can read, by UUID.
+	offers map[string]*snapshotOffer
 	// failure is the text of the current unexpected failure, and errorID identifies its error report.
 	failure, errorID string
 }

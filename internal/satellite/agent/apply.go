@@ -169,7 +169,10 @@ func (a *Agent) forget(name string) {
 	for _, c := range it.copies {
 		c.cancel()
 	}
-	it.copies = nil
+	for _, o := range it.offers {
+		o.cancel()
+	}
+	it.copies, it.offers = nil, nil
 	a.outbox.forgetResource(name)
 	if it.running {
 		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same

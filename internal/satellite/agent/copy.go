@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -39,7 +40,11 @@ type volumeCopy struct {
 func isCopying(v link.Volume) bool { return v.Copy != nil && !v.Delete }
 
 func describeCopy(c *link.Copy) string {
-	return fmt.Sprintf("copy the data of snapshot '%s' of '%s'", c.Snapshot, c.Resource)
+	text := fmt.Sprintf("copy the data of snapshot '%s' of '%s'", c.Snapshot, c.Resource)
+	if c.Node != "" {
+		text += " from node '" + c.Node + "'"
+	}
+	return text
 }
 
 // planCopies brings up only the layers through which the copies are written. The other layers stay down, and no
@@ -83,6 +88,13 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 	}
 	for _, task := range p.copies {
 		c := it.copies[task.volume.UUID]
+		in := task.volume.Copy
+		if in.Node != "" && in.Offer == nil {
+			continue
+		}
+		if c != nil && !reflect.DeepEqual(c.volume.Copy.Offer, in.Offer) {
+			c.cancel() // the other node has restarted, so the connection may never time out
+		}
 		if c == nil {
 			var err error
 			if c, err = a.startCopy(p.spec.Name, it, task); err != nil {

@@ -39,23 +39,13 @@ func (a *Agent) copyVolume(ctx context.Context, name string, c *volumeCopy) (err
 	in := c.volume.Copy
 	t := &transfer{a: a, job: link.ShipJob{ID: c.volume.UUID, Kind: copyKind, Resource: in.Resource}}
 	v := link.ShipVolume{Number: c.volume.Number, Pool: in.Pool}
-	from, extents, closeSource, err := t.openCopySource(ctx, v, c.volume)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, closeSource()) }()
 	to, err := a.cfg.Disks.OpenDisk(ctx, c.target.Path, true)
 	if err != nil {
 		return fmt.Errorf("cannot open the target of the copy: %w", err)
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	if size := in.SizeKiB << 10; from.Size() < size || to.Size() < size {
-		return copyError(name, c, fmt.Errorf("the data has %d KiB, but the snapshot has %d KiB and the volume %d KiB",
-			in.SizeKiB, from.Size()>>10, to.Size()>>10))
-	}
 	saved := loadProgress[copyProgress](ctx, t, v)
 	copier := c.copier(ctx, to, saved.Started)
-	copier.From, copier.Extents = from, extents
 	if save := progressSaver[copyProgress](ctx, t, v, nil); save != nil {
 		copier.OnCheckpoint = func(offset int64) error { return save(copyProgress{true, offset}) }
 		if err := copier.OnCheckpoint(saved.Offset); err != nil {
@@ -63,11 +53,44 @@ func (a *Agent) copyVolume(ctx context.Context, name string, c *volumeCopy) (err
 		}
 	}
 	c.resumedAt.Store(saved.Offset)
+	c.position.Store(saved.Offset)
 	a.cfg.Log.Info("copying a snapshot", "res", name, "vol", v.Number, "source", in.Resource, "offset", saved.Offset)
+	if in.Node != "" {
+		return a.copyFromNode(ctx, name, c, copier, saved.Offset)
+	}
+	from, extents, closeSource, err := t.openCopySource(ctx, v, c.volume)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeSource()) }()
+	if size := in.SizeKiB << 10; from.Size() < size || to.Size() < size {
+		return copyError(name, c, fmt.Errorf("the data has %d KiB, but the snapshot has %d KiB and the volume %d KiB",
+			in.SizeKiB, from.Size()>>10, to.Size()>>10))
+	}
+	copier.From, copier.Extents = from, extents
 	if err := copier.Run(ctx, saved.Offset); err != nil {
 		return copyError(name, c, err)
 	}
 	return nil
+}
+
+// copyFromNode copies a snapshot that another node offers.
+func (a *Agent) copyFromNode(ctx context.Context, name string, c *volumeCopy, to *shipping.Copier, offset int64) error {
+	in := c.volume.Copy
+	offer, err := a.cfg.OpenRemote(link.Remote{Offer: in.Offer})
+	if err == nil {
+		err = to.RunRemote(ctx, offset, offer, in.UUID, in.SizeKiB<<10)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, shipping.ErrInterrupted) || ctx.Err() != nil:
+		return apierror.New(v1.FailNotConnected, "Cannot read the data for resource '%s' from node '%s'.",
+			name, in.Node).Because("%v", err).
+			Fix("Check that this node can reach TCP port %d of that node. The copy resumes automatically.",
+				in.Offer.Port)
+	}
+	return copyError(name, c, err)
 }
 
 // copier returns a Copier for the target. resumed is set if an earlier attempt may have written to it.

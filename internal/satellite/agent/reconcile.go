@@ -29,6 +29,7 @@ func (a *Agent) reconcile(
 	if err := a.discardCopies(ctx, it, spec, func(v link.Volume) bool { return !isCopying(v) }); err != nil {
 		a.cfg.Log.Warn("cannot clean up after a copy", "res", spec.Name, "err", err)
 	}
+	a.withdrawOffers(it, spec)
 	a.mu.Lock()
 	forgetFinisherResults(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
@@ -47,6 +48,7 @@ func (a *Agent) reconcile(
 		if attachOnly {
 			p.restrictToAttach()
 		}
+		a.offerSnapshots(it, p)
 		if p.err != nil && len(p.steps) == 0 {
 			return p.report(progressFailed, p.err)
 		}

@@ -18,7 +18,7 @@ func (t *transfer) offerVolumes(ctx context.Context) (err error) {
 		return apierror.New(v1.FailImplementationError, "This satellite cannot serve volumes to other clusters.").
 			Because("it was built without support for shipping between clusters").Fix("Use another node.")
 	}
-	streams := map[string]*shipping.Stream{}
+	streams := map[string]shipping.Offered{}
 	for _, v := range t.job.Volumes {
 		src, rep, done, sourceErr := t.openSource(ctx, v)
 		if sourceErr != nil {
@@ -61,7 +61,7 @@ func (t *transfer) sendTo(node *link.Delivery) {
 }
 
 // deliverAll sends all volumes concurrently, because their receivers time out quickly.
-func (t *transfer) deliverAll(ctx context.Context, to link.Delivery, streams map[string]*shipping.Stream) error {
+func (t *transfer) deliverAll(ctx context.Context, to link.Delivery, streams map[string]shipping.Offered) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for key, s := range streams {
 		port, ok := to.Ports[key]

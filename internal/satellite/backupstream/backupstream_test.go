@@ -25,7 +25,7 @@ func serveText(t *testing.T, text string) link.Offer {
 		Data:    strings.NewReader(text),
 		Extents: []shipping.Extent{{Offset: 0, Length: int64(len(text))}},
 	}
-	offer, stop, err := backupstream.Offer(map[string]*shipping.Stream{"vol": shipping.NewStream(src)}, nil)
+	offer, stop, err := backupstream.Offer(map[string]shipping.Offered{"vol": shipping.NewStream(src)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.Read
 }
 
 // Deliver sends an object to a LINSTOR node that is waiting for it.
-func Deliver(ctx context.Context, host string, port int, s *shipping.Stream) error {
+func Deliver(ctx context.Context, host string, port int, s shipping.Offered) error {
 	c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return fmt.Errorf("cannot connect to the receiving node: %w", err)

@@ -31,7 +31,7 @@ const (
 const headerTimeout = 10 * time.Second
 
 // Offer serves streams, by key, to another node until stop is called.
-func Offer(streams map[string]*shipping.Stream, ports []link.PortRange) (offer link.Offer, stop func(), err error) {
+func Offer(streams map[string]shipping.Offered, ports []link.PortRange) (offer link.Offer, stop func(), err error) {
 	pair, leaf, err := newCertificate()
 	if err != nil {
 		return offer, nil, err
@@ -101,7 +101,7 @@ func listen(ports []link.PortRange) (net.Listener, error) {
 		"SnapshotShipping/TcpPortRange")
 }
 
-func handler(streams map[string]*shipping.Stream, token string) http.Handler {
+func handler(streams map[string]shipping.Offered, token string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		if subtle.ConstantTimeCompare([]byte(given), []byte(token)) != 1 {
@@ -126,7 +126,7 @@ func handler(streams map[string]*shipping.Stream, token string) http.Handler {
 	})
 }
 
-func send(ctx context.Context, stream *shipping.Stream, w http.ResponseWriter, from int64) error {
+func send(ctx context.Context, stream shipping.Offered, w http.ResponseWriter, from int64) error {
 	if err := http.NewResponseController(w).Flush(); err != nil {
 		return err
 	}

@@ -19,6 +19,10 @@ func withoutSecrets(set wire.Set) wire.Set {
 		r := &set.Resources[i]
 		r.Volumes = slices.Clone(r.Volumes)
 		for j := range r.Volumes {
+			if c := r.Volumes[j].Copy; c != nil && c.Offer != nil {
+				withoutToken := *c
+				withoutToken.Offer, r.Volumes[j].Copy, r.Fingerprint = nil, &withoutToken, ""
+			}
 			if l := r.Volumes[j].LUKS; l != nil && (l.Passphrase != "" || l.Previous != "") {
 				r.Volumes[j].LUKS = &wire.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}
 				r.Fingerprint = ""

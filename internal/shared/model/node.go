@@ -92,3 +92,18 @@ type ResourceConnection struct {
 	// Proxy routes the replication traffic through DRBD Proxy.
 	Proxy bool `json:",omitempty"`
 }
+
+// Addresses returns the addresses of a node, starting with the address of its satellite.
+func (n *Node) Addresses() []string {
+	var out []string
+	satellite, ok := n.SatelliteAddress()
+	if ok {
+		out = append(out, satellite.Address)
+	}
+	for _, i := range n.Interfaces {
+		if i.Address != satellite.Address {
+			out = append(out, i.Address)
+		}
+	}
+	return out
+}

@@ -26,6 +26,8 @@ type Operation struct {
 	Background bool `json:",omitempty"`
 	// Transfer is the ID of the current transfer of the first resource, if the operation has one.
 	Transfer string `json:",omitempty"`
+	// Retry is set while the operation is waiting for a remote that has failed.
+	Retry *Retry `json:",omitempty"`
 	// Args holds the parameters that the kind needs in later steps. Secrets must be encrypted.
 	Args map[string]string `json:",omitempty"`
 
@@ -43,6 +45,17 @@ type Operation struct {
 	// NoAlert is set if a failure raises no alert: a user has acknowledged it, a later operation has
 	// superseded it, or a more specific alert covers it.
 	NoAlert bool `json:",omitempty"`
+}
+
+// Retry records consecutive transient failures.
+type Retry struct {
+	// Attempts counts the failures, and Cause describes the last.
+	Attempts int
+	Cause    string
+	// Since is the time of the first failure, and Next that of the next attempt.
+	Since, Next time.Time
+	// Phase is the phase of the transfer. The record does not apply to other phases.
+	Phase TransferPhase
 }
 
 // Effect names an action that requires I/O. The values are part of the database format.

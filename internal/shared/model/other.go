@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 )
@@ -91,6 +92,8 @@ type SnapshotNode struct {
 	TakeOver bool `json:",omitempty"`
 	// Moving is set while the part is waiting to follow its replica off an evacuated node.
 	Moving bool `json:",omitempty"`
+	// Readers lists the resources whose replicas on other nodes are copying this part.
+	Readers []string `json:",omitempty"`
 	// Incoming is set while the content is still being downloaded from a backup.
 	Incoming bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil otherwise. The entry remains until the satellite reports
@@ -138,6 +141,9 @@ type Origin struct {
 
 // Copy describes a block copy from a snapshot; see link.Copy.
 type Copy struct {
+	// Node is the node of the snapshot if it is another node. Offer is the last offer that it has reported.
+	Node    string      `json:",omitempty"`
+	Offer   *link.Offer `json:",omitempty"`
 	Pool    string
 	SizeKiB int64
 	Layer   v1.LayerType

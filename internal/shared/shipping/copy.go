@@ -51,6 +51,8 @@ type Copier struct {
 	OnBlock func(end, bytes int64) error
 	// OnCheckpoint, if not nil, is called with an offset up to which the target is durable and verified.
 	OnCheckpoint func(offset int64) error
+	// moreExtents, if not nil, continues Extents. It returns nothing at the end.
+	moreExtents func() ([]Extent, error)
 }
 
 // block is a range of the target. Its data is nil if the range is a hole.
@@ -84,6 +86,12 @@ func (c *Copier) Run(ctx context.Context, from int64) error {
 // read sends consecutive blocks from offset to the end of the target.
 func (c *Copier) read(ctx context.Context, offset int64, buffers freeList, out chan<- block) error {
 	for remaining := c.Extents; offset < c.Size; {
+		if len(remaining) == 0 && c.moreExtents != nil {
+			var err error
+			if remaining, err = c.moreExtents(); err != nil {
+				return err
+			}
+		}
 		next := Extent{Offset: c.Size}
 		if len(remaining) > 0 {
 			next = remaining[0]

@@ -93,7 +93,7 @@ func addOrigin(w *model.World, d *model.Definition, v model.Volume, out *link.Vo
 	text, _ := w.Prop(d, keyCopyRate)
 	rate, _ := strconv.ParseInt(text, 10, 64) // an unset limit is 0
 	out.Copy = &link.Copy{Origin: origin, Pool: c.Pool, SizeKiB: c.SizeKiB, Layer: c.Layer, Decrypt: c.Key != "",
-		RateKiB: max(rate, 0)}
+		RateKiB: max(rate, 0), Node: c.Node, Offer: c.Offer}
 	if c.Key != "" {
 		out.LUKS = luksOf(w, c.Key, "")
 	}

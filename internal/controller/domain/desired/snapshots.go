@@ -3,6 +3,7 @@ package desired
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
@@ -66,6 +67,9 @@ func snapshotInstructions(w *model.World, d *model.Definition, definition, node 
 			Delete:   n.Deleting != nil,
 			Group:    s.Group,
 		}
+		if len(n.Readers) > 0 {
+			snapshot.OfferPorts = ListenPorts(w)
+		}
 		for _, dev := range n.Devices {
 			snapshot.Volumes = append(snapshot.Volumes, snapshotDevices(w, d, node, dev, snapshot.Create)...)
 		}
@@ -103,4 +107,16 @@ func driverProps(w *model.World, d *model.Definition, node string, number int) m
 		return nil
 	}
 	return mergeNamespaces([]string{"StorDriver/"}, prop.Level{Props: volumeProps(w, d, vd, r, v)})
+}
+
+// ListenPorts returns the port ranges on which nodes may listen for a transfer.
+func ListenPorts(w *model.World) (out []link.PortRange) {
+	ranges, err := name.ParseRanges(w.Props()["SnapshotShipping/TcpPortRange"], 1, name.MaxPort)
+	if err != nil || len(ranges) == 0 {
+		ranges = name.DefaultShippingPorts()
+	}
+	for _, r := range ranges {
+		out = append(out, link.PortRange(r))
+	}
+	return out
 }

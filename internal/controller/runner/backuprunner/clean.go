@@ -69,7 +69,7 @@ func (s *Runner) deleteObjects(ctx context.Context, t *model.Transfer) bool {
 	if err == nil {
 		return true
 	}
-	if ctx.Err() != nil || errors.Is(s.deferIfTemporary(w, t, err), errRetryLater) {
+	if ctx.Err() != nil || errors.Is(s.deferIfTemporary(ctx, t, err), errRetryLater) {
 		return false
 	}
 	s.cfg.Log.Warn("cleanup of a failed backup failed; objects may remain on the remote", "res", t.Definition, "remote",
@@ -108,7 +108,7 @@ func (s *Runner) deleteBackups(ctx context.Context, t *model.Transfer) {
 			}.Do(ctx, func() error { return store.Delete(ctx, key) })
 		}
 	}
-	if ctx.Err() != nil || (err != nil && errors.Is(s.deferIfTemporary(w, t, err), errRetryLater)) {
+	if ctx.Err() != nil || (err != nil && errors.Is(s.deferIfTemporary(ctx, t, err), errRetryLater)) {
 		return
 	}
 	reason := ""

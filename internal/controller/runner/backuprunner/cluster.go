@@ -66,9 +66,7 @@ func (s *Runner) pollCluster(ctx context.Context, t *model.Transfer) {
 		s.handleClusterError(ctx, t, err)
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.outages, t.ID)
+	s.setRetry(ctx, t, nil)
 }
 
 // advanceReceive sends the next request to the other cluster, and completes the transfer once that cluster
@@ -129,7 +127,7 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 // handleClusterError aborts a transfer if the other cluster rejected it or has been unreachable for too long.
 func (s *Runner) handleClusterError(ctx context.Context, t *model.Transfer, err error) {
 	s.cfg.Log.Warn("request to another cluster failed", "res", t.Definition, "remote", t.Remote, "err", err)
-	if errors.Is(err, ErrRejected) || s.recordFailure(t) > outageTimeout {
+	if errors.Is(err, ErrRejected) || !s.scheduleRetry(ctx, t, err) {
 		s.fail(ctx, t, err)
 	}
 }

@@ -88,6 +88,7 @@ func (s *Runner) requestLinstorSend(ctx context.Context, t *model.Transfer) {
 		s.handleClusterError(ctx, t, err)
 		return
 	}
+	s.setRetry(ctx, t, nil)
 	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		backup.MarkSenderNotified(tx, t)
 		return nil

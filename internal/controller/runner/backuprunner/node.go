@@ -127,18 +127,21 @@ func (s *Runner) jobFor(ctx context.Context, t *model.Transfer) (wire.ShipJob, e
 	if cached {
 		return job, nil
 	}
+	if s.isBackingOff(t) && t.To == nil && t.From == nil {
+		return job, errRetryLater
+	}
 	w := s.cfg.Engine.World()
 	c, err := s.prepare(ctx, w, t)
 	if err == nil {
 		job, err = backup.BuildJob(w, t, c)
 	}
 	if err != nil {
-		return job, s.deferIfTemporary(w, t, err)
+		return job, s.deferIfTemporary(ctx, t, err)
 	}
+	s.setRetry(ctx, t, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobs[t.ID] = job
-	delete(s.outages, t.ID)
 	return job, nil
 }
 
@@ -158,21 +161,6 @@ func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer)
 		return nil, s.prepareUpload(ctx, store, t)
 	}
 	return s.readCatalog(ctx, t.Remote, store, "")
-}
-
-// deferIfTemporary returns errRetryLater if err may resolve on its own, as when a remote is unreachable or
-// the master passphrase has not been entered yet. Otherwise it returns err.
-func (s *Runner) deferIfTemporary(w *model.World, t *model.Transfer, err error) error {
-	_, unlocked := w.MasterKey()
-	f, isAPIError := apierror.As(err)
-	permanent := errors.Is(err, shipping.ErrPermanent) || errors.Is(err, shipping.ErrNotFound)
-	temporary := !permanent && (!isAPIError || f.Err != nil)
-	waiting := errors.Is(err, errRetryLater) || (!unlocked && w.WrappedKey() != nil)
-	if waiting || (temporary && s.recordFailure(t) < outageTimeout) {
-		s.cfg.Log.Debug("backup work postponed", "res", t.Definition, "err", err)
-		return errRetryLater
-	}
-	return err
 }
 
 // outageTimeout is how long a remote may be unreachable before a transfer is aborted.
@@ -263,7 +251,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 		}) {
 			s.fail(ctx, t, reason)
 		}
-	default:
+	case !s.isBackingOff(t):
 		s.writeManifest(ctx, t, r)
 	}
 }
@@ -290,7 +278,7 @@ func (s *Runner) writeManifest(ctx context.Context, t *model.Transfer, r wire.Sh
 		err = quickRetry().Do(ctx, func() error { return store.Delete(ctx, backup.ClaimKey(t)) })
 	}
 	if err != nil {
-		if err = s.deferIfTemporary(w, t, err); !errors.Is(err, errRetryLater) {
+		if err = s.deferIfTemporary(ctx, t, err); !errors.Is(err, errRetryLater) {
 			s.fail(ctx, t, fmt.Errorf("cannot write the manifest: %w", err))
 		}
 		return

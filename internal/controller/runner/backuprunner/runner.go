@@ -61,16 +61,9 @@ type Runner struct {
 	jobs      map[string]wire.ShipJob
 	reports   map[string]wire.ShipReport
 	histories map[string]history
-	outages   map[string]outage
 	// lastPolled is when the other cluster of each transfer was last polled.
 	lastPolled map[string]time.Time
 	manifests  manifestCache
-}
-
-// outage records since when the remote of a transfer has been failing. The timeout restarts with each phase.
-type outage struct {
-	phase model.TransferPhase
-	since time.Time
 }
 
 // nodeState is the last known state of a satellite.
@@ -91,7 +84,6 @@ func New(cfg Config) *Runner {
 		jobs:       map[string]wire.ShipJob{},
 		reports:    map[string]wire.ShipReport{},
 		histories:  map[string]history{},
-		outages:    map[string]outage{},
 		lastPolled: map[string]time.Time{},
 		manifests:  manifestCache{entries: map[string]cachedManifest{}},
 	}
@@ -202,16 +194,15 @@ func (s *Runner) forgetEnded(active []*model.Transfer) {
 	maps.DeleteFunc(s.jobs, func(id string, _ wire.ShipJob) bool { return finished(id) })
 	maps.DeleteFunc(s.reports, func(id string, _ wire.ShipReport) bool { return finished(id) })
 	maps.DeleteFunc(s.histories, func(id string, _ history) bool { return finished(id) })
-	maps.DeleteFunc(s.outages, func(id string, _ outage) bool { return finished(id) })
 	maps.DeleteFunc(s.lastPolled, func(id string, _ time.Time) bool { return finished(id) })
 }
 
 // exclusiveTask returns a function that runs fn for a transfer, or nil if the transfer already has a task
-// running.
+// running or is waiting for its next attempt.
 func (s *Runner) exclusiveTask(t *model.Transfer, fn func(context.Context, *model.Transfer)) func(context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.busy[t.ID] {
+	if s.busy[t.ID] || s.isBackingOff(t) {
 		return nil
 	}
 	s.busy[t.ID] = true
@@ -244,14 +235,4 @@ func (s *Runner) updateTransfer(ctx context.Context, t *model.Transfer, f func(*
 		}
 		return f(tx, current)
 	})
-}
-
-// recordFailure records a failure of a transfer's remote and returns how long the remote has been failing.
-func (s *Runner) recordFailure(t *model.Transfer) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.outages[t.ID].phase != t.Phase {
-		s.outages[t.ID] = outage{t.Phase, time.Now()}
-	}
-	return time.Since(s.outages[t.ID].since)
 }

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -41,6 +42,9 @@ func Operation(w *model.World, op *model.Operation, progress map[string]v1.Backu
 	}
 	if p, ok := progress[op.Transfer]; ok {
 		out.Progress = &p
+	}
+	if t, ok := w.Transfers.Get(op.Resources[0], op.Transfer); ok && backingup.RetryOf(w, t) != nil {
+		out.Attempts, out.NextAttempt, out.Progress = op.Retry.Attempts, op.Retry.Next.UnixMilli(), nil
 	}
 	if op.Effect != "" {
 		out.Phase = "taking the snapshot"

@@ -4,6 +4,8 @@
 package backingup
 
 import (
+	"fmt"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -63,10 +65,21 @@ func IsLocked(w *model.World, t *model.Transfer) bool {
 	return needsBucket && !unlocked
 }
 
+// RetryOf returns the failed attempts of a transfer in its current phase, or nil.
+func RetryOf(w *model.World, t *model.Transfer) *model.Retry {
+	if op, ok := w.Operations.Get(t.Operation); ok && op.Retry != nil && op.Retry.Phase == t.Phase {
+		return op.Retry
+	}
+	return nil
+}
+
 // describePhase describes the current phase of a transfer.
 func describePhase(w *model.World, t *model.Transfer) string {
 	if IsLocked(w, t) {
 		return "it is waiting for the master passphrase; run 'encryption enter-passphrase'"
+	}
+	if retry := RetryOf(w, t); retry != nil {
+		return fmt.Sprintf("retrying, because attempt %d failed: %s", retry.Attempts, retry.Cause)
 	}
 	switch t.Phase {
 	case model.TransferPreparing:

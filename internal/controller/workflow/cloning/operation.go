@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -20,6 +21,8 @@ const (
 	KindName = "clone"
 	// poolArg is the name of the argument with the storage pool.
 	poolArg = "pool"
+	// nodesArg is the name of the argument with the nodes, separated by spaces.
+	nodesArg = "nodes"
 )
 
 func kind() workflow.Kind {
@@ -27,11 +30,10 @@ func kind() workflow.Kind {
 		Progress: restoring.CopyProgress}
 }
 
-// Start starts the operation for a new clone whose snapshot has been requested. pool is the clone's
-// storage pool, or empty for the default. The passphrases replace those of the source's volumes, in volume order.
-func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string) error {
+// Start starts the operation for a new clone whose snapshot has been requested.
+func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequest) error {
 	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
-	keys, err := restoring.NewKeys(tx, s, d.Stack, passphrases)
+	keys, err := restoring.NewKeys(tx, s, d.Stack, in.VolumePassphrases)
 	if err != nil {
 		return err
 	}
@@ -43,7 +45,15 @@ func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string)
 		Effect:    model.EffectTakeSnapshots,
 		Args:      map[string]string{},
 	}
-	if pool = cmp.Or(pool, groupPool(tx.World, s, d)); pool != "" {
+	for _, node := range in.TargetNodes {
+		if _, exists := tx.Nodes.Get(node); !exists {
+			return apierror.New(v1.FailNotFoundNode, "Node '%s' not found.", node).
+				Because("field 'target_nodes' names a node that does not exist").
+				Fix("Choose nodes from 'node list'.").Ref("Node", node)
+		}
+		op.Args[nodesArg] += node + " "
+	}
+	if pool := cmp.Or(in.StoragePool, groupPool(tx.World, s, d, in.TargetNodes)); pool != "" {
 		op.Args[poolArg] = pool
 	}
 	for number, key := range keys {
@@ -52,15 +62,16 @@ func Start(tx *model.Tx, d *model.Definition, pool string, passphrases []string)
 	workflow.Start(tx, op)
 	// Refuse a pool or layers that cannot work before I/O is suspended for a snapshot.
 	_, err = kind().Resume(tx.BeginTrial(), op.ID, workflow.EffectResult{Simulated: true})
-	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotConnected {
+	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotConnected && tx.Online(f.Refs["Node"]) {
 		return nil // the size of the data may be known only from the snapshot
 	}
 	return err
 }
 
 // groupPool returns the storage pool for a clone in another resource group than its source, if that group does
-// not allow the source's pool but allows one that all nodes of the snapshot have. Otherwise it returns "".
-func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition) string {
+// not allow the source's pool, and otherwise "". It prefers a pool that all of the clone's nodes have, which
+// default to those of the snapshot.
+func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition, nodes []string) string {
 	source, _ := w.Definitions.Get(s.Definition)
 	g, ok := w.Groups.Get(d.Group)
 	if !ok || model.Key(source.Group) == model.Key(d.Group) {
@@ -71,15 +82,22 @@ func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition)
 	if slices.ContainsFunc(pools, func(p string) bool { return model.Key(p) == current }) {
 		return ""
 	}
+	mayMove, elsewhere := len(nodes) == 0, ""
+	if mayMove {
+		nodes = restoring.NodeNames(s.Nodes)
+	}
 	for _, pool := range pools {
-		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
-			_, exists := w.Pools.Get(n.Node, pool)
-			return !exists
-		}) {
+		hasPool := func(node string) bool { _, exists := w.Pools.Get(node, pool); return exists }
+		if !slices.ContainsFunc(nodes, func(node string) bool { return !hasPool(node) }) {
 			return pool
 		}
+		for n := range w.Nodes.All {
+			if mayMove && hasPool(n.Name) {
+				elsewhere = cmp.Or(elsewhere, pool)
+			}
+		}
 	}
-	return ""
+	return elsewhere
 }
 
 // keyArg returns the name of the argument with the encrypted passphrase of a volume.
@@ -96,7 +114,7 @@ func cloneOf(w *model.World, op *model.Operation) *model.Definition {
 // step creates the replicas once the snapshot has been taken. The rest is up to the nodes and to advance.
 func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (time.Duration, error) {
 	if result == nil {
-		return 0, restoring.CopyError(tx.World, op.Resources[1])
+		return 0, restoring.AdvanceCopy(tx, op.Resources[1])
 	}
 	d := cloneOf(tx.World, op)
 	if d == nil {
@@ -114,7 +132,7 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 	started.Copying, next.Clone = true, &started
 	tx.PutDefinition(&next)
 	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys,
-		Pool: op.Args[poolArg], MayCopy: true})
+		Pool: op.Args[poolArg], Nodes: strings.Fields(op.Args[nodesArg]), MayCopy: true})
 	for _, rc := range rcs {
 		tx.Note(rc)
 	}

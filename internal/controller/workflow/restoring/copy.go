@@ -85,12 +85,16 @@ func reserveSizes(tx *model.Tx, in Request, parts []model.SnapshotNode) {
 
 // copyFor turns a volume that is restored from a snapshot into the target of a copy.
 func copyFor(
-	w *model.World, in Request, n model.SnapshotNode, dev model.SnapshotDevice, stack []v1.LayerType, v *model.Volume,
+	w *model.World, in Request, to destination, dev model.SnapshotDevice, stack []v1.LayerType, v *model.Volume,
 ) error {
-	if err := checkCopy(w, in, n, stack, v.Pool); err != nil {
+	n := to.from
+	if err := checkCopy(w, in, to, stack, v.Pool); err != nil {
 		return err
 	}
 	c := &model.Copy{Pool: dev.Pool, SizeKiB: dataKiB(w, in.Snapshot, n, dev), Layer: v1.LayerTypeStorage}
+	if to.node != n.Node {
+		c.Node = n.Node
+	}
 	if c.SizeKiB == 0 {
 		return apierror.New(v1.FailNotConnected, "The snapshot cannot be copied on node '%s' yet.", n.Node).
 			Because("the node has not reported the size of volume %d", dev.Number).
@@ -149,15 +153,18 @@ func copyNotes(d *model.Definition, parts []model.SnapshotNode) []v1.ApiCallRc {
 	return out
 }
 
+func copyRefusal(code v1.Code, in Request, node string) *apierror.Error {
+	return apierror.New(code, "The data of '%s' cannot be copied to resource '%s' on node '%s'.",
+		in.Snapshot.Definition, in.To.Name, node).Ref("RscDfn", in.To.Name).Ref("Node", node)
+}
+
 // checkCopy rejects the targets that a node cannot write to.
-func checkCopy(w *model.World, in Request, n model.SnapshotNode, stack []v1.LayerType, pool string) error {
-	reject := func(code v1.Code) *apierror.Error {
-		return apierror.New(code, "The data of '%s' cannot be copied to resource '%s' on node '%s'.",
-			in.Snapshot.Definition, in.To.Name, n.Node).Ref("RscDfn", in.To.Name).Ref("Node", n.Node)
-	}
-	p, _ := w.Pools.Get(n.Node, pool)
+func checkCopy(w *model.World, in Request, to destination, stack []v1.LayerType, pool string) error {
+	reject := func(code v1.Code) *apierror.Error { return copyRefusal(code, in, to.node) }
+	n := to.from
+	p, _ := w.Pools.Get(to.node, pool)
 	staysEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks) && model.HasLayer(stack, v1.LayerTypeLuks)
-	st, _ := w.NodeStatus.Get(n.Node)
+	st, _ := w.NodeStatus.Get(to.node)
 	switch {
 	case st.Host == nil || !st.Host.CanCopy:
 		return reject(v1.FailSnapshotsNotSupported).Because("its satellite is too old to copy data").
@@ -236,8 +243,8 @@ func markCopied(tx *model.Tx, replicas []*model.Resource) {
 	}
 }
 
-// CopyError returns why a copy to a definition cannot succeed, or nil. The nodes retry after other problems.
-func CopyError(w *model.World, definition string) error {
+// copyError returns a permanent error that a node has reported for a copy to a definition, or nil.
+func copyError(w *model.World, definition string) error {
 	for _, r := range CopyingReplicas(w, definition) {
 		st, ok := replica.CurrentStatus(w, r)
 		if !ok || st.Problem == nil {
@@ -257,6 +264,9 @@ func CopyError(w *model.World, definition string) error {
 
 // Progress returns the progress of the slowest replica of a copy, or nil if none has reported any.
 func Progress(w *model.World, definition string) (out *v1.BackupProgress) {
+	if sourceProblem(w, definition) != "" {
+		return nil
+	}
 	for _, r := range CopyingReplicas(w, definition) {
 		st, ok := replica.CurrentStatus(w, r)
 		if !ok || !w.Online(r.Node) || st.Problem != nil {

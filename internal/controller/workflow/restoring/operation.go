@@ -31,7 +31,7 @@ func Start(tx *model.Tx, s *model.SnapshotDefinition, to *model.Definition) (id 
 
 func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
 	name, restored := op.Resources[1], false
-	if err := CopyError(tx.World, name); err != nil {
+	if err := AdvanceCopy(tx, name); err != nil {
 		return 0, err
 	}
 	for r := range tx.Resources.Under(name) {
@@ -83,6 +83,9 @@ func CopyProgress(w *model.World, op *model.Operation) *v1.BackupProgress {
 
 // Phase implements Kind.Phase for an operation that restores into its second resource.
 func Phase(w *model.World, op *model.Operation) string {
+	if problem := sourceProblem(w, op.Resources[1]); problem != "" {
+		return problem
+	}
 	for r := range w.Resources.Under(op.Resources[1]) {
 		if !isRestoring(r) {
 			continue

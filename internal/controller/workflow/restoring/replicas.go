@@ -23,7 +23,7 @@ type Request struct {
 	Snapshot *model.SnapshotDefinition
 	// To is the target resource definition. It must not have replicas yet.
 	To *model.Definition
-	// Nodes restricts the restore to some of the nodes that hold the snapshot. Empty means all usable nodes.
+	// Nodes lists the nodes of the replicas. Empty means all usable nodes of the snapshot.
 	Nodes []string
 	// Pools maps the snapshot's storage pools to new names.
 	Pools map[string]string
@@ -31,8 +31,8 @@ type Request struct {
 	Keys map[int]string
 	// Pool, if not empty, is the storage pool of all volumes.
 	Pool string
-	// MayCopy allows other pools and layers than the snapshot's, for which the nodes must copy the data. The
-	// caller must then run an operation that handles CopyError.
+	// MayCopy allows other nodes, pools and layers than the snapshot's, for which the data is copied. The
+	// caller must then run an operation that calls AdvanceCopy.
 	MayCopy bool
 	// copies is set if the data is copied.
 	copies bool
@@ -48,8 +48,8 @@ func (in Request) poolName(dev model.SnapshotDevice) string {
 	return cmp.Or(in.Pool, dev.Pool)
 }
 
-// CreateReplicas creates replicas with the data of a snapshot on the nodes that hold it. It also creates the
-// volume definitions if there are none.
+// CreateReplicas creates replicas with the data of a snapshot. It also creates the volume definitions if
+// there are none.
 func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	s := in.Snapshot
 	if err := checkEmpty(tx.World, in.To); err != nil {
@@ -73,16 +73,21 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := CheckPoolRenames(s, in.Pools); err != nil {
 		return nil, err
 	}
-	parts, notes, err := UsableParts(tx.World, s, in.Nodes)
+	targets, notes, err := destinations(tx, in)
 	if err != nil {
 		return nil, err
 	}
-	in.copies = in.MayCopy && slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
-		return needsCopy(tx.World, in, n)
-	})
+	var parts []model.SnapshotNode
+	var nodes []string
+	for _, to := range targets {
+		parts, nodes = append(parts, to.from), append(nodes, to.node)
+		if in.MayCopy && (to.node != to.from.Node || needsCopy(tx.World, in, to.from)) {
+			in.copies = true
+		}
+	}
 	reserveSizes(tx, in, parts)
-	for _, n := range parts {
-		rcs, err := CreateReplica(tx, in, n, NodeNames(parts), nil)
+	for _, to := range targets {
+		rcs, err := createReplica(tx, in, to, nodes, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -126,6 +131,14 @@ func NodeNames(parts []model.SnapshotNode) []string {
 func CreateReplica(
 	tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, props map[string]string,
 ) ([]v1.ApiCallRc, error) {
+	return createReplica(tx, in, destination{node: n.Node, from: n}, addedNodes, props)
+}
+
+func createReplica(
+	tx *model.Tx, in Request, to destination, addedNodes []string, props map[string]string,
+) ([]v1.ApiCallRc, error) {
+	n := to.from
+	in.Pool = cmp.Or(to.pool, in.Pool)
 	d, _ := tx.Definitions.Get(in.To.Name)
 	stack, err := StackFor(in.Snapshot, d, n)
 	if err != nil && !in.copies {
@@ -134,11 +147,12 @@ func CreateReplica(
 	if len(d.Stack) > 0 {
 		stack = d.Stack
 	}
-	spec := replica.Spec{Definition: d.Name, Node: n.Node, Stack: stack, Props: props, Restored: map[int]model.Volume{}}
+	spec := replica.Spec{Definition: d.Name, Node: to.node, Stack: stack, Props: props,
+		Restored: map[int]model.Volume{}}
 	spec.DRBD = drbdalloc.Request{PeerSlots: n.PeerSlots, AddedNodes: addedNodes}
 	for _, dev := range n.Devices {
 		vd, _ := d.Volume(dev.Number)
-		pool, err := poolFor(tx.World, in, n.Node, dev)
+		pool, err := poolFor(tx.World, in, to.node, dev)
 		if err != nil {
 			return nil, err
 		}
@@ -161,7 +175,7 @@ func CreateReplica(
 			v.Key, v.FormerKey = k, dev.Key
 		}
 		if in.copies {
-			if err := copyFor(tx.World, in, n, dev, stack, &v); err != nil {
+			if err := copyFor(tx.World, in, to, dev, stack, &v); err != nil {
 				return nil, err
 			}
 		}
@@ -237,9 +251,9 @@ func UsableParts(
 		if !ok {
 			return nil, nil, apierror.New(v1.FailNotFoundSnapshot,
 				"Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name, s.Definition, name).
-				Because("a snapshot can be restored only where its data is, which is on %s",
+				Because("this snapshot can be restored only where its data is, which is on %s",
 					strings.Join(quotedNodes(s), ", ")).
-				Fix("Restore it there, then add node '%s' with 'resource create'.",
+				Fix("Restore it there, then clone the result with --target-nodes %s.",
 					name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
 		}
 		if f := checkUsable(w, s, n); f != nil {

@@ -141,6 +141,12 @@ func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 
 // ReplicaInProgress returns a replica that has yet to be created from a node's part of a snapshot.
 func ReplicaInProgress(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
+	part, _ := s.OnNode(node)
+	for _, name := range part.Readers {
+		if r := readerOf(w, name, part); r != nil {
+			return r, true
+		}
+	}
 	for r := range w.ResourcesOn(node) {
 		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 			return v.From != nil && model.Key(v.From.Definition) == model.Key(s.Definition) &&

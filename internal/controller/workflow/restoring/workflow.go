@@ -9,8 +9,13 @@ import (
 // Workflow returns the workflow for registration in package all. It advances only block copies. A restore
 // ends with the first report of the volumes, which the rule that records creation handles.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "restore snapshots", Advance: finishCopies, Waits: waits,
+	return workflow.Workflow{Name: "restore snapshots", Advance: advance, Waits: waits,
 		Kinds: []workflow.Kind{kind()}}
+}
+
+func advance(tx *model.Tx, d *model.Definition) {
+	finishCopies(tx, d)
+	updateReaders(tx, d.Name)
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {

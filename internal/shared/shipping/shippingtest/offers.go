@@ -14,9 +14,16 @@ import (
 type Offers struct {
 	mu        sync.Mutex
 	lastToken int
-	offers    map[string]map[string]*shipping.Stream
+	offers    map[string]*offer
 	// ports holds the ports on which nodes listen for streams from LINSTOR nodes.
 	ports map[int]chan io.ReadCloser
+}
+
+// offer is a set of streams. Its context ends when it is withdrawn.
+type offer struct {
+	streams map[string]shipping.Offered
+	ctx     context.Context
+	readers sync.WaitGroup
 }
 
 // Listen listens for objects, like a node that receives from a LINSTOR cluster.
@@ -35,7 +42,7 @@ func (o *Offers) Listen(keys []string) shipping.Listener {
 }
 
 // Deliver sends a stream to a listening node.
-func (o *Offers) Deliver(ctx context.Context, _ string, port int, s *shipping.Stream) error {
+func (o *Offers) Deliver(ctx context.Context, _ string, port int, s shipping.Offered) error {
 	o.mu.Lock()
 	to, ok := o.ports[port]
 	o.mu.Unlock()
@@ -79,19 +86,23 @@ func (w *listener) Open(ctx context.Context, key string, from int64) (io.ReadClo
 }
 
 // Offer makes streams readable by other nodes. It returns the offer and a function that withdraws it.
-func (o *Offers) Offer(streams map[string]*shipping.Stream, _ []link.PortRange) (link.Offer, func(), error) {
+func (o *Offers) Offer(streams map[string]shipping.Offered, _ []link.PortRange) (link.Offer, func(), error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.lastToken++
 	token := fmt.Sprintf("offer-%d", o.lastToken)
 	if o.offers == nil {
-		o.offers = map[string]map[string]*shipping.Stream{}
+		o.offers = map[string]*offer{}
 	}
-	o.offers[token] = streams
+	ctx, cancel := context.WithCancel(context.Background())
+	offered := &offer{streams: streams, ctx: ctx}
+	o.offers[token] = offered
 	return link.Offer{Port: 1, Fingerprint: "none", Token: token}, func() {
 		o.mu.Lock()
-		defer o.mu.Unlock()
 		delete(o.offers, token)
+		o.mu.Unlock()
+		cancel()
+		offered.readers.Wait()
 	}, nil
 }
 
@@ -110,12 +121,19 @@ type offerStore struct {
 // Open reads a stream, starting at byte offset from.
 func (s *offerStore) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
 	s.o.mu.Lock()
-	stream, ok := s.o.offers[s.token][key]
-	s.o.mu.Unlock()
-	if !ok {
+	defer s.o.mu.Unlock()
+	offered := s.o.offers[s.token]
+	if offered == nil || offered.streams[key] == nil {
 		return nil, ErrConnectionLost
 	}
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(stream.WriteFrom(ctx, w, from)) }()
+	offered.readers.Go(func() {
+		// Either side can break the connection.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(offered.ctx, cancel)()
+		context.AfterFunc(ctx, func() { w.CloseWithError(ErrConnectionLost) })
+		w.CloseWithError(offered.streams[key].WriteFrom(ctx, w, from))
+	})
 	return r, nil
 }

@@ -207,7 +207,7 @@ func AdvanceMove(tx *model.Tx, t *model.Transfer, rep link.ShipReport) {
 		from := &model.Sender{Addresses: rep.Offer.Addresses, Port: rep.Offer.Port,
 			Fingerprint: rep.Offer.Fingerprint, Token: rep.Offer.Token}
 		if len(from.Addresses) == 0 {
-			from.Addresses = addressesOf(n)
+			from.Addresses = n.Addresses()
 		}
 		backingup.StartReceiver(tx, t, rep, from)
 	}

@@ -5,6 +5,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -17,7 +18,7 @@ func BuildJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (lin
 	if job.Remote, err = jobRemote(w, t); err != nil {
 		return job, err
 	}
-	job.Remote.Ports = listenPorts(w)
+	job.Remote.Ports = desired.ListenPorts(w)
 	if t.To != nil {
 		job.Kind = link.ShipOffer
 	}

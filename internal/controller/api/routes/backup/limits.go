@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
-	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
@@ -95,16 +93,4 @@ func bandwidthShareKiB(w *model.World, rem string) int64 {
 	}
 	_, n := countRunningOnRemote(w, rem)
 	return max(int64(r.MaxRateKiB)/max(n, 1), 1)
-}
-
-// listenPorts returns the port ranges on which nodes may listen for a transfer.
-func listenPorts(w *model.World) (out []link.PortRange) {
-	ranges, err := name.ParseRanges(w.Props()["SnapshotShipping/TcpPortRange"], 1, name.MaxPort)
-	if err != nil || len(ranges) == 0 {
-		ranges = name.DefaultShippingPorts()
-	}
-	for _, r := range ranges {
-		out = append(out, link.PortRange(r))
-	}
-	return out
 }

@@ -186,7 +186,7 @@ func LinstorReceiveRequest(w *model.World, t *model.Transfer, rep link.ShipRepor
 		out.RemoteURL = rem.Endpoint
 	}
 	if n, ok := w.Nodes.Get(t.Node); ok {
-		if addrs := addressesOf(n); len(addrs) > 0 {
+		if addrs := n.Addresses(); len(addrs) > 0 {
 			out.DstStltIP = addrs[0]
 		}
 	}

@@ -77,7 +77,7 @@ func ReceiveRequest(
 		},
 	}
 	if n, ok := w.Nodes.Get(t.Node); ok && len(out.Addresses) == 0 {
-		out.Addresses = addressesOf(n)
+		out.Addresses = n.Addresses()
 	}
 	if s, ok := w.Schedules.Get(t.Schedule); ok && s.KeepRemote != nil {
 		out.Keep = max(*s.KeepRemote, 1)
@@ -93,21 +93,6 @@ func ReceiveRequest(
 	}
 	out.Meta, err = json.Marshal(m)
 	return out, err
-}
-
-// addressesOf returns the addresses of a node, starting with the address of its satellite.
-func addressesOf(n *model.Node) []string {
-	var out []string
-	satellite, ok := n.SatelliteAddress()
-	if ok {
-		out = append(out, satellite.Address)
-	}
-	for _, i := range n.Interfaces {
-		if i.Address != satellite.Address {
-			out = append(out, i.Address)
-		}
-	}
-	return out
 }
 
 // reencryptForTransfer re-encrypts the volume passphrases with a key that is generated for a single transfer,

@@ -50,7 +50,7 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := cloning.Start(tx, &next, in.StoragePool, in.VolumePassphrases); err != nil {
+	if err := cloning.Start(tx, &next, in); err != nil {
 		return nil, err
 	}
 	out := []v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}

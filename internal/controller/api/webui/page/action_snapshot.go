@@ -109,7 +109,8 @@ func cloneAction() Action {
 		Back:   newVolumeLink,
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hiddenField("volume"),
-				Field{Name: "name", Label: "Name of the new volume", Kind: "text"}, poolField(f, "same as the source"))
+				Field{Name: "name", Label: "Name of the new volume", Kind: "text"}, poolField(f, "same as the source"),
+				Field{Name: "nodes", Label: "Nodes of the new volume (optional, separated by spaces)", Kind: "text"})
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n, pool := strings.TrimSpace(v.Get("name")), v.Get("pool")
@@ -117,10 +118,15 @@ func cloneAction() Action {
 			if pool != "" {
 				words = append(words, "--storage-pool", pool)
 			}
+			nodes := strings.Fields(v.Get("nodes"))
+			if len(nodes) > 0 {
+				words = append(append(words, "--target-nodes"), nodes...)
+			}
 			return Call{
-					Method:  "POST",
-					Path:    apiPath("resource-definitions", v.Get("volume"), "clone"),
-					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node"), StoragePool: pool},
+					Method: "POST",
+					Path:   apiPath("resource-definitions", v.Get("volume"), "clone"),
+					Body: v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node"), StoragePool: pool,
+						TargetNodes: nodes},
 					Command: commandLine(words...) + nodeOption(v),
 				},
 				checkRequired(v, "name")
