@@ -72,7 +72,7 @@ func (tx *Tx) LeaveSafeMode(kind, key string) {
 	tx.touched.All = true
 	for _, st := range slices.Collect(tx.NodeStatus.All) {
 		if st.State == ConnOffline && st.Host == nil {
-			tx.NodeStatus.m.Delete(Key(st.Node))
+			tx.NodeStatus.m.delete(Key(st.Node))
 			continue
 		}
 		next := *st

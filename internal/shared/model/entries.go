@@ -14,11 +14,11 @@ type PoolEntry struct {
 // which is cheaper than a lookup per pool if there are many pools.
 func (w *World) PoolEntries(yield func(PoolEntry) bool) {
 	status, reservations := newCursor(w.PoolStatus.m), newCursor(w.reservations)
-	w.Pools.m.Scan(func(key string, p any) bool {
+	w.Pools.m.scan(func(key string, p any) bool {
 		return yield(PoolEntry{
 			Pool:        p.(*Pool),
-			Status:      asPointer[PoolStatus](status.at(key)),
-			Reservation: reservations.at(key),
+			Status:      valueOrZero[*PoolStatus](status.at(key)),
+			Reservation: valueOrZero[Reservation](reservations.at(key)),
 		})
 	})
 }
@@ -35,29 +35,29 @@ type NodeEntry struct {
 // NodeEntries iterates over all nodes in the order of Nodes.All, using a merge join like PoolEntries.
 func (w *World) NodeEntries(yield func(NodeEntry) bool) {
 	status, counts := newCursor(w.NodeStatus.m), newCursor(w.replicaCounts)
-	w.Nodes.m.Scan(func(key string, n any) bool {
+	w.Nodes.m.scan(func(key string, n any) bool {
 		return yield(NodeEntry{
 			Node:      n.(*Node),
-			Status:    asPointer[NodeStatus](status.at(key)),
-			Resources: counts.at(key),
+			Status:    valueOrZero[*NodeStatus](status.at(key)),
+			Resources: valueOrZero[int](counts.at(key)),
 		})
 	})
 }
 
 // cursor looks up keys that are requested in ascending order.
-type cursor[V any] struct {
-	it    btree.MapIter[string, V]
+type cursor struct {
+	it    btree.MapIter[string, any]
 	valid bool
 }
 
-func newCursor[V any](m *btree.Map[string, V]) *cursor[V] {
-	c := &cursor[V]{it: m.Iter()}
+func newCursor(m sortedMap) *cursor {
+	c := &cursor{it: treeOf(m).Iter()}
 	c.valid = c.it.First()
 	return c
 }
 
-// at advances to key and returns its value, or the zero value if the key is absent.
-func (c *cursor[V]) at(key string) (value V) {
+// at advances to key and returns its value, or nil if the key is absent.
+func (c *cursor) at(key string) any {
 	for c.valid {
 		// The key is usually present, and testing for equality is faster than comparing the order.
 		current := c.it.Key()
@@ -69,5 +69,5 @@ func (c *cursor[V]) at(key string) (value V) {
 		}
 		c.valid = c.it.Next()
 	}
-	return value
+	return nil
 }

@@ -11,12 +11,12 @@ type ExternalFile struct {
 
 // putFile adds a file to its table. Unlike names, paths are case-sensitive.
 
-func (w *World) putFile(f *ExternalFile) { w.Files.m.Set(f.Path, f) }
+func (w *World) putFile(f *ExternalFile) { w.Files.m.set(f.Path, f) }
 
 // File returns the external file with the given path.
 func (w *World) File(path string) (*ExternalFile, bool) {
-	v, ok := w.Files.m.Get(path)
-	return asPointer[ExternalFile](v), ok
+	f, ok := w.Files.m.get(path).(*ExternalFile)
+	return f, ok
 }
 
 // PutFile stores an external file.
@@ -28,7 +28,7 @@ func (tx *Tx) PutFile(f *ExternalFile) {
 
 // DeleteFile removes an external file.
 func (tx *Tx) DeleteFile(path string) {
-	tx.Files.m.Delete(path)
+	tx.Files.m.delete(path)
 	tx.record(kindFile, path, nil)
 	tx.touched.Files = true
 }

@@ -10,8 +10,8 @@ import (
 // nearly all of a large World, so their indexes are built after loading, in key order: appending to a tree is
 // much cheaper than inserting.
 
-func (w *World) loadDefinition(d *Definition) { w.Definitions.m.Load(Key(d.Name), d) }
-func (w *World) loadResource(r *Resource)     { w.Resources.m.Load(Key(r.Definition, r.Node), r) }
+func (w *World) loadDefinition(d *Definition) { w.Definitions.m.load(Key(d.Name), d) }
+func (w *World) loadResource(r *Resource)     { w.Resources.m.load(Key(r.Definition, r.Node), r) }
 
 // buildIndexes builds the indexes that putDefinition and putResource maintain incrementally.
 func (w *World) buildIndexes() {
@@ -36,7 +36,7 @@ func (w *World) buildIndexes() {
 func (w *World) indexDefinitions() {
 	for d := range w.Definitions.All {
 		w.indexMinors(d)
-		w.byGroup.m.Load(Key(d.Group, d.Name), d)
+		w.byGroup.m.load(Key(d.Group, d.Name), d)
 	}
 }
 
@@ -67,11 +67,11 @@ func (w *World) replicasByNode() [][]loadedReplica {
 func (w *World) indexReplicas(replicas []loadedReplica) {
 	for _, loaded := range replicas {
 		r := loaded.Resource
-		w.byNode.m.Load(Key(r.Node, r.Definition), r)
+		w.byNode.m.load(Key(r.Node, r.Definition), r)
 		w.indexPorts(r)
 		for i := range r.Volumes {
 			for pool := range r.Volumes[i].pools {
-				w.byPool.m.Load(Key(r.Node, pool, r.Definition), r)
+				w.byPool.m.load(Key(r.Node, pool, r.Definition), r)
 			}
 		}
 	}

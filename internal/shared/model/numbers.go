@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // numberSet tracks the numbers in use, separately for each owner. It stores runs of consecutive numbers, so
@@ -13,18 +11,18 @@ import (
 // storage until they are modified.
 type numberSet struct {
 	// runs maps OWNER/FIRST to the last number of a run.
-	runs *btree.Map[string, int]
+	runs sortedMap
 	// duplicates counts the additional users of a number. No number is allocated twice, but the state may
 	// still contain duplicates.
-	duplicates *btree.Map[string, int]
+	duplicates sortedMap
 }
 
 func newNumberSet() numberSet {
-	return numberSet{runs: newMap[int](), duplicates: newMap[int]()}
+	return numberSet{runs: newMap(), duplicates: newMap()}
 }
 
 func (s numberSet) copy() numberSet {
-	return numberSet{runs: s.runs.Copy(), duplicates: s.duplicates.Copy()}
+	return numberSet{runs: s.runs.copy(), duplicates: s.duplicates.copy()}
 }
 
 func numberKey(owner string, n int) string { return fmt.Sprintf("%s/%08d", owner, n) }
@@ -32,7 +30,8 @@ func numberKey(owner string, n int) string { return fmt.Sprintf("%s/%08d", owner
 // findRun returns the owner's run that contains n.
 func (s numberSet) findRun(owner string, n int) (first, last int, ok bool) {
 	key := numberKey(owner, n)
-	s.runs.Descend(key, func(k string, end int) bool {
+	s.runs.descend(key, func(k string, v any) bool {
+		end := v.(int)
 		if rest, sameOwner := strings.CutPrefix(k, owner+"/"); sameOwner && end >= n {
 			ok = true
 			last = end
@@ -53,8 +52,8 @@ func (s numberSet) has(owner string, n int) bool {
 func (s numberSet) add(owner string, n int) {
 	if s.has(owner, n) {
 		k := numberKey(owner, n)
-		count, _ := s.duplicates.Get(k)
-		s.duplicates.Set(k, count+1)
+		count, _ := s.duplicates.get(k).(int)
+		s.duplicates.set(k, count+1)
 		return
 	}
 	first, last := n, n
@@ -62,20 +61,20 @@ func (s numberSet) add(owner string, n int) {
 		first = f
 	}
 	if _, l, ok := s.findRun(owner, n+1); ok {
-		s.runs.Delete(numberKey(owner, n+1))
+		s.runs.delete(numberKey(owner, n+1))
 		last = l
 	}
-	s.runs.Set(numberKey(owner, first), last)
+	s.runs.set(numberKey(owner, first), last)
 }
 
 // release removes one use of n.
 func (s numberSet) release(owner string, n int) {
 	k := numberKey(owner, n)
-	if count, ok := s.duplicates.Get(k); ok {
+	if count, ok := s.duplicates.get(k).(int); ok {
 		if count > 1 {
-			s.duplicates.Set(k, count-1)
+			s.duplicates.set(k, count-1)
 		} else {
-			s.duplicates.Delete(k)
+			s.duplicates.delete(k)
 		}
 		return
 	}
@@ -83,12 +82,12 @@ func (s numberSet) release(owner string, n int) {
 	if !ok {
 		return
 	}
-	s.runs.Delete(numberKey(owner, first))
+	s.runs.delete(numberKey(owner, first))
 	if first < n {
-		s.runs.Set(numberKey(owner, first), n-1)
+		s.runs.set(numberKey(owner, first), n-1)
 	}
 	if n < last {
-		s.runs.Set(numberKey(owner, n+1), last)
+		s.runs.set(numberKey(owner, n+1), last)
 	}
 }
 

@@ -83,7 +83,7 @@ func (o *Operation) State() v1.OperationState {
 // RaisesAlert reports whether the operation has failed and still needs attention.
 func (o *Operation) RaisesAlert() bool { return o.State() == v1.OperationFailed && !o.NoAlert }
 
-func (w *World) putOperation(o *Operation) { w.Operations.m.Set(Key(o.ID), o) }
+func (w *World) putOperation(o *Operation) { w.Operations.m.set(Key(o.ID), o) }
 
 // PutOperation stores an operation.
 func (tx *Tx) PutOperation(o *Operation) {
@@ -94,7 +94,7 @@ func (tx *Tx) PutOperation(o *Operation) {
 
 // DeleteOperation removes the record of an operation.
 func (tx *Tx) DeleteOperation(id string) {
-	tx.Operations.m.Delete(Key(id))
+	tx.Operations.m.delete(Key(id))
 	tx.record(kindOperation, Key(id), nil)
 }
 

@@ -4,39 +4,39 @@ import "slices"
 
 // The put methods define the table keys. A composite key starts with the part by which objects are listed.
 
-func (w *World) putController(c *Controller) { w.Controllers.m.Set(Key(controllerKey), c) }
-func (w *World) putAuthority(a *Authority)   { w.Authorities.m.Set(Key(controllerKey), a) }
-func (w *World) putNode(n *Node)             { w.Nodes.m.Set(Key(n.Name), n) }
+func (w *World) putController(c *Controller) { w.Controllers.m.set(Key(controllerKey), c) }
+func (w *World) putAuthority(a *Authority)   { w.Authorities.m.set(Key(controllerKey), a) }
+func (w *World) putNode(n *Node)             { w.Nodes.m.set(Key(n.Name), n) }
 func (w *World) putPoolDefinition(p *PoolDefinition) {
-	w.PoolDefinitions.m.Set(Key(p.Name), p)
+	w.PoolDefinitions.m.set(Key(p.Name), p)
 }
-func (w *World) putPool(p *Pool)   { w.Pools.m.Set(Key(p.Node, p.Name), p) }
-func (w *World) putGroup(g *Group) { w.Groups.m.Set(Key(g.Name), g) }
+func (w *World) putPool(p *Pool)   { w.Pools.m.set(Key(p.Node, p.Name), p) }
+func (w *World) putGroup(g *Group) { w.Groups.m.set(Key(g.Name), g) }
 func (w *World) putNodeConn(c *NodeConnection) {
-	w.NodeConns.m.Set(Key(c.A, c.B), c)
+	w.NodeConns.m.set(Key(c.A, c.B), c)
 }
 func (w *World) putResourceConn(c *ResourceConnection) {
-	w.ResourceConns.m.Set(Key(c.Definition, c.A, c.B), c)
+	w.ResourceConns.m.set(Key(c.Definition, c.A, c.B), c)
 }
-func (w *World) putKeyValueStore(k *KeyValueStore) { w.KeyValueStores.m.Set(Key(k.Name), k) }
+func (w *World) putKeyValueStore(k *KeyValueStore) { w.KeyValueStores.m.set(Key(k.Name), k) }
 func (w *World) putSnapshot(s *SnapshotDefinition) {
-	w.Snapshots.m.Set(Key(s.Definition, s.Name), s)
+	w.Snapshots.m.set(Key(s.Definition, s.Name), s)
 }
 
 func (w *World) putDefinition(d *Definition) {
 	s := deltaSet{w: w}
 	s.accountAll(d.Name, -1)
 	w.dropDefinitionIndex(d.Name)
-	w.Definitions.m.Set(Key(d.Name), d)
+	w.Definitions.m.set(Key(d.Name), d)
 	w.indexMinors(d)
-	w.byGroup.m.Set(Key(d.Group, d.Name), d)
+	w.byGroup.m.set(Key(d.Group, d.Name), d)
 	s.accountAll(d.Name, 1)
 	s.flush()
 }
 
 func (w *World) dropDefinitionIndex(name string) {
 	if old, ok := w.Definitions.Get(name); ok {
-		w.byGroup.m.Delete(Key(old.Group, old.Name))
+		w.byGroup.m.delete(Key(old.Group, old.Name))
 		w.dropMinors(old)
 	}
 }
@@ -45,7 +45,7 @@ func (w *World) deleteDefinition(name string) {
 	s := deltaSet{w: w}
 	s.accountAll(name, -1)
 	w.dropDefinitionIndex(name)
-	w.Definitions.m.Delete(Key(name))
+	w.Definitions.m.delete(Key(name))
 	s.accountAll(name, 1)
 	s.flush()
 }
@@ -60,14 +60,14 @@ func (w *World) putResource(r *Resource) {
 	if exists && !sameKeys {
 		w.dropResourceIndex(old)
 	}
-	w.Resources.m.Set(Key(r.Definition, r.Node), r)
-	w.byNode.m.Set(Key(r.Node, r.Definition), r)
+	w.Resources.m.set(Key(r.Definition, r.Node), r)
+	w.byNode.m.set(Key(r.Node, r.Definition), r)
 	if !sameKeys {
 		w.indexPorts(r)
 	}
 	for i := range r.Volumes {
 		for pool := range r.Volumes[i].pools {
-			w.byPool.m.Set(Key(r.Node, pool, r.Definition), r)
+			w.byPool.m.set(Key(r.Node, pool, r.Definition), r)
 		}
 	}
 	s.account(r, 1)
@@ -80,7 +80,7 @@ func (w *World) putResourceStatus(st *ResourceStatus) {
 	if ok {
 		s.account(r, -1)
 	}
-	w.ResourceStatus.m.Set(Key(st.Definition, st.Node), st)
+	w.ResourceStatus.m.set(Key(st.Definition, st.Node), st)
 	if ok {
 		s.account(r, 1)
 	}
@@ -96,11 +96,11 @@ func hasSameIndexKeys(old, r *Resource) bool {
 }
 
 func (w *World) dropResourceIndex(old *Resource) {
-	w.byNode.m.Delete(Key(old.Node, old.Definition))
+	w.byNode.m.delete(Key(old.Node, old.Definition))
 	w.dropPorts(old)
 	for _, v := range old.Volumes {
 		for pool := range v.pools {
-			w.byPool.m.Delete(Key(old.Node, pool, old.Definition))
+			w.byPool.m.delete(Key(old.Node, pool, old.Definition))
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (w *World) deleteResource(definition, node string) {
 		s.account(old, -1)
 		w.dropResourceIndex(old)
 	}
-	w.Resources.m.Delete(Key(definition, node))
-	w.ResourceStatus.m.Delete(Key(definition, node))
+	w.Resources.m.delete(Key(definition, node))
+	w.ResourceStatus.m.delete(Key(definition, node))
 	s.flush()
 }

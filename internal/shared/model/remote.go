@@ -76,7 +76,7 @@ type Damage struct {
 	Since time.Time
 }
 
-func (w *World) putRemote(r *Remote) { w.Remotes.m.Set(Key(r.Name), r) }
+func (w *World) putRemote(r *Remote) { w.Remotes.m.set(Key(r.Name), r) }
 
 // PutRemote stores a remote.
 func (tx *Tx) PutRemote(r *Remote) {
@@ -87,6 +87,6 @@ func (tx *Tx) PutRemote(r *Remote) {
 
 // DeleteRemote removes a remote.
 func (tx *Tx) DeleteRemote(name string) {
-	tx.Remotes.m.Delete(Key(name))
+	tx.Remotes.m.delete(Key(name))
 	tx.record(kindRemote, Key(name), nil)
 }

@@ -12,13 +12,13 @@ type Reservation struct {
 
 // PoolReservation returns the space reserved in a pool.
 func (w *World) PoolReservation(node, pool string) Reservation {
-	t, _ := lookup(w.reservations, node, pool)
+	t, _ := w.reservations.lookup(node, pool).(Reservation)
 	return t
 }
 
 // ResourceCount returns the number of replicas on a node.
 func (w *World) ResourceCount(node string) int {
-	n, _ := lookup(w.replicaCounts, node)
+	n, _ := w.replicaCounts.lookup(node).(int)
 	return n
 }
 
@@ -108,13 +108,13 @@ func (s *deltaSet) flush() {
 
 func (d *delta) apply(w *World) {
 	if d.count != 0 {
-		c, _ := w.replicaCounts.Get(d.key)
-		w.replicaCounts.Set(d.key, c+d.count)
+		c, _ := w.replicaCounts.get(d.key).(int)
+		w.replicaCounts.set(d.key, c+d.count)
 	}
 	if d.reservation != (Reservation{}) {
-		t, _ := w.reservations.Get(d.key)
+		t, _ := w.reservations.get(d.key).(Reservation)
 		t.ReservedKiB += d.reservation.ReservedKiB
 		t.PresentKiB += d.reservation.PresentKiB
-		w.reservations.Set(d.key, t)
+		w.reservations.set(d.key, t)
 	}
 }

@@ -18,7 +18,7 @@ type Schedule struct {
 	MaxRetries  *int `json:",omitempty"`
 }
 
-func (w *World) putSchedule(s *Schedule) { w.Schedules.m.Set(Key(s.Name), s) }
+func (w *World) putSchedule(s *Schedule) { w.Schedules.m.set(Key(s.Name), s) }
 
 // PutSchedule stores a schedule.
 func (tx *Tx) PutSchedule(s *Schedule) {
@@ -29,6 +29,6 @@ func (tx *Tx) PutSchedule(s *Schedule) {
 
 // DeleteSchedule removes a schedule.
 func (tx *Tx) DeleteSchedule(name string) {
-	tx.Schedules.m.Delete(Key(name))
+	tx.Schedules.m.delete(Key(name))
 	tx.record(kindSchedule, Key(name), nil)
 }

@@ -26,7 +26,7 @@ func spaceKey(node, pool string, day int) string {
 
 // LastSpaceDay returns the newest usage record of a pool, or nil if there is none.
 func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
-	w.SpaceDays.m.Descend(spaceKey(node, pool, 999_999), func(_ string, v any) bool {
+	w.SpaceDays.m.descend(spaceKey(node, pool, 999_999), func(_ string, v any) bool {
 		s := v.(*SpaceDay)
 		if Key(s.Node, s.Pool) == Key(node, pool) {
 			last = s
@@ -39,14 +39,14 @@ func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
 // SpaceDaysFrom iterates over a pool's usage records in chronological order, starting at the given day.
 func (w *World) SpaceDaysFrom(node, pool string, day int) iter.Seq[*SpaceDay] {
 	return func(yield func(*SpaceDay) bool) {
-		w.SpaceDays.m.Ascend(spaceKey(node, pool, day), func(_ string, v any) bool {
+		w.SpaceDays.m.ascend(spaceKey(node, pool, day), func(_ string, v any) bool {
 			s := v.(*SpaceDay)
 			return Key(s.Node, s.Pool) == Key(node, pool) && yield(s)
 		})
 	}
 }
 
-func (w *World) putSpaceDay(s *SpaceDay) { w.SpaceDays.m.Set(s.key(), s) }
+func (w *World) putSpaceDay(s *SpaceDay) { w.SpaceDays.m.set(s.key(), s) }
 
 // PutSpaceDay stores a usage record.
 func (tx *Tx) PutSpaceDay(s *SpaceDay) {
@@ -60,7 +60,7 @@ func (tx *Tx) DeleteSpaceDays(node, pool string, before int) {
 		if s.Day >= before {
 			return
 		}
-		tx.SpaceDays.m.Delete(s.key())
+		tx.SpaceDays.m.delete(s.key())
 		tx.record(kindSpaceDay, s.key(), nil)
 	}
 }

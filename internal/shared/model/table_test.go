@@ -21,7 +21,7 @@ func TestKey(t *testing.T) {
 		}
 		table := newTable[Node]()
 		n := &Node{}
-		table.m.Set(want, n)
+		table.m.set(want, n)
 		if got, ok := table.Get(parts...); !ok || got != n {
 			t.Fatalf("Get(%q) does not find the object", parts)
 		}

@@ -74,7 +74,7 @@ func (t *Target) Volume(number int) (TargetVolume, bool) {
 	return t.Volumes[i], true
 }
 
-func (w *World) putTarget(t *Target) { w.Targets.m.Set(Key(string(t.Kind), t.ID), t) }
+func (w *World) putTarget(t *Target) { w.Targets.m.set(Key(string(t.Kind), t.ID), t) }
 
 // PutTarget stores a target.
 func (tx *Tx) PutTarget(t *Target) {
@@ -85,7 +85,7 @@ func (tx *Tx) PutTarget(t *Target) {
 
 // DeleteTarget removes a target but not its resource definition.
 func (tx *Tx) DeleteTarget(kind TargetKind, id string) {
-	tx.Targets.m.Delete(Key(string(kind), id))
+	tx.Targets.m.delete(Key(string(kind), id))
 	tx.record(kindTarget, Key(string(kind), id), nil)
 	tx.touched.Files = true
 }

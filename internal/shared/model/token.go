@@ -41,7 +41,7 @@ func tokenKey(id int64) string { return fmt.Sprintf("%012d", id) }
 // Key returns the token's key in its table.
 func (t *Token) Key() string { return tokenKey(t.ID) }
 
-func (w *World) putToken(t *Token) { w.Tokens.m.Set(t.Key(), t) }
+func (w *World) putToken(t *Token) { w.Tokens.m.set(t.Key(), t) }
 
 // Token returns the token with the given ID.
 func (w *World) Token(id int64) (*Token, bool) { return w.Tokens.Get(tokenKey(id)) }

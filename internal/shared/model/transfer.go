@@ -173,7 +173,7 @@ type LinstorSender struct {
 // Active reports whether the transfer has not ended yet.
 func (t *Transfer) Active() bool { return t.Phase != TransferDone }
 
-func (w *World) putTransfer(t *Transfer) { w.Transfers.m.Set(Key(t.Definition, t.ID), t) }
+func (w *World) putTransfer(t *Transfer) { w.Transfers.m.set(Key(t.Definition, t.ID), t) }
 
 // PutTransfer stores a transfer.
 func (tx *Tx) PutTransfer(t *Transfer) {
@@ -184,6 +184,6 @@ func (tx *Tx) PutTransfer(t *Transfer) {
 
 // DeleteTransfer removes the record of a transfer.
 func (tx *Tx) DeleteTransfer(t *Transfer) {
-	tx.Transfers.m.Delete(Key(t.Definition, t.ID))
+	tx.Transfers.m.delete(Key(t.Definition, t.ID))
 	tx.record(kindTransfer, Key(t.Definition, t.ID), nil)
 }

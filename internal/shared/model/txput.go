@@ -46,8 +46,8 @@ func (tx *Tx) DeleteNode(name string) {
 	for _, c := range conns {
 		tx.DeleteNodeConn(c.A, c.B)
 	}
-	tx.Nodes.m.Delete(Key(name))
-	tx.NodeStatus.m.Delete(Key(name))
+	tx.Nodes.m.delete(Key(name))
+	tx.NodeStatus.m.delete(Key(name))
 	tx.record(kindNode, Key(name), nil)
 	tx.touchNodeDirectly(name)
 }
@@ -61,7 +61,7 @@ func (tx *Tx) PutPoolDefinition(p *PoolDefinition) {
 
 // DeletePoolDefinition removes a storage pool definition.
 func (tx *Tx) DeletePoolDefinition(name string) {
-	tx.PoolDefinitions.m.Delete(Key(name))
+	tx.PoolDefinitions.m.delete(Key(name))
 	tx.record(kindPoolDefinition, Key(name), nil)
 }
 
@@ -80,8 +80,8 @@ func (tx *Tx) PutPool(p *Pool) {
 
 // DeletePool removes a storage pool and its status.
 func (tx *Tx) DeletePool(node, name string) {
-	tx.Pools.m.Delete(Key(node, name))
-	tx.PoolStatus.m.Delete(Key(node, name))
+	tx.Pools.m.delete(Key(node, name))
+	tx.PoolStatus.m.delete(Key(node, name))
 	tx.DeleteSpaceDays(node, name, math.MaxInt)
 	tx.record(kindPool, Key(node, name), nil)
 	tx.touchPool(node, name)
@@ -100,7 +100,7 @@ func (tx *Tx) PutGroup(g *Group) {
 
 // DeleteGroup removes a resource group.
 func (tx *Tx) DeleteGroup(name string) {
-	tx.Groups.m.Delete(Key(name))
+	tx.Groups.m.delete(Key(name))
 	tx.record(kindGroup, Key(name), nil)
 }
 
@@ -177,7 +177,7 @@ func (tx *Tx) PutNodeConn(c *NodeConnection) {
 
 // DeleteNodeConn removes the properties of a pair of nodes.
 func (tx *Tx) DeleteNodeConn(a, b string) {
-	tx.NodeConns.m.Delete(Key(a, b))
+	tx.NodeConns.m.delete(Key(a, b))
 	tx.record(kindNodeConn, Key(a, b), nil)
 	tx.touchPair(a, b)
 }
@@ -191,7 +191,7 @@ func (tx *Tx) PutResourceConn(c *ResourceConnection) {
 
 // DeleteResourceConn removes the properties of a pair of replicas.
 func (tx *Tx) DeleteResourceConn(definition, a, b string) {
-	tx.ResourceConns.m.Delete(Key(definition, a, b))
+	tx.ResourceConns.m.delete(Key(definition, a, b))
 	tx.record(kindResourceConn, Key(definition, a, b), nil)
 	tx.touchDefinition(definition)
 }
@@ -204,7 +204,7 @@ func (tx *Tx) PutKeyValueStore(k *KeyValueStore) {
 
 // DeleteKeyValueStore removes a key-value store.
 func (tx *Tx) DeleteKeyValueStore(name string) {
-	tx.KeyValueStores.m.Delete(Key(name))
+	tx.KeyValueStores.m.delete(Key(name))
 	tx.record(kindKeyValueStore, Key(name), nil)
 }
 
@@ -217,33 +217,33 @@ func (tx *Tx) PutSnapshot(s *SnapshotDefinition) {
 
 // DeleteSnapshot removes a snapshot's record.
 func (tx *Tx) DeleteSnapshot(definition, name string) {
-	tx.Snapshots.m.Delete(Key(definition, name))
+	tx.Snapshots.m.delete(Key(definition, name))
 	tx.record(kindSnapshot, Key(definition, name), nil)
 	tx.touchDefinition(definition)
 }
 
 // DropSnapshotStatus discards a node's report about the snapshots of a definition.
 func (tx *Tx) DropSnapshotStatus(definition, node string) {
-	tx.SnapshotStatus.m.Delete(Key(definition, node))
+	tx.SnapshotStatus.m.delete(Key(definition, node))
 }
 
 // SetSnapshotStatus sets the volatile status of a definition's snapshots on a node.
 func (tx *Tx) SetSnapshotStatus(s *SnapshotStatus) {
-	tx.SnapshotStatus.m.Set(Key(s.Definition, s.Node), s)
+	tx.SnapshotStatus.m.set(Key(s.Definition, s.Node), s)
 	tx.touchDefinition(s.Definition)
 	tx.touched.Status = true
 }
 
 // SetNodeStatus sets the volatile status of a node.
 func (tx *Tx) SetNodeStatus(s *NodeStatus) {
-	tx.NodeStatus.m.Set(Key(s.Node), s)
+	tx.NodeStatus.m.set(Key(s.Node), s)
 	tx.touchNodeDirectly(s.Node)
 	tx.touched.Status = true
 }
 
 // SetPoolStatus sets the volatile status of a storage pool.
 func (tx *Tx) SetPoolStatus(s *PoolStatus) {
-	tx.PoolStatus.m.Set(Key(s.Node, s.Pool), s)
+	tx.PoolStatus.m.set(Key(s.Node, s.Pool), s)
 	tx.touched.Status = true
 }
 

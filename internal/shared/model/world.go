@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
-
-	"github.com/tidwall/btree"
 )
 
 // World is an immutable snapshot of the cluster state.
@@ -50,10 +48,14 @@ type World struct {
 	// byGroup indexes definitions by GROUP/DEFINITION.
 	byGroup Table[Definition]
 	// reservations is keyed by NODE/POOL. counts holds the number of replicas by NODE.
-	reservations  *btree.Map[string, Reservation]
-	replicaCounts *btree.Map[string, int]
+	reservations  sortedMap
+	replicaCounts sortedMap
 	// sharedCache is common to a World and all Worlds derived from it; see SharedCache.
-	sharedCache *sync.Map
+	// It is a sync.Map, whose type is hidden for the same reason as in sortedMap.
+	sharedCache interface {
+		Load(key any) (any, bool)
+		LoadOrStore(key, value any) (any, bool)
+	}
 	// minors holds the DRBD minor numbers in use, and ports holds the TCP ports in use on each node.
 	minors, ports numberSet
 	// copyMu serializes copies of this World, because copying a B-tree writes to the original.
@@ -90,8 +92,8 @@ func NewWorld() *World {
 		byNode:          newTable[Resource](),
 		byPool:          newTable[Resource](),
 		byGroup:         newTable[Definition](),
-		reservations:    newMap[Reservation](),
-		replicaCounts:   newMap[int](),
+		reservations:    newMap(),
+		replicaCounts:   newMap(),
 		sharedCache:     &sync.Map{},
 		minors:          newNumberSet(),
 		ports:           newNumberSet(),
@@ -103,37 +105,37 @@ func (w *World) copy() *World {
 	defer w.copyMu.Unlock()
 	return &World{
 		Rev:             w.Rev,
-		Controllers:     w.Controllers.copy(),
-		Authorities:     w.Authorities.copy(),
-		Nodes:           w.Nodes.copy(),
-		PoolDefinitions: w.PoolDefinitions.copy(),
-		Pools:           w.Pools.copy(),
-		Groups:          w.Groups.copy(),
-		Definitions:     w.Definitions.copy(),
-		Resources:       w.Resources.copy(),
-		NodeConns:       w.NodeConns.copy(),
-		ResourceConns:   w.ResourceConns.copy(),
-		KeyValueStores:  w.KeyValueStores.copy(),
-		Snapshots:       w.Snapshots.copy(),
-		Remotes:         w.Remotes.copy(),
-		Schedules:       w.Schedules.copy(),
-		Files:           w.Files.copy(),
-		Tokens:          w.Tokens.copy(),
-		Targets:         w.Targets.copy(),
-		Transfers:       w.Transfers.copy(),
-		SpaceDays:       w.SpaceDays.copy(),
-		Operations:      w.Operations.copy(),
-		NodeStatus:      w.NodeStatus.copy(),
-		PoolStatus:      w.PoolStatus.copy(),
-		ResourceStatus:  w.ResourceStatus.copy(),
-		SnapshotStatus:  w.SnapshotStatus.copy(),
+		Controllers:     copyTable(w.Controllers),
+		Authorities:     copyTable(w.Authorities),
+		Nodes:           copyTable(w.Nodes),
+		PoolDefinitions: copyTable(w.PoolDefinitions),
+		Pools:           copyTable(w.Pools),
+		Groups:          copyTable(w.Groups),
+		Definitions:     copyTable(w.Definitions),
+		Resources:       copyTable(w.Resources),
+		NodeConns:       copyTable(w.NodeConns),
+		ResourceConns:   copyTable(w.ResourceConns),
+		KeyValueStores:  copyTable(w.KeyValueStores),
+		Snapshots:       copyTable(w.Snapshots),
+		Remotes:         copyTable(w.Remotes),
+		Schedules:       copyTable(w.Schedules),
+		Files:           copyTable(w.Files),
+		Tokens:          copyTable(w.Tokens),
+		Targets:         copyTable(w.Targets),
+		Transfers:       copyTable(w.Transfers),
+		SpaceDays:       copyTable(w.SpaceDays),
+		Operations:      copyTable(w.Operations),
+		NodeStatus:      copyTable(w.NodeStatus),
+		PoolStatus:      copyTable(w.PoolStatus),
+		ResourceStatus:  copyTable(w.ResourceStatus),
+		SnapshotStatus:  copyTable(w.SnapshotStatus),
 		master:          w.master,
 		status:          w.status,
-		byNode:          w.byNode.copy(),
-		byPool:          w.byPool.copy(),
-		byGroup:         w.byGroup.copy(),
-		reservations:    w.reservations.Copy(),
-		replicaCounts:   w.replicaCounts.Copy(),
+		byNode:          copyTable(w.byNode),
+		byPool:          copyTable(w.byPool),
+		byGroup:         copyTable(w.byGroup),
+		reservations:    w.reservations.copy(),
+		replicaCounts:   w.replicaCounts.copy(),
 		sharedCache:     w.sharedCache,
 		minors:          w.minors.copy(),
 		ports:           w.ports.copy(),
@@ -267,12 +269,12 @@ func (w *World) CopyStatusFrom(from *World) {
 	w.status.Unauthenticated, w.status.HA = from.status.Unauthenticated, from.status.HA
 	for s := range from.NodeStatus.All {
 		if _, ok := w.Nodes.Get(s.Node); ok {
-			w.NodeStatus.m.Set(Key(s.Node), s)
+			w.NodeStatus.m.set(Key(s.Node), s)
 		}
 	}
 	for s := range from.PoolStatus.All {
 		if _, ok := w.Pools.Get(s.Node, s.Pool); ok {
-			w.PoolStatus.m.Set(Key(s.Node, s.Pool), s)
+			w.PoolStatus.m.set(Key(s.Node, s.Pool), s)
 		}
 	}
 	for s := range from.ResourceStatus.All {
@@ -281,6 +283,6 @@ func (w *World) CopyStatusFrom(from *World) {
 		}
 	}
 	for s := range from.SnapshotStatus.All {
-		w.SnapshotStatus.m.Set(Key(s.Definition, s.Node), s)
+		w.SnapshotStatus.m.set(Key(s.Definition, s.Node), s)
 	}
 }
