@@ -114,7 +114,7 @@ func (s *Server) definitionCreator(ctx context.Context, spec volumeSpec) func(ma
 	}
 }
 
-// restoreSnapshot restores a snapshot on nodes that hold it, preferred nodes first. It restores on as many
+// restoreSnapshot restores a snapshot, preferably on nodes that hold it. It restores on as many
 // nodes as the class has replicas, which avoids a resync.
 func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bool, nodes nodeList) error {
 	snap, err := s.findSnapshot(ctx, spec.source.GetSnapshot().GetSnapshotId())
@@ -166,25 +166,21 @@ func (s *Server) startRestore(ctx context.Context, spec volumeSpec, snap v1.Snap
 	if err := spec.checkFileSystem(source, vd.Props[propFS]); err != nil {
 		return err
 	}
-	pools, renames := snapshotPools(snap), map[string]string{}
-	pool, err := s.targetPool(ctx, spec, pools)
+	renames := map[string]string{}
+	to, err := s.chooseDestination(ctx, spec, nodes, source, snapshotPools(snap))
 	if err != nil {
 		return err
 	}
 	for _, names := range snapshotPools(snap) {
 		for _, name := range names {
-			if pool != "" {
-				renames[name] = pool
+			if to.pool != "" {
+				renames[name] = to.pool
 			}
 		}
 	}
-	targetNodes, err := spec.sourceNodes(nodes, source, pools)
-	if err != nil {
-		return err
-	}
 	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{
 		ToResource:     spec.id,
-		Nodes:          targetNodes[:min(len(targetNodes), spec.replicaCount())],
+		Nodes:          to.nodes[:min(len(to.nodes), spec.replicaCount())],
 		StorPoolRename: renames,
 	})
 	if err != nil {
@@ -237,20 +233,17 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 	if err != nil {
 		return err
 	}
-	pools := replicaPools(disks)
-	pool, err := s.targetPool(ctx, spec, pools)
-	if err != nil {
-		return err
-	}
-	targetNodes, err := spec.sourceNodes(nodes, "volume "+source, pools)
+	to, err := s.chooseDestination(ctx, spec, nodes, "volume "+source, replicaPools(disks))
 	if err != nil {
 		return err
 	}
 	r := v1.ResourceDefinitionCloneRequest{Name: spec.id, ResourceGroup: spec.class.Group, LayerList: spec.class.Layers,
-		StoragePool: pool}
-	if len(targetNodes) < len(disks) {
+		StoragePool: to.pool}
+	if to.isRemote {
+		r.TargetNodes = to.nodes
+	} else if len(to.nodes) < len(disks) {
 		// the class excludes some nodes of the source: clone on one node, and DRBD syncs the others
-		r.Node = targetNodes[0]
+		r.Node = to.nodes[0]
 	}
 	err = s.defineInGroup(ctx, spec, func(props map[string]string) error {
 		// The properties that describe the owner and the use of the source do not apply to the clone.

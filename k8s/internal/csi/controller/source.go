@@ -1,7 +1,9 @@
 package controller
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -54,11 +56,11 @@ func containsFold(names []string, name string) bool {
 }
 
 // wrongPoolError returns the error for a source that is in a pool that the class does not allow, and cannot be
-// copied, because the data is copied within a node.
+// copied, because no eligible node has one of its pools.
 func (spec volumeSpec) wrongPoolError(source, pool string) error {
 	return status.Errorf(codes.InvalidArgument,
 		"storage class: parameter storagePool is %q, but %s is in storage pool %s "+
-			"and its nodes have none of these pools; use a class with storagePool %s",
+			"and no eligible node has one of these pools; use a class with storagePool %s",
 		strings.Join(spec.class.Filter.StoragePoolList, " "), source, pool, pool)
 }
 
@@ -81,6 +83,65 @@ func (spec volumeSpec) checkFileSystem(source, have string) error {
 	return status.Errorf(codes.InvalidArgument,
 		"storage class: parameter csi.storage.k8s.io/fstype is %s, but %s has the "+
 			"file system %s; use a class with fstype %s", spec.fs, source, have, have)
+}
+
+// destination says where a clone or a restored volume is created.
+type destination struct {
+	nodes []string
+	// pool is empty for the pools of the source.
+	pool string
+	// isRemote is set if the source is not on the nodes.
+	isRemote bool
+}
+
+// chooseDestination prefers the nodes of a source, whose storage pools are in pools. If the class or the topology
+// allows none of them, it chooses one other node, from which DRBD syncs any further replicas.
+func (s *Server) chooseDestination(
+	ctx context.Context, spec volumeSpec, ns nodeList, source string, pools map[string][]string,
+) (destination, error) {
+	local := maps.Clone(pools)
+	pool, err := s.targetPool(ctx, spec, local)
+	if err != nil {
+		return destination{}, err
+	}
+	nodes, localErr := spec.sourceNodes(ns, source, local)
+	isReadable := false
+	for _, n := range ns {
+		_, hasSource := pools[strings.ToLower(n.name)]
+		isReadable = isReadable || (hasSource && n.online)
+	}
+	if localErr == nil || !isReadable {
+		return destination{nodes: nodes, pool: pool}, localErr
+	}
+	all, err := s.cfg.Client.StoragePools.View(ctx)
+	if err != nil {
+		return destination{}, rpcError(err, "cannot list the storage pools")
+	}
+	all = slices.DeleteFunc(all, func(p v1.StoragePool) bool {
+		allowsNode := len(spec.class.Nodes) == 0 || containsFold(spec.class.Nodes, p.NodeName)
+		return !allowsNode || !spec.allowsPool(p.StoragePoolName) || p.ProviderKind == v1.ProviderKindDiskless
+	})
+	slices.SortStableFunc(all, func(a, b v1.StoragePool) int { return cmp.Compare(freeKiB(b), freeKiB(a)) })
+	groups := ns.candidateGroups(spec)
+	if len(groups) == 0 {
+		groups = [][]string{nil}
+	}
+	for _, group := range groups {
+		for _, p := range all {
+			inGroup := group == nil || containsFold(group, p.NodeName)
+			if inGroup && len(ns.byPreference(spec, []string{p.NodeName})) > 0 {
+				return destination{nodes: []string{p.NodeName}, pool: p.StoragePoolName, isRemote: true}, nil
+			}
+		}
+	}
+	return destination{}, localErr
+}
+
+func freeKiB(p v1.StoragePool) int64 {
+	if p.FreeCapacity == nil {
+		return 0
+	}
+	return *p.FreeCapacity
 }
 
 // targetPool returns the pool to which the data of a source must be copied, or "" if the class allows the

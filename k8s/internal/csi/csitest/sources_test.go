@@ -171,3 +171,16 @@ func (c fixture) checkSatisfies(v *csi.Volume, class sampleClass, data string) {
 		}
 	}
 }
+
+func TestSourceIsCopiedToAnotherNode(t *testing.T) {
+	c := newFixture(t)
+	class := sampleClasses()["plain"]
+	for method, source := range c.createSources(newRequest("source", "n1", class.parameters)) {
+		r := newRequest(method, "n3", map[string]string{"layerList": "storage", "nodeList": "n3"})
+		r.VolumeContentSource = source
+		c.checkSatisfies(c.create(r), class, "source")
+		if _, err := c.storage.Resources.Volume(t.Context(), method, "n3", 0); err != nil {
+			t.Errorf("%s: %v", method, err)
+		}
+	}
+}
