@@ -332,7 +332,7 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 // advance deletes the safety snapshot once the new replicas have all the data, and ends the rollback when no
 // replica is missing.
 func advance(tx *model.Tx, d *model.Definition) {
-	if d = ensureOperation(tx, d); d.Rollback == nil || d.Deleting != nil {
+	if d = forgetLostNodes(tx, ensureOperation(tx, d)); d.Rollback == nil || d.Deleting != nil {
 		return
 	}
 	next, rollback := *d, *d.Rollback
@@ -361,6 +361,20 @@ func advance(tx *model.Tx, d *model.Definition) {
 		workflow.End(tx, rollback.Operation, nil)
 	}
 	tx.PutDefinition(&next)
+}
+
+// forgetLostNodes stops a rollback from waiting for the replicas of deleted nodes. A new node with the same name
+// has neither their data nor their snapshots.
+func forgetLostNodes(tx *model.Tx, d *model.Definition) *model.Definition {
+	isLost := func(r model.Resource) bool { _, exists := tx.Nodes.Get(r.Node); return !exists }
+	if d.Rollback == nil || !slices.ContainsFunc(d.Rollback.MissingReplicas, isLost) {
+		return d
+	}
+	next, rollback := *d, *d.Rollback
+	rollback.MissingReplicas = slices.DeleteFunc(slices.Clone(rollback.MissingReplicas), isLost)
+	next.Rollback = &rollback
+	tx.PutDefinition(&next)
+	return &next
 }
 
 // isRestored reports whether no replica remains to be created from the snapshot and at least one replica is
