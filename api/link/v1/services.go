@@ -9,6 +9,8 @@ type ServicesRequest struct {
 	Files []ServiceFile `json:"files,omitempty"`
 	// Remove lists the paths of the files to remove. Files that are in neither list are kept.
 	Remove []string `json:"gone,omitempty"`
+	// Fingerprints identifies, by path, the instructions in Files and Remove. The response echoes it.
+	Fingerprints map[string]string `json:"fingerprints,omitempty"`
 	// ReplacedChecksums holds, by path, the checksum of a file that Holdfast did not write but may overwrite
 	// or remove.
 	ReplacedChecksums map[string]string `json:"replaces,omitempty"`
@@ -40,15 +42,10 @@ type ServiceFile struct {
 	Text string `json:"text"`
 	// Resource is the resource that the file's services use.
 	Resource string `json:"resource,omitempty"`
-	// Fingerprint identifies this instruction. The response echoes it.
-	Fingerprint string `json:"fingerprint,omitempty"`
 	// ExportedKiB is the size of the volumes whose file systems the target exports. When it changes, the node
 	// that serves the target grows the file systems. 0 leaves them unchanged.
 	ExportedKiB int64 `json:"exported_kib,omitempty"`
 }
-
-// FingerprintRemoved is the fingerprint of a file in ServicesRequest.Remove.
-const FingerprintRemoved = "removed"
 
 // ServicesResponse is the response to a ServicesRequest.
 type ServicesResponse struct {
@@ -60,6 +57,8 @@ type ServicesResponse struct {
 	// path. The value names a service that is not running, or is empty if all services are running.
 	LocalServices map[string]string          `json:"here,omitempty"`
 	Findings      map[string]ServiceFindings `json:"findings,omitempty"`
+	// Stopping lists the paths of the removed files whose services have not stopped yet.
+	Stopping []string `json:"stopping,omitempty"`
 	// Services is the sorted list of the resources for which the node has a promoter configuration.
 	Services []string `json:"services,omitempty"`
 }

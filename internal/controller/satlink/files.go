@@ -89,7 +89,7 @@ func withFileReport(w *model.World, node string, rep wire.Report) *model.NodeSta
 	}
 	next := *old
 	if r := rep.Services; r != nil {
-		next.Services, next.LocalServices = r.Services, r.LocalServices
+		next.Services, next.LocalServices, next.Stopping = r.Services, r.LocalServices, r.Stopping
 		next.TargetProblems, next.TargetFingerprints = r.Problems, r.Fingerprints
 	}
 	if r := rep.Files; r != nil {

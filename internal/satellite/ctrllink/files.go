@@ -13,8 +13,8 @@ import (
 const (
 	// The keys in the queue of a fileWatch.
 	keyServices, keyFiles = "services", "files"
-	// startingInterval is how often targets are inspected while one is starting or has a problem.
-	startingInterval = 2 * time.Second
+	// activeInterval is how often targets are inspected while one is starting, is stopping or has a problem.
+	activeInterval = 2 * time.Second
 	// fileInterval is how often targets are inspected otherwise, and how often external files are retried.
 	fileInterval = time.Minute
 	// installTimeout limits one pass over all files.
@@ -132,8 +132,8 @@ func (s *Service) installServices(
 	resp := s.cfg.ServiceInstaller.Install(ctx, req)
 	isStarting := slices.ContainsFunc(slices.Collect(maps.Values(resp.LocalServices)),
 		func(missing string) bool { return missing != "" })
-	if isStarting || len(resp.Problems) > 0 {
-		return &resp, startingInterval
+	if isStarting || len(resp.Stopping) > 0 || len(resp.Problems) > 0 {
+		return &resp, activeInterval
 	}
 	return &resp, fileInterval
 }

@@ -150,7 +150,7 @@ func (m *manager) reconcile(ctx context.Context) error {
 		case !exists && sup.task != taskCleanUp:
 			m.startSupervisor(ctx, *sup.cfg, taskCleanUp)
 		case !exists:
-			m.removeIfDone(sup)
+			m.removeIfDone(ctx, sup)
 		case sup.task != taskSupervise || !reflect.DeepEqual(current, *sup.cfg):
 			m.startSupervisor(ctx, current, taskSupervise)
 		case evictionsChanged:
@@ -208,9 +208,13 @@ func (m *manager) startSupervisor(ctx context.Context, s reactor.Service, purpos
 }
 
 // removeIfDone removes a supervisor that has finished.
-func (m *manager) removeIfDone(sup *activeSupervisor) {
+func (m *manager) removeIfDone(ctx context.Context, sup *activeSupervisor) {
 	select {
 	case <-sup.done:
+		// A record that an earlier error has left behind would show the services as stopping forever.
+		if ctx.Err() != nil || !sup.removeRecord(ctx) {
+			return
+		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.supervisors, sup.cfg.Resource)

@@ -30,11 +30,13 @@ func (w worker) writeRecord(ctx context.Context) {
 	}
 }
 
-// removeRecord records that the satellite has no services to stop.
-func (w worker) removeRecord(ctx context.Context) {
+// removeRecord records that the satellite has no services to stop, and reports whether it succeeded.
+func (w worker) removeRecord(ctx context.Context) bool {
 	if err := w.host.Remove(ctx, recordPrefix+w.cfg.Resource); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.log.Warn("failed to record the stop of the services", "err", err)
+		return false
 	}
+	return true
 }
 
 // readRecords returns the services that an earlier run of the satellite started and did not stop.
@@ -56,4 +58,14 @@ func readRecords(ctx context.Context, h hostio.Host, log *slog.Logger) (out []re
 		out = append(out, s)
 	}
 	return out, nil
+}
+
+// StartedFiles returns the paths of the files whose services are starting, running or stopping on this node. A
+// gateway target that is not listed after its file was removed cannot start anymore; see worker.start.
+func StartedFiles(ctx context.Context, h hostio.Host) (paths []string, err error) {
+	started, err := readRecords(ctx, h, slog.New(slog.DiscardHandler))
+	for _, s := range started {
+		paths = append(paths, s.Path)
+	}
+	return paths, err
 }

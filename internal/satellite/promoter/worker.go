@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -26,6 +27,13 @@ type worker struct {
 // would only delay clients.
 func (w worker) start(ctx context.Context, resumed bool) reactor.Outcome {
 	w.writeRecord(ctx)
+	if !resumed && w.cfg.IsGatewayTarget {
+		// The target may have been reported as stopped since the files were last polled.
+		if _, err := w.host.ReadFile(ctx, w.cfg.Path); errors.Is(err, fs.ErrNotExist) {
+			w.removeRecord(ctx)
+			return reactor.Refused
+		}
+	}
 	if !resumed && !w.promote(ctx) {
 		return reactor.Refused
 	}

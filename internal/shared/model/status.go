@@ -46,7 +46,8 @@ type NodeStatus struct {
 type NodeFiles struct {
 	// Services lists the resources for which the node has a promoter configuration.
 	Services []string
-	// LocalServices is that of link.ServicesResponse.
+	// Stopping and LocalServices are those of link.ServicesResponse.
+	Stopping      []string
 	LocalServices map[string]string
 	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
 	// file or external file. FileProblems may also have the key AllFiles.

@@ -43,6 +43,8 @@ type Target struct {
 	Stopped bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the target is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
+	// Generation counts the requests for the target, so that no request is satisfied by an earlier report.
+	Generation int `json:",omitempty"`
 }
 
 // TargetVolume describes how one volume is presented to clients. Volume 0 is private to the target and holds

@@ -43,6 +43,9 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 // Start starts the operation for a change to a target, and returns its ID. It cancels the earlier operations
 // that wait for another state of the target.
 func Start(tx *model.Tx, t *model.Target) string {
+	next := *t
+	next.Generation++
+	tx.PutTarget(&next)
 	for _, op := range slices.Collect(tx.Operations.All) {
 		sameTarget := op.Kind == kindName && op.Resources[0] == t.Definition
 		if op.Running() && sameTarget && op.Args[argGoal] != goal(t) {
@@ -123,5 +126,6 @@ func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
 func Discard(tx *model.Tx, t *model.Target, operation string, cause error) {
 	workflow.End(tx, operation, cause)
 	MarkDeleting(tx, t)
+	t, _ = tx.Targets.Get(string(t.Kind), t.ID)
 	Start(tx, t)
 }

@@ -13,6 +13,7 @@ func TestMissingTarget(t *testing.T) {
 	for _, target := range []model.Target{{}, {Stopped: true}, {Deleting: &now}} {
 		tx := model.NewWorld().Begin(model.Env{Now: now, NewUUID: func() string { return "id" }})
 		op, _ := tx.Operations.Get(Start(tx, &target))
+		tx.DeleteTarget("", "")
 		_, err := step(tx, op, nil)
 		op, _ = tx.Operations.Get(op.ID)
 		if err != nil || op.Running() || op.Canceled != (target.Deleting == nil) {

@@ -138,11 +138,6 @@ func TestQuorumLostWhileTargetStops(t *testing.T) {
 		})
 		start := time.Now()
 		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/stop", "")
-		// The request can return once the node is fenced and demoted, before its last services have stopped.
-		if running := c.Services[node].Running(); slices.ContainsFunc(running, admitsClients) {
-			t.Errorf("%s still serves clients: %v", node, running)
-		}
-		time.Sleep(time.Second) // simulated time
 		if running := c.Services[node].Running(); len(running) > 0 || time.Since(start) > 20*time.Second {
 			t.Errorf("after %s of simulated time, %s runs %v", time.Since(start), node, running)
 		}

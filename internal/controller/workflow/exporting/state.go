@@ -13,12 +13,16 @@ import (
 
 // Request returns the desired state of a node's services.
 func Request(w *model.World, node string) (req link.ServicesRequest) {
-	req.ReplacedChecksums = map[string]string{}
+	req.ReplacedChecksums, req.Fingerprints = map[string]string{}, map[string]string{}
 	for t := range w.Targets.All {
 		if t.ReplacedChecksum != "" {
 			req.ReplacedChecksums[gatewayconf.Path(t)] = t.ReplacedChecksum
 		}
-		switch file, remove := fileOn(w, t, node); {
+		file, remove := fileOn(w, t, node)
+		if _, placed := w.Resources.Get(t.Definition, node); placed && (remove || file.Text != "") {
+			req.Fingerprints[file.Path] = fingerprint(t, file, remove)
+		}
+		switch {
 		case remove:
 			req.Remove = append(req.Remove, file.Path)
 		case file.Text != "":
@@ -29,18 +33,20 @@ func Request(w *model.World, node string) (req link.ServicesRequest) {
 }
 
 func fileOn(w *model.World, t *model.Target, node string) (file link.ServiceFile, remove bool) {
-	file = link.ServiceFile{Path: gatewayconf.Path(t), Resource: t.Definition, Fingerprint: link.FingerprintRemoved}
-	if file.Text, remove = PromoterFileOn(w, t, node); !remove {
-		file.ExportedKiB = ExportedKiB(w, t)
-		file.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, file.ExportedKiB, " ", file.Text)))
-	}
-	return file, remove
+	text, remove := PromoterFileOn(w, t, node)
+	return link.ServiceFile{Path: gatewayconf.Path(t), Resource: t.Definition, Text: text,
+		ExportedKiB: ExportedKiB(w, t)}, remove
+}
+
+func fingerprint(t *model.Target, f link.ServiceFile, remove bool) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, t.UUID, t.Generation, remove, f.ExportedKiB, f.Text)))
 }
 
 // currentStatus returns the status of a node, or nil unless it has reported on the current file of a target.
 func currentStatus(w *model.World, t *model.Target, node string) *model.NodeStatus {
 	st, _ := w.NodeStatus.Get(node)
-	if file, _ := fileOn(w, t, node); !w.Online(node) || st.TargetFingerprints[file.Path] != file.Fingerprint {
+	file, remove := fileOn(w, t, node)
+	if !w.Online(node) || st.TargetFingerprints[file.Path] != fingerprint(t, file, remove) {
 		return nil
 	}
 	return st
@@ -68,7 +74,8 @@ func IsStopped(w *model.World, t *model.Target) bool {
 		if !w.Online(r.Node) {
 			continue
 		}
-		if st := currentStatus(w, t, r.Node); st == nil || st.TargetProblems[gatewayconf.Path(t)] != "" {
+		st, path := currentStatus(w, t, r.Node), gatewayconf.Path(t)
+		if st == nil || st.TargetProblems[path] != "" || slices.Contains(st.Stopping, path) {
 			return false
 		}
 	}
@@ -109,6 +116,8 @@ func Problems(w *model.World, t *model.Target) map[string]string {
 		switch {
 		case st.TargetProblems[path] != "":
 			out[st.Node] = st.TargetProblems[path]
+		case slices.Contains(st.Stopping, path):
+			out[st.Node] = "its services are still stopping; see the satellite log: journalctl -u holdfast-satellite"
 		case st.LocalServices[path] != "" && t.ShouldRun():
 			out[st.Node] = st.LocalServices[path] +
 				" is not running yet; see the satellite log: journalctl -u holdfast-satellite"

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
@@ -29,7 +30,7 @@ func New(h hostio.Host) Installer { return Installer{h} }
 // Install writes and removes files. A failure for one file does not affect the others.
 func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
 	out := link.ServicesResponse{
-		Fingerprints:  map[string]string{},
+		Fingerprints:  req.Fingerprints,
 		Problems:      map[string]string{},
 		LocalServices: map[string]string{},
 		Findings:      map[string]link.ServiceFindings{},
@@ -40,7 +41,6 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		}
 	}
 	for _, f := range req.Files {
-		out.Fingerprints[f.Path] = f.Fingerprint
 		err := p.write(ctx, f, req.ReplacedChecksums[f.Path])
 		if err == nil {
 			err = p.inspect(ctx, f, out.LocalServices)
@@ -48,8 +48,15 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		recordProblem(f.Path, err)
 	}
 	for _, path := range req.Remove {
-		out.Fingerprints[path] = link.FingerprintRemoved
 		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
+	}
+	if len(req.Remove) > 0 {
+		started, err := promoter.StartedFiles(ctx, p.host)
+		for _, path := range req.Remove {
+			if recordProblem(path, err); slices.Contains(started, path) {
+				out.Stopping = append(out.Stopping, path)
+			}
+		}
 	}
 	for name, c := range req.Checks {
 		out.Findings[name] = p.check(ctx, c)
