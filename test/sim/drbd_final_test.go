@@ -39,6 +39,8 @@ func (s *simulation) replicationWaitReason(w *model.World, r *model.Resource, st
 		return "" // it is the only UpToDate replica
 	case r.Toggle != model.ToggleNone:
 		return fmt.Sprintf("toggle %s", r.Toggle)
+	case s.hasTargets() && slices.Contains(s.servingHosts(d.Name), r.Props[replica.KeyMigrateFrom]):
+		return "" // a replica is not removed while it is in use
 	case r.Props[replica.KeyMigrateFrom] != "" && !s.hasAbandonedVolume(d) && !maybeWaitsForInactiveDisk(w, r):
 		return "still migrating from " + r.Props[replica.KeyMigrateFrom]
 	case len(d.DRBD.FormerPeers) > 0 && !hasInactiveDisk(w, d.Name) && !hasInactiveMetadata(w, d.Name):

@@ -9,6 +9,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 const (
@@ -202,7 +203,7 @@ func (s *simulation) failDisk() {
 func (s *simulation) reinstall(m *machine) {
 	m.Stop()
 	m.Machine.PowerLoss(-1)
-	for _, pattern := range []string{resDir + "/*.res", resDir + "/.backup/*.res"} {
+	for _, pattern := range []string{resDir + "/*.res", resDir + "/.backup/*.res", gatewayconf.Dir + "/*"} {
 		for _, f := range m.glob(pattern) {
 			m.Machine.Unlink(f)
 		}

@@ -120,6 +120,7 @@ func (s *simulation) restartSatellite(m *machine) {
 	m.Stop()
 	s.links.forget(m.Name)
 	m.Start(s.log)
+	s.startPromoter(m)
 	s.journal.logf("satellite %s starts", m.Name)
 }
 

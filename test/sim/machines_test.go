@@ -15,6 +15,9 @@ type machine struct {
 	pools []provider.Pool
 	lvm   *simhost.LVM
 	zfs   *simhost.ZFS
+	// services and stopPromoter are nil unless the run has gateway targets.
+	services     *simhost.Services
+	stopPromoter func()
 	// filledBytes holds, for each full pool directory, the number of bytes that were used to fill it.
 	filledBytes  map[string]int64
 	disconnected bool

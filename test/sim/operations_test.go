@@ -22,8 +22,11 @@ func (s *simulation) longRunningOps() []weightedOp {
 		{10, func() op { return op{"DELETE", definition() + "/snapshots/" + name("s"), nil, nil, nil} }},
 		{20, func() op {
 			pool := []string{"", "", "pool", "pool2"}[s.rnd.IntN(4)] // another pool needs a copy
-			return op{"POST", definition() + "/clone",
-				v1.ResourceDefinitionCloneRequest{Name: name("c"), Node: s.sourceNode(), StoragePool: pool}, nil, nil}
+			in := v1.ResourceDefinitionCloneRequest{Name: name("c"), Node: s.sourceNode(), StoragePool: pool}
+			if s.rnd.IntN(2) == 0 {
+				in.TargetNodes = []string{s.randomNode()}
+			}
+			return op{"POST", definition() + "/clone", in, nil, nil}
 		}},
 		{6, func() op { return op{"DELETE", "/v1/resource-definitions/" + name("c"), nil, nil, nil} }},
 		{15, func() op {
@@ -83,7 +86,9 @@ func (w *watcher) checkOperations(old, now *model.World, mayHaveGap bool) {
 			w.s.counts.inc(fmt.Sprintf("%s %s", after.Kind, after.State()), 1)
 			w.s.journal.logf("the %s of %s has ended: %s %+v", after.Kind, after.Subject, after.State(), after.Problem)
 			succeeded := after.State() == v1.OperationSucceeded
-			if !mayHaveGap && succeeded != tookEffect(old, now, after) {
+			if after.Kind == "gateway" {
+				w.s.checkTargetResult(now, after)
+			} else if !mayHaveGap && succeeded != tookEffect(old, now, after) {
 				w.s.fail("the %s of %s is shown as %s, which is not true", after.Kind, after.Subject, after.State())
 			}
 		}
@@ -140,6 +145,7 @@ func tookEffect(old, now *model.World, o *model.Operation) bool {
 
 // pendingOperations lists the operations and the snapshots that have not reached their final state.
 func (s *simulation) pendingOperations(w *model.World) (out []string) {
+	out = s.pendingTargets(w)
 	for o := range w.Operations.All {
 		if o.Running() && !s.anyReplicaHasNameConflict(w, o.Resources[len(o.Resources)-1]) {
 			out = append(out, fmt.Sprintf("the %s of %s is running: %s", o.Kind, o.Subject,

@@ -70,6 +70,9 @@ func (s *simulation) randomOp() op {
 	if hasOperations(s.seed) {
 		ops = append(ops, s.longRunningOps()...)
 	}
+	if s.hasTargets() {
+		ops = append(ops, s.targetOps()...)
+	}
 	total := 0
 	for _, o := range ops {
 		total += o.weight
@@ -285,6 +288,9 @@ func (s *simulation) call(o op) {
 		if rcs[0].Cause != "" {
 			message += " (" + rcs[0].Cause + ")"
 		}
+	}
+	if strings.HasPrefix(o.path, targetsPath) && status >= 400 {
+		message = strings.ToLower(string(data)) // this API capitalizes the cause
 	}
 	switch {
 	case len(rcs) > 0 && !rcs[0].RetCode.IsError():

@@ -87,6 +87,7 @@ func (s *simulation) run() {
 	s.buildCluster()
 	defer s.c.Close()
 	defer s.stopOldLeader()
+	defer s.stopPromoters()
 	n := *steps
 	if n == 0 {
 		n = 8 + s.rnd.IntN(16)
@@ -122,6 +123,7 @@ func (s *simulation) buildCluster() {
 	for i := range 3 + s.rnd.IntN(3) {
 		name := fmt.Sprintf("n%d", i+1)
 		s.machines[name] = s.addMachine(name)
+		s.startPromoter(s.machines[name])
 	}
 	s.c.StartController()
 	if s.encrypted {
@@ -142,6 +144,9 @@ func (s *simulation) buildCluster() {
 	// Resources can interfere with each other, so every run starts with several.
 	for i := range 2 + s.rnd.IntN(numNames-1) {
 		s.call(s.spawnNamed(fmt.Sprintf("a%d", i)))
+	}
+	if s.hasTargets() {
+		s.call(s.createTarget())
 	}
 	s.writeUnreplicated()
 }

@@ -188,10 +188,21 @@ func (w *worker) clone(ctx context.Context, res *resource) error {
 // copy clones a resource into another pool, which needs a block copy. The clone is not kept, because the other
 // operations expect a single pool.
 func (w *worker) copy(ctx context.Context, res *resource) error {
-	clone, err := w.derive(ctx, "copy", res.name, w.template(res), exactly(res.data),
+	kind, like := "copy", w.template(res)
+	var nodes []string
+	if w.random.IntN(3) > 0 {
+		kind = "copy to random nodes"
+		for _, i := range w.random.Perm(len(w.Nodes))[:like.disks] {
+			nodes = append(nodes, w.Nodes[i])
+		}
+		if like.home != "" {
+			like.home = nodes[0]
+		}
+	}
+	clone, err := w.derive(ctx, kind, res.name, like, exactly(res.data),
 		func(ctx context.Context, to *resource, wait client.Option) error {
 			req := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(to.disks), Node: res.home,
-				StoragePool: CopyPool}
+				StoragePool: CopyPool, TargetNodes: nodes}
 			if _, err := w.API.ResourceDefinitions.Clone(ctx, res.name, req, wait); err != nil {
 				return err
 			}

@@ -66,7 +66,7 @@ func show() *cli.Command {
 				for _, row := range [][2]string{{"Id", op.ID}, {"Kind", op.Kind}, {"Subject", op.Subject},
 					{"Requester", op.Requester}, {"Started", cli.FormatDate(op.Started)}, {"Duration", duration(c, op)},
 					{"State", string(op.State)}, {"Phase", op.Phase}, {"Progress", progress(op.Progress)},
-					{"Alert", alertState(op)}} {
+					{"Retry at", nextAttempt(op)}, {"Alert", alertState(op)}} {
 					if row[1] != "" {
 						c.Printf("%-11s%s\n", row[0]+":", row[1])
 					}
@@ -139,4 +139,11 @@ func state(op v1.Operation) string {
 		parts = append(parts, "with a warning")
 	}
 	return strings.Join(parts, ", ")
+}
+
+func nextAttempt(op v1.Operation) string {
+	if op.NextAttempt == 0 {
+		return ""
+	}
+	return cli.FormatDate(op.NextAttempt)
 }

@@ -163,7 +163,7 @@ func restoreResource() *cli.Command {
 			restoreArgs(s)
 			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 			s.Flag("--no-wait", "do not wait until the data has been copied to another pool or other layers")
-			s.Pos("node_name", "names of the nodes").ZeroOrMore()
+			s.Pos("node_name", "nodes of the new replicas; the default is the nodes of the snapshot").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			pools, err := ParseRenames(c.Args.List("storpool-rename"), "--storpool-rename")

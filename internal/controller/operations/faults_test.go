@@ -102,7 +102,7 @@ func scenarios() []scenario {
 		return func(_ *testing.T, c *clustertest.Cluster) bool {
 			_, exists := c.World().Definitions.Get(name)
 			if exists {
-				c.ExpectData(name, want, "n1")
+				c.ExpectData(name, want, slices.Sorted(maps.Keys(c.DiskStates(name)))...)
 			}
 			return exists
 		}
@@ -127,6 +127,9 @@ func scenarios() []scenario {
 			created("cc", "after")},
 		{"copy", "clone", "POST", aa + "/clone",
 			v1.ResourceDefinitionCloneRequest{Name: "cc", StoragePool: "other"}, created("cc", "after")},
+		{"copy between nodes", "clone", "POST", aa + "/clone",
+			v1.ResourceDefinitionCloneRequest{Name: "cc", Node: "n1", TargetNodes: []string{"n1", "n2"}},
+			created("cc", "after")},
 		{"copying restore", "snapshot-restore", "POST", aa + "/snapshot-restore-resource/s1",
 			v1.SnapshotRestore{ToResource: "empty", StorPoolRename: map[string]string{"pool": "other"}},
 			func(_ *testing.T, c *clustertest.Cluster) bool {
@@ -156,7 +159,7 @@ func TestFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipping fault injection in short mode")
 	}
-	for _, s := range scenarios() {
+	for _, s := range append(scenarios(), moreScenarios()...) {
 		for _, f := range faults() {
 			for write, fired := 1, true; fired && (write <= 2 || *everyWrite); write++ {
 				t.Run(fmt.Sprintf("%s/%s/%d", s.name, f.name, write), func(t *testing.T) {
@@ -190,6 +193,9 @@ func runWithFault(t *testing.T, s scenario, f fault, write int) (fired bool) {
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 	c.BackUp(v1.BackupCreate{RscName: "aa"})
 	c.WriteData("n1", "after")
+	if s.kind == "gateway" || s.kind == "snapshot-move" {
+		defer addThirdNode(c, s)()
+	}
 	time.Sleep(15 * time.Second) // simulated time
 	start := time.Now()
 	db.mu.Lock()
@@ -211,6 +217,7 @@ func runWithFault(t *testing.T, s scenario, f fault, write int) (fired bool) {
 	for _, op := range cluster.Get[[]v1.Operation](c, "/v1/operations") {
 		if op.Kind == s.kind && op.Started >= start.UnixMilli() {
 			state = op.State
+			break // a move is repeated after its sender has restarted, and the newest operation is first
 		}
 	}
 	if took := s.tookEffect(t, c); took != (state == v1.OperationSucceeded) || (!fired && !took) {
@@ -220,7 +227,9 @@ func runWithFault(t *testing.T, s scenario, f fault, write int) (fired bool) {
 	if replaces := s.name == "rollback" || s.name == "forced restore"; replaces && state == v1.OperationSucceeded {
 		want = "before"
 	}
-	c.ExpectData("aa", want, "n1", "n2")
+	if c.ExpectData("aa", want, "n2"); s.kind != "snapshot-move" {
+		c.ExpectData("aa", want, "n1")
+	}
 	return fired
 }
 

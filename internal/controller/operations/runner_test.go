@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -203,5 +204,30 @@ func TestRollbackWaitsForThePeersReportOfAnUnmount(t *testing.T) {
 		})
 		c.Must("POST", "/v1/resource-definitions/aa/snapshot-rollback/s1", nil)
 		c.ExpectData("aa", "before", "n1", "n2")
+	})
+}
+
+func TestAttemptsAreStoredAndBackOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.CreateS3Remote()
+		c.Bucket.Fail(func(string, string) error { return shippingtest.ErrConnectionLost })
+		c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})
+		time.Sleep(2 * time.Minute) // simulated time
+		c.StopController()
+		c.StartController()
+		time.Sleep(time.Second) // simulated time
+		c.Must("PATCH", "/v1/encryption/passphrase", "hush")
+		op := cluster.Get[[]v1.Operation](c, "/v1/operations")[0]
+		hasBackedOff := op.Attempts >= 5 && op.Attempts <= 12 && op.NextAttempt > 0
+		if !hasBackedOff || !strings.Contains(op.Phase, shippingtest.ErrConnectionLost.Error()) {
+			t.Errorf("during the outage: %+v", op)
+		}
+		c.Bucket.Fail(nil)
+		time.Sleep(time.Minute) // simulated time
+		if op = cluster.Get[[]v1.Operation](c, "/v1/operations")[0]; op.State != v1.OperationSucceeded {
+			t.Errorf("after the outage: %+v", op)
+		}
 	})
 }

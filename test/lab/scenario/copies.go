@@ -25,7 +25,7 @@ for range in 1:2000 3001:1 5000:7 $last:1; do
 done; stat -c %%s /root/image`
 	copyLeftovers = `set +e
 lvs --noheadings -o lv_name | grep CF_; dmsetup ls | grep holdfast-copy; ls /srv/files | grep CF_
-find /var/lib -name 'copy-*.json'; true`
+find /var/lib -name 'copy-*.json'; ss -Hltn 'sport >= 12000 and sport <= 12999'; true`
 )
 
 // copyTest compares resources with the image that was imported into their common source.
@@ -79,6 +79,49 @@ for n in n1 n2; do holdfast storage-pool create filethin $n files /srv/files; do
 	mustShell(ctx, t, n, "cat"+importPipe+" --size-bytes "+c.bytes)
 	c.expectImage(ctx, t, "clone5", 1, 2)
 	c.interruptCopy(ctx, t, device)
+	c.awaitNoLeftovers(ctx, t)
+}
+
+// copiesBetweenNodes passes an image back and forth between two nodes. During the first copy, the source loses
+// power after a checkpoint.
+func copiesBetweenNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := copyTest{cluster: bringUpLayers(ctx, t, l)}
+	n1, n2 := l.Node(1), l.Node(2)
+	shellOnAll(ctx, t, l, dirtyPools)
+	c.allowSlowSnapshots(ctx, t)
+	mustShell(ctx, t, n1, `holdfast encryption create-passphrase --passphrase secret
+holdfast controller set-property -- StorDriver/LuksFormatOptions "--pbkdf=pbkdf2 --pbkdf-force-iterations=1000"`)
+	c.defineResource(ctx, t, "vol", "100M", "drbd,storage")
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", fastPool)
+	device := c.awaitDevice(ctx, t, n2, "vol")
+	c.bytes = mustShell(ctx, t, n2, fmt.Sprintf(sparseImage, device))
+	c.sum = mustShell(ctx, t, n2, `dd if=/dev/urandom of=/root/image bs=1M seek=70 count=25 conv=notrunc status=none
+dd if=/root/image of=`+device+` bs=1M oflag=direct status=none; sha256sum </root/image`)
+
+	c.runCLI(ctx, t, "controller", "set-property", "Clone/MaxRate", "256")
+	c.runCLI(ctx, t, "resource-definition", "clone", "vol", "far", "--no-wait", "--target-nodes", "n1")
+	c.await(ctx, t, "a checkpoint", func() (bool, string) {
+		saved := mustShell(ctx, t, n1, "find /var/lib -name 'copy-*.json' -exec cat {} +")
+		return saved != "" && !strings.Contains(saved, `"offset":0`), saved
+	})
+	id := mustShell(ctx, t, n1, "holdfast -m operation list --states running | jq -r '.. | .id? // empty'")
+	n2.PowerOff()
+	noError(t, n2.PowerOn(ctx))
+	noError(t, n2.StartSatellite(ctx))
+	c.runCLI(ctx, t, "controller", "set-property", "Clone/MaxRate", "0")
+	t.Log(c.runCLI(ctx, t, "operation", "wait", "--wait-timeout", "240", id))
+	c.expectImage(ctx, t, "far", 1)
+
+	const clone = "holdfast resource-definition clone "
+	t.Log(mustShell(ctx, t, n1, clone+"far secret -s thin -l drbd,luks,storage --target-nodes n2"))
+	t.Log(mustShell(ctx, t, n1, clone+"secret both --target-nodes n1 n2"))
+	c.awaitDisks(ctx, t, "both", upToDate, upToDate)
+	c.expectImage(ctx, t, "both", 1, 2)
+	c.expectImage(ctx, t, "vol", 2)
+	c.awaitNoLeftovers(ctx, t)
+}
+
+func (c copyTest) awaitNoLeftovers(ctx context.Context, t *testing.T) {
 	c.await(ctx, t, "no leftovers", func() (bool, string) {
 		left := strings.Join(c.onEach(ctx, t, copyLeftovers), "")
 		return left == "", left

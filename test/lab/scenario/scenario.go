@@ -74,12 +74,6 @@ func All() []Scenario {
 		{Name: "replicated/daemons-killed-under-load", Modules: drbd, Binaries: true, Run: daemonsKilled},
 		{Name: "replicated/disk-failure", Modules: drbd, Binaries: true, Run: diskFailure},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
-		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
-		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
-		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
-		{Name: "snapshots/block-copies", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true, Run: blockCopies},
-		{Name: "snapshots/follow-evacuation", Modules: drbd, Binaries: true, Run: snapshotFollowsEvacuation},
-		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
 		{Name: "backups/to-another-cluster", Nodes: 2, Modules: drbd, Binaries: true, Run: backupToAnotherCluster},
@@ -97,7 +91,20 @@ func All() []Scenario {
 	}, doctorScenarios(drbd), []Scenario{
 		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true,
 			Run: tortureCluster},
-	}, gatewayScenarios(drbd))
+	}, snapshotScenarios(drbd), gatewayScenarios(drbd))
+}
+
+func snapshotScenarios(drbd []string) []Scenario {
+	return []Scenario{
+		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
+		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
+		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
+		{Name: "snapshots/block-copies", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true, Run: blockCopies},
+		{Name: "snapshots/copies-between-nodes", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true,
+			Run: copiesBetweenNodes},
+		{Name: "snapshots/follow-evacuation", Modules: drbd, Binaries: true, Run: snapshotFollowsEvacuation},
+		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
+	}
 }
 
 func labScenarios(drbd []string) []Scenario {

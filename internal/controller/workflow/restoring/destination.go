@@ -31,7 +31,9 @@ func destinations(tx *model.Tx, in Request) (out []destination, notes []v1.ApiCa
 			return nil, nil, err
 		}
 		nodes = NodeNames(parts)
-		i := slices.IndexFunc(parts, func(n model.SnapshotNode) bool { return missingPool(tx.World, in, n, n.Node) != "" })
+		i := slices.IndexFunc(parts, func(n model.SnapshotNode) bool {
+			return missingPool(tx.World, in, n, n.Node) != ""
+		})
 		if i >= 0 && in.MayCopy {
 			if nodes, err = placeInPool(tx, in, parts[i], len(parts)); err != nil {
 				return nil, nil, err
@@ -87,7 +89,7 @@ func placeInPool(tx *model.Tx, in Request, from model.SnapshotNode, count int) (
 	}
 	if err == nil && len(nodes) < count {
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": in.To.Name},
-			Message:    fmt.Sprintf("Resource '%s' gets only %d of %d diskful replicas.", in.To.Name, len(nodes), count),
+			Message:    fmt.Sprintf("Resource '%s' gets only %d of %d replicas.", in.To.Name, len(nodes), count),
 			Cause:      "Too few eligible nodes have room in storage pool '" + pool + "'.",
 			Correction: "Add replicas with 'resource create' once the data has been copied."})
 	}

@@ -148,7 +148,7 @@ func TestRestoreRejected(t *testing.T) {
 			{restoreAA, v1.SnapshotRestore{ToResource: "none"}, []string{"'none'", "not found"}},
 			{restoreAA + "x", v1.SnapshotRestore{ToResource: "copy"}, []string{"'s1x'", "not found"}},
 			{restoreAA, v1.SnapshotRestore{ToResource: "bb"}, []string{"'bb'", "already", "rollback"}},
-			{restoreAA, v1.SnapshotRestore{ToResource: "copy", Nodes: []string{"n2"}}, []string{"'n2'", "'n1'"}},
+			{restoreAA, v1.SnapshotRestore{ToResource: "copy", Nodes: []string{"n9"}}, []string{"'n9'", "not found"}},
 			{restoreAA, v1.SnapshotRestore{
 				ToResource:     "copy",
 				StorPoolRename: map[string]string{"typo": "pool"},
