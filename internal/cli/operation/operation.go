@@ -134,6 +134,9 @@ func state(op v1.Operation) string {
 	parts := []string{string(op.State)}
 	if op.Progress != nil {
 		parts = append(parts, progress(op.Progress))
+	} else if op.Phase != "" {
+		summary, _, _ := strings.Cut(strings.ReplaceAll(op.Phase, ";", ":"), ": ")
+		parts = append(parts, summary)
 	}
 	if len(op.Warnings) > 0 {
 		parts = append(parts, "with a warning")

@@ -20,7 +20,7 @@ func clone() *cli.Command {
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
 			s.Opt("-l,--layer-list", "layers of the clone, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
-			s.Opt("-s,--storage-pool", "storage pool of the clone; the data is copied unless it is the source's pool")
+			s.Opt("-s,--storage-pool", "storage pool of the clone; the default is the pool of the source")
 			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
 			s.Opt("--target-nodes", "nodes of the clone; the default is the nodes of the source").OneOrMore()
 			s.Pos("source_resource", "resource to clone")

@@ -162,7 +162,7 @@ func restoreResource() *cli.Command {
 		Args: func(s *args.Spec) {
 			restoreArgs(s)
 			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
-			s.Flag("--no-wait", "do not wait until the data has been copied to another pool or other layers")
+			s.Flag("--no-wait", "do not wait until the data has been copied")
 			s.Pos("node_name", "nodes of the new replicas; the default is the nodes of the snapshot").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {

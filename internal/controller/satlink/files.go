@@ -3,10 +3,12 @@ package satlink
 import (
 	"context"
 	"reflect"
+	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -35,37 +37,43 @@ func hasFiles(w *model.World, definition string) bool {
 }
 
 // addFileChanges adds the file instructions that differ from those that were sent last.
-func (s *session) addFileChanges(ctx context.Context, w *model.World, set *wire.Set) {
+func (s *session) addFileChanges(w *model.World, set *wire.Set) {
 	if req := exporting.Request(w, s.node.Name); set.Full || !reflect.DeepEqual(req, s.sentServices) {
 		set.Services, s.sentServices = &req, req
 	}
 	if req := desired.Files(w, s.node.Name); set.Full || req.Fingerprint != s.sentFiles {
 		set.Files, s.sentFiles = &req, req.Fingerprint
 	}
-	if s.protocol < wire.VersionFiles {
-		s.applyFileReport(ctx, unsupportedFiles(set))
-	}
 }
 
-// unsupportedFiles returns the report for a satellite that ignores the files of a set.
-func unsupportedFiles(set *wire.Set) (rep wire.Report) {
-	const problem = "the satellite is older than the controller and keeps its current files; upgrade it"
-	if set.Services != nil {
-		rep.Services = &wire.ServicesResponse{Problems: map[string]string{}}
-		for _, f := range set.Services.Files {
-			rep.Services.Problems[f.Path] = problem
+// legacyPollInterval and legacyTimeout apply to pollLegacyFiles.
+const (
+	legacyPollInterval = 2 * time.Second
+	legacyTimeout      = time.Minute
+)
+
+// pollLegacyFiles keeps the files of a satellite up to date that is older than wire.VersionFiles, and therefore
+// ignores those in a set. It is needed only during an upgrade.
+func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wire.Fence) {
+	for pause(ctx, legacyPollInterval) {
+		if s.m.cfg.Engine.CanInstruct() != nil {
+			continue
 		}
-		for _, path := range set.Services.Remove {
-			rep.Services.Problems[path] = problem
+		w := s.m.cfg.Engine.World()
+		services, files := exporting.Request(w, s.node.Name), desired.Files(w, s.node.Name)
+		services.Fence, files.Fence = fence, fence
+		requestCtx, cancel := context.WithTimeout(ctx, legacyTimeout)
+		installed, filesErr := peer.Files(requestCtx, files)
+		served, err := peer.Services(requestCtx, services)
+		cancel()
+		if installed.Fingerprint = files.Fingerprint; filesErr != nil {
+			installed.Problem = filesErr.Error()
 		}
+		if err == nil {
+			served.Fingerprints = services.Fingerprints
+		}
+		s.applyFileReport(ctx, wire.Report{Services: &served, Files: &installed})
 	}
-	if set.Files != nil {
-		rep.Files = &wire.FilesResponse{Fingerprint: set.Files.Fingerprint}
-		if !set.Full || len(set.Files.Files) > 0 {
-			rep.Files.Problem = problem
-		}
-	}
-	return rep
 }
 
 // applyFileReport stores the state of the node's files, if a report changes it.

@@ -20,7 +20,7 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	s.sent, s.sentPools = map[string]sentInstruction{}, map[string]wire.Pool{}
 	set := desired.Node(w, s.node.Name, fence)
 	set.Base, set.Number = s.setNumber, s.setNumber+1
-	s.addFileChanges(ctx, w, &set)
+	s.addFileChanges(w, &set)
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d
 	}
@@ -76,7 +76,7 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 		s.addPoolChanges(w, &set)
 	}
 	if files {
-		s.addFileChanges(ctx, w, &set)
+		s.addFileChanges(w, &set)
 	}
 	for key, resend := range marked {
 		s.addResourceChange(w, key, resend, &set)

@@ -37,7 +37,6 @@ type session struct {
 	sentPools    map[string]wire.Pool
 	sentServices wire.ServicesRequest
 	sentFiles    string
-	protocol     int
 	setNumber    uint64
 	attempts     int
 }
@@ -193,7 +192,7 @@ func (s *session) runOnce(ctx context.Context) error {
 		state:  model.ConnConnected,
 		reason: "the satellite is receiving its desired state",
 	}, host)
-	s.setNumber, s.protocol = welcome.SetNumber, welcome.Version
+	s.setNumber = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)
 	}
@@ -222,6 +221,9 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	case <-first:
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+	if host.Protocol < wire.VersionFiles {
+		wg.Go(func() { s.pollLegacyFiles(ctx, peer, fence) })
 	}
 	s.attempts = 0
 	s.setState(ctx, connStatus{state: model.ConnOnline}, host)

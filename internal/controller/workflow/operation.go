@@ -51,7 +51,7 @@ type EffectResult struct {
 
 // Start stores a new operation. The caller sets its ID, kind, resources and subject.
 func Start(tx *model.Tx, op model.Operation) {
-	op.Requester, op.Started = tx.Actor, tx.Now
+	op.Requester, op.Started, op.Rev = tx.Actor, tx.Now, tx.Rev
 	tx.PutOperation(&op)
 }
 

@@ -39,7 +39,10 @@ func (t *transfer) throttle(ctx context.Context, n int64) {
 
 // wait blocks until the limit allows n more bytes, or until ctx is canceled.
 func (b bandwidthLimiter) wait(ctx context.Context, n int64) {
-	for ; n > 0 && ctx.Err() == nil; n -= burstBytes {
-		_ = b.limiter.WaitN(ctx, int(min(n, burstBytes))) // fails only when ctx is canceled
+	for n > 0 && ctx.Err() == nil {
+		// A step takes at most a second, so that a new limit applies promptly.
+		step := min(n, int64(min(b.limiter.Limit(), burstBytes)))
+		_ = b.limiter.WaitN(ctx, int(step)) // fails only when ctx is canceled
+		n -= step
 	}
 }

@@ -21,6 +21,10 @@ func (h *Host) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	// Reading a pipe or a device could block forever.
+	if info, err := os.Stat(path); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice) != 0 {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("not a regular file")}
+	}
 	return os.ReadFile(path)
 }
 
@@ -44,7 +48,7 @@ func (h *Host) Remove(ctx context.Context, path string) error {
 	}
 	defer h.pathLocks.lock(path)()
 	// Also remove the temporary file that a crash during WriteFile may have left.
-	if err := unlink(tempPath(path)); err != nil {
+	if err := unlink(tempPath(path)); err != nil && !errors.Is(err, unix.ENAMETOOLONG) {
 		return err
 	}
 	if err := unlink(path); err != nil {

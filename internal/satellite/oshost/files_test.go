@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -218,5 +219,18 @@ func TestReadFileAndGlob(t *testing.T) {
 	cancel()
 	if err := h.WriteFile(canceled, hostio.File{Path: filepath.Join(dir, "z")}); !errors.Is(err, context.Canceled) {
 		t.Errorf("write with a canceled context: %v", err)
+	}
+}
+
+func TestPipeWithALongName(t *testing.T) {
+	h, path := New(), filepath.Join(t.TempDir(), strings.Repeat("x", 250))
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.ReadFile(t.Context(), path); err == nil {
+		t.Error("the pipe was read")
+	}
+	if err := h.Remove(t.Context(), path); err != nil {
+		t.Error(err)
 	}
 }

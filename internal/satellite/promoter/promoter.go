@@ -100,7 +100,7 @@ func Run(ctx context.Context, cfg Config) {
 
 // loadRecords takes over the services that an earlier run of the satellite started.
 func (m *manager) loadRecords(ctx context.Context) {
-	started, err := readRecords(ctx, m.cfg.Host, m.cfg.Log)
+	started, err := readRecords(ctx, m.cfg.Host)
 	if err != nil {
 		m.cfg.Log.Warn("cannot determine the previously started services", "err", err)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
@@ -39,8 +38,9 @@ func (w worker) removeRecord(ctx context.Context) bool {
 	return true
 }
 
-// readRecords returns the services that an earlier run of the satellite started and did not stop.
-func readRecords(ctx context.Context, h hostio.Host, log *slog.Logger) (out []reactor.Service, err error) {
+// readRecords returns the services that the satellite has started and not stopped. After an error, the result
+// has the records that could be read.
+func readRecords(ctx context.Context, h hostio.Host) (out []reactor.Service, errs error) {
 	names, err := h.Glob(ctx, recordPrefix+"*")
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the records of started services: %w", err)
@@ -51,19 +51,19 @@ func readRecords(ctx context.Context, h hostio.Host, log *slog.Logger) (out []re
 		if err == nil {
 			err = json.Unmarshal(data, &s)
 		}
-		if err != nil {
-			log.Warn("cannot read a record of started services", "path", name, "err", err)
-			continue
+		if err == nil {
+			out = append(out, s)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			errs = errors.Join(errs, fmt.Errorf("cannot read the record of started services %s: %w", name, err))
 		}
-		out = append(out, s)
 	}
-	return out, nil
+	return out, errs
 }
 
 // StartedFiles returns the paths of the files whose services are starting, running or stopping on this node. A
 // gateway target that is not listed after its file was removed cannot start anymore; see worker.start.
 func StartedFiles(ctx context.Context, h hostio.Host) (paths []string, err error) {
-	started, err := readRecords(ctx, h, slog.New(slog.DiscardHandler))
+	started, err := readRecords(ctx, h)
 	for _, s := range started {
 		paths = append(paths, s.Path)
 	}

@@ -32,6 +32,8 @@ type Operation struct {
 	Args map[string]string `json:",omitempty"`
 
 	Started time.Time
+	// Rev is the revision in which the operation was requested. It orders operations with the same start time.
+	Rev uint64 `json:",omitempty"`
 	// Ended is nil while the operation is running. Problem and Canceled may be set before then, while the
 	// operation is being undone.
 	Ended    *time.Time    `json:",omitempty"`

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -61,7 +62,15 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 // changedInstructions returns, for each node, the instructions that differ between two Worlds.
 func (s *Server) changedInstructions(base, now *model.World, touched model.Touched) map[string]*wire.Set {
 	sets := map[string]*wire.Set{}
-	for _, ref := range pendingWorkOf(base, now, touched, &routes.Request{}).replicas {
+	var copies routes.Request // requests do not wait for a copy, but plans show its steps
+	for _, name := range touched.Definitions {
+		for _, r := range restoring.CopyingReplicas(now, name) {
+			if !exists(base.Resources.Get(name, r.Node)) {
+				copies.AwaitReplicas = append(copies.AwaitReplicas, [2]string{name, r.Node})
+			}
+		}
+	}
+	for _, ref := range pendingWorkOf(base, now, touched, &copies).replicas {
 		set := sets[ref.node]
 		if set == nil {
 			set = &wire.Set{Fence: s.cfg.Satellites.Fence()}

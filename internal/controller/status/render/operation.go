@@ -13,10 +13,11 @@ import (
 // Operations returns all operations, newest first. progress holds the progress of the transfers by ID.
 func Operations(w *model.World, progress map[string]v1.BackupProgress) []v1.Operation {
 	out := make([]v1.Operation, 0, w.Operations.Len())
-	for op := range w.Operations.All {
+	for _, op := range slices.SortedStableFunc(w.Operations.All, func(a, b *model.Operation) int {
+		return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(b.Rev, a.Rev))
+	}) {
 		out = append(out, Operation(w, op, progress))
 	}
-	slices.SortStableFunc(out, func(a, b v1.Operation) int { return cmp.Compare(b.Started, a.Started) })
 	return out
 }
 

@@ -264,3 +264,18 @@ func TestCopyingRestoreWithoutDRBD(t *testing.T) {
 		c.ExpectData("plain", "payload", "n1")
 	})
 }
+
+func TestCopyThatLosesAReplicaWarns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSource(t, v1.ProviderKindLvm)
+		defer c.Close()
+		startSlowCopy(t, c)
+		c.Node("n2").Stop()
+		time.Sleep(10 * time.Second) // simulated time
+		c.Must("DELETE", "/v1/nodes/n2/lost", nil)
+		time.Sleep(3 * time.Minute) // simulated time
+		if op := lastOperation(c); op.State != v1.OperationSucceeded || len(op.Warnings) != 1 {
+			t.Errorf("operation = %+v", op)
+		}
+	})
+}

@@ -48,6 +48,11 @@ func TestCopyBetweenNodes(t *testing.T) {
 		c := withFarNodes(t, v1.ProviderKindLvmThin)
 		defer c.Close()
 		type request = v1.ResourceDefinitionCloneRequest
+		_, plan := c.Call("POST", "/v1/resource-definitions/data/clone?dry_run=true",
+			request{Name: "bypool", StoragePool: "far"})
+		if !strings.Contains(string(plan), "of 'data' from node 'n1'") {
+			t.Errorf("the plan omits the copy: %s", plan)
+		}
 		mustClone(t, c, "data", request{Name: "bypool", StoragePool: "far"})
 		expectCopied(t, c, "bypool", "n3", "n4")
 		mustClone(t, c, "data", request{Name: "bynode", TargetNodes: []string{"N4", "n4"}})

@@ -214,9 +214,10 @@ func TestTargetOnOldSatellites(t *testing.T) {
 		c.StartController()
 		time.Sleep(time.Minute) // simulated time
 		status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/stop", "")
-		if status < 400 || !strings.Contains(text, "upgrade it") || len(c.Services[node].Running()) == 0 {
+		if status >= 400 || len(c.Services[node].Running()) > 0 {
 			t.Errorf("stop returned %d %s, and %s runs %v", status, text, node, c.Services[node].Running())
 		}
+		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/start", "")
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/doctor"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -71,7 +72,8 @@ func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspec
 	if slices.ContainsFunc(w.Resources.AppendUnder(nil, d.Name), (*model.Resource).IsCopying) {
 		out := doctor.Diagnose(doctor.Facts{Resource: d.Name})
 		out.Healthy, out.Findings = false, []v1.DoctorFinding{{Kind: v1.DoctorCopying,
-			Message: "The resource cannot be used until its data has been copied from a snapshot.",
+			Message: "The resource cannot be used until its data has been copied from a snapshot: " +
+				restoring.Activity(w, d.Name) + ".",
 			Advice: []v1.DoctorAdvice{{Text: "Show the progress:",
 				Command: "holdfast operation list --resources " + d.Name}}}}
 		return out

@@ -5,8 +5,10 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -91,6 +93,9 @@ func copyFor(
 	if err := checkCopy(w, in, to, stack, v.Pool); err != nil {
 		return err
 	}
+	if err := checkSectorSize(w, in, to, dev, v.Pool); err != nil {
+		return err
+	}
 	c := &model.Copy{Pool: dev.Pool, SizeKiB: dataKiB(w, in.Snapshot, n, dev), Layer: v1.LayerTypeStorage}
 	if to.node != n.Node {
 		c.Node = n.Node
@@ -125,6 +130,25 @@ func copyFor(
 	return nil
 }
 
+// checkSectorSize rejects a pool whose sectors are larger than those that the data was written with. File systems
+// and partition tables depend on that size.
+func checkSectorSize(w *model.World, in Request, to destination, dev model.SnapshotDevice, pool string) error {
+	written := int64(512)
+	if st, ok := w.PoolStatus.Get(to.from.Node, dev.Pool); ok {
+		written = max(written, st.MinIOSizeBytes)
+	}
+	source, _ := w.Definitions.Get(in.Snapshot.Definition)
+	if vd, ok := source.Volume(dev.Number); ok {
+		written = max(written, mixing.BlockSize(w, source, &vd))
+	}
+	if st, ok := w.PoolStatus.Get(to.node, pool); ok && st.MinIOSizeBytes > written {
+		return copyRefusal(v1.FailInvalidBlockSize, in, to.node).
+			Because("storage pool '%s' has sectors of %d bytes, but the data was written with %d",
+				pool, st.MinIOSizeBytes, written).Fix("Choose another storage pool, or copy the files instead.")
+	}
+	return nil
+}
+
 // checkDecryptable rejects a snapshot whose passphrase or whose size of data is not certain.
 func checkDecryptable(w *model.World, in Request, dev model.SnapshotDevice) error {
 	if dev.Key == "" || dev.FormerKey != "" || dev.UsableKiB == 0 {
@@ -140,7 +164,8 @@ func checkDecryptable(w *model.World, in Request, dev model.SnapshotDevice) erro
 // copyNotes returns the messages for a request that has started a copy.
 func copyNotes(d *model.Definition, parts []model.SnapshotNode) []v1.ApiCallRc {
 	out := []v1.ApiCallRc{{RetCode: v1.MaskInfo, ObjRefs: map[string]string{v1.RefCopyTarget: d.Name},
-		Message: "The nodes are copying the data. Resource '" + d.Name + "' can be used once they have finished."}}
+		Message: "The nodes are copying the data. Resource '" + d.Name + "' can be used once they have finished.",
+		Details: "'operation list --resources " + d.Name + "' shows the progress."}}
 	wasEncrypted := slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
 		return model.HasLayer(n.Stack, v1.LayerTypeLuks)
 	})
@@ -165,6 +190,7 @@ func checkCopy(w *model.World, in Request, to destination, stack []v1.LayerType,
 	p, _ := w.Pools.Get(to.node, pool)
 	staysEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks) && model.HasLayer(stack, v1.LayerTypeLuks)
 	st, _ := w.NodeStatus.Get(to.node)
+	isShared := func(r *model.Resource) bool { return sharedpool.Space(w, r) != "" }
 	switch {
 	case st.Host == nil || !st.Host.CanCopy:
 		return reject(v1.FailSnapshotsNotSupported).Because("its satellite is too old to copy data").
@@ -173,6 +199,10 @@ func checkCopy(w *model.World, in Request, to destination, stack []v1.LayerType,
 		return reject(v1.FailInvalidStoragePoolName).
 			Because("storage pool '%s' is of kind %s, which has no local block devices", p.Name, p.Kind).
 			Fix("Choose another storage pool.").Ref("StorPoolDfn", p.Name)
+	case p.UsesLvmlockd() && slices.ContainsFunc(CopyingReplicas(w, in.To.Name), isShared):
+		return reject(v1.FailInvalidStoragePoolName).
+			Because("storage pool '%s' is shared, so only one node can write to it", p.Name).
+			Fix("Name one node, and add the others once the data has been copied.")
 	case model.HasLayer(stack, v1.LayerTypeNvme):
 		return reject(v1.FailInvalidLayerStack).Because("the layer list contains NVME").
 			Fix("Use a layer list without it, such as %s.", formatStack(n.Stack))

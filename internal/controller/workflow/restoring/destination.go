@@ -87,12 +87,6 @@ func placeInPool(tx *model.Tx, in Request, from model.SnapshotNode, count int) (
 			}
 		}
 	}
-	if err == nil && len(nodes) < count {
-		tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": in.To.Name},
-			Message:    fmt.Sprintf("Resource '%s' gets only %d of %d replicas.", in.To.Name, len(nodes), count),
-			Cause:      "Too few eligible nodes have room in storage pool '" + pool + "'.",
-			Correction: "Add replicas with 'resource create' once the data has been copied."})
-	}
 	return nodes, err
 }
 
@@ -118,7 +112,7 @@ func destinationOn(tx *model.Tx, in Request, name string, index int) (destinatio
 	if err := checkRemoteCopy(tx.World, in, to); err != nil {
 		return to, err
 	}
-	if in.Pool != "" || len(in.Pools) > 0 || missingPool(tx.World, in, to.from, name) == "" {
+	if in.Pool != "" || len(in.Pools) > 0 || keepsPools(tx.World, in, to) {
 		return to, nil
 	}
 	trial := tx.BeginTrial()
@@ -128,4 +122,32 @@ func destinationOn(tx *model.Tx, in Request, name string, index int) (destinatio
 	r, _ := trial.Resources.Get(in.To.Name, node.Name)
 	to.pool = r.Volumes[0].Pool
 	return to, nil
+}
+
+// keepsPools reports whether a node has pools with the names of the source's pools that the resource group allows.
+func keepsPools(w *model.World, in Request, to destination) bool {
+	var allowed []string
+	if g, ok := w.Groups.Get(in.To.Group); ok {
+		allowed = GroupPools(g)
+	}
+	isAllowed := len(allowed) == 0 || slices.ContainsFunc(allowed, func(pool string) bool {
+		return model.Key(pool) == model.Key(to.from.Devices[0].Pool)
+	})
+	return isAllowed && missingPool(w, in, to.from, to.node) == ""
+}
+
+// warnTooFewReplicas warns if a resource that is copied starts with less redundancy than it should have.
+func warnTooFewReplicas(tx *model.Tx, in Request, count int) {
+	name := in.To.Name
+	d, _ := tx.Definitions.Get(name)
+	want := replica.DesiredCount(tx.World, d)
+	if want == 0 && len(in.Nodes) == 0 {
+		want = len(in.Snapshot.Nodes)
+	}
+	if count < want && replica.IsReplicated(d) {
+		tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": name},
+			Message:    fmt.Sprintf("Resource '%s' gets only %d of %d diskful replicas.", name, count, want),
+			Cause:      "Too few nodes were named, or too few have the storage pool and enough space.",
+			Correction: "Add replicas with 'resource create' once the data has been copied."})
+	}
 }

@@ -82,11 +82,14 @@ func CopyProgress(w *model.World, op *model.Operation) *v1.BackupProgress {
 }
 
 // Phase implements Kind.Phase for an operation that restores into its second resource.
-func Phase(w *model.World, op *model.Operation) string {
-	if problem := sourceProblem(w, op.Resources[1]); problem != "" {
+func Phase(w *model.World, op *model.Operation) string { return Activity(w, op.Resources[1]) }
+
+// Activity says what the restore into a definition is doing or waiting for.
+func Activity(w *model.World, definition string) string {
+	if problem := sourceProblem(w, definition); problem != "" {
 		return problem
 	}
-	for r := range w.Resources.Under(op.Resources[1]) {
+	for r := range w.Resources.Under(definition) {
 		if !isRestoring(r) {
 			continue
 		}
@@ -97,8 +100,30 @@ func Phase(w *model.World, op *model.Operation) string {
 			return "node '" + r.Node + "' is retrying: " + st.Problem.Cause
 		}
 	}
-	if len(CopyingReplicas(w, op.Resources[1])) > 0 {
+	if len(CopyingReplicas(w, definition)) > 0 {
 		return "the nodes are copying the data"
 	}
 	return "the nodes are creating the volumes from a snapshot"
+}
+
+// warnLostReplicas adds a warning to the operation of a copy that continues without one of its replicas.
+func warnLostReplicas(tx *model.Tx, d *model.Definition) {
+	for _, old := range CopyingReplicas(tx.Base(), d.Name) {
+		r, exists := tx.Resources.Get(d.Name, old.Node)
+		if isKept := exists && HasData(r); isKept || len(CopyingReplicas(tx.World, d.Name)) == 0 {
+			continue
+		}
+		warning := v1.ApiCallRc{RetCode: v1.WarnNotFound,
+			Message:    "Resource '" + d.Name + "' gets no replica on node '" + old.Node + "'.",
+			Cause:      "The replica was deleted or lost during the copy.",
+			Correction: "Add a replica with 'resource create' once the data has been copied."}
+		isSame := func(rc v1.ApiCallRc) bool { return rc.Message == warning.Message }
+		for _, op := range slices.Collect(tx.Operations.All) {
+			if slices.Contains(op.Resources, d.Name) && !slices.ContainsFunc(op.Warnings, isSame) {
+				workflow.Update(tx, op.ID, func(op *model.Operation) {
+					op.Warnings = append(slices.Clone(op.Warnings), warning)
+				})
+			}
+		}
+	}
 }

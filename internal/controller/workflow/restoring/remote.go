@@ -141,7 +141,7 @@ func AdvanceCopy(tx *model.Tx, definition string) error {
 func sourceLostError(definition, node string) error {
 	return apierror.New(v1.FailNotFoundSnapshot, "The data was not copied to resource '%s' on node '%s'.",
 		definition, node).Because("the snapshot was lost on the node that it was read from").
-		Fix("Repeat the command to copy the data from another node.").Ref("RscDfn", definition).Ref("Node", node)
+		Fix("Repeat the command if another node has the data.").Ref("RscDfn", definition).Ref("Node", node)
 }
 
 // sourceProblem returns why a node that a definition is copied from does not send its data, or "".
@@ -149,7 +149,7 @@ func sourceProblem(w *model.World, definition string) string {
 	for r, i := range remoteVolumes(w, definition) {
 		from := r.Volumes[i].From
 		if !w.Online(from.Copy.Node) {
-			return "source node '" + from.Copy.Node + "' is offline"
+			return "source node '" + from.Copy.Node + "' is offline; the copy resumes when it returns"
 		}
 		if rep, _ := sourceReport(w, from); rep.Problem != nil {
 			return "source node '" + from.Copy.Node + "' is retrying: " + rep.Problem.Cause

@@ -101,6 +101,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	if in.copies {
+		warnTooFewReplicas(tx, in, len(nodes))
 		notes = append(notes, copyNotes(d, parts)...)
 	}
 	return append(out, notes...), nil

@@ -14,6 +14,7 @@ func Workflow() workflow.Workflow {
 }
 
 func advance(tx *model.Tx, d *model.Definition) {
+	warnLostReplicas(tx, d)
 	finishCopies(tx, d)
 	updateReaders(tx, d.Name)
 }
@@ -26,7 +27,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 				out = append(out, workflow.Wait{
 					Node:    r.Node,
 					Missing: "the data of snapshot '" + v.From.Snapshot + "' of '" + v.From.Definition + "'",
-					Reason:  "the node is creating the volume from it; the snapshot is kept until then",
+					Reason:  Activity(w, d.Name),
 				})
 				break
 			}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
@@ -18,6 +19,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
+
+// inspectTimeout limits how long one target can delay the others.
+const inspectTimeout = 30 * time.Second
 
 var errForeign = errors.New("was not written by Holdfast")
 
@@ -41,11 +45,7 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 		}
 	}
 	for _, f := range req.Files {
-		err := p.write(ctx, f, req.ReplacedChecksums[f.Path])
-		if err == nil {
-			err = p.inspect(ctx, f, out.LocalServices)
-		}
-		recordProblem(f.Path, err)
+		recordProblem(f.Path, p.write(ctx, f, req.ReplacedChecksums[f.Path]))
 	}
 	for _, path := range req.Remove {
 		recordProblem(path, p.remove(ctx, path, req.ReplacedChecksums[path]))
@@ -56,6 +56,12 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 			if recordProblem(path, err); slices.Contains(started, path) {
 				out.Stopping = append(out.Stopping, path)
 			}
+		}
+	}
+	// The inspection is last, because it may hang on a volume whose I/O is suspended.
+	for _, f := range req.Files {
+		if out.Problems[f.Path] == "" {
+			recordProblem(f.Path, p.inspect(ctx, f, out.LocalServices))
 		}
 	}
 	for name, c := range req.Checks {
@@ -70,6 +76,8 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 // inspect determines whether the services of a file are running on this node. If the node is Primary, it adds
 // the file's path to local, with the name of the first service that is not running, or "" if all are.
 func (p Installer) inspect(ctx context.Context, f link.ServiceFile, local map[string]string) error {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
 	if err != nil {
 		return err

@@ -16,6 +16,6 @@ func cloneTable() []Property {
 		},
 		{Key: "Clone/BalanceAfterClone", Constraint: trueFalse(), in: ctrl | rscDefOrGroup,
 			Help:       "Whether a clone gets an extra replica, so that balancing can move it off full nodes",
-			Deprecated: "It has no effect: a clone is on the nodes of its source."},
+			Deprecated: "It has no effect: use --target-nodes to place a clone."},
 	}
 }

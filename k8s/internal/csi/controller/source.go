@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -113,35 +112,46 @@ func (s *Server) chooseDestination(
 	if localErr == nil || !isReadable {
 		return destination{nodes: nodes, pool: pool}, localErr
 	}
-	all, err := s.cfg.Client.StoragePools.View(ctx)
-	if err != nil {
-		return destination{}, rpcError(err, "cannot list the storage pools")
-	}
-	all = slices.DeleteFunc(all, func(p v1.StoragePool) bool {
-		allowsNode := len(spec.class.Nodes) == 0 || containsFold(spec.class.Nodes, p.NodeName)
-		return !allowsNode || !spec.allowsPool(p.StoragePoolName) || p.ProviderKind == v1.ProviderKindDiskless
-	})
-	slices.SortStableFunc(all, func(a, b v1.StoragePool) int { return cmp.Compare(freeKiB(b), freeKiB(a)) })
 	groups := ns.candidateGroups(spec)
 	if len(groups) == 0 {
 		groups = [][]string{nil}
 	}
 	for _, group := range groups {
-		for _, p := range all {
-			inGroup := group == nil || containsFold(group, p.NodeName)
-			if inGroup && len(ns.byPreference(spec, []string{p.NodeName})) > 0 {
-				return destination{nodes: []string{p.NodeName}, pool: p.StoragePoolName, isRemote: true}, nil
+		var names []string
+		for _, n := range ns {
+			isListed := len(spec.class.Nodes) == 0 || containsFold(spec.class.Nodes, n.name)
+			if isListed && (group == nil || slices.Contains(group, n.name)) {
+				names = append(names, n.name)
 			}
+		}
+		if to, err := s.askPlacer(ctx, spec, names); err != nil || to.isRemote {
+			return to, err
 		}
 	}
 	return destination{}, localErr
 }
 
-func freeKiB(p v1.StoragePool) int64 {
-	if p.FreeCapacity == nil {
-		return 0
+// askPlacer returns where the controller would place a replica among some nodes, or the zero value if none fits.
+func (s *Server) askPlacer(ctx context.Context, spec volumeSpec, nodes []string) (destination, error) {
+	if len(nodes) == 0 {
+		return destination{}, nil
 	}
-	return *p.FreeCapacity
+	filter := spec.class.Filter
+	filter.PlaceCount, filter.NodeNameList = new(v1.FlexInt(1)), nodes
+	query := v1.QuerySizeInfoRequest{SelectFilter: &filter}
+	resp, err := s.cfg.Client.ResourceGroups.QuerySizeInfo(ctx, spec.class.Group, query)
+	if client.IsNotFound(err) { // the group of a class is created with its first volume
+		resp, err = s.cfg.Client.ResourceGroups.QuerySizeInfo(ctx, "DfltRscGrp", query)
+	}
+	if err != nil {
+		return destination{}, rpcError(err, "cannot find a node for volume %s", spec.id)
+	}
+	info := resp.SpaceInfo
+	if info == nil || len(info.NextSpawnResult) == 0 || info.MaxVlmSizeInKiB < spec.sizeKiB {
+		return destination{}, nil
+	}
+	next := info.NextSpawnResult[0]
+	return destination{nodes: []string{next.NodeName}, pool: next.StorPoolName, isRemote: true}, nil
 }
 
 // targetPool returns the pool to which the data of a source must be copied, or "" if the class allows the

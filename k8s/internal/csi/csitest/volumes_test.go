@@ -248,8 +248,8 @@ func TestLocalVolume(t *testing.T) {
 	}
 }
 
-// TestLocalClone checks that the clone of an unreplicated volume is on the node of its source. An empty
-// volume on another node would be worse than an error.
+// TestLocalClone checks that the clone of an unreplicated volume is on the requested node, even if its
+// source is not. TestSourceIsCopiedToAnotherNode checks the data.
 func TestLocalClone(t *testing.T) {
 	c := newFixture(t)
 	params := map[string]string{"layerList": "storage"}
@@ -262,11 +262,15 @@ func TestLocalClone(t *testing.T) {
 		}
 		return r
 	}
-	_, err := c.CreateVolume(t.Context(), clone("pvc-2", "n1"))
+	for name, node := range map[string]string{"pvc-2": "n1", "pvc-3": "n2"} {
+		if c.create(clone(name, node)); c.replicaNodes(name) != node {
+			t.Errorf("%s is on %s, want %s", name, c.replicaNodes(name), node)
+		}
+	}
+	c.sim.Must("PUT", "/v1/nodes/n3/evacuate", nil)
+	_, err := c.CreateVolume(t.Context(), clone("pvc-4", "n3"))
 	c.expectError(err, codes.ResourceExhausted, "is on node n2")
-	c.create(clone("pvc-3", "n2"))
-	all, err := c.storage.ResourceDefinitions.List(t.Context())
-	if err != nil || len(all) != 2 || c.replicaNodes("pvc-3") != "n2" {
+	if all, err := c.storage.ResourceDefinitions.List(t.Context()); err != nil || len(all) != 3 {
 		t.Errorf("resource definitions: %v, %v", all, err)
 	}
 }

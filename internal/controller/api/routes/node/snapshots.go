@@ -56,6 +56,13 @@ func hasDestination(w *model.World, s *model.SnapshotDefinition) bool {
 // warnLostSnapshots warns about each snapshot whose last replica is on a node that is declared lost.
 func warnLostSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
+		part, _ := s.OnNode(node)
+		for _, reader := range part.Readers {
+			tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound, ObjRefs: snapshotRefs(s, node),
+				Message:    fmt.Sprintf("The copy to resource '%s' loses its source on node '%s'.", reader, node),
+				Cause:      "Unless all data has been read, the copy fails and its replicas are deleted.",
+				Correction: "Repeat the clone or the restore."})
+		}
 		if !isOnlyOn(tx.World, s, node) {
 			continue
 		}

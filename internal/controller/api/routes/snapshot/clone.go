@@ -29,6 +29,11 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	var nodes []string
 	if in.Node != "" {
+		if disk, ok := tx.Resources.Get(source.Name, in.Node); !ok || disk.Diskless != model.Diskful {
+			return nil, apierror.New(v1.FailNotFoundResource, "Resource '%s' has no disk on node '%s'.",
+				source.Name, in.Node).Because("field 'node' selects the disk that is cloned").
+				Fix("To choose where the clone is created, use --target-nodes.")
+		}
 		nodes = []string{in.Node}
 	} else if nodesWithData := replica.UnreplicatedNodes(tx.World, source.Name); nodesWithData != nil {
 		return nil, replica.NodeRequiredError(source.Name, nodesWithData, "--node")

@@ -164,7 +164,7 @@ func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string)
 	for _, n := range nodes {
 		if to, inProgress := restoring.ReplicaInProgress(w, s, n); inProgress {
 			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
-				Because("resource '%s' is being restored from it on node '%s'", to.Definition, n).
+				Because("resource '%s' is being restored from it on node '%s'", to.Definition, to.Node).
 				Fix("Wait until the restore has finished (see 'resource list -r %s') and repeat the "+
 					"command, or delete that resource first.",
 					to.Definition).

@@ -2,6 +2,7 @@ package page
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -72,6 +73,9 @@ func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 		}
 	}
 	out.Description = "All replicas are connected."
+	if slices.ContainsFunc(out.Lines, func(l Line) bool { return l.Tone == ToneUnknown }) {
+		out.Description = "The state of some connections is unknown."
+	}
 	if len(disconnected) > 0 {
 		out.Description = "Disconnected: " + strings.Join(disconnected, ", ") + "."
 	}
