@@ -177,7 +177,7 @@ type laggingPeer struct {
 func (p laggingPeer) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
 	return p.Peer.Watch(ctx, f, func(r wire.Report) {
 		if p.lagging.Load() {
-			time.Sleep(300 * time.Millisecond) // simulated time
+			time.Sleep(1500 * time.Millisecond) // simulated time
 		}
 		report(r)
 	})

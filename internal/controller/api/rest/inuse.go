@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -17,8 +19,11 @@ import (
 // unmount.
 const closeTimeout = time.Second
 
+// closeReportTimeout is the additional wait for the reports once DRBD has confirmed that the device is closed.
+const closeReportTimeout = 30 * time.Second
+
 // awaitDeviceClosed reports whether the open device that caused err is reported closed, by its node and by the
-// peers, within closeTimeout.
+// peers, in time.
 func (s *Server) awaitDeviceClosed(r *http.Request, err error) bool {
 	f, ok := apierror.As(err)
 	if !ok || f.Code != v1.FailInUse {
@@ -36,7 +41,16 @@ func (s *Server) awaitDeviceClosed(r *http.Request, err error) bool {
 	for res := range s.cfg.Engine.World().Resources.Under(definition) {
 		s.cfg.Satellites.Rescan(res.Node, definition)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), closeTimeout)
-	defer cancel()
-	return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !inUse(w) }) == nil
+	isClosedWithin := func(timeout time.Duration) bool {
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
+		defer cancel()
+		return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !inUse(w) }) == nil
+	}
+	if isClosedWithin(closeTimeout) {
+		return true
+	}
+	// The reports of busy nodes can take much longer, so ask DRBD whether they are worth waiting for.
+	nodes := s.cfg.Satellites
+	state := link.Inspect(r.Context(), nodes.Peer, nodes.Fence(), definition, []string{node})[node].Response
+	return state.Role == drbd.RoleSecondary && !state.Open && isClosedWithin(closeReportTimeout)
 }
