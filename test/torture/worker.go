@@ -25,6 +25,7 @@ type worker struct {
 	random    *rand.Rand
 	deck      deck[operation]
 	serial    int
+	hasCopied bool
 	resources []*resource
 	backups   []*backup
 }
@@ -51,6 +52,14 @@ func (w *worker) work(ctx context.Context, end time.Time) error {
 }
 
 func (w *worker) step(ctx context.Context) error {
+	// A slow host completes few operations in a run, so a copy is not left to chance.
+	if len(w.resources) > 0 && !w.hasCopied {
+		w.hasCopied = true
+		if err := w.overwrite(ctx, w.resources[0]); err != nil {
+			return err
+		}
+		return w.copy(ctx, w.resources[0])
+	}
 	if len(w.resources) < maxResources {
 		return w.create(ctx)
 	}
