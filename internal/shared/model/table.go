@@ -18,7 +18,6 @@ func Key(parts ...string) string {
 // keyBufSize is large enough for almost every key. A longer key costs an additional allocation.
 const keyBufSize = 128
 
-
 // appendKey appends the key for parts to k. It handles only ASCII names, which are the common case, and
 // returns false for other names, because they cannot be converted to upper case byte by byte.
 func appendKey(k []byte, parts []string) (key []byte, ok bool) {
