@@ -100,11 +100,13 @@ func (h *host) start(w *world) error {
 
 func (h *host) tryStart(w *world) error {
 	h.machine.Restart()
+	h.machine.MakeDir(h.state) // a copy saves its progress on the host
 	ready, failed := make(chan struct{}), make(chan error, 1)
 	cfg := satserver.Config{
 		Listen:    h.addr,
 		Node:      h.name,
 		Host:      h.machine.Process(),
+		Disks:     h.machine.Process(),
 		StateDir:  h.state,
 		ClaimTime: timeout,
 		Workers:   2,
