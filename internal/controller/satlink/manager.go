@@ -19,7 +19,9 @@ import (
 
 // Intervals and timeouts of a session.
 const (
-	pingInterval      = time.Second
+	// The heartbeats on the report stream detect a lost satellite. Pings only check the separate connection for
+	// requests, and keep it open.
+	pingInterval      = 45 * time.Second
 	pingTimeout       = 5 * time.Second
 	reportTimeout     = 5 * time.Second
 	maxReconnectDelay = 10 * time.Second

@@ -211,6 +211,12 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	var once sync.Once
 	wg.Go(func() {
 		err := peer.Watch(ctx, fence, func(rep wire.Report) {
+			if rep.Heartbeat {
+				if err := s.m.cfg.Engine.CanInstruct(); err != nil {
+					cancel(err)
+				}
+				return
+			}
 			s.applyReport(ctx, rep)
 			once.Do(func() { close(first) })
 		})
@@ -247,9 +253,6 @@ func (s *session) pingLoop(ctx context.Context, peer link.Peer, fence wire.Fence
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-t.C:
-			if err := s.m.cfg.Engine.CanInstruct(); err != nil {
-				return err
-			}
 			if err := peer.Ping(ctx, fence); err != nil {
 				return fmt.Errorf("ping: %w", err)
 			}

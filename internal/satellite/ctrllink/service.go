@@ -23,7 +23,13 @@ import (
 )
 
 // heartbeatInterval is the interval between heartbeats to a watching controller.
-const heartbeatInterval = time.Second
+const heartbeatInterval = 2 * time.Second
+
+// untilHeartbeat returns the time to the next heartbeat. Satellites with synchronized clocks send theirs together, so
+// an idle controller wakes up once per interval instead of once per node.
+func untilHeartbeat(now time.Time) time.Duration {
+	return now.Truncate(heartbeatInterval).Add(heartbeatInterval).Sub(now)
+}
 
 // DeviceHandler lists the node's physical devices and creates device pools.
 type DeviceHandler interface {
@@ -198,7 +204,7 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report
 	}
 	r := s.cfg.Agent.Reports()
 	defer r.Close()
-	heartbeat := time.NewTicker(heartbeatInterval)
+	heartbeat := time.NewTimer(untilHeartbeat(time.Now()))
 	defer heartbeat.Stop()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -214,7 +220,8 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report
 		case <-r.Changed():
 			rep = r.Take()
 		case rep = <-files.reports:
-		case <-heartbeat.C:
+		case now := <-heartbeat.C:
+			heartbeat.Reset(untilHeartbeat(now))
 			if err := s.admit(ctx, f, false); err != nil {
 				return err
 			}
