@@ -31,7 +31,7 @@ FILE is LINSTOR's H2 file (*.mv.db), an SQL script of it, or the JSON from 'lins
 Without FILE, the database configured in linstor.toml is read; all backends are supported.
 Options:
   --without NODE,...    skip offline nodes; run the command again when they are back online
-  --accept              proceed despite the reported differences and notes
+  --accept ID,...       accept the reported differences with these IDs
   --ssh COMMAND         command used to reach the nodes (default: ` + remoteshell.DefaultSSH + `)`
 
 // Adopt implements the "adopt" subcommand. It reads the controller's configuration from the same location as
@@ -72,7 +72,10 @@ func Adopt(st daemon.Streams, args []string) int {
 func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file string, err error) {
 	flags := flag.NewFlagSet("adopt", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.BoolVar(&s.Accept, "accept", false, "")
+	flags.Func("accept", "", func(v string) error {
+		s.Accept = append(s.Accept, strings.Split(v, ",")...)
+		return nil
+	})
 	flags.Func("without", "", func(v string) error {
 		s.Without = append(s.Without, strings.Split(v, ",")...)
 		return nil

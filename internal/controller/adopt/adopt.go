@@ -32,6 +32,8 @@ type Finding struct {
 	Remedy string
 	// Blocking means that data would become inaccessible, so the cluster must not be migrated.
 	Blocking bool
+	// Topic, if not empty, is shared by findings that an administrator accepts together.
+	Topic string
 }
 
 // CheckBlocking returns an error for the first blocking finding, or nil if there is none.
@@ -104,8 +106,8 @@ func invalidDumpError(reason string, args ...any) error {
 		Fix("Use a complete, unmodified file written by LINSTOR's 'linstor-database export-db FILE'.")
 }
 
-// testedVersion is the LINSTOR version for which the conversion was verified against LINSTOR's API responses.
-const testedVersion = "1.33"
+// isTestedVersion reports whether the conversion was verified against the API responses of a LINSTOR version.
+func isTestedVersion(version string) bool { return hasAnyPrefix(version, "1.33.", "1.34.") }
 
 // Convert writes the contents of a dump into an empty cluster. The findings are sorted by object. An error
 // means that the dump is inconsistent.
@@ -118,11 +120,11 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 		return nil, err
 	}
 	c := &conversion{tables: t, tx: tx, names: displayNamesOf(t), props: propsOf(t)}
-	if !strings.HasPrefix(d.Version, testedVersion+".") {
-		c.addFinding("LINSTOR "+d.Version, "the conversion has been verified for version "+testedVersion+" only",
-			"Review the output of 'holdfast controller compare' carefully before you confirm. "+
-				"It is safer to upgrade LINSTOR to "+testedVersion+" first.")
+	if !isTestedVersion(d.Version) {
+		c.addFinding("LINSTOR "+d.Version, "the conversion has been verified only for versions 1.33 and 1.34",
+			"Rehearse the migration on a test cluster, or upgrade an older LINSTOR first.")
 	}
+	c.findings = append(c.findings, schemaFindings(d)...)
 	for _, step := range []func() error{c.convertController, c.convertNodes, c.convertPools, c.convertGroups,
 		c.convertDefinitions, c.convertResources,
 		c.convertConnections, c.convertMiscObjects} {

@@ -64,7 +64,9 @@ func (c *conversion) validProps(class prop.Class, object string, props map[strin
 			}
 		}
 		if f != nil {
-			c.addFinding(object, "property '"+raw+"' is skipped: "+f.Message+" "+f.Cause, "")
+			c.findings = append(c.findings, Finding{Object: object, Topic: "property " + raw + "=" + props[raw],
+				Reason: "property '" + raw + "' is skipped: " + f.Message + " " + f.Cause,
+				Remedy: "Check that no data depends on it."})
 			continue
 		}
 		if out == nil {

@@ -65,7 +65,8 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 	}
 	for _, step := range []func(){e.exportController, e.exportNodes, e.exportPools, e.exportGroups, e.exportDefinitions,
 		e.exportReplicas, e.exportSnapshots,
-		e.exportConnections, e.exportMiscObjects, e.exportTokens, e.exportProperties, e.exportPermissions} {
+		e.exportConnections, e.exportMiscObjects, e.exportTokens, e.exportProperties, e.exportPermissions,
+		e.checkOperations, e.checkRequiredColumns} {
 		step()
 	}
 	slices.SortStableFunc(e.findings, func(a, b Finding) int { return strings.Compare(a.Object, b.Object) })
@@ -265,4 +266,15 @@ func nullIfZero[T comparable](v T) any {
 		return nil
 	}
 	return v
+}
+
+// checkOperations reports the running operations, whose incomplete volumes LINSTOR would take for complete ones.
+func (e *exporter) checkOperations() {
+	for op := range e.w.Operations.All {
+		if op.Running() {
+			e.findings = append(e.findings, Finding{Object: "operation " + op.ID, Blocking: true,
+				Reason: "LINSTOR cannot finish this " + op.Kind,
+				Remedy: "Use 'holdfast operation wait' or 'holdfast operation cancel' first."})
+		}
+	}
 }

@@ -74,7 +74,7 @@ func (e *exporter) exportNodes() {
 		}
 		flags := 0
 		if n.Evicted {
-			flags |= nodeEvicted
+			flags |= nodeEvicted | nodeDelete
 		}
 		if n.Evacuating {
 			flags |= nodeEvacuate

@@ -44,7 +44,7 @@ func (e *exporter) exportSnapshots() {
 					"resource_name": key(d.Name),
 					"snapshot_name": name,
 					"vlm_nr":        v.Number,
-					"vlm_size":      max(v.SizeKiB, v.MinSizeKiB),
+					"vlm_size":      e.sizeKiB(d.Name, max(v.SizeKiB, v.MinSizeKiB)),
 					"vlm_flags":     0,
 				})
 			e.setProps("/SNAP_VLM_DFNS_VLM_DFN/"+key(d.Name)+"/"+name+"/"+decimal(v.Number), object,
@@ -130,13 +130,19 @@ func (e *exporter) exportMiscObjects() {
 		e.aclPaths = append(e.aclPaths, "/keyvaluestores/"+key(s.Name))
 	}
 	for f := range e.w.Files.All {
-		e.put("FILES", []string{"path"}, row{
+		r := row{
 			"uuid":             f.UUID,
 			"path":             f.Path,
 			"flags":            0,
 			"content":          base64.StdEncoding.EncodeToString(f.Content),
 			"content_checksum": fmt.Sprintf("%X", sha256.Sum256(f.Content)),
-		})
+		}
+		if e.original.hasColumn("FILES", "alt_suffixes") {
+			r["alt_suffixes"] = []byte(jsonText(f.AltSuffixes))
+		} else if len(f.AltSuffixes) > 0 {
+			e.addFinding(describe("file", f.Path), "this version of LINSTOR has no alternative suffixes", "")
+		}
+		e.put("FILES", []string{"path"}, r)
 		e.aclPaths = append(e.aclPaths, "/extfiles/"+f.Path)
 	}
 	for s := range e.w.Schedules.All {

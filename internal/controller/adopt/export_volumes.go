@@ -16,6 +16,7 @@ const (
 	resourceDRBDDiskless = 1 << 8
 	layerDiskless        = 1 << 2
 	layerInitialized     = 1 << 7
+	layerClient          = 1 << 11
 )
 
 // The DRBD activity log geometry that LINSTOR uses for every resource.
@@ -65,7 +66,7 @@ func (e *exporter) exportDefinitions() {
 					"resource_name": key(d.Name),
 					"snapshot_name": "",
 					"vlm_nr":        v.Number,
-					"vlm_size":      v.RequiredKiB(),
+					"vlm_size":      e.sizeKiB(d.Name, v.RequiredKiB()),
 					"vlm_flags":     flags,
 				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
@@ -78,6 +79,38 @@ func (e *exporter) exportDefinitions() {
 			e.exportDRBDDefinition(d, "", d.DRBD.Secret)
 		}
 	}
+}
+
+// sizeKiB returns the size with which a volume of a resource or of its snapshots is exported. Holdfast rounds the
+// size of an image file up to 4 KiB, and LINSTOR truncates an image that is larger than its volume.
+func (e *exporter) sizeKiB(definition string, kib int64) int64 {
+	hasImage := false
+	check := func(node, pool string) {
+		if p, ok := e.w.Pools.Get(node, pool); ok && IsFilePool(p) {
+			hasImage = true
+		}
+	}
+	for r := range e.w.Resources.Under(definition) {
+		for _, v := range r.Volumes {
+			check(r.Node, v.Pool)
+		}
+	}
+	for s := range e.w.Snapshots.Under(definition) {
+		for _, n := range s.Nodes {
+			for _, d := range n.Devices {
+				check(n.Node, d.Pool)
+			}
+		}
+	}
+	if hasImage {
+		return (kib + 3) &^ 3
+	}
+	return kib
+}
+
+// IsFilePool reports whether a pool stores its volumes as image files.
+func IsFilePool(p *model.Pool) bool {
+	return p.Kind == v1.ProviderKindFile || p.Kind == v1.ProviderKindFileThin
 }
 
 // keyPassphrase is the property in which LINSTOR stores the encrypted passphrase of an encrypted volume
@@ -258,6 +291,9 @@ func (e *exporter) exportDRBDLayer(
 	}
 	if diskless {
 		flags |= layerDiskless
+	}
+	if drbd != nil && drbd.Client {
+		flags |= layerClient
 	}
 	r["flags"] = flags
 	if drbd != nil {

@@ -60,7 +60,14 @@ func (c *conversion) convertMiscObjects() error {
 		c.tx.PutKeyValueStore(&model.KeyValueStore{Name: r.Name, Props: c.props["/KVS/"+r.Key]})
 	}
 	for _, r := range c.Files {
-		c.tx.PutFile(&model.ExternalFile{Path: r.Path, UUID: r.UUID, Content: r.Content})
+		suffixes, err := parseList[[]string](string(r.AltSuffixes))
+		if err != nil {
+			return err
+		}
+		if strings.Contains(strings.Join(suffixes, ""), "/") {
+			return invalidDumpError("an alternative suffix of file '%s' contains '/'", r.Path)
+		}
+		c.tx.PutFile(&model.ExternalFile{Path: r.Path, UUID: r.UUID, Content: r.Content, AltSuffixes: suffixes})
 	}
 	for _, r := range c.Schedules {
 		c.tx.PutSchedule(&model.Schedule{

@@ -265,6 +265,7 @@ func (c *conversion) convertReplica(r resourceRow, l *layers, volumes []volumeRo
 			return err
 		}
 		res.DRBD = &model.ReplicaDRBD{NodeID: l.drbd.NodeID, Ports: ports, PeerSlots: l.drbd.PeerSlots}
+		res.DRBD.Client = l.drbd.Flags&layerClient != 0 && res.Diskless != model.Diskful
 	}
 	for _, row := range volumes {
 		v, ok := l.volumes[row.Number]

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -11,8 +12,8 @@ import (
 	"time"
 )
 
-// testedSchema is the latest schema migration of testedVersion.
-const testedSchema = "2025.12.31.23.59"
+// testedSchemas maps the latest schema migration of each tested LINSTOR version to that version.
+var testedSchemas = map[string]string{"2025.12.31.23.59": "1.33.x", "2026.04.08.09.00": "1.34.x"}
 
 // sqlToken matches a comment, a string, a quoted name, a word or number, or a single character.
 var sqlToken = regexp.MustCompile(`--[^\n]*|'(?:[^']|'')*'|"(?:[^"]|"")*"|-?\w+|\S`)
@@ -57,10 +58,7 @@ func (s *scriptParser) dump() (*Dump, error) {
 		version, _ := r["version"].(string)
 		schema = max(schema, version)
 	}
-	d := &Dump{Version: "with schema " + stripControlChars(schema)}
-	if schema == testedSchema {
-		d.Version = testedVersion + ".x"
-	}
+	d := &Dump{Version: cmp.Or(testedSchemas[schema], "with schema "+stripControlChars(schema))}
 	for _, name := range sortedKeys(s.rows) {
 		t := DumpTable{Name: name}
 		for _, r := range s.rows[name] {

@@ -171,6 +171,7 @@ type drbdRow struct {
 	PeerSlots int    `json:"peer_slots"`
 	NodeID    int    `json:"node_id"`
 	Ports     string `json:"tcp_port_list"`
+	Flags     int64  `json:"flags"`
 }
 
 type storageRow struct {
@@ -247,6 +248,8 @@ type externalFileRow struct {
 	UUID    string `json:"uuid"`
 	Path    string `json:"path"`
 	Content []byte `json:"content"`
+	// AltSuffixes is a JSON list.
+	AltSuffixes []byte `json:"alt_suffixes"`
 }
 
 // parseTables decodes the rows of the tables that Convert needs.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -34,14 +33,23 @@ func Execute(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return hostio.Result{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}, err
 }
 
-// Run runs a command and returns an error if it fails. The error contains the output up to the stack trace,
-// which is where Java tools state the cause.
+// Run runs a command and returns an error with its output if it fails.
 func Run(ctx context.Context, argv ...string) error {
 	r, err := Execute(ctx, hostio.Command(argv...))
 	if err != nil || r.ExitCode == 0 {
 		return err
 	}
-	output, _, _ := strings.Cut(string(r.Stderr)+string(r.Stdout), "\n\tat ")
-	return fmt.Errorf("%s exited with status %d: %.600s",
-		filepath.Base(argv[0]), r.ExitCode, strings.Join(strings.Fields(output), " "))
+	return fmt.Errorf("exit status %d: %s", r.ExitCode, rootCause(string(r.Stderr)+string(r.Stdout)))
+}
+
+// rootCause shortens the output of a failed command. Of a Java stack trace, it keeps the innermost exception, but
+// not the SQL statement or row, which may contain secrets.
+func rootCause(output string) string {
+	if i := max(strings.LastIndex(output, "Caused by: "), strings.LastIndex(output, "Exception in thread")); i >= 0 {
+		output = strings.TrimPrefix(output[i:], "Caused by: ")
+	}
+	for _, end := range []string{"\n\tat ", "; SQL statement:", "Detail: Failing row"} {
+		output, _, _ = strings.Cut(output, end)
+	}
+	return fmt.Sprintf("%.2000s", strings.Join(strings.Fields(output), " "))
 }

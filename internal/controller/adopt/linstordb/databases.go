@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -76,6 +77,21 @@ func (d Databases) ExportHoldfast(ctx context.Context) (c switchover.Cluster, er
 		return c, err
 	}
 	return c, atomicfile.Write(d.toLinstorPath(), export.Bytes())
+}
+
+// TryImportLinstor implements switchover.Databases.
+func (d Databases) TryImportLinstor(ctx context.Context) error {
+	dir := filepath.Join(d.Dir, "trial")
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	settings := fmt.Appendf(nil, "[db]\nuser = \"linstor\"\npassword = \"linstor\"\nconnection_url = %q\n",
+		"jdbc:h2:"+filepath.Join(dir, "db"))
+	if err := atomicfile.Write(filepath.Join(dir, "linstor.toml"), settings); err != nil {
+		return err
+	}
+	return runLinstorDatabase(ctx, "import-db", d.toLinstorPath(), "--config-directory", dir)
 }
 
 // ImportLinstor implements switchover.Databases.

@@ -54,7 +54,7 @@ func unreadableError(cause error) error {
 }
 
 // runLinstorDatabase runs LINSTOR's export and import tool.
-func runLinstorDatabase(ctx context.Context, verb, file string) error {
+func runLinstorDatabase(ctx context.Context, args ...string) error {
 	tool, err := filepath.EvalSymlinks(filepath.Join(linstorHome, "bin", ToolName))
 	if err != nil {
 		return err
@@ -62,7 +62,16 @@ func runLinstorDatabase(ctx context.Context, verb, file string) error {
 	if filepath.Base(tool) == "holdfast-controller" {
 		return fmt.Errorf("%s on this host is a link to holdfast-controller, not LINSTOR's tool", ToolName)
 	}
-	return Run(ctx, tool, verb, file)
+	// The tool writes its logs to the working directory.
+	dir, err := os.MkdirTemp("", "holdfast-linstor-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if err := Run(ctx, append([]string{"sh", "-c", `cd "$0" && exec "$@"`, dir, tool}, args...)...); err != nil {
+		return fmt.Errorf("%s %s: %w", ToolName, args[0], err)
+	}
+	return nil
 }
 
 func exportLinstor(ctx context.Context) ([]byte, error) {

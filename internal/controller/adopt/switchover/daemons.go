@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
 	"github.com/holdfast-storage/holdfast/packaging/systemd"
 )
@@ -31,7 +32,8 @@ const (
 	// therefore means that LINSTOR is running only if that binary exists.
 	checkLinstorStopped = `! { test -e /usr/share/linstor-server/bin/Controller && systemctl is-active -q linstor-controller; } ||
 	{ echo "linstor-controller was started although the Holdfast database is authoritative: stop it; changes made in LINSTOR will be lost" >&2; exit 1; }`
-	checkSatellitePackage = `test -e /usr/share/linstor-server/bin/Satellite ||
+	// In Holdfast's package, Satellite is a symbolic link.
+	checkSatellitePackage = `file=/usr/share/linstor-server/bin/Satellite; test -e $file && test ! -L $file ||
 	{ echo "the package linstor-satellite is not installed" >&2; exit 1; }`
 	checkControllerPackage = `test -e /usr/share/linstor-server/bin/Controller ||
 	{ echo "the package linstor-controller is not installed" >&2; exit 1; }`
@@ -42,7 +44,19 @@ const (
 const resetSatellite = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + binaryDir + satellite +
 	` || ` + binaryDir + satellite + ` leave; }`
 
-func startUnit(unit string) string { return "systemctl enable -q --now " + unit }
+// releaseFiles removes the node token that Holdfast wrote, and the ownership files in the directories on its
+// input. LINSTOR would keep an ownership file when it deletes or replaces the image.
+const releaseFiles = `{ ! grep -qs '"node":' ` + client.TokenFile + ` || rm ` + client.TokenFile + `; } &&
+while IFS= read -r dir; do
+	test ! -d "$dir" || find -H "$dir" -maxdepth 1 -type f -name '.*.img.holdfast' -delete || exit 1
+done`
+
+// startUnit returns a script that enables and starts a unit, even if it has failed too often recently. Some
+// versions of systemctl do not report a failed start with --now.
+func startUnit(unit string) string {
+	return fmt.Sprintf("{ systemctl reset-failed %[1]s 2>/dev/null; "+
+		"systemctl enable -q --now %[1]s && systemctl is-active -q %[1]s; }", unit)
+}
 
 // stopUnit returns a script that stops and disables a unit. The script succeeds if the unit does not exist.
 func stopUnit(unit string) string {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
 	"github.com/holdfast-storage/holdfast/internal/controller/remoteshell"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -17,6 +19,8 @@ import (
 type node struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
+	// ImageDirs has a line with the directory of each of the node's file pools.
+	ImageDirs string `json:"image_dirs,omitempty"`
 }
 
 // nodesOf lists the hosts that run a satellite. It returns an error if Without names an unknown node.
@@ -37,9 +41,20 @@ func (s *Switchover) nodesOf(w *model.World) ([]node, error) {
 		if !ok && len(n.Interfaces) > 0 {
 			netIf = n.Interfaces[0]
 		}
-		out = append(out, node{Name: n.Name, Address: netIf.Address})
+		out = append(out, node{Name: n.Name, Address: netIf.Address, ImageDirs: imageDirs(w, n.Name)})
 	}
 	return out, nil
+}
+
+func imageDirs(w *model.World, node string) string {
+	var lines strings.Builder
+	for p := range w.Pools.Under(node) {
+		dir := p.Props[model.KeyPoolBacking]
+		if adopt.IsFilePool(p) && path.IsAbs(dir) && !strings.Contains(dir, "\n") {
+			lines.WriteString(dir + "\n")
+		}
+	}
+	return lines.String()
 }
 
 func (s *Switchover) isSkipped(n node) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 )
 
 // Revert returns the cluster to LINSTOR, from any stage, including all changes made under Holdfast. If
@@ -24,16 +25,35 @@ func (s *Switchover) Revert(ctx context.Context) error {
 		nodes, err = s.exportForLinstor(ctx)
 		return err
 	}
-	err = runSteps(ctx, s.onLocalHost("Checking for the LINSTOR controller",
-		s.script(checkControllerPackage+"\n"+checkLinstorStopped)), export, s.enter(Reverting),
-		s.onLocalHost("Stopping the Holdfast controller",
-			s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))),
-		// Export again, because the controller acknowledged changes until it stopped.
-		export, s.Databases.ImportLinstor)
-	if err != nil {
+	tryImport := func(ctx context.Context, _ node) error { return s.Databases.TryImportLinstor(ctx) }
+	err = runSteps(ctx,
+		s.onLocalHost("Checking for the LINSTOR controller", s.script(checkControllerPackage+"\n"+checkLinstorStopped)),
+		export, s.onLocalHost("Importing into a scratch database", tryImport))
+	if err != nil && current.Stage != Reverting {
 		return err
 	}
-	return s.restore(ctx, nodes)
+	if err == nil {
+		err = runSteps(ctx, s.enter(Reverting), s.stopControllers("Stopping the Holdfast controller"),
+			// Export again, because the controller acknowledged changes until it stopped.
+			export, s.Databases.ImportLinstor)
+	}
+	// LINSTOR acknowledges changes as soon as it runs, so its start must not be interrupted and undone.
+	detached := context.WithoutCancel(ctx)
+	if err == nil {
+		err = s.startLinstor(detached, nodes)
+	}
+	if err != nil {
+		return errors.Join(err, s.resumeHoldfast(detached, current.Stage))
+	}
+	return s.restoreSatellites(ctx, nodes)
+}
+
+// resumeHoldfast ends a revert that has failed before LINSTOR ran. previous is the stage at which it began.
+func (s *Switchover) resumeHoldfast(ctx context.Context, previous Stage) error {
+	if previous == Reverting {
+		previous = Confirming // it is not known whether the switch was complete
+	}
+	return runSteps(ctx, s.stopControllers("Canceling the revert"), s.enter(previous), s.startController)
 }
 
 func (s *Switchover) exportForLinstor(ctx context.Context) ([]node, error) {
@@ -41,7 +61,7 @@ func (s *Switchover) exportForLinstor(ctx context.Context) ([]node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.evaluate(c.Findings, 0); err != nil {
+	if err := s.evaluate(c.Findings, nil); err != nil {
 		return nil, err
 	}
 	nodes, err := s.nodesOf(c.World)
@@ -51,17 +71,32 @@ func (s *Switchover) exportForLinstor(ctx context.Context) ([]node, error) {
 	return nodes, s.onNodes(nodes, "Checking for the LINSTOR satellites", s.script(checkSatellitePackage))(ctx)
 }
 
-// restore starts LINSTOR's daemons on its current database. It starts the controller even if a node fails, so
-// that the other nodes are managed.
+// restore starts LINSTOR's daemons on its current database.
 func (s *Switchover) restore(ctx context.Context, nodes []node) error {
-	if err := s.enter(Restoring, nodes...)(ctx); err != nil {
+	if err := s.startLinstor(ctx, nodes); err != nil {
 		return err
 	}
-	err := errors.Join(
-		s.onNodes(nodes, "Replacing the Holdfast satellites with LINSTOR satellites",
-			s.script(stopUnit(satellite)+" && "+resetSatellite+" && "+startUnit("linstor-satellite")))(ctx),
-		s.onLocalHost("Starting the LINSTOR controller",
-			s.script(stopUnit(controller)+" && "+startUnit("linstor-controller")))(ctx))
+	return s.restoreSatellites(ctx, nodes)
+}
+
+// startLinstor makes the LINSTOR database authoritative, and starts its controller.
+func (s *Switchover) startLinstor(ctx context.Context, nodes []node) error {
+	return runSteps(ctx, s.enter(Restoring, nodes...), s.onLocalHost("Starting the LINSTOR controller",
+		s.script(stopUnit(controller)+" && "+startUnit("linstor-controller"))))
+}
+
+// releaseNode returns a function that stops the Holdfast satellite, removes its state, and then runs a script.
+func (s *Switchover) releaseNode(then string) nodeFunc {
+	return func(ctx context.Context, n node) error {
+		script := strings.Join([]string{stopUnit(satellite), resetSatellite, releaseFiles, then}, " && ")
+		_, err := s.shell(ctx, n, script, []byte(n.ImageDirs))
+		return err
+	}
+}
+
+func (s *Switchover) restoreSatellites(ctx context.Context, nodes []node) error {
+	err := s.onNodes(nodes, "Replacing the Holdfast satellites with LINSTOR satellites",
+		s.releaseNode(startUnit("linstor-satellite")))(ctx)
 	if err != nil {
 		return err
 	}

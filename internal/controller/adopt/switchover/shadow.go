@@ -29,9 +29,9 @@ func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error 
 			responses[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
 			return err
 		})(ctx)
-	differences := 0
+	var differences []string
 	for i, n := range nodes {
-		differences += s.printDifferences(n, responses[i])
+		differences = append(differences, s.printDifferences(n, responses[i])...)
 	}
 	if err != nil {
 		return err
@@ -58,25 +58,26 @@ func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.P
 	return &response, nil
 }
 
-// printDifferences prints the differences found on a node and returns their number.
-func (s *Switchover) printDifferences(n node, response *link.PlanResponse) int {
+// printDifferences prints the differences found on a node and returns their IDs.
+func (s *Switchover) printDifferences(n node, response *link.PlanResponse) (ids []string) {
 	if response == nil {
 		s.printOnce("  %s: not compared", n.Name)
-		return 0
+		return nil
 	}
 	if len(response.Steps) == 0 {
 		s.printOnce("  %s: no difference", n.Name)
 	}
 	for _, step := range response.Steps {
+		text := n.Name + ": " + step.Resource
 		switch p := step.Problem; {
 		case p != nil:
-			s.printOnce("  %s: %s: %s\n      %s",
-				n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
+			text += ": " + strings.TrimSpace(p.Message+" "+p.Cause) + "\n      " + p.Correction
 		case step.Command == "":
-			s.printOnce("  %s: %s would wait: %s", n.Name, step.Resource, step.Reason)
+			text += " would wait: " + step.Reason
 		default:
-			s.printOnce("  %s: %s: %s\n      %s", n.Name, step.Resource, step.Reason, step.Command)
+			text += ": " + step.Reason + "\n      " + step.Command
 		}
+		ids = append(ids, s.printDecision(text, text))
 	}
-	return len(response.Steps)
+	return ids
 }

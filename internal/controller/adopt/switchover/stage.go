@@ -20,6 +20,8 @@ import (
 //	Holdfast:           Confirming → Reverting
 //	                         ↓         ↑   ↓
 //	                         └───────→ Holdfast
+//
+// If the controller fails to start in Confirming or Restoring, the other database becomes authoritative again.
 type Stage string
 
 // The stages of a migration. The values are stored in the checkpoint file.

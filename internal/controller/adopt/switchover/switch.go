@@ -7,7 +7,7 @@ import (
 )
 
 // Switch migrates the cluster to Holdfast, from any stage. If Holdfast already manages the cluster, Switch
-// migrates the nodes that were skipped. If the comparison fails, the LINSTOR controller is restarted.
+// migrates the nodes that were skipped. If the Holdfast controller cannot take over, LINSTOR is started again.
 func (s *Switchover) Switch(ctx context.Context) error {
 	current, err := s.readCheckpoint()
 	if err != nil {
@@ -42,30 +42,45 @@ func (s *Switchover) Switch(ctx context.Context) error {
 		if err := s.checkNodes(ctx, Cluster{World: c.World}, remaining); err != nil {
 			return err
 		}
-		return s.startHoldfast(remaining)(ctx)
+		return runSteps(ctx, s.startController, s.replaceSatellites(remaining))
 	}
-	return runSteps(ctx, s.startHoldfast(nodes), s.confirm)
+	if err := s.startController(ctx); err != nil {
+		return err
+	}
+	return s.finish(ctx, nodes)
 }
 
 // migrate performs a complete switch. The touched nodes may already be running a Holdfast satellite.
 func (s *Switchover) migrate(ctx context.Context, touched []node) error {
-	err := runSteps(ctx, s.enter(Switching, touched...),
-		s.onLocalHost("Stopping the LINSTOR controller",
-			s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))))
-	if err != nil {
+	if err := s.enter(Switching, touched...)(ctx); err != nil {
 		return err
 	}
-	nodes, err := s.prepare(ctx)
-	if err != nil {
-		return errors.Join(err, s.restore(context.WithoutCancel(ctx), touched))
+	var nodes []node
+	prepare := func(ctx context.Context) (err error) {
+		nodes, err = s.prepare(ctx)
+		return err
 	}
-	return runSteps(ctx,
+	err := runSteps(ctx, s.stopControllers("Stopping the LINSTOR controller"),
 		// Satellites from an earlier switch are bound to the certificates of the database that is about to be
 		// replaced.
-		s.onNodes(touched, "Resetting the Holdfast satellites", s.script(stopUnit(satellite)+" && "+resetSatellite)),
-		s.Databases.ImportHoldfast,
-		// Holdfast acknowledges changes as soon as its controller runs.
-		s.enter(Confirming), s.startHoldfast(nodes), s.confirm)
+		s.onNodes(touched, "Resetting the Holdfast satellites", s.releaseNode("true")),
+		prepare, s.Databases.ImportHoldfast)
+	// Holdfast acknowledges changes as soon as it runs, so its start must not be interrupted and undone.
+	detached := context.WithoutCancel(ctx)
+	if err == nil {
+		err = runSteps(detached, s.enter(Confirming), s.startController)
+	}
+	if err == nil {
+		return s.finish(ctx, nodes)
+	}
+	if stopErr := s.stopControllers("Canceling the switch")(detached); stopErr != nil {
+		return errors.Join(err, stopErr)
+	}
+	return errors.Join(err, s.restore(detached, touched))
+}
+
+func (s *Switchover) stopControllers(description string) func(context.Context) error {
+	return s.onLocalHost(description, s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller")))
 }
 
 // prepare exports the LINSTOR database and compares it with the nodes. It does not stop any satellite.
@@ -93,13 +108,13 @@ func (s *Switchover) isRunning(ctx context.Context, n node, unit string) bool {
 	return s.script("systemctl is-active -q "+unit)(ctx, n) == nil
 }
 
-func (s *Switchover) startHoldfast(nodes []node) func(context.Context) error {
-	return func(ctx context.Context) error {
-		return runSteps(ctx,
-			s.onNodes(nodes, "Replacing the LINSTOR satellites with Holdfast satellites",
-				s.replace("linstor-satellite", satellite)),
-			s.onLocalHost("Starting the Holdfast controller", s.replace("linstor-controller", controller)))
-	}
+func (s *Switchover) startController(ctx context.Context) error {
+	return s.onLocalHost("Starting the Holdfast controller", s.replace("linstor-controller", controller))(ctx)
+}
+
+func (s *Switchover) replaceSatellites(nodes []node) func(context.Context) error {
+	return s.onNodes(nodes, "Replacing the LINSTOR satellites with Holdfast satellites",
+		s.replace("linstor-satellite", satellite))
 }
 
 // replace starts a Holdfast daemon in place of its LINSTOR counterpart. If the Holdfast daemon is already
@@ -116,7 +131,13 @@ func (s *Switchover) replace(linstorUnit, holdfastUnit string) nodeFunc {
 	}
 }
 
-func (s *Switchover) confirm(ctx context.Context) error {
-	confirm := func(ctx context.Context, _ node) error { return s.Confirm(ctx, len(s.Without) > 0) }
-	return runSteps(ctx, s.onLocalHost("Leaving safe mode", confirm), s.enter(Holdfast))
+// finish replaces the satellites and takes the controller out of safe mode. It does so even if a node fails, so
+// that the other nodes are managed; all of them have been compared already.
+func (s *Switchover) finish(ctx context.Context, nodes []node) error {
+	err := s.replaceSatellites(nodes)(ctx)
+	confirm := func(ctx context.Context, _ node) error { return s.Confirm(ctx, len(s.Without) > 0 || err != nil) }
+	if err := errors.Join(err, s.onLocalHost("Leaving safe mode", confirm)(ctx)); err != nil {
+		return err
+	}
+	return s.enter(Holdfast)(ctx)
 }

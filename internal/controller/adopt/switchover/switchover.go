@@ -4,13 +4,19 @@
 //
 // Invariant: exactly one of the two databases is authoritative at any time, and the checkpoint records which.
 // A stage is recorded before its first step and every step is idempotent, so after an interruption at any
-// point both Switch and Revert lead to a working cluster.
+// point both Switch and Revert lead to a working cluster. If a controller cannot take over, the previous
+// controller is started again.
 package switchover
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
@@ -35,6 +41,8 @@ type Databases interface {
 	ImportHoldfast(context.Context) error
 	// ExportHoldfast reads the Holdfast database and saves it in LINSTOR's format.
 	ExportHoldfast(context.Context) (Cluster, error)
+	// TryImportLinstor imports the file saved by ExportHoldfast into a scratch database.
+	TryImportLinstor(context.Context) error
 	// ImportLinstor imports the file saved by ExportHoldfast as the LINSTOR database.
 	ImportLinstor(context.Context) error
 }
@@ -58,8 +66,8 @@ type Switchover struct {
 	Checkpoint string
 	// Without names the nodes to skip for now.
 	Without []string
-	// Accept proceeds despite differences on the nodes and findings that call for action.
-	Accept bool
+	// Accept lists the IDs of the differences and findings that the administrator has accepted.
+	Accept []string
 	Out    io.Writer
 
 	printed map[string]bool
@@ -77,24 +85,44 @@ func (s *Switchover) printOnce(format string, args ...any) {
 	}
 }
 
-// evaluate prints the findings and returns an error if they, or the differences on the nodes, prevent the
-// migration.
-func (s *Switchover) evaluate(findings []adopt.Finding, differences int) error {
+// printDecision prints something that the administrator must accept, and returns its ID. The ID depends only on
+// the topic, so it is the same in the next run and accepts nothing else.
+func (s *Switchover) printDecision(topic, text string) string {
+	sum := sha256.Sum256([]byte(topic))
+	id := hex.EncodeToString(sum[:4])
+	s.printOnce("  [%s] %s", id, text)
+	return id
+}
+
+// evaluate prints the findings and returns an error if they, or the differences on the nodes with the given IDs,
+// prevent the migration.
+func (s *Switchover) evaluate(findings []adopt.Finding, ids []string) error {
 	for _, f := range findings {
-		s.printOnce("note: %s", f)
-		if f.Remedy != "" {
-			differences++
+		switch {
+		case f.Blocking:
+			s.printOnce("error: %s", f)
+		case f.Remedy == "":
+			s.printOnce("note: %s", f)
+		default:
+			ids = append(ids, s.printDecision(cmp.Or(f.Topic, f.String()), f.String()))
 		}
 	}
 	if err := adopt.CheckBlocking(findings); err != nil {
 		return err
 	}
-	if differences == 0 || s.Accept {
+	for _, id := range s.Accept {
+		if !slices.Contains(ids, id) {
+			s.printOnce("note: --accept %q matches no difference", id)
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return slices.Contains(s.Accept, id) })
+	if len(ids) == 0 {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidRequest, "The migration would change the cluster.").
-		Because("differences and notes above that need a decision: %d", differences).
-		Fix("Resolve them, or run the command again with --accept if all of them are intended.")
+		Because("differences above that need a decision: %d (%s)", len(ids), strings.Join(ids, ",")).
+		Fix("Resolve each of them, or pass its ID to --accept if it is intended.")
 }
 
 // runSteps runs steps in order and stops at the first error.

@@ -28,8 +28,10 @@ type fakeHosts struct {
 	acknowledged int
 	safeMode     bool
 	// opsLeft is the number of operations until the command is killed. A negative value means no limit.
-	opsLeft  int
-	offline  string
+	opsLeft int
+	offline string
+	// failing names a method of Databases, or "ADDRESS UNIT", that fails without any effect.
+	failing  string
 	stdout   string
 	findings []adopt.Finding
 }
@@ -99,6 +101,9 @@ func (h *fakeHosts) run(_ context.Context, c hostio.Cmd) (r hostio.Result, err e
 		return hostio.Result{ExitCode: 255, Stderr: []byte("No route to host")}, nil
 	}
 	for _, match := range unitCommand.FindAllStringSubmatch(script, -1) {
+		if match[1] == "enable" && h.failing == host+" "+match[2] {
+			return hostio.Result{ExitCode: 1}, nil
+		}
 		if err := h.do(func() { h.active[host+" "+match[2]] = match[1] == "enable" }); err != nil {
 			return r, err
 		}
@@ -134,11 +139,24 @@ func (h *fakeHosts) ExportHoldfast(context.Context) (Cluster, error) {
 }
 
 func (h *fakeHosts) ImportHoldfast(context.Context) error {
+	if h.failing == "ImportHoldfast" {
+		return errors.New("failed")
+	}
 	return h.do(func() { h.database["holdfast"], h.safeMode = h.export, true })
 }
 
 func (h *fakeHosts) ImportLinstor(context.Context) error {
+	if h.failing == "ImportLinstor" {
+		return errors.New("failed")
+	}
 	return h.do(func() { h.database["linstor"] = h.export })
+}
+
+func (h *fakeHosts) TryImportLinstor(context.Context) error {
+	if h.failing == "TryImportLinstor" {
+		return errors.New("failed")
+	}
+	return h.do(func() {})
 }
 
 // assertManagedBy checks that all daemons of a product are running and that the checkpoint agrees.
@@ -200,12 +218,16 @@ func TestRejectedSwitch(t *testing.T) {
 	} {
 		h, s := newLinstorCluster(t)
 		c.setup(h, s)
-		if err := s.Switch(t.Context()); err == nil || !strings.Contains(err.Error(), wantErr) {
-			t.Errorf("want %q, got %v", wantErr, err)
+		err := s.Switch(t.Context())
+		if err == nil || !strings.Contains(err.Error(), wantErr) {
+			t.Fatalf("want %q, got %v", wantErr, err)
 		}
 		h.assertManagedBy(s, Linstor)
-		s.Accept = true
-		_ = s.Switch(t.Context()) // the resulting state is checked below
+		for _, id := range regexp.MustCompile(`\b[0-9a-f]{8}\b`).FindAllString(err.Error(), -1) {
+			h.assertManagedBy(s, Linstor)
+			s.Accept = append(s.Accept, id)
+			_ = s.Switch(t.Context()) // the resulting state is checked
+		}
 		h.assertManagedBy(s, c.stageWithAccept)
 	}
 }
@@ -235,4 +257,36 @@ func TestShellRejectsUnsafeAddress(t *testing.T) {
 			t.Errorf("address %q was passed to the remote shell", address)
 		}
 	}
+}
+
+func TestFailureLeavesOneController(t *testing.T) {
+	for failing, want := range map[string]Stage{
+		"ImportHoldfast":                        Linstor,
+		controllerHost + " holdfast-controller": Linstor,
+		"TryImportLinstor":                      Holdfast,
+		"ImportLinstor":                         Holdfast,
+		controllerHost + " linstor-controller":  Holdfast,
+	} {
+		t.Run(failing, func(t *testing.T) {
+			h, s := newLinstorCluster(t)
+			h.failing = failing
+			if runSteps(t.Context(), s.Switch, s.Revert) == nil {
+				t.Error("the failure was not reported")
+			}
+			h.assertManagedBy(s, want)
+		})
+	}
+}
+
+func TestFailedSatelliteLeavesOtherNodesManaged(t *testing.T) {
+	h, s := newLinstorCluster(t)
+	h.failing = addresses[2] + " holdfast-satellite"
+	if err := s.Switch(t.Context()); err == nil || h.safeMode || !h.active[controllerHost+" "+controller] {
+		t.Fatalf("error %v, safe mode %t, units %v", err, h.safeMode, h.active)
+	}
+	h.failing = ""
+	if err := s.Switch(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	h.assertManagedBy(s, Holdfast)
 }

@@ -24,10 +24,6 @@ func (Provider) PlanSnapshot(
 	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
 	snap provider.Volume, have *provider.ObservedDevice,
 ) ([]provider.Step, error) {
-	src, err := newVolume(pool, source)
-	if err != nil {
-		return nil, err
-	}
 	dst, err := newVolume(pool, snap)
 	if err != nil {
 		return nil, err
@@ -43,6 +39,11 @@ func (Provider) PlanSnapshot(
 		if im.Phase == phaseReady {
 			return nil, dst.checkSnapshotIntact(im)
 		}
+	}
+	// Only a new snapshot needs its source. An adopted snapshot may not have one.
+	src, err := newVolume(pool, source)
+	if err != nil {
+		return nil, err
 	}
 	from, err := src.checkComplete(haveSource)
 	if err != nil {
