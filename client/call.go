@@ -112,7 +112,11 @@ func decodePlan(path string, body []byte, r *Reply) error {
 
 func apiError(method, path string, res *response) error {
 	e := &APIError{Status: res.status, Method: method, Path: path, Raw: res.body}
-	if err := json.Unmarshal(res.body, &e.RCs); err == nil && len(e.RCs) > 0 {
+	var clone struct{ Messages json.RawMessage }
+	if json.Unmarshal(res.body, &clone) == nil && clone.Messages != nil {
+		e.Raw = clone.Messages // the errors of a clone are wrapped in an object
+	}
+	if err := json.Unmarshal(e.Raw, &e.RCs); err == nil && len(e.RCs) > 0 {
 		return e
 	}
 	e.RCs = nil

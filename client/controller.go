@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -10,9 +11,12 @@ import (
 // ControllerService calls the endpoints of the controller itself.
 type ControllerService struct{ c *Client }
 
-// Version returns the versions of the controller and its API.
+// Version returns the versions of the controller and its API. The field Version holds the controller's own version,
+// for Holdfast as well as for LINSTOR.
 func (s *ControllerService) Version(ctx context.Context, opts ...Option) (v1.ControllerVersion, error) {
-	return get[v1.ControllerVersion](ctx, s.c, path("controller", "version"), opts)
+	v, err := get[v1.ControllerVersion](ctx, s.c, path("controller", "version"), opts)
+	v.Version = cmp.Or(v.HoldfastVersion, v.Version)
+	return v, err
 }
 
 // Properties returns the cluster's properties.

@@ -41,6 +41,20 @@ func (s *ResourceDefinitionService) Delete(ctx context.Context, name string, opt
 	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", name), nil, opts)
 }
 
+// Truncate deletes all replicas of a resource with their data, but keeps its snapshots.
+func (s *ResourceDefinitionService) Truncate(ctx context.Context, name string, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", name, "resources"), nil, opts)
+}
+
+// DeleteEmptyDefinition, if enabled, makes Truncate and the deletion of a snapshot also delete the resource
+// definition if it has no replicas or snapshots left.
+func DeleteEmptyDefinition(enabled bool) Option {
+	if !enabled {
+		return func(*requestOptions) {}
+	}
+	return Query("delete_empty_resource_definition", "true")
+}
+
 // Clone starts cloning a resource. CloneStatus reports when the clone is complete.
 func (s *ResourceDefinitionService) Clone(
 	ctx context.Context, source string, r v1.ResourceDefinitionCloneRequest, opts ...Option,

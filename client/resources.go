@@ -58,6 +58,12 @@ func (s *ResourceService) Autoplace(
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "autoplace"), r, opts)
 }
 
+// UnmakeAvailable ends a node's live migration, and deletes its replica if that is diskless.
+func (s *ResourceService) UnmakeAvailable(ctx context.Context, resource, node string, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost,
+		path("resource-definitions", resource, "resources", node, "unmake-available"), nil, opts)
+}
+
 // MakeAvailable makes the data usable on the node, diskless if that is enough.
 func (s *ResourceService) MakeAvailable(
 	ctx context.Context, resource, node string, r v1.ResourceMakeAvailable, opts ...Option,

@@ -5,8 +5,11 @@ import (
 	"strings"
 )
 
-// TokenFile is the file from which clients read the token of the local root user.
+// TokenFile is the file from which LINSTOR's clients read a token. The satellite writes the node's token there.
 const TokenFile = "/var/lib/linstor.d/auth.json"
+
+// RootTokenFile holds the administrator token of the user root on a controller's host.
+const RootTokenFile = "/var/lib/holdfast-controller/auth.json"
 
 // TokenFileEnv is the environment variable that overrides TokenFile.
 const TokenFileEnv = "LS_BEARER_TOKEN_FILE"

@@ -198,6 +198,7 @@ const (
 	FailExistsSatelliteConnection                Code = 0xC0000000000001FF
 	FailExistsCryptPassphrase                    Code = 0xC000000000000200
 	FailExistsWatch                              Code = 0xC000000000000201
+	FailExistsLiveMigrate                        Code = 0xC000000000000385
 	FailExistsSnapshotDefinition                 Code = 0xC000000000000202
 	FailExistsSnapshot                           Code = 0xC000000000000204
 	FailExistsExternalName                       Code = 0xC000000000000205

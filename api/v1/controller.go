@@ -89,10 +89,13 @@ type ControllerConfigLdap struct {
 
 // ControllerVersion holds the versions of the controller and its API.
 type ControllerVersion struct {
-	Version        string `json:"version,omitempty"`
-	GitHash        string `json:"git_hash,omitempty"`
-	BuildTime      string `json:"build_time,omitempty"`
-	RestAPIVersion string `json:"rest_api_version,omitempty"`
+	// Version is, in a response, the LINSTOR version that the controller replaces, because clients enable features
+	// by it. HoldfastVersion is the controller's own version; LINSTOR does not have this field.
+	Version         string `json:"version,omitempty"`
+	HoldfastVersion string `json:"holdfast_version,omitempty"`
+	GitHash         string `json:"git_hash,omitempty"`
+	BuildTime       string `json:"build_time,omitempty"`
+	RestAPIVersion  string `json:"rest_api_version,omitempty"`
 	// Cluster is the fingerprint of the cluster's certificate authority. It is not secret. A satellite that
 	// has it configured as netcom.cluster cannot be claimed by any other cluster.
 	Cluster string `json:"cluster,omitempty"`

@@ -61,6 +61,10 @@ type ResourceCreate struct {
 // ResourceMakeAvailable is the request to make a resource usable on a node, with a diskless replica if that
 // is sufficient.
 type ResourceMakeAvailable struct {
+	// AutoManageDualPrimary prepares a live migration: this node and the node that uses the resource may both open
+	// it, until unmake-available is requested for one of them.
+	AutoManageDualPrimary bool `json:"auto_manage_dual_primary,omitempty"`
+
 	LayerList    []LayerType `json:"layer_list,omitempty"`
 	Diskful      bool        `json:"diskful,omitempty"`
 	DRBDTCPPorts []int32     `json:"drbd_tcp_ports,omitempty"`

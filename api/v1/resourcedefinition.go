@@ -49,6 +49,8 @@ type ResourceDefinitionCloneRequest struct {
 	OverrideProps     map[string]string `json:"override_props,omitempty"`
 	DeleteProps       []string          `json:"delete_props,omitempty"`
 	DeleteNamespaces  []string          `json:"delete_namespaces,omitempty"`
+	// VolumeSizes lists the sizes of the clone's volumes in KiB, by ascending volume number. 0 keeps the size.
+	VolumeSizes []int64 `json:"volume_sizes,omitempty"`
 	// Node restricts the clone to the disk of one node. It is required if the source has unreplicated
 	// disks on several nodes. LINSTOR does not have this field.
 	Node string `json:"node,omitempty"`

@@ -9,8 +9,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
@@ -28,6 +30,10 @@ import (
 const binaryName = "holdfast-satellite"
 
 func main() {
+	if filepath.Base(os.Args[0]) == "Satellite" && slices.Equal(os.Args[1:], []string{"--version"}) {
+		// Incus runs LINSTOR's binary, and loads its driver only if it finds this line.
+		fmt.Println("Version:", version.Linstor)
+	}
 	os.Exit(run(daemon.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args[1:]))
 }
 
@@ -138,6 +144,9 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 		Disks:         oshost.New(),
 		StartWatchdog: oshost.StartWatchdog,
 		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},
+	}
+	if s.WriteToken {
+		cfg.TokenFile = client.TokenFile
 	}
 	if !s.IsSSL() {
 		return cfg, nil

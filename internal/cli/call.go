@@ -182,7 +182,7 @@ func (c *Call) token() (string, error) {
 		}
 		return token, nil
 	}
-	text, err := c.Env.Files.Read(strings.TrimPrefix(client.TokenFile, "/"))
+	text, err := c.Env.Files.Read(strings.TrimPrefix(c.hostTokenFile(), "/"))
 	if os.IsNotExist(err) || os.IsPermission(err) {
 		c.tokenFileErr = fmt.Errorf("cannot read the token file %s (%w), and %s is not set", client.TokenFile,
 			errors.Unwrap(err), client.TokenFileEnv)
@@ -192,6 +192,14 @@ func (c *Call) token() (string, error) {
 		return "", fmt.Errorf("cannot read the token file: %w", err)
 	}
 	return client.ParseToken(text), nil
+}
+
+// hostTokenFile returns the file with root's token if the user can read it, and otherwise that of the node's token.
+func (c *Call) hostTokenFile() string {
+	if _, err := c.Env.Files.Read(strings.TrimPrefix(client.RootTokenFile, "/")); err == nil {
+		return client.RootTokenFile
+	}
+	return client.TokenFile
 }
 
 func shortVersion(s string) string {

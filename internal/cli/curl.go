@@ -64,7 +64,7 @@ func (t *curlTransport) credentials() string {
 	if token, err := t.call.token(); err != nil || token == "" || t.call.Globals.User != "" {
 		return ""
 	}
-	file := cmp.Or(t.call.Env.Getenv(client.TokenFileEnv), client.TokenFile)
+	file := cmp.Or(t.call.Env.Getenv(client.TokenFileEnv), t.call.hostTokenFile())
 	return ` -H "Authorization: Bearer $(sed 's/.*"token": *"\([^"]*\)".*/\1/' ` + shellQuote(file) + `)"`
 }
 

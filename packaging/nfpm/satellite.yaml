@@ -16,11 +16,11 @@ overrides:
   # "replaces" is omitted for rpm, where a system update would replace LINSTOR automatically.
   deb:
     replaces: [linstor-satellite]
-    depends: [util-linux, lvm2, udev, kmod]
+    depends: [util-linux, lvm2, udev, kmod, passwd]
     recommends: [drbd-utils, cryptsetup-bin, thin-provisioning-tools, e2fsprogs, xfsprogs]
     suggests: [zfsutils-linux, nvme-cli, bcache-tools, btrfs-progs]
   rpm:
-    depends: [util-linux, lvm2, /usr/bin/udevadm, kmod]
+    depends: [util-linux, lvm2, /usr/bin/udevadm, kmod, /usr/sbin/groupadd]
     recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs]
     suggests: [zfs, nvme-cli, bcache-tools]
 # File modes are explicit, because the modes in a checkout depend on the user's umask.
@@ -28,6 +28,10 @@ contents:
   - src: bin/holdfast-satellite
     dst: /usr/sbin/holdfast-satellite
     file_info: {mode: 0755}
+  # Incus runs LINSTOR's satellite with --version.
+  - src: /usr/sbin/holdfast-satellite
+    dst: /usr/share/linstor-server/bin/Satellite
+    type: symlink
   - src: packaging/systemd/holdfast-satellite.service
     dst: /usr/lib/systemd/system/holdfast-satellite.service
     file_info: {mode: 0644}

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
 // ControllerInstance is a running controller.
@@ -34,7 +35,7 @@ func (c *Cluster) StartController() {
 		OpenStore:        func(context.Context) (store.Store, error) { return c.openStore(), nil },
 		DefaultWait:      30 * time.Second,
 		Log:              c.log,
-		Version:          v1.ControllerVersion{Version: "test", RestAPIVersion: "1.28.0"},
+		Version:          v1.ControllerVersion{Version: "test", RestAPIVersion: version.RestAPI},
 		Dial:             c.dial,
 		OpenRemote:       c.openRemote,
 		ClusterTransport: c,

@@ -126,7 +126,7 @@ real_volume() {
   export LS_CONTROLLERS=$address:$port LS_BEARER_TOKEN_FILE=$real/auth.json
   start_controller real-controller "$real" $address
   mkdir "$real/pool" "$real/mnt"
-  printf '[satellite]\nstate_directory = "%s/state"\n' "$real" >"$real/etc/linstor_satellite.toml"
+  printf '[satellite]\nwrite_token = false\nstate_directory = "%s/state"\n' "$real" >"$real/etc/linstor_satellite.toml"
   start real-satellite "$bin/holdfast-satellite" -c "$real/etc" --logs "$real/log" \
     --bind-address $address --port "$satellite_port" --override-node-name this-host
   wait_for "the satellite" taken $address "$satellite_port"

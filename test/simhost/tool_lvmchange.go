@@ -19,7 +19,8 @@ func sizeExtents(s string) (int64, bool) {
 // lvcreate models the creation of thick volumes, thin volumes, and thin pools that use all free space.
 func (l *LVM) lvcreate(c hostio.Cmd) hostio.Result {
 	o, bad := lvmArgs(c, "addtag:", "name:", "size:", "extents:", "virtualsize:", "thinpool:", "type:",
-		"wipesignatures:", "zero:", "poolmetadatasize:", "stripes:", "stripesize:", "s|snapshot", "setactivationskip:")
+		"wipesignatures:", "zero:", "poolmetadatasize:", "stripes:", "stripesize:", "s|snapshot", "setactivationskip:",
+		"ignoreactivationskip")
 	if bad != nil {
 		return *bad
 	}
@@ -92,7 +93,7 @@ func (l *LVM) createThin(c hostio.Cmd, v *logVol, o options) hostio.Result {
 	return ok("  Logical volume %q created.\n", v.name)
 }
 
-// createSnapshot models a snapshot of a thin volume. It stays inactive unless --setactivationskip is n.
+// createSnapshot models a snapshot of a thin volume. It stays inactive unless the skip flag is off or ignored.
 func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	thinSnapshot := o.has("setactivationskip") && !o.has("size") && !o.has("extents")
 	if len(o.args) != 1 || o.values["name"] == "" {
@@ -129,7 +130,7 @@ func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	}
 	v.sharedWrites = v.content.writes
 	v.vg.lvs[v.name] = v
-	if o.values["setactivationskip"] == "n" {
+	if o.values["setactivationskip"] == "n" || o.has("ignoreactivationskip") {
 		l.activate(v)
 	}
 	l.m.noteChange()

@@ -173,7 +173,7 @@ func (h *host) startNode(name string, index int, fileSystem string) {
 	h.must(mountPool, n.dir, fileSystem)
 	h.t.Cleanup(func() { h.must(unmountPool, n.dir) })
 	h.must(slowTools, n.dir)
-	config := fmt.Sprintf("[satellite]\nstate_directory = %q\n", n.dir+"/state")
+	config := fmt.Sprintf("[satellite]\nwrite_token = false\nstate_directory = %q\n", n.dir+"/state")
 	h.check(os.WriteFile(n.dir+"/linstor_satellite.toml", []byte(config), 0o600))
 	address := fmt.Sprint(h.address, index)
 	n.satellite = startDaemon(h.t, h.dir+"/"+name+".log", []string{"PATH=" + n.dir + "/tools:" + os.Getenv("PATH")},

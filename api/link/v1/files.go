@@ -14,8 +14,21 @@ type FilesRequest struct {
 	// TransferredPaths lists the paths that now belong to gateway targets. The satellite keeps these files
 	// but stops tracking them.
 	TransferredPaths []string `json:"ceded,omitempty"`
+	// Token is the node's API token.
+	Token NodeToken `json:"token,omitzero"`
 	// CheckOnly asks only for the state of the files. Nothing is written or removed.
 	CheckOnly bool `json:"look,omitempty"`
+}
+
+// NodeToken is the API token that the clients on a node use. The zero value removes a token that the satellite wrote.
+type NodeToken struct {
+	Secret string `json:"secret,omitempty"`
+	// Group is the name or ID of the group that may read the token.
+	Group string `json:"group,omitempty"`
+	// Adopted means that the node keeps the token that LINSTOR wrote, whose secret the controller does not have.
+	Adopted bool `json:"adopted,omitempty"`
+	// RevokedHashes identifies the node's previous tokens, which may be replaced even if LINSTOR wrote them.
+	RevokedHashes []string `json:"revoked,omitempty"`
 }
 
 // ExternalFile is a file that a satellite writes. Its content may contain secrets.

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/node"
 	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 	"github.com/holdfast-storage/holdfast/internal/cli/physicalstorage"
+	"github.com/holdfast-storage/holdfast/internal/cli/platform"
 	"github.com/holdfast-storage/holdfast/internal/cli/reactor"
 	"github.com/holdfast-storage/holdfast/internal/cli/remote"
 	"github.com/holdfast-storage/holdfast/internal/cli/resource"
@@ -62,6 +63,7 @@ func Commands() []*cli.Command {
 		encryption.Command(),
 		keyvalue.Command(),
 		token.Command(),
+		platform.Command(),
 		advise.Command(),
 		backup.Command(),
 		remote.Command(),

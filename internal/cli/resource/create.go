@@ -21,6 +21,7 @@ func create() *cli.Command {
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Flag("--nvme-initiator", "create an NVMe initiator")
 			s.Flag("--drbd-diskless", "create a diskless DRBD replica")
+			s.Flag("--drbd-client", "create a diskless DRBD replica without a quorum vote")
 			s.Flag("--ebs-initiator", "create an EBS initiator")
 			s.Flag("--inactive", "create the replica without activating it")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
@@ -93,12 +94,16 @@ func requestTemplate(c *cli.Call) (v1.ResourceCreate, error) {
 	}
 	r.Resource = res
 	r.LayerList = layers
+	r.DRBDClient = c.Args.Bool("drbd-client")
 	r.DRBDNodeID = c.Args.Int32("node-id")
 	r.DRBDTCPPorts = portsFromArgs(c)
 	return r, nil
 }
 
 func autoPlace(ctx context.Context, c *cli.Call, name string) error {
+	if c.Args.Bool("drbd-client") {
+		return cli.Usagef("Error: --drbd-client needs the names of nodes instead of --auto-place")
+	}
 	filter, err := c.SelectFilter("auto-place")
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ func Command() *cli.Command {
 		Name: "resource", Aliases: []string{"r"}, Short: "Manages the resources on the nodes.",
 		Sub: []*cli.Command{
 			create(), makeAvailable(), remove(), list(), involved(), volume.ListCommand("list-volumes", "lv", false),
-			listProperties(),
+			unmakeAvailable(), listProperties(),
 			setProperty(), peerOptions(), toggleDisk(), activate(), deactivate(), transactional(),
 		},
 	}
@@ -30,6 +30,7 @@ func makeAvailable() *cli.Command {
 		Short:   "Makes a resource usable on a node, with a diskless replica if that is sufficient.",
 		Args: func(s *args.Spec) {
 			s.Flag("--diskful", "create a diskful replica")
+			s.Flag("--auto-manage-dual-primary", "allow two Primaries until unmake-available, for a live migration")
 			s.Opt("-l,--layer-list", "layers to use if a replica has to be created")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
 			s.Pos("node_name", "name of the node")
@@ -41,9 +42,10 @@ func makeAvailable() *cli.Command {
 				return err
 			}
 			req := v1.ResourceMakeAvailable{
-				Diskful:      c.Args.Bool("diskful"),
-				LayerList:    layers,
-				DRBDTCPPorts: portsFromArgs(c),
+				AutoManageDualPrimary: c.Args.Bool("auto-manage-dual-primary"),
+				Diskful:               c.Args.Bool("diskful"),
+				LayerList:             layers,
+				DRBDTCPPorts:          portsFromArgs(c),
 			}
 			api, err := c.API()
 			if err != nil {
@@ -61,6 +63,25 @@ func portsFromArgs(c *cli.Call) []int32 {
 		return []int32{*p}
 	}
 	return nil
+}
+
+func unmakeAvailable() *cli.Command {
+	return &cli.Command{
+		Name:  "unmake-available",
+		Short: "Ends a node's live migration, and removes its replica if that is diskless.",
+		Args: func(s *args.Spec) {
+			s.Pos("node_name", "name of the node")
+			s.Pos("resource_name", "name of the resource")
+		},
+		Run: func(ctx context.Context, c *cli.Call) error {
+			api, err := c.API()
+			if err != nil {
+				return err
+			}
+			return c.ShowChange(api.Resources.UnmakeAvailable(ctx, c.Args.Str("resource_name"),
+				c.Args.Str("node_name"), c.Opts()...))
+		},
+	}
 }
 
 func remove() *cli.Command {
@@ -140,6 +161,7 @@ func toggleDisk() *cli.Command {
 			s.Opt("--storage-pool,-s", "storage pool for the disk").Exclusive("disk")
 			s.Flag("--default-storage-pool,--dflt", "use the default storage pool").Exclusive("disk")
 			s.Flag("--diskless,-d", "remove the disk").Exclusive("disk")
+			s.Flag("--drbd-client", "remove the disk and the quorum vote").Exclusive("disk")
 			s.Opt("--migrate-from", "move the disk from this node").Metavar("MIGRATION_SOURCE")
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "name of the node")
@@ -156,6 +178,9 @@ func toggleDisk() *cli.Command {
 				return err
 			}
 			switch {
+			case c.Args.Bool("drbd-client"):
+				return c.ShowChange(api.Resources.ToggleDisk(ctx, name, node,
+					v1.ToggleDiskRequest{Operation: "INTO_DRBD_CLIENT", MigrateFrom: from}, c.Opts()...))
 			case from != "":
 				return c.ShowChange(api.Resources.MigrateDisk(ctx, name, node, from, pool, c.Opts()...))
 			case c.Args.Bool("diskless"):

@@ -18,6 +18,7 @@ func clone() *cli.Command {
 			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(0, 1<<31-1)
 			s.Flag("--use-zfs-clone", "use a ZFS clone, which depends on the source")
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
+			s.Opt("--volume-size", "larger sizes of the volumes; 0 keeps a size").OneOrMore()
 			s.Opt("-l,--layer-list", "layers of the clone, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
 			s.Opt("-s,--storage-pool", "storage pool of the clone; the default is the pool of the source")
@@ -49,6 +50,9 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		ResourceGroup:     c.Args.Str("resource-group"),
 		TargetNodes:       c.Args.List("target-nodes"),
 		Node:              c.Args.Str("node"),
+	}
+	if req.VolumeSizes, err = cloneSizes(c.Args.List("volume-size")); err != nil {
+		return err
 	}
 	source := c.Args.Str("source_resource")
 	api, err := c.API()
@@ -111,4 +115,17 @@ func awaitClone(c *cli.Call, getStatus func() (string, error)) error {
 	}
 	printStatus("Completed.")
 	return nil
+}
+
+func cloneSizes(sizes []string) (sizesKiB []int64, err error) {
+	sizesKiB = make([]int64, len(sizes))
+	for i, size := range sizes {
+		if size == "0" {
+			continue
+		}
+		if sizesKiB[i], err = cli.ParseSizeArg(size); err != nil {
+			return nil, err
+		}
+	}
+	return sizesKiB, nil
 }

@@ -18,7 +18,7 @@ func Command() *cli.Command {
 		Name:    "resource-definition",
 		Aliases: []string{"rd"},
 		Short:   "Manages resource definitions.",
-		Sub: []*cli.Command{create(), autoPlace(), modify(), remove(), clone(), waitSync(), list(),
+		Sub: []*cli.Command{create(), autoPlace(), modify(), remove(), truncate(), clone(), waitSync(), list(),
 			listProperties(), setProperty(), drbdOptions()},
 	}
 }
@@ -121,6 +121,25 @@ func remove() *cli.Command {
 			return c.ChangeEach(c.Args.List("name"), func(name string) (*client.Reply, error) {
 				return api.ResourceDefinitions.Delete(ctx, name, c.Opts()...)
 			})
+		},
+	}
+}
+
+func truncate() *cli.Command {
+	return &cli.Command{
+		Name:  "truncate",
+		Short: "Removes all replicas of a resource with their data, but keeps its snapshots.",
+		Args: func(s *args.Spec) {
+			s.Flag("--delete-empty-resource-definition", "also remove the definition if nothing of it is left")
+			s.Pos("name", "name of the definition")
+		},
+		Run: func(ctx context.Context, c *cli.Call) error {
+			api, err := c.API()
+			if err != nil {
+				return err
+			}
+			return c.ShowChange(api.ResourceDefinitions.Truncate(ctx, c.Args.Str("name"),
+				c.Opts(client.DeleteEmptyDefinition(c.Args.Bool("delete-empty-resource-definition")))...))
 		},
 	}
 }

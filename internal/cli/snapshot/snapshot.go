@@ -94,6 +94,7 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a snapshot.",
 		Args: func(s *args.Spec) {
+			s.Flag("--delete-empty-resource-definition", "also remove the definition if nothing of it is left")
 			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			s.Pos("resource_definition_name", "name of the resource")
 			s.Pos("snapshot_name", "name of the snapshot")
@@ -105,7 +106,8 @@ func remove() *cli.Command {
 			}
 			return c.ShowChange(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"),
 				c.Args.Str("snapshot_name"),
-				c.Opts(client.Filter("nodes", c.Args.List("nodes")...))...))
+				c.Opts(client.Filter("nodes", c.Args.List("nodes")...),
+					client.DeleteEmptyDefinition(c.Args.Bool("delete-empty-resource-definition")))...))
 		},
 	}
 }

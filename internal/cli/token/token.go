@@ -24,8 +24,8 @@ func create() *cli.Command {
 		Aliases: []string{"c"},
 		Short:   "Creates a token and prints it. The token cannot be displayed again.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "operator",
-				"provisioner", "administrator").IgnoreCase()
+			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "platform",
+				"operator", "provisioner", "administrator").IgnoreCase()
 			s.Opt("-g,--resource-groups", "restrict an operator to these resource groups").OneOrMore()
 			s.Opt("--expires", "first day on which the token is no longer valid (YYYY-MM-DD)")
 			s.Opt("--address", "the only IP address that the token may be used from")
@@ -82,6 +82,9 @@ func show(c *cli.Call, tokens []v1.AuthToken) error {
 			state = "Revoked"
 		case !a.IsActive:
 			state = "Off"
+		}
+		if a.AddressOnly {
+			a.IpFilter += " (no secret)"
 		}
 		role := a.Role
 		if len(a.ResourceGroups) > 0 {

@@ -1,9 +1,11 @@
 package adopt
 
 import (
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -19,12 +21,17 @@ type tokenRow struct {
 	Revoked     *int64 `json:"deleted_at"`
 	Expires     *int64 `json:"expires_at"`
 	Address     string `json:"ip_filter"`
+	IsUser      bool   `json:"is_user_token"`
 }
 
 // convertTokens converts all tokens to administrator tokens, because LINSTOR tokens are unrestricted.
 func (c *conversion) convertTokens() {
 	for _, r := range c.Tokens {
+		if r.Hash == "" {
+			continue // it cannot be used in LINSTOR, but would be an entry of the address allow-list
+		}
 		c.tx.PutToken(&model.Token{
+			NodeUUID:    c.nodeOfToken(r),
 			ID:          r.ID,
 			Hash:        r.Hash,
 			Description: r.Description,
@@ -36,6 +43,15 @@ func (c *conversion) convertTokens() {
 			Role:        authz.Administrator.String(),
 		})
 	}
+}
+
+// nodeOfToken returns the UUID of the node for which LINSTOR created a token, or "".
+func (c *conversion) nodeOfToken(r tokenRow) string {
+	n, exists := c.tx.Nodes.Get(strings.TrimPrefix(r.Description, nodetoken.DescriptionPrefix))
+	if r.IsUser || !exists {
+		return ""
+	}
+	return n.UUID
 }
 
 func timeFromMillis(ms *int64) *time.Time {
@@ -63,16 +79,19 @@ func (e *exporter) exportTokens() {
 	}
 	e.rows[tokenTable] = []row{}
 	for t := range e.w.Tokens.All {
-		if t.Role != authz.Administrator.String() {
-			e.addFinding(describe("token", t.Description), "LINSTOR has no role '"+t.Role+"', so the token is skipped",
-				"")
+		if t.Role != authz.Administrator.String() || t.Hash == "" {
+			// LINSTOR creates its own node tokens.
+			if t.NodeUUID == "" && t.Revoked == nil {
+				e.addFinding(describe("token", t.Description),
+					"it is skipped, because LINSTOR has neither roles nor an address allow-list", "")
+			}
 			continue
 		}
 		r := row{
 			"id":          t.ID,
 			"token_hash":  t.Hash,
 			"description": t.Description,
-			"is_active":   !t.Inactive,
+			"is_active":   !t.Inactive && t.Revoked == nil,
 			"ip_filter":   nullIfZero(t.Address),
 			"created_at":  t.Created.UnixMilli(),
 			"deleted_at":  millisFromTime(t.Revoked),

@@ -12,7 +12,12 @@ func recordDataLoss(tx *model.Tx, d *model.Definition) {
 	noDisks := len(d.Volumes) > 0 && !slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
 		return r.Diskless == model.Diskful || r.Toggle != model.ToggleNone
 	})
+	isKept := func(r *model.Resource) bool { return r.Deleting == nil && r.Diskless == model.Diskful }
 	switch {
+	case d.Truncated && slices.ContainsFunc(replicas(tx, d.Name), isKept):
+		next := *d
+		next.Truncated = false
+		tx.PutDefinition(&next)
 	case !noDisks && d.DataLost != nil:
 		next := *d
 		next.DataLost = nil

@@ -116,6 +116,7 @@ func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 		}
 		// A new replica or a report also touches the node, but its pools change only if the node object did.
 		if was, _ := old.Nodes.Get(key); ok && was != n {
+			s.filesDirty.Store(true) // a node property selects the group of its token
 			s.markPools()
 		}
 	}

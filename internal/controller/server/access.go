@@ -70,7 +70,7 @@ func (c *Controller) recordAccessMode(ctx context.Context) {
 // prepareToken writes the root token file if it does not exist, and returns a function that removes it again.
 // It ignores errors, because ensureRootToken retries and logs them.
 func prepareToken(path string) (drop func()) {
-	if path == "" || writeToken(path, authz.EncodeToken(entropy.Bytes(authz.TokenBytes))) != nil {
+	if path == "" || writeToken(path, model.EncodeToken(entropy.Bytes(model.TokenBytes))) != nil {
 		return func() {}
 	}
 	return func() { _ = os.Remove(path) }
@@ -86,7 +86,7 @@ func (c *Controller) ensureRootToken(ctx context.Context) {
 	}
 	text, err := readToken(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		text = authz.EncodeToken(entropy.Bytes(authz.TokenBytes))
+		text = model.EncodeToken(entropy.Bytes(model.TokenBytes))
 		err = writeToken(path, text)
 	}
 	if err == nil {
@@ -116,7 +116,7 @@ func readToken(path string) (string, error) {
 		return "", err
 	}
 	text := client.ParseToken(data)
-	if len(text) < authz.TokenBytes {
+	if len(text) < model.TokenBytes {
 		return "", fmt.Errorf("%s contains no token; remove it and restart the controller", path)
 	}
 	return text, nil
@@ -154,7 +154,7 @@ func (c *Controller) registerTokenFile(ctx context.Context, path, text string) e
 	if err != nil {
 		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
-	if err := c.registerRootToken(ctx, host, authz.HashToken(text)); err != nil {
+	if err := c.registerRootToken(ctx, host, model.HashToken(text)); err != nil {
 		return fmt.Errorf("%w; remove %s and restart the controller to get a new token", err, path)
 	}
 	return nil

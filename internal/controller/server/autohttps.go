@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,7 +33,7 @@ func listenAutoHTTPS(cfg Config) *autoHTTPS {
 		return nil
 	}
 	file := filepath.Join(filepath.Dir(cfg.TokenFile), "https.pem")
-	err := ensureCertificate(file)
+	err := ensureCertificate(file, cfg.Access.Hosts)
 	var o autoHTTPS
 	if err == nil {
 		o.tls, err = certs.ServerConfig(certs.Files{Certificate: file, Key: file}, tls.VersionTLS12, cfg.Log)
@@ -47,8 +48,9 @@ func listenAutoHTTPS(cfg Config) *autoHTTPS {
 	return &o
 }
 
-// ensureCertificate creates this host's self-signed certificate if it does not exist.
-func ensureCertificate(file string) error {
+// ensureCertificate creates this host's self-signed certificate if it does not exist. It is valid for the
+// given names and the host's current addresses. It is never replaced, because clients may have pinned it.
+func ensureCertificate(file string, names []string) error {
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -56,7 +58,11 @@ func ensureCertificate(file string) error {
 	if err != nil {
 		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
-	text, err := certs.SelfSigned(host, time.Now())
+	addresses, _, err := listenerHosts("[::]:0")
+	if err != nil {
+		return err
+	}
+	text, err := certs.SelfSigned(host, time.Now(), slices.Concat(names, addresses, []string{"127.0.0.1", "::1"})...)
 	if err != nil {
 		return err
 	}
@@ -79,9 +85,9 @@ func (o *autoHTTPS) close() error {
 	return o.listener.Close()
 }
 
-// redirectPythonClient redirects the Python client from HTTP to HTTPS. Other clients are not redirected,
-// because most of them reject a self-signed certificate. The Python client is recognized by its first
-// request: it asks for the version, without a User-Agent and without accepting compression.
+// redirectPythonClient redirects the Python client from HTTP to HTTPS if it must authenticate. Other clients are
+// not redirected, because most of them reject a self-signed certificate. The Python client is recognized by its
+// first request: it asks for the version, without a User-Agent and without accepting compression.
 func (o *autoHTTPS) redirectPythonClient(plain http.Handler) http.Handler {
 	if o == nil {
 		return plain
@@ -90,9 +96,26 @@ func (o *autoHTTPS) redirectPythonClient(plain http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		looksLikePython := r.UserAgent() == "" && r.Header.Get("Accept-Encoding") == "identity"
 		if r.URL.Path == "/v1/controller/version" && looksLikePython && r.Header.Get(headerFrom) == "" {
-			redirect(w, r, port)
-			return
+			w = challengeRedirector{w, r, port}
 		}
 		plain.ServeHTTP(w, r)
 	})
 }
+
+// challengeRedirector turns a response that asks for credentials into a redirect. A standby knows only from the
+// leader's response whether credentials are needed.
+type challengeRedirector struct {
+	http.ResponseWriter
+	request *http.Request
+	port    string
+}
+
+func (c challengeRedirector) WriteHeader(status int) {
+	if status == http.StatusOK && c.Header().Get("WWW-Authenticate") == "" {
+		c.ResponseWriter.WriteHeader(status)
+		return
+	}
+	redirect(c.ResponseWriter, c.request, c.port)
+}
+
+func (c challengeRedirector) Unwrap() http.ResponseWriter { return c.ResponseWriter }

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // leaderRoute is a verified route to a leader.
@@ -164,7 +164,7 @@ func (m *member) sendRootToken(ctx context.Context, n *leaderInfo) error {
 	if err != nil {
 		return err
 	}
-	body, err := json.Marshal(rootToken{Host: host, Hash: authz.HashToken(text)})
+	body, err := json.Marshal(rootToken{Host: host, Hash: model.HashToken(text)})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
@@ -38,6 +39,7 @@ const (
 	taskAll      = "all"
 	taskNodes    = "nodes"
 	taskTargets  = "targets"
+	taskTokens   = "tokens"
 	taskSpace    = "space"
 	taskBalance  = "balance"
 	taskDatabase = "database"
@@ -81,8 +83,12 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 		after, _ := w.Nodes.Get(node)
 		return before != after || old.Online(node) != w.Online(node)
 	}
-	if t.All || slices.ContainsFunc(t.DirectNodes, hasChanged) {
+	nodesChanged := t.All || slices.ContainsFunc(t.DirectNodes, hasChanged)
+	if nodesChanged {
 		h.queue.AddAfter(taskAll, checkInterval)
+	}
+	if nodesChanged || t.Files {
+		h.queue.Add(taskTokens)
 	}
 	if t.All || len(t.DirectNodes) > 0 {
 		h.queue.AddAfter(taskNodes, checkInterval)
@@ -113,6 +119,10 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 		}
 	case taskTargets:
 		err = h.updateTargets(ctx)
+	case taskTokens:
+		err = h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
+			return nodetoken.Reconcile(tx, h.cfg.NodeTokens)
+		})
 	case taskSpace:
 		again, err = h.recordSpace(ctx)
 	case taskBalance:

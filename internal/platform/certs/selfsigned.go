@@ -11,6 +11,8 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
+	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -37,8 +39,8 @@ func ParseFingerprint(s string) (string, bool) {
 }
 
 // SelfSigned generates a self-signed certificate and its key for a host and returns both in PEM format. The
-// certificate protects against eavesdropping but not against a man in the middle.
-func SelfSigned(host string, now time.Time) ([]byte, error) {
+// aliases are further names or IP addresses of the host.
+func SelfSigned(host string, now time.Time, aliases ...string) ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("cannot generate a key: %w", err)
@@ -51,6 +53,13 @@ func SelfSigned(host string, now time.Time) ([]byte, error) {
 		NotAfter:     now.Add(selfSignedLifetime),
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	for _, alias := range aliases {
+		if ip := net.ParseIP(alias); ip != nil {
+			tmpl.IPAddresses = append(tmpl.IPAddresses, ip)
+		} else if !slices.Contains(tmpl.DNSNames, alias) {
+			tmpl.DNSNames = append(tmpl.DNSNames, alias)
+		}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {

@@ -78,7 +78,7 @@ func DefaultController() *Controller {
 		Logging:          Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-controller"},
 		GUIDir:           "/usr/share/linstor-server/ui",
 		SatelliteTimeout: 30 * time.Second,
-		Access:           Access{TokenFile: "/var/lib/linstor.d/auth.json"},
+		Access:           Access{TokenFile: "/var/lib/holdfast-controller/auth.json"},
 		accessLogPath:    "rest-access.log",
 		accessLogMode:    "NO_LOG",
 	}

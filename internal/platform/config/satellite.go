@@ -41,6 +41,8 @@ type Satellite struct {
 	Node string
 	// StateDir stores the node's desired state across restarts.
 	StateDir string
+	// WriteToken enables the file with the node's API token.
+	WriteToken bool
 	// Workers is the number of resources that are processed concurrently.
 	Workers int
 	// Handlers lists the executables that DRBD may run as event handlers, in addition to those of drbd-utils.
@@ -60,6 +62,7 @@ func DefaultSatellite() *Satellite {
 		Port:          plainPort,
 		MinTLSVersion: "TLSv1.2",
 		StateDir:      "/var/lib/holdfast-satellite",
+		WriteToken:    true,
 		ClaimWindow:   10 * time.Minute,
 		Workers:       4,
 		Logging:       Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-satellite"},
@@ -182,6 +185,8 @@ func (s *Satellite) buildFields() []*field {
 			help: "Directory that keeps the satellite's state across restarts."},
 		&field{key: "satellite.workers", ptr: &s.Workers, check: inRange(&s.Workers, 1, 64),
 			help: "Number of resources that are processed concurrently, from 1 to 64."},
+		&field{key: "satellite.write_token", ptr: &s.WriteToken,
+			help: "Whether the node's API token is written to `/var/lib/linstor.d/auth.json`."},
 		&field{key: "files.allowExtFiles", ptr: &s.ExtFileDirs, check: checkDirectories(&s.ExtFileDirs),
 			help: "Directories that external files may be written to."},
 		&field{key: "drbd.handlers", ptr: &s.Handlers, check: checkExecutables(&s.Handlers),

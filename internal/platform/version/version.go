@@ -12,7 +12,10 @@ import (
 )
 
 // RestAPI is the version of the REST API that the controller implements. Clients use it to enable features.
-const RestAPI = "1.28.0"
+const RestAPI = "1.29.1"
+
+// Linstor is the version of LINSTOR that Holdfast reports to clients that compare versions.
+const Linstor = "1.34.0"
 
 // These variables are set by the linker, for example with -X …/internal/platform/version.number=1.2.3.
 var (

@@ -150,5 +150,8 @@ func (s *Service) installFiles(ctx context.Context, req wire.FilesRequest) (*wir
 			return &resp, fileInterval
 		}
 	}
+	if req.Token.Secret != "" {
+		return &resp, fileInterval // the token's group may be created later
+	}
 	return &resp, 0
 }

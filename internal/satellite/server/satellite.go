@@ -83,6 +83,8 @@ type Config struct {
 	Handlers []string
 	// ExtFileDirs lists the directories that external files may be written to.
 	ExtFileDirs []string
+	// TokenFile receives the node's API token. If it is empty, the token is not written.
+	TokenFile string
 	// isSpecialNode is true for the satellite of a special node, which manages only remote storage services.
 	isSpecialNode bool
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/extfile"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
+	"github.com/holdfast-storage/holdfast/internal/satellite/tokenfile"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/sosreport"
 )
@@ -23,15 +24,24 @@ type hostTools struct {
 	host         hostio.Host
 	log          *slog.Logger
 	capabilities *capabilityCache
+	tokenFile    string
 }
 
 func newHostTools(cfg Config, capabilities *capabilityCache) hostTools {
-	return hostTools{extfile.New(cfg.Host, cfg.ExtFileDirs, cfg.StateDir), cfg.Host, cfg.Log, capabilities}
+	installer := extfile.New(cfg.Host, cfg.ExtFileDirs, cfg.StateDir)
+	return hostTools{installer, cfg.Host, cfg.Log, capabilities, cfg.TokenFile}
 }
 
 // Files implements ctrllink.Host.
 func (t hostTools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
-	return t.Install(ctx, req)
+	resp, err := t.Install(ctx, req)
+	if req.CheckOnly || t.tokenFile == "" {
+		return resp, err
+	}
+	if tokenErr := tokenfile.Install(t.tokenFile, req.Token); tokenErr != nil && err == nil {
+		resp.Files[t.tokenFile] = wire.FileState{Problem: tokenErr.Error()}
+	}
+	return resp, err
 }
 
 // Collect implements ctrllink.Host.

@@ -33,6 +33,8 @@ type Definition struct {
 	// DataLost is when the last diskful replica was removed. It is nil if the resource has a diskful replica
 	// or has never had one.
 	DataLost *time.Time `json:",omitempty"`
+	// Truncated is set if a user has deleted all replicas at once, so that their absence is not a problem.
+	Truncated bool `json:",omitempty"`
 }
 
 // AutoSnapshotFailure describes consecutive automatic snapshots that could not be taken.

@@ -1,8 +1,11 @@
 package model
 
 import (
+	"maps"
 	"strings"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // NodeType is the role of a node in the cluster.
@@ -106,4 +109,28 @@ func (n *Node) Addresses() []string {
 		}
 	}
 	return out
+}
+
+// LiveMigration returns the connection between the two nodes that may both be Primary while a virtual machine moves
+// between them, or nil.
+func (w *World) LiveMigration(definition string) *ResourceConnection {
+	for c := range w.ResourceConns.Under(definition) {
+		if c.Props[prop.KeyLiveMigration] != "" {
+			return c
+		}
+	}
+	return nil
+}
+
+// EndLiveMigration ends the live migration from or to a node, and reports whether there was one.
+func (tx *Tx) EndLiveMigration(definition, node string) bool {
+	m := tx.LiveMigration(definition)
+	if m == nil || (Key(m.A) != Key(node) && Key(m.B) != Key(node)) {
+		return false
+	}
+	next := *m
+	next.Props = maps.Clone(m.Props)
+	delete(next.Props, prop.KeyLiveMigration)
+	tx.PutResourceConn(&next)
+	return true
 }

@@ -1,7 +1,11 @@
 package model
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -9,7 +13,7 @@ import (
 type Token struct {
 	ID          int64
 	Description string
-	// Hash is the hex-encoded SHA-256 hash of the token.
+	// Hash is the hex-encoded SHA-256 hash of the token. It is empty if Address alone identifies the client.
 	Hash    string
 	Created time.Time
 	// Expires is when the token expires; nil if it never does.
@@ -21,12 +25,13 @@ type Token struct {
 	// Revoked is when the token was revoked; nil if it was not. A revoked token remains listed but is
 	// rejected permanently.
 	Revoked *time.Time `json:",omitempty"`
-	// Role is reader, pool-creator, operator, provisioner or administrator. Groups lists the resource groups
-	// to which an operator is restricted.
+	// Role is the name of a role. Groups lists the resource groups to which an operator is restricted.
 	Role   string
 	Groups []string `json:",omitempty"`
 	// Host is the controller host for which a root token was created. It is empty for other tokens.
 	Host string `json:",omitempty"`
+	// NodeUUID identifies the node of a node token. It is empty for other tokens.
+	NodeUUID string `json:",omitempty"`
 }
 
 // Valid reports whether the token may be used at the given time.
@@ -69,4 +74,26 @@ func (tx *Tx) AddToken(t *Token) {
 func (tx *Tx) PutToken(t *Token) {
 	tx.putToken(t)
 	tx.record(kindToken, t.Key(), t)
+	tx.touched.Files = tx.touched.Files || t.NodeUUID != ""
+}
+
+// TokenBytes is the number of random bytes in a token.
+const TokenBytes = 32
+
+// tokenPrefix makes a token recognizable, for example when it has leaked.
+const tokenPrefix = "hft_"
+
+// EncodeToken encodes random bytes as a token.
+func EncodeToken(random []byte) string {
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString(random)
+}
+
+// IsToken reports whether text looks like a Holdfast token.
+func IsToken(text string) bool { return strings.HasPrefix(text, tokenPrefix) }
+
+// HashToken returns the hash that is stored in place of a token. A plain hash is sufficient because tokens
+// cannot be guessed.
+func HashToken(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return hex.EncodeToString(sum[:])
 }

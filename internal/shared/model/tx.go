@@ -56,7 +56,7 @@ type Touched struct {
 	Operations []string
 	// Schedules is set if a schedule or a remote was written.
 	Schedules bool
-	// Files is set if a gateway target or an external file was written.
+	// Files is set if a gateway target, an external file or a node token was written.
 	Files bool
 	// All is set if the change affects every node.
 	All bool

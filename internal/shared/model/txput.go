@@ -161,6 +161,7 @@ func (tx *Tx) PutResource(r *Resource) {
 
 // DeleteResource removes a replica's record and its status.
 func (tx *Tx) DeleteResource(definition, node string) {
+	tx.EndLiveMigration(definition, node)
 	tx.deleteResource(definition, node)
 	tx.record(kindResource, Key(definition, node), nil)
 	tx.markRequested(definition)

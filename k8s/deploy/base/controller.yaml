@@ -78,7 +78,7 @@ spec:
           seccompProfile: {type: RuntimeDefault}
         volumeMounts:
         - {name: database, mountPath: /var/lib/holdfast}
-        - {name: token, mountPath: /var/lib/linstor.d, readOnly: true}
+        - {name: token, mountPath: /var/lib/holdfast-controller, readOnly: true}
         - {name: tmp, mountPath: /tmp}
       securityContext:
         runAsNonRoot: true

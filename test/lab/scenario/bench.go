@@ -68,7 +68,7 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 func post(path, body string) string {
 	request := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: lab\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
 		"Connection: close\r\n", path, len(body))
-	return fmt.Sprintf(`IFS='"' read -r _ _ _ token _ </var/lib/linstor.d/auth.json
+	return fmt.Sprintf(`IFS='"' read -r _ _ _ token _ </var/lib/holdfast-controller/auth.json
 exec 3<>/dev/tcp/127.0.0.1/3370
 printf '%%sAuthorization: Bearer %%s\r\n\r\n%%s' %s "$token" %s >&3
 read -r proto code rest <&3

@@ -54,7 +54,7 @@ func (c cluster) awaitDecision(ctx context.Context, t *testing.T, want string) {
 	t.Helper()
 	c.await(ctx, t, "the decision '"+want+"'", func() (bool, string) {
 		out, err := c.lab.Node(1).Run(ctx, haAgent, "--node-name=n2", "--explain=n3", "--linstor-endpoint=localhost",
-			"--bearer-token=/var/lib/linstor.d/auth.json")
+			"--bearer-token=/var/lib/holdfast-controller/auth.json")
 		return strings.Contains(out, want), fmt.Sprint(out, err)
 	})
 }

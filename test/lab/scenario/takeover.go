@@ -92,7 +92,7 @@ func (c cluster) migrateManually(ctx context.Context, t *testing.T, g guide) {
 	n := c.lab.Node(1)
 	mustShell(ctx, t, n, "systemctl disable --now holdfast-controller")
 	g.run(ctx, n, "import-db")
-	mustShell(ctx, t, n, "rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json")
+	mustShell(ctx, t, n, "rm -r /var/lib/holdfast /var/lib/holdfast-controller")
 	shellOnAll(ctx, t, c.lab, "systemctl disable --now holdfast-satellite; rm -r /var/lib/holdfast-satellite")
 	g.run(ctx, n, "db import")
 	mustShell(ctx, t, n, "systemctl enable --now holdfast-controller")
@@ -122,7 +122,7 @@ func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 	shellOnAll(ctx, t, c.lab, stubs+imitateLinstor)
 	mustShell(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
 cp /root/linstor.json /root/linstor-db.json
-rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
+rm -r /var/lib/holdfast /var/lib/holdfast-controller
 systemctl enable -q --now linstor-controller`)
 }
 

@@ -89,7 +89,7 @@ func (c cluster) nodeByName(name string) *vm.Node {
 
 func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	first := c.lab.Node(1)
-	token, err := first.Get(ctx, "/var/lib/linstor.d/auth.json")
+	token, err := first.Get(ctx, "/var/lib/holdfast-controller/auth.json")
 	noError(t, err)
 	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.ParseToken(token),
 		Transport: &http.Transport{DialContext: c.lab.Dial}})

@@ -73,6 +73,9 @@ func (a *Authenticator) Authenticate(r *http.Request) (authz.Principal, error) {
 	if err != nil {
 		return who, err
 	}
+	if byAddress := a.identifyAddress(r); byAddress.Role > who.Role {
+		who = byAddress
+	}
 	if who.Name == "" {
 		who, err = a.anonymous(), a.origins.checkHost(r)
 	}
@@ -142,7 +145,7 @@ func (a *Authenticator) identify(r *http.Request) (authz.Principal, error) {
 		return who, authz.Unauthenticated("the request has no client certificate")
 	case strings.EqualFold(scheme, "bearer"):
 		who, err = a.verifyToken(strings.TrimSpace(text), r.RemoteAddr)
-	case strings.EqualFold(scheme, "basic") && authz.IsToken(password(r)):
+	case strings.EqualFold(scheme, "basic") && model.IsToken(password(r)):
 		// Browsers can only prompt for a user name and a password.
 		who, err = a.verifyToken(password(r), r.RemoteAddr)
 	case strings.EqualFold(scheme, "basic") && a.cfg.Directory != nil:
@@ -170,7 +173,7 @@ func certificateName(r *http.Request) (string, bool) {
 }
 
 func (a *Authenticator) verifyToken(text, from string) (authz.Principal, error) {
-	t, ok := a.world().TokenByHash(authz.HashToken(text))
+	t, ok := a.world().TokenByHash(model.HashToken(text))
 	if !ok || !t.Valid(a.now()) {
 		return authz.Principal{}, authz.Unauthenticated("the token is not valid: it was revoked, has expired, " +
 			"or belongs to another cluster")
@@ -178,6 +181,25 @@ func (a *Authenticator) verifyToken(text, from string) (authz.Principal, error) 
 	if t.Address != "" && !sameAddress(t.Address, from) {
 		return authz.Principal{}, authz.Unauthenticated("the token may only be used from " + t.Address)
 	}
+	return principalOf(t)
+}
+
+// identifyAddress returns the highest role that the allow-list grants to the address of a request. Browsers are
+// excluded, because any web page could make them send requests.
+func (a *Authenticator) identifyAddress(r *http.Request) (who authz.Principal) {
+	for t := range a.world().Tokens.All {
+		isListed := t.Hash == "" && t.Valid(a.now()) && sameAddress(t.Address, r.RemoteAddr)
+		if !isListed || isBrowser(r) {
+			continue
+		}
+		if p, err := principalOf(t); err == nil && p.Role > who.Role {
+			who = p
+		}
+	}
+	return who
+}
+
+func principalOf(t *model.Token) (authz.Principal, error) {
 	role, err := authz.ParseRole(t.Role)
 	if err != nil {
 		return authz.Principal{}, authz.Unauthenticated("the token's role is unknown to this version")

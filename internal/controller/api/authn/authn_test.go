@@ -108,7 +108,7 @@ func TestCrossOriginSOSReportIsRejected(t *testing.T) {
 
 func TestCertificateWithToken(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
-	tx.AddToken(&model.Token{Hash: authz.HashToken("valid"), Role: "operator"})
+	tx.AddToken(&model.Token{Hash: model.HashToken("valid"), Role: "operator"})
 	for _, tt := range []struct {
 		mode         authz.Mode
 		grant, token string

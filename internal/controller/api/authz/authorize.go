@@ -1,6 +1,8 @@
 package authz
 
 import (
+	"strings"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -18,6 +20,8 @@ func Authorize(who Principal, route string, groups ...string) error {
 		return nil
 	case who.Role == NoRole:
 		return Unauthenticated("the request has no credentials")
+	case who.Role == Platform && isForPlatforms(route):
+		return nil
 	case !who.Role.includes(required.role()):
 		return accessDeniedError("Permission denied for %s.", who).
 			Because("the request requires the role %s, but the caller has the role %s", required.role(), who.Role).
@@ -42,16 +46,28 @@ func Authorize(who Principal, route string, groups ...string) error {
 	return nil
 }
 
+// isForPlatforms reports whether the drivers of virtualization platforms need a route that readers may not use.
+func isForPlatforms(route string) bool {
+	_, path, _ := strings.Cut(route, " ")
+	const group = "/v1/resource-groups/{resource_group}"
+	switch path {
+	case "/v1/resource-groups", group, group + "/volume-groups", group + "/volume-groups/{volume_number}":
+		return true
+	}
+	return requiredLevel(route) == tenant && !strings.HasSuffix(path, "/doctor")
+}
+
 func accessDeniedError(format string, args ...any) *apierror.Error {
 	return apierror.New(v1.FailAccessDeniedCommand, format, args...)
 }
 
 // Unauthenticated returns the error for a caller that cannot be authenticated.
 func Unauthenticated(why string) *apierror.Error {
-	return accessDeniedError("Authentication required.").Because("%s", why).
+	// LINBIT's Ansible collection looks for the word "unauthorized".
+	return accessDeniedError("Authentication required (401 Unauthorized).").Because("%s", why).
 		Fix(`On the controller host, root can use the command line without further setup (use sudo). ` +
 			`For a browser or any other user, create a token there with 'holdfast token create NAME'. ` +
-			`Paste it into the web UI, store it in the file named by LS_BEARER_TOKEN_FILE, ` +
-			`or store it in /var/lib/linstor.d/auth.json as {"token": "..."}.`).
+			`Paste it into the web UI, or store it in the file named by LS_BEARER_TOKEN_FILE. ` +
+			`For the driver of a virtualization platform, run 'holdfast platform setup'.`).
 		WithStatus(statusUnauthorized)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Role is a set of permissions. A higher role includes the lower roles, except that
-// only Administrator includes PoolCreator.
+// only Administrator includes PoolCreator and Platform.
 type Role int
 
 // Roles. NoRole has no permissions. An operator may be limited to resource groups; see Principal.
@@ -21,6 +21,8 @@ const (
 	Reader
 	// PoolCreator is a reader that may also create storage pools, for agents that run on every node.
 	PoolCreator
+	// Platform manages volumes and resource groups for a hypervisor's driver, but no backups or gateway targets.
+	Platform
 	Operator
 	// Provisioner is an operator that also manages resource groups, remotes and backups, as the CSI driver does.
 	Provisioner
@@ -31,6 +33,7 @@ const (
 var roleNames = map[Role]string{
 	Reader:        "reader",
 	PoolCreator:   "pool-creator",
+	Platform:      "platform",
 	Operator:      "operator",
 	Provisioner:   "provisioner",
 	Administrator: "administrator",
@@ -59,7 +62,8 @@ func ParseRole(s string) (Role, error) {
 			return r, nil
 		}
 	}
-	return NoRole, fmt.Errorf("unknown role %q; use reader, pool-creator, operator, provisioner or administrator", s)
+	return NoRole, fmt.Errorf(
+		"unknown role %q; use reader, pool-creator, platform, operator, provisioner or administrator", s)
 }
 
 // Principal is the identity and role of a caller.

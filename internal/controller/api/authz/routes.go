@@ -159,11 +159,12 @@ tenant        POST                 /v1/resource-definitions/{resource}/autoplace
 tenant        POST                 /v1/resource-definitions/{resource}/clone
 tenant        PUT                  /v1/resource-definitions/{resource}/doctor
 tenant        PUT                  /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}
-tenant        POST                 /v1/resource-definitions/{resource}/resources
+tenant        POST,DELETE          /v1/resource-definitions/{resource}/resources
 tenant        POST,PUT,DELETE      /v1/resource-definitions/{resource}/resources/{node}
 tenant        POST                 /v1/resource-definitions/{resource}/resources/{node}/activate
 tenant        POST                 /v1/resource-definitions/{resource}/resources/{node}/deactivate
 tenant        POST                 /v1/resource-definitions/{resource}/resources/{node}/make-available
+tenant        POST                 /v1/resource-definitions/{resource}/resources/{node}/unmake-available
 tenant        PUT                  /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}
 tenant        PUT                  /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}/{pool}
 tenant        PUT                  /v1/resource-definitions/{resource}/resources/{node}/toggle-disk

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -288,7 +287,7 @@ func (s *Server) serveEvents(
 // have been revoked. LDAP passwords are not verified again.
 func (s *Server) isStillAuthenticated(r *http.Request) bool {
 	_, password, basic := r.BasicAuth()
-	isLDAPUser := basic && !authz.IsToken(password)
+	isLDAPUser := basic && !model.IsToken(password)
 	if isLDAPUser || s.cfg.Authenticator == nil {
 		return true
 	}

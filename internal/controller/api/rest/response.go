@@ -41,11 +41,15 @@ func (s *Server) write(w http.ResponseWriter, status int, body any) int {
 
 // respondRCs writes the response of a mutating request.
 func (s *Server) respondRCs(w http.ResponseWriter, success int, mask v1.Code, rcs []v1.ApiCallRc) {
-	status := success
+	s.write(w, statusOf(success, rcs), s.completeRCs(mask, rcs))
+}
+
+// statusOf returns the HTTP status of the first error, or success if there is none.
+func statusOf(success int, rcs []v1.ApiCallRc) int {
 	if i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }); i >= 0 {
-		status = apierror.StatusOf(rcs[i].RetCode)
+		return apierror.StatusOf(rcs[i].RetCode)
 	}
-	s.write(w, status, s.completeRCs(mask, rcs))
+	return success
 }
 
 // completeRCs adds the current time and the operation and object bits of mask to each entry.
@@ -84,7 +88,20 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error, mask v1
 	if status == http.StatusUnauthorized {
 		s.cfg.Authenticator.Challenge(w.Header(), r)
 	}
-	s.write(w, status, []v1.ApiCallRc{s.errorRC(r, err, mask)})
+	s.write(w, status, errorBody(r, s.errorRC(r, err, mask)))
+}
+
+// errorBody returns the body of an error response. Clients expect a list, but for a clone they expect the same
+// object as on success.
+func errorBody(r *http.Request, rcs ...v1.ApiCallRc) any {
+	if r.Pattern != "POST /v1/resource-definitions/{resource}/clone" {
+		return rcs
+	}
+	out := v1.ResourceDefinitionCloneStarted{SourceName: r.PathValue("resource")}
+	for i := range rcs {
+		out.Messages = append(out.Messages, &rcs[i])
+	}
+	return out
 }
 
 // errorRC converts an error to a response entry.

@@ -92,7 +92,11 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 		s.failRoute(w, r, rt, err)
 		return
 	}
-	if rt.WrapSuccess != nil && !v1.HasError(rcs) {
+	if v1.HasError(rcs) {
+		s.write(w, statusOf(rt.Success, rcs), errorBody(r, s.completeRCs(rt.Mask, rcs)...))
+		return
+	}
+	if rt.WrapSuccess != nil {
 		s.write(w, rt.Success, rt.WrapSuccess(req, s.completeRCs(rt.Mask, rcs)))
 		return
 	}

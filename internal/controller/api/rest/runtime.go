@@ -9,12 +9,14 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -33,7 +35,7 @@ func (s *Server) registerRuntimeRoutes() {
 			s.write(w, http.StatusOK, body)
 		})
 	}
-	handleJSON("GET /controller/version", s.version)
+	s.handle("GET /v1/controller/version", s.serveVersion)
 	handleJSON("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
 	handleJSON("GET /controller/comparison", s.compare)
 	s.handle("PUT /v1/controller/comparison", s.leaveSafeMode)
@@ -248,10 +250,15 @@ func (s *Server) serveScrapeTargets(w http.ResponseWriter, _ *http.Request) {
 // listDevicesTimeout limits how long listing devices may take.
 const listDevicesTimeout = 30 * time.Second
 
-func (s *Server) version(*http.Request) (any, error) {
+// serveVersion also challenges a client that would gain permissions by authenticating; see RFC 9110, 11.6.1.
+func (s *Server) serveVersion(w http.ResponseWriter, r *http.Request) {
 	out := s.cfg.Version
+	out.Version, out.HoldfastVersion = version.Linstor, out.Version
 	if a := s.cfg.Engine.World().ClusterCA(); a != nil {
 		out.Cluster = a.Cluster
 	}
-	return out, nil
+	if caller(r).Role != authz.Administrator {
+		s.cfg.Authenticator.Challenge(w.Header(), r)
+	}
+	s.write(w, http.StatusOK, out)
 }

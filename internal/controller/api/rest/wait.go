@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -400,8 +401,13 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 		}}
 	case st.Problem != nil:
 		rc := *st.Problem
-		// Report a warning and keep the pool, so that the user can repair the underlying storage.
-		rc.RetCode = rc.RetCode&^v1.MaskBitsType | v1.MaskWarn
+		// The pool is kept, so that the user can repair the underlying storage. A missing volume group remains an
+		// error, by which XOSTOR recognizes a diskless host.
+		if strings.HasSuffix(rc.Message, "' not found") {
+			rc.Details = "The storage pool stays registered. Delete it if the volume group will not be created."
+		} else {
+			rc.RetCode = rc.RetCode&^v1.MaskBitsType | v1.MaskWarn
+		}
 		rc.ObjRefs = obj
 		return []v1.ApiCallRc{rc}
 	}

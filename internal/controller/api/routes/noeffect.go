@@ -40,6 +40,9 @@ func UnsupportedFieldWarnings(body any) []v1.ApiCallRc {
 	case *v1.ResourceModify:
 		u.addIf(in.DRBDTiebreaker != nil, "drbd_tiebreaker", "tiebreakers are placed automatically",
 			"Set property DrbdOptions/auto-add-quorum-tiebreaker of the resource definition.")
+	case *v1.InitAuthTokenRequest:
+		u.addIf(in.NoHTTPS, "no_https", "HTTPS is set up in the controller's configuration file",
+			"Set https.enabled to false in linstor.toml.")
 	case *v1.NodeRestore:
 		u.addIf(in.DeleteSnapshots, "delete_snapshots", "the snapshots remain on the node",
 			"Delete them with 'snapshot delete RESOURCE SNAPSHOT -n NODE'.")

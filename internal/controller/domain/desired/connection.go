@@ -74,6 +74,13 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 		PeerDevice: options("DrbdOptions/PeerDevice/", levels),
 		Volumes:    s.peerVolumes(a, b),
 	}
+	if s.allowsMigration(a, b) {
+		net := map[string]string{}
+		maps.Copy(net, out.Net)
+		// DRBD requires the other two values for two Primaries.
+		net["allow-two-primaries"], net["protocol"], net["on-congestion"] = "yes", "C", "block"
+		out.Net = net
+	}
 	for _, l := range in.PathOptions() {
 		if out.Paths == nil {
 			out.Paths = paths(a, b, l.Props)
@@ -160,4 +167,19 @@ func (m *replica) port() int {
 		return 0
 	}
 	return m.r.DRBD.Ports[0]
+}
+
+// allowsMigration reports whether a connection must allow two Primaries for a live migration. Two diskless nodes
+// are not connected to each other, so their other connections must allow it.
+func (s *scope) allowsMigration(a, b *replica) bool {
+	m := s.w.LiveMigration(s.d.Name)
+	if m == nil {
+		return false
+	}
+	isDiskless := func(node string) bool {
+		r, ok := s.w.Resources.Get(s.d.Name, node)
+		return ok && r.Diskless != model.Diskful
+	}
+	c, _ := s.w.ResourceConns.Get(s.d.Name, a.r.Node, b.r.Node)
+	return c == m || (isDiskless(m.A) && isDiskless(m.B))
 }

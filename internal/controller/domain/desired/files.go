@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
@@ -19,7 +20,7 @@ func ReferencesFile(d *model.Definition, path string) bool {
 	return strings.EqualFold(d.Props[FileNamespace+path], "true")
 }
 
-// Files returns the instruction for the external files that the resources of a node reference.
+// Files returns the instruction for the external files that the resources of a node reference, and its token.
 func Files(w *model.World, node string) (out link.FilesRequest) {
 	for f := range w.Files.All {
 		for r := range w.ResourcesOn(node) {
@@ -29,7 +30,8 @@ func Files(w *model.World, node string) (out link.FilesRequest) {
 			}
 		}
 	}
-	data, _ := json.Marshal(out.Files) // marshaling plain data cannot fail
+	out.Token = nodetoken.Instruction(w, node)
+	data, _ := json.Marshal(out) // marshaling plain data cannot fail
 	out.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(data))
 	// A target's file may have been an external file before it was adopted. Removing it would stop the target.
 	for t := range w.Targets.All {

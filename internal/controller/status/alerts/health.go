@@ -142,7 +142,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		h.State = stateWithoutUsableReplica(h)
 	}
 	h.adjustForUnreplicated()
-	if d.DataLost != nil && d.Rollback == nil {
+	if d.DataLost != nil && d.Rollback == nil && !d.Truncated {
 		h.State = StateUnavailable
 	}
 	return h

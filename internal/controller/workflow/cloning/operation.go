@@ -59,6 +59,9 @@ func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequ
 	for number, key := range keys {
 		op.Args[keyArg(number)] = key
 	}
+	if err := addSizes(op.Args, s, in.VolumeSizes); err != nil {
+		return err
+	}
 	workflow.Start(tx, op)
 	// Refuse a pool or layers that cannot work before I/O is suspended for a snapshot.
 	_, err = kind().Resume(tx.BeginTrial(), op.ID, workflow.EffectResult{Simulated: true})
@@ -103,6 +106,27 @@ func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition,
 // keyArg returns the name of the argument with the encrypted passphrase of a volume.
 func keyArg(number int) string { return "key/" + strconv.Itoa(number) }
 
+// sizeArg returns the name of the argument with the size of a volume in KiB.
+func sizeArg(number int) string { return "size/" + strconv.Itoa(number) }
+
+// addSizes validates the requested volume sizes and stores them in the arguments of an operation.
+func addSizes(args map[string]string, s *model.SnapshotDefinition, sizesKiB []int64) error {
+	invalid := apierror.New(v1.FailInvalidVolumeSize, "Field 'volume_sizes' does not fit resource '%s'.", s.Definition)
+	if len(sizesKiB) > 0 && len(sizesKiB) != len(s.Volumes) {
+		return invalid.Because("sizes: %d, volumes: %d", len(sizesKiB), len(s.Volumes)).
+			Fix("Specify one size for each volume; 0 keeps its size.")
+	}
+	for i, kib := range sizesKiB {
+		v := s.Volumes[i]
+		if kib != 0 && kib < v.SizeKiB {
+			return invalid.Because("volume %d has %d KiB and cannot shrink to %d KiB", v.Number, v.SizeKiB, kib).
+				Fix("Specify a larger size, or 0 to keep the size.")
+		}
+		args[sizeArg(v.Number)] = strconv.FormatInt(kib, 10)
+	}
+	return nil
+}
+
 // cloneOf returns the definition that an operation creates, or nil if it has been deleted.
 func cloneOf(w *model.World, op *model.Operation) *model.Definition {
 	if d, ok := w.Definitions.Get(op.Resources[1]); ok && d.Clone != nil && d.Clone.Operation == op.ID {
@@ -124,14 +148,15 @@ func step(tx *model.Tx, op *model.Operation, result *workflow.EffectResult) (tim
 		return 0, err
 	}
 	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
-	keys := map[int]string{}
+	keys, sizes := map[int]string{}, map[int]int64{}
 	for _, v := range s.Volumes {
 		keys[v.Number] = op.Args[keyArg(v.Number)]
+		sizes[v.Number], _ = strconv.ParseInt(op.Args[sizeArg(v.Number)], 10, 64) // 0 if it is not set
 	}
 	next, started := *d, *d.Clone
 	started.Copying, next.Clone = true, &started
 	tx.PutDefinition(&next)
-	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys,
+	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys, SizesKiB: sizes,
 		Pool: op.Args[poolArg], Nodes: strings.Fields(op.Args[nodesArg]), MayCopy: true})
 	for _, rc := range rcs {
 		tx.Note(rc)

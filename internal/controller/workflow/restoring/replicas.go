@@ -29,6 +29,8 @@ type Request struct {
 	Pools map[string]string
 	// Keys holds new encrypted passphrases by volume number; see NewKeys.
 	Keys map[int]string
+	// SizesKiB holds larger sizes by volume number. It applies if To has no volume definitions.
+	SizesKiB map[int]int64
 	// Pool, if not empty, is the storage pool of all volumes.
 	Pool string
 	// MayCopy allows other nodes, pools and layers than the snapshot's, for which the data is copied. The
@@ -60,7 +62,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	}
 	var out []v1.ApiCallRc
 	if len(in.To.Volumes) == 0 {
-		created, err := createVolumeDefinitions(tx, s, in.To, in.Keys)
+		created, err := createVolumeDefinitions(tx, in)
 		if err != nil {
 			return nil, err
 		}

@@ -25,14 +25,11 @@ import (
 
 // CreateVolumeDefinitions creates the volume definitions that a resource had when the snapshot was taken.
 func CreateVolumeDefinitions(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition) ([]v1.ApiCallRc, error) {
-	return createVolumeDefinitions(tx, s, d, nil)
+	return createVolumeDefinitions(tx, Request{Snapshot: s, To: d})
 }
 
-// createVolumeDefinitions implements CreateVolumeDefinitions. keys holds new encrypted passphrases by volume
-// number.
-func createVolumeDefinitions(
-	tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, keys map[int]string,
-) ([]v1.ApiCallRc, error) {
+func createVolumeDefinitions(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
+	s, d := in.Snapshot, in.To
 	if err := checkEmpty(tx.World, d); err != nil {
 		return nil, err
 	}
@@ -40,7 +37,8 @@ func createVolumeDefinitions(
 	// An explicit layer list without LUKS requests that the data is decrypted.
 	mayEncrypt := len(d.Stack) == 0 || model.HasLayer(d.Stack, v1.LayerTypeLuks)
 	for _, v := range s.Volumes {
-		key := cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase])
+		v.SizeKiB = max(v.SizeKiB, in.SizesKiB[v.Number])
+		key := cmp.Or(in.Keys[v.Number], v.Props[volumekey.PropPassphrase])
 		if !mayEncrypt {
 			v.Encrypted, key = false, ""
 		}

@@ -18,7 +18,8 @@ var _ provider.Snapshotter = (*Provider)(nil)
 func (*Provider) SnapshotName(volume, snapshot string) string { return volume + "_" + snapshot }
 
 // PlanSnapshot takes a snapshot of a volume. A thin snapshot is left inactive, with the activation skip
-// flag set, so that nothing on the node mistakes it for the original.
+// flag set, so that nothing on the node mistakes it for the original, unless KeySnapshotOptions has
+// --ignoreactivationskip.
 func (*Provider) PlanSnapshot(
 	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.ObservedDevice,
 	snap provider.Volume, have *provider.ObservedDevice,

@@ -94,8 +94,9 @@ func missingVGError(p provider.Pool, b backing, cause string) error {
 	if cause == "" {
 		cause = "vgs does not list it"
 	}
-	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use volume group %s of storage pool %s",
-		b.vg, p.Name).
+	// XOSTOR recognizes a diskless host by the end of this message.
+	return apierror.New(v1.FailStoragePoolConfigurationError,
+		"Cannot use storage pool '%s': Volume group '%s' not found", p.Name, b.vg).
 		Because("%s", cause).
 		Fix("Attach the disks of the volume group, create it with vgcreate, or correct StorDriver/StorPoolName.").
 		Ref("StorPool", p.Name)

@@ -1,5 +1,12 @@
 package prop
 
+// Keys of the properties for platform drivers.
+const (
+	KeyNodeToken      = "Holdfast/NodeToken"
+	KeyNodeTokenGroup = "Holdfast/NodeTokenGroup"
+	KeyLiveMigration  = "Holdfast/LiveMigration"
+)
+
 // controllerTable returns the settings for the controller's own services.
 func controllerTable() []Property {
 	return []Property{
@@ -7,7 +14,13 @@ func controllerTable() []Property {
 			Help: "Whether metrics are disabled on plain HTTP while HTTPS is enabled"},
 		{Key: "REST/AutoHTTPS", Constraint: trueFalse(), in: ctrl,
 			Help:       "Whether HTTPS is enabled with a generated certificate if no certificate is configured",
-			Deprecated: "It has no effect: HTTPS is set up in the controller's configuration file."},
+			Deprecated: "It has no effect: HTTPS is enabled unless the controller's configuration file disables it."},
+		{Key: KeyNodeToken, Constraint: trueFalse(), in: ctrl | node,
+			Help: "Whether a node gets an API token for platform drivers; the default is true, except in Kubernetes"},
+		{Key: KeyNodeTokenGroup, Constraint: pattern(`[A-Za-z0-9_][A-Za-z0-9_.-]*`, "the name or ID of a group"),
+			Default: "holdfast", in: ctrl | node, Help: "Group that may read a node's API token"},
+		{Key: KeyLiveMigration, in: rscConn, ReadOnlyReason: "make-available sets it, and unmake-available deletes it",
+			Help: "Set while both nodes may be Primary for a live migration"},
 		{
 			Key:        "Auth/TokenAuthenticationEnabled",
 			Constraint: trueFalse(),

@@ -31,8 +31,8 @@ func Lvcreate() *Grammar {
 
 // LvcreateSnapshot returns the grammar for creating a snapshot of a thin volume.
 func LvcreateSnapshot() *Grammar {
-	return newGrammar("lvcreate --snapshot",
-		append(lvLayoutOptions(), optionsTaking(oneOf("r", "rw"), "--permission|-p"))...)
+	return newGrammar("lvcreate --snapshot", append(lvLayoutOptions(),
+		optionsTaking(oneOf("r", "rw"), "--permission|-p"), optionsTaking(nil, "--ignoreactivationskip|-K"))...)
 }
 
 // LvcreatePool returns the grammar for creating a thin pool on new devices.

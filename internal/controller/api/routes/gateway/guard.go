@@ -99,5 +99,5 @@ func allowsTwoPrimaries(w *model.World, d *model.Definition, nodes []string) boo
 			return true
 		}
 	}
-	return allowed("", "")
+	return allowed("", "") || w.LiveMigration(d.Name) != nil
 }

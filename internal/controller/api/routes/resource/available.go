@@ -69,18 +69,22 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, r.Param("node"), stack)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
-		// OpenNebula's driver matches this text and then falls back to a diskless replica.
-		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" +
-			d.Name + "'."
-		f.Code = v1.FailNotFoundStoragePool
-		f.Because("%s", poolRejections(r, n.Name)).
-			Fix("Fix the cause, create a storage pool on the node, or make the resource available on another node.")
-		return nil, f.WithStatus(500)
+		return nil, noPoolError(f, r, d.Name, n.Name)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return out, drbdalloc.SetPorts(tx, d.Name, r.Param("node"), intPorts(in.DRBDTCPPorts))
+}
+
+// noPoolError rewrites the placer's error for a node without a suitable storage pool.
+func noPoolError(f *apierror.Error, r *routes.Request, resource, node string) error {
+	// OpenNebula's driver matches this text and then falls back to a diskless replica.
+	f.Message = "Autoplacer could not find diskful storage pool on node '" + node + "' for resource '" + resource + "'."
+	f.Code = v1.FailNotFoundStoragePool
+	return f.Because("%s", poolRejections(r, node)).
+		Fix("Fix the cause, create a storage pool on the node, or make the resource available on another node.").
+		WithStatus(500)
 }
 
 // checkDataReachable rejects a request for an unreplicated resource whose data is on other nodes. A new
@@ -225,9 +229,7 @@ func makeDisklessAvailable(
 	case in.Diskful:
 		out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, res.Node, nil)
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
-			f.Code = v1.FailNotFoundStoragePool
-			f.Because("%s", poolRejections(r, res.Node)).Fix("Fix the cause, or use a diskless replica.")
-			return nil, true, f.WithStatus(500)
+			return nil, true, noPoolError(f, r, d.Name, res.Node)
 		}
 		if updated, ok := tx.Resources.Get(d.Name, res.Node); ok && err == nil && replica.IsAddingDisk(updated) {
 			replica.SetProp(tx, updated, replica.KeyDiskfulBy, replica.ByMakeAvailable)

@@ -60,8 +60,10 @@ func Routes() []routes.Route {
 			Mask:         mask | v1.MaskModify,
 			Body:         routes.New[v1.ResourceMakeAvailable],
 			BodyOptional: true,
-			Write:        makeAvailable,
+			Write:        makeAvailableForMigration,
 		},
+		{Method: "POST", Path: rsc + "/{node}/unmake-available", Mask: mask | v1.MaskModify, Write: unmakeAvailable},
+		{Method: "DELETE", Path: rsc, Mask: mask | v1.MaskDelete, Write: truncate},
 		{Method: "POST", Path: rsc + "/{node}/activate", Mask: mask | v1.MaskModify, Write: activate},
 		{Method: "POST", Path: rsc + "/{node}/deactivate", Mask: mask | v1.MaskModify, Write: deactivate},
 		{
@@ -246,6 +248,11 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *res
 	next.Props = props
 	tx.PutResource(&next)
+	if in.DRBDClient != nil {
+		if err := modifyClient(tx, d, &next, *in.DRBDClient); err != nil {
+			return nil, err
+		}
+	}
 	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
 		res.Node)), nil
 }
@@ -270,25 +277,11 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				r.Param("node")),
 		}, nil
 	}
-	st, ok := tx.ResourceStatus.Get(d.Name, res.Node)
-	inUse := ok && st.InUse != nil && *st.InUse
-	if inUse && tx.Online(res.Node) {
-		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).
-			Ref("Node", res.Node)
+	if err := checkDeletable(tx.World, res); err != nil {
+		return nil, err
 	}
 	if err := checkLastDisk(tx, d, res); err != nil {
 		return nil, err
-	}
-	if s := snapshotting.SnapshotBlockingDeletion(tx.World, res); s != nil {
-		return nil, apierror.New(v1.FailExistsSnapshot,
-			"Resource '%s' on node '%s' has snapshots and cannot be deleted.", d.Name, res.Node).
-			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete",
-				s.Name, snapshotting.KeyDeleteStrategy).
-			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to "+
-				"Dynamic, which keeps the volume under another name until the snapshot is deleted.",
-				res.Node, d.Name, s.Name, snapshotting.KeyDeleteStrategy).Ref("RscDfn", d.Name).Ref("Node", res.Node).
-			Ref("Snapshot", s.Name)
 	}
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
@@ -309,6 +302,30 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append([]v1.ApiCallRc{
 		apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
 	}, out...), nil
+}
+
+func inUseError(res *model.Resource) error {
+	return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", res.Definition, res.Node).
+		Because("its device is open").Fix("Unmount it or stop the application that uses it.").
+		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
+}
+
+// checkDeletable rejects the deletion of a replica that an application or a snapshot depends on.
+func checkDeletable(w *model.World, res *model.Resource) error {
+	if replica.IsInUse(w, res) {
+		return inUseError(res)
+	}
+	if s := snapshotting.SnapshotBlockingDeletion(w, res); s != nil {
+		return apierror.New(v1.FailExistsSnapshot,
+			"Resource '%s' on node '%s' has snapshots and cannot be deleted.", res.Definition, res.Node).
+			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete",
+				s.Name, snapshotting.KeyDeleteStrategy).
+			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to "+
+				"Dynamic, which keeps the volume under another name until the snapshot is deleted.",
+				res.Node, res.Definition, s.Name, snapshotting.KeyDeleteStrategy).
+			Ref("RscDfn", res.Definition).Ref("Node", res.Node).Ref("Snapshot", s.Name)
+	}
+	return nil
 }
 
 func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {

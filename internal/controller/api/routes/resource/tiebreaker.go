@@ -33,6 +33,7 @@ func convertExistingDiskless(tx *model.Tx, d *model.Definition, spec replica.Spe
 	next := *res
 	next.Diskless = model.DRBDDiskless
 	tx.PutResource(&next)
+	setClient(tx, &next, spec.DRBD.Client)
 	return []v1.ApiCallRc{{
 		RetCode: v1.Modified,
 		Message: message,

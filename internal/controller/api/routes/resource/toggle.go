@@ -323,6 +323,21 @@ func setDisklessRole(tx *model.Tx, d *model.Definition, res *model.Resource, cli
 	}, nil
 }
 
+// modifyClient takes the quorum vote from a diskless replica, or returns it.
+func modifyClient(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) error {
+	isClient := res.DRBD != nil && res.DRBD.Client
+	if isClient == client {
+		return nil
+	}
+	if !isDisklessDRBD(res) || res.Toggle != model.ToggleNone {
+		return apierror.New(v1.FailInvalidRequest, "Field 'drbd_client' cannot be changed for the %s.",
+			describe.ResourceName(d.Name, res.Node)).Because("only a diskless DRBD replica can be a client").
+			Fix("To remove the disk of a DRBD replica, use 'resource toggle-disk --drbd-client'.")
+	}
+	_, err := setDisklessRole(tx, d, res, client)
+	return err
+}
+
 func setClient(tx *model.Tx, res *model.Resource, client bool) {
 	if res.DRBD == nil || res.DRBD.Client == client {
 		return

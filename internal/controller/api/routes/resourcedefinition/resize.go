@@ -43,7 +43,8 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 		return nil
 	}
 	slices.Sort(problems)
-	return apierror.New(v1.FailNotAllUpToDate, "Cannot resize the %s now.",
+	// XOSTOR retries if the message contains "non-UpToDate DRBD device".
+	return apierror.New(v1.FailNotAllUpToDate, "Cannot resize the %s now: it has a non-UpToDate DRBD device.",
 		describe.VolumeDefinitionName(d.Name, v.Number)).
 		Because("all replicas must be up to date: %s", strings.Join(problems, "; ")).
 		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' "+

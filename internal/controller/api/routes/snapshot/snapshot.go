@@ -113,9 +113,17 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	return render.Snapshot(w, s), nil
 }
 
-// remove marks a snapshot for deletion on all nodes or on the requested nodes. A node is removed from the
-// snapshot when its satellite reports the deletion, and the snapshot is removed with its last node.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	rcs, err := markDeleted(tx, r)
+	if err != nil {
+		return nil, err
+	}
+	return append(rcs, resourcedefinition.RemoveIfEmpty(tx, r)...), nil
+}
+
+// markDeleted marks a snapshot for deletion on all nodes or on the requested nodes. A node is removed from the
+// snapshot when its satellite reports the deletion, and the snapshot is removed with its last node.
+func markDeleted(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, name := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, name)
 	if !ok {

@@ -5,6 +5,7 @@ package token
 import (
 	"errors"
 	"net/netip"
+	"reflect"
 	"strconv"
 	"time"
 
@@ -12,8 +13,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // KeyEnabled is the cluster property that enables token authentication even if the configuration sets the
@@ -50,7 +53,8 @@ func list(w *model.World, _ *routes.Request) (any, error) {
 			ExpiresAt:      formatTime(t.Expires),
 			Description:    t.Description,
 			IpFilter:       t.Address,
-			IsUserToken:    t.Host == "",
+			IsUserToken:    isUserToken(t),
+			AddressOnly:    t.Hash == "",
 			Role:           t.Role,
 			ResourceGroups: t.Groups,
 		})
@@ -58,6 +62,8 @@ func list(w *model.World, _ *routes.Request) (any, error) {
 	out.Count = int64(len(out.List))
 	return out, nil
 }
+
+func isUserToken(t *model.Token) bool { return t.Host == "" && t.NodeUUID == "" && t.Hash != "" }
 
 func formatTime(t *time.Time) string {
 	if t == nil {
@@ -83,7 +89,29 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkAddress(in.IpFilter); err != nil {
 		return nil, err
 	}
+	if in.AddressOnly {
+		return allowAddress(tx, t)
+	}
 	return []v1.ApiCallRc{add(tx, t)}, nil
+}
+
+// allowAddress adds an entry to the address allow-list, unless it has the same entry.
+func allowAddress(tx *model.Tx, t *model.Token) ([]v1.ApiCallRc, error) {
+	addr, _ := netip.ParseAddr(t.Address)
+	if isHost := addr.IsGlobalUnicast() || addr.IsLoopback(); !isHost || addr.Zone() != "" {
+		return nil, invalidFieldError("ip_filter", errors.New("'"+t.Address+"' is not the address of a host"),
+			"Specify the IP address from which the client connects.")
+	}
+	t.Address, t.Created = addr.Unmap().String(), tx.Now
+	message := "Requests from " + t.Address + " have the role " + t.Role + ", without credentials."
+	for old := range tx.Tokens.All {
+		same := *t
+		if same.ID, same.Created = old.ID, old.Created; reflect.DeepEqual(&same, old) {
+			return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, message)}, nil
+		}
+	}
+	tx.AddToken(t)
+	return []v1.ApiCallRc{apicall.Info(v1.Created, message)}, nil
 }
 
 // parseRole returns the role of a new token. Clients that do not support roles create administrator tokens.
@@ -92,11 +120,14 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 		in.Role = authz.Administrator.String()
 		if len(in.ResourceGroups) > 0 {
 			in.Role = authz.Operator.String()
+		} else if in.AddressOnly {
+			in.Role = authz.Platform.String()
 		}
 	}
 	role, err := authz.ParseRole(in.Role)
 	if err != nil {
-		return "", invalidFieldError("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
+		return "", invalidFieldError("role", err,
+			"Use reader, pool-creator, platform, operator, provisioner or administrator.")
 	}
 	if err := authz.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
 		return "", invalidFieldError("resource_groups", err, "Use the role operator, or omit the resource groups.")
@@ -111,8 +142,8 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 
 // add generates and stores a token, and returns the response that contains it.
 func add(tx *model.Tx, t *model.Token) v1.ApiCallRc {
-	text := authz.EncodeToken(tx.Random(authz.TokenBytes))
-	t.Hash, t.Created = authz.HashToken(text), tx.Now
+	text := model.EncodeToken(tx.Random(model.TokenBytes))
+	t.Hash, t.Created = model.HashToken(text), tx.Now
 	tx.AddToken(t)
 	return v1.ApiCallRc{RetCode: v1.Created, Message: "New token '" + t.Description + "' created.",
 		Details:    "The token is shown only once.",
@@ -199,7 +230,11 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	now := tx.Now
 	t.Revoked = &now
 	tx.PutToken(t)
-	return []v1.ApiCallRc{apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; it can no longer be used.")}, nil
+	rc := apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; it can no longer be used.")
+	if t.NodeUUID != "" {
+		rc.Details = "The node gets a new token, unless its property " + prop.KeyNodeToken + " is false."
+	}
+	return []v1.ApiCallRc{rc}, nil
 }
 
 // initialize implements the request with which LINSTOR's clients enable token authentication. Afterward,
@@ -207,12 +242,11 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func initialize(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {
-		return []v1.ApiCallRc{
-			apicall.Info(v1.WarnNoEffect, "Satellites do not need API tokens; nothing was changed."),
-		}, nil
+		nodetoken.RevokeAll(tx)
+		return []v1.ApiCallRc{apicall.Info(v1.Modified, "The node tokens were revoked; the nodes get new tokens.")}, nil
 	}
 	for t := range tx.Tokens.All {
-		if t.Host == "" && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {
+		if isUserToken(t) && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {
 			return []v1.ApiCallRc{{
 				RetCode:    v1.WarnNoEffect,
 				Message:    "Token authentication is already enabled; nothing was changed.",

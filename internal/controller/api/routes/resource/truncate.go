@@ -1,0 +1,41 @@
+package resource
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// truncate deletes all replicas of a resource, but keeps its snapshots.
+func truncate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	name := r.Param("resource")
+	d, exists := tx.Definitions.Get(name)
+	if !exists {
+		return []v1.ApiCallRc{apicall.NothingToDelete(describe.DefinitionName(name), "RscDfn", name)}, nil
+	}
+	if cause, fix := resourcedefinition.BusyReason(tx.World, d); cause != "" {
+		return nil, apierror.New(v1.FailInUse, "Resource '%s' cannot be truncated.", d.Name).
+			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name)
+	}
+	for _, res := range replica.Replicas(tx.World, d.Name) {
+		if err := checkDeletable(tx.World, res); err != nil {
+			return nil, err
+		}
+		if res.Deleting != nil {
+			replica.RetryDeletion(tx, res)
+			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
+		}
+		replica.Delete(tx, res)
+	}
+	next := *d
+	next.Truncated = true
+	tx.PutDefinition(&next)
+	done := v1.ApiCallRc{RetCode: v1.Deleted, Message: "Resource '" + d.Name + "' truncated.",
+		ObjRefs: map[string]string{"RscDfn": d.Name}}
+	return append([]v1.ApiCallRc{done}, resourcedefinition.RemoveIfEmpty(tx, r)...), nil
+}

@@ -1,0 +1,106 @@
+package api
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+)
+
+const dataPath = "/v1/resource-definitions/data"
+
+// withPair runs a test on four nodes. The resource "data" has disks with the content "payload" on n1 and n2.
+func withPair(t *testing.T, props map[string]string, test func(*testing.T, *clustertest.Cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 4)
+		defer c.Close()
+		c.CreatePair(v1.ProviderKindLvmThin, props)
+		c.WriteData("n1", "payload")
+		test(t, c)
+	})
+}
+
+func TestLiveMigration(t *testing.T) {
+	for _, nodes := range [][3]string{{"n1", "n2", "n4"}, {"n1", "n4", "n2"}, {"n3", "n4", "n1"}} {
+		withPair(t, map[string]string{"DrbdOptions/Net/protocol": "A"}, func(t *testing.T, c *clustertest.Cluster) {
+			source, target, third := nodes[0], nodes[1], nodes[2]
+			on := func(node, action string) string { return dataPath + "/resources/" + node + "/" + action }
+			migrate := v1.ResourceMakeAvailable{AutoManageDualPrimary: true}
+			c.Must("POST", on(source, "make-available"), migrate)
+			c.HoldOpen(source)
+			c.Must("POST", on(target, "make-available"), migrate)
+			c.HoldOpen(target)
+			c.Must("POST", on(target, "make-available"), migrate)
+			c.ExpectRejected("POST", on(third, "make-available"), migrate, "may already both open it")
+			c.ExpectRejected("POST", on(source, "unmake-available"), nil, "is in use")
+			c.Node(source).Machine.Release(clustertest.DRBDDevice)
+			c.Must("POST", on(source, "unmake-available"), nil)
+			if c.Node(source).Machine.HoldOpen(clustertest.DRBDDevice) == nil {
+				t.Errorf("%s can still be Primary together with %s", source, target)
+			}
+			c.Node(target).Machine.Release(clustertest.DRBDDevice)
+			c.ExpectData("data", "payload", "n1", "n2", target)
+		})
+	}
+}
+
+func TestTruncate(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const deleteEmpty = "?delete_empty_resource_definition=True"
+		for _, name := range []string{"s1", "s2"} {
+			c.Must("POST", dataPath+"/snapshots", v1.Snapshot{Name: name})
+		}
+		c.Must("DELETE", dataPath+"/snapshots/s2"+deleteEmpty, nil)
+		c.HoldOpen("n2")
+		c.ExpectRejected("DELETE", dataPath+"/resources", nil, "is in use")
+		c.Node("n2").Machine.Release(clustertest.DRBDDevice)
+		c.Must("DELETE", dataPath+"/resources"+deleteEmpty, nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		if n := c.World().Resources.Len(); n > 0 {
+			t.Fatalf("%d replicas are left", n)
+		}
+		c.ExpectAlerts()
+		c.Must("DELETE", dataPath+"/snapshots/s1"+deleteEmpty+"&nodes=n1", nil)
+		c.Must("POST", dataPath+"/snapshot-restore-resource/s1", c.NewRestoreTarget("restored"))
+		c.ExpectData("restored", "payload", "n2")
+		c.Must("DELETE", dataPath+"/snapshots/s1"+deleteEmpty, nil)
+		c.Must("DELETE", "/v1/resource-definitions/restored/resources"+deleteEmpty, nil)
+		if n := c.World().Definitions.Len(); n > 0 {
+			t.Errorf("%d definitions are left", n)
+		}
+	})
+}
+
+func TestCloneWithLargerVolumes(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const sizeKiB = 3 << 20
+		for _, sizes := range [][]int64{{4}, {-1}, {0, 0}, {1 << 62}} {
+			c.ExpectRejected("POST", dataPath+"/clone",
+				v1.ResourceDefinitionCloneRequest{Name: "bad", VolumeSizes: sizes}, "size")
+		}
+		for name, pool := range map[string]string{"shared": "", "copied": "pool"} {
+			c.Call("POST", dataPath+"/clone",
+				v1.ResourceDefinitionCloneRequest{Name: name, StoragePool: pool, VolumeSizes: []int64{sizeKiB}})
+			time.Sleep(5 * time.Minute) // simulated time
+			c.ExpectData(name, "payload", "n1", "n2")
+			if st, _ := c.World().ResourceStatus.Get(name, "n2"); st.Volumes[0].UsableKiB < sizeKiB {
+				t.Errorf("%s has %d KiB", name, st.Volumes[0].UsableKiB)
+			}
+		}
+	})
+}
+
+func TestModifyClientFlag(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.ExpectRejected("PUT", dataPath+"/resources/n1", v1.ResourceModify{DRBDClient: new(true)}, "drbd_client")
+		c.Must("POST", dataPath+"/resources/n4/make-available", nil)
+		for _, want := range []bool{true, false} {
+			c.Must("PUT", dataPath+"/resources/n4", v1.ResourceModify{DRBDClient: &want})
+			if r, _ := c.World().Resources.Get("data", "n4"); r.DRBD.Client != want {
+				t.Errorf("the client flag is not %t", want)
+			}
+		}
+	})
+}
