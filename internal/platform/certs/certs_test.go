@@ -305,6 +305,13 @@ func TestKeystores(t *testing.T) {
 					t.Errorf("%s: %v", clientName, err)
 				}
 			}
+			imported := newKeystores(satellite, untrusted.cert)
+			imported.Truststore = newKeystores(controller, untrusted.cert).Keystore
+			want := x509.NewCertPool()
+			want.AddCert(controller.cert)
+			if got, err := imported.load(); err != nil || !want.Equal(got.pool) {
+				t.Errorf("the key pair in a truststore is not trusted: %v", err)
+			}
 			wrong := newKeystores(satellite, controller.cert)
 			wrong.KeystorePassword = "no"
 			if _, err := ServerConfig(wrong, 0, discardLogger()); err == nil ||

@@ -104,9 +104,31 @@ func (k Keystores) parseKeyPair(data []byte) (*tls.Certificate, error) {
 	return nil, errors.New("no private key found")
 }
 
+// parsePKCS12Truststore reads a store that has either trusted certificates or key pairs.
+func parsePKCS12Truststore(data []byte, password string) ([]*x509.Certificate, error) {
+	out, err := pkcs12.DecodeTrustStore(data, password)
+	if err == nil {
+		return out, nil
+	}
+	blocks, pairErr := pkcs12.ToPEM(data, password) //nolint:staticcheck // No other function reads several pairs.
+	if pairErr != nil {
+		return nil, err
+	}
+	var der []byte
+	for _, b := range blocks {
+		// The issuers in a chain have no key ID, and must not become trusted.
+		if b.Type == "CERTIFICATE" && b.Headers["localKeyId"] != "" {
+			der = append(der, b.Bytes...)
+		}
+	}
+	return x509.ParseCertificates(der)
+}
+
+// parseTruststore returns the trusted certificates. Like Java, it includes the certificate of each key pair, because
+// truststores are commonly created by importing the peer's entire keystore.
 func parseTruststore(data []byte, password string) ([]*x509.Certificate, error) {
 	if !isJKS(data) {
-		return pkcs12.DecodeTrustStore(data, password)
+		return parsePKCS12Truststore(data, password)
 	}
 	store := keystore.New()
 	if err := store.Load(bytes.NewReader(data), []byte(password)); err != nil {
@@ -114,10 +136,10 @@ func parseTruststore(data []byte, password string) ([]*x509.Certificate, error) 
 	}
 	var out []*x509.Certificate
 	for _, alias := range store.Aliases() {
-		if !store.IsTrustedCertificateEntry(alias) {
-			continue
-		}
 		e, err := store.GetTrustedCertificateEntry(alias)
+		if chain, chainErr := store.GetPrivateKeyEntryCertificateChain(alias); chainErr == nil && len(chain) > 0 {
+			e.Certificate, err = chain[0], nil
+		}
 		if err != nil {
 			return nil, err
 		}
