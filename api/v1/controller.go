@@ -25,12 +25,12 @@ type ControllerConfigConfig struct {
 
 // ControllerConfigDebug holds the debug settings.
 type ControllerConfigDebug struct {
-	ConsoleEnabled bool `json:"console_enabled,omitempty"`
+	ConsoleEnabled bool `json:"console_enabled"`
 }
 
 // ControllerConfigLog holds the controller's logging settings.
 type ControllerConfigLog struct {
-	PrintStackTrace    bool     `json:"print_stack_trace,omitempty"`
+	PrintStackTrace    *bool    `json:"print_stack_trace,omitempty"`
 	Directory          string   `json:"directory,omitempty"`
 	Level              LogLevel `json:"level,omitempty"`
 	LevelGlobal        LogLevel `json:"level_global,omitempty"`
@@ -46,7 +46,7 @@ type ControllerConfigDb struct {
 	CaCertificate        string                  `json:"ca_certificate,omitempty"`
 	ClientCertificate    string                  `json:"client_certificate,omitempty"`
 	InMemory             string                  `json:"in_memory,omitempty"`
-	VersionCheckDisabled bool                    `json:"version_check_disabled,omitempty"`
+	VersionCheckDisabled bool                    `json:"version_check_disabled"`
 	Etcd                 *ControllerConfigDbEtcd `json:"etcd,omitempty"`
 	K8s                  *ControllerConfigDbK8s  `json:"k8s,omitempty"`
 }
@@ -65,24 +65,24 @@ type ControllerConfigDbK8s struct {
 
 // ControllerConfigHttp holds the settings of the HTTP listener.
 type ControllerConfigHttp struct {
-	Enabled       bool   `json:"enabled,omitempty"`
+	Enabled       bool   `json:"enabled"`
 	ListenAddress string `json:"listen_address,omitempty"`
 	Port          int32  `json:"port,omitempty"`
 }
 
 // ControllerConfigHttps holds the settings of the HTTPS listener.
 type ControllerConfigHttps struct {
-	Enabled       bool   `json:"enabled,omitempty"`
+	Enabled       bool   `json:"enabled"`
 	ListenAddress string `json:"listen_address,omitempty"`
 	Port          int32  `json:"port,omitempty"`
 }
 
 // ControllerConfigLdap holds the settings for LDAP authentication.
 type ControllerConfigLdap struct {
-	Enabled             bool   `json:"enabled,omitempty"`
-	PublicAccessAllowed bool   `json:"public_access_allowed,omitempty"`
-	URI                 string `json:"uri,omitempty"`
-	Dn                  string `json:"dn,omitempty"`
+	Enabled             bool   `json:"enabled"`
+	PublicAccessAllowed bool   `json:"public_access_allowed"`
+	URI                 string `json:"uri"`
+	Dn                  string `json:"dn"`
 	SearchBase          string `json:"search_base,omitempty"`
 	SearchFilter        string `json:"search_filter,omitempty"`
 }

@@ -138,10 +138,14 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}
 	if c.HTTPS.Enabled {
-		if cfg.TLS, err = certs.ServerConfig(certs.Files(c.HTTPSPEM), tls.VersionTLS12, log); err != nil {
+		var source certs.Source = certs.Files(c.HTTPSPEM)
+		if !c.HTTPSPEM.IsSet() {
+			source = certs.Keystores(c.HTTPSKeystores)
+		}
+		if cfg.TLS, err = certs.ServerConfig(source, tls.VersionTLS12, log); err != nil {
 			return cfg, fmt.Errorf("[https]: %w", err)
 		}
-		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != authz.ByCertificate || cfg.HA) {
+		if c.VerifiesClients() && (cfg.Access.Mode != authz.ByCertificate || cfg.HA) {
 			// A client certificate is only one of several authentication methods. Other controllers present
 			// none when they forward a request; they pass on the identity that they have verified.
 			cfg.TLS.ClientAuth = tls.VerifyClientCertIfGiven

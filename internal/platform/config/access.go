@@ -72,7 +72,7 @@ func (c *Controller) AccessMode() string {
 		return strings.ToLower(c.Access.Mode)
 	case c.LDAP.Enabled:
 		return accessToken
-	case c.HTTPS.Enabled && c.HTTPSPEM.CA != "":
+	case c.VerifiesClients():
 		return accessCertificate
 	case c.isLinstorConfig():
 		return accessOpen
@@ -109,7 +109,7 @@ func (c *Controller) isLinstorConfig() bool {
 
 // validateAccess checks the access settings that depend on other settings.
 func (c *Controller) validateAccess() (problems Problems) {
-	if c.AccessMode() == accessCertificate && (!c.HTTPS.Enabled || c.HTTPSPEM.CA == "") {
+	if c.AccessMode() == accessCertificate && !c.VerifiesClients() {
 		problems = append(problems,
 			c.problem("access.mode", "client certificates require HTTPS and a certificate authority",
 				`set https.enabled, https.certificate, https.key and https.ca, or use mode "token"`))

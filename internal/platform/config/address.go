@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -12,6 +13,7 @@ import (
 // splitBind parses a bind address as LINSTOR does: an address with an optional port. An IPv6 address with a
 // port requires brackets.
 func splitBind(v string) (host, port string, err error) {
+	v = strings.TrimSuffix(strings.TrimPrefix(v, "http://"), "/")
 	if _, err := netip.ParseAddr(v); err == nil {
 		return v, "", nil
 	}
@@ -52,10 +54,13 @@ func bindTo(addrKey, portKey string) func(string) (map[string]string, error) {
 	}
 }
 
+// hostName matches the names that may be listened on. Any other single word is more likely a mistake.
+var hostName = regexp.MustCompile(`^(localhost|([\w-]+\.)+[A-Za-z][\w-]*)$`)
+
 // checkAddress returns a check for a listen address.
 func checkAddress(p *string) func() (string, string) {
 	return func() (string, string) {
-		if _, err := netip.ParseAddr(strings.Trim(*p, "[]")); err == nil || *p == "localhost" {
+		if _, err := netip.ParseAddr(strings.Trim(*p, "[]")); err == nil || hostName.MatchString(*p) {
 			return "", ""
 		}
 		return fmt.Sprintf("%q is not an IP address", *p), `use one of this host's addresses, or "::" for all`

@@ -130,6 +130,10 @@ func TestLinstorControllerFileIsAccepted(t *testing.T) {
 	if c.GUIDir != "/ui" {
 		t.Errorf("GUI directory = %q", c.GUIDir)
 	}
+	want := Keystores{"/etc/linstor/keystore.jks", "hush", "", "/etc/linstor/trust.jks", "hush"}
+	if c.HTTPSKeystores != want || c.AccessMode() != accessCertificate {
+		t.Errorf("keystores %+v, access mode %s", c.HTTPSKeystores, c.AccessMode())
+	}
 	var warned []string
 	for _, w := range c.Warnings() {
 		warned = append(warned, w.Key)
@@ -137,7 +141,7 @@ func TestLinstorControllerFileIsAccepted(t *testing.T) {
 			t.Errorf("warning contains a secret: %+v", w)
 		}
 	}
-	for _, key := range []string{"https.keystore", "https.truststore", "db.in_memory",
+	for _, key := range []string{"db.in_memory",
 		"db.k8s.request_retries", "logging.rest_access_log_mode", "debug.console"} {
 		if !strings.Contains(" "+strings.Join(warned, " ")+" ", " "+key+" ") {
 			t.Errorf("no warning that %s has no effect; got %v", key, warned)
@@ -220,7 +224,7 @@ func TestControllerFileErrors(t *testing.T) {
 			[]string{at + "4: http.absolutely_other_thing", "config show"}},
 		"dotted and inline": {"http.prt = 1\nhttps = { prt = 2 }\n",
 			[]string{at + "1: http.prt", at + "2: https.prt"}},
-		"string for integer": {"[http]\nport = \"3370\"\n", []string{at + "2: http.port", "integer, without quotes"}},
+		"string for integer": {"[http]\nport = \"http\"\n", []string{at + "2: http.port", "integer, without quotes"}},
 		"integer for string": {"[http]\nlisten_addr = 1\n", []string{at + "2: http.listen_addr", "quoted string"}},
 		"string for boolean": {"[http]\nenabled = \"yes\"\n",
 			[]string{at + "2: http.enabled", "true or false, without quotes"}},

@@ -34,6 +34,8 @@ type Controller struct {
 	HTTP     Listen
 	HTTPS    Listen
 	HTTPSPEM Certificates
+	// HTTPSKeystores is empty unless HTTPS uses it instead of HTTPSPEM.
+	HTTPSKeystores Keystores
 	// Gateway is an additional HTTP address for clients of LINSTOR Gateway.
 	Gateway Listen
 	// GUIDir is the directory of LINBIT's GUI. If it exists, it is served under /ui/.
@@ -55,6 +57,7 @@ type Controller struct {
 	// Args holds the command-line arguments that are not options.
 	Args []string
 
+	httpsWarnings []Warning
 	accessLogPath string
 	accessLogMode string
 }
@@ -106,6 +109,7 @@ func LoadController(in Input) (*Controller, error) {
 	if !c.isSet("db.path") && in.Stat != nil {
 		c.DB.Path = defaultDatabase(in.Stat)
 	}
+	c.resolveHTTPS()
 	problems := Problems(nil).add(err)
 	return c, append(problems, append(c.check(), c.validateDependencies()...)...).orNil()
 }
@@ -116,7 +120,7 @@ func (c *Controller) validateDependencies() (problems Problems) {
 		problems = append(problems,
 			c.problem("http.enabled", "neither HTTP nor HTTPS is enabled", "enable one of them"))
 	}
-	if c.HTTPS.Enabled {
+	if c.HTTPS.Enabled && c.HTTPSKeystores.Keystore == "" {
 		if key := c.HTTPSPEM.firstMissingSetting("https", c.isSet("https.truststore")); key != "" {
 			problems = append(problems, c.problem("https.enabled", "HTTPS requires "+key, fixUsePEMFiles))
 		}
@@ -133,7 +137,7 @@ func (c *Controller) validateDependencies() (problems Problems) {
 
 // Warnings returns the settings that are valid but may not have the intended effect.
 func (c *Controller) Warnings() []Warning {
-	return slices.Concat(c.ignoredWarnings(), c.accessWarnings(), c.databaseWarnings())
+	return slices.Concat(c.ignoredWarnings(), c.httpsWarnings, c.accessWarnings(), c.databaseWarnings())
 }
 
 // Settings returns the settings in the format of the API.
@@ -155,6 +159,7 @@ func (c *Controller) Settings() v1.ControllerConfig {
 		Config: &v1.ControllerConfigConfig{Dir: c.dir},
 		Debug:  &v1.ControllerConfigDebug{},
 		Log: &v1.ControllerConfigLog{
+			PrintStackTrace:    new(false),
 			Directory:          c.Logging.Directory,
 			Level:              level,
 			LevelGlobal:        level,

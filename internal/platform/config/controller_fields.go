@@ -9,7 +9,6 @@ import (
 
 // Reasons why a LINSTOR setting has no effect in Holdfast.
 const (
-	reasonNoKeystores        = "Java keystores are not supported here; set certificate, key and ca to PEM files"
 	reasonNoK8sDB            = "the state is not stored in Kubernetes"
 	reasonNoEtcdLimit        = "batches are as large as etcd allows"
 	reasonNoAccessLog        = "requests are written to the main log at level DEBUG"
@@ -36,6 +35,15 @@ func (c *Controller) buildFields() []*field {
 			help: "Address of the HTTPS listener."},
 		{key: "https.port", ptr: &c.HTTPS.Port, check: inRange(&c.HTTPS.Port, 0, 65535),
 			help: "Port of the HTTPS listener."},
+		{key: "https.keystore", ptr: &c.HTTPSKeystores.Keystore,
+			help: "Java keystore with the certificate for HTTPS, instead of PEM files. It enables HTTPS unless " +
+				"`https.enabled` is false."},
+		{key: "https.keystore_password", ptr: &c.HTTPSKeystores.KeystorePassword, secret: true,
+			help: "Password of `https.keystore`."},
+		{key: "https.truststore", ptr: &c.HTTPSKeystores.Truststore,
+			help: "Java keystore with the trusted client certificates. With `https.keystore`, it replaces `https.ca`."},
+		{key: "https.truststore_password", ptr: &c.HTTPSKeystores.TruststorePassword, secret: true,
+			help: "Password of `https.truststore`."},
 		{key: "gateway.enabled", ptr: &c.Gateway.Enabled,
 			help: "Whether the API is also served on the port that clients of LINSTOR Gateway use."},
 		{key: "gateway.listen_addr", ptr: &c.Gateway.Address, check: checkAddress(&c.Gateway.Address),
@@ -75,10 +83,6 @@ func (c *Controller) buildFields() []*field {
 
 func (c *Controller) ignoredFields() []*field {
 	return []*field{
-		{key: "https.keystore", ptr: new(string), ignoreReason: reasonNoKeystores},
-		{key: "https.keystore_password", ptr: new(string), ignoreReason: reasonNoKeystores, secret: true},
-		{key: "https.truststore", ptr: new(string), ignoreReason: reasonNoKeystores},
-		{key: "https.truststore_password", ptr: new(string), ignoreReason: reasonNoKeystores, secret: true},
 		{key: "db.disable_version_check", ptr: new(bool), ignoreReason: reasonAlwaysChecked},
 		{key: "db.k8s.request_retries", ptr: new(3), ignoreReason: reasonNoK8sDB},
 		{key: "db.k8s.max_rollback_entries", ptr: new(100), ignoreReason: reasonNoK8sDB},

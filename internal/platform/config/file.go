@@ -121,13 +121,17 @@ func (w *walker) walkKeyValue(prefix string, n *unstable.Node) {
 	}
 }
 
-// literalText returns a TOML value as text and reports whether it has the field's type.
+// literalText returns a TOML value as text and reports whether the field accepts its type. Files written for
+// LINSTOR may quote numbers and booleans, and leave a numeric password unquoted.
 func literalText(f *field, v *unstable.Node) (string, bool) {
+	number := strings.TrimPrefix(strings.ReplaceAll(string(v.Data), "_", ""), "+")
+	isNumber := v.Kind == unstable.Integer || v.Kind == unstable.Float
 	switch f.ptr.(type) {
 	case *bool:
-		return string(v.Data), v.Kind == unstable.Bool
+		text := strings.ToLower(string(v.Data))
+		return text, text == "true" || text == "false"
 	case *int:
-		return strings.ReplaceAll(string(v.Data), "_", ""), v.Kind == unstable.Integer
+		return strings.TrimSuffix(number, ".0"), isNumber || v.Kind == unstable.String
 	case *[]string:
 		var items []string
 		for it := v.Children(); it.Next(); {
@@ -138,6 +142,9 @@ func literalText(f *field, v *unstable.Node) (string, bool) {
 		}
 		return strings.Join(items, ","), v.Kind == unstable.Array
 	default:
+		if isNumber || v.Kind == unstable.Bool {
+			return number, f.check == nil // only free-form text
+		}
 		return string(v.Data), v.Kind == unstable.String
 	}
 }

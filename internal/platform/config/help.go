@@ -11,6 +11,7 @@ import (
 func (s *settings) writeOptions(w io.Writer) {
 	all := append([]option{
 		{
+			env:   dirVariable,
 			long:  "config-directory",
 			short: "c",
 			arg:   "DIR",

@@ -47,8 +47,11 @@ func (l *Logging) fields() []*field {
 
 func (l *Logging) options() []option {
 	return []option{
-		{long: "logs", short: "l", arg: "DIR", help: "directory for error reports", keys: toKey("logging.directory")},
-		{long: "log-level", arg: "LEVEL", help: "ERROR, WARN, INFO, DEBUG or TRACE", keys: toKey("logging.level")},
-		{long: "log-level-linstor", arg: "LEVEL", help: "overrides --log-level", keys: toKey("logging.linstor_level")},
+		{env: "LS_LOG_DIRECTORY", long: "logs", short: "l", arg: "DIR", help: "directory for error reports",
+			keys: toKey("logging.directory")},
+		{env: "LS_LOG_LEVEL", long: "log-level", arg: "LEVEL", help: "ERROR, WARN, INFO, DEBUG or TRACE",
+			keys: toKey("logging.level")},
+		{env: "LS_LOG_LEVEL_LINSTOR", long: "log-level-linstor", arg: "LEVEL", help: "overrides --log-level",
+			keys: toKey("logging.linstor_level")},
 	}
 }

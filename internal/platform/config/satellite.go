@@ -131,6 +131,10 @@ func (s *Satellite) Warnings() []Warning {
 			Reason: "certificates are configured, but the type is plain; set it to ssl to use them",
 		})
 	}
+	if !slices.Contains([]string{"tls", "tlsv1.2", "tlsv1.3"}, strings.ToLower(s.MinTLSVersion)) {
+		const key = "netcom.ssl_protocol"
+		ws = append(ws, Warning{Source: s.find(key).source, Key: key, Reason: "is obsolete; TLSv1.2 is the minimum"})
+	}
 	if s.DisableTLS {
 		ws = append(ws, Warning{
 			Source: s.find("netcom.plain").source,
@@ -164,8 +168,9 @@ func (s *Satellite) buildFields() []*field {
 			help: "Address to listen on; `::` means all addresses."},
 		{key: "netcom.port", ptr: &s.Port, check: inRange(&s.Port, 0, 65535),
 			help: "Port that the controller connects to. With type `ssl`, the default is 3367."},
-		{key: "netcom.ssl_protocol", ptr: &s.MinTLSVersion, check: oneOf(&s.MinTLSVersion, "TLSv1.2", "TLSv1.3"),
-			help: "Minimum TLS version for type `ssl`: `TLSv1.2` or `TLSv1.3`."},
+		{key: "netcom.ssl_protocol", ptr: &s.MinTLSVersion,
+			check: oneOf(&s.MinTLSVersion, "TLSv1.2", "TLSv1.3", "TLS", "TLSv1", "TLSv1.1", "SSL", "SSLv3"),
+			help:  "Minimum TLS version for type `ssl`: `TLSv1.2` or `TLSv1.3`."},
 	}
 	fields = append(fields, s.PEM.fields("netcom", "type `ssl`", "the controller's certificate")...)
 	fields = append(fields,

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,6 +15,9 @@ import (
 
 // DefaultDir is the configuration directory unless -c overrides it.
 const DefaultDir = "/etc/linstor"
+
+// dirVariable is the environment variable that replaces DefaultDir.
+const dirVariable = "LS_CONFIG_DIRECTORY"
 
 // Input supplies the sources from which settings are loaded.
 type Input struct {
@@ -55,12 +59,14 @@ func toKey(key string) func(string) (map[string]string, error) {
 	return func(v string) (map[string]string, error) { return map[string]string{key: v}, nil }
 }
 
+const sourceSet = "command line --set"
+
 // override is a value from the command line. It is applied after the sources with lower precedence.
 type override struct{ key, value, source string }
 
 // load reads all sources and returns the arguments that are not options.
 func (s *settings) load(file string) (rest []string, err error) {
-	s.dir = DefaultDir
+	s.dir = cmp.Or(s.in.Getenv(dirVariable), DefaultDir)
 	overrides, rest, err := s.parseArgs()
 	if err != nil || s.help || s.version {
 		return rest, err
@@ -68,8 +74,12 @@ func (s *settings) load(file string) (rest []string, err error) {
 	problems := s.applyEnv()
 	if s.dir != DefaultDir {
 		if info, err := s.in.Stat(s.dir); err != nil || !info.IsDir() {
+			source := "command line --config-directory"
+			if s.dir == s.in.Getenv(dirVariable) {
+				source = "environment " + dirVariable
+			}
 			return rest, append(problems, Problem{
-				Source:  "command line --config-directory",
+				Source:  source,
 				Message: fmt.Sprintf("%s is not a directory", s.dir),
 				Fix:     "specify the directory that contains " + file,
 			})
@@ -79,7 +89,11 @@ func (s *settings) load(file string) (rest []string, err error) {
 		problems = problems.add(err)
 	}
 	for _, p := range overrides {
-		if err := s.find(p.key).set(p.value, p.source); err != nil {
+		f := s.find(p.key)
+		if _, isList := f.ptr.(*[]string); isList && f.source == p.source && p.source != sourceSet {
+			p.value = f.text() + "," + p.value // a repeated option extends its list
+		}
+		if err := f.set(p.value, p.source); err != nil {
 			return rest, &UsageError{Message: err.Error()}
 		}
 	}
@@ -165,7 +179,7 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 			return fmt.Errorf("%s is a secret, which other users could see on the command line; "+
 				"set it in the configuration file", key)
 		}
-		overrides = append(overrides, override{f.key, value, "command line --set"})
+		overrides = append(overrides, override{f.key, value, sourceSet})
 		return nil
 	})
 	for _, o := range s.options {
@@ -186,12 +200,29 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 			}
 		}
 	}
-	if err := fset.Parse(s.in.Args); err != nil {
+	if err := fset.Parse(withoutDatabaseType(s.in.Args)); err != nil {
 		return nil, nil, &UsageError{
 			Message: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1),
 		}
 	}
 	return overrides, fset.Args(), nil
+}
+
+// withoutDatabaseType handles the argument of LINSTOR's --memory-database, such as "h2;9092". Holdfast has only one
+// in-memory database. The word is replaced instead of removed, because callers locate the command by position.
+func withoutDatabaseType(args []string) []string {
+	const name = "--memory-database"
+	out := slices.Clone(args)
+	for i, a := range args {
+		value, attached := strings.CutPrefix(a, name+"=")
+		follows := i > 0 && args[i-1] == name
+		if kind, _, _ := strings.Cut(value, ";"); slices.Contains([]string{"h2", "derby"}, kind) {
+			if attached || follows {
+				out[i] = name
+			}
+		}
+	}
+	return out
 }
 
 // check validates all values. It runs after every source has been read.

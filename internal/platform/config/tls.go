@@ -41,7 +41,34 @@ func (c Certificates) firstMissingSetting(section string, withCA bool) string {
 	return ""
 }
 
-// fixUsePEMFiles explains how to convert a Java keystore to the PEM files that the API listener requires.
+// fixUsePEMFiles explains how to convert a Java keystore to PEM files.
 const fixUsePEMFiles = "specify the paths of PEM files; convert a Java keystore with 'keytool -importkeystore " +
 	"-deststoretype " +
 	"pkcs12' and 'openssl pkcs12'"
+
+// VerifiesClients reports whether HTTPS is served with a CA or a truststore for client certificates.
+func (c *Controller) VerifiesClients() bool {
+	return c.HTTPS.Enabled && c.HTTPSPEM.CA+c.HTTPSKeystores.Truststore != ""
+}
+
+// resolveHTTPS selects the certificates for HTTPS. In LINSTOR, the keystore turns HTTPS on: https.enabled need not
+// be set with it, and may be set without it.
+func (c *Controller) resolveHTTPS() {
+	k, enabled := &c.HTTPSKeystores, c.find("https.enabled")
+	hasPEM := c.HTTPSPEM != Certificates{}
+	allowed := c.HTTPS.Enabled || !c.isSet(enabled.key)
+	if k.Keystore != "" && !hasPEM && allowed {
+		c.HTTPS.Enabled = true
+		k.Keystore, k.Truststore = c.ResolvePath(k.Keystore), c.ResolvePath(k.Truststore)
+		return
+	}
+	if unconfigured := !hasPEM && k.Truststore == ""; unconfigured && c.HTTPS.Enabled && c.HTTP.Enabled {
+		c.httpsWarnings = []Warning{{Source: enabled.source, Key: enabled.key,
+			Reason: "has no effect without https.certificate or https.keystore; the default applies"}}
+		c.HTTPS.Enabled, enabled.source = false, sourceDefault
+	}
+	*k = Keystores{}
+	for _, key := range []string{"keystore", "keystore_password", "truststore", "truststore_password"} {
+		c.find("https." + key).ignoreReason = "HTTPS is off, uses PEM files, or has no keystore"
+	}
+}
