@@ -164,6 +164,9 @@ func (c *Call) tlsConfig() (*tls.Config, error) {
 // token returns the API token from the file named in the environment or, by default, from this host's token
 // file. Only some users can read the host's token file, so a permission error on it is ignored.
 func (c *Call) token() (string, error) {
+	if c.Globals.AuthToken != "" {
+		return c.Globals.AuthToken, nil
+	}
 	if name := c.Env.Getenv(client.TokenFileEnv); name != "" {
 		text, err := os.ReadFile(name)
 		if os.IsNotExist(err) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -51,10 +52,10 @@ func (a *App) readConfig() (config, error) {
 }
 
 // parseINI parses sections of "key=value" or "key: value" lines. Lines that start with # or ; are comments,
-// and an indented line continues the previous value.
+// and a line that is indented further than the previous key continues its value.
 func parseINI(text string) (config, error) {
 	c := config{}
-	section, lastKey := "", ""
+	section, lastKey, keyIndent := "", "", 0
 	for n, line := range strings.Split(text, "\n") {
 		trimmed := strings.TrimSpace(line)
 		if trimmed == "" || strings.HasPrefix(trimmed, "#") || strings.HasPrefix(trimmed, ";") {
@@ -72,7 +73,8 @@ func parseINI(text string) (config, error) {
 		if section == "" {
 			return nil, fmt.Errorf("line %d: key before the first [section]", n+1)
 		}
-		if lastKey != "" && (line[0] == ' ' || line[0] == '\t') {
+		indent := strings.Index(line, trimmed)
+		if lastKey != "" && indent > keyIndent {
 			c[section][lastKey] += "\n" + trimmed
 			continue
 		}
@@ -80,10 +82,40 @@ func parseINI(text string) (config, error) {
 		if i < 0 {
 			i = len(trimmed)
 		}
-		lastKey = strings.ToLower(strings.TrimSpace(trimmed[:i]))
-		c[section][lastKey] = strings.TrimSpace(strings.TrimLeft(strings.TrimSpace(trimmed[i:]), "=:"))
+		lastKey, keyIndent = strings.ToLower(strings.TrimSpace(trimmed[:i])), indent
+		c[section][lastKey] = strings.TrimSpace(trimmed[min(i+1, len(trimmed)):])
 	}
+	c.expand()
 	return c, nil
+}
+
+var iniReference = regexp.MustCompile(`%%|%\([^)]+\)s`)
+
+// expand applies the [DEFAULT] section and replaces %% and %(key)s, as the Python clients that share the file do.
+func (c config) expand() {
+	defaults := c["DEFAULT"]
+	delete(c, "DEFAULT")
+	for _, section := range c {
+		raw := map[string]string{}
+		maps.Copy(raw, defaults)
+		maps.Copy(raw, section)
+		for key, value := range raw {
+			section[key] = interpolate(value, raw, 10)
+		}
+	}
+}
+
+// interpolate follows references up to the given depth, which ends cycles.
+func interpolate(text string, values map[string]string, depth int) string {
+	return iniReference.ReplaceAllStringFunc(text, func(ref string) string {
+		if ref == "%%" {
+			return "%"
+		}
+		if value, ok := values[strings.ToLower(ref[2:len(ref)-2])]; ok && depth > 0 {
+			return interpolate(value, values, depth-1)
+		}
+		return ref
+	})
 }
 
 // globalWords returns the options of the [global] section as command-line words.
@@ -117,7 +149,7 @@ func envWords(environ []string) []string {
 }
 
 // commandDefaults returns the option defaults from a command's section, such as [node.list]. Each value is a
-// JSON string, list of strings or boolean.
+// JSON string, number, list of strings or boolean.
 func (c config) commandDefaults(command string) (map[string][]string, error) {
 	out := map[string][]string{}
 	for key, raw := range c[command] {
@@ -134,6 +166,8 @@ func (c config) commandDefaults(command string) (map[string][]string, error) {
 			if flag {
 				out[key] = []string{}
 			}
+		case json.Unmarshal([]byte(raw), new(float64)) == nil:
+			out[key] = []string{raw}
 		default:
 			return nil, fmt.Errorf("configuration [%s]: %s=%s is not valid JSON", command, key, raw)
 		}

@@ -64,6 +64,9 @@ func (t *curlTransport) credentials() string {
 	if token, err := t.call.token(); err != nil || token == "" || t.call.Globals.User != "" {
 		return ""
 	}
+	if t.call.Globals.AuthToken != "" {
+		return ` -H "Authorization: Bearer $LS_CLIENT_AUTH_TOKEN"`
+	}
 	file := cmp.Or(t.call.Env.Getenv(client.TokenFileEnv), t.call.hostTokenFile())
 	return ` -H "Authorization: Bearer $(sed 's/.*"token": *"\([^"]*\)".*/\1/' ` + shellQuote(file) + `)"`
 }

@@ -26,6 +26,8 @@ type Globals struct {
 	CAFile          string
 	// AllowInsecureAuth allows a password over plain HTTP.
 	AllowInsecureAuth bool
+	// AuthToken takes precedence over the token files.
+	AuthToken string
 }
 
 const defaultTimeoutSeconds = 300
@@ -47,6 +49,7 @@ func globalSpec(prog string, stopAtCommand bool) *args.Spec {
 	s.Flag("--disable-config", "do not read configuration files")
 	s.Opt("--user,-u", "user name")
 	s.Opt("--password,-P", "password; prompted for if omitted").Secret()
+	s.Opt("--auth-token", "API token; set it in the configuration file, where other users cannot see it").Secret()
 	s.Opt("--certfile", "client certificate")
 	s.Opt("--keyfile", "key of the client certificate")
 	s.Opt("--cafile", "CA that must have signed the controller's certificate")
@@ -70,6 +73,7 @@ func (a *App) globals(v *args.Values) Globals {
 		Timeout:           defaultTimeoutSeconds * time.Second,
 		User:              v.Str("user"),
 		Password:          v.Str("password"),
+		AuthToken:         v.Str("auth-token"),
 		CertFile:          v.Str("certfile"),
 		KeyFile:           v.Str("keyfile"),
 		CAFile:            v.Str("cafile"),
