@@ -29,7 +29,7 @@ type File struct {
 	OtherPlugins []string
 	// Dir is the snippet directory that the main file specifies; empty for the default.
 	Dir string
-	// Warnings reports unknown keys.
+	// Warnings reports the keys that are unknown or have no effect.
 	Warnings []string
 }
 
@@ -46,7 +46,7 @@ type Exporter struct {
 type document struct {
 	Promoter []struct {
 		ID        string              `toml:"id"`
-		Metadata  map[string]any      `toml:"metadata"`
+		Metadata  any                 `toml:"metadata"`
 		Resources map[string]resource `toml:"resources"`
 	} `toml:"promoter"`
 
@@ -108,13 +108,21 @@ func Parse(path string, data []byte) (File, error) {
 		return out, fmt.Errorf("%s: %w", path, err)
 	}
 	out.OtherPlugins, out.Dir, out.Exporters = doc.otherPlugins(), doc.Snippets, doc.Prometheus
+	for _, key := range doc.unusedKeys() {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%s: %s has no effect in Holdfast", path, key))
+	}
 	for _, p := range doc.Promoter {
+		metadata, _ := p.Metadata.(map[string]any)
 		for _, name := range slices.Sorted(maps.Keys(p.Resources)) {
-			s, err := parseService(path, name, p.Resources[name])
+			r := p.Resources[name]
+			for _, w := range r.normalize() {
+				out.Warnings = append(out.Warnings, fmt.Sprintf("%s: resource %s: %s", path, name, w))
+			}
+			s, err := parseService(path, name, r)
 			if err != nil {
 				return File{Warnings: out.Warnings}, fmt.Errorf("%s: resource %s: %w", path, name, err)
 			}
-			if _, target := p.Metadata[GatewayKey]; target {
+			if _, target := metadata[GatewayKey]; target {
 				// A target keeps serving its clients while the satellite restarts.
 				s.StopOnExit, s.IsGatewayTarget = false, true
 			}
@@ -132,6 +140,44 @@ func (d *document) otherPlugins() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// unusedKeys returns the top-level keys that only drbd-reactor acts on.
+func (d *document) unusedKeys() []string {
+	keys := d.otherPlugins()
+	for key, isSet := range map[string]bool{
+		"log":                          len(d.Log) > 0,
+		"statistics-poll-interval":     d.Poll != nil,
+		"snippets-monitoring-interval": d.Monitor != nil,
+		"a relative path in snippets":  d.Snippets != "" && d.Snippets[0] != '/',
+	} {
+		if isSet {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// normalize replaces the values that work with drbd-reactor but that parseService would reject.
+func (r *resource) normalize() (warnings []string) {
+	if r.OnStopFailure != "" {
+		warnings = append(warnings, "on-stop-failure has no effect; use on-drbd-demote-failure")
+	}
+	limit := func(key string, value *int) {
+		if valueOr(value, 0) > maxSeconds {
+			*value = maxSeconds
+			warnings = append(warnings, fmt.Sprintf("%s is reduced to %d", key, maxSeconds))
+		}
+	}
+	limit("sleep-before-promote-factor", r.SleepFactor)
+	limit("fencing-promote-delay", r.FencingDelay)
+	if _, err := parseEntries("stop", r.Stop, strings.EqualFold(r.Runner, "shell")); err != nil {
+		// With the systemd runner, drbd-reactor never reads this list.
+		r.Stop = nil
+		warnings = append(warnings, fmt.Sprintf("stop has no effect: %v", err))
+	}
+	return warnings
 }
 
 // Defaults and limits of the settings.
@@ -223,8 +269,9 @@ var (
 	unitName     = regexp.MustCompile(
 		`^[A-Za-z0-9:_.\\@][A-Za-z0-9:_.\\@-]*\.(service|mount|target|socket|timer|path|swap|automount|scope|` +
 			`slice|device)$`)
-	agentName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
-	paramName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	agentName    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	instanceName = regexp.MustCompile(`^[\pL0-9_][\pL0-9_.:@+-]*$`)
+	paramName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
 func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, err error) {
@@ -234,7 +281,7 @@ func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, 
 			e, err = ParseEntry(line)
 		}
 		if err == nil && strings.TrimSpace(line) == "" {
-			err = errors.New("it is empty; remove it")
+			e.Script = ":" // an empty shell command succeeds
 		}
 		if err != nil {
 			return nil, fmt.Errorf("entry %d of %s: %w", i+1, key, err)
@@ -247,6 +294,10 @@ func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, 
 // ParseEntry parses a unit name or "ocf:VENDOR:AGENT INSTANCE key=value ...". Errors never include values, which
 // may be secrets.
 func ParseEntry(line string) (reactor.Entry, error) {
+	// Backslashes in a unit name are systemd's escapes, as in mnt-my\x2ddata.mount, and must be preserved.
+	if unit := strings.TrimSpace(line); unitName.MatchString(unit) && !strings.HasPrefix(unit, "ocf:") {
+		return reactor.Entry{Unit: unit}, nil
+	}
 	words, err := Split(line)
 	if err != nil {
 		return reactor.Entry{}, err
@@ -267,14 +318,14 @@ func ParseEntry(line string) (reactor.Entry, error) {
 		return reactor.Entry{}, fmt.Errorf("%q is not a valid agent; use ocf:VENDOR:AGENT, "+
 			"such as ocf:heartbeat:IPaddr2", words[0])
 	}
-	if len(words) < 2 || !agentName.MatchString(words[1]) {
+	if len(words) < 2 || !instanceName.MatchString(words[1]) {
 		return reactor.Entry{}, fmt.Errorf("%s has no valid instance name; add a name that consists of letters, "+
 			"digits, dots, underscores and dashes", words[0])
 	}
 	a := &reactor.Agent{Vendor: vendor, Type: kind, Instance: words[1]}
 	for _, w := range words[2:] {
-		name, value, ok := strings.Cut(w, "=")
-		if !ok || !paramName.MatchString(name) || strings.ContainsRune(value, 0) {
+		name, value, _ := strings.Cut(w, "=") // a name alone has an empty value
+		if !paramName.MatchString(name) || strings.ContainsRune(value, 0) {
 			return reactor.Entry{}, fmt.Errorf("parameter %d of %s is not of the form key=value",
 				len(a.Params)+1, words[1])
 		}

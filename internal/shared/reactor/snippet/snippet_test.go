@@ -104,3 +104,70 @@ func TestJoinSplitRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+// TestReactorKeys covers every plugin, key and enum value of drbd-reactor 1.11.
+func TestReactorKeys(t *testing.T) {
+	const head = "[[promoter]]\nid = 'x'\nmetadata = 1\n[promoter.resources.r]\n"
+	warnings := map[string]string{
+		"snippets = '/x'":                     "",
+		"snippets = 'x'":                      "relative",
+		"statistics-poll-interval = 1":        "statistics-poll-interval",
+		"snippets-monitoring-interval = 1":    "snippets-monitoring-interval",
+		"[[log]]\nlevel = 'off'\nfile = '/x'": "log",
+		"[[debugger]]\nid = 'x'":              "debugger",
+		"[[future]]\n[[future.x]]\ny = 1":     "unknown key",
+		head + "on-stop-failure = 'x'":        "on-stop-failure",
+		head + "stop = ['umount /x']":         "stop has no effect",
+		head + "fencing-promote-delay = 9999": "reduced",
+
+		head + "runner = 'shell'\nstart = ['']": "",
+		"promoter = [{resources = {r = {}}}]":   "",
+		"[promoter.resources.r]\nstart = []":    "",
+
+		"[[prometheus]]\naddress = '[::]:1'\nenums = true\nid = 'x'":                        "",
+		"[[agentx]]\naddress = 'a:1'\ncache-max = 1\nagent-timeout = 1\npeer-states = true": "agentx",
+	}
+	for _, kind := range []string{"resource", "device", "peerdevice", "connection"} {
+		rule := "[[umh." + kind + "]]\nname = 'n'\ncommand = 'c'\nevent-type = 'Change'\nresource-name = 'r'\n" +
+			"volume = 0\npeer-node-id = 1\nold.role = {operator = 'NotEquals', value = 'Primary'}\n" +
+			"new.role = 'Primary'\n[umh." + kind + ".env]\nA = 'b'\n"
+		warnings["[[umh]]\nid = 'x'\n"+rule+rule] = "umh"
+	}
+	for keys, values := range map[string]string{
+		"start stop preferred-nodes": "[] ['a.service']",
+		"runner":                     "'systemd' 'shell'",
+		"dependencies-as target-as":  "'Wants' 'Requires' 'Requisite' 'BindsTo'",
+		"preferred-nodes-policy":     "'always' 'start-only'",
+		"on-quorum-loss":             "'shutdown' 'freeze'",
+		"on-disk-detach":             "'ignore' 'fail-over'",
+		"on-drbd-demote-failure": "'none' 'reboot' 'reboot-force' 'reboot-immediate' 'poweroff' 'poweroff-force' " +
+			"'poweroff-immediate' 'exit' 'exit-force'",
+		"sleep-before-promote-factor fencing-promote-delay":              "0 60",
+		"stop-services-on-exit secondary-force adjust-resource-on-start": "true false",
+	} {
+		for key := range strings.FieldsSeq(keys) {
+			for value := range strings.FieldsSeq(values) {
+				warnings[head+key+" = "+value] = ""
+			}
+		}
+	}
+	for text, want := range warnings {
+		f, err := snippet.Parse("f.toml", []byte(text))
+		got := strings.Join(f.Warnings, "\n")
+		if err != nil || !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("Parse(%q): error %v, warnings %q, want %q", text, err, got, want)
+		}
+	}
+}
+
+func TestReactorEntries(t *testing.T) {
+	for line, want := range map[string]reactor.Entry{
+		` mnt-my\x2ddata.mount `: {Unit: `mnt-my\x2ddata.mount`},
+		"ocf:v:T ip:1 \\\n a=b#c # it's a comment\n flag\r\n": {Agent: &reactor.Agent{Vendor: "v", Type: "T",
+			Instance: "ip:1", Params: []reactor.Param{{Name: "a", Value: "b#c"}, {Name: "flag"}}}},
+	} {
+		if got, err := snippet.ParseEntry(line); err != nil || !cmp.Equal(want, got) {
+			t.Errorf("ParseEntry(%q): %v\n%s", line, err, cmp.Diff(want, got))
+		}
+	}
+}

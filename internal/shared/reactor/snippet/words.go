@@ -10,7 +10,7 @@ var (
 	errBackslash = errors.New("the line ends with a backslash")
 )
 
-// Split splits a line into words as a shell would, honoring quotes and backslashes. Nothing is expanded.
+// Split splits a line into words as a shell would, honoring quotes, backslashes and comments. Nothing is expanded.
 func Split(line string) (words []string, err error) {
 	var w strings.Builder
 	inWord, quote := false, byte(0)
@@ -21,6 +21,11 @@ func Split(line string) (words []string, err error) {
 			w.WriteByte(c)
 		case quote != 0 && c == quote:
 			quote = 0
+		case strings.HasPrefix(line[i:], "\\\n"):
+			i++
+		case c == '#' && !inWord:
+			comment, _, _ := strings.Cut(line[i:], "\n")
+			i += len(comment)
 		case c == '\\':
 			if i++; i == len(line) {
 				return nil, errBackslash
@@ -33,7 +38,7 @@ func Split(line string) (words []string, err error) {
 			inWord = true
 		case c == '\'' || c == '"':
 			quote, inWord = c, true
-		case c == ' ' || c == '\t' || c == '\n':
+		case c == ' ', c == '\t', c == '\n', c == '\r':
 			if inWord {
 				words = append(words, w.String())
 				w.Reset()
@@ -58,7 +63,7 @@ func Join(words ...string) string {
 	out := make([]string, len(words))
 	for i, w := range words {
 		out[i] = w
-		if w == "" || strings.ContainsAny(w, " \t\n'\"\\$`|&;<>()*?[]{}!#~") {
+		if w == "" || strings.ContainsAny(w, " \t\r\n'\"\\$`|&;<>()*?[]{}!#~") {
 			out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 		}
 	}
