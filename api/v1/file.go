@@ -15,5 +15,5 @@ type ExtFileCheckResult struct {
 // ExtFileStatusResult reports whether the file on a node has the desired content.
 type ExtFileStatusResult struct {
 	ActualPath   string `json:"actual_path,omitempty"`
-	ContentMatch bool   `json:"content_match,omitempty"`
+	ContentMatch bool   `json:"content_match"`
 }

@@ -87,16 +87,16 @@ type SatelliteConfig struct {
 	Debug                *ControllerConfigDebug  `json:"debug,omitempty"`
 	Log                  *SatelliteConfigLog     `json:"log,omitempty"`
 	StltOverrideNodeName string                  `json:"stlt_override_node_name,omitempty"`
-	RemoteSpdk           bool                    `json:"remote_spdk,omitempty"`
-	Ebs                  bool                    `json:"ebs,omitempty"`
-	SpecialSatellite     bool                    `json:"special_satellite,omitempty"`
+	RemoteSpdk           *bool                   `json:"remote_spdk,omitempty"`
+	Ebs                  *bool                   `json:"ebs,omitempty"`
+	SpecialSatellite     *bool                   `json:"special_satellite,omitempty"`
 	DRBDKeepResPattern   string                  `json:"drbd_keep_res_pattern,omitempty"`
 	Net                  *SatelliteConfigNet     `json:"net,omitempty"`
 }
 
 // SatelliteConfigLog holds a satellite's logging settings.
 type SatelliteConfigLog struct {
-	PrintStackTrace bool     `json:"print_stack_trace,omitempty"`
+	PrintStackTrace *bool    `json:"print_stack_trace,omitempty"`
 	Directory       string   `json:"directory,omitempty"`
 	Level           LogLevel `json:"level,omitempty"`
 	LevelLinstor    LogLevel `json:"level_linstor,omitempty"`

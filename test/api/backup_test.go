@@ -27,7 +27,8 @@ func TestRemotes(t *testing.T) {
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
 		e.mustSend("POST", "/v1/remotes/s3", s3RemoteBody)
 		e.mustSend("POST", "/v1/remotes/linstor",
-			`{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
+			`{"remote_name":"other","url":"far.example.com","passphrase":"hushhush",`+
+				`"cluster_id":"11111111-2222-4333-8444-555555555555"}`)
 		e.mustSend("POST", "/v1/remotes/ebs",
 			`{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"AKIAHUSH",`+
 				`"secret_key":"hushhush"}`)
@@ -49,7 +50,7 @@ func TestRemotes(t *testing.T) {
 			`POST /v1/remotes/s3 {"remote_name":"xx","endpoint":"h"}`:            v1.FailInvalidBackupConfig,
 			`POST /v1/remotes/linstor {"remote_name":"xx","url":"a/b"}`:          v1.FailInvalidBackupConfig,
 			`POST /v1/remotes/linstor {"remote_name":".","url":"a"}`:             v1.FailInvalidRemoteName,
-			`PUT /v1/remotes/s3/nope {"bucket":"c"}`:                             v1.FailInvalidRemoteName,
+			`PUT /v1/remotes/s3/nope {"bucket":"c"}`:                             v1.FailNotFoundRemote,
 			`POST /v1/remotes/other/backups {"rsc_name":"x"}`:                    v1.FailInvalidRemoteName,
 			`POST /v1/remotes/s3r/backups {"rsc_name":"x"}`:                      v1.FailNotFoundResourceDefinition,
 			`POST /v1/remotes/s3r/backups/info {"src_rsc_name":"x"}`:             v1.FailNotFoundBackup,
@@ -98,7 +99,7 @@ func TestDryRunOfBackups(t *testing.T) {
 POST /v1/remotes/s3 {"remote_name":"s3b","endpoint":"http://s3","bucket":"b","region":"r","access_key":"a","secret_key":"s"}
 PUT /v1/remotes/s3/s3r {"bucket":"c"}
 POST /v1/remotes/linstor {"remote_name":"other2","url":"far.example.com"}
-PUT /v1/remotes/linstor/other {"cluster_id":"x"}
+PUT /v1/remotes/linstor/other {"cluster_id":"11111111-2222-4333-8444-555555555556"}
 POST /v1/remotes/ebs {"remote_name":"cloud2","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}
 PUT /v1/remotes/ebs/cloud {"region":"x"}
 DELETE /v1/remotes?remote_name=other

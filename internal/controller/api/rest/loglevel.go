@@ -11,6 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // logLevelTimeout limits how long a satellite may take to change its log level.
@@ -142,6 +143,10 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 	}
 	out := v1.SatelliteConfig{
 		StltOverrideNodeName: n.Name,
+		Debug:                &v1.ControllerConfigDebug{},
+		RemoteSpdk:           new(n.Type == model.NodeRemoteSPDK),
+		Ebs:                  new(n.Type == model.NodeEBSTarget),
+		SpecialSatellite:     new(n.Type.IsSpecial()),
 		Net: &v1.SatelliteConfigNet{
 			BindAddress: i.Address,
 			Port:        int32(i.Port),
@@ -150,7 +155,7 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 	}
 	// A satellite of the previous version does not report its level; return the other settings anyway.
 	if level, err := s.setSatelliteLevel(r.Context(), n.Name, ""); err == nil {
-		out.Log = &v1.SatelliteConfigLog{Level: level, LevelLinstor: level}
+		out.Log = &v1.SatelliteConfigLog{Level: level, LevelLinstor: level, PrintStackTrace: new(false)}
 	}
 	return out, nil
 }

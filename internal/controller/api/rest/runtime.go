@@ -195,7 +195,7 @@ func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	n := s.deleteMatchingReports(r, func(e v1.ErrorReport) bool { return reportHasID(e, id) })
 	rc := apicall.Info(v1.Deleted, "Error report deleted.")
 	if n == 0 {
-		rc = apicall.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
+		rc = apicall.Info(v1.InfoNoop, "Error report '"+id+"' does not exist.")
 	}
 	s.respondOrPlan(w, r, v1.MaskDelete, rc)
 }

@@ -50,8 +50,9 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 	}
 	for _, v := range s.Volumes {
 		out.VolumeDefinitions = append(out.VolumeDefinitions, v1.SnapshotVolumeDefinition{
-			VolumeNumber: int32(v.Number),
-			SizeKiB:      v.SizeKiB,
+			VolumeNumber:          int32(v.Number),
+			SizeKiB:               v.SizeKiB,
+			VolumeDefinitionProps: Props(v.Props),
 		})
 	}
 	return out
@@ -69,6 +70,9 @@ func snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode) v1.Snapshot
 	}
 	if n.Deleting != nil {
 		out.Flags = []string{"DELETE"}
+	}
+	if len(n.Devices) > 0 {
+		out.ResourceProps = map[string]string{model.KeyPool: n.Devices[0].Pool}
 	}
 	for _, d := range n.Devices {
 		out.SnapshotVolumes = append(out.SnapshotVolumes, v1.SnapshotVolumeNode{UUID: d.UUID, VlmNr: int32(d.Number),

@@ -153,7 +153,7 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if len(out) == 0 {
 		return []v1.ApiCallRc{{
-			RetCode: v1.WarnNotFound,
+			RetCode: v1.InfoNoop,
 			Message: "No backup or restore of resource '" + in.RscName + "' is in progress on remote '" +
 				rem.Name + "'.",
 		}}, nil

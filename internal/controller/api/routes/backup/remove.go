@@ -41,8 +41,12 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	if len(picked)+len(others) == 0 {
+		code := v1.InfoNoop
+		if r.Query.Get("id")+r.Query.Get("id_prefix")+r.Query.Get("s3key") != "" {
+			code = v1.WarnNotFound
+		}
 		return append(out, v1.ApiCallRc{
-			RetCode: v1.WarnNotFound,
+			RetCode: code,
 			Message: "Remote '" + rem.Name + "' has no such backup; nothing was deleted.",
 			ObjRefs: map[string]string{"Remote": rem.Name},
 		}), nil

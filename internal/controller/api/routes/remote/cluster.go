@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -73,8 +74,14 @@ func isFirstToken(existing *model.Remote, in *v1.LinstorRemote) bool {
 	return in.Token != "" && existing.Token == ""
 }
 
+var clusterID = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+
 // applyProbeResult stores the identity that the other cluster reported.
 func applyProbeResult(next *model.Remote, in *v1.LinstorRemote, other *routes.OtherCluster) ([]v1.ApiCallRc, error) {
+	if in.ClusterID != "" && !clusterID.MatchString(in.ClusterID) {
+		return nil, apierror.New(v1.FailInvalidConfig, "'%s' is not a cluster ID.", in.ClusterID).
+			Because("field 'cluster_id' must be a UUID").Fix("Use the other controller's property Cluster/LocalID.")
+	}
 	next.Cluster = cmp.Or(in.ClusterID, next.Cluster)
 	if other == nil {
 		return nil, nil
@@ -119,7 +126,7 @@ func clusterToProbe(w *model.World, r *routes.Request) (*routes.OtherCluster, er
 	}
 	out, resetFingerprint := &routes.OtherCluster{}, in.Fingerprint != "" || in.URL != ""
 	if n := r.Param("remote"); n != "" {
-		existing, err := Find(w, n, model.RemoteLinstor)
+		existing, err := findToModify(w, n, model.RemoteLinstor)
 		if err != nil {
 			return nil, err
 		}

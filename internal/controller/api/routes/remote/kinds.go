@@ -94,7 +94,7 @@ func bucketToProbe(w *model.World, r *routes.Request) (*link.Remote, error) {
 	in := r.Body.(*v1.S3Remote)
 	out := link.Remote{}
 	if n := r.Param("remote"); n != "" {
-		existing, err := Find(w, n, model.RemoteS3)
+		existing, err := findToModify(w, n, model.RemoteS3)
 		if err != nil {
 			return nil, err
 		}

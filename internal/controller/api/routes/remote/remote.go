@@ -157,13 +157,21 @@ func Find(w *model.World, n string, kind model.RemoteKind) (*model.Remote, error
 	return r, nil
 }
 
+// findToModify is like Find, but reports an unknown remote with status 404.
+func findToModify(w *model.World, n string, kind model.RemoteKind) (*model.Remote, error) {
+	if _, ok := w.Remotes.Get(n); !ok && n != model.LocalRemote {
+		return nil, apicall.NotFound(v1.FailNotFoundRemote, DisplayName(n), "Remote", n).Fix("See 'remote list'.")
+	}
+	return Find(w, n, kind)
+}
+
 // prepareRemote returns a modifiable copy of the remote that a request changes, or a new remote, and reports
 // whether it is new.
 func prepareRemote(
 	tx *model.Tx, r *routes.Request, newName string, kind model.RemoteKind,
 ) (*model.Remote, bool, error) {
 	if old := r.Param("remote"); old != "" {
-		existing, err := Find(tx.World, old, kind)
+		existing, err := findToModify(tx.World, old, kind)
 		if err != nil {
 			return nil, false, err
 		}

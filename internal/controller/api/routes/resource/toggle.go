@@ -48,19 +48,19 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			By:          replica.ByUser,
 		}, in.LayerList)
 	}
-	d, res, err := findToggleable(tx.World, r)
-	if err != nil {
-		return nil, err
-	}
 	switch op {
 	case "INTO_DRBD_DISKLESS", "INTO_DRBD_CLIENT":
+		d, res, err := findToggleable(tx.World, r)
+		if err != nil {
+			return nil, err
+		}
 		if in.MigrateFrom != "" {
 			return nil, apierror.New(v1.FailInvalidRequest, "A disk cannot be migrated to a diskless resource.").
 				Because("field 'migrate_from' is valid only with operation INTO_DRBD_DISKFUL").Fix("Omit the field.")
 		}
 		return removeDisk(tx, d, res, in.StoragePool, op == "INTO_DRBD_CLIENT")
 	default:
-		return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid toggle-disk operation.", in.Operation).
+		return nil, apierror.New(v1.APICallParseError, "'%s' is not a valid toggle-disk operation.", in.Operation).
 			Because("field 'operation' is missing or has an unknown value").
 			Fix("Use INTO_DRBD_DISKFUL, INTO_DRBD_DISKLESS or INTO_DRBD_CLIENT.")
 	}

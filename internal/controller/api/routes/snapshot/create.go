@@ -107,6 +107,9 @@ func sourceReplicas(
 			if slices.ContainsFunc(nodes[:i], func(o string) bool { return model.Key(o) == model.Key(n) }) {
 				continue // duplicate node name
 			}
+			if _, ok := w.Nodes.Get(n); !ok {
+				return nil, nil, apicall.NotFound(v1.FailNotFoundNode, "node '"+n+"'", "Node", n)
+			}
 			r, ok := w.Resources.Get(d.Name, n)
 			if !ok {
 				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",

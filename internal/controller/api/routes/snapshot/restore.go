@@ -42,7 +42,7 @@ func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // findSourceAndTarget returns the snapshot in a request and the resource definition to restore it into.
 func findSourceAndTarget(tx *model.Tx, r *routes.Request) (*model.SnapshotDefinition, *model.Definition, error) {
-	s, err := find(tx.World, r)
+	s, err := find(tx.World, r, v1.FailNotFoundSnapshotDefinition)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,7 +56,8 @@ func findSourceAndTarget(tx *model.Tx, r *routes.Request) (*model.SnapshotDefini
 	return s, to, err
 }
 
-func find(w *model.World, r *routes.Request) (*model.SnapshotDefinition, error) {
+// find returns the snapshot in a request. LINSTOR's code for a missing snapshot depends on the endpoint.
+func find(w *model.World, r *routes.Request, notFound v1.Code) (*model.SnapshotDefinition, error) {
 	d, err := resourcedefinition.Find(w, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -65,6 +66,5 @@ func find(w *model.World, r *routes.Request) (*model.SnapshotDefinition, error) 
 	if s, ok := w.Snapshots.Get(d.Name, name); ok {
 		return s, nil
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, name), "RscDfn", d.Name,
-		"Snapshot", name)
+	return nil, apicall.NotFound(notFound, describe.SnapshotName(d.Name, name), "RscDfn", d.Name, "Snapshot", name)
 }

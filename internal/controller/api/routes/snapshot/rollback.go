@@ -17,7 +17,7 @@ import (
 const safetyPrefix = "safety-snap-"
 
 func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	s, err := find(tx.World, r)
+	s, err := find(tx.World, r, v1.FailNotFoundSnapshotDefinition)
 	if err != nil {
 		return nil, err
 	}

@@ -106,7 +106,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
-	s, err := find(w, r)
+	s, err := find(w, r, v1.FailNotFoundSnapshot)
 	if err != nil {
 		return nil, err
 	}

@@ -183,7 +183,7 @@ func checkAddress(text string) error {
 }
 
 func invalidFieldError(field string, cause error, fix string) error {
-	return apierror.New(v1.FailInvalidRequest, "The token settings are not valid.").
+	return apierror.New(v1.FailInvalidConfig, "The token settings are not valid.").
 		Because("field '%s': %v", field, cause).Fix("%s", fix)
 }
 
@@ -196,7 +196,8 @@ func find(tx *model.Tx, r *routes.Request) (*model.Token, error) {
 			return &next, nil
 		}
 	}
-	return nil, apierror.New(v1.FailNotFoundCryptKey, "Token %s does not exist.", r.Param("token")).
+	// LINSTOR has no code for tokens, and uses the code for nodes.
+	return nil, apierror.New(v1.FailNotFoundNode, "Token %s does not exist.", r.Param("token")).
 		Because("no token has this ID, or it was revoked").Fix("See 'token list' for the IDs.")
 }
 
@@ -225,7 +226,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	t, err := find(tx, r)
 	if err != nil {
-		return nil, err
+		message := "Token " + r.Param("token") + " does not exist or is already revoked."
+		return []v1.ApiCallRc{apicall.Info(v1.WarnNotFound, message)}, nil //nolint:nilerr // Deletion is idempotent.
 	}
 	now := tx.Now
 	t.Revoked = &now
