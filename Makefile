@@ -21,6 +21,7 @@ ARCH     ?= $(shell $(GO) env GOARCH)
 ARCHES   ?= $(ARCH)
 BINDIR   := bin
 OUT      := dist
+FORMATS  := deb rpm
 COMMA    := ,
 IMAGE    := cd k8s/image && GOWORK=off $(GO) run .
 LDFLAGS  := -s -w -X main.version=$(VERSION) \
@@ -42,7 +43,7 @@ STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help unit coverage upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
+.PHONY: help unit coverage system-test upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -125,6 +126,12 @@ docs-test: demo-binaries ## run the commands of the documentation on demo cluste
 upgrade-test: ## test compatibility with an older version (FROM=revision; default: the last tag)
 	GO='$(GO)' test/upgrade/run.sh $(FROM)
 
+system-test: ## test the packages in containers with systemd and sshd (root)
+	rm -rf .cache/system
+	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/old VERSION=0.0.1
+	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/new
+	test/system/run.sh .cache/system/old .cache/system/new
+
 images: ## build container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG)
 	@for a in $(subst $(COMMA), ,$(ARCHES)); do $(MAKE) --no-print-directory build kubernetes ARCH=$$a BINDIR=.cache/bin/$$a || exit 1; done
 	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out $(abspath $(OUT))/images -arch $(ARCHES) -tag $(or $(TAG),dev)
@@ -145,9 +152,9 @@ k8s-lab: images ## test the images on Kubernetes with real DRBD and LVM, in virt
 	GO='$(GO)' k8s/testbed/test.sh $(or $(RUN),tutorials-kubernetes lab)
 
 packages: build ## build deb and rpm packages into dist/
-	@mkdir -p dist
-	@for p in controller satellite client; do for f in deb rpm; do \
-	  VERSION=$(VERSION) ARCH=$(ARCH) $(GO) run $(NFPM) package -f packaging/nfpm/$$p.yaml -p $$f -t dist/ || exit 1; done; done
+	@mkdir -p $(OUT)
+	@for p in controller satellite client; do for f in $(FORMATS); do \
+	  VERSION=$(VERSION) ARCH=$(ARCH) $(GO) run $(NFPM) package -f packaging/nfpm/$$p.yaml -p $$f -t $(OUT)/ || exit 1; done; done
 
 dist: build ## build an archive of the binaries, units and examples into dist/
 	@mkdir -p dist

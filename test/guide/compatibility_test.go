@@ -48,6 +48,7 @@ func checkCompatibilityPage(t *testing.T, requests map[string]bool) {
 			fmt.Fprintf(&b, "| %s |\n", strings.TrimSpace(line))
 		}
 	}
+	b.WriteString(driverDependencies(t))
 	b.WriteString("\n## Commands from the guide that do not work\n\n| command | reason |\n|-|-|\n")
 	reason := ""
 	for line := range strings.Lines(read(t, "testdata/guide.txt")) {
@@ -186,4 +187,17 @@ func servedCalls(t *testing.T, requests map[string]bool) (out []string) {
 		}
 	})
 	return out
+}
+
+// driverDependencies renders the table that TestDriverDependencies in test/api runs.
+func driverDependencies(t *testing.T) string {
+	var b strings.Builder
+	b.WriteString("\n## What drivers depend on\n\n`test/api` and `test/system` check these details, which are not in " +
+		"LINSTOR's API specification.\n\n| driver | dependency |\n|-|-|\n")
+	for line := range strings.Lines(read(t, "../api/testdata/drivers.txt")) {
+		if row := strings.Split(strings.TrimSpace(line), " | "); len(row) > 1 {
+			fmt.Fprintf(&b, "| %s | %s |\n", row[0], row[1])
+		}
+	}
+	return b.String()
 }

@@ -68,18 +68,18 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 		in.NodeConnection = prop.Level{Class: prop.NodeConnection, Name: nameA + ", " + nameB, Props: c.Props}
 	}
 	levels := in.ConnectionOptions()
+	if s.allowsMigration(a, b) {
+		levels = append([]prop.Level{{Class: prop.ResourceConnection, Name: "live migration", Props: map[string]string{
+			"DrbdOptions/Net/allow-two-primaries": "yes",
+			// DRBD requires protocol C for two Primaries, and that protocol allows no other congestion policy.
+			"DrbdOptions/Net/protocol": "C", "DrbdOptions/Net/on-congestion": "block",
+		}}}, levels...)
+	}
 	out := link.DRBDConnection{
 		A: nameA, B: nameB, Proxy: proxied,
 		Net:        options("DrbdOptions/Net/", levels, prop.ResourceConnection, prop.NodeConnection),
 		PeerDevice: options("DrbdOptions/PeerDevice/", levels),
 		Volumes:    s.peerVolumes(a, b),
-	}
-	if s.allowsMigration(a, b) {
-		net := map[string]string{}
-		maps.Copy(net, out.Net)
-		// DRBD requires the other two values for two Primaries.
-		net["allow-two-primaries"], net["protocol"], net["on-congestion"] = "yes", "C", "block"
-		out.Net = net
 	}
 	for _, l := range in.PathOptions() {
 		if out.Paths == nil {
