@@ -44,6 +44,9 @@ const (
 // auto-promote, and sizes. It does not cover time, fence handlers, proxies, stacking, protocols other than C,
 // or connection failures between nodes that have different volumes.
 type DRBD struct {
+	// Version93 makes drbdadm report the first versions that support other bitmap block sizes.
+	Version93 bool
+
 	m   *Machine
 	net *Network
 	res map[string]*drbdRes

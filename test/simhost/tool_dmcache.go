@@ -166,7 +166,7 @@ func (c *cacheDevice) writeBack(n int) {
 func (c *Caches) dmsetup(cmd hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(cmd, "target:", "C|columns", "c", "noheadings", "o|options:", "separator:", "f|force",
 		"retry", "showkeys",
-		"u|uuid:", "table:", "noflush")
+		"u|uuid:", "table:", "noflush", "setuuid")
 	if bad != nil {
 		return *bad
 	}
@@ -314,6 +314,14 @@ func (c *Caches) change(cmd hostio.Cmd, o options, d *cacheDevice) hostio.Result
 			return notModeled(cmd, "the table")
 		}
 		d.inactive = &t
+	case "rename":
+		if !o.has("setuuid") || len(o.args) != 3 {
+			return notModeled(cmd, "a new name")
+		}
+		if d.uuid != "" { // the kernel sets a UUID only once
+			return fail(1, "device-mapper: rename ioctl on %s  failed: Invalid argument\nCommand failed.", d.name)
+		}
+		d.uuid = o.args[2]
 	case "resume":
 		if d.inactive != nil {
 			d.table, d.inactive = *d.inactive, nil

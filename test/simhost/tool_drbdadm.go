@@ -95,6 +95,9 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 	switch {
 	case bad != nil:
 		return *bad
+	case o.has("version") && d.Version93:
+		return ok("DRBD_KERNEL_VERSION_CODE=0x090300\nDRBD_KERNEL_VERSION=9.3.0\n" +
+			"DRBDADM_VERSION_CODE=0x092100\nDRBDADM_VERSION=9.33.0\n")
 	case o.has("version"):
 		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=0x090212\n" +
 			"DRBD_KERNEL_VERSION=9.2.18\n" +

@@ -12,7 +12,8 @@ import (
 
 // drbdmeta models the tool that reads and writes metadata on devices.
 func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(c, "force", "node-id:", "al-stripes:", "al-stripe-size-kB:", "peer-max-bio-size:")
+	o, bad := parseArgs(c, "force", "node-id:", "al-stripes:",
+		"bitmap-block-size:", "al-stripe-size-kB:", "peer-max-bio-size:")
 	if bad != nil {
 		bad.ExitCode = 20
 		return *bad
@@ -104,6 +105,9 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 		if v, given := o.values[name]; given {
 			*to, _ = strconv.Atoi(v)
 		}
+	}
+	if v, given := o.values["bitmap-block-size"]; given {
+		md.BlockBytes, _ = strconv.ParseInt(v, 10, 64)
 	}
 	if len(o.args) != 6 {
 		return notModeled(c, "create-md without the number of peers")

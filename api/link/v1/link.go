@@ -155,6 +155,8 @@ type Resource struct {
 	DRBD *DRBD `json:"drbd,omitempty"`
 	// NVMe is set if the stack contains the NVMe layer.
 	NVMe *NVMe `json:"nvme,omitempty"`
+	// LayerIDs holds the identifiers of adopted devices; see VolumeReport.LayerIDs.
+	LayerIDs map[string]string `json:"layer_ids,omitempty"`
 	// Snapshots lists the resource's snapshots that are stored on this node. Only an instruction named by
 	// SnapshotsOf has snapshots, and such an instruction contains nothing else.
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
@@ -176,6 +178,9 @@ type NVMe struct {
 	// Identity is the UUID of the resource definition. The target and its initiators share it, and it
 	// distinguishes the resource from a later resource with the same name.
 	Identity string `json:"identity,omitempty"`
+	// TargetUnidentified is set for an initiator while its target is being taken over from LINSTOR. The UUIDs
+	// of the namespaces are not known until then.
+	TargetUnidentified bool `json:"target_unidentified,omitempty"`
 }
 
 // Volume is a volume of a replica.
@@ -333,6 +338,9 @@ type VolumeReport struct {
 	Layers  []LayerReport `json:"layers,omitempty"`
 	// DRBD is set if the stack contains the DRBD layer.
 	DRBD *DRBDVolumeReport `json:"drbd,omitempty"`
+	// LayerIDs holds random identifiers that LINSTOR's devices carry and that cannot be changed while they are
+	// in use, under keys that the layers choose. The takeover continues once Resource.LayerIDs contains them.
+	LayerIDs map[string]string `json:"layer_ids,omitempty"`
 }
 
 // LayerReport is the observed state of one layer of a volume. Layers are listed top first.

@@ -46,17 +46,6 @@ func CheckBlocking(findings []Finding) error {
 		Because("%s: %s", findings[i].Object, findings[i].Reason).Fix("%s", findings[i].Remedy)
 }
 
-// layerFindings reports layers whose devices cannot be migrated between LINSTOR and Holdfast.
-func layerFindings(object string, stack []v1.LayerType) (out []Finding) {
-	for _, l := range stack {
-		if l != v1.LayerTypeDrbd && l != v1.LayerTypeLuks && l != v1.LayerTypeStorage {
-			out = append(out, Finding{Object: object, Reason: "its layer " + string(l) + " cannot be migrated",
-				Remedy: "Move its data to a replica without that layer first.", Blocking: true})
-		}
-	}
-	return out
-}
-
 // String formats the finding as a single line.
 func (f Finding) String() string {
 	text := f.Object + ": " + f.Reason + "."
@@ -125,8 +114,9 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 			"Rehearse the migration on a test cluster, or upgrade an older LINSTOR first.")
 	}
 	c.findings = append(c.findings, schemaFindings(d)...)
+	c.keepCacheDefaults()
 	for _, step := range []func() error{c.convertController, c.convertNodes, c.convertPools, c.convertGroups,
-		c.convertDefinitions, c.convertResources,
+		c.convertDefinitions, c.convertResources, c.convertLayers, c.convertBitmapBlocks,
 		c.convertConnections, c.convertMiscObjects} {
 		if err := step(); err != nil {
 			return nil, err

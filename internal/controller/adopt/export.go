@@ -64,7 +64,7 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 		e.rows[name] = []row{} // empty the table, or the original rows would remain when no object of its kind is left
 	}
 	for _, step := range []func(){e.exportController, e.exportNodes, e.exportPools, e.exportGroups, e.exportDefinitions,
-		e.exportReplicas, e.exportSnapshots,
+		e.exportReplicas, e.exportSnapshots, e.exportLayerProps, e.exportBitmapBlocks,
 		e.exportConnections, e.exportMiscObjects, e.exportTokens, e.exportProperties, e.exportPermissions,
 		e.checkOperations, e.checkRequiredColumns} {
 		step()
@@ -128,7 +128,7 @@ func rewrittenTables() []string {
 		"KEY_VALUE_STORE", "FILES", "S3_REMOTES", "LINSTOR_REMOTES", "EBS_REMOTES", "SCHEDULES"}
 }
 
-// dependentTables lists the tables that refer to layers and volumes but for which Holdfast writes no rows.
+// dependentTables lists the tables that refer to layers and volumes but that an export need not have.
 func dependentTables() []string {
 	return []string{"LAYER_BCACHE_VOLUMES", "LAYER_CACHE_VOLUMES", "LAYER_WRITECACHE_VOLUMES", "VOLUME_CONNECTIONS"}
 }

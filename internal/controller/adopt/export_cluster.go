@@ -32,7 +32,8 @@ func (e *exporter) exportController() {
 		if container == "" {
 			container = "/CTRL"
 			for _, satellitePrefix := range []string{"Aux/", "DrbdOptions/Net/", "DrbdOptions/PeerDevice/",
-				"DrbdOptions/Disk/", "DrbdOptions/Resource/", "DrbdOptions/Handlers/"} {
+				"DrbdOptions/Disk/", "DrbdOptions/Resource/", "DrbdOptions/Handlers/",
+				"Cache/", "BCache/", "Writecache/", "NVMe/"} {
 				if strings.HasPrefix(name, satellitePrefix) {
 					container = "/STLT"
 				}

@@ -234,13 +234,14 @@ func (e *exporter) putResourceRow(loc location, uuid string, flags int, created 
 func (e *exporter) exportLayers(
 	loc location, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume,
 ) {
-	e.findings = append(e.findings, layerFindings(object, stack)...)
 	parent := -1
 	for _, kind := range stack {
 		id := e.addLayer(loc, kind, parent, "")
 		switch kind {
 		case v1.LayerTypeDrbd:
 			e.exportDRBDLayer(id, loc, diskless, drbd, volumes)
+		case v1.LayerTypeWritecache, v1.LayerTypeCache, v1.LayerTypeBcache:
+			e.exportCacheLayer(id, loc, object, kind, volumes)
 		case v1.LayerTypeLuks:
 			for _, v := range volumes {
 				e.rows["LAYER_LUKS_VOLUMES"] = append(e.rows["LAYER_LUKS_VOLUMES"], row{

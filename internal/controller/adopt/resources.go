@@ -164,7 +164,7 @@ type location struct{ node, resource, snapshot string }
 // layersByLocation groups the rows of the layer tables by location.
 func (c *conversion) layersByLocation() (map[location]*layers, error) {
 	out, byID := map[location]*layers{}, map[int64]layerRow{}
-	for _, r := range c.Layers {
+	for _, r := range c.layersTopDown() {
 		byID[r.ID] = r
 		loc := location{r.Node, r.Resource, r.Snapshot}
 		if out[loc] == nil {
@@ -279,7 +279,6 @@ func (c *conversion) convertReplica(r resourceRow, l *layers, volumes []volumeRo
 		res.Volumes = append(res.Volumes, *v)
 	}
 	slices.SortFunc(res.Volumes, func(a, b model.Volume) int { return a.Number - b.Number })
-	c.findings = append(c.findings, layerFindings(object, l.stack)...)
 	c.reportUnfinished(r, object, name, node)
 	c.findings = append(c.findings, storageFindings(c.tx.World, object, res)...)
 	c.tx.PutResource(res)

@@ -147,6 +147,7 @@ type layerRow struct {
 	Snapshot string `json:"snapshot_name"`
 	Kind     string `json:"layer_resource_kind"`
 	Suffix   string `json:"layer_resource_suffix"`
+	Parent   *int64 `json:"layer_resource_parent_id"`
 }
 
 type drbdDefRow struct {

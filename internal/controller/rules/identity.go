@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -8,7 +9,7 @@ import (
 )
 
 // adoptIdentities gives volumes that are taken over from LINSTOR the UUID that their devices already carry,
-// before anything is tagged with a different UUID.
+// before anything is tagged with a different UUID. It also records the identifiers that the layers report.
 func adoptIdentities(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.TakeOver }) {
@@ -21,12 +22,20 @@ func adoptIdentities(tx *model.Tx, d *model.Definition) {
 		next := *r
 		next.Volumes = slices.Clone(r.Volumes)
 		for i, v := range r.Volumes {
-			if vs, ok := st.Volume(v.Number); ok && v.TakeOver && vs.Identity != "" {
+			vs, ok := st.Volume(v.Number)
+			if !ok || !v.TakeOver {
+				continue
+			}
+			for key, id := range vs.LayerIDs {
+				next.LayerIDs = replica.WithProp(next.LayerIDs, key, id)
+			}
+			if vs.Identity != "" {
 				next.Volumes[i].UUID = vs.Identity
 				updateSnapshotSources(tx, d.Name, v.UUID, vs.Identity)
 			}
 		}
-		if !slices.EqualFunc(next.Volumes, r.Volumes, func(a, b model.Volume) bool { return a.UUID == b.UUID }) {
+		sameUUIDs := slices.EqualFunc(next.Volumes, r.Volumes, func(a, b model.Volume) bool { return a.UUID == b.UUID })
+		if !sameUUIDs || !maps.Equal(next.LayerIDs, r.LayerIDs) {
 			tx.PutResource(&next)
 		}
 	}

@@ -7,6 +7,7 @@ package rules
 import (
 	"slices"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -108,7 +109,9 @@ func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 		vs, ok := st.Volume(v.Number)
 		recorded := v.Created && !v.TakeOver
 		exists := ok && vs.UsableKiB != 0 && isMetadataReady(r, &vs)
-		exists = exists && !v.IsCopying()
+		// The cache set is identified only when the layers are brought up.
+		unidentified := v.TakeOver && r.Inactive && model.HasLayer(r.Stack, v1.LayerTypeBcache)
+		exists = exists && !v.IsCopying() && !unidentified
 		if !granted || recorded || !exists {
 			continue
 		}

@@ -263,6 +263,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 			StorageDestroyed: v.Dropped,
 			FileSystem:       v.FileSystem,
 			Identity:         v.Identity,
+			LayerIDs:         v.LayerIDs,
 			Copy:             v.Copy,
 			DRBD:             v.DRBD,
 		}

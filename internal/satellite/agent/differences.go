@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,8 +24,10 @@ func (a *Agent) Differences(ctx context.Context, set link.Set) []link.PlanStep {
 	var out []link.PlanStep
 	for _, spec := range set.Resources {
 		p := a.planResource(ctx, spec, true, observed, nil)
-		if identified, changed := withIdentities(spec, p.volumes); changed {
-			p = a.planResource(ctx, identified, true, observed, nil)
+		for range spec.Stack { // each round identifies one layer
+			if identified, changed := withIdentities(p.spec, p.volumes); changed {
+				p = a.planResource(ctx, identified, true, observed, nil)
+			}
 		}
 		var steps []plannedStep
 		for _, s := range p.steps {
@@ -41,11 +44,14 @@ func (a *Agent) Differences(ctx context.Context, set link.Set) []link.PlanStep {
 	return out
 }
 
-// withIdentities sets each volume's UUID to the UUID in its on-disk header, as the controller will do when it
-// adopts the volume.
+// withIdentities sets each volume's UUID to the UUID in its on-disk header and adds the identifiers of the
+// layers, as the controller will do when it adopts the volume.
 func withIdentities(spec link.Resource, reports []link.VolumeReport) (_ link.Resource, changed bool) {
 	spec.Volumes = slices.Clone(spec.Volumes)
+	spec.LayerIDs = maps.Collect(maps.All(spec.LayerIDs))
 	for _, r := range reports {
+		maps.Copy(spec.LayerIDs, r.LayerIDs)
+		changed = changed || len(r.LayerIDs) > 0
 		i := slices.IndexFunc(spec.Volumes, func(v link.Volume) bool { return v.Number == r.Number })
 		if i >= 0 && r.Identity != "" {
 			spec.Volumes[i].UUID, changed = r.Identity, true

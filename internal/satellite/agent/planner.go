@@ -220,6 +220,9 @@ func (w *planner) planUp() {
 			volumes = w.volumesWithGoal(layer.GoalKeepDisk)
 		}
 		lower = w.planLayerUp(l, volumes, lower)
+		if slices.ContainsFunc(volumes, func(v link.Volume) bool { return w.reports[v.Number].LayerIDs != nil }) {
+			return
+		}
 	}
 	if (len(w.plan.steps) == 0 || w.preview) && !w.skipFinishers {
 		w.planFinishers(kept, lower, data)
@@ -413,6 +416,7 @@ func (w *planner) recordLayer(kind v1.LayerType, kept []link.Volume, out layer.O
 		rep := w.reports[v.Number]
 		lr, known := out.Volumes[v.Number]
 		lr.Layer = kind
+		rep.LayerIDs = out.LayerIDs[v.Number]
 		rep.Layers = slices.Insert(rep.Layers, 0, lr)
 		rep.DevicePath, rep.UsableKiB, rep.DiskState = "", 0, ""
 		if known {

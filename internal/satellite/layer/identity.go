@@ -18,3 +18,16 @@ type Identifier interface {
 // Adopter is a marker interface for layers whose devices do not carry the volume's UUID. Such a layer does
 // not need an Identifier to recognize the devices that are taken over from LINSTOR.
 type Adopter interface{ Adopts() }
+
+// RequestID asks the controller to add the identifier of a device that LINSTOR created to link.Resource.LayerIDs.
+// The layer must have verified that the device belongs to the volume. The layers above are not planned meanwhile.
+func (o *Output) RequestID(volume int, key, id string) {
+	if o.LayerIDs == nil {
+		o.LayerIDs = map[int]map[string]string{}
+	}
+	if o.LayerIDs[volume] == nil {
+		o.LayerIDs[volume] = map[string]string{}
+	}
+	o.LayerIDs[volume][key] = id
+	o.Waiting = append(o.Waiting, "The controller has not recorded the identifier "+id+" yet.")
+}

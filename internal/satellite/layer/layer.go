@@ -160,6 +160,8 @@ type Output struct {
 	// bringing up a replica that is becoming diskless, and GoalDrain when taking down. The satellite brings
 	// the stack up for these volumes as far as necessary and then calls the layer again.
 	Goals Goals
+	// LayerIDs maps volume numbers to identifiers that the controller must record; see RequestID.
+	LayerIDs map[int]map[string]string
 	// Waiting describes the external events that must occur before the layer can continue.
 	Waiting []string
 	// InUse reports whether the resource is in use. It is nil if the layer cannot determine that.

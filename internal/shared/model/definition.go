@@ -135,6 +135,9 @@ type VolumeDefinition struct {
 	Initialized bool `json:",omitempty"`
 	// Resize is the resize in progress; nil if there is none.
 	Resize *Resize `json:",omitempty"`
+	// BitmapBlockKiB is the amount of data that one bit of DRBD's bitmap covers; 0 selects the default. It
+	// determines where the data ends, so it is fixed while a replica has a disk.
+	BitmapBlockKiB int `json:",omitempty"`
 }
 
 // RequiredKiB returns the size with which the nodes create the volume.
@@ -213,6 +216,8 @@ type Resource struct {
 	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
 	// disk was canceled halfway. The previous disk may then still exist with its data.
 	MayHaveFormerDisk bool `json:"FormerDisk,omitempty"`
+	// LayerIDs holds the identifiers of devices that were taken over from LINSTOR; see link.VolumeReport.
+	LayerIDs map[string]string `json:",omitempty"`
 }
 
 // ReplicaDRBD holds the DRBD settings and the pending DRBD repair actions of one replica.
@@ -347,7 +352,7 @@ type VolumePart struct {
 	Suffix string
 	// Pool is the name of the storage pool that holds the device.
 	Pool string
-	// SizeKiB is the size of the device, or 0 if the layer determines it.
+	// SizeKiB is the minimum size of the device, or 0 if the layer determines it.
 	SizeKiB int64 `json:",omitempty"`
 }
 

@@ -180,4 +180,6 @@ type SnapshotVolume struct {
 	// Resizing is set if a resize was in progress, so that some nodes may not have reached SizeKiB yet.
 	Resizing bool              `json:",omitempty"`
 	Props    map[string]string `json:",omitempty"`
+	// BitmapBlockKiB is copied from the VolumeDefinition.
+	BitmapBlockKiB int `json:",omitempty"`
 }

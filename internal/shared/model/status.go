@@ -193,6 +193,8 @@ type VolumeStatus struct {
 	Layers []LayerStatus
 	// DRBD is the reported DRBD state of the volume; nil if there is none.
 	DRBD *link.DRBDVolumeReport
+	// LayerIDs holds identifiers that must be added to Resource.LayerIDs.
+	LayerIDs map[string]string
 }
 
 // LayerStatus is the reported state of a volume at one layer.

@@ -16,8 +16,9 @@ func StorageKiB(vd *VolumeDefinition, r *Resource, v *Volume) int64 {
 	for _, l := range r.Stack {
 		if l == v1.LayerTypeDrbd && r.DRBD != nil {
 			if gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{
-				Peers:    r.DRBD.PeerSlots,
-				External: v.hasPart(capability.DRBDMetaSuffix),
+				Peers:          r.DRBD.PeerSlots,
+				BitmapBlockKiB: vd.BitmapBlockKiB,
+				External:       v.hasPart(capability.DRBDMetaSuffix),
 			}); err == nil {
 				kib = gross
 			}

@@ -110,6 +110,8 @@ func clusterUnderLinstor(t *testing.T, p linstorPool) *clustertest.Cluster {
 		m, device := c.Node(name).Machine, ""
 		if name != "n3" {
 			m.AddDisk("/dev/vdb", "b", 64<<30)
+			simhost.NewCaches(m)
+			simhost.NewThrottles(m)
 			lvm := simhost.NewLVM(m)
 			if err := lvm.AddVG("vg", "/dev/vdb"); err != nil {
 				t.Fatal(err)
@@ -167,7 +169,7 @@ func reconnectAll(c *clustertest.Cluster) {
 }
 
 // importResource adds the resource to the controller's state, as the conversion of LINSTOR's database does.
-func importResource(t *testing.T, c *clustertest.Cluster, pool string, takeOver bool) {
+func importResource(t *testing.T, c *clustertest.Cluster, pool string, takeOver bool, edits ...func(*model.Resource)) {
 	t.Helper()
 	_, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
 		stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
@@ -205,6 +207,9 @@ func importResource(t *testing.T, c *clustertest.Cluster, pool string, takeOver 
 			if node == "n3" {
 				r.Diskless, r.Volumes[0].Pool, r.Volumes[0].TakeOver = model.Tiebreaker,
 					model.DefaultDisklessPool, false
+			}
+			for _, edit := range edits {
+				edit(r)
 			}
 			tx.PutResource(r)
 		}

@@ -85,6 +85,7 @@ func All() []Scenario {
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
 		{Name: "layers/nvme", Binaries: true, Run: nvmeLayer},
+		{Name: "layers/adopt-from-linstor", Nodes: 2, Binaries: true, Run: adoptLayers},
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
 		{Name: "bench/spawn-against-script", Modules: drbd, Binaries: true, Run: spawnAgainstScript},

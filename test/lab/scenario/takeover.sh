@@ -24,7 +24,7 @@ END
 
 cat >/usr/share/linstor-server/bin/linstor-database <<'END'
 #!/bin/sh
-if [ "$1" = export-db ]; then cp /root/linstor-db.json "$2"; else cp "$2" /root/linstor-db.json; fi
+if [ "$1" = export-db ]; then cp /root/linstor-db.json "$2"; elif [ $# = 2 ]; then cp "$2" /root/linstor-db.json; fi
 END
 
 # labsh ADDRESS SCRIPT: sends the script and its input, and returns its exit code and output.
@@ -44,5 +44,5 @@ setsid -f socat tcp-listen:2222,fork,reuseaddr exec:/usr/local/bin/labshd,nofork
 # The database export of an empty LINSTOR cluster.
 jq -n '{linstor_version: "1.33.3", tables: [$ARGS.positional[] | {name: ., data: []}]}' --args \
 	NODES NODE_{NET_INTERFACES,STOR_POOL,CONNECTIONS} STOR_POOL_DEFINITIONS {RESOURCE,VOLUME}{S,_GROUPS,_DEFINITIONS} RESOURCE_CONNECTIONS \
-	LAYER_RESOURCE_IDS LAYER_DRBD_{RESOURCE,VOLUME}{S,_DEFINITIONS} LAYER_{LUKS,STORAGE}_VOLUMES PROPS_CONTAINERS KEY_VALUE_STORE FILES \
+	LAYER_RESOURCE_IDS LAYER_DRBD_{RESOURCE,VOLUME}{S,_DEFINITIONS} LAYER_{LUKS,STORAGE,CACHE,BCACHE,WRITECACHE}_VOLUMES PROPS_CONTAINERS KEY_VALUE_STORE FILES \
 	{S3,LINSTOR,EBS}_REMOTES SCHEDULES >/root/empty.json

@@ -91,7 +91,8 @@ func deviceBytes(
 		return volume.SizeKiB * 1024
 	}
 	device, _ := snapshotDevice(snap, n.Node, volume.Number)
-	netKiB, err := drbd.NetKiB(backingBytes/1024, drbd.MetaLayout{Peers: n.PeerSlots})
+	netKiB, err := drbd.NetKiB(backingBytes/1024,
+		drbd.MetaLayout{Peers: n.PeerSlots, BitmapBlockKiB: volume.BitmapBlockKiB})
 	if err != nil || len(device.Parts) > 0 { // the metadata may be external
 		return backingBytes
 	}

@@ -42,6 +42,7 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 	}
 	out.DRBD = drbdOf(w, d, r)
 	out.NVMe = nvmeInstruction(w, d, r)
+	out.LayerIDs = layerIDs(w, d, r)
 	out.Fingerprint = fingerprint(out, r)
 	return out
 }
@@ -60,7 +61,7 @@ func volumeInstruction(
 		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
 		DataElsewhere: shouldDelete(w, r) && vd.Deleting == nil && dataOutlivesInitiator(w, d, r, v),
 		Drop:          r.Toggle == model.ToggleRemoving,
-		Props:         withInheritedProps(w, r, v, volumeProps(w, d, vd, r, v)),
+		Props:         VolumeProps(w, d, vd, r, v),
 		Parts:         auxiliaryParts(v),
 		Format:        v.Format && r.Deleting == nil && vd.Deleting == nil,
 		TakeOver:      v.TakeOver,
@@ -134,6 +135,13 @@ func auxiliaryParts(v model.Volume) []link.Part {
 		out = append(out, link.Part{Suffix: p.Suffix, UUID: v.UUID + p.Suffix, Pool: p.Pool, SizeKiB: p.SizeKiB})
 	}
 	return out
+}
+
+// VolumeProps returns the properties with which a node sets up the storage and the layers of a volume.
+func VolumeProps(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) map[string]string {
+	return withInheritedProps(w, r, v, volumeProps(w, d, vd, r, v))
 }
 
 // volumeProps returns the effective storage properties of a volume.

@@ -213,7 +213,8 @@ func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) i
 
 // metadataLayout returns the part of the instruction that describes the metadata layout of a volume.
 func metadataLayout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.DRBDVolume {
-	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor, PeerSlots: r.DRBD.PeerSlots}
+	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor, PeerSlots: r.DRBD.PeerSlots,
+		BitmapBlockKiB: vd.BitmapBlockKiB}
 	for _, p := range v.Parts {
 		out.ExternalMeta = out.ExternalMeta || p.Suffix == capability.DRBDMetaSuffix
 	}

@@ -49,6 +49,7 @@ func nvmeInstruction(w *model.World, d *model.Definition, r *model.Resource) *li
 		if target = nvmeTarget(w, d); target == nil {
 			return out
 		}
+		out.TargetUnidentified = slices.ContainsFunc(target.Volumes, func(v model.Volume) bool { return v.TakeOver })
 	}
 	for _, v := range target.Volumes {
 		if p, ok := w.Pools.Get(target.Node, v.Pool); ok && capability.Of(p.Kind).Stack != nil {
@@ -57,6 +58,16 @@ func nvmeInstruction(w *model.World, d *model.Definition, r *model.Resource) *li
 	}
 	out.Address = nvmeAddress(w, d, target)
 	return out
+}
+
+// layerIDs returns the identifiers of a replica's adopted devices. An initiator sees the devices of its target.
+func layerIDs(w *model.World, d *model.Definition, r *model.Resource) map[string]string {
+	if r.Diskless == model.NVMeInitiator {
+		if target := nvmeTarget(w, d); target != nil {
+			return target.LayerIDs
+		}
+	}
+	return r.LayerIDs
 }
 
 // nvmeTarget returns the replica that has the storage. A target that is being deleted still counts if there

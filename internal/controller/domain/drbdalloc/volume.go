@@ -30,6 +30,9 @@ func PrepareVolume(
 	if err := addMetaPart(tx.World, d, vd, r, v); err != nil {
 		return nil, err
 	}
+	if v.From == nil { // a restored volume has the layout of its snapshot
+		d = SetBitmapBlock(tx, d, v.Number, BitmapBlockKiB(tx.World, d, vd))
+	}
 	v.Start = chooseStartMode(tx, d, vd, r, *v, addedNodes)
 	return recordWinner(tx, d, r.Node, *v), nil
 }

@@ -18,7 +18,8 @@ func StorageKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	}
 	kib := vd.RequiredKiB()
 	if model.HasLayer(stack, v1.LayerTypeDrbd) {
-		gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{Peers: drbdalloc.PeerSlots(w, d, nil)})
+		gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{Peers: drbdalloc.PeerSlots(w, d, nil),
+			BitmapBlockKiB: drbdalloc.BitmapBlockKiB(w, d, vd)})
 		if err != nil {
 			return 0, err
 		}

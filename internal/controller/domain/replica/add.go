@@ -232,6 +232,11 @@ func withDeletionCanceled(
 	return &next, nil
 }
 
+// CheckAdoptedStack applies the rules for the layer stack of a new replica to a replica that LINSTOR created.
+func CheckAdoptedStack(w *model.World, d *model.Definition, r *model.Resource) error {
+	return layersetup.CheckStack(w, d, r)
+}
+
 // CheckLayers checks that a node's satellite supports all layers of a stack. It succeeds if the node has not
 // reported its capabilities.
 func CheckLayers(w *model.World, node string, stack []v1.LayerType) error {

@@ -143,6 +143,9 @@ func createReplica(
 	n := to.from
 	in.Pool = cmp.Or(to.pool, in.Pool)
 	d, _ := tx.Definitions.Get(in.To.Name)
+	for _, v := range in.Snapshot.Volumes {
+		d = drbdalloc.SetBitmapBlock(tx, d, v.Number, v.BitmapBlockKiB)
+	}
 	stack, err := StackFor(in.Snapshot, d, n)
 	if err != nil && !in.copies {
 		return nil, err

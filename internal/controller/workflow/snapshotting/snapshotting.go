@@ -104,14 +104,15 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	for _, vd := range d.Volumes {
 		if vd.Deleting == nil {
 			s.Volumes = append(s.Volumes, model.SnapshotVolume{
-				Number:     vd.Number,
-				UUID:       tx.NewUUID(),
-				SizeKiB:    vd.SizeKiB,
-				MinSizeKiB: vd.MinSizeKiB,
-				Gross:      vd.Gross,
-				Encrypted:  vd.Encrypted,
-				Resizing:   vd.Resize != nil,
-				Props:      vd.Props,
+				Number:         vd.Number,
+				UUID:           tx.NewUUID(),
+				SizeKiB:        vd.SizeKiB,
+				MinSizeKiB:     vd.MinSizeKiB,
+				Gross:          vd.Gross,
+				Encrypted:      vd.Encrypted,
+				Resizing:       vd.Resize != nil,
+				Props:          vd.Props,
+				BitmapBlockKiB: vd.BitmapBlockKiB,
 			})
 		}
 	}

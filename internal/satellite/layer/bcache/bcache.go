@@ -3,7 +3,8 @@
 //
 // Invariants:
 //   - Holdfast recognizes a cache set by its UUID, which is derived from the volume's UUID and stored in the
-//     superblocks of both devices. A device with a different UUID is never registered.
+//     superblocks of both devices. A device with a different UUID is never registered. A cache set that was
+//     taken over from LINSTOR keeps its UUID, which the controller records.
 //   - The bcache device is provided only with its cache attached, because the cache may hold the only copy of
 //     recent writes.
 //   - The cache is written back before the device is stopped, even for a deletion, because a deletion can be
@@ -13,6 +14,7 @@
 package bcache
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -106,9 +108,15 @@ func (Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part
 }
 
 // cacheSetUUID returns the UUID of a volume's cache set.
-func cacheSetUUID(v *link.Volume) string {
-	return uuid.NewSHA1(uuid.NameSpaceOID, []byte("bcache/"+v.UUID)).String()
+func cacheSetUUID(r *link.Resource, v *link.Volume) string {
+	return cmp.Or(r.LayerIDs[setKey(v)], uuid.NewSHA1(uuid.NameSpaceOID, []byte(setKey(v))).String())
 }
+
+// setKey names a volume's cache set, both in link.Resource.LayerIDs and for deriving its UUID.
+func setKey(v *link.Volume) string { return "bcache/" + v.UUID }
+
+// Adopts implements layer.Adopter. LINSTOR's cache set is named in the superblocks of the volume's devices.
+func (Layer) Adopts() {}
 
 // dataOffsetSectors returns the offset of the data on the backing device, in 512-byte sectors.
 func dataOffsetSectors(props map[string]string) (int64, error) {
@@ -136,8 +144,8 @@ func powerOfTwoProperty(props map[string]string, key string, lowest, highest int
 }
 
 // formatCommands returns the make-bcache command lines for the cache device and the backing device.
-func formatCommands(v *link.Volume) (cache, data []string, err error) {
-	common := []string{"make-bcache", "--cset-uuid", cacheSetUUID(v)}
+func formatCommands(r *link.Resource, v *link.Volume) (cache, data []string, err error) {
+	common := []string{"make-bcache", "--cset-uuid", cacheSetUUID(r, v)}
 	for _, o := range []struct {
 		key, option, expected string
 		lowest, highest       int64

@@ -33,7 +33,7 @@ func (Layer) Plan(in layer.Input) (layer.Output, error) {
 	}
 	p.superblocks, _ = in.Probed.(map[int]superblocks)
 	err := layer.PlanEach(in, &p.out, p.planUp, p.planDown, func(v *link.Volume) bool {
-		set := s.sets[cacheSetUUID(v)]
+		set := s.sets[cacheSetUUID(p.in.Resource, v)]
 		return set != nil && set.backing != nil && set.backing.busyReason != ""
 	})
 	return p.out, err
@@ -73,7 +73,7 @@ func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierr
 // planUp plans the steps that bring one volume up.
 func (p *planner) planUp(v *link.Volume) error {
 	lower := p.in.Lower[v.Number]
-	set := p.scanned.sets[cacheSetUUID(v)]
+	set := p.scanned.sets[cacheSetUUID(p.in.Resource, v)]
 	if set != nil && set.backing != nil {
 		return p.updateRunning(v, set.backing, lower)
 	}
@@ -92,6 +92,10 @@ func (p *planner) planUp(v *link.Volume) error {
 	if !probed && !planned {
 		return p.stateError(v, "its superblocks have not been read").
 			Fix("No action is needed. The satellite retries automatically.")
+	}
+	if v.TakeOver && supers.otherSet != "" && p.in.Resource.LayerIDs[setKey(v)] == "" {
+		p.out.RequestID(v.Number, setKey(v), supers.otherSet)
+		return nil
 	}
 	if !p.scanned.moduleLoaded {
 		p.addStep(v, provider.EffectAttach, "load the bcache kernel module", "", "modprobe", "bcache")
@@ -117,7 +121,7 @@ func (p *planner) planUp(v *link.Volume) error {
 // backing device has a superblock, the cache must therefore have been lost.
 func (p *planner) writeSuperblocks(v *link.Volume, found superblocks, cacheRegistered bool, lower layer.Device) error {
 	needCache, needData := found.cache != superblockOwned && !cacheRegistered, found.data != superblockOwned
-	cache, data, err := formatCommands(v)
+	cache, data, err := formatCommands(p.in.Resource, v)
 	if err != nil {
 		return err
 	}
@@ -230,7 +234,7 @@ func (p *planner) grow(v *link.Volume, s *backingDevice, kib int64) error {
 
 // planDown plans the steps that take one volume down.
 func (p *planner) planDown(v *link.Volume) error {
-	name := cacheSetUUID(v)
+	name := cacheSetUUID(p.in.Resource, v)
 	set := p.scanned.sets[name]
 	if set == nil {
 		if orphan := p.superblocks[v.Number].orphanDir; orphan != "" {

@@ -3,15 +3,14 @@ package bcache
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/google/uuid"
+
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
@@ -178,6 +177,8 @@ const (
 // superblocks describes the devices of a volume that is not running.
 type superblocks struct {
 	cache, data superblockState
+	// otherSet is the UUID of the cache set that both devices belong to, unless it is the expected set.
+	otherSet string
 	// orphanDir is the sysfs directory of the backing device if it is registered without a cache.
 	orphanDir string
 }
@@ -192,7 +193,7 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 	}
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
-		if known := s.sets[cacheSetUUID(v)]; known != nil && known.backing != nil {
+		if known := s.sets[cacheSetUUID(in.Resource, v)]; known != nil && known.backing != nil {
 			continue
 		}
 		lower := in.Lower[v.Number]
@@ -209,10 +210,7 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 		if !lower.Present || !part.Present {
 			continue
 		}
-		if found.cache, err = readSuperblock(ctx, h, part.Path, v); err != nil {
-			return nil, err
-		}
-		if found.data, err = readSuperblock(ctx, h, lower.Path, v); err != nil {
+		if found, err = readSuperblocks(ctx, h, lower, cacheSetUUID(in.Resource, v)); err != nil {
 			return nil, err
 		}
 		out[v.Number] = found
@@ -229,22 +227,29 @@ const (
 	setUUIDOffset = 56
 )
 
-func readSuperblock(ctx context.Context, h hostio.Host, device string, v *link.Volume) (superblockState, error) {
-	head, err := devmapper.ReadHeader(ctx, h, device, superblockSector)
-	if err != nil {
-		return superblockForeign, err
+func readSuperblocks(ctx context.Context, h hostio.Host, lower layer.Device, want string) (superblocks, error) {
+	var states [2]superblockState
+	var sets [2]string
+	for i, device := range []string{lower.Parts[cacheSuffix].Path, lower.Path} {
+		head, err := devmapper.ReadHeader(ctx, h, device, superblockSector)
+		if err != nil {
+			return superblocks{}, err
+		}
+		if bytes.HasPrefix(head[magicOffset:], magic) {
+			sets[i] = uuid.UUID(head[setUUIDOffset:]).String()
+		}
+		switch {
+		case sets[i] == want:
+			states[i] = superblockOwned
+		case slices.ContainsFunc(head, func(b byte) bool { return b != 0 }):
+			states[i] = superblockForeign
+		}
 	}
-	want, err := hex.DecodeString(strings.ReplaceAll(cacheSetUUID(v), "-", ""))
-	if err != nil {
-		return superblockForeign, fmt.Errorf("invalid cache set UUID for volume %d: %w", v.Number, err)
+	out := superblocks{cache: states[0], data: states[1]}
+	if sets[0] == sets[1] && sets[0] != want {
+		out.otherSet = sets[0]
 	}
-	switch {
-	case bytes.HasPrefix(head[magicOffset:], magic) && bytes.HasPrefix(head[setUUIDOffset:], want):
-		return superblockOwned, nil
-	case !slices.ContainsFunc(head, func(b byte) bool { return b != 0 }):
-		return superblockBlank, nil
-	}
-	return superblockForeign, nil
+	return out, nil
 }
 
 // findOrphanBackingDevice returns the sysfs directory of a backing device that is registered without its
@@ -255,17 +260,11 @@ func findOrphanBackingDevice(ctx context.Context, h hostio.Host, lower layer.Dev
 	if err != nil || len(all) == 0 || !lowerExists {
 		return "", err
 	}
-	r, err := hostio.RunChecked(ctx, h, hostio.Command("stat", "--dereference", "--format=%t:%T", lower.Path))
+	number, err := devmapper.DeviceNumber(ctx, h, lower.Path)
 	if err != nil {
-		return "", fmt.Errorf("cannot determine the device number of %s: %w", lower.Path, err)
+		return "", err
 	}
-	major, minor, _ := strings.Cut(strings.TrimSpace(string(r.Stdout)), ":")
-	a, err1 := strconv.ParseUint(major, 16, 32)
-	b, err2 := strconv.ParseUint(minor, 16, 32)
-	if err := errors.Join(err1, err2); err != nil {
-		return "", fmt.Errorf("cannot determine the device number of %s: %w", lower.Path, err)
-	}
-	dirs, err := h.Glob(ctx, fmt.Sprintf("/sys/dev/block/%d:%d/bcache", a, b))
+	dirs, err := h.Glob(ctx, "/sys/dev/block/"+number+"/bcache")
 	if err != nil || len(dirs) == 0 {
 		return "", err
 	}

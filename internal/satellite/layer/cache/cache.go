@@ -68,6 +68,9 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	return l.kind.Probe(ctx, h, in)
 }
 
+// Adopts implements layer.Adopter. A device created by LINSTOR is recognized by the devices in its table.
+func (*Layer) Adopts() {}
+
 // Plan implements layer.Layer.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
 

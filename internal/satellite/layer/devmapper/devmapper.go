@@ -3,7 +3,8 @@
 //
 // Invariants:
 //   - Holdfast recognizes a device by its device-mapper UUID, which contains the volume's UUID. A device with
-//     the same name but a different UUID is never touched.
+//     the same name but a different UUID is never touched. LINSTOR's devices have no UUID; under the takeover
+//     grant, a device gets the UUID if its table consists of the volume's devices.
 //   - An origin device is never provided without its cache, because the cache may hold the only copy of
 //     recent writes.
 //   - A cache is written back before its device is removed, even for a deletion, because a deletion can be

@@ -54,6 +54,13 @@ const (
 	headerForeign
 )
 
+// probeResult is the result of Probe.
+type probeResult struct {
+	headers map[int]headerState
+	// numbers maps the paths of the devices below a cache that is being taken over to their device numbers.
+	numbers map[string]string
+}
+
 // DeviceName returns the name of a volume's device, such as linstor_cache_rsc_00000.
 func (k *Kind) DeviceName(resource string, volume int) string {
 	return fmt.Sprintf("%s%s_%05d", k.Prefix, resource, volume)
@@ -61,13 +68,18 @@ func (k *Kind) DeviceName(resource string, volume int) string {
 
 // Probe reads the superblocks of caches whose devices are not running. When taking down, it does so only if
 // the data outlives the replica.
-func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[int]headerState, error) {
-	out := map[int]headerState{}
+func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
+	out := probeResult{headers: map[int]headerState{}, numbers: map[string]string{}}
 	devices, _ := in.Observed.(map[string]Device)
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
 		part := in.Lower[v.Number].Parts[k.Suffixes[0]]
-		_, running := devices[k.DeviceName(in.Resource.Name, v.Number)]
+		d, running := devices[k.DeviceName(in.Resource.Name, v.Number)]
+		if running && needsTakeOver(v, d) {
+			if err := readNumbers(ctx, h, in.Lower[v.Number], out.numbers); err != nil {
+				return nil, err
+			}
+		}
 		discardsData := in.Down && !v.DataElsewhere
 		if running || !part.Present || discardsData {
 			continue
@@ -80,12 +92,12 @@ func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[in
 		if err != nil {
 			return nil, err
 		}
-		out[v.Number] = headerForeign
+		out.headers[v.Number] = headerForeign
 		switch {
 		case k.HasMagic(header):
-			out[v.Number] = headerUsed
+			out.headers[v.Number] = headerUsed
 		case !slices.ContainsFunc(header, func(b byte) bool { return b != 0 }):
-			out[v.Number] = headerBlank
+			out.headers[v.Number] = headerBlank
 		}
 	}
 	return out, nil
@@ -104,7 +116,7 @@ func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
 		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
 			Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}},
 	}
-	p.headers, _ = in.Probed.(map[int]headerState)
+	p.probeResult, _ = in.Probed.(probeResult)
 	err := layer.PlanEach(in, &p.out, p.planUp, p.planDown, func(v *link.Volume) bool {
 		return p.devices[k.DeviceName(in.Resource.Name, v.Number)].OpenCount > 0
 	})
@@ -113,9 +125,9 @@ func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
 
 type planner struct {
 	*Kind
+	probeResult
 	in      layer.Input
 	devices map[string]Device
-	headers map[int]headerState
 	out     layer.Output
 }
 
@@ -154,6 +166,9 @@ func (p *planner) planUp(v *link.Volume) error {
 	name := p.DeviceName(p.in.Resource.Name, v.Number)
 	lower := p.in.Lower[v.Number]
 	d, running := p.devices[name]
+	if running && needsTakeOver(v, d) {
+		return p.takeOver(v, d, lower)
+	}
 	if running {
 		if err := p.checkOwnership(v, d); err != nil {
 			return err

@@ -60,7 +60,7 @@ func (p *planner) reportRemoteVolume(v *link.Volume, c *connection) error {
 		p.previewDevice(v)
 		return nil
 	}
-	if r.uuid != p.namespaceUUID(v.Number) {
+	if r.uuid != p.namespaceUUID(v.Number) && !p.settings.TargetUnidentified {
 		return apierror.New(v1.FailExistsVolume,
 			"The namespace that the NVMe target exports is not volume %d of resource '%s'.",
 			v.Number, p.in.Resource.Name).
@@ -105,6 +105,10 @@ func (p *planner) previewDevice(v *link.Volume) {
 // disappears when the target removes it.
 func (p *planner) planInitiatorDown() error {
 	c := p.scanned.connected[p.settings.Subsystem]
+	if c != nil && !p.owns(c) && p.settings.TargetUnidentified {
+		p.wait("The NVMe target has not been taken over from LINSTOR yet.")
+		return nil
+	}
 	if (c != nil && p.owns(c)) || p.in.AssumeUp {
 		for _, v := range p.in.Volumes {
 			r, exists := p.namespace(c, v.Number)

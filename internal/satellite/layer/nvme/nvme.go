@@ -3,12 +3,14 @@
 //
 // Invariants:
 //   - Holdfast recognizes a subsystem by its serial number and a namespace by its UUID. Both are derived from
-//     the UUID of the resource definition, so they differ for a later resource of the same name.
+//     the UUID of the resource definition, so they differ for a later resource of the same name. A target that
+//     was taken over from LINSTOR keeps its identifiers, which the controller records.
 //   - A port is shared by all subsystems that use its address. The layer removes only ports that it created,
 //     which it recognizes by their number.
 package nvme
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -171,12 +173,13 @@ func (p *planner) wait(format string, args ...any) {
 
 // serial returns the serial number of the resource's subsystem.
 func (p *planner) serial() string {
-	return provider.Export{NVMe: p.settings}.Serial()
+	return cmp.Or(p.in.Resource.LayerIDs[serialKey], provider.Export{NVMe: p.settings}.Serial())
 }
 
 // namespaceUUID returns the UUID that identifies a volume on the target and on its initiators.
 func (p *planner) namespaceUUID(volume int) string {
-	return provider.Export{NVMe: p.settings, Volume: volume}.UUID()
+	return cmp.Or(p.in.Resource.LayerIDs[namespaceKey(volume)],
+		provider.Export{NVMe: p.settings, Volume: volume}.UUID())
 }
 
 // nsid returns the namespace ID of a volume. 0 is not a valid namespace ID.

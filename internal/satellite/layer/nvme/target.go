@@ -45,6 +45,9 @@ func (p *planner) planTargetUp() error {
 		}
 	}
 	sub := p.scanned.subsystems[p.settings.Subsystem]
+	if err := p.identify(sub); err != nil || len(p.out.Waiting) > 0 {
+		return err
+	}
 	if err := p.checkOwnership(sub); err != nil {
 		return err
 	}
@@ -139,6 +142,10 @@ func (p *planner) wantedPort() port {
 	return out
 }
 
+func (p *port) sameEndpoint(other port) bool {
+	return p.transport == other.transport && p.address == other.address && p.service == other.service
+}
+
 // planPortUp makes the subsystem reachable. Only one port can use a given address, so an existing port is
 // shared regardless of who created it.
 func (p *planner) planPortUp() error {
@@ -177,7 +184,7 @@ func (p *planner) findPort(want port) (int, *port) {
 	free := -1
 	for _, n := range slices.Sorted(maps.Keys(p.scanned.ports)) {
 		have := p.scanned.ports[n]
-		if have.transport == want.transport && have.address == want.address && have.service == want.service {
+		if have.sameEndpoint(want) {
 			return n, have
 		}
 	}

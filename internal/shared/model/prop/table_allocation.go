@@ -18,6 +18,9 @@ func allocationTable() []Property {
 			Help: "Number of peer slots in the metadata of new DRBD resources; it cannot be changed later"},
 		{Key: "PeerSlots", Constraint: between(1, 31), in: res,
 			Help: "Number of peer slots in the replica's metadata"},
+		{Key: "BitmapBlockSizeNewResource", Default: "4", Unit: "KiB", in: rscDefOrGroup | volDefOrGroup,
+			Constraint: oneOf("4", "8", "16", "32", "64", "128", "256", "512", "1024"),
+			Help:       "Amount of data per bit in the DRBD bitmap of new volumes; other values than 4 need DRBD 9.3"},
 		{
 			Key:        "OverrideVlmId",
 			Constraint: pattern(".*", "text").oneWord(),

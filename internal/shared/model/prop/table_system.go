@@ -32,6 +32,10 @@ func systemTable() []Property {
 			ReadOnlyReason: "Set 'DrbdOptions/ForceInitialSync' before the resource is created.",
 			Help:           "The resource was created with a full initial sync",
 		},
+		{Key: "BitmapBlockSize", in: res | replicaVol, Help: "DRBD bitmap block size in KiB that LINSTOR recorded",
+			ReadOnlyReason: "Set 'BitmapBlockSizeNewResource' before the resource is created."},
+		{Key: "NvmeTargetNodeName", in: res, ReadOnlyReason: fixOmitKey,
+			Help: "Target node that LINSTOR recorded for an NVMe initiator"},
 		{Key: "DiskfulBy", in: res, ReadOnlyReason: fixOmitKey, Help: "What made the replica diskful"},
 		{
 			Key:            "MigrateFrom",

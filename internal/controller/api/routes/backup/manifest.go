@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -184,6 +185,9 @@ func addDefinitions(m *backupmanifest.Manifest, w *model.World, definition strin
 		m.Replica.Volumes[strconv.Itoa(v.Number)] = backupmanifest.ReplicaVolume{
 			SnapshotProps: map[string]string{},
 			Props:         map[string]string{},
+		}
+		if v.BitmapBlockKiB != 0 {
+			m.Replica.Volumes[strconv.Itoa(v.Number)].Props[drbdalloc.KeyBitmapBlock] = strconv.Itoa(v.BitmapBlockKiB)
 		}
 	}
 }

@@ -216,13 +216,15 @@ func populateSnapshot(
 		if len(props) == 0 {
 			props = vd.LegacyProps
 		}
+		blockKiB, _ := bitmapBlockKiB(&b.Manifest, nr) // validateManifest has checked it
 		s.Volumes = append(s.Volumes, model.SnapshotVolume{
-			Number:    nr,
-			UUID:      tx.NewUUID(),
-			SizeKiB:   vd.SizeKiB,
-			Gross:     vd.Flags&backupmanifest.FlagGross != 0,
-			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0,
-			Props:     restorableProps(prop.VolumeDefinition, props),
+			Number:         nr,
+			UUID:           tx.NewUUID(),
+			SizeKiB:        vd.SizeKiB,
+			Gross:          vd.Flags&backupmanifest.FlagGross != 0,
+			Encrypted:      vd.Flags&backupmanifest.FlagEncrypted != 0,
+			Props:          restorableProps(prop.VolumeDefinition, props),
+			BitmapBlockKiB: blockKiB,
 		})
 		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
 		if b.Manifest.Holdfast != nil {

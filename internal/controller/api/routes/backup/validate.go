@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -55,6 +56,9 @@ func validateVolume(m *backupmanifest.Manifest, nr int) error {
 	if !ok || storage.Pool == nil {
 		return fmt.Errorf("it has no storage for volume %d", nr)
 	}
+	if _, err := bitmapBlockKiB(m, nr); err != nil {
+		return err
+	}
 	size := m.Definition.Volumes[volumeKey(nr)].SizeKiB
 	if err := definition.CheckSize(size); err != nil {
 		return err
@@ -63,6 +67,10 @@ func validateVolume(m *backupmanifest.Manifest, nr int) error {
 		return errors.New("field 'snapshotAllocatedSize' is negative")
 	}
 	return definition.CheckSize(max(size, storage.Usable))
+}
+
+func bitmapBlockKiB(m *backupmanifest.Manifest, nr int) (int, error) {
+	return drbdalloc.RecordedBitmapBlockKiB(m.Replica.Volumes[volumeKey(nr)].Props, m.Replica.Props)
 }
 
 // localSnapshotName returns the local snapshot name for a backup. An object key may contain characters that
