@@ -14,10 +14,15 @@ const dataPath = "/v1/resource-definitions/data"
 // withPair runs a test on four nodes. The resource "data" has disks with the content "payload" on n1 and n2.
 func withPair(t *testing.T, props map[string]string, test func(*testing.T, *clustertest.Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.WithDRBD(t, 4)
+		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
 		c.CreatePair(v1.ProviderKindLvmThin, props)
 		c.WriteData("n1", "payload")
+		for _, n := range []string{"n3", "n4"} {
+			c.AddNode(n, 64<<20)
+			c.Register(n)
+		}
+		time.Sleep(2 * time.Minute) // simulated time, in which the resource gets a tiebreaker
 		test(t, c)
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -24,10 +23,7 @@ func TestDriverDependencies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.WithDRBD(t, 3)
-		defer c.Close()
-		c.CreatePair(v1.ProviderKindLvmThin, nil)
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
 		c.Must("DELETE", "/v1/nodes/n3/storage-pools/pool", nil)
 		for line := range strings.Lines(string(table)) {
 			row := strings.Split(strings.TrimSpace(line), " | ")
@@ -72,7 +68,8 @@ func TestNodeTokens(t *testing.T) {
 			return nodetoken.Instruction(e.World(), node).Secret
 		}
 		set := func(node, value string) string {
-			return tokenAfter("PUT", "/v1/nodes/"+node, `{"override_props":{"`+prop.KeyNodeToken+`":"`+value+`"}}`, node)
+			body := `{"override_props":{"` + prop.KeyNodeToken + `":"` + value + `"}}`
+			return tokenAfter("PUT", "/v1/nodes/"+node, body, node)
 		}
 		first, other := set("n1", "true"), set("n2", "true")
 		sendAs(first, "POST", "/v1/resource-groups", `{"name":"vms"}`).wantStatus(http.StatusCreated)

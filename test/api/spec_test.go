@@ -206,7 +206,11 @@ func properties(s *openapi3.Schema) map[string]*openapi3.Schema {
 func checkError(t *testing.T, request string, w *httptest.ResponseRecorder) {
 	t.Helper()
 	var rcs []v1.ApiCallRc
-	if err := json.Unmarshal(w.Body.Bytes(), &rcs); err != nil || len(rcs) == 0 {
+	var body any = &rcs
+	if strings.HasPrefix(request, "POST ") && strings.Contains(request, "/clone") {
+		body = &struct{ Messages any }{&rcs}
+	}
+	if err := json.Unmarshal(w.Body.Bytes(), body); err != nil || len(rcs) == 0 {
 		t.Errorf("%s returned %d without a list of entries: %s", request, w.Code, w.Body)
 		return
 	}

@@ -52,6 +52,7 @@ create_hosts() {
     ip -n "$net" link add name "$n" up master switch type veth peer name eth0 netns "$net-$n"
     ip -n "$net-$n" address add "$(address "$n")/24" dev eth0
     ip -n "$net-$n" link set eth0 up
+    ip -n "$net-$n" link set lo up
     power_on "$n"
   done
 }

@@ -66,8 +66,8 @@ service_user_access() {
   for n in n1 n4; do
     retry 30 expect 200 $n cinder "$api/nodes" GET
     expect 403 $n cinder "$api/nodes/n3" DELETE
-    expect 401 $n nobody "$api/nodes" GET
-    on $n "runuser -u nobody -- test ! -e $token_file"
+    expect 401 $n games "$api/nodes" GET
+    on $n "runuser -u games -- test ! -e $token_file"
   done
   on n1 'runuser -u cinder -- test ! -r /var/lib/holdfast-controller/auth.json'
   expect 201 n4 cinder "$api/resource-groups" POST \
@@ -90,11 +90,11 @@ c.request(\"GET\", \"/v1/controller/version\"); r = c.getresponse(); r.read(); a
 address_allow_list() {
   on n1 "holdfast platform setup cloudstack --address $(address n4)"
   for n in "${controllers[@]}"; do
-    expect 200 n4 nobody "http://$n:3370/v1/nodes" GET
-    expect 401 n3 nobody "http://$n:3370/v1/nodes" GET
+    expect 200 n4 games "http://$n:3370/v1/nodes" GET
+    expect 401 n3 games "http://$n:3370/v1/nodes" GET
   done
   on n1 'holdfast token delete "$(holdfast token list -p | awk "/cloudstack/ {print \$2}")"'
-  expect 401 n4 nobody http://n1:3370/v1/nodes GET
+  expect 401 n4 games http://n1:3370/v1/nodes GET
 }
 
 # Each controller loses power in turn, so at least one of them is the leader.
@@ -132,7 +132,7 @@ without_authentication() {
   done
   for n in "${controllers[@]}"; do
     retry 30 on "$n" "test ! -e $token_file"
-    expect 200 "$n" nobody "https://$n:3371/v1/nodes" GET
+    expect 200 "$n" games "https://$n:3371/v1/nodes" GET
     python_probe "$n" 200
   done
 }

@@ -101,7 +101,7 @@ func (d driver) checkAddresses(addresses []string) error {
 	for _, text := range addresses {
 		addr, _ := netip.ParseAddr(text)
 		if isHost := addr.IsGlobalUnicast() || addr.IsLoopback(); !isHost || addr.Zone() != "" {
-			return cli.Usagef("Error: --address %q is not the IP address of a host; list each host without a mask", text)
+			return cli.Usagef("Error: --address %q is not the IP address of a host; omit masks and ports", text)
 		}
 	}
 	return nil
