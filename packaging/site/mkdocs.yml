@@ -89,6 +89,12 @@ nav:
       - howto/spdk.md
       - howto/amazon-ebs.md
       - howto/containers.md
+      - howto/proxmox.md
+      - howto/openstack.md
+      - howto/opennebula.md
+      - howto/cloudstack.md
+      - howto/incus.md
+      - howto/xcp-ng.md
       - howto/from-linstor.md
       - howto/kubernetes.md
       - howto/kubernetes-manifests.md

@@ -97,6 +97,8 @@ POST /v1/resource-definitions/data/resources/n3 {"resource":{"props":{"StorPoolN
 PUT /v1/resource-definitions/data/resources/n1 {"override_props":{"Aux/x":"1"}}
 DELETE /v1/resource-definitions/data/resources/n1
 POST /v1/resource-definitions/data/resources/n3/make-available {"diskful":true}
+POST /v1/resource-definitions/data/resources/n3/unmake-available
+DELETE /v1/resource-definitions/data/resources
 POST /v1/resource-definitions/data/resources/n1/activate
 POST /v1/resource-definitions/data/resources/n1/deactivate
 POST /v1/resource-definitions/data/autoplace {"select_filter":{"place_count":3}}

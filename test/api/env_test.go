@@ -115,7 +115,7 @@ func (e *env) mustSend(method, path, body string) response {
 func (r response) entries() []v1.ApiCallRc {
 	r.t.Helper()
 	var out []v1.ApiCallRc
-	if err := json.Unmarshal(r.body, &out); err != nil {
+	if err := json.Unmarshal(r.body, entryTarget(r.request, r.status, &out)); err != nil {
 		r.t.Fatalf("%s returned %d without a list of entries: %s", r.request, r.status, r.body)
 	}
 	return out

@@ -199,7 +199,7 @@ func TestResponseHeaders(t *testing.T) {
 		e.send("OPTIONS", "/v1/nodes", "").wantStatus(http.StatusNoContent)
 		e.send("GET", "/health", "").wantStatus(http.StatusOK)
 		if v := decode[v1.ControllerVersion](e.mustSend("GET", "/v1/controller/version/",
-			"")); v.RestAPIVersion != "1.28.0" {
+			"")); v.RestAPIVersion != "1.29.1" {
 			t.Errorf("API version = %q", v.RestAPIVersion)
 		}
 	})

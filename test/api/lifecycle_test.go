@@ -66,7 +66,7 @@ func TestTruncate(t *testing.T) {
 		if n := c.World().Resources.Len(); n > 0 {
 			t.Fatalf("%d replicas are left", n)
 		}
-		c.ExpectAlerts()
+		c.ExpectAlerts("No node has a diskful replica")
 		c.Must("DELETE", dataPath+"/snapshots/s1"+deleteEmpty+"&nodes=n1", nil)
 		c.Must("POST", dataPath+"/snapshot-restore-resource/s1", c.NewRestoreTarget("restored"))
 		c.ExpectData("restored", "payload", "n2")

@@ -32,7 +32,7 @@ func TestDriverDependencies(t *testing.T) {
 			}
 			var got string
 			for step := range strings.SplitSeq(row[2], "; ") {
-				got = runDriverStep(t, c, strings.Fields(step))
+				got = runDriverStep(c, strings.Fields(step))
 			}
 			if !regexp.MustCompile(row[3]).MatchString(got) {
 				t.Errorf("%s: %s\n got %s\nwant %s", row[0], row[1], got, row[3])
@@ -41,15 +41,14 @@ func TestDriverDependencies(t *testing.T) {
 	})
 }
 
-func runDriverStep(t *testing.T, c *clustertest.Cluster, words []string) string {
+func runDriverStep(c *clustertest.Cluster, words []string) string {
 	switch words[0] {
 	case "stop":
 		c.Node(words[1]).Stop()
 		time.Sleep(time.Minute) // simulated time
 		return ""
-	case "devices":
-		paths, err := c.Node(words[1]).Machine.Glob(t.Context(), "/dev/vg/*")
-		return fmt.Sprint(paths, err)
+	case "size":
+		return fmt.Sprint(c.Node(words[1]).Machine.DeviceSize(words[2]))
 	}
 	var body any
 	if len(words) > 2 {

@@ -92,7 +92,8 @@ var misdocumentedBodies = []string{"GET /v1/encryption/passphrase", "GET /v1/rem
 // extensionFields are the fields that Holdfast adds to the specification.
 var extensionFields = []string{"cluster", "connection_reason", "connection_since", "warnings", "role",
 	"resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
-	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
+	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent",
+	"holdfast_version", "address_only"}
 
 // checkResponse validates a response against Holdfast's OpenAPI document, LINSTOR's specification and the
 // conventions that all clients rely on.
@@ -206,11 +207,7 @@ func properties(s *openapi3.Schema) map[string]*openapi3.Schema {
 func checkError(t *testing.T, request string, w *httptest.ResponseRecorder) {
 	t.Helper()
 	var rcs []v1.ApiCallRc
-	var body any = &rcs
-	if strings.HasPrefix(request, "POST ") && strings.Contains(request, "/clone") {
-		body = &struct{ Messages any }{&rcs}
-	}
-	if err := json.Unmarshal(w.Body.Bytes(), body); err != nil || len(rcs) == 0 {
+	if err := json.Unmarshal(w.Body.Bytes(), entryTarget(request, w.Code, &rcs)); err != nil || len(rcs) == 0 {
 		t.Errorf("%s returned %d without a list of entries: %s", request, w.Code, w.Body)
 		return
 	}
@@ -238,4 +235,14 @@ func checkError(t *testing.T, request string, w *httptest.ResponseRecorder) {
 	if first.Message == "" || first.Correction == "" {
 		t.Errorf("%s: the error has no message or no correction: %s", request, w.Body)
 	}
+}
+
+// entryTarget returns the value that decodes the entries of a response into out. python-linstor parses every
+// response to a clone request as an object, except for status 401.
+func entryTarget(request string, status int, out *[]v1.ApiCallRc) any {
+	isClone := strings.HasPrefix(request, "POST ") && strings.Contains(request, "/clone")
+	if isClone && status != http.StatusUnauthorized {
+		return &struct{ Messages any }{out}
+	}
+	return out
 }

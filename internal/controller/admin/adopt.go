@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
@@ -105,7 +106,11 @@ func runAdopt(
 ) (err error) {
 	switch subcommand {
 	case "inspect", "shadow":
-		conv, err := linstordb.Read(ctx, cmp.Or(file, linstordb.H2File(db.Settings)), db.Settings.MasterPassphrase)
+		if file == "" {
+			file = linstordb.H2File(db.Settings)
+			printAgeOfH2File(s.Out, file)
+		}
+		conv, err := linstordb.Read(ctx, file, db.Settings.MasterPassphrase)
 		if err != nil {
 			return err
 		}
@@ -124,4 +129,13 @@ func runAdopt(
 		fmt.Fprintln(s.Out, current.Explain())
 	}
 	return cmp.Or(err, stageErr)
+}
+
+// printAgeOfH2File warns that a running LINSTOR can keep committed changes in memory for minutes. A switch is not
+// affected, because it stops LINSTOR first.
+func printAgeOfH2File(out io.Writer, file string) {
+	if info, err := os.Stat(file); err == nil {
+		fmt.Fprintf(out, "note: LINSTOR last wrote its database at %s. If it is incomplete or later changes are "+
+			"missing, run 'linstor controller backupdb before-holdfast' first.\n", info.ModTime().Format(time.DateTime))
+	}
 }

@@ -46,7 +46,7 @@ const latest = "1.34.0-rc.1"
 
 func TestLatestVersionRoundTrip(t *testing.T) {
 	tx, findings, original := convertEdited(t, latest)
-	if f, _ := tx.Files.Get("/etc/hf-files/db.toml"); len(findings) > 0 || len(f.AltSuffixes) != 1 {
+	if f, _ := tx.File("/etc/hf-files/db.toml"); len(findings) > 0 || len(f.AltSuffixes) != 1 {
 		t.Errorf("findings: %v; file: %+v", findings, f)
 	}
 	tx.PutFile(&model.ExternalFile{Path: "/etc/hf-files/new", UUID: "u"})
