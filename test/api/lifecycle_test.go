@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,5 +108,45 @@ func TestModifyClientFlag(t *testing.T) {
 				t.Errorf("the client flag is not %t", want)
 			}
 		}
+	})
+}
+
+func TestEmptyNameDoesNotDeleteTheParent(t *testing.T) {
+	withPair(t, nil, func(_ *testing.T, c *clustertest.Cluster) {
+		for _, suffix := range []string{"/", "//", "/.", "/..", "/?keep_tiebreaker=True"} {
+			c.ExpectRejected("DELETE", dataPath+"/resources"+suffix, nil, "is empty")
+		}
+		c.ExpectRejected("DELETE", "/api/v2/iscsi/iqn.2020-01.com.example:t/", nil, "is empty")
+		c.ExpectData("data", "payload", "n1", "n2")
+		c.Must("DELETE", dataPath+"/resources/n2/", nil)
+	})
+}
+
+func TestTruncateWithoutDRBD(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const replicas, device = "/v1/resource-definitions/plain/resources", "/dev/vg/plain_00000"
+		c.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", json.RawMessage(`{"resource_definition_name":"plain",
+			"volume_sizes":[8192],"select_filter":{"layer_stack":["STORAGE"],"storage_pool":"`+clustertest.PairPool+`"}}`))
+		m1, m2 := c.Node("n1").Machine, c.Node("n2").Machine
+		if err := m2.HoldOpen(device); err != nil {
+			t.Fatal(err)
+		}
+		c.ExpectRejected("DELETE", replicas, nil, "in use")
+		if m1.DeviceSize(device) == 0 {
+			t.Fatal("a rejected request has deleted a replica")
+		}
+		m2.Release(device)
+		time.Sleep(2 * time.Minute) // simulated time
+		c.Must("DELETE", replicas, nil)
+		if m1.DeviceSize(device) > 0 || m2.DeviceSize(device) > 0 {
+			t.Error("a device is left")
+		}
+	})
+}
+
+func TestLargerCloneNeedsSpace(t *testing.T) {
+	withPair(t, nil, func(_ *testing.T, c *clustertest.Cluster) {
+		c.ExpectRejected("POST", dataPath+"/clone",
+			v1.ResourceDefinitionCloneRequest{Name: "huge", VolumeSizes: []int64{1 << 36}}, "enough space")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -73,6 +74,8 @@ func TestNodeTokens(t *testing.T) {
 		first, other := set("n1", "true"), set("n2", "true")
 		sendAs(first, "POST", "/v1/resource-groups", `{"name":"vms"}`).wantStatus(http.StatusCreated)
 		sendAs(first, "POST", "/v1/resource-groups/vms/volume-groups", `{}`).wantStatus(http.StatusCreated)
+		sendAs(first, "PUT", "/v1/resource-groups/vms", `{"override_props":{"Quota/Volumes":"9"}}`).
+			wantStatus(http.StatusForbidden)
 		for _, route := range []string{"PUT /v1/nodes/n1", "POST /v1/controller/properties", "POST /api/v2/iscsi",
 			"POST /v1/nodes/n1/storage-pools", "POST /v1/remotes/s3/backups", "PUT /v1/files/x",
 			"GET /v1/controller/auth/token", "GET /v1/key-value-store"} {
@@ -104,10 +107,25 @@ func TestAddressAllowList(t *testing.T) {
 		for range 2 {
 			allow("192.0.2.1").wantStatus(http.StatusCreated) // the client address of package httptest
 		}
+		sendAs(root, "POST", "/v1/controller/auth/token",
+			`{"description":"second entry","address_only":true,"ip_filter":"192.0.2.1","role":"administrator"}`).
+			wantStatus(http.StatusInternalServerError)
 		e.send("GET", "/v1/nodes", "").wantStatus(http.StatusOK)
 		e.send("PUT", "/v1/nodes/n1", "{}").wantStatus(http.StatusForbidden)
 		e.send("GET", "/v1/nodes", "", "User-Agent", "Mozilla/5.0").wantStatus(http.StatusForbidden)
 		sendAs(root, "DELETE", "/v1/controller/auth/token/3", "").wantStatus(http.StatusOK)
 		e.send("GET", "/v1/nodes", "").wantStatus(http.StatusUnauthorized)
+	})
+}
+
+func TestResizeWaitsForShortResync(t *testing.T) {
+	withPair(t, nil, func(_ *testing.T, c *clustertest.Cluster) {
+		c.Must("DELETE", dataPath+"/resources/n2", nil)
+		c.Network.HoldResync(true)
+		c.Must("POST", dataPath+"/resources", []v1.ResourceCreate{clustertest.ReplicaRequest("n2", clustertest.PairPool)})
+		grow := v1.VolumeDefinitionModify{SizeKiB: new(int64(9 << 20))}
+		c.ExpectRejected("PUT", dataPath+"/volume-definitions/0", grow, "Inconsistent")
+		time.AfterFunc(2*time.Second, c.Network.FinishResync)
+		c.Must("PUT", dataPath+"/volume-definitions/0", grow)
 	})
 }

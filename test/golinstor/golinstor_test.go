@@ -119,6 +119,10 @@ func TestVolumeLifecycle(t *testing.T) {
 		step{"delete store", c.KeyValueStore.Delete(ctx, "kv")},
 		step{"delete group", c.ResourceGroups.Delete(ctx, "web")},
 	)
+	_, refused := c.ResourceDefinitions.Clone(ctx, "x!", client.ResourceDefinitionCloneRequest{Name: "copy"})
+	if !errors.As(refused, new(client.ApiCallError)) {
+		t.Errorf("a refused clone returned %v", refused)
+	}
 	if _, err := c.ResourceDefinitions.Get(ctx, "data"); !errors.Is(err, client.NotFoundError) {
 		t.Errorf("reading a deleted resource definition returned %v", err)
 	}

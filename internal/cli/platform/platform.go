@@ -70,7 +70,7 @@ func setUp(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	props, err := d.properties(current, c.Args.Str("group"))
+	props, err := d.properties(current, c.Args.Str("group"), len(addresses) == 0)
 	if err != nil {
 		return err
 	}
@@ -108,10 +108,10 @@ func (d driver) checkAddresses(addresses []string) error {
 }
 
 // properties returns the controller properties to set. group is the value of --group.
-func (d driver) properties(current map[string]string, group string) (map[string]string, error) {
+func (d driver) properties(current map[string]string, group string, usesToken bool) (map[string]string, error) {
 	const keyOptions, activate = "StorDriver/LvcreateSnapshotOptions", "--ignoreactivationskip"
 	out := map[string]string{}
-	if d.addressesOf == "" {
+	if usesToken && current[prop.KeyNodeToken] == "" { // an administrator's choice is kept
 		out[prop.KeyNodeToken] = "true"
 	}
 	if d.readsSnapshots && !strings.Contains(current[keyOptions], activate) {
@@ -128,9 +128,12 @@ func (d driver) properties(current map[string]string, group string) (map[string]
 }
 
 func (d driver) printSummary(c *cli.Call, group string) {
-	if d.addressesOf == "" {
-		c.Printf("If authentication is enabled, each satellite writes its token to %s.\n"+
-			"Root can read it, and so can the group %s on the nodes that have that group.\n", client.TokenFile, group)
+	if len(c.Args.List("address")) == 0 {
+		c.Printf("Each satellite writes its token to %[1]s, unless authentication is off\n"+
+			"or the property "+prop.KeyNodeToken+" is false.\n"+
+			"Root can read it, and so can the group %[2]s on the nodes that have that group.\n"+
+			"Check this on the driver's host with: ls -l %[1]s\n", client.TokenFile, group)
 	}
+	c.Printf("If access.mode is 'certificate', the driver needs a client certificate instead.\n")
 	c.Printf("Next step: %s\n", d.nextStep)
 }

@@ -18,7 +18,7 @@ func clone() *cli.Command {
 			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(0, 1<<31-1)
 			s.Flag("--use-zfs-clone", "use a ZFS clone, which depends on the source")
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
-			s.Opt("--volume-size", "larger sizes of the volumes; 0 keeps a size").OneOrMore()
+			s.Opt("--volume-size", "larger sizes of the volumes; 0 keeps a size; put it after the names").OneOrMore()
 			s.Opt("-l,--layer-list", "layers of the clone, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
 			s.Opt("-s,--storage-pool", "storage pool of the clone; the default is the pool of the source")

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -58,6 +59,7 @@ func Adopt(st daemon.Streams, args []string) int {
 	if code, proceed := daemon.HandleStartup(st, binaryName, s.Version, c, err); !proceed {
 		return code
 	}
+	s.CheckHTTPSPort = func(ctx context.Context) error { return checkHTTPSPort(ctx, c.DefaultHTTPSAddr()) }
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	db := linstordb.Databases{Settings: c, Dir: filepath.Join(filepath.Dir(c.DB.Path), "adopt"), Out: st.Out}
@@ -138,4 +140,15 @@ func printAgeOfH2File(out io.Writer, file string) {
 		fmt.Fprintf(out, "note: LINSTOR last wrote its database at %s. If it is incomplete or later changes are "+
 			"missing, run 'linstor controller backupdb before-holdfast' first.\n", info.ModTime().Format(time.DateTime))
 	}
+}
+
+func checkHTTPSPort(ctx context.Context, address string) error {
+	if address == "" {
+		return nil
+	}
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", daemon.AdaptWildcard(address))
+	if err != nil {
+		return fmt.Errorf("the controller cannot serve HTTPS, which clients with tokens need; free the port: %w", err)
+	}
+	return l.Close()
 }

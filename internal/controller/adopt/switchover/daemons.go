@@ -42,11 +42,12 @@ const (
 // resetSatellite makes a stopped satellite discard its cluster membership and its instructions, which would
 // be stale at its next start.
 const resetSatellite = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + binaryDir + satellite +
-	` || ` + binaryDir + satellite + ` leave; }`
+	` || out=$(` + binaryDir + satellite + ` leave 2>&1) || { echo "$out" >&2; false; }; }`
 
 // releaseFiles removes the node token that Holdfast wrote, and the ownership files in the directories on its
 // input. LINSTOR would keep an ownership file when it deletes or replaces the image.
-const releaseFiles = `{ ! grep -qs '"node":' ` + client.TokenFile + ` || rm ` + client.TokenFile + `; } &&
+const releaseFiles = `{ ! grep -qs '"node":' ` + client.TokenFile + ` ||
+	{ rm ` + client.TokenFile + ` && chmod 755 "$(dirname ` + client.TokenFile + `)"; }; } &&
 while IFS= read -r dir; do
 	test ! -d "$dir" || find -H "$dir" -maxdepth 1 -type f -name '.*.img.holdfast' -delete || exit 1
 done`
@@ -55,7 +56,8 @@ done`
 // versions of systemctl do not report a failed start with --now.
 func startUnit(unit string) string {
 	return fmt.Sprintf("{ systemctl reset-failed %[1]s 2>/dev/null; "+
-		"systemctl enable -q --now %[1]s && systemctl is-active -q %[1]s; }", unit)
+		"systemctl enable -q --now %[1]s && systemctl is-active -q %[1]s || "+
+		`{ echo "%[1]s did not start; see 'journalctl -u %[1]s'" >&2; false; }; }`, unit)
 }
 
 // stopUnit returns a script that stops and disables a unit. The script succeeds if the unit does not exist.

@@ -39,7 +39,7 @@ func (s Stage) Explain() string {
 	const nextSteps = " Volumes remain available. Run 'holdfast adopt switch' to move to Holdfast, " +
 		"or 'holdfast adopt revert' to return to LINSTOR."
 	return map[Stage]string{
-		Linstor: "LINSTOR manages the cluster, unless it was migrated manually. " +
+		Linstor: "LINSTOR manages the cluster, unless Holdfast was installed without this command. " +
 			"'holdfast adopt shadow' compares the nodes, and 'holdfast adopt switch' migrates to Holdfast.",
 		Switching: "The switch is incomplete. The LINSTOR database is authoritative, " +
 			"and Holdfast has not changed any volume." + nextSteps,

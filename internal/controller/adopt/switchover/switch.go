@@ -57,7 +57,9 @@ func (s *Switchover) migrate(ctx context.Context, touched []node) error {
 	}
 	var nodes []node
 	prepare := func(ctx context.Context) (err error) {
-		nodes, err = s.prepare(ctx)
+		if nodes, err = s.prepare(ctx); err == nil && s.CheckHTTPSPort != nil {
+			return s.CheckHTTPSPort(ctx)
+		}
 		return err
 	}
 	err := runSteps(ctx, s.stopControllers("Stopping the LINSTOR controller"),

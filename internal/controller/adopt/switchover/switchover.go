@@ -60,8 +60,10 @@ type Switchover struct {
 	Version    string
 	// Confirm takes the running Holdfast controller out of safe mode. With ignoreUnreachable it does so even
 	// if some nodes are unreachable.
-	Confirm   func(ctx context.Context, ignoreUnreachable bool) error
-	Databases Databases
+	Confirm func(ctx context.Context, ignoreUnreachable bool) error
+	// CheckHTTPSPort, if set, returns an error if the controller could not serve HTTPS. It would start anyway.
+	CheckHTTPSPort func(context.Context) error
+	Databases      Databases
 	// Checkpoint is the path of the file that records the stage.
 	Checkpoint string
 	// Without names the nodes to skip for now.

@@ -18,6 +18,8 @@ func Authorize(who Principal, route string, groups ...string) error {
 	switch {
 	case required == public:
 		return nil
+	case who.Role == NoRole && who.Name != "":
+		return Unauthenticated("'" + who.Name + "' has no role in the controller's setting access.roles")
 	case who.Role == NoRole:
 		return Unauthenticated("the request has no credentials")
 	case who.Role == Platform && isForPlatforms(route):

@@ -71,8 +71,8 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 	if err := authz.Authorize(caller(r), r.Pattern, groups...); err != nil {
 		return err
 	}
-	if addsExternalFile(r, tx) {
-		if err := authz.Authorize(caller(r), deployFileRoute); err != nil {
+	if addsExternalFile(r, tx) || quota.IsChanged(tx, r.PathValue("resource_group")) {
+		if err := authz.Authorize(caller(r), administratorRoute); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,8 @@ func ValidateChange(tx *model.Tx) error {
 	return quota.Check(tx)
 }
 
-const deployFileRoute = "POST /v1/resource-definitions/{resource}/files/{file}"
+// administratorRoute stands for the changes that only administrators may make.
+const administratorRoute = "POST /v1/resource-definitions/{resource}/files/{file}"
 
 // addsExternalFile reports whether a change deploys an external file through a resource definition property.
 // Properties inherited from a snapshot or a clone source do not count, nor does the file of a gateway target.

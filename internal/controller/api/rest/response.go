@@ -91,10 +91,12 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error, mask v1
 	s.write(w, status, errorBody(r, s.errorRC(r, err, mask)))
 }
 
-// errorBody returns the body of an error response. Clients expect a list, but for a clone they expect the same
-// object as on success.
+// errorBody returns the body of an error response. Clients expect a list, but for a clone LINSTOR returns the same
+// object as on success. python-linstor depends on that, whereas golinstor would lose the message.
 func errorBody(r *http.Request, rcs ...v1.ApiCallRc) any {
-	if r.Pattern != "POST /v1/resource-definitions/{resource}/clone" {
+	agent, _, _ := strings.Cut(r.UserAgent(), "/")
+	isGolinstor := agent == "Go-http-client" || agent == "linstor-csi"
+	if isGolinstor || r.Pattern != "POST /v1/resource-definitions/{resource}/clone" {
 		return rcs
 	}
 	out := v1.ResourceDefinitionCloneStarted{SourceName: r.PathValue("resource")}

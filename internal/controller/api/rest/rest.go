@@ -7,9 +7,11 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
+	"path"
 	"strings"
 	"sync"
 	"time"
@@ -126,6 +128,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
+	pathErr := s.checkDeletePath(r)
 	if p := r.URL.EscapedPath(); len(p) > 1 && strings.HasSuffix(p, "/") && !strings.HasPrefix(p, "/ui") {
 		// Trim only unescaped slashes. An escaped slash is part of a name, and removing it from the name
 		// "n1/lost/" would select a different endpoint.
@@ -136,11 +139,28 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, pattern := s.mux.Handler(r)
 	finishAudit := s.startAudit(r, pattern)
 	r, rejection := s.authenticate(r, pattern)
-	s.respond(rec, r, pattern, rejection)
+	s.respond(rec, r, pattern, cmp.Or(rejection, pathErr))
 	finishAudit(r, rec.status)
 	if s.cfg.Observe != nil {
 		s.cfg.Observe(pattern, rec.status, s.cfg.Now().Sub(start))
 	}
+}
+
+// checkDeletePath rejects a deletion with an empty name, "." or "..". The normalized path would name the parent
+// object, such as all replicas of a resource instead of one.
+func (s *Server) checkDeletePath(r *http.Request) error {
+	if r.Method != http.MethodDelete {
+		return nil
+	}
+	p, endsWithSlash := strings.CutSuffix(r.URL.EscapedPath(), "/")
+	probe := r.Clone(r.Context())
+	probe.URL = r.URL.JoinPath("name")
+	if _, child := s.mux.Handler(probe); path.Clean(p) == p && (!endsWithSlash || child == "") {
+		return nil
+	}
+	return apierror.New(v1.FailInvalidRequest, "Nothing was deleted.").
+		Because("a name in the path '%s' is empty, '.' or '..'", r.URL.Path).
+		Fix("Specify the name of the object.").WithStatus(http.StatusBadRequest)
 }
 
 // respond dispatches a request, or writes the error if the request was rejected.

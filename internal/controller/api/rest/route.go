@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
@@ -83,6 +84,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 		s.preview(w, r, rt, req)
 		return
 	}
+	s.delay(r.Context(), rt, req)
 	if err := s.checkUnused(r, rt, *req); err != nil {
 		s.failRoute(w, r, rt, err)
 		return
@@ -101,6 +103,19 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 		return
 	}
 	s.respondRCs(w, rt.Success, rt.Mask, rcs)
+}
+
+// maxDelay limits the wait for routes.Route.ShouldDelay.
+const maxDelay = 10 * time.Second
+
+func (s *Server) delay(ctx context.Context, rt routes.Route, req *routes.Request) {
+	if rt.ShouldDelay == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxDelay)
+	defer cancel()
+	// After a timeout, the route itself reports the condition.
+	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !rt.ShouldDelay(w, req) })
 }
 
 // failRoute writes an error in the format that the clients of a route expect.

@@ -44,6 +44,9 @@ type Route struct {
 	// AllowedSource returns the address of the only host that may use the route without credentials. If it is
 	// nil, only the caller's permissions apply.
 	AllowedSource func(w *model.World, r *Request) (address string, err error)
+	// ShouldDelay, if set, reports a condition that would make Write fail, but usually ends within seconds. The
+	// request waits that long for it to end.
+	ShouldDelay func(w *model.World, r *Request) bool
 	// Write changes the state and returns messages that describe the change.
 	Write func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
 	// WrapSuccess, if set, builds the response body of a successful request.

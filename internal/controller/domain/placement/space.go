@@ -170,3 +170,23 @@ func CheckSpaceToGrow(w *model.World, d *model.Definition, number int, moreKiB i
 	}
 	return nil
 }
+
+// CheckSpaceForLargerClone checks that the pools in w have space for the part of a clone that it cannot share with
+// its snapshot. planned is w with the clone's replicas.
+func CheckSpaceForLargerClone(w, planned *model.World, name string, s *model.SnapshotDefinition) error {
+	d, _ := planned.Definitions.Get(name)
+	for r := range planned.Resources.Under(name) {
+		neededKiB := map[string]int64{}
+		for _, source := range s.Volumes {
+			v, _ := r.Volume(source.Number)
+			vd, _ := d.Volume(source.Number)
+			neededKiB[v.Pool] += vd.SizeKiB - source.SizeKiB
+			if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
+				if err := checkFreeSpace(w, p, neededKiB[v.Pool]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}

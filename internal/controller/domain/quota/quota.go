@@ -38,6 +38,17 @@ func Check(tx *model.Tx) error {
 	return nil
 }
 
+// IsChanged reports whether a transaction changes the quota of an existing group.
+func IsChanged(tx *model.Tx, group string) bool {
+	before, existed := tx.Base().Groups.Get(group)
+	after, exists := tx.Groups.Get(group)
+	if !existed || !exists {
+		return false
+	}
+	return before.Props[prop.KeyQuotaVolumes] != after.Props[prop.KeyQuotaVolumes] ||
+		before.Props[prop.KeyQuotaSize] != after.Props[prop.KeyQuotaSize]
+}
+
 func checkGroup(tx *model.Tx, g *model.Group) error {
 	volumes, hasVolumeLimit := limit(g, prop.KeyQuotaVolumes)
 	gib, hasSizeLimit := limit(g, prop.KeyQuotaSize)

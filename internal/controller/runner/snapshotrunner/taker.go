@@ -109,9 +109,9 @@ func (t *Taker) Take(ctx context.Context, group string) (out workflow.EffectResu
 	resume, resumeErr := t.runPhase(ctx, wire.SnapshotResume, group, nodes)
 	out.SuspendedFor = time.Duration(resume.WaitedUS) * time.Microsecond
 	switch {
-	case err != nil:
+	case err != nil && (!resume.TimedOut || out.SuspendedFor < maxPause(w, group)):
 		return out, err
-	case resume.TimedOut:
+	case resume.TimedOut: // a node cancels its commands at the limit, so their errors are only a consequence
 		return out, pauseExpiredError(out.SuspendedFor, maxPause(w, group))
 	}
 	return out, resumeErr

@@ -99,6 +99,8 @@ func DesiredState(r *model.Resource) string {
 		return "diskless, currently diskful"
 	case r.Diskless == model.Tiebreaker:
 		return "tiebreaker"
+	case r.DRBD != nil && r.DRBD.Client:
+		return "diskless client without a vote"
 	case r.Diskless != model.Diskful:
 		return "diskless"
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
@@ -64,11 +65,15 @@ func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequ
 	}
 	workflow.Start(tx, op)
 	// Refuse a pool or layers that cannot work before I/O is suspended for a snapshot.
-	_, err = kind().Resume(tx.BeginTrial(), op.ID, workflow.EffectResult{Simulated: true})
+	trial := tx.BeginTrial()
+	_, err = kind().Resume(trial, op.ID, workflow.EffectResult{Simulated: true})
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotConnected && tx.Online(f.Refs["Node"]) {
 		return nil // the size of the data may be known only from the snapshot
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return placement.CheckSpaceForLargerClone(tx.World, trial.World, d.Name, s)
 }
 
 // groupPool returns the storage pool for a clone in another resource group than its source, if that group does

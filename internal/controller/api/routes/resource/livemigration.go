@@ -2,6 +2,7 @@ package resource
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
@@ -25,7 +26,7 @@ func makeAvailableForMigration(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc,
 	if err != nil {
 		return nil, err
 	}
-	for _, source := range replica.Replicas(tx.World, d.Name) {
+	for _, source := range slices.Collect(tx.Resources.Under(d.Name)) {
 		// The peers know the role of a node whose satellite is offline.
 		isOfflinePrimary := !tx.Online(source.Node) && snapshotting.MayBePrimary(tx.World, source)
 		if inUse := replica.IsInUse(tx.World, source) || isOfflinePrimary; !inUse || source.UUID == target.UUID {
@@ -37,6 +38,9 @@ func makeAvailableForMigration(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc,
 		rcs = append(rcs, apicall.Info(v1.Modified, fmt.Sprintf(
 			"Nodes '%s' and '%s' may both open resource '%s' until 'resource unmake-available'.",
 			source.Node, target.Node, d.Name)))
+	}
+	if tx.LiveMigration(d.Name) == nil {
+		rcs = append(rcs, apicall.Info(v1.InfoNoop, "No other node uses the resource, so it needs no second primary."))
 	}
 	return rcs, nil
 }

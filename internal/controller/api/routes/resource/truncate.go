@@ -1,12 +1,15 @@
 package resource
 
 import (
+	"slices"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -22,7 +25,10 @@ func truncate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' cannot be truncated.", d.Name).
 			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name)
 	}
-	for _, res := range replica.Replicas(tx.World, d.Name) {
+	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
+		if !tx.Online(res.Node) && snapshotting.MayBePrimary(tx.World, res) {
+			return nil, inUseError(res)
+		}
 		if err := checkDeletable(tx.World, res); err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -50,6 +51,20 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' "+
 			"or 'node lost'.").
 		Ref("RscDfn", d.Name)
+}
+
+// growsDuringResync reports whether a request grows a volume that has an inconsistent disk. Incus and Proxmox remove
+// DrbdOptions/ExactSize directly before a resize, which makes DRBD resync the few MiB that it gains.
+func growsDuringResync(w *model.World, r *routes.Request) bool {
+	d, v, err := findVolume(w, r)
+	if size := r.Body.(*v1.VolumeDefinitionModify).SizeKiB; err != nil || size == nil || *size <= v.SizeKiB {
+		return false
+	}
+	return slices.ContainsFunc(replica.ActiveDisks(w, d.Name, v.Number), func(res *model.Resource) bool {
+		st, _ := w.ResourceStatus.Get(d.Name, res.Node)
+		vs, _ := st.Volume(v.Number)
+		return w.Online(res.Node) && vs.DiskState == drbd.DiskInconsistent
+	})
 }
 
 func notUpToDateReason(w *model.World, r *model.Resource, number int) string {

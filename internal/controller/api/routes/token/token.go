@@ -4,6 +4,7 @@ package token
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"reflect"
 	"strconv"
@@ -95,7 +96,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{add(tx, t)}, nil
 }
 
-// allowAddress adds an entry to the address allow-list, unless it has the same entry.
+// allowAddress adds an entry to the address allow-list. An address has one entry, so that deleting it ends
+// the access.
 func allowAddress(tx *model.Tx, t *model.Token) ([]v1.ApiCallRc, error) {
 	addr, _ := netip.ParseAddr(t.Address)
 	if isHost := addr.IsGlobalUnicast() || addr.IsLoopback(); !isHost || addr.Zone() != "" {
@@ -105,10 +107,17 @@ func allowAddress(tx *model.Tx, t *model.Token) ([]v1.ApiCallRc, error) {
 	t.Address, t.Created = addr.Unmap().String(), tx.Now
 	message := "Requests from " + t.Address + " have the role " + t.Role + ", without credentials."
 	for old := range tx.Tokens.All {
+		if old.Hash != "" || old.Address != t.Address || !old.Valid(tx.Now) {
+			continue
+		}
 		same := *t
-		if same.ID, same.Created = old.ID, old.Created; reflect.DeepEqual(&same, old) {
+		same.ID, same.Created, same.Description = old.ID, old.Created, old.Description
+		if reflect.DeepEqual(&same, old) {
 			return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, message)}, nil
 		}
+		return nil, invalidFieldError("ip_filter",
+			fmt.Errorf("%s is already on the allow-list with other settings (role %s)", t.Address, old.Role),
+			fmt.Sprintf("Remove that entry first with 'holdfast token delete %d'.", old.ID))
 	}
 	tx.AddToken(t)
 	return []v1.ApiCallRc{apicall.Info(v1.Created, message)}, nil
@@ -233,6 +242,9 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	t.Revoked = &now
 	tx.PutToken(t)
 	rc := apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; it can no longer be used.")
+	if t.Hash == "" {
+		rc.Message = "The allow-list entry for " + t.Address + " was removed."
+	}
 	if t.NodeUUID != "" {
 		rc.Details = "The node gets a new token, unless its property " + prop.KeyNodeToken + " is false."
 	}
