@@ -46,7 +46,7 @@ func (s *ResourceDefinitionService) Truncate(ctx context.Context, name string, o
 	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", name, "resources"), nil, opts)
 }
 
-// DeleteEmptyDefinition, if enabled, makes Truncate and the deletion of a snapshot also delete the resource
+// DeleteEmptyDefinition (if enabled) makes Truncate and the deletion of a snapshot also delete the resource
 // definition if it has no replicas or snapshots left.
 func DeleteEmptyDefinition(enabled bool) Option {
 	if !enabled {

@@ -122,7 +122,8 @@ func TestResizeWaitsForShortResync(t *testing.T) {
 	withPair(t, nil, func(_ *testing.T, c *clustertest.Cluster) {
 		c.Must("DELETE", dataPath+"/resources/n2", nil)
 		c.Network.HoldResync(true)
-		c.Must("POST", dataPath+"/resources", []v1.ResourceCreate{clustertest.ReplicaRequest("n2", clustertest.PairPool)})
+		c.Must("POST", dataPath+"/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n2", clustertest.PairPool)})
 		grow := v1.VolumeDefinitionModify{SizeKiB: new(int64(9 << 20))}
 		c.ExpectRejected("PUT", dataPath+"/volume-definitions/0", grow, "Inconsistent")
 		time.AfterFunc(2*time.Second, c.Network.FinishResync)

@@ -201,13 +201,14 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 		fix := "Add a node with a satellite and DRBD; it is then used automatically."
 		for _, r := range replicas(tx, d.Name) {
 			if r.DRBD != nil && r.DRBD.Client {
-				fix = "Give the DRBD client a vote with 'resource toggle-disk " + r.Node + " " + d.Name + " --diskless'."
+				fix = "Give the client a vote with 'resource toggle-disk " + r.Node + " " + d.Name + " --diskless'."
 			}
 		}
 		tx.Note(v1.ApiCallRc{
-			RetCode:    v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
-			Message:    "No tiebreaker was created for resource '" + d.Name + "'.",
-			Cause:      "no other node is online, supports DRBD and allows automatic placement (property AutoplaceTarget)",
+			RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
+			Message: "No tiebreaker was created for resource '" + d.Name + "'.",
+			Cause: "no other node is online, supports DRBD and allows automatic placement " +
+				"(property AutoplaceTarget)",
 			Details:    reason,
 			Correction: fix + " Without a third vote, the loss of one node costs quorum or risks a split brain.",
 			ObjRefs:    map[string]string{"RscDfn": d.Name},

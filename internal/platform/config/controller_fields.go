@@ -29,8 +29,8 @@ func (c *Controller) buildFields() []*field {
 		{key: "http.port", ptr: &c.HTTP.Port, check: inRange(&c.HTTP.Port, 0, 65535),
 			help: "Port of the HTTP listener."},
 		{key: "https.enabled", ptr: &c.HTTPS.Enabled,
-			help: "Whether HTTPS is served with `https.certificate`. If the key is not set and authentication is " +
-				"on, HTTPS is served with a self-signed certificate."},
+			help: "Whether HTTPS is served with `https.certificate`. If the key is not set, " +
+				"HTTPS is served with a self-signed certificate."},
 		{key: "https.listen_addr", ptr: &c.HTTPS.Address, check: checkAddress(&c.HTTPS.Address),
 			help: "Address of the HTTPS listener."},
 		{key: "https.port", ptr: &c.HTTPS.Port, check: inRange(&c.HTTPS.Port, 0, 65535),

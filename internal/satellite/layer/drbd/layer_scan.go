@@ -189,7 +189,7 @@ func (p *probeResult) inspectDisk(
 		p.knownPeers[id] = true
 	}
 	mustBeEmpty := in.MayCreate[v.Number] && !v.KeepsData
-	if disk.Meta.Found || attached || !mustBeEmpty {
+	if hasMetadata := disk.Meta.Found && !disk.Meta.NeedsMove; hasMetadata || attached || !mustBeEmpty {
 		return nil
 	}
 	disk.Signature, disk.SignatureKnown, err = probeSignature(ctx, h, path)

@@ -116,6 +116,14 @@ func (p *planner) prepareMetadata(v Volume) error {
 	if !l.Meta.Found {
 		return p.createInitialMetadata(v, l, create)
 	}
+	if p.isMetadataOfDeletedVolume(v, l, create) {
+		p.out.Steps = append(p.out.Steps, provider.Step{Effect: provider.EffectModify,
+			Remove: fmt.Sprintf("/var/lib/drbd/drbd-minor-%d.lkbd", v.Minor),
+			Why:    fmt.Sprintf("forget the device size of the previous volume with minor %d", v.Minor)})
+		if !p.mayReplaceMetadata(v, l, create) {
+			return p.createInitialMetadata(v, l, create)
+		}
+	}
 	if create != nil && p.mayReplaceMetadata(v, l, create) {
 		return p.createMetadata(v, *create, true)
 	}
@@ -131,6 +139,16 @@ func (p *planner) prepareMetadata(v Volume) error {
 		return p.setInitialGIs(v, *create)
 	}
 	return nil
+}
+
+// isMetadataOfDeletedVolume reports whether drbdmeta has found leftovers in the middle of a new device. It remembers
+// the last device size of each minor, and also looks for metadata there. A larger volume that reuses both the minor
+// and the extents of a deleted volume therefore appears to be that volume after a resize.
+func (p *planner) isMetadataOfDeletedVolume(v Volume, l BackingDevice, create *CreateGrant) bool {
+	if create == nil || !l.Meta.NeedsMove || listsDisk(p.o.File, p.localNode().Uname, v.Number) {
+		return false
+	}
+	return !l.NoStaleData && !p.matchesGrant(create, l.Meta)
 }
 
 // matchesGrant reports whether the metadata is already what the grant would create, completely or in part.

@@ -1,6 +1,7 @@
 package drbd_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -168,5 +169,15 @@ func TestPlanReinitialize(t *testing.T) {
 	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta, l.NoStaleData = leftover, false })
 	if _, err := drbdlayer.Plan(w, o); err == nil {
 		t.Error("stale metadata is used without a grant")
+	}
+	// Metadata in the middle of the device is left over from a deleted volume with the same minor.
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta, l.Meta.NeedsMove = leftover, true })
+	plan, err := drbdlayer.Plan(w, o)
+	if _, rest, _ := strings.Cut(fmt.Sprint(plan.Steps), "drbd-minor-1000.lkbd"); !strings.Contains(rest, "create-md") {
+		t.Errorf("on reused extents, the size record is not removed before create-md: %v, %v", plan.Steps, err)
+	}
+	setNewDisk(&o, func(l *drbdlayer.BackingDevice) { l.Meta, l.Meta.NeedsMove, l.Signature = leftover, true, "ext4" })
+	if _, err := drbdlayer.Plan(w, o); err == nil {
+		t.Error("a device with a file system gets new metadata")
 	}
 }
