@@ -94,6 +94,10 @@ func TestVolumeLifecycle(t *testing.T) {
 				client.GenericPropsModify{OverrideProps: client.OverrideProps{"a": "b"}}),
 		},
 	)
+	_, refused := c.ResourceDefinitions.Clone(ctx, "data", client.ResourceDefinitionCloneRequest{Name: "x!"})
+	if !errors.As(refused, new(client.ApiCallError)) {
+		t.Errorf("a refused clone returned %v", refused)
+	}
 	view, err := c.Resources.GetResourceView(ctx, &client.ListOpts{Resource: []string{"data"}})
 	if err != nil || len(view) < 2 || view[0].Volumes[0].DevicePath == "" {
 		t.Fatalf("the view has %+v, %v", view, err)
@@ -119,10 +123,6 @@ func TestVolumeLifecycle(t *testing.T) {
 		step{"delete store", c.KeyValueStore.Delete(ctx, "kv")},
 		step{"delete group", c.ResourceGroups.Delete(ctx, "web")},
 	)
-	_, refused := c.ResourceDefinitions.Clone(ctx, "x!", client.ResourceDefinitionCloneRequest{Name: "copy"})
-	if !errors.As(refused, new(client.ApiCallError)) {
-		t.Errorf("a refused clone returned %v", refused)
-	}
 	if _, err := c.ResourceDefinitions.Get(ctx, "data"); !errors.Is(err, client.NotFoundError) {
 		t.Errorf("reading a deleted resource definition returned %v", err)
 	}
