@@ -21,7 +21,9 @@ type sentInstruction struct{ name, fingerprint string }
 type session struct {
 	m    *Manager
 	node *model.Node
-	stop context.CancelFunc
+	// epoch is the controller's epoch when the session was created.
+	epoch uint64
+	stop  context.CancelFunc
 
 	mu   sync.Mutex
 	peer link.Peer
@@ -42,7 +44,14 @@ type session struct {
 }
 
 func newSession(m *Manager, n *model.Node) *session {
-	return &session{m: m, node: n, dirtyResources: map[string]bool{}, dirty: make(chan struct{}, 1), stop: func() {}}
+	return &session{
+		m:              m,
+		node:           n,
+		epoch:          m.cfg.Engine.Epoch(),
+		stop:           func() {},
+		dirtyResources: map[string]bool{},
+		dirty:          make(chan struct{}, 1),
+	}
 }
 
 func (s *session) markResource(name string) {
@@ -88,11 +97,12 @@ func (s *session) wake() {
 	}
 }
 
-// needsReconnect reports whether the node was recreated or readopted, or its address has changed.
+// needsReconnect reports whether the node was recreated or readopted, or its address or the controller's epoch
+// has changed. A satellite accepts a new epoch only in a handshake, with a certificate that was issued for it.
 func (s *session) needsReconnect(n *model.Node) bool {
 	readopted := n.HostReplacedAt != nil &&
 		(s.node.HostReplacedAt == nil || !n.HostReplacedAt.Equal(*s.node.HostReplacedAt))
-	if n.UUID != s.node.UUID || readopted {
+	if n.UUID != s.node.UUID || readopted || s.epoch != s.m.cfg.Engine.Epoch() {
 		return true
 	}
 	a, _ := s.node.SatelliteAddress()

@@ -91,3 +91,38 @@ func TestSpawnWaitsForSatellitesAfterLeaseExpiry(t *testing.T) {
 		})
 	})
 }
+
+// lateRenewalStore is a database that receives one renewal after the lease has expired, as from a controller
+// whose process was paused.
+type lateRenewalStore struct {
+	store.Store
+	late *atomic.Bool
+}
+
+func (s lateRenewalStore) Lead(
+	ctx context.Context, holder string, now time.Time, ttl time.Duration,
+) (store.Lease, error) {
+	if s.late.Swap(false) {
+		time.Sleep(100 * time.Millisecond) // simulated time; no heartbeat may notice the reload
+		now = now.Add(ttl)
+	}
+	return s.Store.Lead(ctx, holder, now, ttl)
+}
+
+// TestSessionsFollowNewEpoch checks that satellites accept a controller's requests after its epoch has changed
+// without a broken connection.
+func TestSessionsFollowNewEpoch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.Close()
+		var late atomic.Bool
+		c.UseStore(func() store.Store { return lateRenewalStore{c.Disk().Open(), &late} })
+		c.StartWithDRBD(3)
+		c.Spawn("three", "data")
+		before := c.Controller().Engine().Epoch()
+		late.Store(true)
+		clustertest.Await(t, "a new epoch", func() bool { return c.Controller().Engine().Epoch() > before })
+		synctest.Wait()
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "after"})
+	})
+}
