@@ -2,6 +2,7 @@ package simhost
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -183,6 +184,7 @@ func (v *drbdVol) finishAttach(
 	dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, maxKiB int64,
 ) {
 	d.NodeID = v.res.nodeID
+	v.res.d.recordSize(strconv.Itoa(v.minor), dev)
 	if d.Device == 0 {
 		d.Device = v.res.d.net.newUUID()
 	}
@@ -388,6 +390,7 @@ func (v *drbdVol) resize(wantKiB int64, assumeClean bool) hostio.Result {
 		if w.md != nil {
 			if dev := w.res.d.m.findDevice(w.lower); w.meta == "internal" {
 				w.md.moveTo(dev.size())
+				w.res.d.recordSize(strconv.Itoa(w.minor), dev)
 			}
 			coversOldMetadata := growthKiB > 0 && oldKiB < w.md.FormerEndKiB
 			switch {

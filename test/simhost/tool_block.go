@@ -40,11 +40,31 @@ func fsType(d *Device) string {
 		{keyBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"},
 		{"zfs", "zfs_member"},
 	} {
+		if s.key == keyDRBD && isMetadataInMiddle(d.content(), d.size()) {
+			continue
+		}
 		if d.content().Get(s.key) != "" {
 			return s.fsType
 		}
 	}
 	return d.content().Get(KeyFSType)
+}
+
+// isMetadataInMiddle reports whether a device of sizeBytes has the DRBD metadata of a smaller device. libblkid
+// looks for that signature only at the end.
+func isMetadataInMiddle(c *Content, sizeBytes int64) bool {
+	var md drbdMD
+	return json.Unmarshal([]byte(c.Get(keyDRBD)), &md) == nil && md.DeviceBytes < sizeBytes
+}
+
+// wipeSignatures removes the signatures that libblkid finds on a device of sizeBytes.
+func wipeSignatures(c *Content, sizeBytes int64) {
+	for _, key := range []string{keyBcache, "luks", "lvm", "zfs", KeyFSType, KeyFSUUID} {
+		c.Set(key, "")
+	}
+	if !isMetadataInMiddle(c, sizeBytes) {
+		c.Set(keyDRBD, "")
+	}
 }
 
 // blkid models blkid [-p] -o export DEVICE. Exit code 2 means that there is no signature.
@@ -79,12 +99,7 @@ func wipefs(m *Machine, c hostio.Cmd) hostio.Result {
 		return fail(1, "wipefs: error: %s: probing initialization failed: Device or resource busy", o.args[0])
 	}
 	if fsType(d) != "" {
-		err := d.writeAsUser(func() {
-			for _, key := range []string{keyBcache, "drbd-md", "luks", "lvm", "zfs", KeyFSType, KeyFSUUID} {
-				d.content().Set(key, "")
-			}
-		})
-		if err != nil {
+		if err := d.writeAsUser(func() { wipeSignatures(d.content(), d.size()) }); err != nil {
 			return fail(1, "wipefs: error: %v", err)
 		}
 		m.noteChange()

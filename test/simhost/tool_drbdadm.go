@@ -38,6 +38,7 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 	m.withLock(func() {
 		m.onZeroed = d.onZeroed
 		m.files.mkdirAll("/etc/drbd.d")
+		m.files.mkdirAll("/var/lib/drbd")
 		net.nodes[m.name] = d
 		m.streamTools["drbdsetup"] = d.streamEvents
 	})

@@ -26,6 +26,9 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		return fail(20, "open(%s) failed: No such file or directory", o.args[2])
 	}
 	md, internal, command := readMD(dev), o.args[3] == "internal", o.args[4]
+	if internal && !d.findsMetadata(o.args[0], dev, md) {
+		md = nil
+	}
 	id, err := strconv.Atoi(o.values["node-id"])
 	validID := err == nil && id >= 0 && id <= 31
 	if needsNodeID := strings.HasSuffix(command, "-gi") || command == "forget-peer"; needsNodeID && !validID {
@@ -58,6 +61,7 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 			return ok("")
 		}
 		md.moveTo(dev.size())
+		d.recordSize(o.args[0], dev)
 	case "apply-al":
 		md.Unclean = false
 	case "outdate":
@@ -73,6 +77,25 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		d.m.noteChange()
 	}
 	return ok("")
+}
+
+// sizeRecordPath returns the file in which the DRBD tools remember the last device size of a minor. The file
+// outlives the volume.
+func sizeRecordPath(minor string) string { return "/var/lib/drbd/drbd-minor-" + minor + ".lkbd" }
+
+// recordSize remembers the size of a minor's backing device. Like the real tools, it ignores a full disk.
+func (d *DRBD) recordSize(minor string, dev *Device) {
+	_ = d.m.writeFile(hostio.File{Path: sizeRecordPath(minor), Data: fmt.Appendf(nil, "%d\n", dev.size())})
+}
+
+// findsMetadata reports whether drbdmeta finds internal metadata. It looks at the end of the device, and at the
+// end of the size that was recorded for the minor.
+func (d *DRBD) findsMetadata(minor string, dev *Device, md *drbdMD) bool {
+	if md == nil || md.DeviceBytes > dev.size() {
+		return false
+	}
+	recorded, _ := d.m.readFile(sizeRecordPath(minor))
+	return md.DeviceBytes == dev.size() || string(recorded) == fmt.Sprintf("%d\n", md.DeviceBytes)
 }
 
 func (d *DRBD) dumpMD(c hostio.Cmd, dev *Device, md *drbdMD, internal bool) hostio.Result {
@@ -128,6 +151,7 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 			"'access beyond end of device' errors.\nOperation refused.\n", fsType(dev))
 	}
 	writeMD(dev, md)
+	d.recordSize(o.args[0], dev)
 	d.m.noteChange()
 	return ok("initializing activity log\nWriting meta data...\nNew drbd meta data block successfully created.\n")
 }

@@ -198,9 +198,7 @@ func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
 	}
 	v.size, v.content = n*extentBytes, v.vg.staleContent.clone()
 	if o.values["wipesignatures"] == "y" {
-		for _, key := range []string{"drbd-md", "luks", "lvm", "zfs", KeyFSType, KeyFSUUID} {
-			v.content.Set(key, "")
-		}
+		wipeSignatures(v.content, v.size)
 	}
 	v.vg.lvs[v.name] = v
 	l.activate(v)
