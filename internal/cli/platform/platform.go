@@ -74,6 +74,19 @@ func setUp(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	allow := func(address string, opts ...client.Option) (*client.Reply, error) {
+		entry := v1.CreateAuthToken{Description: name, IpFilter: address, AddressOnly: true, Role: d.role}
+		return api.Controller.CreateToken(ctx, entry, opts...)
+	}
+	// The setup takes several requests. An address that the controller refuses must not leave it half done.
+	for _, address := range addresses {
+		if c.Globals.Curl {
+			break
+		}
+		if _, err := allow(address, client.DryRun()); err != nil {
+			return err
+		}
+	}
 	if len(props) > 0 {
 		change := v1.ControllerPropsModify{OverrideProps: props}
 		if err := c.ShowChange(api.Controller.Modify(ctx, change, c.Opts()...)); err != nil {
@@ -82,8 +95,7 @@ func setUp(ctx context.Context, c *cli.Call) error {
 	}
 	if len(addresses) > 0 {
 		err = c.ChangeEach(addresses, func(address string) (*client.Reply, error) {
-			return api.Controller.CreateToken(ctx,
-				v1.CreateAuthToken{Description: name, IpFilter: address, AddressOnly: true, Role: d.role}, c.Opts()...)
+			return allow(address, c.Opts()...)
 		})
 	}
 	if isQuiet := c.Globals.MachineReadable || c.Globals.Curl || c.Globals.DryRun; err == nil && !isQuiet {
