@@ -34,7 +34,7 @@ func namespaceTable() []Property {
 		{
 			Key:         "files/",
 			Constraint:  trueFalse(),
-			in:          rscDefOrGroup,
+			in:          rscDef,
 			Help:        "An external file that is deployed with the resource: files/<path>",
 			checkSubkey: checkFileSubkey,
 		},
