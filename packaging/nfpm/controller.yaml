@@ -32,6 +32,11 @@ contents:
   - src: packaging/systemd/linstor-controller.service
     dst: /usr/lib/systemd/system/linstor-controller.service
     file_info: {mode: 0644}
+  # Drivers ask whether the LINSTOR unit is active. The dependency is not in the unit file, because a migration
+  # installs that file next to LINSTOR's own unit.
+  - src: ../linstor-controller.service
+    dst: /usr/lib/systemd/system/holdfast-controller.service.wants/linstor-controller.service
+    type: symlink
   - src: docs/man/holdfast-controller.8
     dst: /usr/share/man/man8/holdfast-controller.8
     file_info: {mode: 0644}

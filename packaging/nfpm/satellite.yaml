@@ -41,6 +41,11 @@ contents:
   - src: packaging/systemd/linstor-satellite.service
     dst: /usr/lib/systemd/system/linstor-satellite.service
     file_info: {mode: 0644}
+  # Drivers ask whether the LINSTOR unit is active. The dependency is not in the unit file, because a migration
+  # installs that file next to LINSTOR's own unit.
+  - src: ../linstor-satellite.service
+    dst: /usr/lib/systemd/system/holdfast-satellite.service.wants/linstor-satellite.service
+    type: symlink
   - src: docs/man/holdfast-satellite.8
     dst: /usr/share/man/man8/holdfast-satellite.8
     file_info: {mode: 0644}

@@ -55,6 +55,12 @@ three_controllers() {
     on n2 "holdfast node create $n $(address "$n"); holdfast storage-pool create filethin $n files /srv/$n"
   done
   retry 60 all_online n3
+  # Each LINSTOR unit name follows its service, whichever of the two was started or stopped.
+  retry 10 on n2 'systemctl is-active linstor-controller'
+  on n4 'systemctl stop holdfast-satellite; test "$(systemctl is-active linstor-satellite)" = inactive
+    systemctl start holdfast-satellite'
+  retry 10 on n4 'systemctl is-active linstor-satellite'
+  retry 60 all_online n3
 }
 
 service_user_access() {
