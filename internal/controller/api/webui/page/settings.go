@@ -33,6 +33,10 @@ type Token struct {
 	ID                         int64
 	Description, Role, Expires string
 	Active                     bool
+	// Address is the only address from which the token is accepted, or empty. AddressOnly means that requests
+	// from there need no secret.
+	Address     string
+	AddressOnly bool
 }
 
 // AddAPIData adds the tokens and the log level that the API returned.
@@ -42,13 +46,15 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 		s.LogLevel = string(c.Log.Level)
 	}
 	for _, t := range tokens {
-		if t.IsUserToken && t.DeletedAt == "" {
+		if (t.IsUserToken || t.AddressOnly) && t.DeletedAt == "" {
 			s.Tokens = append(s.Tokens, Token{
 				ID:          t.ID,
 				Description: t.Description,
 				Role:        t.Role,
 				Expires:     t.ExpiresAt,
 				Active:      t.IsActive,
+				Address:     t.IpFilter,
+				AddressOnly: t.AddressOnly,
 			})
 		}
 	}

@@ -213,6 +213,8 @@ func disklessLabel(r *model.Resource) Label {
 		return Label{ToneInProgress, "working", "removing disk"}
 	case r.Diskless == model.Tiebreaker:
 		return Label{ToneHealthy, "none", "tiebreaker"}
+	case r.DRBD != nil && r.DRBD.Client:
+		return Label{ToneHealthy, "none", "client without a vote"}
 	}
 	return Label{ToneHealthy, "none", "diskless"}
 }
