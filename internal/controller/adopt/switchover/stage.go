@@ -45,7 +45,8 @@ func (s Stage) Explain() string {
 			"and Holdfast has not changed any volume." + nextSteps,
 		Confirming: "The switch is incomplete. The Holdfast database is authoritative, " +
 			"and the controller may be in safe mode." + nextSteps,
-		Holdfast: "Holdfast manages the cluster. 'holdfast adopt revert' returns it to LINSTOR.",
+		Holdfast: "Holdfast manages the cluster. " +
+			"While LINSTOR's packages are installed, 'holdfast adopt revert' returns it to LINSTOR.",
 		Reverting: "The revert is incomplete. The Holdfast database is authoritative, " +
 			"so do not start LINSTOR manually." + nextSteps,
 		Restoring: "The revert is incomplete. The LINSTOR database is authoritative, " +
