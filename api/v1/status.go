@@ -70,7 +70,7 @@ const (
 	// blocked.
 	AlertNode = "node"
 	// AlertController means that a controller of a highly available cluster is unreachable or cannot reach
-	// the leader.
+	// the leader, or that the leader cannot serve HTTPS.
 	AlertController = "controller"
 	// AlertFailed means that a satellite could not bring a replica or a snapshot to its desired state, or
 	// that a rollback has failed.

@@ -55,11 +55,12 @@ func openAuditLog(cfg Config) (func(v1.AuditEntry), error) {
 	}, nil
 }
 
-// recordAccessMode records whether authentication is disabled, so that the CLI, the web UI and the metrics
-// can warn about it.
+// recordAccessMode records whether authentication is disabled or HTTPS is missing, so that the CLI, the web UI
+// and the metrics can warn about it.
 func (c *Controller) recordAccessMode(ctx context.Context) {
 	_, err := c.eng.Do(ctx, "start", func(tx *model.Tx) error {
 		tx.SetUnauthenticated(c.cfg.Access.Mode == authz.Open)
+		tx.SetHTTPSError(c.cfg.httpsError)
 		return nil
 	})
 	if err != nil && ctx.Err() == nil {

@@ -26,11 +26,10 @@ type autoHTTPS struct {
 	tls      *tls.Config
 }
 
-// listenAutoHTTPS opens the listener. It returns nil if that is disabled or fails, since the API remains
-// available over HTTP.
-func listenAutoHTTPS(cfg Config) *autoHTTPS {
+// listenAutoHTTPS opens the listener. It returns nil if that is disabled or fails.
+func listenAutoHTTPS(cfg Config) (*autoHTTPS, error) {
 	if cfg.SelfSignedHTTPS == "" || cfg.TokenFile == "" {
-		return nil
+		return nil, nil
 	}
 	file := filepath.Join(filepath.Dir(cfg.TokenFile), "https.pem")
 	err := ensureCertificate(file, cfg.Access.Hosts)
@@ -42,10 +41,9 @@ func listenAutoHTTPS(cfg Config) *autoHTTPS {
 		o.listener, err = cfg.Ports.listen(cfg.SelfSignedHTTPS)
 	}
 	if err != nil {
-		cfg.Log.Warn("cannot listen for HTTPS; the Python client sends its token only over HTTPS", "err", err)
-		return nil
+		return nil, err
 	}
-	return &o
+	return &o, nil
 }
 
 // ensureCertificate creates this host's self-signed certificate if it does not exist. It is valid for the

@@ -72,6 +72,8 @@ type Config struct {
 	// SelfSignedHTTPS is the address for HTTPS with a self-signed certificate. Empty disables it. A failure to
 	// listen there is not fatal.
 	SelfSignedHTTPS string
+	// httpsError is why SelfSignedHTTPS could not be opened. Run sets it.
+	httpsError string
 	// Ports, if not nil, keeps the listening sockets open after Run returns.
 	Ports *Ports
 	// Resumed means that requests have been queuing on the sockets during a restart. The controller contacts
@@ -164,7 +166,13 @@ func Run(ctx context.Context, cfg Config) error {
 		removeToken()
 		return err
 	}
-	selfSigned := listenAutoHTTPS(cfg)
+	selfSigned, err := listenAutoHTTPS(cfg)
+	if err != nil { // the API remains available over HTTP
+		cfg.Log.Warn("cannot listen for HTTPS; the Python client sends its token only over HTTPS", "err", err)
+	}
+	if err != nil && !cfg.InPod { // a pod cannot store a certificate, and its clients do not need one
+		cfg.httpsError = err.Error()
+	}
 	db, err := cfg.OpenStore(ctx)
 	if err != nil {
 		return errors.Join(err, closeAll(listeners), selfSigned.close())

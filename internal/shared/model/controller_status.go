@@ -10,6 +10,8 @@ import (
 type ControllerStatus struct {
 	// Unauthenticated is set if the configuration gives full access to every client that can reach the API.
 	Unauthenticated bool
+	// HTTPSError is why the leader does not serve HTTPS although it should; empty otherwise.
+	HTTPSError string
 	// SafeModeReason is why the controller is in safe mode; empty in normal operation. In safe mode, nodes
 	// receive no instructions until an operator confirms.
 	SafeModeReason string
@@ -85,5 +87,12 @@ func (tx *Tx) LeaveSafeMode(kind, key string) {
 func (tx *Tx) SetUnauthenticated(unauthenticated bool) {
 	if tx.status.Unauthenticated != unauthenticated {
 		tx.status.Unauthenticated, tx.touched.Status = unauthenticated, true
+	}
+}
+
+// SetHTTPSError records why the leader does not serve HTTPS.
+func (tx *Tx) SetHTTPSError(reason string) {
+	if tx.status.HTTPSError != reason {
+		tx.status.HTTPSError, tx.touched.Status = reason, true
 	}
 }

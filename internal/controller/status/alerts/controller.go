@@ -5,8 +5,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkControllers reports problems that reduce the high availability of the controller.
+// checkControllers reports problems that reduce the availability of the controller.
 func (f *collector) checkControllers() {
+	if reason := f.w.ControllerStatus().HTTPSError; reason != "" {
+		f.add("https", "", func() v1.Alert {
+			return v1.Alert{
+				Kind:     v1.AlertController,
+				Severity: v1.AlertWarning,
+				Message:  "The controller does not serve HTTPS, which the Python client and some drivers require.",
+				Cause:    reason,
+				Correction: "Fix the cause, or set 'enabled = false' in the [https] section of linstor.toml. " +
+					"Then restart the controller.",
+				Command: "systemctl restart holdfast-controller",
+			}
+		})
+	}
 	c := f.w.ControllerStatus().HA
 	if c.PublishAddressError != "" {
 		f.add("unannounced", "", func() v1.Alert {
