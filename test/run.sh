@@ -9,6 +9,11 @@ if ! command -v "$go" >/dev/null; then
 	exit 1
 fi
 
+# With the settings of "make build", the linter, the tests and the binaries share their compiled packages, and the
+# build cache does not depend on the location of the checkout.
+GOFLAGS="$("$go" env GOFLAGS) -trimpath"
+export GOFLAGS CGO_ENABLED=0
+
 timings=()
 # stage NAME COMMAND... runs a command and records its duration.
 stage() {

@@ -40,7 +40,7 @@ type result struct {
 // build compiles test/sim. The native code is cached between runs.
 func build(ctx context.Context, dir string) (*simModule, error) {
 	file := filepath.Join(dir, "sim.wasm")
-	c := exec.CommandContext(ctx, cmp.Or(os.Getenv("GO"), "go"), "test", "-c", "-o", file, "../../sim")
+	c := exec.CommandContext(ctx, cmp.Or(os.Getenv("GO"), "go"), "test", "-c", "-trimpath", "-o", file, "../../sim")
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0", "GOFLAGS=")
 	if out, err := c.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("cannot compile the simulation: %w\n%s", err, out)
