@@ -21,6 +21,7 @@ type replicaPair struct {
 	disk, peerDisk   string
 	connection, repl string
 	outOfSyncKiB     int
+	sizeKiB          int64
 	localNodeID      int
 }
 
@@ -29,7 +30,7 @@ func (p replicaPair) String() string {
 		p.resource, p.volume, p.peerName, p.connection, p.repl, p.disk, p.peerDisk, p.outOfSyncKiB)
 }
 
-// Compare runs at the end of a scenario. It lets DRBD verify all replicas of every volume block by block.
+// Compare runs at the end of a scenario. It checks that all replicas of every volume have the same content.
 // Replicas that cannot connect, for example on a VM that is powered off, are skipped.
 func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Helper()
@@ -38,7 +39,7 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	noError(t, l.Heal(ctx))
 	c := cluster{lab: l}
-	start, compared := time.Now(), 0
+	start, compared, verified, sums := time.Now(), 0, 0, diskChecksums{}
 	for _, n := range l.Nodes() {
 		var pairs []replicaPair
 		c.await(ctx, t, "the end of every resync on "+n.Name(), func() (bool, string) {
@@ -55,14 +56,49 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 			case p.disk != upToDate || p.peerDisk != upToDate || p.repl != "Established":
 				t.Logf("%s: not compared: %s", n.Name(), p)
 			case p.localNodeID < p.peer:
-				c.compare(ctx, t, n, p)
 				compared++
+				if !sums.match(ctx, l, n, p) {
+					c.compare(ctx, t, n, p)
+					verified++
+				}
 			}
 		}
 	}
 	if compared > 0 {
-		t.Logf("compared %d pairs of replicas in %s", compared, time.Since(start).Round(time.Second))
+		t.Logf("compared %d pairs of replicas in %s, %d of them with an online verification",
+			compared, time.Since(start).Round(time.Second), verified)
 	}
+}
+
+// diskChecksums caches the checksums of backing devices, by node, resource and volume.
+type diskChecksums map[string]string
+
+// match reports whether the backing devices of two replicas hold the same data. Reading them is much faster than
+// an online verification on emulated VMs. False is no proof of a difference, because the volume may be in use.
+func (sums diskChecksums) match(ctx context.Context, l *vm.Lab, n *vm.Node, p replicaPair) bool {
+	for _, peer := range l.Nodes() {
+		if peer.Name() == p.peerName {
+			sum := sums.of(ctx, n, p)
+			return sum != "" && sum == sums.of(ctx, peer, p)
+		}
+	}
+	return false
+}
+
+// of returns the checksum of the data area of a node's backing device, or "" if it cannot be read.
+func (sums diskChecksums) of(ctx context.Context, n *vm.Node, p replicaPair) string {
+	key := fmt.Sprintf("%s/%s/%d", n.Name(), p.resource, p.volume)
+	if _, known := sums[key]; known || p.sizeKiB == 0 {
+		return sums[key]
+	}
+	sum, err := n.Shell(ctx, fmt.Sprintf(`disk=$(drbdsetup show %s --json |
+	jq -er '.[0]._this_host.volumes[] | select(.volume_nr == %d)."backing-disk"')
+dd if="$disk" bs=4M count=%dK iflag=direct,count_bytes status=none | md5sum`, p.resource, p.volume, p.sizeKiB))
+	if err != nil {
+		sum = ""
+	}
+	sums[key] = sum
+	return sum
 }
 
 // compare runs an online verification of two replicas. A paused resync can leave identical blocks marked as
@@ -105,6 +141,7 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []replicaPair {
 		Devices []struct {
 			Volume int    `json:"volume"`
 			Disk   string `json:"disk-state"`
+			Size   int64  `json:"size"`
 		} `json:"devices"`
 		Connections []struct {
 			Peer    int    `json:"peer-node-id"`
@@ -123,9 +160,9 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []replicaPair {
 	}
 	var pairs []replicaPair
 	for _, r := range resources {
-		disks := map[int]string{}
+		disks, sizesKiB := map[int]string{}, map[int]int64{}
 		for _, d := range r.Devices {
-			disks[d.Volume] = d.Disk
+			disks[d.Volume], sizesKiB[d.Volume] = d.Disk, d.Size
 		}
 		for _, peer := range r.Connections {
 			for _, d := range peer.Devices {
@@ -142,6 +179,7 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []replicaPair {
 					connection:   peer.State,
 					repl:         d.Repl,
 					outOfSyncKiB: d.OutOfSync,
+					sizeKiB:      sizesKiB[d.Volume],
 					localNodeID:  r.NodeID,
 				})
 			}
