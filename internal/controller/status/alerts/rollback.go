@@ -42,7 +42,7 @@ func (f *collector) checkFailedRollbacks() {
 			continue
 		}
 		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Alert {
-			return v1.Alert{
+			alert := v1.Alert{
 				Kind:     v1.AlertFailed,
 				Severity: v1.AlertWarning,
 				Cause:    s.Safety.Failure,
@@ -52,6 +52,13 @@ func (f *collector) checkFailedRollbacks() {
 					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
 				Command: "holdfast snapshot delete " + s.Definition + " " + s.Name,
 			}
+			if d, ok := f.w.Definitions.Get(s.Definition); !ok || f.healthByDefinition[d].Usable == 0 {
+				alert.Severity, alert.Command = v1.AlertCritical, "holdfast snapshot list -r "+s.Definition
+				alert.Correction = "Do not delete snapshot " + s.Name + ": no replica is usable, and only it has the " +
+					"data from before the rollback. Restore it into a new resource with 'snapshot volume-definition " +
+					"restore' and 'snapshot resource restore'."
+			}
+			return alert
 		})
 	}
 }

@@ -111,11 +111,11 @@ func TestUnreplicatedRollbackWaitsForEveryDisk(t *testing.T) {
 }
 
 // stuckRollback returns a cluster in which the old disk of aa has been deleted and the new disk cannot be
-// restored from the snapshot.
-func stuckRollback(t *testing.T) (c *clustertest.Cluster, safety string) {
+// restored from the snapshot. The snapshot is on the given nodes, or on all of them.
+func stuckRollback(t *testing.T, nodes ...string) (c *clustertest.Cluster, safety string) {
 	t.Helper()
 	c = clustertest.NewSnapshotFixture(t, nil)
-	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: nodes})
 	c.WriteData("n3", "after")
 	for _, n := range []string{"n1", "n2"} {
 		c.Node(n).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
@@ -162,6 +162,47 @@ func TestBlankReplicaDoesNotCompleteARollback(t *testing.T) {
 		if _, ok := c.AlertAbout("rollback of aa to snapshot s1 failed"); !ok ||
 			c.SnapshotData("n1", "aa", safety) != "after" {
 			t.Errorf("alert: %t; the safety snapshot holds %q", ok, c.SnapshotData("n1", "aa", safety))
+		}
+	})
+}
+
+// TestLostSourceLeavesTheSafetySnapshot checks that the alert leads to the previous data, and not to its deletion,
+// if the only node that was restoring the snapshot is lost.
+func TestLostSourceLeavesTheSafetySnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, safety := stuckRollback(t, "n1")
+		defer c.Close()
+		c.Node("n1").Stop()
+		c.Node("n1").Machine.PowerLoss(0)
+		time.Sleep(time.Minute) // simulated time
+		c.Must("DELETE", "/v1/nodes/n1/lost", nil)
+		time.Sleep(2 * time.Minute) // simulated time
+		alert, _ := c.AlertAbout("rollback of aa to snapshot s1 failed")
+		if alert.Severity != v1.AlertCritical || strings.Contains(alert.Command, "delete") {
+			t.Errorf("alert = %+v", alert)
+		}
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "saved"}})
+		for _, part := range []string{"volume-definition", "resource"} {
+			c.Must("POST", "/v1/resource-definitions/aa/snapshot-restore-"+part+"/"+safety,
+				v1.SnapshotRestore{ToResource: "saved"})
+		}
+		c.ExpectData("saved", "after", "n2")
+	})
+}
+
+func TestRollbackOntoFullPoolIsRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n2"}})
+		c.WriteData("n3", "after")
+		c.Node("n2").Machine.Fill("/pool", 0)
+		time.Sleep(2 * time.Minute) // simulated time
+		c.ExpectRejected("POST", rollbackAA+"s1", nil, "node 'n2'", "full")
+		c.ExpectData("aa", "after", "n1", "n2", "n3")
+		if got := remainingSnapshots(t, c, "aa"); got != "s1" {
+			t.Errorf("snapshots = %s", got)
 		}
 	})
 }

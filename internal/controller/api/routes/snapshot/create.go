@@ -198,6 +198,13 @@ func checkSource(w *model.World, r *model.Resource, temporary bool) *apierror.Er
 					"on xfs with reflink=1, or in a pool of another kind.")
 		}
 	}
+	return checkPools(w, r, reject)
+}
+
+// checkPools returns the result of reject if a pool of a replica has failed or is full, and otherwise nil.
+func checkPools(
+	w *model.World, r *model.Resource, reject func(code v1.Code, reason, fix string) *apierror.Error,
+) *apierror.Error {
 	for _, v := range r.Volumes {
 		st, ok := w.PoolStatus.Get(r.Node, v.Pool)
 		if ok && st.Problem != nil {

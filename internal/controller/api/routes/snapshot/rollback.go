@@ -64,6 +64,9 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([
 	if err := rollback.Check(tx.World, d, s); err != nil {
 		return nil, err
 	}
+	if err := checkRecreatable(tx.World, s); err != nil {
+		return nil, err
+	}
 	safety := snapshotting.FreeName(tx.World, d.Name, safetyPrefix+strings.ReplaceAll(tx.NewUUID(), "-", "")[:10])
 	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, id)
 	if err != nil {
@@ -82,4 +85,24 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name},
 	}
 	return slices.Concat([]v1.ApiCallRc{rc}, rollback.VolumeWarnings(d, s), notes), nil
+}
+
+// checkRecreatable rejects a rollback if an online node could not create its replica again. The other replicas
+// would be deleted anyway, and the resource could be left without data or without quorum.
+func checkRecreatable(w *model.World, s *model.SnapshotDefinition) error {
+	for r := range w.Resources.Under(s.Definition) {
+		if r.Diskless != model.Diskful || !w.Online(r.Node) {
+			continue
+		}
+		reject := func(code v1.Code, reason, fix string) *apierror.Error {
+			return apierror.New(code, "Cannot roll back resource '%s' to snapshot '%s'.", s.Definition, s.Name).
+				Because("its replica on node '%s' could not be created again: %s", r.Node, reason).
+				Fix("%s", strings.TrimSpace(fix+" Alternatively, delete that replica first.")).
+				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", r.Node)
+		}
+		if err := checkPools(w, r, reject); err != nil {
+			return err
+		}
+	}
+	return nil
 }
