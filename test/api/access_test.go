@@ -136,6 +136,8 @@ func TestTokensHaveRoles(t *testing.T) {
 			{tenant, "PUT", "/v1/resource-definitions/web1", `{"resource_group":"db"}`, 403},
 			{tenant, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"files/etc/x":"True"}}`, 403},
 			{rootToken, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"files/etc/x":"True"}}`, 200},
+			{tenant, "PUT", "/v1/resource-definitions/web1", `{"delete_namespaces":["files"]}`, 403},
+			{tenant, "PUT", "/v1/resource-definitions/web1", `{"delete_props":["files/etc/x"]}`, 403},
 			{tenant, "PUT", "/v1/resource-definitions/web1", `{"override_props":{"Aux/a":"b"}}`, 200},
 			{tenant, "DELETE", "/v1/resource-definitions/db1", "", 403},
 			{tenant, "DELETE", "/v1/resource-definitions/db1?dry_run=true", "", 403},

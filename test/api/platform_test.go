@@ -76,6 +76,10 @@ func TestNodeTokens(t *testing.T) {
 		sendAs(first, "POST", "/v1/resource-groups/vms/volume-groups", `{}`).wantStatus(http.StatusCreated)
 		sendAs(first, "PUT", "/v1/resource-groups/vms", `{"override_props":{"Quota/Volumes":"9"}}`).
 			wantStatus(http.StatusForbidden)
+		sendAs(first, "POST", "/v1/resource-groups", `{"name":"limited","props":{"Quota/Volumes":"9"}}`).
+			wantStatus(http.StatusCreated)
+		sendAs(first, "DELETE", "/v1/resource-groups/limited", "").wantStatus(http.StatusForbidden)
+		sendAs(first, "DELETE", "/v1/resource-groups/vms", "").wantStatus(http.StatusOK)
 		for _, route := range []string{"PUT /v1/nodes/n1", "POST /v1/controller/properties", "POST /api/v2/iscsi",
 			"POST /v1/nodes/n1/storage-pools", "POST /v1/remotes/s3/backups", "PUT /v1/files/x",
 			"GET /v1/controller/auth/token", "GET /v1/key-value-store"} {

@@ -71,7 +71,7 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 	if err := authz.Authorize(caller(r), r.Pattern, groups...); err != nil {
 		return err
 	}
-	if addsExternalFile(r, tx) || quota.IsChanged(tx, r.PathValue("resource_group")) {
+	if changesExternalFile(r, tx) || quota.IsChanged(tx, r.PathValue("resource_group")) {
 		if err := authz.Authorize(caller(r), administratorRoute); err != nil {
 			return err
 		}
@@ -90,9 +90,10 @@ func ValidateChange(tx *model.Tx) error {
 // administratorRoute stands for the changes that only administrators may make.
 const administratorRoute = "POST /v1/resource-definitions/{resource}/files/{file}"
 
-// addsExternalFile reports whether a change deploys an external file through a resource definition property.
-// Properties inherited from a snapshot or a clone source do not count, nor does the file of a gateway target.
-func addsExternalFile(r *http.Request, tx *model.Tx) bool {
+// changesExternalFile reports whether a change deploys or removes an external file through a property of a resource
+// definition. Properties inherited from a snapshot or a clone source do not count, nor does the file of a gateway
+// target, nor the deletion of the definition.
+func changesExternalFile(r *http.Request, tx *model.Tx) bool {
 	if r.PathValue("snapshot") != "" || strings.HasPrefix(r.URL.Path, "/api/v2/") {
 		return false
 	}
@@ -106,6 +107,12 @@ func addsExternalFile(r *http.Request, tx *model.Tx) bool {
 	for _, name := range tx.Touched().Definitions {
 		for key, value := range props(tx.World, name) {
 			if strings.HasPrefix(key, "files/") && value != original[key] && value != props(tx.Base(), name)[key] {
+				return true
+			}
+		}
+		d, exists := tx.Definitions.Get(name)
+		for key := range props(tx.Base(), name) {
+			if exists && strings.HasPrefix(key, "files/") && d.Props[key] == "" {
 				return true
 			}
 		}

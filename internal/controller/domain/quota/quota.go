@@ -38,12 +38,16 @@ func Check(tx *model.Tx) error {
 	return nil
 }
 
-// IsChanged reports whether a transaction changes the quota of an existing group.
+// IsChanged reports whether a transaction changes the quota of an existing group. Deleting the group removes its
+// quota, because it could be created again without one.
 func IsChanged(tx *model.Tx, group string) bool {
 	before, existed := tx.Base().Groups.Get(group)
-	after, exists := tx.Groups.Get(group)
-	if !existed || !exists {
+	if !existed {
 		return false
+	}
+	after, exists := tx.Groups.Get(group)
+	if !exists {
+		after = &model.Group{}
 	}
 	return before.Props[prop.KeyQuotaVolumes] != after.Props[prop.KeyQuotaVolumes] ||
 		before.Props[prop.KeyQuotaSize] != after.Props[prop.KeyQuotaSize]
