@@ -82,7 +82,8 @@ const (
 	// AlertBackup means that a backup, a restore test or an automatic snapshot has failed, or that a backup
 	// is damaged.
 	AlertBackup = "backup"
-	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated.
+	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated, or
+	// that a copy is waiting for an offline node.
 	AlertOperation = "operation"
 	// AlertRedundancy means that a replica is missing, outdated or out of sync, or that a replication link
 	// is down or stalled.

@@ -35,7 +35,7 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 	if h.State == StateEmpty {
 		f.addNoReplica(d)
 	}
-	if h.State == StateHealthy || h.State == StateEmpty {
+	if isStalled := f.checkStalledCopy(d, h); isStalled || h.State == StateHealthy || h.State == StateEmpty {
 		return
 	}
 	for node, c := range h.Replicas {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -277,5 +278,52 @@ func TestCopyThatLosesAReplicaWarns(t *testing.T) {
 		if op := lastOperation(c); op.State != v1.OperationSucceeded || len(op.Warnings) != 1 {
 			t.Errorf("operation = %+v", op)
 		}
+	})
+}
+
+// expectCloneRejected checks that a clone of "data" into a pool is refused, and leaves nothing behind.
+func expectCloneRejected(t *testing.T, c *clustertest.Cluster, pool, want string) {
+	t.Helper()
+	c.ExpectRejected("POST", "/v1/resource-definitions/data/clone",
+		v1.ResourceDefinitionCloneRequest{Name: "copy", StoragePool: pool}, want)
+	if _, exists := c.World().Definitions.Get("copy"); exists || c.World().Snapshots.Len() > 0 {
+		t.Error("the clone or its snapshot was left behind")
+	}
+}
+
+func TestCopyToLargerSectorsIsRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSource(t, v1.ProviderKindLvmThin)
+		defer c.Close()
+		_, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
+			st, _ := tx.PoolStatus.Get("n2", "pool")
+			next := *st
+			next.MinIOSizeBytes = 4096
+			tx.SetPoolStatus(&next)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		expectCloneRejected(t, c, "pool", "has sectors of 4096 bytes")
+	})
+}
+
+func TestTwoCopiesToSharedPoolAreRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withSource(t, v1.ProviderKindLvmThin)
+		defer c.Close()
+		for _, node := range []string{"n1", "n2"} {
+			m := c.Node(node).Machine
+			m.AddDisk("/dev/vdd", "lun", 8<<30)
+			if _, err := hostio.RunChecked(t.Context(), m, hostio.Command("vgcreate", "--config",
+				`devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdd")); err != nil {
+				t.Fatal(err)
+			}
+			c.Must("POST", "/v1/nodes/"+node+"/storage-pools", v1.StoragePool{StoragePoolName: "san",
+				ProviderKind: v1.ProviderKindLvm, SharedSpace: "array", ExternalLocking: true,
+				Props: map[string]string{model.KeyPoolBacking: "san"}})
+		}
+		expectCloneRejected(t, c, "san", "is shared")
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
@@ -71,6 +72,9 @@ func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequ
 		return nil // the size of the data may be known only from the snapshot
 	}
 	if err != nil {
+		return err
+	}
+	if err := quota.Check(trial); err != nil {
 		return err
 	}
 	return placement.CheckSpaceForLargerClone(tx.World, trial.World, d.Name, s)

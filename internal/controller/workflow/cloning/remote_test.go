@@ -102,6 +102,9 @@ func TestInterruptedCopyBetweenNodes(t *testing.T) {
 		if op := lastOperation(c); !strings.Contains(op.Phase, "'"+node+"' is offline") {
 			t.Errorf("while %s is offline: %+v", node, op)
 		}
+		if alert, _ := c.AlertAbout("is stalled"); alert.Resource != "copy" || !strings.Contains(alert.Cause, node) {
+			t.Errorf("while %s is offline, the alert is %+v", node, alert)
+		}
 	}
 	lose := func(node string) func(*clustertest.Cluster) {
 		return func(c *clustertest.Cluster) {
@@ -147,40 +150,6 @@ func TestInterruptedCopyBetweenNodes(t *testing.T) {
 					t.Errorf("%d snapshots are left", n)
 				}
 			})
-		})
-	}
-}
-
-// TestUnsuitableTargetPool checks the refusal of pools in which the copied data would not be usable.
-func TestUnsuitableTargetPool(t *testing.T) {
-	for want, change := range map[string]func(tx *model.Tx, node string){
-		"has sectors of 4096 bytes": func(tx *model.Tx, node string) {
-			st, _ := tx.PoolStatus.Get(node, "far")
-			next := *st
-			next.MinIOSizeBytes = 4096
-			tx.SetPoolStatus(&next)
-		},
-		"is shared": func(tx *model.Tx, node string) {
-			p, _ := tx.Pools.Get(node, "far")
-			next := *p
-			next.Kind, next.SharedSpace, next.ExternalLocking = v1.ProviderKindLvm, "array", true
-			tx.PutPool(&next)
-		},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c := withFarNodes(t, v1.ProviderKindLvmThin)
-			defer c.Close()
-			for _, node := range []string{"n3", "n4"} {
-				edit := func(tx *model.Tx) error { change(tx, node); return nil }
-				if _, err := c.Controller().Engine().Do(t.Context(), "test", edit); err != nil {
-					t.Fatal(err)
-				}
-			}
-			c.ExpectRejected("POST", "/v1/resource-definitions/data/clone",
-				v1.ResourceDefinitionCloneRequest{Name: "copy", StoragePool: "far"}, want)
-			if _, exists := c.World().Definitions.Get("copy"); exists || c.World().Snapshots.Len() > 0 {
-				t.Errorf("%s: the clone or its snapshot was left behind", want)
-			}
 		})
 	}
 }
