@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -68,6 +69,9 @@ func TestTruncate(t *testing.T) {
 			t.Fatalf("%d replicas are left", n)
 		}
 		c.ExpectAlerts("No node has a diskful replica")
+		if rows := cluster.Get[[]v1.Explanation](c, "/v1/explain/resources/data"); len(rows) == 0 {
+			t.Error("explain finds no problem in a resource without replicas")
+		}
 		c.Must("DELETE", dataPath+"/snapshots/s1"+deleteEmpty+"&nodes=n1", nil)
 		c.Must("POST", dataPath+"/snapshot-restore-resource/s1", c.NewRestoreTarget("restored"))
 		c.ExpectData("restored", "payload", "n2")
@@ -148,5 +152,27 @@ func TestLargerCloneNeedsSpace(t *testing.T) {
 	withPair(t, nil, func(_ *testing.T, c *clustertest.Cluster) {
 		c.ExpectRejected("POST", dataPath+"/clone",
 			v1.ResourceDefinitionCloneRequest{Name: "huge", VolumeSizes: []int64{1 << 36}}, "enough space")
+	})
+}
+
+func TestLargerCloneOverQuotaStartsNoOperation(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", "/v1/resource-groups/DfltRscGrp",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"Quota/SizeGiB": "3"}})
+		c.ExpectRejected("POST", dataPath+"/clone",
+			v1.ResourceDefinitionCloneRequest{Name: "large", VolumeSizes: []int64{5 << 20}}, "would total")
+		if n := c.World().Operations.Len(); n > 0 {
+			t.Errorf("the refused request has left %d operations", n)
+		}
+	})
+}
+
+func TestDisklessReplicaWithUnknownPool(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, c *clustertest.Cluster) {
+		for _, node := range []string{"n3", "n4"} { // one of them has the tiebreaker
+			in := clustertest.ReplicaRequest(node, "typo")
+			in.DRBDClient = true
+			clustertest.ExpectWarning(t, c.Must("POST", dataPath+"/resources/"+node, in), "'typo'")
+		}
 	})
 }

@@ -99,7 +99,8 @@ func setUp(ctx context.Context, c *cli.Call) error {
 		})
 	}
 	if isQuiet := c.Globals.MachineReadable || c.Globals.Curl || c.Globals.DryRun; err == nil && !isQuiet {
-		d.printSummary(c, cmp.Or(props[prop.KeyNodeTokenGroup], current[prop.KeyNodeTokenGroup], "holdfast"))
+		group := cmp.Or(props[prop.KeyNodeTokenGroup], current[prop.KeyNodeTokenGroup], "holdfast")
+		d.printSummary(c, group, strings.EqualFold(current[prop.KeyNodeToken], "false"))
 	}
 	return err
 }
@@ -139,8 +140,13 @@ func (d driver) properties(current map[string]string, group string, usesToken bo
 	return out, nil
 }
 
-func (d driver) printSummary(c *cli.Call, group string) {
-	if len(c.Args.List("address")) == 0 {
+func (d driver) printSummary(c *cli.Call, group string, tokensDisabled bool) {
+	usesToken := len(c.Args.List("address")) == 0
+	if usesToken && tokensDisabled {
+		c.Printf("Warning: Node tokens are disabled by default. The driver has no access until you run this for each "+
+			"of its nodes:\n    holdfast node set-property NODE %s true\n", prop.KeyNodeToken)
+	}
+	if usesToken {
 		c.Printf("Each satellite writes its token to %[1]s, unless authentication is off\n"+
 			"or the property "+prop.KeyNodeToken+" is false.\n"+
 			"Root can read it, and so can the group %[2]s on the nodes that have that group.\n"+

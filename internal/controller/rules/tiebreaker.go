@@ -198,12 +198,7 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 		if !needsTiebreakerAfterMigration(tx, d) {
 			return false
 		}
-		fix := "Add a node with a satellite and DRBD; it is then used automatically."
-		for _, r := range replicas(tx, d.Name) {
-			if r.DRBD != nil && r.DRBD.Client {
-				fix = "Give the client a vote with 'resource toggle-disk " + r.Node + " " + d.Name + " --diskless'."
-			}
-		}
+		fix := replica.TiebreakerAdvice(tx.World, d)
 		tx.Note(v1.ApiCallRc{
 			RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
 			Message: "No tiebreaker was created for resource '" + d.Name + "'.",

@@ -58,3 +58,13 @@ func QuorumInput(w *model.World, d *model.Definition) drbd.QuorumInput {
 	}
 	return in
 }
+
+// TiebreakerAdvice says how to get a third vote if no node is available for a tiebreaker.
+func TiebreakerAdvice(w *model.World, d *model.Definition) string {
+	for r := range w.Resources.Under(d.Name) {
+		if r.DRBD != nil && r.DRBD.Client {
+			return "Give the client a vote with 'resource toggle-disk " + r.Node + " " + d.Name + " --diskless'."
+		}
+	}
+	return "Add a node with a satellite and DRBD; it is then used automatically."
+}

@@ -41,6 +41,15 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 		}
 	}
 	out = append(out, explainDefinitionDeletion(w, d)...)
+	if len(out) == 0 && len(d.Volumes) > 0 {
+		return []v1.Explanation{{
+			Object:     describe.DefinitionName(d.Name),
+			Observed:   diskfulReplicas(0),
+			Missing:    "a diskful replica",
+			Reason:     "the last replica was removed, or none was created yet",
+			Correction: "Restore a backup or a snapshot, or run '" + replica.PlaceCommand(w, d) + "'.",
+		}}
+	}
 	if replica.IsReplicated(d) && d.Deleting == nil && len(out) > 0 {
 		out = append(out, explainQuorum(w, d)...)
 		out = append(out, explainBalancing(w, d)...)
@@ -77,8 +86,11 @@ func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanat
 }
 
 func join(a, b string) string {
-	if a == "" || b == "" {
-		return a + b
+	if strings.Contains(a, b) {
+		return a
+	}
+	if a == "" {
+		return b
 	}
 	if strings.HasSuffix(a, ".") {
 		return a + " " + b
@@ -274,8 +286,7 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 		e.Observed = "on node '" + in.Members[i].Node + "'"
 	}
 	if t.Action == drbd.TiebreakerCreate {
-		e.Missing, e.Correction = "a node for the tiebreaker",
-			"Add a node with a satellite and DRBD; it is then used automatically."
+		e.Missing, e.Correction = "a node for the tiebreaker", replica.TiebreakerAdvice(w, d)
 	}
 	return append(out, e)
 }

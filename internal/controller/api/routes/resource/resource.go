@@ -174,6 +174,7 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 	if in.DRBDClient && spec.Diskless == model.Diskful {
 		spec.Diskless = model.DRBDDiskless
 	}
+	warnings = append(warnings, unusedPoolWarning(tx.World, spec)...)
 	if rcs, handled, err := convertExistingDiskless(tx, d, spec); handled {
 		return append(rcs, warnings...), err
 	}
@@ -182,6 +183,21 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 		return rcs, err
 	}
 	return slices.Concat(rcs, warnings, placement.SurplusReplicasNotice(tx, d.Name)), nil
+}
+
+// unusedPoolWarning warns if the request for a diskless replica names a pool that its node does not have. The name
+// is needed only when the replica gets a disk.
+func unusedPoolWarning(w *model.World, spec replica.Spec) []v1.ApiCallRc {
+	pool := spec.Props[replica.KeyPool]
+	if _, exists := w.Pools.Get(spec.Node, pool); exists || pool == "" || spec.Diskless == model.Diskful {
+		return nil
+	}
+	return []v1.ApiCallRc{{
+		RetCode:    v1.WarnNoEffect,
+		Message:    "Storage pool '" + pool + "' is not used.",
+		Cause:      "The replica is diskless, and node '" + spec.Node + "' has no such pool.",
+		Correction: "Omit the storage pool.",
+	}}
 }
 
 // parseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.

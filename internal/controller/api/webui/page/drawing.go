@@ -66,6 +66,9 @@ func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 	for i, a := range rs {
 		for j := i + 1; j < len(rs); j++ {
 			l := Line{out.Points[i].X, out.Points[i].Y, out.Points[j].X, out.Points[j].Y, linkTone(w, a, rs[j])}
+			if areDiskless := !out.Points[i].HasDisk && !out.Points[j].HasDisk; areDiskless && l.Tone == ToneUnknown {
+				continue // diskless replicas do not connect to each other
+			}
 			if l.Tone == ToneBad {
 				disconnected = append(disconnected, a.Node+" and "+rs[j].Node)
 			}
