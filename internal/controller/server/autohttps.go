@@ -31,6 +31,10 @@ func listenAutoHTTPS(cfg Config) (*autoHTTPS, error) {
 	if cfg.SelfSignedHTTPS == "" || cfg.TokenFile == "" {
 		return nil, nil
 	}
+	if cfg.SelfSignedHTTPS == cfg.HTTP || cfg.SelfSignedHTTPS == cfg.GatewayHTTP {
+		// Ports would return the same socket, and each connection would get either protocol at random.
+		return nil, fmt.Errorf("%s is already in use for HTTP", cfg.SelfSignedHTTPS)
+	}
 	file := filepath.Join(filepath.Dir(cfg.TokenFile), "https.pem")
 	err := ensureCertificate(file, cfg.Access.Hosts)
 	var o autoHTTPS
