@@ -126,6 +126,8 @@ func rollbackWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
+	// Before the new replica exists, the old one is briefly UpToDate without peers while it is taken down.
+	c.awaitListed(ctx, t, "vol", 3)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.checkData(ctx, t, want, 1, 2, 3)
 }
