@@ -97,7 +97,7 @@ func checkRecreatable(w *model.World, s *model.SnapshotDefinition) error {
 		reject := func(code v1.Code, reason, fix string) *apierror.Error {
 			return apierror.New(code, "Cannot roll back resource '%s' to snapshot '%s'.", s.Definition, s.Name).
 				Because("its replica on node '%s' could not be created again: %s", r.Node, reason).
-				Fix("%s", strings.TrimSpace(fix+" Alternatively, delete that replica first.")).
+				Fix("%s", fix).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", r.Node)
 		}
 		if err := checkPools(w, r, reject); err != nil {
