@@ -153,6 +153,10 @@ func (c cluster) diagnostics(ctx context.Context) string {
 // stepTimeout is how long a step may take on emulated VMs.
 const stepTimeout = 3 * time.Minute
 
+// pollPause is the pause after each poll. A poll can take longer than this on an emulated VM, so a ticker would
+// leave the VM no time for the work that is awaited.
+const pollPause = time.Second
+
 // await polls reached until it returns true. On timeout, it fails the test with the last state that reached
 // described.
 func (c cluster) await(ctx context.Context, t *testing.T, what string, reached func() (bool, string)) {
@@ -180,8 +184,6 @@ func (c cluster) awaitWithin(
 ) {
 	t.Helper()
 	defer end.Stop()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		ok, last := reached()
 		if ok {
@@ -189,7 +191,7 @@ func (c cluster) awaitWithin(
 		}
 		reason := fmt.Sprintf("timed out after %s", stepTimeout)
 		select {
-		case <-tick.C:
+		case <-time.After(pollPause):
 			continue
 		case <-ctx.Done():
 			reason = ctx.Err().Error()

@@ -162,20 +162,13 @@ func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	// A slow node keeps the others suspended long enough to kill the controller.
-	mustShell(ctx, t, l.Node(3), `lvcreate=$(command -v lvcreate); rm $lvcreate
-printf '#!/bin/sh\nsleep 4\nexec lvm lvcreate "$@"\n' >$lvcreate; chmod +x $lvcreate`)
+	// lvcreate runs while writes are suspended. A kill from outside the VM can take so long that the pause
+	// limit expires first.
+	mustShell(ctx, t, l.Node(1), `lvcreate=$(command -v lvcreate); rm $lvcreate
+printf '#!/bin/sh\nkill -9 %s\nexec lvm lvcreate "$@"\n' "$(pidof `+vm.BinaryController+`)" >$lvcreate
+chmod +x $lvcreate`)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	ended := make(chan error, 1)
-	go func() {
-		_, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut")
-		ended <- err
-	}()
-	mustShell(ctx, t, l.Node(2), `
-for i in $(seq 600); do drbdsetup status vol --verbose | grep -q suspended:.*user && exit 0; sleep 0.05; done
-echo "writes were never suspended" >&2; exit 1`)
-	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
-	if err := <-ended; err == nil {
+	if _, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut"); err == nil {
 		t.Error("snapshot create succeeded although the controller was killed")
 	}
 	c.awaitWrites(ctx, t, l.Node(2))
@@ -184,7 +177,10 @@ echo "writes were never suspended" >&2; exit 1`)
 	if time.Duration(pause)*time.Millisecond >= snapshotLimit {
 		t.Errorf("writes stalled for %d ms", pause)
 	}
-	mustShell(ctx, t, l.Node(3), "ln -sf $(command -v lvm) $(command -v lvcreate)")
+	if log := l.Node(2).DaemonLog(ctx, vm.BinarySatellite, 20); !strings.Contains(log, "no heartbeat") {
+		t.Errorf("n2 did not resume I/O because of the missing controller:\n%s", log)
+	}
+	mustShell(ctx, t, l.Node(1), "ln -sf $(command -v lvm) $(command -v lvcreate)")
 	noError(t, l.StartController(ctx))
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {

@@ -33,6 +33,8 @@ modprobe configfs
 mount -t configfs configfs /sys/kernel/config
 modprobe -a dm-thin-pool dm-crypt dm-snapshot dm-writecache dm-cache dm-cache-smq loop
 
+# This ZFS rule runs a shell script for every block device event, and only names disks in enclosures.
+rm -f /lib/udev/rules.d/69-vdev.rules
 /lib/systemd/systemd-udevd --daemon
 # Block devices only: the lab needs no other hardware, and
 # loading its drivers takes seconds of an emulated boot.
