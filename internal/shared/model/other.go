@@ -75,6 +75,8 @@ type SafetyInfo struct {
 	// is the record of the failure, and remains until the user deletes it.
 	Failure  string    `json:",omitempty"`
 	FailedAt time.Time `json:",omitzero"`
+	// Restored is true once the replicas have been recreated from the safety snapshot after the failure.
+	Restored bool `json:",omitempty"`
 }
 
 // SnapshotNode is the part of a snapshot that is stored on one node.

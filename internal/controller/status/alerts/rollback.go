@@ -52,11 +52,13 @@ func (f *collector) checkFailedRollbacks() {
 					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
 				Command: "holdfast snapshot delete " + s.Definition + " " + s.Name,
 			}
-			if d, ok := f.w.Definitions.Get(s.Definition); !ok || f.healthByDefinition[d].Usable == 0 {
+			// Usable replicas are no proof of the data: they may have been created empty since the failure.
+			d, ok := f.w.Definitions.Get(s.Definition)
+			if !ok || !s.Safety.Restored || f.healthByDefinition[d].Usable == 0 {
 				alert.Severity, alert.Command = v1.AlertCritical, "holdfast snapshot list -r "+s.Definition
-				alert.Correction = "Do not delete snapshot " + s.Name + ": no replica is usable, and only it has the " +
-					"data from before the rollback. Restore it into a new resource with 'snapshot volume-definition " +
-					"restore' and 'snapshot resource restore'."
+				alert.Correction = "Do not delete snapshot " + s.Name + " yet: only it has the data from before the " +
+					"rollback. Restore it into a new resource with 'snapshot volume-definition restore' and " +
+					"'snapshot resource restore'. Deleting it then ends this alert."
 			}
 			return alert
 		})

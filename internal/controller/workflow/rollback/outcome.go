@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -131,6 +132,22 @@ func recordFailure(tx *model.Tx, d *model.Definition, failure *apierror.Error) {
 	}
 	next := *s
 	next.Safety = &model.SafetyInfo{Target: d.Rollback.Snapshot, Failure: failure.Cause, FailedAt: tx.Now}
+	tx.PutSnapshot(&next)
+}
+
+// releaseSafetySnapshot deletes the safety snapshot of a rollback whose new replicas are complete. After a failure,
+// it keeps the snapshot and records whether the replicas have its data.
+func releaseSafetySnapshot(tx *model.Tx, d *model.Definition) {
+	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.SafetySnapshot)
+	if !ok {
+		return
+	}
+	if !HasFailed(s) {
+		snapshotting.Abort(tx, s)
+		return
+	}
+	next, safety := *s, *s.Safety
+	safety.Restored, next.Safety = !IsReversible(d), &safety
 	tx.PutSnapshot(&next)
 }
 

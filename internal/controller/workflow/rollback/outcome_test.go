@@ -159,9 +159,12 @@ func TestBlankReplicaDoesNotCompleteARollback(t *testing.T) {
 		c.Call("POST", "/v1/resource-definitions/aa/resources",
 			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		time.Sleep(time.Minute) // simulated time
-		if _, ok := c.AlertAbout("rollback of aa to snapshot s1 failed"); !ok ||
-			c.SnapshotData("n1", "aa", safety) != "after" {
-			t.Errorf("alert: %t; the safety snapshot holds %q", ok, c.SnapshotData("n1", "aa", safety))
+		if got := c.SnapshotData("n1", "aa", safety); got != "after" {
+			t.Errorf("the safety snapshot holds %q", got)
+		}
+		alert, _ := c.AlertAbout("rollback of aa to snapshot s1 failed")
+		if alert.Severity != v1.AlertCritical || strings.Contains(alert.Command, "delete") {
+			t.Errorf("alert = %+v", alert)
 		}
 	})
 }

@@ -348,9 +348,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 		if !isRestored(tx.World, d) {
 			return
 		}
-		if s, ok := tx.Snapshots.Get(d.Name, rollback.SafetySnapshot); ok && !HasFailed(s) {
-			snapshotting.Abort(tx, s)
-		}
+		releaseSafetySnapshot(tx, d)
 		rollback.SafetySnapshot = ""
 	} else if len(rollback.MissingReplicas) > 0 {
 		return
