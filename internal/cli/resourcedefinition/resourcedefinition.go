@@ -156,13 +156,22 @@ func waitSync() *cli.Command {
 			if err != nil {
 				return err
 			}
+			name := c.Args.Str("resource_name")
 			done, err := poll(c, func() (bool, error) {
-				st, err := api.ResourceDefinitions.SyncStatus(ctx, c.Args.Str("resource_name"))
+				st, err := api.ResourceDefinitions.SyncStatus(ctx, name)
 				return st.SyncedOnAll, err
 			})
-			if err == nil && !done {
-				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync",
-					c.Args.Str("resource_name"))
+			if err != nil {
+				return err
+			}
+			if !done {
+				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync", name)
+			}
+			// The API reports a resource without replicas as synced.
+			replicas, err := api.Resources.List(ctx, name)
+			if err == nil && len(replicas) == 0 {
+				return cli.Exitf(cli.ExitIllegalState, "Error: Resource '%s' has no replicas. Create them with "+
+					"'holdfast resource-definition auto-place %[1]s'.", name)
 			}
 			return err
 		},
