@@ -61,9 +61,11 @@ func readOnlyError(p *Property, class Class, key string) *apierror.Error {
 func unknownKeyError(class Class, key string) *apierror.Error {
 	apiErr := apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set on %s.",
 		printable(key), class.DisplayName())
-	if p, ok := loadCatalog().byKey[key]; ok && p.ReadOnlyReason == "" {
-		return apiErr.Because("it applies to other objects only").
-			Fix("Set it on %s.", orList(displayNames(p.Classes())))
+	for _, other := range Classes() {
+		if p, ok := Find(other, key); ok && p.ReadOnlyReason == "" {
+			return apiErr.Because("it applies to other objects only").
+				Fix("Set it on %s.", orList(displayNames(p.Classes())))
+		}
 	}
 	apiErr.Because("the key is not known for this object")
 	if suggestion := suggestKey(class, key); suggestion != "" {

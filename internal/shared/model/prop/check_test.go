@@ -85,7 +85,7 @@ func TestCheckRejects(t *testing.T) {
 		{ResourceConnection, "Paths/p1", "eth0", "", "node is missing", "Paths/<path>/<node>"},
 		{ResourceConnection, "Paths/p1/a/b", "eth0", "", "form Paths/<path>/<node>", ""},
 		{ResourceDefinition, "files/etc/../shadow", "true", "", "not a valid file path", ""},
-		{ResourceGroup, "files/etc/app.conf", "true", "", "", ""},
+		{ResourceGroup, "files/etc/app.conf", "true", "", "other objects only", "Set it on a resource definition"},
 		{Controller, strings.Repeat("x", 257), "1", "", "longer than 256", ""},
 		{Controller, "//", "1", "", "empty", ""},
 		{Controller, "Aux", "1", "", "not known", ""},
