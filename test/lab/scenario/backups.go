@@ -136,6 +136,7 @@ func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for i := range 50 {
 		c.runCLI(ctx, t, "resource-group", "spawn-resources", "single", fmt.Sprint("vol", i), "8M")
 	}
+	c.allowSlowSnapshots(ctx, t)
 	c.runCLI(ctx, t, "schedule", "create", "daily",
 		strings.TrimSpace(mustShell(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
 	c.runCLI(ctx, t, "backup", "schedule", "enable", "store", "daily")
