@@ -82,8 +82,20 @@ func (l *LVM) lvsTool(c hostio.Cmd) hostio.Result {
 	})
 }
 
+// reportedSize returns lv_size. For a thick snapshot, that is the size of its copy-on-write area.
+func (v *logVol) reportedSize() string {
+	if !v.isThickSnapshot() {
+		return fmt.Sprint(v.size)
+	}
+	var extents int64
+	for _, n := range v.alloc {
+		extents += n
+	}
+	return fmt.Sprint(extents * extentBytes)
+}
+
 func (v *logVol) row() map[string]string {
-	r := map[string]string{"lv_name": v.name, "vg_name": v.vg.name, "lv_size": fmt.Sprint(v.size), "segtype": v.segType,
+	r := map[string]string{"lv_name": v.name, "vg_name": v.vg.name, "lv_size": v.reportedSize(), "segtype": v.segType,
 		"pool_lv": "", "origin": v.origin, "data_percent": v.dataPercent(), "metadata_percent": "",
 		"lv_health_status": v.health,
 		"lv_check_needed":  "unknown", "chunk_size": "0", "lv_active": "", "lv_device_open": "", "lv_suspended": "",

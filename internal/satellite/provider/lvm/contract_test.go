@@ -191,6 +191,25 @@ func TestThickSnapshot(t *testing.T) {
 	}
 }
 
+// TestThickSnapshotHasTheSizeOfItsOrigin guards against a copy that reads only as much as the copy-on-write area holds.
+func TestThickSnapshotHasTheSizeOfItsOrigin(t *testing.T) {
+	const sizeKiB = 64 << 10
+	l := lvmByMachine{}
+	m, pool := l.setup(t, thickPool())
+	if err := l[m].AddForeignLV("lab", "", "origin", sizeKiB<<10); err != nil {
+		t.Fatal(err)
+	}
+	create := hostio.Cmd{Argv: []string{"lvcreate", "--config", drbdFilter, "--yes", "--snapshot", "--size", "8192k",
+		"--name", "snap", "lab/origin"}}
+	if _, err := hostio.RunChecked(t.Context(), m, create); err != nil {
+		t.Fatal(err)
+	}
+	obs, err := lvm.New().Scan(t.Context(), m, []provider.Pool{pool})
+	if got := obs.Devices[pool.Name]["snap"]; err != nil || got.SizeKiB != sizeKiB || got.AllocatedKiB != 8192 {
+		t.Errorf("snapshot = %+v, %v", got, err)
+	}
+}
+
 // TestSnapshotCommand checks that the snapshot is created inactive, with its ownership tag and the user's
 // options.
 func TestSnapshotCommand(t *testing.T) {

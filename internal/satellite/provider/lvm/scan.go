@@ -168,9 +168,15 @@ func errorText(stderr []byte) string {
 func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provider.ObservedDevice {
 	out := make(map[string]provider.ObservedDevice, len(f.lvs[b.vg]))
 	for name, l := range f.lvs[b.vg] {
-		if name != b.thinPool || !l.isThinPool() {
-			out[name] = observedDevice(p, b, l)
+		if name == b.thinPool && l.isThinPool() {
+			continue
 		}
+		o := observedDevice(p, b, l)
+		if o.Notes[noteThickSnapshot] != "" {
+			// LVM reports the size of the copy-on-write area, but the device is as large as its origin.
+			o.SizeKiB = f.lvs[b.vg][l.Origin].Size.kib()
+		}
+		out[name] = o
 	}
 	return out
 }
