@@ -63,7 +63,7 @@ func copyImage(ctx context.Context, c *cli.Call, verb string) error {
 	}
 	done := fmt.Sprintf("%sed volume %d of '%s' (%s)", verb, number, name, device)
 	if c.Globals.DryRun {
-		c.Printf("Would have %s. Nothing was changed.\n", done)
+		c.Printf("Would have %s. The file and the volume's content were not checked. Nothing was changed.\n", done)
 		return nil
 	}
 	err = c.Env.RunSatellite(ctx, []string{verb + "-image", "--device=" + device, "--file=" + file,

@@ -118,14 +118,15 @@ func restoredDataID(v model.Volume) string {
 	if v.IsCopying() {
 		return v.From.DataID
 	}
-	if v.From == nil || v.From.ExternalMetadata != hasMetaPart(v) {
+	if v.From == nil || v.From.ExternalMetadata != HasMetaPart(v.Parts) {
 		return ""
 	}
 	return v.From.DataID
 }
 
-func hasMetaPart(v model.Volume) bool {
-	return slices.ContainsFunc(v.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMetaSuffix })
+// HasMetaPart reports whether the parts of a volume include external DRBD metadata.
+func HasMetaPart(parts []model.VolumePart) bool {
+	return slices.ContainsFunc(parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMetaSuffix })
 }
 
 // existedBefore reports whether a replica's volume existed before this transaction.
@@ -259,7 +260,7 @@ func addMetaPart(
 			Fix("Create the storage pool on the node, or set the property to '%s'.", metaIsInternal).
 			Ref("Node", r.Node).Ref("StorPoolDfn", pool).Ref("RscDfn", d.Name)
 	}
-	if hasMetaPart(*v) {
+	if HasMetaPart(v.Parts) {
 		return nil // added by an earlier request for this disk
 	}
 	v.Parts = append(slices.Clone(v.Parts), model.VolumePart{Suffix: capability.DRBDMetaSuffix, Pool: p.Name})

@@ -196,9 +196,22 @@ func isLastDiskful(w *model.World, r *model.Resource) bool {
 	return r.Diskless == model.Diskful
 }
 
+// IsAbandonedCopy reports whether r is being deleted although its block copy is incomplete. It has never had DRBD
+// metadata, and the other replicas start without waiting for its removal.
+func IsAbandonedCopy(r *model.Resource) bool {
+	return r.Deleting != nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying)
+}
+
 func withDeletionCanceled(
 	tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource,
 ) (*model.Resource, error) {
+	if IsAbandonedCopy(old) {
+		// The operation that drives the copy may have ended, and deleted its source.
+		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is still being deleted.", d.Name, n.Name).
+			Because("it was deleted before its data had been copied, and the copy cannot be resumed").
+			Fix("Bring the node online so that the deletion completes, then create the replica again.").
+			Ref("RscDfn", d.Name).Ref("Node", n.Name)
+	}
 	next := *old
 	next.Deleting, next.Surplus = nil, false
 	// The satellite may already have destroyed the volumes, so allow it to create them again.

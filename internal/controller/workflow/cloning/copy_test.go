@@ -281,6 +281,61 @@ func TestCopyThatLosesAReplicaWarns(t *testing.T) {
 	})
 }
 
+// TestCopySurvivesDeletionOfEitherReplica copies ciphertext, so that one of the new replicas must sync from the
+// other.
+func TestCopySurvivesDeletionOfEitherReplica(t *testing.T) {
+	for deleted, kept := range map[string]string{"n1": "n2", "n2": "n1"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := withSource(t, v1.ProviderKindLvm)
+			defer c.Close()
+			encrypted := v1.ResourceDefinitionCloneRequest{Name: "source", LayerList: layers("drbd,luks,storage")}
+			mustClone(t, c, "data", encrypted)
+			time.Sleep(time.Minute) // simulated time
+			mustClone(t, c, "source", v1.ResourceDefinitionCloneRequest{Name: "copy", StoragePool: "pool",
+				OverrideProps: map[string]string{"Clone/MaxRate": "1"}})
+			c.Node(deleted).Disconnect()
+			time.Sleep(10 * time.Second) // simulated time
+			if op := lastOperation(c); op.State != v1.OperationRunning {
+				t.Fatalf("operation = %+v", op)
+			}
+			replica := "/v1/resource-definitions/copy/resources/" + deleted
+			c.Must("DELETE", replica, nil)
+			c.Must("PUT", "/v1/resource-definitions/copy",
+				v1.ResourceDefinitionModify{DeleteProps: []string{"Clone/MaxRate"}})
+			time.Sleep(5 * time.Minute) // simulated time
+			if op := lastOperation(c); op.State != v1.OperationSucceeded {
+				t.Fatalf("operation = %+v", op)
+			}
+			c.ExpectData("copy", "payload", kept)
+			c.ExpectRejected("POST", replica+"/make-available", nil, "cannot be resumed")
+		})
+	}
+}
+
+func TestInternalMetadataDoesNotOverwriteData(t *testing.T) {
+	for name, path := range map[string]string{"copy": "snapshot-restore-resource", "data": "snapshot-rollback"} {
+		synctest.Test(t, func(t *testing.T) {
+			const data, key = "/v1/resource-definitions/data", "StorPoolNameDrbdMeta"
+			c := clustertest.WithDRBD(t, 2)
+			defer c.Close()
+			c.CreatePair(v1.ProviderKindLvmThin, map[string]string{key: clustertest.PairPool})
+			m := c.Node("n1").Machine
+			want := m.DeviceSize(c.DevicePath("data", "n1"))
+			c.Must("POST", data+"/snapshots", v1.Snapshot{Name: "s1"})
+			c.Must("PUT", data, v1.ResourceDefinitionModify{DeleteProps: []string{key}})
+			var body any
+			if name != "data" {
+				body = c.NewRestoreTarget(name)
+			}
+			c.Must("POST", data+"/"+path+"/s1", body)
+			time.Sleep(time.Minute) // simulated time
+			if got := m.DeviceSize(c.DevicePath(name, "n1")); got < want {
+				t.Errorf("%s has %d bytes, but its snapshot has %d", name, got, want)
+			}
+		})
+	}
+}
+
 // expectCloneRejected checks that a clone of "data" into a pool is refused, and leaves nothing behind.
 func expectCloneRejected(t *testing.T, c *clustertest.Cluster, pool, want string) {
 	t.Helper()

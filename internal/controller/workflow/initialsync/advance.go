@@ -74,7 +74,8 @@ func hasData(tx *model.Tx, definition string, number int) bool {
 // electWinner chooses another replica to start with valid data, if the volume has no data yet and its winner
 // is gone. Nothing can be lost, because no replica has any data.
 func electWinner(tx *model.Tx, definition string, vd model.VolumeDefinition) {
-	if w, ok := tx.Resources.Get(definition, vd.Props[drbdalloc.KeyWinner]); ok && replica.NeedsMetadata(w) {
+	winner, exists := tx.Resources.Get(definition, vd.Props[drbdalloc.KeyWinner])
+	if exists && replica.NeedsMetadata(winner) && !replica.IsAbandonedCopy(winner) {
 		return
 	}
 	var best *model.Resource

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -66,23 +67,51 @@ func headerKiB(n model.SnapshotNode, dev model.SnapshotDevice) int64 {
 
 // reserveSizes ensures that the volumes of a definition hold all data of a snapshot, although another pool or
 // another layer stack rounds sizes differently.
-func reserveSizes(tx *model.Tx, in Request, parts []model.SnapshotNode) {
-	d, _ := tx.Definitions.Get(in.To.Name)
-	for _, vd := range d.Volumes {
-		before := vd.MinSizeKiB
-		for _, n := range parts {
-			addsDRBD := model.HasLayer(d.Stack, v1.LayerTypeDrbd) && !model.HasLayer(n.Stack, v1.LayerTypeDrbd)
-			for _, dev := range n.Devices {
-				if dev.Number == vd.Number && (in.copies || addsDRBD) {
-					vd.MinSizeKiB = max(vd.MinSizeKiB, dataKiB(tx.World, in.Snapshot, n, dev))
-				}
+func reserveSizes(tx *model.Tx, in Request, parts []model.SnapshotNode) error {
+	for _, n := range parts {
+		addsDRBD := model.HasLayer(in.To.Stack, v1.LayerTypeDrbd) && !model.HasLayer(n.Stack, v1.LayerTypeDrbd)
+		if !in.copies && !addsDRBD {
+			continue
+		}
+		for _, dev := range n.Devices {
+			if err := reserveSize(tx, in, n, dev); err != nil {
+				return err
 			}
 		}
-		if vd.MinSizeKiB != before {
-			vd.Gross = false
-			tx.PutVolumeDefinition(d.Name, vd)
+	}
+	return nil
+}
+
+// reserveMetadata makes room for internal DRBD metadata in a new replica whose snapshot had external metadata. The
+// data of such a snapshot fills its whole device, so the metadata would overwrite its end.
+func reserveMetadata(tx *model.Tx, in Request, to destination) error {
+	r, _ := tx.Resources.Get(in.To.Name, to.node)
+	for _, dev := range to.from.Devices {
+		v, _ := r.Volume(dev.Number)
+		if r.DRBD == nil || !drbdalloc.HasMetaPart(dev.Parts) || drbdalloc.HasMetaPart(v.Parts) {
+			continue
+		}
+		if err := reserveSize(tx, in, to.from, dev); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// reserveSize ensures that the usable size of a volume is at least that of a snapshot's device.
+func reserveSize(tx *model.Tx, in Request, n model.SnapshotNode, dev model.SnapshotDevice) error {
+	sizeKiB := dataKiB(tx.World, in.Snapshot, n, dev)
+	if sizeKiB == 0 {
+		return apierror.New(v1.FailNotConnected, "The snapshot cannot be restored from node '%s' yet.", n.Node).
+			Because("the node has not reported the size of volume %d", dev.Number).
+			Fix("Repeat the command in a moment.").Ref("Node", n.Node)
+	}
+	d, _ := tx.Definitions.Get(in.To.Name)
+	if vd, ok := d.Volume(dev.Number); ok && sizeKiB > vd.MinSizeKiB {
+		vd.MinSizeKiB, vd.Gross = sizeKiB, false
+		tx.PutVolumeDefinition(d.Name, vd)
+	}
+	return nil
 }
 
 // copyFor turns a volume that is restored from a snapshot into the target of a copy.
@@ -99,11 +128,6 @@ func copyFor(
 	c := &model.Copy{Pool: dev.Pool, SizeKiB: dataKiB(w, in.Snapshot, n, dev), Layer: v1.LayerTypeStorage}
 	if to.node != n.Node {
 		c.Node = n.Node
-	}
-	if c.SizeKiB == 0 {
-		return apierror.New(v1.FailNotConnected, "The snapshot cannot be copied on node '%s' yet.", n.Node).
-			Because("the node has not reported the size of volume %d", dev.Number).
-			Fix("Repeat the command in a moment.").Ref("Node", n.Node)
 	}
 	v.From.Copy, v.From.DataID, v.From.ExternalMetadata = c, "", false
 	wasEncrypted, isEncrypted := model.HasLayer(n.Stack, v1.LayerTypeLuks), model.HasLayer(stack, v1.LayerTypeLuks)

@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -87,7 +86,9 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 			in.copies = true
 		}
 	}
-	reserveSizes(tx, in, parts)
+	if err := reserveSizes(tx, in, parts); err != nil {
+		return nil, err
+	}
 	for _, to := range targets {
 		rcs, err := createReplica(tx, in, to, nodes, nil)
 		if err != nil {
@@ -167,14 +168,12 @@ func createReplica(
 			Key:       dev.Key,
 			FormerKey: dev.FormerKey,
 			From: &model.Origin{
-				Definition: in.Snapshot.Definition,
-				Snapshot:   in.Snapshot.Name,
-				UUID:       dev.UUID,
-				Source:     dev.Source,
-				DataID:     dataID(in.Snapshot, vd, n, pool),
-				ExternalMetadata: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool {
-					return p.Suffix == capability.DRBDMetaSuffix
-				}),
+				Definition:       in.Snapshot.Definition,
+				Snapshot:         in.Snapshot.Name,
+				UUID:             dev.UUID,
+				Source:           dev.Source,
+				DataID:           dataID(in.Snapshot, vd, n, pool),
+				ExternalMetadata: drbdalloc.HasMetaPart(dev.Parts),
 			},
 		}
 		if k := in.Keys[dev.Number]; k != "" {
@@ -192,7 +191,11 @@ func createReplica(
 			return nil, err
 		}
 	}
-	return replica.Add(tx, spec)
+	rcs, err := replica.Add(tx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return rcs, reserveMetadata(tx, in, to)
 }
 
 // NewKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.
