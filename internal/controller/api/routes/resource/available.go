@@ -48,10 +48,15 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return activateShared(tx, d, pool)
 	}
 	if res, ok := tx.Resources.Get(d.Name, r.Param("node")); ok {
+		reused, err := reuseReplica(tx, d, res, requested)
+		if err != nil {
+			return nil, err
+		}
+		res, _ = tx.Resources.Get(d.Name, res.Node)
 		if rcs, handled, err := makeDisklessAvailable(tx, r, d, res, in); handled {
 			return rcs, err
 		}
-		return reuseReplica(tx, d, res, requested)
+		return reused, nil
 	}
 	if model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful && hasDiskful(tx, d.Name) {
 		return replica.Add(tx, replica.Spec{
@@ -195,11 +200,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 				d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if dependents := replica.NodesNeedingVote(tx.World, res); inactive && len(dependents) > 0 {
-		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
-			Because("another diskful replica is disconnected or its node is offline, "+
-				"so these nodes need the quorum vote of this replica: %s", strings.Join(dependents, ", ")).
-			Fix("Bring the other diskful node online first, or use 'node lost' if it is permanently lost.").
-			Ref("RscDfn", d.Name).Ref("Node", res.Node)
+		return nil, voteNeededError(res, "Cannot deactivate resource '%s' on node '%s'.", dependents)
 	}
 	if inactive && res.DRBD != nil {
 		warnLastUpToDate(tx, d, res)
@@ -218,7 +219,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 func makeDisklessAvailable(
 	tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable,
 ) ([]v1.ApiCallRc, bool, error) {
-	if !isDisklessDRBD(res) || res.Inactive || len(in.LayerList) > 0 {
+	if !isDisklessDRBD(res) {
 		return nil, false, nil
 	}
 	switch {

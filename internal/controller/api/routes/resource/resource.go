@@ -302,6 +302,10 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
 	}
+	if !snapshotting.MayBePrimary(tx.World, res) {
+		// The removal of the record would end it too, but the replica may be kept as a tiebreaker.
+		tx.EndLiveMigration(d.Name, res.Node)
+	}
 	out, keptAsTiebreaker := applyTiebreakerChoice(tx, d, res, r.Bool("keep_tiebreaker", false))
 	if keptAsTiebreaker {
 		return out, nil

@@ -33,7 +33,9 @@ func convertExistingDiskless(tx *model.Tx, d *model.Definition, spec replica.Spe
 	next := *res
 	next.Diskless = model.DRBDDiskless
 	tx.PutResource(&next)
-	setClient(tx, &next, spec.DRBD.Client)
+	if err := setClient(tx, &next, spec.DRBD.Client); err != nil {
+		return nil, true, err
+	}
 	return []v1.ApiCallRc{{
 		RetCode: v1.Modified,
 		Message: message,

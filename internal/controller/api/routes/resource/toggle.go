@@ -293,7 +293,9 @@ func removeDisk(
 	if err != nil {
 		return nil, err
 	}
-	setClient(tx, next, client)
+	if err := setClient(tx, next, client); err != nil {
+		return nil, err
+	}
 	done := v1.ApiCallRc{
 		RetCode: v1.Modified,
 		Message: "The " + describe.ResourceName(d.Name, res.Node) + " is becoming diskless.",
@@ -303,47 +305,4 @@ func removeDisk(
 		done.Details = "Its disk is kept until another replica is up to date."
 	}
 	return []v1.ApiCallRc{done}, nil
-}
-
-// setDisklessRole handles a replica that is already diskless. It turns a tiebreaker into a regular diskless
-// replica, and sets whether the replica is a client, which has no quorum vote.
-func setDisklessRole(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) ([]v1.ApiCallRc, error) {
-	isClient := res.DRBD != nil && res.DRBD.Client
-	if res.Diskless != model.Tiebreaker && isClient == client {
-		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already diskless.")}, nil
-	}
-	next := *res
-	if next.Diskless == model.Tiebreaker {
-		next.Diskless = model.DRBDDiskless
-	}
-	tx.PutResource(&next)
-	setClient(tx, &next, client)
-	return []v1.ApiCallRc{
-		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
-	}, nil
-}
-
-// modifyClient takes the quorum vote from a diskless replica, or returns it.
-func modifyClient(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) error {
-	isClient := res.DRBD != nil && res.DRBD.Client
-	if isClient == client {
-		return nil
-	}
-	if !isDisklessDRBD(res) || res.Toggle != model.ToggleNone {
-		return apierror.New(v1.FailInvalidRequest, "Field 'drbd_client' cannot be changed for the %s.",
-			describe.ResourceName(d.Name, res.Node)).Because("only a diskless DRBD replica can be a client").
-			Fix("To remove the disk of a DRBD replica, use 'resource toggle-disk --drbd-client'.")
-	}
-	_, err := setDisklessRole(tx, d, res, client)
-	return err
-}
-
-func setClient(tx *model.Tx, res *model.Resource, client bool) {
-	if res.DRBD == nil || res.DRBD.Client == client {
-		return
-	}
-	next, layer := *res, *res.DRBD
-	layer.Client = client
-	next.DRBD = &layer
-	tx.PutResource(&next)
 }
