@@ -110,7 +110,9 @@ func TestHandler(t *testing.T) {
 		"": "", "reboot": "", "/bin/sh -c 'reboot'": "", "/bin/x;reboot": "", "/bin/x $(reboot)": "",
 		"/bin/x > /etc/passwd": "", "/bin/../x": "", "/bin/x a&b": "",
 		"/bin/x\treboot": "", "/usr/lib/drbd/notify-split-brain.sh --exec=reboot": "",
-		"/usr/lib/drbd/crm-fence-peer.9.sh --timeout=30": "/usr/lib/drbd/crm-fence-peer.9.sh"} {
+		"/usr/lib/drbd/crm-fence-peer.9.sh --suicide-on-failure-if-primary": "",
+		"/usr/lib/drbd/crm-unfence-peer.sh -t 30 -i other":                  "",
+		"/usr/lib/drbd/crm-fence-peer.9.sh --timeout=30":                    "/usr/lib/drbd/crm-fence-peer.9.sh"} {
 		if got, err := toolopt.ParseHandler(line); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", line, got, err)
 		}

@@ -35,8 +35,20 @@ func ParseHandler(line string) (executable string, err error) {
 		// The scripts pass their argument to mail, and some implementations of mail have options that run
 		// commands.
 		return "", errors.New("the script accepts only an email address")
+	case slices.Contains(BuiltinHandlers(), executable) && slices.ContainsFunc(words[1:], isUnsafeFencingOption):
+		return "", errors.New("only options for timeouts, locking and logging are allowed; " +
+			"put other options into a script on the nodes")
 	}
 	return executable, nil
+}
+
+// isUnsafeFencingOption reports whether a word is an option of crm-fence-peer.sh that is not known to be harmless.
+// Some options reboot the node, or place constraints on other Pacemaker resources.
+func isUnsafeFencingOption(word string) bool {
+	option, _, _ := strings.Cut(word, "=")
+	return strings.HasPrefix(option, "-") && !slices.Contains([]string{"-t", "--timeout", "-d", "--dc-timeout",
+		"--net-hickup", "--network-hickup", "--flock-required", "--flock-timeout", "--unfence-only-if-owner-match",
+		"--logfacility", "--quiet"}, option)
 }
 
 func isPlain(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+=@-", c) }
