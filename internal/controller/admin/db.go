@@ -89,7 +89,7 @@ func DB(st daemon.Streams, args []string) int {
 	case "move":
 		err = d.move(ctx, c)
 	case "export-linstor":
-		err = d.exportLinstor(ctx, c.MasterPassphrase)
+		err = d.exportLinstor(ctx, c)
 	default:
 		err = &config.UsageError{Message: dbUsage}
 	}

@@ -34,7 +34,7 @@ func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 }
 
 // exportLinstor writes the database in LINSTOR's export format.
-func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
+func (d dbCommand) exportLinstor(ctx context.Context, c *config.Controller) error {
 	if len(d.args) != 2 {
 		return &config.UsageError{Message: dbUsage}
 	}
@@ -44,7 +44,7 @@ func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
 	}
 	var findings []adopt.Finding
 	err = writeSecretFile(d.args[1], func(out io.Writer) (err error) {
-		findings, err = linstordb.Write(w, d.args[0], passphrase, out)
+		findings, err = linstordb.Write(w, d.args[0], c, out)
 		return errors.Join(err, adopt.CheckBlocking(findings))
 	})
 	if err != nil {

@@ -36,6 +36,8 @@ type Env struct {
 	NewUUID func() string
 	// Crypt is the master key, wrapped in LINSTOR's format. It is nil if the key is not available.
 	Crypt *masterkey.Record
+	// RequiresTokens is true if the controller's configuration admits only clients with a token.
+	RequiresTokens bool
 }
 
 // Export writes the cluster state as a database that linstor-database can import. The original is the export

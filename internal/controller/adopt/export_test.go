@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -144,5 +145,23 @@ func TestExportIncludesChanges(t *testing.T) {
 	got := rowsOf(t, out.Bytes())
 	if len(got["S3_REMOTES"]) > 0 || !slices.Equal(got["AUTH_TOKENS"], rowsOf(t, original)["AUTH_TOKENS"]) {
 		t.Errorf("remotes: %q\ntokens: %q", got["S3_REMOTES"], got["AUTH_TOKENS"])
+	}
+}
+
+func TestExportReportsAnOpenAPI(t *testing.T) {
+	w, _ := adoptFixture(t)
+	withTokens := regexp.MustCompile(`"tables"\s*:\s*\[`).ReplaceAll(sampleExport(t), []byte(`$0{"name":"AUTH_TOKENS"},`))
+	for _, tt := range []struct {
+		original []byte
+		enabled  string
+		want     int
+	}{{sampleExport(t), "true", 1}, {withTokens, "false", 1}, {withTokens, "true", 0}} {
+		tx := w.Begin(model.Env{})
+		tx.SetController(&model.Controller{Props: map[string]string{model.KeyTokenAuthentication: tt.enabled}})
+		env := adopt.Env{Crypt: w.WrappedKey(), RequiresTokens: true}
+		findings, err := adopt.Export(tx.World, bytes.NewReader(tt.original), env, io.Discard)
+		if err != nil || len(findings) != tt.want || (tt.want > 0 && findings[0].Remedy == "") {
+			t.Errorf("enabled = %s: findings %v, %v", tt.enabled, findings, err)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const tokenTable = "AUTH_TOKENS"
@@ -70,11 +71,17 @@ func millisFromTime(t *time.Time) any {
 
 // exportTokens exports only administrator tokens. LINSTOR has no roles, so a reader token would gain full access.
 func (e *exporter) exportTokens() {
-	if _, ok := e.original.table(tokenTable); !ok {
-		if e.w.Tokens.Len() > 0 {
-			e.addFinding("the API",
-				"this version of LINSTOR does not support tokens; access is controlled by its own settings only", "")
-		}
+	_, supported := e.original.table(tokenTable)
+	enabled := prop.IsTrue(e.w.Props()[model.KeyTokenAuthentication])
+	switch {
+	case !supported && (enabled || e.env.RequiresTokens):
+		e.addFinding("the API", "it will no longer require a token, because this version of LINSTOR has none",
+			"Restrict access with a firewall or with client certificates.")
+	case !enabled && e.env.RequiresTokens:
+		e.addFinding("the API", "it will no longer require a token, because LINSTOR ignores the setting access.mode",
+			"Run 'holdfast controller set-property "+model.KeyTokenAuthentication+" true' first.")
+	}
+	if !supported {
 		return
 	}
 	e.rows[tokenTable] = []row{}

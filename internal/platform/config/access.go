@@ -80,6 +80,9 @@ func (c *Controller) AccessMode() string {
 	return accessToken
 }
 
+// RequiresTokens reports whether API tokens are the only way to authenticate.
+func (c *Controller) RequiresTokens() bool { return c.AccessMode() == accessToken && !c.LDAP.Enabled }
+
 // DefaultHTTPSAddr returns the address on which HTTPS is served in addition to HTTP if HTTPS is not
 // configured. By default it has the same IP address as HTTP. The result is empty if https.enabled is set
 // explicitly, to either value, or if HTTP is disabled.

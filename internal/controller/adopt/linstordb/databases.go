@@ -73,7 +73,7 @@ func (d Databases) ExportHoldfast(ctx context.Context) (c switchover.Cluster, er
 		return c, err
 	}
 	var export bytes.Buffer
-	if c.Findings, err = Write(c.World, d.fromLinstorPath(), d.Settings.MasterPassphrase, &export); err != nil {
+	if c.Findings, err = Write(c.World, d.fromLinstorPath(), d.Settings, &export); err != nil {
 		return c, err
 	}
 	return c, atomicfile.Write(d.toLinstorPath(), export.Bytes())

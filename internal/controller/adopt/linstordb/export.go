@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -23,14 +24,14 @@ import (
 
 // Write writes w in LINSTOR's export format, using the file at originalPath, which LINSTOR exported, as the
 // template.
-func Write(w *model.World, originalPath, passphrase string, out io.Writer) ([]adopt.Finding, error) {
+func Write(w *model.World, originalPath string, settings *config.Controller, out io.Writer) ([]adopt.Finding, error) {
 	original, err := os.Open(originalPath)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the LINSTOR export: %w", err)
 	}
 	defer original.Close() // read-only
-	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString}
-	if env.Crypt, err = linstorKeyRecord(w, passphrase); err != nil {
+	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString, RequiresTokens: settings.RequiresTokens()}
+	if env.Crypt, err = linstorKeyRecord(w, settings.MasterPassphrase); err != nil {
 		return nil, err
 	}
 	return adopt.Export(w, original, env, out)
