@@ -119,22 +119,27 @@ func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 // after a long timeout, and the controller keeps trying to connect anyway.
 const handshakeTimeout = 5 * time.Second
 
-// awaitHandshakes waits until the satellites have responded, for at most handshakeTimeout.
+// awaitHandshakes waits until the satellites are online or have failed, for at most handshakeTimeout. Those that have
+// joined the cluster get connectTimeout in addition, because scripts use a node as soon as they have created it.
 func (s *Server) awaitHandshakes(ctx context.Context, nodes []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	// nodeOutcome reports the satellites that have not responded in time.
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
-		for _, n := range nodes {
-			if st, ok := w.NodeStatus.Get(n); exists(w.Nodes.Get(n)) && (!ok || st.State == model.ConnConnected) {
-				return false
-			}
-		}
-		return true
-	})
+	await := func(timeout time.Duration, onlyJoined bool) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		// nodeOutcome reports the satellites that have not responded in time.
+		_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
+			return !slices.ContainsFunc(nodes, func(name string) bool {
+				n, exists := w.Nodes.Get(name)
+				st, known := w.NodeStatus.Get(name)
+				isConnecting := !known || st.State == model.ConnConnected
+				return exists && isConnecting && (!onlyJoined || n.Identity != "")
+			})
+		})
+	}
+	await(handshakeTimeout, false)
+	await(connectTimeout, true)
 }
 
 func (c pendingWork) isDone(w *model.World) bool {
