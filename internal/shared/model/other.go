@@ -121,6 +121,18 @@ type SnapshotDevice struct {
 	// Key and FormerKey are the volume's passphrases at the time of the snapshot; see Volume.Key.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`
+	// Backup is set if the device was downloaded from a backup.
+	Backup *BackupDevice `json:",omitempty"`
+}
+
+// BackupDevice describes the volume of which a backup was made.
+type BackupDevice struct {
+	// StorageKiB is the size of its storage, including a LUKS header and internal DRBD metadata.
+	StorageKiB int64
+	// ExternalMetadata is set if DRBD's metadata was on another device, which is not part of the backup.
+	ExternalMetadata bool `json:",omitempty"`
+	// ExactSize is set if its definition had the property DrbdOptions/ExactSize.
+	ExactSize bool `json:",omitempty"`
 }
 
 // Origin identifies the snapshot of one volume on one node, from which a new volume is created on that node.

@@ -3,10 +3,12 @@ package backupmanifest
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 // Manifest describes a backup. Its fields match LINSTOR's format. Times are in Unix milliseconds.
@@ -150,6 +152,17 @@ type Extensions struct {
 	TakenAt int64 `json:"taken,omitempty"`
 	// Parts holds the parts of each object and their checksums.
 	Parts map[string][]Part `json:"parts,omitempty"`
+	// Layouts holds the position of the data on each volume's storage, by volume number.
+	Layouts map[string]Layout `json:"layouts,omitempty"`
+}
+
+// Layout describes where the data of a volume is on its storage.
+type Layout struct {
+	// UsableKiB is the size of the data, and HeaderKiB that of the LUKS header before it. Both are 0 if unknown.
+	UsableKiB int64 `json:"usable_kib,omitempty"`
+	HeaderKiB int64 `json:"header_kib,omitempty"`
+	// ExternalMetadata is set if DRBD's metadata was on another device, so that no room is left for it.
+	ExternalMetadata bool `json:"external_metadata,omitempty"`
 }
 
 // Part is a part of an object and its SHA-256 checksum.
@@ -214,6 +227,23 @@ func (m *Manifest) FindLayer(kind v1.LayerType) *Layer {
 // StorageVolume returns the storage-layer device that holds the data of a volume.
 func (m *Manifest) StorageVolume(number int) (LayerVolume, bool) {
 	return m.volume(v1.LayerTypeStorage, number)
+}
+
+// Layout returns the layout of a volume. It omits sizes that do not fit on the volume's storage.
+func (m *Manifest) Layout(number int) (out Layout) {
+	if m.Holdfast != nil {
+		out = m.Holdfast.Layouts[strconv.Itoa(number)]
+	}
+	storage, _ := m.StorageVolume(number)
+	if out.UsableKiB <= 0 || out.HeaderKiB < 0 || out.UsableKiB > storage.Usable-out.HeaderKiB {
+		out.UsableKiB, out.HeaderKiB = 0, 0
+	}
+	// LINSTOR lists external metadata as another layer below DRBD.
+	isMetadata := func(l Layer) bool { return l.Suffix == capability.DRBDMetaSuffix }
+	if l := m.FindLayer(v1.LayerTypeDrbd); l != nil && slices.ContainsFunc(l.Children, isMetadata) {
+		out.ExternalMetadata = true
+	}
+	return out
 }
 
 // Password returns the encrypted passphrase of a volume, or "" if the volume is not encrypted.

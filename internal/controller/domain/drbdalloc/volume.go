@@ -124,6 +124,11 @@ func restoredDataID(v model.Volume) string {
 	return v.From.DataID
 }
 
+// HadExternalMetadata reports whether a snapshot was taken of a volume with external DRBD metadata.
+func HadExternalMetadata(dev model.SnapshotDevice) bool {
+	return HasMetaPart(dev.Parts) || (dev.Backup != nil && dev.Backup.ExternalMetadata)
+}
+
 // HasMetaPart reports whether the parts of a volume include external DRBD metadata.
 func HasMetaPart(parts []model.VolumePart) bool {
 	return slices.ContainsFunc(parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMetaSuffix })

@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -34,84 +33,6 @@ func needsCopy(w *model.World, in Request, n model.SnapshotNode) bool {
 
 func withoutDRBD(stack []v1.LayerType) []v1.LayerType {
 	return slices.DeleteFunc(slices.Clone(stack), func(l v1.LayerType) bool { return l == v1.LayerTypeDrbd })
-}
-
-// dataKiB returns the size of the device that users of a snapshotted volume saw. It may exceed the size of the
-// volume definition, because pools round sizes up, and a file system may fill all of it. If the size was not
-// recorded, the result is an upper bound. It is 0 if nothing is known.
-func dataKiB(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode, dev model.SnapshotDevice) int64 {
-	if dev.UsableKiB > 0 {
-		return dev.UsableKiB
-	}
-	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
-	rep, _ := st.Snapshot(n.UUID)
-	for _, v := range rep.Volumes {
-		if v.Number == dev.Number && v.Suffix == "" {
-			return max(v.SizeKiB-headerKiB(n, dev), 0)
-		}
-	}
-	return 0
-}
-
-// headerKiB returns the size of the header that precedes the data of a snapshot. If it was not recorded, the
-// result is the default size.
-func headerKiB(n model.SnapshotNode, dev model.SnapshotDevice) int64 {
-	if dev.UsableKiB > 0 {
-		return dev.HeaderKiB
-	}
-	if luks, _ := capability.LayerOf(v1.LayerTypeLuks); model.HasLayer(n.Stack, luks.Type) {
-		return luks.HeaderKiB
-	}
-	return 0
-}
-
-// reserveSizes ensures that the volumes of a definition hold all data of a snapshot, although another pool or
-// another layer stack rounds sizes differently.
-func reserveSizes(tx *model.Tx, in Request, parts []model.SnapshotNode) error {
-	for _, n := range parts {
-		addsDRBD := model.HasLayer(in.To.Stack, v1.LayerTypeDrbd) && !model.HasLayer(n.Stack, v1.LayerTypeDrbd)
-		if !in.copies && !addsDRBD {
-			continue
-		}
-		for _, dev := range n.Devices {
-			if err := reserveSize(tx, in, n, dev); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// reserveMetadata makes room for internal DRBD metadata in a new replica whose snapshot had external metadata. The
-// data of such a snapshot fills its whole device, so the metadata would overwrite its end.
-func reserveMetadata(tx *model.Tx, in Request, to destination) error {
-	r, _ := tx.Resources.Get(in.To.Name, to.node)
-	for _, dev := range to.from.Devices {
-		v, _ := r.Volume(dev.Number)
-		if r.DRBD == nil || !drbdalloc.HasMetaPart(dev.Parts) || drbdalloc.HasMetaPart(v.Parts) {
-			continue
-		}
-		if err := reserveSize(tx, in, to.from, dev); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// reserveSize ensures that the usable size of a volume is at least that of a snapshot's device.
-func reserveSize(tx *model.Tx, in Request, n model.SnapshotNode, dev model.SnapshotDevice) error {
-	sizeKiB := dataKiB(tx.World, in.Snapshot, n, dev)
-	if sizeKiB == 0 {
-		return apierror.New(v1.FailNotConnected, "The snapshot cannot be restored from node '%s' yet.", n.Node).
-			Because("the node has not reported the size of volume %d", dev.Number).
-			Fix("Repeat the command in a moment.").Ref("Node", n.Node)
-	}
-	d, _ := tx.Definitions.Get(in.To.Name)
-	if vd, ok := d.Volume(dev.Number); ok && sizeKiB > vd.MinSizeKiB {
-		vd.MinSizeKiB, vd.Gross = sizeKiB, false
-		tx.PutVolumeDefinition(d.Name, vd)
-	}
-	return nil
 }
 
 // copyFor turns a volume that is restored from a snapshot into the target of a copy.
@@ -178,7 +99,7 @@ func checkDecryptable(w *model.World, in Request, dev model.SnapshotDevice) erro
 	if dev.Key == "" || dev.FormerKey != "" || dev.UsableKiB == 0 {
 		return apierror.New(v1.FailInvalidLayerStack, "Volume %d of '%s' cannot be decrypted into resource '%s'.",
 			dev.Number, in.Snapshot.Definition, in.To.Name).
-			Because("the snapshot is from a backup or an earlier version, or the volume was being changed").
+			Because("the snapshot is from LINSTOR or an earlier version, or the volume was being changed").
 			Fix("Restore or clone it with its own layers first, and then clone the result with --layer-list.")
 	}
 	_, err := volumekey.MasterKey(w)

@@ -86,7 +86,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 			in.copies = true
 		}
 	}
-	if err := reserveSizes(tx, in, parts); err != nil {
+	if err := reserveCopiedSizes(tx, in, parts); err != nil {
 		return nil, err
 	}
 	for _, to := range targets {
@@ -173,7 +173,7 @@ func createReplica(
 				UUID:             dev.UUID,
 				Source:           dev.Source,
 				DataID:           dataID(in.Snapshot, vd, n, pool),
-				ExternalMetadata: drbdalloc.HasMetaPart(dev.Parts),
+				ExternalMetadata: drbdalloc.HadExternalMetadata(dev),
 			},
 		}
 		if k := in.Keys[dev.Number]; k != "" {
@@ -195,7 +195,7 @@ func createReplica(
 	if err != nil {
 		return nil, err
 	}
-	return rcs, reserveMetadata(tx, in, to)
+	return rcs, reserveSharedSizes(tx, in, to)
 }
 
 // NewKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.

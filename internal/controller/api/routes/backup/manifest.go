@@ -36,6 +36,7 @@ func BuildManifest(
 			Schedule: t.Schedule,
 			Sources:  map[string]string{},
 			Parts:    map[string][]backupmanifest.Part{},
+			Layouts:  map[string]backupmanifest.Layout{},
 		},
 	}
 	if t.Taken != nil {
@@ -59,6 +60,8 @@ func BuildManifest(
 	}
 	for _, d := range n.Devices {
 		m.Holdfast.Sources[strconv.Itoa(d.Number)] = d.Source
+		m.Holdfast.Layouts[strconv.Itoa(d.Number)] = backupmanifest.Layout{
+			UsableKiB: d.UsableKiB, HeaderKiB: d.HeaderKiB, ExternalMetadata: drbdalloc.HadExternalMetadata(d)}
 	}
 	m.Layers = describeLayers(w, n, rep)
 	if r := wrappedMasterKey(w); r != nil && model.HasLayer(n.Stack, v1.LayerTypeLuks) {

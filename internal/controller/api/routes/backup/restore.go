@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -226,10 +228,8 @@ func populateSnapshot(
 			Props:          restorableProps(prop.VolumeDefinition, props),
 			BitmapBlockKiB: blockKiB,
 		})
-		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
-		if b.Manifest.Holdfast != nil {
-			dev.Source = b.Manifest.Holdfast.Sources[volumeKey(nr)]
-		}
+		dev := deviceOf(&b.Manifest, nr)
+		dev.UUID, dev.Pool = tx.NewUUID(), pool.Name
 		if dev.Key, err = keys.reencrypt(tx, b.Manifest.Password(nr)); err != nil {
 			return err
 		}
@@ -237,6 +237,20 @@ func populateSnapshot(
 	}
 	s.Nodes = []model.SnapshotNode{n}
 	return checkSpace(tx.World, node.Name, neededKiB)
+}
+
+// deviceOf returns what a manifest says about the snapshot device of a volume.
+func deviceOf(m *backupmanifest.Manifest, number int) model.SnapshotDevice {
+	layout := m.Layout(number)
+	storage, _ := m.StorageVolume(number)
+	exactSize := cmp.Or(m.Definition.Props[desired.KeyExactSize], m.Definition.LegacyProps[desired.KeyExactSize])
+	dev := model.SnapshotDevice{Number: number, UsableKiB: layout.UsableKiB, HeaderKiB: layout.HeaderKiB}
+	dev.Backup = &model.BackupDevice{
+		StorageKiB: storage.Usable, ExternalMetadata: layout.ExternalMetadata, ExactSize: prop.IsTrue(exactSize)}
+	if m.Holdfast != nil {
+		dev.Source = m.Holdfast.Sources[volumeKey(number)]
+	}
+	return dev
 }
 
 // checkSpace returns an error if a storage pool has less free space than is needed.
