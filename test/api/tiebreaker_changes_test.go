@@ -43,16 +43,6 @@ func TestNeededVoteCannotBecomeAClient(t *testing.T) {
 	})
 }
 
-func TestNeededDiskCannotBecomeAClient(t *testing.T) {
-	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Must("PUT", thirdPath+"/toggle-disk/diskful/pool", nil)
-		time.Sleep(5 * time.Minute) // simulated time
-		c.Network.Isolate("n1")
-		time.Sleep(time.Minute) // simulated time
-		c.ExpectRejected("PUT", thirdPath+"/toggle-disk", intoClient, "need the quorum vote of this replica: n2")
-	})
-}
-
 func TestDeletingTheSourceEndsALiveMigration(t *testing.T) {
 	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Must("POST", thirdPath+"/make-available", nil)
@@ -72,6 +62,65 @@ func TestMakeAvailableWithLayersAddsADisk(t *testing.T) {
 	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Must("POST", thirdPath+"/make-available", v1.ResourceMakeAvailable{
 			Diskful: true, LayerList: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}})
+		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
+	})
+}
+
+// withThreeDisks is like withTiebreaker, but n3 has a disk too, and DRBD on n1 has lost its peers.
+func withThreeDisks(t *testing.T, test func(*testing.T, *clustertest.Cluster)) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", thirdPath+"/toggle-disk/diskful/pool", nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		c.Network.Isolate("n1")
+		time.Sleep(time.Minute) // simulated time
+		test(t, c)
+	})
+}
+
+func TestNeededDiskKeepsItsVote(t *testing.T) {
+	withThreeDisks(t, func(_ *testing.T, c *clustertest.Cluster) {
+		const want = "need the quorum vote of this replica: n2"
+		c.ExpectRejected("PUT", thirdPath+"/toggle-disk", intoClient, want)
+		c.ExpectRejected("POST", thirdPath+"/deactivate", nil, want)
+	})
+}
+
+func TestQuorumStaysOnDuringAPartition(t *testing.T) {
+	withThreeDisks(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"}})
+		c.Must("DELETE", thirdPath, nil)
+		for _, want := range []string{"majority", "off"} {
+			time.Sleep(5 * time.Minute) // simulated time
+			if d, _ := c.World().Definitions.Get("data"); d.Props["DrbdOptions/Resource/quorum"] != want {
+				t.Errorf("quorum is not %s: %v", want, d.Props)
+			}
+			c.Network.HealAll()
+		}
+	})
+}
+
+func TestCreateOnATiebreakerAppliesTheRequest(t *testing.T) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		in := clustertest.ReplicaRequest("n3", "pool")
+		in.LayerList = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}
+		in.Resource.Props["Aux/owner"] = "me"
+		c.Must("POST", thirdPath, in)
+		if r, _ := c.World().Resources.Get("data", "n3"); len(r.Stack) != 3 || r.Props["Aux/owner"] != "me" {
+			t.Errorf("replica = %+v", r)
+		}
+	})
+}
+
+func TestCreateOnADeletedDisklessReplicaAddsADisk(t *testing.T) {
+	withTiebreaker(t, func(_ *testing.T, c *clustertest.Cluster) {
+		c.Node("n3").Disconnect()
+		time.Sleep(time.Minute) // simulated time
+		c.Must("DELETE", thirdPath, nil)
+		c.Must("POST", thirdPath, clustertest.ReplicaRequest("n3", "pool"))
+		c.Node("n3").AllowConnections()
+		time.Sleep(time.Minute) // simulated time
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 	})
 }

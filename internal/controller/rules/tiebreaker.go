@@ -169,6 +169,7 @@ func convertToTiebreaker(tx *model.Tx, d *model.Definition, r *model.Resource, d
 	} else if _, err := replica.StartRemoveDisk(tx, &next, model.Tiebreaker); err != nil {
 		return false // without another disk there is no tie to break, so the deletion proceeds
 	}
+	tx.EndLiveMigration(d.Name, r.Node) // as its deletion would have done
 	addNote(tx, v1.InfoTieBreakerTakeover, d.Name, r.Node, decision.Reason,
 		"The replica of resource '"+d.Name+"' on node '"+r.Node+"' becomes the tiebreaker.")
 	return true

@@ -148,10 +148,4 @@ func TestTiebreakerByUser(t *testing.T) {
 	if d := drbd.DeleteTiebreaker("r", "n", false); d.Keep || d.AutoTiebreaker || d.Reason == "" {
 		t.Errorf("delete: %+v", d)
 	}
-	if diskful, reason := drbd.CreateOnTiebreaker("r", "n", true); !diskful || reason == "" {
-		t.Error("diskful request: want a diskful result and a reason")
-	}
-	if diskful, reason := drbd.CreateOnTiebreaker("r", "n", false); diskful || reason == "" {
-		t.Error("diskless request: want a diskless result and a reason")
-	}
 }

@@ -26,13 +26,3 @@ func DeleteTiebreaker(resource, node string, keep bool) TiebreakerDeletion {
 		"The tiebreaker of resource '%s' on node '%s' was deleted by a user, so it is not replaced: "+
 			"DrbdOptions/auto-add-quorum-tiebreaker is set to False.", resource, node)}
 }
-
-// CreateOnTiebreaker interprets a user's request for a replica on a node that has the tiebreaker. The
-// tiebreaker becomes an ordinary replica, and gets a disk if the request is for a diskful replica.
-func CreateOnTiebreaker(resource, node string, diskful bool) (toDiskful bool, reason string) {
-	if diskful {
-		return true, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' gets a disk.", resource, node)
-	}
-	return false, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' becomes an ordinary diskless replica.",
-		resource, node)
-}

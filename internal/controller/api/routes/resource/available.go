@@ -199,10 +199,10 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 				"the deletion then continues automatically. 'explain resource %s' shows what it is waiting for.",
 				d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
-	if dependents := replica.NodesNeedingVote(tx.World, res); inactive && len(dependents) > 0 {
-		return nil, voteNeededError(res, "Cannot deactivate resource '%s' on node '%s'.", dependents)
-	}
 	if inactive && res.DRBD != nil {
+		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
+			return nil, err
+		}
 		warnLastUpToDate(tx, d, res)
 	}
 	next := *res
@@ -219,6 +219,10 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 func makeDisklessAvailable(
 	tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable,
 ) ([]v1.ApiCallRc, bool, error) {
+	if in.Diskful && replica.IsRemovingDisk(res) {
+		rcs, err := addDisk(tx, d, res, replica.Disk{By: replica.ByMakeAvailable}, nil)
+		return rcs, true, err
+	}
 	if !isDisklessDRBD(res) {
 		return nil, false, nil
 	}
@@ -237,8 +241,7 @@ func makeDisklessAvailable(
 		}
 		return out, true, err
 	case res.Diskless == model.Tiebreaker:
-		rcs, handled, err := convertExistingDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
-		return rcs, handled, err
+		return convertExisting(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless}, nil)
 	}
 	return nil, false, nil
 }

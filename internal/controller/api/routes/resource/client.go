@@ -52,7 +52,7 @@ func setClient(tx *model.Tx, res *model.Resource, client bool) error {
 		return nil
 	}
 	if client {
-		if err := checkVoteNotNeeded(tx, res); err != nil {
+		if err := checkVoteNotNeeded(tx, res, "Cannot make resource '%s' on node '%s' a client."); err != nil {
 			return err
 		}
 	}
@@ -63,20 +63,16 @@ func setClient(tx *model.Tx, res *model.Resource, client bool) error {
 	return nil
 }
 
-// checkVoteNotNeeded fails if other nodes depend on the vote that a replica has once it is diskless. Without that
-// vote they lose quorum, or quorum is disabled and the disconnected replica can write too.
-func checkVoteNotNeeded(tx *model.Tx, res *model.Resource) error {
+// checkVoteNotNeeded fails if other nodes depend on the vote of a replica, even if it were diskless. Without that
+// vote they would lose quorum. The message takes the resource and the node.
+func checkVoteNotNeeded(tx *model.Tx, res *model.Resource, message string) error {
 	trial, voter := tx.BeginTrial(), *res
 	voter.Diskless, voter.Toggle = model.DRBDDiskless, model.ToggleNone
 	trial.PutResource(&voter)
-	if dependents := replica.NodesNeedingVote(trial.World, &voter); len(dependents) > 0 {
-		return voteNeededError(res, "Cannot make resource '%s' on node '%s' a client.", dependents)
+	dependents := replica.NodesNeedingVote(trial.World, &voter)
+	if len(dependents) == 0 {
+		return nil
 	}
-	return nil
-}
-
-// voteNeededError refuses to remove the vote of a replica. The message takes the resource and the node.
-func voteNeededError(res *model.Resource, message string, dependents []string) error {
 	return apierror.New(v1.FailInUse, message, res.Definition, res.Node).
 		Because("another diskful replica is disconnected or its node is offline, "+
 			"so these nodes need the quorum vote of this replica: %s", strings.Join(dependents, ", ")).

@@ -175,14 +175,27 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 		spec.Diskless = model.DRBDDiskless
 	}
 	warnings = append(warnings, unusedPoolWarning(tx.World, spec)...)
-	if rcs, handled, err := convertExistingDiskless(tx, d, spec); handled {
-		return append(rcs, warnings...), err
-	}
-	rcs, err := placement.AddManually(tx, d, spec)
-	if err != nil {
+	rcs, err := addOrConvert(tx, d, spec, requested)
+	return append(rcs, warnings...), err
+}
+
+// addOrConvert creates a replica, or makes the one that the node has match the request.
+func addOrConvert(tx *model.Tx, d *model.Definition, spec replica.Spec, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+	if rcs, handled, err := convertExisting(tx, d, spec, layers); handled {
 		return rcs, err
 	}
-	return slices.Concat(rcs, warnings, placement.SurplusReplicasNotice(tx, d.Name)), nil
+	_, existed := tx.Resources.Get(d.Name, spec.Node)
+	rcs, err := placement.AddManually(tx, d, spec)
+	if err == nil && existed { // it has canceled a deletion, if any
+		var converted []v1.ApiCallRc
+		d, _ = tx.Definitions.Get(d.Name)
+		converted, _, err = convertExisting(tx, d, spec, layers)
+		rcs = append(rcs, converted...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return append(rcs, placement.SurplusReplicasNotice(tx, d.Name)...), nil
 }
 
 // unusedPoolWarning warns if the request for a diskless replica names a pool that its node does not have. The name
@@ -301,10 +314,6 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
-	}
-	if !snapshotting.MayBePrimary(tx.World, res) {
-		// The removal of the record would end it too, but the replica may be kept as a tiebreaker.
-		tx.EndLiveMigration(d.Name, res.Node)
 	}
 	out, keptAsTiebreaker := applyTiebreakerChoice(tx, d, res, r.Bool("keep_tiebreaker", false))
 	if keptAsTiebreaker {

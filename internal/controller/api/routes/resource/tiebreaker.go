@@ -1,33 +1,34 @@
 package resource
 
 import (
+	"cmp"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// convertExistingDiskless handles a create request for a node that already has a diskless replica. A tiebreaker
-// becomes a regular diskless replica, and a disk is added if the request asks for one. It reports whether it
-// handled the request.
-func convertExistingDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.ApiCallRc, bool, error) {
+// convertExisting handles a create request for a node whose replica is or is becoming diskless. A tiebreaker
+// becomes a regular diskless replica, and a disk is added if the request asks for one; layers is the layer list of
+// the request. It reports whether it handled the request.
+func convertExisting(
+	tx *model.Tx, d *model.Definition, spec replica.Spec, layers []v1.LayerType,
+) ([]v1.ApiCallRc, bool, error) {
 	res, ok := tx.Resources.Get(d.Name, spec.Node)
-	if !ok || !isDisklessDRBD(res) {
+	if !ok || res.Deleting != nil {
 		return nil, false, nil
 	}
-	diskful := spec.Diskless == model.Diskful
-	if !diskful && (res.Diskless != model.Tiebreaker || spec.Diskless == model.Tiebreaker) {
+	addsDisk := spec.Diskless == model.Diskful && (isDisklessDRBD(res) || replica.IsRemovingDisk(res))
+	replacesTiebreaker := res.Diskless == model.Tiebreaker && spec.Diskless != model.Tiebreaker
+	if !addsDisk && !replacesTiebreaker {
 		return nil, false, nil
 	}
-	_, message := drbd.CreateOnTiebreaker(d.Name, res.Node, diskful)
-	if diskful {
-		pool := spec.Pool
-		if pool == "" {
-			pool = spec.Props[replica.KeyPool]
-		}
-		rcs, err := placement.AddDisk(tx, d, res, replica.Disk{Pool: pool, By: replica.ByUser})
+	res = applyToExisting(tx, res, spec)
+	if addsDisk {
+		disk := replica.Disk{Pool: cmp.Or(spec.Pool, spec.Props[replica.KeyPool]), By: replica.ByUser}
+		rcs, err := addDisk(tx, d, res, disk, layers)
 		return rcs, true, err
 	}
 	next := *res
@@ -38,9 +39,29 @@ func convertExistingDiskless(tx *model.Tx, d *model.Definition, spec replica.Spe
 	}
 	return []v1.ApiCallRc{{
 		RetCode: v1.Modified,
-		Message: message,
+		Message: "The tiebreaker of resource '" + d.Name + "' on node '" + res.Node +
+			"' becomes an ordinary diskless replica.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID},
 	}}, true, nil
+}
+
+// applyToExisting stores the properties of a create request in an existing replica, and warns about the settings
+// that only a new replica can get.
+func applyToExisting(tx *model.Tx, res *model.Resource, spec replica.Spec) *model.Resource {
+	if spec.Inactive || spec.DRBD.NodeID != nil || len(spec.DRBD.Ports) > 0 {
+		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNoEffect,
+			Message:    "The requested node ID, ports or inactive state were not applied.",
+			Cause:      "The " + describe.ResourceName(res.Definition, res.Node) + " already exists.",
+			Correction: "Use 'resource deactivate', or delete the replica before you create it."})
+	}
+	next := *res
+	for key, value := range spec.Props {
+		if key != replica.KeyPool { // the pool is checked and stored when a disk is added
+			next.Props = replica.WithProp(next.Props, key, value)
+		}
+	}
+	tx.PutResource(&next)
+	return &next
 }
 
 // applyTiebreakerChoice updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
