@@ -209,3 +209,25 @@ func TestRollbackOntoFullPoolIsRejected(t *testing.T) {
 		}
 	})
 }
+
+func TestRollbackOnAnEvacuatingNodeIsRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("PUT", "/v1/nodes/n3", v1.NodeModify{OverrideProps: map[string]string{"AutoplaceTarget": "false"}})
+		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
+		c.ExpectRejected("POST", rollbackAA+"s1", nil, "node 'n1'", "evacuated")
+	})
+}
+
+func TestEvacuationDoesNotBlockARollback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := waitingRollback(t)
+		defer c.Close()
+		c.Must("PUT", "/v1/nodes/n2/evacuate", nil)
+		c.Node("n1").AllowConnections()
+		time.Sleep(2 * time.Minute) // simulated time
+		c.ExpectData("aa", "before", "n1")
+	})
+}

@@ -300,6 +300,13 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 			stillMissing = append(stillMissing, old)
 			continue
 		}
+		if replica.IsNodeVacating(tx.World, old.Node) {
+			out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn,
+				Message:    "The " + describe.ResourceName(d.Name, old.Node) + " is not created again.",
+				Cause:      "The node is being evacuated or deleted.",
+				Correction: "Create a replica on another node."})
+			continue
+		}
 		spec := replica.Spec{
 			Definition: d.Name,
 			Node:       old.Node,

@@ -7,6 +7,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -99,6 +100,10 @@ func checkRecreatable(w *model.World, s *model.SnapshotDefinition) error {
 				Because("its replica on node '%s' could not be created again: %s", r.Node, reason).
 				Fix("%s", fix).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", r.Node)
+		}
+		if r.Deleting == nil && replica.IsNodeVacating(w, r.Node) {
+			return reject(v1.FailEvacuating, "the node is being evacuated or deleted",
+				"Wait until the replica has moved, delete it, or return the node to service with 'node restore'.")
 		}
 		if err := checkPools(w, r, reject); err != nil {
 			return err
