@@ -3,6 +3,7 @@
 package exporting
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -34,10 +35,21 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	for t := range w.Targets.All {
 		if t.Deleting != nil && t.Definition == d.Name && d.Deleting == nil {
 			return []workflow.Wait{{Object: DisplayName(t.Kind, t.ID), Desired: "deleted",
-				Missing: "the deletion of its resource", Reason: "the nodes must stop its services first"}}
+				Missing: "the deletion of its resource", Reason: cmp.Or(snapshotReason(w, t),
+					"the nodes must stop its services first")}}
 		}
 	}
 	return nil
+}
+
+// snapshotReason names a snapshot that blocks the deletion of a target, or returns "".
+func snapshotReason(w *model.World, t *model.Target) string {
+	for s := range w.Snapshots.Under(t.Definition) {
+		if t.Deleting != nil && s.Deleting == nil && s.ScheduledAt == nil {
+			return "snapshot '" + s.Name + "' of resource '" + t.Definition + "' must be deleted first"
+		}
+	}
+	return ""
 }
 
 // Start starts the operation for a change to a target, and returns its ID. It cancels the earlier operations
@@ -112,6 +124,9 @@ func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
 	if activeNode := ActiveNode(w, t); activeNode != "" && !t.ShouldRun() {
 		cause += "; node '" + activeNode +
 			"' still uses its resource; the satellite log on that node shows which service does not stop"
+	}
+	if reason := snapshotReason(w, t); reason != "" {
+		cause += "; " + reason
 	}
 	problems := Problems(w, t)
 	for _, n := range slices.Sorted(maps.Keys(problems)) {

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
@@ -317,4 +319,29 @@ func TestOperationSurvivesAControllerRestart(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestAutomaticSnapshotsDoNotBlockADeletion discards a new target of which a snapshot has been taken.
+func TestAutomaticSnapshotsDoNotBlockADeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newGatewayCluster(t)
+		defer c.Close()
+		c.Must("PUT", "/v1/resource-groups/three",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"AutoSnapshot/RunEvery": "60"}})
+		c.mustCallGateway("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.99/24"],
+			"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`)
+		time.Sleep(time.Minute) // simulated time
+		_, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
+			target, _ := tx.TargetOf("disk1")
+			exporting.Discard(tx, target, "", nil)
+			return nil
+		})
+		if err != nil || c.World().Snapshots.Len() == 0 {
+			t.Fatalf("no snapshot was taken, or the target was not discarded: %v", err)
+		}
+		time.Sleep(5 * time.Minute) // simulated time
+		if w := c.World(); w.Targets.Len()+w.Definitions.Len() > 0 {
+			t.Errorf("%d targets and %d definitions are left", w.Targets.Len(), w.Definitions.Len())
+		}
+	})
 }

@@ -59,7 +59,7 @@ func isServed(w *model.World, t *model.Target) bool {
 		return false
 	}
 	missing, isLocal := st.LocalServices[gatewayconf.Path(t)]
-	return isLocal && missing == ""
+	return isLocal && missing == "" && st.TargetProblems[gatewayconf.Path(t)] == ""
 }
 
 // IsStopped reports whether all reachable nodes have stopped a target and no node uses its resource.
@@ -90,7 +90,9 @@ func IsSettled(w *model.World, t *model.Target) bool {
 	case t.Stopped:
 		return IsStopped(w, t)
 	}
-	return IsReady(t) && isServed(w, t)
+	// The file systems of an NFS target grow only after its volumes.
+	isGrowing := t.Kind == model.TargetNFS && ExportedKiB(w, t) == 0
+	return IsReady(t) && !isGrowing && isServed(w, t)
 }
 
 // IsReady reports whether all volumes of a target have become usable.

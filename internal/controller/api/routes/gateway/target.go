@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -169,6 +170,15 @@ func FinishDelete(tx *model.Tx, t *model.Target) error {
 		return nil
 	}
 	if d.Deleting != nil {
+		return nil
+	}
+	if snapshots := slices.Collect(tx.Snapshots.Under(d.Name)); len(snapshots) > 0 {
+		// The request has found none, or it has discarded a new target, so automatic ones were taken meanwhile.
+		for _, s := range snapshots {
+			if s.ScheduledAt != nil && s.Deleting == nil {
+				snapshotting.Abort(tx, s)
+			}
+		}
 		return nil
 	}
 	_, err := resourcedefinition.Remove(tx, &routes.Request{Path: map[string]string{"resource": t.Definition}})

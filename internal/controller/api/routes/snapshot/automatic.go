@@ -69,6 +69,9 @@ func NextAutomatic(w *model.World, d *model.Definition) (at time.Time, enabled b
 	if intervalMinutes <= 0 || !ready || !hasDiskful(w, d.Name) {
 		return at, false
 	}
+	if t, ok := w.TargetOf(d.Name); ok && t.Deleting != nil {
+		return at, false // a snapshot would block the deletion
+	}
 	if existing := automaticSnapshots(w, d.Name); len(existing) > 0 {
 		at = existing[len(existing)-1].ScheduledAt.Add(time.Duration(intervalMinutes) * time.Minute)
 	}
