@@ -45,8 +45,8 @@ func New(h hostio.Host, allowedDirs []string, stateDir string) *Installer {
 // fileRecord describes a file that the satellite has installed.
 type fileRecord struct {
 	AltSuffixes []string `json:"alt_suffixes,omitempty"`
-	// Hashes holds the hashes of the two most recent versions of the file. The newer version may not have
-	// been written yet.
+	// Hashes holds the hashes of the newest version of the file, which may not have been written yet, and of the
+	// version that it replaces.
 	Hashes []string `json:"hashes"`
 }
 
@@ -127,6 +127,7 @@ func (p *Installer) readActual(
 func (p *Installer) write(
 	ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord,
 ) error {
+	hashes := []string{hash(f.Content)}
 	if state.ActualPath != "" {
 		content, err := p.host.ReadFile(ctx, state.ActualPath)
 		if err != nil {
@@ -136,10 +137,10 @@ func (p *Installer) write(
 			return fmt.Errorf("%s already exists with different content that Holdfast did not write; "+
 				"move it away to install the cluster's file", state.ActualPath)
 		}
+		hashes = append(hashes, hash(content))
 	}
-	// Record the file before writing it, so that it is still recognized after a crash in between.
-	hashes := append(slices.Clone(records[f.Path].Hashes), hash(f.Content))
-	records[f.Path] = fileRecord{AltSuffixes: f.AltSuffixes, Hashes: hashes[max(0, len(hashes)-2):]}
+	// Record both versions before writing, so that the file is still recognized after a crash or a failure.
+	records[f.Path] = fileRecord{AltSuffixes: f.AltSuffixes, Hashes: hashes}
 	if err := p.saveRecords(ctx, records); err != nil {
 		return err
 	}
