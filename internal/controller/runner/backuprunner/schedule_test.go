@@ -157,6 +157,63 @@ func TestScheduledRetry(t *testing.T) {
 	})
 }
 
+func TestSchedulesRetryIndependently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		for _, name := range []string{"first", "second"} {
+			c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: name, FullCron: "0 1 * * *", OnFailure: "RETRY"})
+			c.Must("PUT", "/v1/remotes/s3r/backups/schedule/"+name+"/enable", v1.BackupSchedule{RscName: "aa"})
+		}
+		recovery := time.Now().Truncate(24 * time.Hour).Add(time.Hour + 30*time.Second)
+		c.Bucket.Fail(func(op, _ string) error {
+			if op == "CreateUpload" && time.Now().Before(recovery) {
+				return permanentError{shippingtest.ErrConnectionLost}
+			}
+			return nil
+		})
+		time.Sleep(2 * time.Hour)
+		if got := backupsOf(c, "aa"); len(got) != 2 || !got[0].Success || !got[1].Success {
+			t.Errorf("backups = %+v, want one of each schedule", got)
+		}
+	})
+}
+
+func TestStalledBackupRaisesAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key = "BackupShipping/MaxConcurrentBackupsPerNode"
+		c := clusterWithSchedule(t, v1.Schedule{})
+		defer c.Close()
+		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{key: "0"}})
+		time.Sleep(11 * time.Minute)
+		if alert, _ := c.AlertAbout("No node can send"); !strings.Contains(alert.Cause, key) {
+			t.Errorf("alert = %+v", alert)
+		}
+		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{DeleteProps: []string{key}})
+		time.Sleep(time.Minute)
+		c.ExpectAlerts()
+	})
+}
+
+func TestDeletingABackupSparesARollback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
+		c.WriteData("n3", "after")
+		c.Must("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap+"?wait=false", nil)
+		c.Node("n1").Disconnect()
+		c.Node("n2").Disconnect()
+		time.Sleep(time.Minute)
+		c.Must("DELETE", clustertest.BackupsPath+"?id="+b.ID, nil)
+		time.Sleep(time.Minute)
+		c.Node("n1").AllowConnections()
+		c.Node("n2").AllowConnections()
+		time.Sleep(5 * time.Minute)
+		c.ExpectData("aa", "before", "n1", "n2")
+	})
+}
+
 // permanentError is an error that retrying does not fix.
 type permanentError struct{ error }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -51,6 +52,27 @@ func (f *collector) checkLostSnapshots() {
 				}
 			})
 		}
+	}
+}
+
+// checkStalledTransfers reports queued transfers that cannot start. Their schedules start no further backups.
+func (f *collector) checkStalledTransfers() {
+	for t := range f.w.Transfers.All {
+		cause := backingup.StallReason(f.w, t)
+		if cause == "" {
+			continue
+		}
+		f.add("stalled transfer "+cause, t.Definition, func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertBackup,
+				Severity:   v1.AlertWarning,
+				Message:    "No node can send a queued snapshot, so later scheduled backups wait too.",
+				Cause:      cause,
+				Correction: "Fix the cause, or cancel the operation so that the next backup takes a new snapshot.",
+				Command:    "holdfast operation list",
+				Since:      t.Requested.UnixMilli(),
+			}
+		})
 	}
 }
 

@@ -39,6 +39,11 @@ func isBeingRestored(w *model.World, s *model.SnapshotDefinition) bool {
 	})
 }
 
+// isSnapshotInUse reports whether a restore, a rollback or a transfer still needs a snapshot.
+func isSnapshotInUse(w *model.World, s *model.SnapshotDefinition) bool {
+	return isBeingRestored(w, s) || rollback.IsSnapshotNeeded(w, s) || snapshotting.TransferUsing(w, s) != nil
+}
+
 // deleteCreatedDefinition deletes the resource definition that a restore created, if it has no replicas and
 // no snapshots.
 func deleteCreatedDefinition(tx *model.Tx, t *model.Transfer) {
@@ -71,11 +76,19 @@ func markDone(tx *model.Tx, t *model.Transfer) {
 	for _, o := range transfersOf(tx.World, t.Definition, t.Remote, t.Kind) {
 		isLastSuccess := o.Problem == "" && t.Problem != ""
 		hasNewerData := hasOlderData && o.ID == last.ID
-		keep := isLastSuccess || hasNewerData
+		keep := isLastSuccess || hasNewerData || isRetriedSeparately(tx.World, o, t)
 		if o.ID != t.ID && !o.Active() && !keep {
 			tx.DeleteTransfer(o)
 		}
 	}
+}
+
+// isRetriedSeparately reports whether old is a failure of another schedule than that of t. Its schedule needs the
+// record to retry it.
+func isRetriedSeparately(w *model.World, old, t *model.Transfer) bool {
+	s, scheduled := w.Schedules.Get(old.Schedule)
+	isOtherSchedule := t.Schedule != "" && model.Key(t.Schedule) != model.Key(old.Schedule)
+	return scheduled && s.RetryOnFail && old.Problem != "" && isOtherSchedule
 }
 
 // FinishDelete ends a deletion. The reason describes what could not be deleted and is empty on success.

@@ -4,19 +4,16 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// keyMaxTransfers is the property that limits the number of concurrent transfers on a node. A negative value
-// means no limit.
-const keyMaxTransfers = "BackupShipping/MaxConcurrentBackupsPerNode"
-
 // keyMaxRateKiB is the property that limits the total bandwidth of a node's transfers, in KiB per second.
 const keyMaxRateKiB = "BackupShipping/MaxRate"
 
-// defaultMaxTransfers applies if keyMaxTransfers is not set. It is low because concurrent transfers share the
-// same network.
+// defaultMaxTransfers applies if backingup.KeyMaxTransfers is not set. It is low because concurrent transfers
+// share the same network.
 const defaultMaxTransfers = 3
 
 // nodeBusyReason returns why a node cannot start another transfer, or "" if it can.
@@ -41,7 +38,7 @@ func countRunningOnNode(w *model.World, node string) int {
 }
 
 func maxTransfersOnNode(w *model.World, node string) int {
-	return intProp(w, node, keyMaxTransfers, defaultMaxTransfers)
+	return intProp(w, node, backingup.KeyMaxTransfers, defaultMaxTransfers)
 }
 
 // NodeRateLimitKiB returns the bandwidth limit for a node's transfers in KiB per second. 0 means no limit.

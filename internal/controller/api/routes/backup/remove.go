@@ -209,10 +209,7 @@ func forgetBackup(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapsh
 	if !ok || keepSnapshot || s.UUID != b.Manifest.SnapshotUUID {
 		return
 	}
-	if s.Deleting != nil || snapshotting.TransferUsing(tx.World, s) != nil {
-		return
-	}
-	if !isBeingRestored(tx.World, s) {
+	if s.Deleting == nil && !isSnapshotInUse(tx.World, s) {
 		snapshotting.Abort(tx, s)
 	}
 }

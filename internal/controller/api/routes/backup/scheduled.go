@@ -99,7 +99,7 @@ func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) 
 
 func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	for _, snap := range old {
-		if !isBeingRestored(tx.World, snap) && snapshotting.TransferUsing(tx.World, snap) == nil {
+		if !isSnapshotInUse(tx.World, snap) {
 			snapshotting.Abort(tx, snap)
 		}
 	}
