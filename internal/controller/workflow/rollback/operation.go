@@ -6,6 +6,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -107,6 +108,13 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 		return workflow.TooLateError(op, "its new replicas exist and may have been written to").
 			Fix("Wait for it. To return to the previous data and lose any such writes, run 'snapshot rollback %s %s'.",
 				d.Name, d.Rollback.SafetySnapshot)
+	}
+	for r := range tx.Resources.Under(d.Name) {
+		if replica.IsInUse(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
+			return workflow.TooLateError(op, "its old replica on node '"+r.Node+"' has been opened since it began").
+				Fix("Copy what you need from that device before you close it. It is then deleted, with all writes "+
+					"since snapshot '%s'.", d.Rollback.SafetySnapshot)
+		}
 	}
 	return Cancel(tx, d)
 }
