@@ -68,7 +68,7 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 	for _, step := range []func(){e.exportController, e.exportNodes, e.exportPools, e.exportGroups, e.exportDefinitions,
 		e.exportReplicas, e.exportSnapshots, e.exportLayerProps, e.exportBitmapBlocks,
 		e.exportConnections, e.exportMiscObjects, e.exportTokens, e.exportProperties, e.exportPermissions,
-		e.checkOperations, e.checkRequiredColumns} {
+		e.checkOperations, e.checkPendingChanges, e.checkRequiredColumns} {
 		step()
 	}
 	slices.SortStableFunc(e.findings, func(a, b Finding) int { return strings.Compare(a.Object, b.Object) })
@@ -268,6 +268,36 @@ func nullIfZero[T comparable](v T) any {
 		return nil
 	}
 	return v
+}
+
+// checkPendingChanges reports the changes to volumes that LINSTOR would take for complete.
+func (e *exporter) checkPendingChanges() {
+	for r := range e.w.Resources.All {
+		if change := pendingChange(e.w, r); change != "" && r.Deleting == nil {
+			e.findings = append(e.findings, Finding{Blocking: true,
+				Object: describe("resource", r.Definition) + " on " + describe("node", r.Node),
+				Reason: "LINSTOR cannot finish " + change,
+				Remedy: "Wait for it; 'holdfast explain resource " + r.Definition + "' shows what is missing."})
+		}
+	}
+}
+
+func pendingChange(w *model.World, r *model.Resource) string {
+	if r.Toggle != model.ToggleNone {
+		return "adding or removing its disk"
+	}
+	d, _ := w.Definitions.Get(r.Definition)
+	for _, v := range r.Volumes {
+		switch vd, _ := d.Volume(v.Number); {
+		case v.From != nil:
+			return "its restore from a snapshot"
+		case vd.Resize != nil:
+			return "its resize"
+		case v.FormerKey != "":
+			return "the change of its passphrase"
+		}
+	}
+	return ""
 }
 
 // checkOperations reports the running operations, whose incomplete volumes LINSTOR would take for complete ones.

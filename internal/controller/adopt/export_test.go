@@ -165,3 +165,37 @@ func TestExportReportsAnOpenAPI(t *testing.T) {
 		}
 	}
 }
+
+func TestExportForcesTheSyncOfANewGeneration(t *testing.T) {
+	w, _ := adoptFixture(t)
+	tx := w.Begin(model.Env{})
+	d, _ := tx.Definitions.Get("fast")
+	vd := d.Volumes[0]
+	vd.Props = map[string]string{"DrbdCurrentGi": "1234"}
+	tx.PutVolumeDefinition("fast", vd)
+	rows, _ := exportRows(t, tx, string(sampleExport(t)))
+	forced := slices.DeleteFunc(rows["PROPS_CONTAINERS"], func(r string) bool {
+		return !strings.Contains(r, "ForceInitialSyncPermanent") || !strings.Contains(r, "=/RSC_DFNS/")
+	})
+	if len(forced) != 1 || !strings.Contains(forced[0], "/RSC_DFNS/FAST") {
+		t.Errorf("rows that force a sync: %q", forced)
+	}
+}
+
+func TestPendingChangeBlocksTheExport(t *testing.T) {
+	w, _ := adoptFixture(t)
+	for want, change := range map[string]func(*model.Volume){
+		"restore":    func(v *model.Volume) { v.From = &model.Origin{} },
+		"passphrase": func(v *model.Volume) { v.FormerKey = "old" },
+	} {
+		tx := w.Begin(model.Env{})
+		r := *slices.Collect(tx.Resources.Under("fast"))[0]
+		r.Volumes = slices.Clone(r.Volumes)
+		change(&r.Volumes[0])
+		tx.PutResource(&r)
+		_, findings := exportRows(t, tx, string(sampleExport(t)))
+		if err := adopt.CheckBlocking(findings); err == nil || !strings.Contains(fmt.Sprint(findings), want) {
+			t.Errorf("%s: findings = %v", want, findings)
+		}
+	}
+}

@@ -71,6 +71,9 @@ func (e *exporter) exportDefinitions() {
 				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
 			e.setProps(path, object, stripGILeadingZeros(v.Props))
+			if model.HasLayer(d.Stack, v1.LayerTypeDrbd) && e.hasNewGeneration(path) {
+				e.setProps("/RSC_DFNS/"+key(d.Name), object, map[string]string{keyForceInitialSync: "True"})
+			}
 			if sealed := e.encryptedPassphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
 				e.setRawProp(path, keyPassphrase, sealed)
 			}
@@ -79,6 +82,19 @@ func (e *exporter) exportDefinitions() {
 			e.exportDRBDDefinition(d, "", d.DRBD.Secret)
 		}
 	}
+}
+
+// keyForceInitialSync makes LINSTOR sync every new replica in full.
+const keyForceInitialSync = "DrbdOptions/ForceInitialSyncPermanent"
+
+// hasNewGeneration reports whether Holdfast has chosen the initial DRBD generation of the volume definition at path.
+// LINSTOR takes that generation for an empty thin volume, and would mark a new, empty replica as up to date. But
+// Holdfast also gives it to the data of a clone, a restore or a rollback.
+func (e *exporter) hasNewGeneration(path string) bool {
+	old := e.originalRow("PROPS_CONTAINERS", []string{"props_instance", "prop_key"},
+		row{"props_instance": path, "prop_key": keyGeneration})
+	previous, _ := old["prop_value"].(string)
+	return !strings.EqualFold(strings.TrimLeft(previous, "0"), e.props[path][keyGeneration])
 }
 
 // sizeKiB returns the size with which a volume of a resource or of its snapshots is exported. Holdfast rounds the
@@ -103,10 +119,13 @@ func (e *exporter) sizeKiB(definition string, kib int64) int64 {
 		}
 	}
 	if hasImage {
-		return (kib + 3) &^ 3
+		return ImageKiB(kib)
 	}
 	return kib
 }
+
+// ImageKiB rounds a size up to the granularity of image files.
+func ImageKiB(kib int64) int64 { return (kib + 3) &^ 3 }
 
 // IsFilePool reports whether a pool stores its volumes as image files.
 func IsFilePool(p *model.Pool) bool {
@@ -129,15 +148,16 @@ func (e *exporter) encryptedPassphrase(definition string, number int) string {
 	return ""
 }
 
+const keyGeneration = "DrbdCurrentGi"
+
 // stripGILeadingZeros strips the leading zeros from the DRBD generation identifier in props, as LINSTOR does.
 func stripGILeadingZeros(props map[string]string) map[string]string {
-	const generation = "DrbdCurrentGi"
-	if props[generation] == "" {
+	if props[keyGeneration] == "" {
 		return props
 	}
 	out := map[string]string{}
 	maps.Copy(out, props)
-	out[generation] = strings.TrimLeft(out[generation], "0")
+	out[keyGeneration] = strings.TrimLeft(out[keyGeneration], "0")
 	return out
 }
 

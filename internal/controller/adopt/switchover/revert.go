@@ -68,7 +68,13 @@ func (s *Switchover) exportForLinstor(ctx context.Context) ([]node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nodes, s.onNodes(nodes, "Checking for the LINSTOR satellites", s.script(checkSatellitePackage))(ctx)
+	checkPackage, checkImages := s.script(checkSatellitePackage), s.checkImages(c.World)
+	return nodes, s.onNodes(nodes, "Checking the nodes for LINSTOR", func(ctx context.Context, n node) error {
+		if err := checkPackage(ctx, n); err != nil {
+			return err
+		}
+		return checkImages(ctx, n)
+	})(ctx)
 }
 
 // restore starts LINSTOR's daemons on its current database.
