@@ -85,18 +85,38 @@ func TestNeededDiskKeepsItsVote(t *testing.T) {
 	})
 }
 
+func expectQuorum(t *testing.T, c *clustertest.Cluster, want string) {
+	t.Helper()
+	time.Sleep(5 * time.Minute) // simulated time
+	if d, _ := c.World().Definitions.Get("data"); d.Props["DrbdOptions/Resource/quorum"] != want {
+		t.Errorf("quorum is not %s: %v", want, d.Props)
+	}
+}
+
+func TestDeletionOfANeededDiskWaits(t *testing.T) {
+	for autoTiebreaker, want := range map[string]string{"false": "off", "true": "majority"} {
+		withThreeDisks(t, func(t *testing.T, c *clustertest.Cluster) {
+			c.Must("PUT", dataPath, v1.ResourceDefinitionModify{
+				OverrideProps: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": autoTiebreaker}})
+			c.Must("DELETE", thirdPath, nil)
+			expectQuorum(t, c, "majority")
+			c.WriteData("n2", "newer")
+			c.Network.HealAll()
+			expectQuorum(t, c, want)
+			c.ExpectData("data", "newer", "n1", "n2")
+		})
+	}
+}
+
 func TestQuorumStaysOnDuringAPartition(t *testing.T) {
 	withThreeDisks(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Must("PUT", dataPath, v1.ResourceDefinitionModify{
-			OverrideProps: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"}})
-		c.Must("DELETE", thirdPath, nil)
-		for _, want := range []string{"majority", "off"} {
-			time.Sleep(5 * time.Minute) // simulated time
-			if d, _ := c.World().Definitions.Get("data"); d.Props["DrbdOptions/Resource/quorum"] != want {
-				t.Errorf("quorum is not %s: %v", want, d.Props)
-			}
-			c.Network.HealAll()
-		}
+		c.Node("n3").Stop()
+		c.Node("n3").Machine.PowerLoss(0)
+		time.Sleep(time.Minute) // simulated time
+		c.Must("DELETE", "/v1/nodes/n3/lost", nil)
+		expectQuorum(t, c, "majority")
+		c.Network.HealAll()
+		expectQuorum(t, c, "off")
 	})
 }
 

@@ -38,9 +38,12 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	if (r.Inactive && !replica.IsDeletionBlocked(tx.World, r)) || membership.IsExcluded(r) {
 		return false
 	}
+	isUndecided := membership.IsDeletionDeferred(r) && awaitsFirstReports(tx, d)
+	if isUndecided || len(replica.NodesNeedingVote(tx.World, r)) > 0 {
+		return true
+	}
 	if r.Diskless != model.Diskful {
-		isUndecided := membership.IsDeletionDeferred(r) && awaitsFirstReports(tx, d)
-		return isUndecided || len(replica.NodesNeedingVote(tx.World, r)) > 0
+		return false
 	}
 	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
 	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool {

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"cmp"
-	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -18,26 +17,10 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	}
 	decision := drbd.DecideQuorum(in)
 	turnsOff := decision.Value == drbd.QuorumOff && in.Current == drbd.QuorumMajority
-	mustStayOn := turnsOff && in.SetBy != drbd.QuorumByUser && isPartitioned(tx, d)
+	mustStayOn := turnsOff && in.SetBy != drbd.QuorumByUser && replica.HasDisconnectedDisks(tx.World, d.Name, "")
 	if decision.Changed && !mustStayOn && (!turnsOff || !isAddingThirdDisk(tx, d)) {
 		setQuorum(tx, d, decision)
 	}
-}
-
-// isPartitioned reports whether two disks on online nodes are disconnected from each other. Both nodes would
-// receive an instruction to turn quorum off, and could then write independently.
-func isPartitioned(tx *model.Tx, d *model.Definition) bool {
-	disks := slices.DeleteFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
-		return !replica.HasActiveDisk(r) || !tx.Online(r.Node)
-	})
-	for _, a := range disks {
-		for _, b := range disks {
-			if replica.IsDisconnected(tx.World, d.Name, a.Node, b.Node) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // isAddingThirdDisk reports whether a resource with at least two diskful replicas is getting another one.

@@ -24,8 +24,8 @@ func IsLeaving(r *model.Resource) bool {
 	return r.Deleting != nil && (r.DRBD == nil || r.DRBD.Membership.Stage != model.StageDeletionDeferred)
 }
 
-// IsDeletionDeferred reports whether r is marked for deletion but keeps running as before. A diskful replica
-// does so until another replica has its data, and a diskless replica while other nodes need its vote.
+// IsDeletionDeferred reports whether r is marked for deletion but keeps running as before. It does so while
+// other nodes need its vote, and a diskful replica also until another replica has its data.
 func IsDeletionDeferred(r *model.Resource) bool { return r.Deleting != nil && !IsLeaving(r) }
 
 // IsInPeerConfig reports whether the other nodes should have r in their DRBD configuration. A joining replica

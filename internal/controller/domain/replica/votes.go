@@ -6,25 +6,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// NodesNeedingVote returns the nodes that have quorum only because of the vote of the diskless replica r, and
-// would lose quorum if r were removed.
+// NodesNeedingVote returns the nodes that have quorum only because of the vote of r, and would lose quorum if r
+// were removed. The vote of a disk is needed only during a partition; otherwise quorum is turned off without it.
 func NodesNeedingVote(w *model.World, r *model.Resource) []string {
 	d, ok := w.Definitions.Get(r.Definition)
-	if !ok || !isDisklessVoter(r) {
+	isDisk := membership.HasDiskVote(r)
+	if !ok || (!isDisk && !isDisklessVoter(r)) {
 		return nil
 	}
 	if quorum, _ := w.Prop(d, KeyQuorum); quorum != drbd.QuorumMajority {
 		return nil
 	}
+	if isDisk && !HasDisconnectedDisks(w, d.Name, r.Node) {
+		return nil
+	}
 	rs := Replicas(w, r.Definition)
 	var out []string
 	for _, o := range rs {
-		connectedVoter := o != r && membership.HasDiskVote(o) && areConnected(w, o, r)
-		if connectedVoter && !isWithoutQuorum(w, o) && countVotes(w, d, rs, o).needsTiebreaker() {
+		connectedVoter := o.Node != r.Node && membership.HasDiskVote(o) && areConnected(w, o, r)
+		if !connectedVoter || isWithoutQuorum(w, o) {
+			continue
+		}
+		if votes := countVotes(w, d, rs, o); (isDisk && votes.needsEveryDisk()) || (!isDisk && votes.needsTiebreaker()) {
 			out = append(out, o.Node)
 		}
 	}
 	return out
+}
+
+// HasDisconnectedDisks reports whether two disks on online nodes are running, but disconnected from each other.
+// Without quorum, both could be written. The replica on the node except is ignored.
+func HasDisconnectedDisks(w *model.World, definition, except string) bool {
+	disks := onlineDiskful(w, definition, except)
+	for i, a := range disks {
+		for _, b := range disks[:i] {
+			if IsDisconnected(w, definition, a.Node, b.Node) && IsDisconnected(w, definition, b.Node, a.Node) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isDisklessVoter reports whether DRBD counts r among the diskless voters that can break a tie.
@@ -79,4 +100,11 @@ func countVotes(w *model.World, d *model.Definition, rs []*model.Resource, o *mo
 // losing one vote.
 func (n voteCount) needsTiebreaker() bool {
 	return 2*n.diskfulPresent <= n.diskful && 2*(n.disklessPresent-1) <= n.diskless
+}
+
+// needsEveryDisk reports whether the node would have no quorum after the removal of a disk that is present.
+func (n voteCount) needsEveryDisk() bool {
+	present, total := n.diskfulPresent-1, n.diskful-1
+	winsTie := 2*present == total && 2*n.disklessPresent > n.diskless
+	return 2*present <= total && !winsTie
 }

@@ -151,6 +151,11 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 			"Bring the node of that replica back online; the deletion then continues automatically. " +
 				"Use 'node lost' for a node that is permanently lost."
 	}
+	if membership.IsDeletionDeferred(r) && len(replica.NodesNeedingVote(w, r)) > 0 {
+		return "the deletion is deferred because quorum depends on this replica's vote",
+			"the other diskful replicas are disconnected from each other; without this vote, writes would stop",
+			"Reconnect them as 'holdfast doctor " + d.Name + "' advises; the deletion then continues automatically."
+	}
 	if membership.IsDeletionDeferred(r) && !w.Online(r.Node) {
 		return "the deletion is waiting for node '" + r.Node + "'", "its replica may be the only one with the latest " +
 				"data: no other replica is known to be UpToDate and to have been connected to it most recently",

@@ -228,7 +228,7 @@ func populateSnapshot(
 			Props:          restorableProps(prop.VolumeDefinition, props),
 			BitmapBlockKiB: blockKiB,
 		})
-		dev := deviceOf(&b.Manifest, nr)
+		dev := deviceOf(tx.World, &b.Manifest, nr)
 		dev.UUID, dev.Pool = tx.NewUUID(), pool.Name
 		if dev.Key, err = keys.reencrypt(tx, b.Manifest.Password(nr)); err != nil {
 			return err
@@ -240,13 +240,17 @@ func populateSnapshot(
 }
 
 // deviceOf returns what a manifest says about the snapshot device of a volume.
-func deviceOf(m *backupmanifest.Manifest, number int) model.SnapshotDevice {
+func deviceOf(w *model.World, m *backupmanifest.Manifest, number int) model.SnapshotDevice {
 	layout := m.Layout(number)
 	storage, _ := m.StorageVolume(number)
 	exactSize := cmp.Or(m.Definition.Props[desired.KeyExactSize], m.Definition.LegacyProps[desired.KeyExactSize])
 	dev := model.SnapshotDevice{Number: number, UsableKiB: layout.UsableKiB, HeaderKiB: layout.HeaderKiB}
 	dev.Backup = &model.BackupDevice{
 		StorageKiB: storage.Usable, ExternalMetadata: layout.ExternalMetadata, ExactSize: prop.IsTrue(exactSize)}
+	if source, ok := w.Definitions.Get(m.Resource); ok && m.Cluster == w.Props()["Cluster/LocalID"] {
+		// The manifest lacks the properties of the resource group.
+		dev.Backup.ExactSize = dev.Backup.ExactSize || desired.HasExactSize(w, source)
+	}
 	if m.Holdfast != nil {
 		dev.Source = m.Holdfast.Sources[volumeKey(number)]
 	}

@@ -63,13 +63,10 @@ func setClient(tx *model.Tx, res *model.Resource, client bool) error {
 	return nil
 }
 
-// checkVoteNotNeeded fails if other nodes depend on the vote of a replica, even if it were diskless. Without that
-// vote they would lose quorum. The message takes the resource and the node.
+// checkVoteNotNeeded fails if other nodes depend on the vote of a replica. The message takes the resource and
+// the node.
 func checkVoteNotNeeded(tx *model.Tx, res *model.Resource, message string) error {
-	trial, voter := tx.BeginTrial(), *res
-	voter.Diskless, voter.Toggle = model.DRBDDiskless, model.ToggleNone
-	trial.PutResource(&voter)
-	dependents := replica.NodesNeedingVote(trial.World, &voter)
+	dependents := replica.NodesNeedingVote(tx.World, res)
 	if len(dependents) == 0 {
 		return nil
 	}
