@@ -75,7 +75,7 @@ func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 func keepOpenedTiebreakers(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		deletedAutomatically := r.Surplus && r.Deleting != nil
-		if !deletedAutomatically || !isOpen(tx.World, r) || replica.IsNodeVacating(tx.World, r.Node) {
+		if !deletedAutomatically || !replica.IsOpen(tx.World, r) || replica.IsNodeVacating(tx.World, r.Node) {
 			continue
 		}
 		if kept, err := replica.CancelDeletion(tx, d, r); err == nil {
@@ -83,13 +83,6 @@ func keepOpenedTiebreakers(tx *model.Tx, d *model.Definition) {
 			tx.PutResource(kept)
 		}
 	}
-}
-
-// isOpen reports whether a replica is in use, or its node has refused to delete it for that reason.
-func isOpen(w *model.World, r *model.Resource) bool {
-	st, ok := replica.CurrentStatus(w, r)
-	refused := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailInUse.Number()
-	return refused || replica.IsInUse(w, r)
 }
 
 // countJoiningAsActive marks the joining replicas in members as active and reports whether there are any, so

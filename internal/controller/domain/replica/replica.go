@@ -181,6 +181,13 @@ func IsInUse(w *model.World, r *model.Resource) bool {
 	return reportedInUse && w.Online(r.Node)
 }
 
+// IsOpen reports whether a replica is in use, or its node has refused to delete it for that reason.
+func IsOpen(w *model.World, r *model.Resource) bool {
+	st, ok := CurrentStatus(w, r)
+	refused := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailInUse.Number()
+	return refused || IsInUse(w, r)
+}
+
 // IsUpToDate reports whether all disks of r are currently known to be UpToDate.
 func IsUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)

@@ -110,7 +110,7 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 				d.Name, d.Rollback.SafetySnapshot)
 	}
 	for r := range tx.Resources.Under(d.Name) {
-		if replica.IsInUse(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
+		if replica.IsOpen(tx.World, r) || snapshotting.MayBePrimary(tx.World, r) {
 			return workflow.TooLateError(op, "its old replica on node '"+r.Node+"' has been opened since it began").
 				Fix("Copy what you need from that device before you close it. It is then deleted, with all writes "+
 					"since snapshot '%s'.", d.Rollback.SafetySnapshot)
