@@ -150,7 +150,8 @@ func TestExportIncludesChanges(t *testing.T) {
 
 func TestExportReportsAnOpenAPI(t *testing.T) {
 	w, _ := adoptFixture(t)
-	withTokens := regexp.MustCompile(`"tables"\s*:\s*\[`).ReplaceAll(sampleExport(t), []byte(`$0{"name":"AUTH_TOKENS"},`))
+	tables := regexp.MustCompile(`"tables"\s*:\s*\[`)
+	withTokens := tables.ReplaceAll(sampleExport(t), []byte(`$0{"name":"AUTH_TOKENS"},`))
 	for _, tt := range []struct {
 		original []byte
 		enabled  string
@@ -160,13 +161,14 @@ func TestExportReportsAnOpenAPI(t *testing.T) {
 		tx.SetController(&model.Controller{Props: map[string]string{model.KeyTokenAuthentication: tt.enabled}})
 		env := adopt.Env{Crypt: w.WrappedKey(), RequiresTokens: true}
 		findings, err := adopt.Export(tx.World, bytes.NewReader(tt.original), env, io.Discard)
-		if err != nil || len(findings) != tt.want || (tt.want > 0 && findings[0].Remedy == "") {
+		isOnlyANote := len(findings) > 0 && findings[0].Remedy == ""
+		if err != nil || len(findings) != tt.want || isOnlyANote {
 			t.Errorf("enabled = %s: findings %v, %v", tt.enabled, findings, err)
 		}
 	}
 }
 
-func TestExportForcesTheSyncOfANewGeneration(t *testing.T) {
+func TestExportForcesTheSyncOfOwnGenerations(t *testing.T) {
 	w, _ := adoptFixture(t)
 	tx := w.Begin(model.Env{})
 	d, _ := tx.Definitions.Get("fast")

@@ -17,8 +17,10 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	}
 	decision := drbd.DecideQuorum(in)
 	turnsOff := decision.Value == drbd.QuorumOff && in.Current == drbd.QuorumMajority
-	mustStayOn := turnsOff && in.SetBy != drbd.QuorumByUser && replica.HasDisconnectedDisks(tx.World, d.Name, "")
-	if decision.Changed && !mustStayOn && (!turnsOff || !isAddingThirdDisk(tx, d)) {
+	if turnsOff && in.SetBy != drbd.QuorumByUser && replica.HasDisconnectedDisks(tx.World, d.Name, "") {
+		return // it would allow a split brain
+	}
+	if decision.Changed && (!turnsOff || !isAddingThirdDisk(tx, d)) {
 		setQuorum(tx, d, decision)
 	}
 }

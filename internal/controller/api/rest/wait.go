@@ -134,7 +134,8 @@ func (s *Server) awaitHandshakes(ctx context.Context, nodes []string) {
 				n, exists := w.Nodes.Get(name)
 				st, known := w.NodeStatus.Get(name)
 				isConnecting := !known || st.State == model.ConnConnected
-				return exists && isConnecting && (!onlyJoined || n.Identity != "")
+				isAwaited := exists && (!onlyJoined || n.Identity != "")
+				return isAwaited && isConnecting
 			})
 		})
 	}

@@ -17,8 +17,12 @@ func NodesNeedingVote(w *model.World, r *model.Resource) []string {
 	if quorum, _ := w.Prop(d, KeyQuorum); quorum != drbd.QuorumMajority {
 		return nil
 	}
-	if isDisk && !HasDisconnectedDisks(w, d.Name, r.Node) {
-		return nil
+	isNeeded := voteCount.needsTiebreaker
+	if isDisk {
+		if !HasDisconnectedDisks(w, d.Name, r.Node) {
+			return nil
+		}
+		isNeeded = voteCount.needsEveryDisk
 	}
 	rs := Replicas(w, r.Definition)
 	var out []string
@@ -27,7 +31,7 @@ func NodesNeedingVote(w *model.World, r *model.Resource) []string {
 		if !connectedVoter || isWithoutQuorum(w, o) {
 			continue
 		}
-		if votes := countVotes(w, d, rs, o); (isDisk && votes.needsEveryDisk()) || (!isDisk && votes.needsTiebreaker()) {
+		if isNeeded(countVotes(w, d, rs, o)) {
 			out = append(out, o.Node)
 		}
 	}

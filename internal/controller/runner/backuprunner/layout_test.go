@@ -13,11 +13,12 @@ import (
 // metadata, and one whose pool has rounded it up into a resource with an exact size.
 func TestRestoreMakesRoomForDRBD(t *testing.T) {
 	drbd := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
+	external := map[string]string{"StorPoolNameDrbdMeta": clustertest.PairPool}
 	for name, tt := range map[string]struct {
 		layers                   []v1.LayerType
 		sourceProps, targetProps map[string]string
 	}{
-		"external metadata": {layers: drbd, sourceProps: map[string]string{"StorPoolNameDrbdMeta": clustertest.PairPool}},
+		"external metadata": {layers: drbd, sourceProps: external},
 		"no DRBD":           {layers: drbd[1:]},
 		"exact size":        {layers: drbd, targetProps: map[string]string{"DrbdOptions/ExactSize": "true"}},
 	} {

@@ -184,7 +184,8 @@ func TestStalledBackupRaisesAnAlert(t *testing.T) {
 		const key = "BackupShipping/MaxConcurrentBackupsPerNode"
 		c := clusterWithSchedule(t, v1.Schedule{})
 		defer c.Close()
-		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{key: "0"}})
+		c.Must("POST", "/v1/controller/properties",
+			v1.ControllerPropsModify{OverrideProps: map[string]string{key: "0"}})
 		time.Sleep(11 * time.Minute)
 		if alert, _ := c.AlertAbout("No node can send"); !strings.Contains(alert.Cause, key) {
 			t.Errorf("alert = %+v", alert)

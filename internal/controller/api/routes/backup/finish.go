@@ -88,7 +88,8 @@ func markDone(tx *model.Tx, t *model.Transfer) {
 func isRetriedSeparately(w *model.World, old, t *model.Transfer) bool {
 	s, scheduled := w.Schedules.Get(old.Schedule)
 	isOtherSchedule := t.Schedule != "" && model.Key(t.Schedule) != model.Key(old.Schedule)
-	return scheduled && s.RetryOnFail && old.Problem != "" && isOtherSchedule
+	isRetried := scheduled && s.RetryOnFail && old.Problem != ""
+	return isRetried && isOtherSchedule
 }
 
 // FinishDelete ends a deletion. The reason describes what could not be deleted and is empty on success.

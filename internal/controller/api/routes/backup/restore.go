@@ -248,7 +248,7 @@ func deviceOf(w *model.World, m *backupmanifest.Manifest, number int) model.Snap
 	dev.Backup = &model.BackupDevice{
 		StorageKiB: storage.Usable, ExternalMetadata: layout.ExternalMetadata, ExactSize: prop.IsTrue(exactSize)}
 	if source, ok := w.Definitions.Get(m.Resource); ok && m.Cluster == w.Props()["Cluster/LocalID"] {
-		// The manifest lacks the properties of the resource group.
+		// The manifest does not have the properties of the resource group.
 		dev.Backup.ExactSize = dev.Backup.ExactSize || desired.HasExactSize(w, source)
 	}
 	if m.Holdfast != nil {
