@@ -79,7 +79,7 @@ type DesiredState struct {
 	// ForceUpToDate requests that the local disks be marked UpToDate if the disks of all replicas are
 	// Outdated.
 	ForceUpToDate bool
-	// Restart requests that a diskless replica be taken down and brought up again if it is not in use.
+	// Restart requests that a replica with a diskless volume be taken down and brought up again if it is not in use.
 	Restart bool
 	// Preview requests the steps of all rounds, including steps that normally wait for a change on other
 	// nodes.

@@ -97,9 +97,9 @@ func (p *planner) cancelDiscard(s *State) {
 
 // restart takes down a diskless replica that is not in use and is not connected to any UpToDate peer. A
 // running replica remembers the generation of the data that it has seen and rejects older data. After the
-// restart, it accepts the data that the peers have.
+// restart, it accepts the data that the peers have. The same applies to a replica whose disks are only partly attached.
 func (p *planner) restart(s *State) {
-	if !p.w.Restart || !p.localNode().Diskless || s.InUse() {
+	if !p.w.Restart || s.InUse() {
 		return
 	}
 	for _, n := range p.w.Resource.linkedPeers() {
@@ -107,10 +107,16 @@ func (p *planner) restart(s *State) {
 			return
 		}
 	}
+	hasDetachedVolume := false
 	for _, v := range p.w.Resource.volumes() {
-		if p.isAttached(v.Number) {
-			return
+		if !p.isAttached(v.Number) {
+			hasDetachedVolume = true
+		} else if p.localNode().Diskless || len(s.upToDatePeers(v.Number)) == 0 {
+			return // the peers may depend on this disk
 		}
+	}
+	if !hasDetachedVolume {
+		return
 	}
 	p.stop, p.out.Restarts = true, true
 	p.removeLastApplied()
