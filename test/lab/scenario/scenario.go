@@ -100,6 +100,8 @@ func snapshotScenarios(drbd []string) []Scenario {
 		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
 		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
+		{Name: "snapshots/internal-metadata", Nodes: 1, Modules: drbd, Binaries: true,
+			Run: restoreWithInternalMetadata},
 		{Name: "snapshots/block-copies", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true, Run: blockCopies},
 		{Name: "snapshots/copies-between-nodes", Nodes: 2, Modules: drbd, Binaries: true, Unbounded: true,
 			Run: copiesBetweenNodes},

@@ -156,6 +156,41 @@ e2fsck -fn `+c.device(ctx, t, l.Node(3), "copy")+" >&2")
 	c.verifyLoad(ctx, t, l.Node(2), "vol")
 }
 
+// restoreWithInternalMetadata restores and rolls back a volume with external DRBD metadata, whose data fills its
+// rounded-up storage, after the metadata has been made internal. The end of the data must survive.
+func restoreWithInternalMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n := bringUp(ctx, t, l), l.Node(1)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "StorPoolNameDrbdMeta", pool)
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "9M")
+	c.placeReplica(ctx, t, "vol", n)
+	c.awaitDisks(ctx, t, "vol", upToDate)
+	const sizeMiB = 12 // the next multiple of the extent size
+	checksum := func(resource string) string {
+		return mustShell(ctx, t, n, fmt.Sprintf("dd if=%s bs=1M count=%d iflag=direct status=none | sha256sum",
+			c.device(ctx, t, n, resource), sizeMiB))
+	}
+	mustShell(ctx, t, n, fmt.Sprintf("dd if=/dev/urandom of=%s bs=1M count=%d oflag=direct status=none",
+		c.device(ctx, t, n, "vol"), sizeMiB))
+	want := checksum("vol")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "full")
+	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "StorPoolNameDrbdMeta")
+	c.runCLI(ctx, t, "resource-definition", "create", "copy")
+	for _, object := range []string{"volume-definition", "resource"} {
+		c.runCLI(ctx, t, "snapshot", object, "restore", "--from-resource", "vol", "--from-snapshot", "full",
+			"--to-resource", "copy")
+	}
+	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "full")
+	for _, resource := range []string{"copy", "vol"} {
+		c.awaitListed(ctx, t, resource, 1)
+		mustShell(ctx, t, n, "drbdsetup show "+resource+" | grep 'meta-disk.*internal'")
+		if got := checksum(resource); got != want {
+			t.Errorf("%s reads %s, want %s", resource, got, want)
+		}
+	}
+}
+
 // controllerKilledInSnapshot kills the controller while I/O is suspended for a snapshot. I/O must resume
 // within the limit, and the restarted controller must remove the incomplete snapshot.
 func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
