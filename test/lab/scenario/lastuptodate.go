@@ -17,7 +17,7 @@ func lastUpToDateDeleted(ctx context.Context, t *testing.T, l *vm.Lab) {
 	l.Node(3).PowerOff()
 	want := overwrite(ctx, t, l.Node(2), c.device(ctx, t, l.Node(2), "vol"))
 	c.runCLI(ctx, t, "resource", "delete", "n2", "vol")
-	const waits = "deletion is waiting for another replica to have the data"
+	const waits = "no remaining replica is connected and UpToDate" // from the controller or from the satellite
 	c.awaitExplained(ctx, t, waits)
 	l.Node(2).PowerOff()
 	noError(t, l.Node(2).PowerOn(ctx))

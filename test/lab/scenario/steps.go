@@ -52,5 +52,5 @@ func noError(t *testing.T, err error) {
 const thinPool = `
 vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq --type thin-pool --zero n -L 1G -n pool vg
-udevadm settle
+udevadm settle || udevadm settle # a busy udevd can drop the control connection
 `

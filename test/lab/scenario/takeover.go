@@ -45,7 +45,8 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 		// The stand-in for LINSTOR has no H2 database, only its export.
 		"adopt inspect\n", "adopt inspect /root/linstor.json\n",
 		"adopt shadow\n", "adopt shadow --ssh labsh /root/linstor.json\n",
-		"adopt switch\n", "adopt switch --ssh labsh\n", "adopt revert\n", "adopt revert --ssh labsh\n",
+		"adopt switch\n", "adopt switch --ssh labsh\n",
+		"adopt revert\n", "adopt revert --ssh labsh --accept $(cat /root/open-api)\n",
 		"$ linstor-database", "$ /usr/share/linstor-server/bin/linstor-database")
 	putRelease(ctx, t, l.Node(1), "*-linux-amd64.tar.gz")
 	mustShell(ctx, t, l.Node(1), "cd /root/release; "+g.script("tar xf")+"which holdfast | grep -q release")
@@ -64,6 +65,10 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	c.switchOver(ctx, t, g)
 	c.runCLI(ctx, t, "resource-definition", "create", "meanwhile")
+	// The controller requires tokens, which the stand-in for LINSTOR does not support.
+	mustShell(ctx, t, l.Node(1), `if out=$(holdfast adopt revert --ssh labsh 2>&1); then exit 1; fi
+echo "$out" >&2; grep -q 'no longer require a token' <<<"$out"
+sed -n 's/.*need a decision: 1 (\([0-9a-f]*\)).*/\1/p' <<<"$out" >/root/open-api`)
 	g.run(ctx, l.Node(1), "adopt revert")
 	shellOnAll(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
 	c.awaitWrites(ctx, t, l.Node(2))
