@@ -329,7 +329,7 @@ func TestInternalMetadataDoesNotOverwriteData(t *testing.T) {
 			}
 			c.Must("POST", data+"/"+path+"/s1", body)
 			time.Sleep(time.Minute) // simulated time
-			if got := m.DeviceSize(c.DevicePath(name, "n1")); got < want {
+			if got := m.DeviceSize(c.DevicePath(name, "n1")); got < want || want <= 0 {
 				t.Errorf("%s has %d bytes, but its snapshot has %d", name, got, want)
 			}
 		})

@@ -173,7 +173,7 @@ func FinishDelete(tx *model.Tx, t *model.Target) error {
 		return nil
 	}
 	if snapshots := slices.Collect(tx.Snapshots.Under(d.Name)); len(snapshots) > 0 {
-		// The request has found none, or it has discarded a new target, so automatic ones were taken meanwhile.
+		// A user cannot delete a target with snapshots, so these were taken later, or of a target that never started.
 		for _, s := range snapshots {
 			if s.ScheduledAt != nil && s.Deleting == nil {
 				snapshotting.Abort(tx, s)
