@@ -144,3 +144,39 @@ func TestCreateOnADeletedDisklessReplicaAddsADisk(t *testing.T) {
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 	})
 }
+
+func TestCreateOnADeletedDiskAppliesTheRequestOrFails(t *testing.T) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Must("PUT", thirdPath+"/toggle-disk/diskful/pool", nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		c.Node("n3").Disconnect()
+		time.Sleep(time.Minute) // simulated time
+		c.Must("DELETE", thirdPath, nil)
+
+		in := clustertest.ReplicaRequest("n3", "pool")
+		in.LayerList = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}
+		c.ExpectRejected("POST", thirdPath, in, "but the request specifies [DRBD LUKS STORAGE]")
+		if r, _ := c.World().Resources.Get("data", "n3"); r.Deleting == nil {
+			t.Fatal("a rejected request canceled the deletion")
+		}
+		in.LayerList, in.Resource.Props["Aux/owner"] = nil, "me"
+		c.Must("POST", thirdPath, in)
+		if r, _ := c.World().Resources.Get("data", "n3"); r.Deleting != nil || r.Props["Aux/owner"] != "me" {
+			t.Errorf("replica = %+v", r)
+		}
+	})
+}
+
+func TestCreateOnADeletedDisklessReplicaMakesItAClient(t *testing.T) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", thirdPath+"/make-available", nil)
+		c.Node("n3").Disconnect()
+		time.Sleep(time.Minute) // simulated time
+		c.Must("DELETE", thirdPath, nil)
+		c.Must("POST", thirdPath, v1.ResourceCreate{DRBDClient: true})
+		if r, _ := c.World().Resources.Get("data", "n3"); r.Deleting != nil || !r.DRBD.Client {
+			t.Errorf("replica = %+v", r)
+		}
+	})
+}

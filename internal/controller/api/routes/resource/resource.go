@@ -184,12 +184,11 @@ func addOrConvert(tx *model.Tx, d *model.Definition, spec replica.Spec, layers [
 	if rcs, handled, err := convertExisting(tx, d, spec, layers); handled {
 		return rcs, err
 	}
-	_, existed := tx.Resources.Get(d.Name, spec.Node)
+	old, existed := tx.Resources.Get(d.Name, spec.Node)
 	rcs, err := placement.AddManually(tx, d, spec)
-	if err == nil && existed { // it has canceled a deletion, if any
+	if err == nil && existed && old.Deleting != nil {
 		var converted []v1.ApiCallRc
-		d, _ = tx.Definitions.Get(d.Name)
-		converted, _, err = convertExisting(tx, d, spec, layers)
+		converted, err = applyToUndeleted(tx, spec, layers)
 		rcs = append(rcs, converted...)
 	}
 	if err != nil {

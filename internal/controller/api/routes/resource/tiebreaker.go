@@ -48,11 +48,11 @@ func convertExisting(
 // applyToExisting stores the properties of a create request in an existing replica, and warns about the settings
 // that only a new replica can get.
 func applyToExisting(tx *model.Tx, res *model.Resource, spec replica.Spec) *model.Resource {
-	if spec.Inactive || spec.DRBD.NodeID != nil || len(spec.DRBD.Ports) > 0 {
+	if spec.Inactive != res.Inactive || spec.DRBD.NodeID != nil || len(spec.DRBD.Ports) > 0 {
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNoEffect,
 			Message:    "The requested node ID, ports or inactive state were not applied.",
 			Cause:      "The " + describe.ResourceName(res.Definition, res.Node) + " already exists.",
-			Correction: "Use 'resource deactivate', or delete the replica before you create it."})
+			Correction: "Use 'resource activate' or 'deactivate', or delete the replica before you create it."})
 	}
 	next := *res
 	for key, value := range spec.Props {
