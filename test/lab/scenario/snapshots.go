@@ -156,8 +156,8 @@ e2fsck -fn `+c.device(ctx, t, l.Node(3), "copy")+" >&2")
 	c.verifyLoad(ctx, t, l.Node(2), "vol")
 }
 
-// restoreWithInternalMetadata restores and rolls back a volume with external DRBD metadata, whose data fills its
-// rounded-up storage, after the metadata has been made internal. The end of the data must survive.
+// restoreWithInternalMetadata restores, clones and rolls back a volume with external DRBD metadata, whose data fills
+// its rounded-up storage, after the metadata has been made internal. The end of the data must survive.
 func restoreWithInternalMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, n := bringUp(ctx, t, l), l.Node(1)
 	c.allowSlowSnapshots(ctx, t)
@@ -175,14 +175,20 @@ func restoreWithInternalMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.device(ctx, t, n, "vol"), sizeMiB))
 	want := checksum("vol")
 	c.runCLI(ctx, t, "snapshot", "create", "vol", "full")
+	c.startBucket(ctx, t)
+	c.runCLI(ctx, t, "backup", "create", "store", "vol")
+	c.awaitBackups(ctx, t, 1)
 	c.runCLI(ctx, t, "resource-definition", "set-property", "vol", "StorPoolNameDrbdMeta")
+	c.runCLI(ctx, t, "resource-definition", "clone", "vol", "clone")
+	c.runCLI(ctx, t, "resource-definition", "create", "backup") // a new definition would get the old property
+	c.runCLI(ctx, t, "backup", "restore", "store", "n1", "backup", "--resource", "vol")
 	c.runCLI(ctx, t, "resource-definition", "create", "copy")
 	for _, object := range []string{"volume-definition", "resource"} {
 		c.runCLI(ctx, t, "snapshot", object, "restore", "--from-resource", "vol", "--from-snapshot", "full",
 			"--to-resource", "copy")
 	}
 	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "full")
-	for _, resource := range []string{"copy", "vol"} {
+	for _, resource := range []string{"copy", "clone", "backup", "vol"} {
 		c.awaitListed(ctx, t, resource, 1)
 		mustShell(ctx, t, n, "drbdsetup show "+resource+" | grep 'meta-disk.*internal'")
 		if got := checksum(resource); got != want {
