@@ -147,12 +147,12 @@ func createReplica(
 	for _, v := range in.Snapshot.Volumes {
 		d = drbdalloc.SetBitmapBlock(tx, d, v.Number, v.BitmapBlockKiB)
 	}
-	stack, err := StackFor(in.Snapshot, d, n)
+	stack, err := StackFor(in.Snapshot, in.To, n) // d may have the layers of the first new replica
 	if err != nil && !in.copies {
 		return nil, err
 	}
-	if len(d.Stack) > 0 {
-		stack = d.Stack
+	if err != nil {
+		stack = in.To.Stack
 	}
 	spec := replica.Spec{Definition: d.Name, Node: to.node, Stack: stack, Props: props,
 		Restored: map[int]model.Volume{}}
@@ -336,7 +336,10 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 // StackFor returns the layer stack of a replica that shares the blocks of a snapshot. All layers except DRBD
 // must match, because they determine the format of the data, for example its encryption.
 func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.SnapshotNode) ([]v1.LayerType, error) {
-	if len(d.Stack) == 0 {
+	// A replica can have other layers than its definition, and keeps them when it returns to its own snapshot.
+	isOwn := model.Key(s.Definition) == model.Key(d.Name) &&
+		slices.ContainsFunc(s.Nodes, func(o model.SnapshotNode) bool { return slices.Equal(o.Stack, d.Stack) })
+	if len(d.Stack) == 0 || isOwn {
 		return n.Stack, nil
 	}
 	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {

@@ -45,7 +45,7 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return err
 	}
 	for _, n := range parts {
-		if _, err := restoring.StackFor(s, d, n); err != nil {
+		if err := checkLayers(w, d, s, n); err != nil {
 			return err
 		}
 	}
