@@ -180,3 +180,81 @@ func TestCreateOnADeletedDisklessReplicaMakesItAClient(t *testing.T) {
 		}
 	})
 }
+
+func TestExistingDiskRejectsOtherLayers(t *testing.T) {
+	withTiebreaker(t, func(_ *testing.T, c *clustertest.Cluster) {
+		const secondPath = dataPath + "/resources/n2"
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Node("n2").Disconnect()
+		time.Sleep(time.Minute) // simulated time
+		c.Must("PUT", secondPath+"/toggle-disk/diskless", nil)
+		in := clustertest.ReplicaRequest("n2", "pool")
+		in.LayerList = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}
+		c.ExpectRejected("POST", secondPath, in, "but the request specifies [DRBD LUKS STORAGE]")
+	})
+}
+
+// withMixedLayers is like withTiebreaker, but the placer has added an encrypted disk to n3.
+func withMixedLayers(t *testing.T, test func(*testing.T, *clustertest.Cluster)) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Must("POST", dataPath+"/autoplace", v1.AutoPlaceRequest{
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(3))},
+			LayerList:    []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}})
+		time.Sleep(5 * time.Minute) // simulated time
+		test(t, c)
+	})
+}
+
+func TestRestoredReplicasKeepTheirLayers(t *testing.T) {
+	withMixedLayers(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.WriteData("n1", "old")
+		c.Must("POST", dataPath+"/snapshots", v1.Snapshot{Name: "mixed"})
+		c.WriteData("n1", "new")
+		c.Must("POST", dataPath+"/snapshot-restore-resource/mixed", c.NewRestoreTarget("copy"))
+		c.Must("POST", dataPath+"/snapshot-rollback/mixed", nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		for _, resource := range []string{"data", "copy"} {
+			c.AwaitDisks(resource, map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
+			c.ExpectData(resource, "old", "n1", "n2", "n3")
+			for r := range c.World().Resources.Under(resource) {
+				if isEncrypted := len(r.Stack) == 3; isEncrypted != (r.Node == "n3") {
+					t.Errorf("%s on %s has the layers %v", resource, r.Node, r.Stack)
+				}
+			}
+		}
+	})
+}
+
+func TestAlertAdvisesToActivateInactiveReplicas(t *testing.T) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Must("POST", dataPath+"/resources/n1/deactivate", nil)
+		c.Must("POST", dataPath+"/resources/n2/deactivate", nil)
+		time.Sleep(time.Minute) // simulated time
+		if a, _ := c.AlertAbout("active diskful replica"); a.Command != "holdfast resource activate n1 data" {
+			t.Errorf("alert = %+v", a)
+		}
+	})
+}
+
+func TestRollbackDoesNotRemoveEncryption(t *testing.T) {
+	withTiebreaker(t, func(t *testing.T, c *clustertest.Cluster) {
+		const secondPath = dataPath + "/resources/n2"
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.WriteData("n1", "old")
+		c.Must("POST", dataPath+"/snapshots", v1.Snapshot{Name: "plain"})
+		c.Must("PUT", secondPath+"/toggle-disk/diskless", nil)
+		in := clustertest.ReplicaRequest("n2", "pool")
+		in.LayerList = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}
+		c.Must("POST", secondPath, in)
+		time.Sleep(5 * time.Minute) // simulated time
+		c.ExpectRejected("POST", dataPath+"/snapshot-rollback/plain", nil, "snapshot delete -n n2 data plain")
+		c.Must("DELETE", dataPath+"/snapshots/plain?nodes=n2", nil)
+		c.Must("POST", dataPath+"/snapshot-rollback/plain", nil)
+		time.Sleep(5 * time.Minute) // simulated time
+		c.ExpectData("data", "old", "n1", "n2")
+		if r, _ := c.World().Resources.Get("data", "n2"); len(r.Stack) != 3 {
+			t.Errorf("n2 has the layers %v", r.Stack)
+		}
+	})
+}

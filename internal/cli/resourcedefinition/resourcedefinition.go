@@ -3,6 +3,7 @@ package resourcedefinition
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -167,15 +168,23 @@ func waitSync() *cli.Command {
 			if !done {
 				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync", name)
 			}
-			// The API reports a resource without replicas as synced.
+			// The API reports a resource without active replicas as synced.
 			replicas, err := api.Resources.List(ctx, name)
 			if err == nil && len(replicas) == 0 {
 				return cli.Exitf(cli.ExitIllegalState, "Error: Resource '%s' has no replicas. Create them with "+
 					"'holdfast resource-definition auto-place %[1]s'.", name)
 			}
+			if err == nil && !slices.ContainsFunc(replicas, hasActiveDisk) {
+				return cli.Exitf(cli.ExitIllegalState, "Error: Resource '%s' has no active diskful replica. Activate "+
+					"one with 'holdfast resource activate NODE %[1]s'.", name)
+			}
 			return err
 		},
 	}
+}
+
+func hasActiveDisk(r v1.Resource) bool {
+	return !slices.Contains(r.Flags, "INACTIVE") && !slices.Contains(r.Flags, "DISKLESS")
 }
 
 const pollInterval = time.Second

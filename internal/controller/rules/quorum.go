@@ -17,12 +17,16 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 	}
 	decision := drbd.DecideQuorum(in)
 	turnsOff := decision.Value == drbd.QuorumOff && in.Current == drbd.QuorumMajority
-	if turnsOff && in.SetBy != drbd.QuorumByUser && replica.HasDisconnectedDisks(tx.World, d.Name, "") {
+	if turnsOff && in.SetBy != drbd.QuorumByUser && mayBePartitioned(tx, d) {
 		return // it would allow a split brain
 	}
 	if decision.Changed && (!turnsOff || !isAddingThirdDisk(tx, d)) {
 		setQuorum(tx, d, decision)
 	}
+}
+
+func mayBePartitioned(tx *model.Tx, d *model.Definition) bool {
+	return awaitsFirstReports(tx, d) || replica.HasDisconnectedDisks(tx.World, d.Name, "")
 }
 
 // isAddingThirdDisk reports whether a resource with at least two diskful replicas is getting another one.

@@ -23,7 +23,11 @@ func addDiskful(
 	old, ok := tx.Resources.Get(d.Name, c.Node)
 	hasDiskless := ok && old.Deleting == nil && old.Diskless != model.Diskful
 	if hasDiskless && model.HasLayer(old.Stack, v1.LayerTypeDrbd) {
-		return AddDisk(tx, d, old, replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: migrateFrom})
+		disk := replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: migrateFrom}
+		if !slices.Equal(stack, replica.Stack(tx.World, d, nil)) {
+			disk.Stack = stack // the default does not override the replica's own layers
+		}
+		return AddDisk(tx, d, old, disk)
 	}
 	props := map[string]string{replica.KeyPool: c.Name, replica.KeyDiskfulBy: replica.ByAutoPlacer}
 	if migrateFrom != "" {

@@ -157,6 +157,7 @@ func addExisting(tx *model.Tx, d *model.Definition, n *model.Node, existing *mod
 		return []v1.ApiCallRc{{
 			RetCode: v1.InfoResourceAlreadyExists,
 			Message: "The " + description + " already exists.",
+			Details: "Its settings were not changed.",
 			ObjRefs: refs,
 		}}, nil
 	}

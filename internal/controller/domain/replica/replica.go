@@ -247,6 +247,10 @@ func IsDisconnected(w *model.World, definition, node, peer string) bool {
 		return !reportsConnected(st, peer) && st.DRBD.Role != "" &&
 			!slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
 	}
+	return reportsDisconnected(st, peer)
+}
+
+func reportsDisconnected(st *model.ResourceStatus, peer string) bool {
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		return model.Key(l.Peer) == model.Key(peer) && l.State != drbd.Connected
 	})

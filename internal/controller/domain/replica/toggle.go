@@ -24,6 +24,9 @@ type Disk struct {
 // drive the remaining steps. Calling it again while the disk is being added updates only the settings that
 // can still be changed.
 func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (*model.Resource, error) {
+	if err := CheckSameLayers(r, disk.Stack); err != nil {
+		return nil, err
+	}
 	if r.Toggle == model.ToggleRemoveRequested {
 		return abortRemove(tx, r, disk), nil
 	}
@@ -144,6 +147,19 @@ func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []
 			Fix("Start the list with DRBD, or omit the list.").Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return CheckLayers(w, r.Node, stack)
+}
+
+// CheckSameLayers rejects other layers for a replica whose disk exists or may exist.
+func CheckSameLayers(res *model.Resource, stack []v1.LayerType) error {
+	hasNoDisk := res.Diskless != model.Diskful && res.Toggle == model.ToggleNone
+	if hasNoDisk || len(stack) == 0 || slices.Equal(stack, res.Stack) {
+		return nil
+	}
+	return apierror.New(v1.FailInvalidLayerStack, "The disk of resource '%s' on node '%s' has other layers.",
+		res.Definition, res.Node).Because("it has %v, but the request specifies %v", res.Stack, stack).
+		Fix("Omit the layer list. To change the layers, remove the disk ('resource toggle-disk %s %s --diskless'), "+
+			"and repeat the command when the replica is diskless.", res.Node, res.Definition).
+		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }
 
 // StartRemoveDisk requests that a replica become diskless. It rejects the request only if no other online

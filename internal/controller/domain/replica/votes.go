@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -9,20 +11,35 @@ import (
 // NodesNeedingVote returns the nodes that have quorum only because of the vote of r, and would lose quorum if r
 // were removed. The vote of a disk is needed only during a partition; otherwise quorum is turned off without it.
 func NodesNeedingVote(w *model.World, r *model.Resource) []string {
+	switch {
+	case isDisklessVoter(r):
+		return nodesNeeding(w, r, voteCount.needsTiebreaker)
+	case membership.HasDiskVote(r) && HasDisconnectedDisks(w, r.Definition, r.Node):
+		return nodesNeeding(w, r, voteCount.needsEveryDisk)
+	}
+	return nil
+}
+
+// NodesNeedingDisk returns the nodes that would lose quorum during a partition if r became a diskless voter.
+func NodesNeedingDisk(w *model.World, r *model.Resource) []string {
+	if !membership.HasDiskVote(r) || !HasDisconnectedDisks(w, r.Definition, r.Node) {
+		return nil
+	}
+	return nodesNeeding(w, r, func(n voteCount) bool {
+		n.diskless++
+		n.disklessPresent++
+		return n.needsEveryDisk()
+	})
+}
+
+// nodesNeeding returns the diskful nodes that are connected to r, have quorum, and whose votes satisfy isNeeded.
+func nodesNeeding(w *model.World, r *model.Resource, isNeeded func(voteCount) bool) []string {
 	d, ok := w.Definitions.Get(r.Definition)
-	isDisk := membership.HasDiskVote(r)
-	if !ok || (!isDisk && !isDisklessVoter(r)) {
+	if !ok {
 		return nil
 	}
 	if quorum, _ := w.Prop(d, KeyQuorum); quorum != drbd.QuorumMajority {
 		return nil
-	}
-	isNeeded := voteCount.needsTiebreaker
-	if isDisk {
-		if !HasDisconnectedDisks(w, d.Name, r.Node) {
-			return nil
-		}
-		isNeeded = voteCount.needsEveryDisk
 	}
 	rs := Replicas(w, r.Definition)
 	var out []string
@@ -38,15 +55,20 @@ func NodesNeedingVote(w *model.World, r *model.Resource) []string {
 	return out
 }
 
-// HasDisconnectedDisks reports whether two disks on online nodes are running, but disconnected from each other.
-// Without quorum, both could be written. The replica on the node except is ignored.
+// HasDisconnectedDisks reports whether two disks have both reported that they are disconnected from each other.
+// Without quorum, both could be written. The last report of an offline node counts, because DRBD keeps running
+// without the satellite. The replica on the node except is ignored.
 func HasDisconnectedDisks(w *model.World, definition, except string) bool {
-	disks := onlineDiskful(w, definition, except)
+	disks := slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool {
+		return model.Key(r.Node) == model.Key(except) || !HasActiveDisk(r) || membership.IsJoining(r)
+	})
+	reports := func(r, peer *model.Resource) bool {
+		st, ok := w.ResourceStatus.Get(definition, r.Node)
+		return ok && st.DRBD != nil && reportsDisconnected(st, peer.Node)
+	}
 	for i, a := range disks {
-		for _, b := range disks[:i] {
-			if IsDisconnected(w, definition, a.Node, b.Node) && IsDisconnected(w, definition, b.Node, a.Node) {
-				return true
-			}
+		if slices.ContainsFunc(disks[:i], func(b *model.Resource) bool { return reports(a, b) && reports(b, a) }) {
+			return true
 		}
 	}
 	return false

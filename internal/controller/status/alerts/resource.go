@@ -60,6 +60,12 @@ func (f *collector) addNoReplica(d *model.Definition) {
 	if !slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Deleting == nil }) {
 		return
 	}
+	for r := range f.w.Resources.Under(d.Name) {
+		if r.Inactive && r.Deleting == nil && r.Diskless == model.Diskful {
+			f.addInactive(r)
+			return
+		}
+	}
 	f.add("empty", d.Name, func() v1.Alert {
 		return v1.Alert{
 			Kind:       v1.AlertRedundancy,
@@ -68,6 +74,20 @@ func (f *collector) addNoReplica(d *model.Definition) {
 			Cause:      "the last replica was removed, or none was created yet",
 			Correction: "Restore a backup or a snapshot, create new, empty replicas, or delete the resource.",
 			Command:    "holdfast " + replica.PlaceCommand(f.w, d),
+		}
+	})
+}
+
+// addInactive reports a resource whose diskful replicas, of which r is one, are all inactive.
+func (f *collector) addInactive(r *model.Resource) {
+	f.add("inactive", r.Definition, func() v1.Alert {
+		return v1.Alert{
+			Kind:       v1.AlertRedundancy,
+			Severity:   v1.AlertWarning,
+			Message:    "No node has an active diskful replica.",
+			Cause:      "the replicas were deactivated; they keep their data",
+			Correction: "Activate the replicas to use the resource.",
+			Command:    "holdfast resource activate " + r.Node + " " + r.Definition,
 		}
 	})
 }

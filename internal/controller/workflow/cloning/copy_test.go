@@ -299,6 +299,7 @@ func TestCopySurvivesDeletionOfEitherReplica(t *testing.T) {
 				t.Fatalf("operation = %+v", op)
 			}
 			replica := "/v1/resource-definitions/copy/resources/" + deleted
+			c.ExpectRejected("POST", replica+"/deactivate", nil, "still creating its volumes")
 			c.Must("DELETE", replica, nil)
 			c.Must("PUT", "/v1/resource-definitions/copy",
 				v1.ResourceDefinitionModify{DeleteProps: []string{"Clone/MaxRate"}})

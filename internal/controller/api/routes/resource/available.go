@@ -53,6 +53,9 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 		res, _ = tx.Resources.Get(d.Name, res.Node)
+		if len(in.DRBDTCPPorts) > 0 { // it warns that they are not applied
+			res = applyToExisting(tx, res, replica.Spec{DRBD: drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)}})
+		}
 		if rcs, handled, err := makeDisklessAvailable(tx, r, d, res, in); handled {
 			return rcs, err
 		}
@@ -199,6 +202,12 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 				"the deletion then continues automatically. 'explain resource %s' shows what it is waiting for.",
 				d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
+	if inactive && isReceivingSnapshot(res) {
+		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
+			Because("a clone, a restore or a rollback is still creating its volumes").
+			Fix("Wait for the operation, or cancel it; see 'operation list --resources %s'.", d.Name).
+			Ref("RscDfn", d.Name).Ref("Node", res.Node)
+	}
 	if inactive && res.DRBD != nil {
 		if err := checkVoteNotNeeded(tx, res, "Cannot deactivate resource '%s' on node '%s'."); err != nil {
 			return nil, err
@@ -211,6 +220,11 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	return []v1.ApiCallRc{
 		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
 	}, nil
+}
+
+func isReceivingSnapshot(res *model.Resource) bool {
+	return res.IsCopying() ||
+		slices.ContainsFunc(res.Volumes, func(v model.Volume) bool { return v.From != nil && !v.Created })
 }
 
 // makeDisklessAvailable handles make-available for an existing diskless replica. It adds a disk if the

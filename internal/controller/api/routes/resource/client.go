@@ -66,7 +66,10 @@ func setClient(tx *model.Tx, res *model.Resource, client bool) error {
 // checkVoteNotNeeded fails if other nodes depend on the vote of a replica. The message takes the resource and
 // the node.
 func checkVoteNotNeeded(tx *model.Tx, res *model.Resource, message string) error {
-	dependents := replica.NodesNeedingVote(tx.World, res)
+	return checkNoDependents(replica.NodesNeedingVote(tx.World, res), res, message)
+}
+
+func checkNoDependents(dependents []string, res *model.Resource, message string) error {
 	if len(dependents) == 0 {
 		return nil
 	}

@@ -192,7 +192,8 @@ func addDisk(
 		}
 	}
 	if replica.HasActiveDisk(res) {
-		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")}, nil
+		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")},
+			replica.CheckSameLayers(res, stack)
 	}
 	out, err := placement.AddDisk(tx, d, res, disk)
 	if err != nil {
@@ -288,6 +289,10 @@ func removeDisk(
 	}
 	if res.Diskless != model.Diskful && res.Toggle == model.ToggleNone {
 		return setDisklessRole(tx, d, res, client)
+	}
+	const message = "Cannot remove the disk of resource '%s' on node '%s'."
+	if err := checkNoDependents(replica.NodesNeedingDisk(tx.World, res), res, message); err != nil {
+		return nil, err
 	}
 	next, err := replica.StartRemoveDisk(tx, res, model.DRBDDiskless)
 	if err != nil {

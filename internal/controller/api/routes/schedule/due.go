@@ -93,6 +93,9 @@ func nextRuns(w *model.World, d *model.Definition, plan func(*Run, binding, *mod
 	if w.Schedules.Len() == 0 || d.Deleting != nil || !hasDiskful(w, d) {
 		return nil
 	}
+	if t, ok := w.TargetOf(d.Name); ok && t.Deleting != nil {
+		return nil // the snapshot of a backup would block the deletion
+	}
 	var out []Run
 	levels := w.Scope(d).DefinitionOptions()
 	for _, b := range bindingsOn(levels) {
