@@ -67,13 +67,17 @@ func (f *collector) addNoReplica(d *model.Definition) {
 		}
 	}
 	f.add("empty", d.Name, func() v1.Alert {
+		command := replica.PlaceCommand(f.w, d)
+		for range f.w.Snapshots.Under(d.Name) {
+			command = "snapshot list -r " + d.Name // new replicas would be empty
+		}
 		return v1.Alert{
 			Kind:       v1.AlertRedundancy,
 			Severity:   v1.AlertWarning,
 			Message:    "No node has a diskful replica.",
 			Cause:      "the last replica was removed, or none was created yet",
 			Correction: "Restore a backup or a snapshot, create new, empty replicas, or delete the resource.",
-			Command:    "holdfast " + replica.PlaceCommand(f.w, d),
+			Command:    "holdfast " + command,
 		}
 	})
 }

@@ -123,12 +123,17 @@ func checkSnapshots(w *model.World, n *model.Node) error {
 	if len(snapshots) == 0 {
 		return nil
 	}
+	fix := "Move them with 'node evacuate %[1]s', or delete them on this node with 'snapshot delete -n %[1]s " +
+		"RESOURCE SNAPSHOT'; 'snapshot list -n %[1]s' shows them. " +
+		"If the host is permanently lost, use 'node lost %[1]s'."
+	if n.Evacuating {
+		fix = "Wait until 'operation list --states running' shows no snapshot move. Then delete the snapshots that " +
+			"'snapshot list -n %[1]s' still shows with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT'."
+	}
 	return apierror.New(v1.FailExistsSnapshot, "Node '%s' still has %d snapshots and cannot be deleted.",
 		n.Name, len(snapshots)).
 		Because("one of them is %s", describe.SnapshotName(snapshots[0].Definition, snapshots[0].Name)).
-		Fix("Delete them only on this node with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT' ('snapshot list -n "+
-			"%[1]s' shows them), or use 'node lost %[1]s' if the host is permanently lost.", n.Name).
-		Ref("Node", n.Name)
+		Fix(fix, n.Name).Ref("Node", n.Name)
 }
 
 // formatNames formats the names of the first few resources for a message.
