@@ -115,8 +115,8 @@ func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 		return apierror.New(v1.FailInvalidVolumeSize,
 			"The volume definitions of resource '%s' do not match snapshot '%s'.", d.Name, s.Name).
 			Because(cause, args...).
-			Fix("Restore into a resource definition that has no volume definitions, or first delete them with "+
-				"'volume-definition delete'.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+			Fix("Restore into a resource definition that has no volume definitions. If this one has no replicas, "+
+				"you can remove them with 'volume-definition delete'.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	for _, vd := range d.Volumes {
 		if !slices.ContainsFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == vd.Number }) {
