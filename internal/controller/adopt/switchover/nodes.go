@@ -113,8 +113,8 @@ func (s *Switchover) onNodes(nodes []node, description string, fn nodeFunc) func
 			}
 		}
 		return apierror.New(v1.FailNotConnected, "%s failed.", description).Because("%s", strings.Join(causes, "; ")).
-			Fix("Fix the problem and run the command again. '%s ADDRESS' must work without a password. "+
-				"Use --without NODE to skip an offline node for now.",
+			Fix("Fix the problem and run the command again. If the node was not reached, check that '%s ADDRESS' "+
+				"works without a password. Use --without NODE only to skip a node that is offline.",
 				strings.Join(s.SSH, " "))
 	}
 }

@@ -126,8 +126,8 @@ func multipleLoopsError(img string, loops []attachment) error {
 	return apierror.New(v1.FailInUse, "The image %s is attached to more than one loop device: %s.",
 		img, strings.Join(names, ", ")).
 		Because("using two loop devices on the same image corrupts its data").
-		Fix("Find out which device is in use (losetup --associated, " +
-			"lsblk) and detach the others with losetup --detach.")
+		Fix("Find out which device is in use (lsblk, fuser --verbose DEVICE), " +
+			"and detach the others with losetup --detach.")
 }
 
 func inUseError(img, device string) error {

@@ -54,6 +54,10 @@ func (Provider) Plan(
 		return v.createSteps(state), nil
 	}
 	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
+		// LINSTOR can attach an image twice. The comparison before a switch must already show that.
+		if im, _ := imageOf(have); err == nil && len(im.Loops) > 1 {
+			return nil, multipleLoopsError(v.img, im.Loops)
+		}
 		return v.takeOverSteps(have, takeOver), err
 	}
 	im, err := v.checkOwnership(have)

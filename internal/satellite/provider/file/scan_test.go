@@ -3,6 +3,7 @@ package file
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -369,5 +370,25 @@ func BenchmarkScan(b *testing.B) {
 			b.Fatal(err)
 		}
 		m.ForgetCommands()
+	}
+}
+
+func TestImageAttachedTwiceIsNotTakenOver(t *testing.T) {
+	const name = "r_00000"
+	n := newNode(t, simhost.FileSystem{Type: "ext4"})
+	n.create(name)
+	n.execute([]provider.Step{{Remove: sidecarPath(poolDir, name)}})
+	for _, want := range []string{"take over the image", "more than one loop device"} {
+		state, devices := n.scan()
+		steps, err := New().Plan(n.pool, state,
+			provider.Volume{UUID: testUUID, Name: name, SizeKiB: 1024, TakeOver: true}, new(devices[name]))
+		got := fmt.Sprint(err)
+		if len(steps) > 0 {
+			got = steps[0].Why
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		n.addForeignLoop(imagePath(poolDir, name), 0)
 	}
 }
