@@ -57,11 +57,9 @@ if systemctl -q is-active holdfast-controller || systemctl -q is-enabled holdfas
 	echo database=yes
 fi
 if [ -n "$(ls -A ` + filePoolDir + ` 2>/dev/null)" ]; then echo files=yes; fi
-for f in /usr/bin/linstor /usr/sbin/linstor-gateway; do
-	if [ -f $f ] && [ ! -L $f ]; then echo linstor=yes; fi
-done
-for d in Satellite Controller; do
-	if [ -e /usr/share/linstor-server/bin/$d ]; then echo linstor=yes; fi
+s=/usr/share/linstor-server/bin
+for f in /usr/bin/linstor /usr/sbin/linstor-gateway $s/Satellite $s/Controller; do
+	if [ -f $f ] && [ ! -L $f ]; then echo linstor=yes; fi # Holdfast's own packages install symbolic links
 done
 if [ -d /run/systemd/system ]; then echo systemd=yes; fi`
 
