@@ -85,13 +85,17 @@ func (f *collector) addNoReplica(d *model.Definition) {
 // addInactive reports a resource whose diskful replicas, of which r is one, are all inactive.
 func (f *collector) addInactive(r *model.Resource) {
 	f.add("inactive", r.Definition, func() v1.Alert {
+		command := "resource activate " + r.Node + " " + r.Definition
+		if n, ok := f.w.Nodes.Get(r.Node); ok && n.Evicted {
+			command = "node restore " + r.Node
+		}
 		return v1.Alert{
 			Kind:       v1.AlertRedundancy,
 			Severity:   v1.AlertWarning,
 			Message:    "No node has an active diskful replica.",
-			Cause:      "the replicas were deactivated; they keep their data",
+			Cause:      "the replicas were deactivated, or their nodes evicted; they keep their data",
 			Correction: "Activate the replicas to use the resource.",
-			Command:    "holdfast resource activate " + r.Node + " " + r.Definition,
+			Command:    "holdfast " + command,
 		}
 	})
 }

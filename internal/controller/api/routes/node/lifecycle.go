@@ -127,8 +127,9 @@ func checkSnapshots(w *model.World, n *model.Node) error {
 		"RESOURCE SNAPSHOT'; 'snapshot list -n %[1]s' shows them. " +
 		"If the host is permanently lost, use 'node lost %[1]s'."
 	if n.Evacuating {
-		fix = "Wait until 'operation list --states running' shows no snapshot move. Then delete the snapshots that " +
-			"'snapshot list -n %[1]s' still shows with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT'."
+		fix = "Wait until 'operation list --states running' shows no snapshot move. Snapshots that 'snapshot list " +
+			"-n %[1]s' still shows may be the only copy: restore the ones that you need, then use 'snapshot delete " +
+			"-n %[1]s RESOURCE SNAPSHOT'."
 	}
 	return apierror.New(v1.FailExistsSnapshot, "Node '%s' still has %d snapshots and cannot be deleted.",
 		n.Name, len(snapshots)).
