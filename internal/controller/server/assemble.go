@@ -201,12 +201,9 @@ func reportUnreadableRecords(reports *errorreport.Store, bad []store.BadRecord) 
 		// A report about the entire database has no kind and key.
 		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Reason, ": "))
 	}
-	summary := "the database is damaged or incomplete; readable records are served and the others are quarantined"
-	if len(bad) == 1 && bad[0].Kind == "" && bad[0].DataLost { // also after every import
-		summary = "the controller has started in safe mode, because the database may not match the nodes"
-	}
 	reports.Add("open the database", "",
-		fmt.Errorf("%s (see 'holdfast-controller db check'): %s", summary, lines[0]), strings.Join(lines, "\n"))
+		fmt.Errorf("the database is damaged or incomplete; readable records are served and the others are "+
+			"quarantined (see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
 }
 
 // newChangeLog returns the change log, or nil if automatic backups are disabled.
