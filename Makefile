@@ -84,6 +84,7 @@ $(LINTER):
 
 bench: build ## measure the speed and size targets
 	$(GO) run ./test/bench -bin bin
+	$(GO) test ./test/ha -run '^$$' -bench Failover -benchtime 1x -timeout 0
 	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
 	$(GO) test ./test/bench -run '^$$' -bench Copy -benchtime 3x
 	$(GO) test ./test/s3 -run '^$$' -bench Upload -benchtime 3x

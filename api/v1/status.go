@@ -4,9 +4,32 @@ package v1
 type ClusterStatus struct {
 	Resources ResourceCounts `json:"resources"`
 	Nodes     NodeCounts     `json:"nodes"`
+	// Controllers lists the controllers by name, if there are several.
+	Controllers []ControllerMember `json:"controllers,omitempty"`
 	// Alerts is sorted by severity, most severe first, and then by age, oldest first.
 	Alerts []Alert `json:"alerts"`
 }
+
+// ControllerMember is one of several controllers, as the leader sees it.
+type ControllerMember struct {
+	Name string `json:"name"`
+	// State is "leader", "standby", "loading", "unknown" or "unreachable".
+	State string `json:"state"`
+}
+
+// States of a ControllerMember.
+const (
+	// MemberLeader is the controller that makes all changes.
+	MemberLeader = "leader"
+	// MemberStandby is a controller that is ready to take over.
+	MemberStandby = "standby"
+	// MemberLoading is a controller that forwards requests, but must load the database before it can take over.
+	MemberLoading = "loading"
+	// MemberUnknown is a controller whose heartbeat is late.
+	MemberUnknown = "unknown"
+	// MemberUnreachable is a controller that is not running, or cannot reach the database or the leader.
+	MemberUnreachable = "unreachable"
+)
 
 // ResourceCounts counts the resource definitions that have replicas, by health.
 type ResourceCounts struct {

@@ -131,7 +131,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	cfg.TokenFile = c.Access.TokenFile
 	cfg.HA = c.DB.IsRemote() || dbconfig.MemberDir(c).IsMember()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
-	cfg.LeaseTTL = time.Duration(c.DB.LeaseSeconds) * time.Second
+	cfg.Lease = time.Duration(c.DB.LeaseSeconds) * time.Second
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	cfg.NodeTokens = !cfg.InPod
 	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {

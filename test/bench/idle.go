@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/dbfill"
 )
 
 // idleController measures the CPU use of a controller that has nothing to do. No satellites are connected.
@@ -28,7 +29,7 @@ func (b *bench) idleController() {
 	if err != nil {
 		exitOnFailure{}.Fatalf("open the database: %v", err)
 	}
-	fillStore(context.Background(), db, 10_000, 3, addTargetsAndSchedules)
+	dbfill.Fill(context.Background(), exitOnFailure{}, db, 10_000, 3, addTargetsAndSchedules)
 	db.Close()
 	c := b.controller(dir, path, "rsc09999")
 	defer c.stop()

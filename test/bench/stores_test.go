@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
+	"github.com/holdfast-storage/holdfast/test/dbfill"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
@@ -53,7 +54,7 @@ func measureStore(b *testing.B, open all.Opener, dir, dataDir, dbKeys string) {
 		b.Fatal(err)
 	}
 	empty := bytesIn(dataDir)
-	fillStore(b.Context(), db, 10_000, 3)
+	dbfill.Fill(b.Context(), b, db, 10_000, 3)
 	b.ReportMetric(float64(bytesIn(dataDir)-empty)/1e6, "MB-on-disk")
 	if err := db.Close(); err != nil {
 		b.Fatal(err)

@@ -25,6 +25,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -45,7 +46,7 @@ func envInt(variable string, fallback int) int {
 
 // failoverTimeout is how long a client may wait after the leader has died. failoverTarget is the promised
 // failover time, which applies to an otherwise idle host.
-const failoverTimeout, failoverTarget = 15 * time.Second, 5 * time.Second
+const failoverTimeout, failoverTarget = 15 * time.Second, 4 * time.Second
 
 const controllerCount = 3
 
@@ -60,6 +61,8 @@ type cluster struct {
 	namespaces [controllerCount]string
 	procs      [controllerCount]*exec.Cmd
 	client     http.Client
+	// prepare, if not nil, is called with the first member's directory before any controller starts.
+	prepare func(embedded.Dir)
 }
 
 // newCluster creates the directory for a cluster. It does not start any controller.
@@ -74,9 +77,21 @@ func newCluster(t testing.TB, subnet string) *cluster {
 	return &cluster{t: t, bin: buildController(t), dir: dir, port: portOf(dbserver.FreeAddr(t)), subnet: subnet}
 }
 
+// binDir is shared by all tests, so that the controller is linked only once.
+var binDir string
+
+func TestMain(m *testing.M) {
+	var err error
+	if binDir, err = os.MkdirTemp("", "ha-bin-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(binDir)
+	m.Run()
+}
+
 func buildController(t testing.TB) string {
 	t.Helper()
-	bin := filepath.Join(t.TempDir(), "holdfast-controller")
+	bin := filepath.Join(binDir, "holdfast-controller")
 	args := []string{"build", "-o", bin}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{
 		Key:   "-race",
@@ -157,6 +172,9 @@ func (c *cluster) startMembers() {
 		c.configure(i, "")
 	}
 	c.runSubcommand(0, "", "member", "init", c.host(0)+":"+peerPort)
+	if c.prepare != nil {
+		c.prepare(embedded.Dir(filepath.Join(c.dir, c.host(0), "members")))
+	}
 	for i := range controllerCount {
 		if i > 0 {
 			c.runSubcommand(i,

@@ -71,3 +71,14 @@ func TestIsolatedLeader(t *testing.T) {
 		return c.status(removed, "/health") != http.StatusOK
 	})
 }
+
+// awaitStandbys waits until all controllers are healthy and have loaded the state, and returns the leader.
+func (c *cluster) awaitStandbys() int {
+	c.t.Helper()
+	for i := range controllerCount {
+		c.eventually(fmt.Sprintf("controller %d is ready", i), func() bool {
+			return c.status(i, "/health") == http.StatusOK && !strings.Contains(c.get(i, "/health?verbose"), "loading")
+		})
+	}
+	return c.awaitLeader()
+}

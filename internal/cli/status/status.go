@@ -25,6 +25,9 @@ func run(ctx context.Context, c *cli.Call) error {
 		return api.Status(ctx, o...)
 	}, nil, func(s v1.ClusterStatus) error {
 		c.Printf("%s\n", summary(s))
+		if len(s.Controllers) > 0 {
+			c.Printf("Controllers: %s\n", controllers(s.Controllers))
+		}
 		for _, alert := range s.Alerts {
 			showAlert(c, alert)
 		}
@@ -53,6 +56,15 @@ func summary(s v1.ClusterStatus) string {
 	}
 	return fmt.Sprintf("Health: %s · Resources: %s · Nodes: %d/%d online · %s",
 		health(s), resources, s.Nodes.Online, s.Nodes.Total, alerts)
+}
+
+// controllers lists the controllers with their states.
+func controllers(members []v1.ControllerMember) string {
+	var parts []string
+	for _, m := range members {
+		parts = append(parts, m.Name+" ("+m.State+")")
+	}
+	return strings.Join(parts, ", ")
 }
 
 // health condenses the status into one word. It also considers the counts, so that the cluster is not

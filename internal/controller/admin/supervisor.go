@@ -78,6 +78,8 @@ func (s *supervisor) run(ctx context.Context) error {
 	}
 	var ports server.Ports
 	defer ports.Close()
+	// During a shutdown, a client must be refused instead of queued, so that it turns to another controller.
+	defer context.AfterFunc(ctx, ports.Close)()
 	// Only a controller that has acquired the database may take over the socket.
 	listen, ready := sync.OnceFunc(func() { s.listen(ctx) }), s.cfg.Ready
 	s.requests = make(chan controlRequest)

@@ -43,6 +43,9 @@ func (e *Engine) commitBatch(batch []*request) {
 		failAll(batch, deposedError())
 		return
 	}
+	if e.loadedEpoch.Load() != e.Epoch() {
+		e.reload(context.Background()) // if this fails, the store rejects a change to stale state
+	}
 	done, changes := e.evaluate(batch)
 	var err error
 	if len(changes) > 0 {
@@ -155,7 +158,8 @@ func (e *Engine) persist(done []evaluatedRequest, changes []store.Change) error 
 	ctx := context.Background()
 	base := e.World().Rev
 	entry := e.journalEntry(base+1, done, changes)
-	if len(entry.Actors) > 0 {
+	hasEntry := len(entry.Actors) > 0 || e.shared != nil
+	if hasEntry {
 		data, err := json.Marshal(entry)
 		if err != nil {
 			return fmt.Errorf("cannot encode the journal entry: %w", err)
@@ -164,7 +168,7 @@ func (e *Engine) persist(done []evaluatedRequest, changes []store.Change) error 
 	}
 	_, err := e.cfg.Store.Apply(ctx, *e.lease.Load(), base, changes)
 	if err == nil {
-		if len(entry.Actors) > 0 {
+		if hasEntry {
 			e.journal.put(journalKey(base+1), entry)
 		}
 		if e.cfg.OnStored != nil {

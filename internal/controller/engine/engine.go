@@ -8,11 +8,9 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -54,7 +52,9 @@ type Listener func(old, now *model.World, touched model.Touched)
 
 // Engine owns the cluster state and serializes all changes to it.
 type Engine struct {
-	cfg       Config
+	cfg Config
+	// shared is the store if standbys may follow it and compete for its lease, and nil otherwise.
+	shared    store.Shared
 	world     atomic.Pointer[model.World]
 	requests  chan *request
 	listeners []Listener
@@ -90,56 +90,61 @@ type result struct {
 // Open acquires the lease and loads the state. The engine can be read immediately, but accepts changes only
 // while Run is running.
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
+	lease, err := cfg.Store.Lead(ctx, cfg.Holder, cfg.Now(), cfg.LeaseTTL)
+	if err != nil {
+		return nil, fmt.Errorf("cannot acquire the database lease: %w", err)
+	}
+	e := newEngine(cfg, lease)
+	return e.start(ctx, e.load)
+}
+
+// TakeOver is like Open for one of several controllers, which has acquired the lease with store.Claim. It
+// continues from the follower's state, so that only the latest changes are read. The engine never acquires a
+// lease that another controller has held since. The follower's store replaces cfg.Store.
+func TakeOver(ctx context.Context, cfg Config, lease store.Lease, f *Follower) (*Engine, error) {
+	cfg.Store, cfg.Holder = f.db, lease.Holder
+	e := newEngine(cfg, lease)
+	e.shared = f.db
+	return e.start(ctx, f.finish)
+}
+
+func newEngine(cfg Config, lease store.Lease) *Engine {
 	e := &Engine{
 		cfg:       cfg,
 		requests:  make(chan *request, 256),
 		lostLease: make(chan struct{}),
 		stopped:   make(chan struct{}),
 	}
-	ch := make(chan struct{})
-	e.changed.Store(&ch)
-	lease, err := cfg.Store.Lead(ctx, cfg.Holder, cfg.Now(), cfg.LeaseTTL)
-	if err != nil {
-		return nil, fmt.Errorf("cannot acquire the database lease: %w", err)
-	}
+	e.changed.Store(new(make(chan struct{})))
 	e.lease.Store(&lease)
-	w, err := e.load(ctx)
+	return e
+}
+
+// start reads the initial state. It renews the lease meanwhile, because a large state takes longer to load
+// than the lease lasts.
+func (e *Engine) start(ctx context.Context, read func(context.Context) (*storedState, error)) (*Engine, error) {
+	epoch := e.Epoch()
+	stopRenewing := e.startRenewing(ctx, nil)
+	s, err := read(ctx)
+	stopRenewing()
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, e.resign())
 	}
-	e.world.Store(w)
-	e.loadedEpoch.Store(lease.Epoch)
+	if e.deposed.Load() {
+		return nil, fmt.Errorf("the lease was lost while the state was loaded: %w", store.ErrLeaseHeld)
+	}
+	e.world.Store(e.accept(s))
+	e.loadedEpoch.Store(epoch)
 	return e, nil
 }
 
-// load reads the state from the store without publishing it.
-func (e *Engine) load(ctx context.Context) (*model.World, error) {
-	snap, err := e.cfg.Store.Load(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("cannot load the cluster state: %w", err)
-	}
-	loaded := model.Load(snap.Rev, func(yield func(kind, key string, data []byte) bool) {
-		for i, r := range snap.Records {
-			snap.Records[i].Data = nil // release the JSON early; it is as large as the decoded state
-			switch r.Kind {
-			case kindJournal:
-				e.journal.load(r.Key, r.Data)
-				continue
-			case store.KindSafeMode:
-				snap.Bad = append(snap.Bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
-				continue
-			}
-			if !yield(r.Kind, r.Key, r.Data) {
-				return
-			}
-		}
-	})
-	bad := snap.Bad
-	for _, b := range loaded.BadRecords {
-		bad = append(bad, store.BadRecord{Kind: b.Kind, Key: b.Key, Reason: b.Reason})
-	}
-	e.bad.Store(&bad)
-	for _, b := range bad {
+func (e *Engine) load(ctx context.Context) (*storedState, error) { return loadState(ctx, e.cfg.Store) }
+
+// accept makes a stored state the engine's own, and returns its World without publishing it.
+func (e *Engine) accept(s *storedState) *model.World {
+	e.journal.replace(s.journal)
+	e.bad.Store(&s.bad)
+	for _, b := range s.bad {
 		if b.Kind == "" {
 			// A report without a kind concerns the entire database.
 			e.cfg.Log.Error("the database is damaged or incomplete", "reason", b.Reason)
@@ -148,22 +153,10 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 		e.cfg.Log.Error("cannot read a stored record; it is quarantined and all other records are served",
 			"kind", b.Kind, "key", b.Key, "reason", b.Reason)
 	}
-	if i := slices.IndexFunc(snap.Bad, func(b store.BadRecord) bool { return b.DataLost }); i >= 0 {
-		loaded.World.LoadSafeMode(snap.Bad[i].Reason)
-	}
 	if old := e.world.Load(); old != nil {
-		loaded.World.CopyStatusFrom(old)
+		s.world.CopyStatusFrom(old)
 	}
-	return loaded.World, nil
-}
-
-// decodeSafeModeReason decodes the stored reason for safe mode.
-func decodeSafeModeReason(data []byte) string {
-	var reason string
-	if json.Unmarshal(data, &reason) != nil {
-		return "the controller is in safe mode"
-	}
-	return reason
+	return s.world
 }
 
 // reload replaces the state in memory by the stored state when the two may differ, and notifies the listeners
@@ -176,11 +169,12 @@ func (e *Engine) reload(ctx context.Context) (notStored bool) {
 		e.cfg.Log.Error("cannot determine the outcome of a write yet", "err", err)
 		return false
 	}
-	w, err := e.load(ctx)
+	s, err := e.load(ctx)
 	if err != nil {
 		e.cfg.Log.Error("failed to reload the cluster state", "err", err)
 		return notStored
 	}
+	w := e.accept(s)
 	old := e.world.Swap(w)
 	e.loadedEpoch.Store(lease.Epoch)
 	e.unresolved.Store(false)
@@ -400,20 +394,17 @@ func (e *Engine) notify(old, w *model.World, touched model.Touched) {
 // Run processes changes and renews the lease until ctx is canceled.
 func (e *Engine) Run(ctx context.Context) error {
 	defer close(e.stopped)
-	expired := make(chan struct{}, 1)
-	renewalDone := make(chan struct{})
-	go func() {
-		defer close(renewalDone)
-		e.renewLease(ctx, expired)
-	}()
+	outdated := make(chan struct{}, 1)
+	stopRenewing := e.startRenewing(ctx, outdated)
 	for {
 		select {
 		case <-ctx.Done():
-			// Wait for a renewal in progress, which would otherwise reacquire the lease after it is released.
-			<-renewalDone
+			stopRenewing()
 			return e.resign()
-		case <-expired:
-			e.reacquire(ctx)
+		case <-outdated:
+			if e.needsReload() && !e.deposed.Load() {
+				e.reload(ctx)
+			}
 		case r := <-e.requests:
 			e.commitBatch(e.collectBatch(r))
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -16,15 +17,19 @@ import (
 const (
 	kindJournal   = "journal"
 	journalLength = 1000
-	// maxJournalChanges limits how many changes one entry lists.
+	// maxJournalChanges limits how many changes of one entry are shown.
 	maxJournalChanges = 50
+	// maxFollowedChanges limits how many changes one entry lists in a database that standbys follow.
+	maxFollowedChanges = 20_000
+	// omittedFormat is the last element of a list of changes that is incomplete.
+	omittedFormat = "… and %d more"
 )
 
 // IsInternalKind reports whether records of a kind belong to the engine rather than to the model.
 func IsInternalKind(kind string) bool { return kind == kindJournal || kind == store.KindSafeMode }
 
 // journal records who changed what in the most recent revisions. An entry is stored in the same batch as its
-// change.
+// change. Standbys read the entries to find the changed records.
 type journal struct {
 	mu      sync.Mutex
 	entries map[string]v1.JournalEntry
@@ -32,21 +37,57 @@ type journal struct {
 
 func journalKey(rev uint64) string { return fmt.Sprintf("%04d", rev%journalLength) }
 
-// load adds a stored entry. An unreadable entry is skipped, because the journal is only informational.
-func (j *journal) load(key string, data []byte) {
-	var e v1.JournalEntry
-	if json.Unmarshal(data, &e) == nil {
-		j.put(key, e)
+// decodeJournalEntry returns the zero entry for an unreadable one. That entry is not shown, and makes a standby
+// load the state again.
+func decodeJournalEntry(data []byte) (e v1.JournalEntry) {
+	if json.Unmarshal(data, &e) != nil {
+		return v1.JournalEntry{}
 	}
+	return e
+}
+
+// abridged returns an entry as it is shown.
+func abridged(e v1.JournalEntry) v1.JournalEntry {
+	if len(e.Changes) <= maxJournalChanges {
+		return e
+	}
+	total, omitted := len(e.Changes), 0
+	if _, err := fmt.Sscanf(e.Changes[total-1], omittedFormat, &omitted); err == nil {
+		total += omitted - 1
+	}
+	e.Changes = append(e.Changes[:maxJournalChanges:maxJournalChanges],
+		fmt.Sprintf(omittedFormat, total-maxJournalChanges))
+	return e
+}
+
+// changedRecords returns the records that the entries list, and whether those are all that were changed.
+func changedRecords(entries []v1.JournalEntry) (ids []store.RecordID, complete bool) {
+	seen := map[store.RecordID]bool{}
+	for _, e := range entries {
+		for _, change := range e.Changes {
+			verb, record, _ := strings.Cut(change, " ")
+			if !slices.Contains([]string{"create", "modify", "delete"}, verb) {
+				return nil, false
+			}
+			kind, key, _ := strings.Cut(record, " ")
+			if id := (store.RecordID{Kind: kind, Key: key}); !seen[id] {
+				seen[id], ids = true, append(ids, id)
+			}
+		}
+	}
+	return ids, true
+}
+
+func (j *journal) replace(entries map[string]v1.JournalEntry) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.entries = entries
 }
 
 func (j *journal) put(key string, e v1.JournalEntry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.entries == nil {
-		j.entries = map[string]v1.JournalEntry{}
-	}
-	j.entries[key] = e
+	j.entries[key] = abridged(e)
 }
 
 // journalEntry builds the journal entry for a batch.
@@ -57,9 +98,13 @@ func (e *Engine) journalEntry(rev uint64, done []evaluatedRequest, changes []sto
 			out.Actors = append(out.Actors, d.tx.Actor)
 		}
 	}
+	limit := maxJournalChanges
+	if e.shared != nil {
+		limit = maxFollowedChanges
+	}
 	for i, c := range changes {
-		if i == maxJournalChanges {
-			out.Changes = append(out.Changes, fmt.Sprintf("… and %d more", len(changes)-i))
+		if i == limit {
+			out.Changes = append(out.Changes, fmt.Sprintf(omittedFormat, len(changes)-i))
 			break
 		}
 		out.Changes = append(out.Changes,
@@ -90,7 +135,9 @@ func (e *Engine) Journal() []v1.JournalEntry {
 	defer e.journal.mu.Unlock()
 	out := make([]v1.JournalEntry, 0, len(e.journal.entries))
 	for _, x := range e.journal.entries {
-		out = append(out, x)
+		if len(x.Actors) > 0 { // the other entries exist only for the standbys
+			out = append(out, x)
+		}
 	}
 	slices.SortFunc(out, func(a, b v1.JournalEntry) int { return int(b.Revision - a.Revision) })
 	return out

@@ -23,6 +23,12 @@ func (s *scrape) collectHealth(out chan<- prometheus.Metric) {
 	} {
 		gauge(out, data, float64(n), state)
 	}
+	member := prometheus.NewDesc("holdfast_controller_member",
+		"Always 1, for each of several controllers. The state is leader, standby, loading, unknown or unreachable.",
+		[]string{"name", "state"}, nil)
+	for _, m := range st.Controllers {
+		gauge(out, member, 1, m.Name, m.State)
+	}
 	count := map[[2]string]int{}
 	for _, k := range v1.AlertKinds() {
 		count[[2]string{k, v1.AlertCritical}], count[[2]string{k, v1.AlertWarning}] = 0, 0

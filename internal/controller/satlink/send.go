@@ -54,6 +54,7 @@ func (s *session) takeDirty() (resources map[string]bool, pools, all bool) {
 
 // sendChanges sends the instructions that differ from those that were sent last.
 func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fence) error {
+	s.m.cfg.Engine.AwaitLease(ctx)
 	marked, pools, all := s.takeDirty()
 	files := s.filesDirty.Swap(false)
 	if err := s.m.cfg.Engine.CanInstruct(); err != nil {

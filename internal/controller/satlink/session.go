@@ -222,7 +222,7 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	wg.Go(func() {
 		err := peer.Watch(ctx, fence, func(rep wire.Report) {
 			if rep.Heartbeat {
-				if err := s.m.cfg.Engine.CanInstruct(); err != nil {
+				if err := s.m.cfg.Engine.CanInstruct(); err != nil && !s.m.cfg.Engine.IsRenewalLate() {
 					cancel(err)
 				}
 				return

@@ -38,10 +38,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
-// assemble acquires the lease as holder and connects the components.
-func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*Controller, error) {
+// assembleSingle acquires the lease for a controller without standbys, and assembles it.
+func assembleSingle(ctx context.Context, cfg Config, db store.Store) (*Controller, error) {
+	return assemble(cfg, db, func(ecfg engine.Config) (*engine.Engine, error) { return openEngine(ctx, ecfg) })
+}
+
+// assemble opens the engine with the function open, and connects the components.
+func assemble(cfg Config, db store.Store, open func(engine.Config) (*engine.Engine, error)) (*Controller, error) {
 	changeLog := newChangeLog(cfg)
-	eng, err := openEngine(ctx, cfg, db, holder, changeLog)
+	eng, err := open(engineConfig(cfg, db, changeLog))
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +76,7 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 		Log:           cfg.Log,
 		Now:           time.Now,
 		Cluster:       id,
-		Controller:    holder,
+		Controller:    eng.Holder(),
 		Program:       cfg.Version.Version,
 		Observe:       collector.ObserveLink,
 		OnErrorReport: reports.AddRemote,
@@ -214,20 +219,23 @@ func newChangeLog(cfg Config) *pitr.ChangeLog {
 	return &pitr.ChangeLog{Dir: cfg.BackupDir, Log: cfg.Log}
 }
 
-func openEngine(
-	ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.ChangeLog,
-) (*engine.Engine, error) {
-	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
+func engineConfig(cfg Config, db store.Store, changeLog *pitr.ChangeLog) engine.Config {
+	ecfg := engine.Config{Store: db, Holder: uuid.NewString(), Rules: rules.All(), Log: cfg.Log, Now: time.Now,
 		NewUUID: uuid.NewString, NewSecret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if changeLog != nil {
 		ecfg.OnStored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
 	}
+	return ecfg
+}
+
+// openEngine opens the engine as soon as the lease is free.
+func openEngine(ctx context.Context, cfg engine.Config) (*engine.Engine, error) {
 	for {
-		eng, err := engine.Open(ctx, ecfg)
+		eng, err := engine.Open(ctx, cfg)
 		if !errors.Is(err, store.ErrLeaseHeld) {
 			return eng, err
 		}
-		if released, ferr := releaseDeadLease(ctx, db); released || ferr != nil {
+		if released, ferr := releaseDeadLease(ctx, cfg.Store); released || ferr != nil {
 			if ferr != nil {
 				return nil, ferr
 			}

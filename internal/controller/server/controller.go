@@ -15,7 +15,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -38,16 +37,18 @@ import (
 // The lease TTL determines how long a killed controller blocks its successor if the database is on another
 // host. With standbys, fast failover matters more than tolerating a slow database.
 const (
-	leaseTTL   = 15 * time.Second
-	leaseTTLHA = 3 * time.Second
+	leaseTTL = 15 * time.Second
+	// leaseTTLHA corresponds to a Config.Lease of one second.
+	leaseTTLHA = 1500 * time.Millisecond
 	// A Kubernetes API server may pause for seconds, and each renewal is a write to its etcd. This TTL is
 	// still shorter than the time that DRBD needs to detect a dead node.
 	leaseTTLKubernetes = 9 * time.Second
 )
 
 func (cfg Config) leaseTTL() time.Duration {
-	if cfg.LeaseTTL > 0 {
-		return cfg.LeaseTTL
+	if cfg.Lease > 0 {
+		// A stall may begin just before a renewal is due, and the renewal after it takes time, too.
+		return cfg.Lease * 3 / 2
 	}
 	if cfg.InKubernetes {
 		return leaseTTLKubernetes
@@ -60,6 +61,9 @@ func (cfg Config) leaseTTL() time.Duration {
 
 // idleTimeout is how long an HTTP connection may stay idle between requests.
 const idleTimeout = 5 * time.Minute
+
+// drainTimeout is how long a controller that shuts down waits for the requests in flight.
+const drainTimeout = 3 * time.Second
 
 // Config configures a controller.
 type Config struct {
@@ -85,8 +89,8 @@ type Config struct {
 	HA bool
 	// InKubernetes means that the store is the Kubernetes API server.
 	InKubernetes bool
-	// LeaseTTL overrides the default duration of the database lease. It is zero, or at least three seconds.
-	LeaseTTL time.Duration
+	// Lease is how long the leader may stall without being replaced. Zero selects the default.
+	Lease time.Duration
 	// InPod means that Kubernetes supervises this controller and replaces it under another name.
 	InPod bool
 	// LogDir is the directory for error reports and the audit log. If empty, reports are kept in memory.
@@ -180,7 +184,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if shared, ok := db.(store.Shared); ok && cfg.HA {
 		return errors.Join(runMember(ctx, cfg, shared, listeners, selfSigned), db.Close())
 	}
-	c, err := assemble(ctx, cfg, db, uuid.NewString())
+	c, err := assembleSingle(ctx, cfg, db)
 	if err != nil {
 		return errors.Join(err, db.Close(), closeAll(listeners), selfSigned.close())
 	}
@@ -202,7 +206,7 @@ func New(ctx context.Context, cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := assemble(ctx, cfg, db, uuid.NewString())
+	c, err := assembleSingle(ctx, cfg, db)
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -249,7 +253,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer c.db.Close()
 	return c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
 		if c.cfg.Resumed {
-			awaitSatellites(ctx, c.eng)
+			awaitSatellites(ctx, c.eng, time.Second)
 		}
 		for l, t := range c.listeners {
 			serve(ctx, g, c.cfg, l, t, c.selfSigned.redirectPythonClient(c.handler(t != nil)), c.closeStreams)
@@ -340,7 +344,7 @@ func serve(
 	srv.RegisterOnShutdown(closeStreams)
 	g.Go(func() error {
 		<-ctx.Done()
-		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 		defer cancel()
 		if srv.Shutdown(stop) != nil {
 			return srv.Close()

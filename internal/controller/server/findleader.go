@@ -175,15 +175,18 @@ func (m *member) sendRootToken(ctx context.Context, n *leaderInfo) error {
 	return err
 }
 
-func (m *member) acceptRootToken(c *Controller, w http.ResponseWriter, r *http.Request) {
-	var t rootToken
-	err := json.Unmarshal([]byte(r.URL.Query().Get("root")), &t)
-	if err == nil {
-		err = c.registerRootToken(r.Context(), t.Host, t.Hash)
-	}
-	if err != nil {
-		writeError(w, apierror.New(v1.FailAccessDeniedCommand,
-			"Cannot register the API token for the user root on host %s.", t.Host).
-			Because("%v", err))
-	}
+// rootTokenHandler registers the root token that a standby sends.
+func rootTokenHandler(c *Controller) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var t rootToken
+		err := json.Unmarshal([]byte(r.URL.Query().Get("root")), &t)
+		if err == nil {
+			err = c.registerRootToken(r.Context(), t.Host, t.Hash)
+		}
+		if err != nil {
+			writeError(w, apierror.New(v1.FailAccessDeniedCommand,
+				"Cannot register the API token for the user root on host %s.", t.Host).
+				Because("%v", err))
+		}
+	})
 }

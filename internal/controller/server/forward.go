@@ -17,31 +17,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// leaderWaitTimeout is how long a request waits while there is no leader.
-const leaderWaitTimeout = 15 * time.Second
+const (
+	// leaderWaitTimeout is how long a request waits while there is no leader.
+	leaderWaitTimeout = 15 * time.Second
+	// forwardRetryInterval is how often a waiting request tries the same leader again.
+	forwardRetryInterval = 100 * time.Millisecond
+)
 
 // handler serves the API on a leader, and forwards requests on a standby.
 func (m *member) handler(secure bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c, from := m.activeLeader(), r.Header.Get(headerFrom)
-		if c != nil && isStream(r) {
-			ctx, cancel := cancelOnLeaseLoss(r.Context(), c.eng)
-			defer cancel()
-			r = r.WithContext(ctx)
+		if m.stopping.Load() {
+			// Otherwise the connection may be closed just as the client sends its next request.
+			w.Header().Set("Connection", "close")
 		}
 		switch {
-		case from != "" && (c == nil || m.published.Load() == nil):
-			// The controller that forwarded the request will look for the leader again.
-			w.Header().Set(v1.HeaderStandby, "true")
-			w.WriteHeader(http.StatusServiceUnavailable)
-		case from != "":
-			m.serveForwarded(c, w, r)
-		case c != nil:
-			c.handler(secure).ServeHTTP(w, r)
+		case r.Header.Get(headerFrom) != "":
+			m.serveForwarded(w, r)
+		case m.serveAsLeader(w, r, func(c *Controller) http.Handler { return c.handler(secure) }):
 		case m.serveLocal(w, r):
-			// serveLocal has written the response.
-		case m.leaseExpired():
-			writeUnavailable(w, engine.ErrLeaseExpired)
 		case m.secure && !secure:
 			redirect(w, r, securePort(m.listeners))
 		default:
@@ -50,14 +44,39 @@ func (m *member) handler(secure bool) http.Handler {
 	})
 }
 
+// serveAsLeader serves a request with one of the controller's handlers, and reports whether it could, that is,
+// whether this controller is the active leader.
+func (m *member) serveAsLeader(w http.ResponseWriter, r *http.Request, handler func(*Controller) http.Handler) bool {
+	c, done := m.admit(r)
+	defer done()
+	if c == nil {
+		return false
+	}
+	if isStream(r) {
+		ctx, cancel := cancelOnLeaseLoss(r.Context(), c.eng)
+		defer cancel()
+		r = r.WithContext(ctx)
+	}
+	handler(c).ServeHTTP(w, r)
+	return true
+}
+
 // activeLeader returns this process's controller if it holds a valid lease, and nil otherwise. Without a
 // valid lease its state may be stale, including which tokens are revoked.
 func (m *member) activeLeader() *Controller {
-	if c := m.leading.Load(); c != nil && c.eng.CheckCurrent() == nil {
+	if c := m.leading.Load(); c != nil && c.eng.CheckCurrent() == nil && !m.handingOver.Load() {
 		return c
 	}
 	return nil
 }
+
+// leaseOverdue reports whether the lease has been expired for too long to let requests wait for its renewal.
+func (m *member) leaseOverdue() bool {
+	c := m.leading.Load()
+	return c != nil && c.eng.IsRenewalOverdue()
+}
+
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
 // leaseExpired reports whether this controller was the leader and does not know yet who leads now.
 func (m *member) leaseExpired() bool {
@@ -75,7 +94,7 @@ func cancelOnLeaseLoss(ctx context.Context, eng *engine.Engine) (context.Context
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		for eng.CheckCurrent() == nil && pause(ctx, leaderPollInterval, nil) {
+		for eng.CheckCurrent() == nil && pause(ctx, forwardRetryInterval, nil) {
 		}
 	}()
 	return ctx, cancel
@@ -89,30 +108,46 @@ func writeUnavailable(w http.ResponseWriter, cause error) {
 		Fix("Use another controller, or check that the controllers can reach their database and each other."))
 }
 
+// rejectAsStandby makes the controller that forwarded a request look for the leader again.
+func rejectAsStandby(w http.ResponseWriter) {
+	w.Header().Set(v1.HeaderStandby, "true")
+	w.WriteHeader(http.StatusServiceUnavailable)
+}
+
 // serveForwarded serves a request from another controller.
-func (m *member) serveForwarded(c *Controller, w http.ResponseWriter, r *http.Request) {
+func (m *member) serveForwarded(w http.ResponseWriter, r *http.Request) {
 	published := m.published.Load()
+	if published == nil || m.leading.Load() == nil {
+		rejectAsStandby(w)
+		return
+	}
 	original, err := published.verifyRequest(r)
 	if err != nil {
+		// The sender may still have the key of an earlier term of this controller.
+		w.Header().Set(v1.HeaderStandby, "true")
 		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "The forwarded request was rejected.").
-			Because("%v", err).
-			Fix("Check that all controllers use the same database and that their clocks are synchronized.").
+			Because("%v", err).Fix("Check that all controllers use the same database.").
 			WithStatus(http.StatusForbidden))
 		return
 	}
-	if !isControllerRequest(original) {
-		c.api.ServeHTTP(w, original)
-		return
+	handler := func(c *Controller) http.Handler { return c.api }
+	if isControllerRequest(original) {
+		switch query := r.URL.Query(); r.URL.Path {
+		case pathLeader:
+			// This needs no valid lease: it shows the standbys that the leader is alive.
+			m.heartbeats.record(query.Get(queryStandby), query.Has(queryLoading), time.Now())
+			// The standby verifies this signature before it sends any secret.
+			_, _ = io.WriteString(w, published.sign(r.URL.RawQuery))
+			return
+		case pathToken:
+			handler = rootTokenHandler
+		default:
+			http.NotFound(w, r)
+			return
+		}
 	}
-	switch r.URL.Path {
-	case pathLeader:
-		m.heartbeats.record(r.URL.Query().Get(queryStandby), time.Now())
-		// The standby verifies this signature before it sends any secret.
-		_, _ = io.WriteString(w, published.sign(r.URL.RawQuery))
-	case pathToken:
-		m.acceptRootToken(c, w, r)
-	default:
-		http.NotFound(w, r)
+	if !m.serveAsLeader(w, original, handler) {
+		rejectAsStandby(w)
 	}
 }
 
@@ -124,45 +159,48 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 		return
 	}
 	defer free()
-	limit := time.NewTimer(leaderWaitTimeout)
-	defer limit.Stop()
-	for {
+	for deadline := time.Now().Add(leaderWaitTimeout); ; {
 		leaderChanged := m.leaderChangedChan()
 		in := r.Clone(r.Context())
 		in.Body, in.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		if len(body) == 0 {
 			in.Body = http.NoBody
 		}
-		if c := m.activeLeader(); c != nil {
-			c.handler(secure).ServeHTTP(w, in)
+		if m.serveAsLeader(w, in, func(c *Controller) http.Handler { return c.handler(secure) }) {
 			return
 		}
-		err := errNoLeader
-		if n := m.leader.Load(); n != nil {
-			if err = m.proxy(w, in, n, leaderChanged); err == nil {
-				return
-			}
-		}
-		if r.Context().Err() != nil {
+		if m.leaseOverdue() {
+			writeUnavailable(w, engine.ErrLeaseExpired)
 			return
 		}
-		if !canRetry(r, err) {
+		err := m.proxy(w, in)
+		switch {
+		case err == nil, r.Context().Err() != nil:
+			return
+		case !canRetry(r, err):
 			writeError(w, apierror.New(v1.FailUnknownError,
 				"It is not known whether the change was made: the connection to the leader was lost.").
 				Because("%v", err).
 				Fix("Check the object, and retry the command if it has not changed.").WithStatus(http.StatusBadGateway))
 			return
-		}
-		select {
-		case <-r.Context().Done():
-			return
-		case <-leaderChanged:
-		case <-time.After(leaderPollInterval):
-		case <-limit.C:
+		case time.Now().After(deadline):
 			writeUnavailable(w, err)
+			return
+		case !m.awaitLeader(r.Context(), leaderChanged):
 			return
 		}
 	}
+}
+
+// awaitLeader waits before a request is tried again. It returns false if ctx is canceled.
+func (m *member) awaitLeader(ctx context.Context, leaderChanged <-chan struct{}) bool {
+	m.waiting.Add(1)
+	defer m.waiting.Add(-1)
+	select {
+	case m.pollNow <- struct{}{}:
+	default:
+	}
+	return pause(ctx, forwardRetryInterval, leaderChanged)
 }
 
 var (
@@ -173,36 +211,48 @@ var (
 // canRetry reports whether a failed request can be sent again without applying a change twice.
 func canRetry(r *http.Request, err error) bool {
 	notExecuted := errors.Is(err, errNoLeader) || errors.Is(err, errStandby)
-	if notExecuted || r.Method == http.MethodGet || r.Method == http.MethodHead {
+	if notExecuted || isRead(r) {
 		return true
 	}
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial"
 }
 
-// proxy forwards a request once. If it returns an error, nothing has been written to the client.
-func (m *member) proxy(w http.ResponseWriter, r *http.Request, n *leaderInfo, leaderChanged <-chan struct{}) error {
-	base, transport, err := m.findLeader(r.Context(), n)
-	if err != nil {
-		return errors.Join(errNoLeader, err)
-	}
-	// A leader whose host has failed never closes the connection, so cancel when the leader changes.
-	ctx, cancel := context.WithCancelCause(r.Context())
-	defer cancel(nil)
+// untilReplaced returns a context that is canceled shortly after n has ceased to be the leader, because a
+// leader whose host has failed never closes its connections. The delay lets a leader that is handing over
+// complete its responses.
+func (m *member) untilReplaced(ctx context.Context, n *leaderInfo) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for {
+			leaderChanged := m.leaderChangedChan()
+			if now := m.leader.Load(); now == nil || !bytes.Equal(now.Key, n.Key) {
+				pause(ctx, lingerTime, nil)
+				cancel(errReplaced) // a change may have been made
+				return
+			}
 			select {
 			case <-leaderChanged:
 			case <-ctx.Done():
 				return
 			}
-			leaderChanged = m.leaderChangedChan()
-			if now := m.leader.Load(); now == nil || !bytes.Equal(now.Key, n.Key) {
-				cancel(errReplaced) // the change may have been made
-				return
-			}
 		}
 	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// proxy forwards a request once. If it returns an error, nothing has been written to the client.
+func (m *member) proxy(w http.ResponseWriter, r *http.Request) error {
+	n := m.leader.Load()
+	if n == nil {
+		return errNoLeader
+	}
+	ctx, cancel := m.untilReplaced(r.Context(), n)
+	defer cancel()
+	base, transport, err := m.findLeader(ctx, n)
+	if err != nil {
+		return errors.Join(errNoLeader, err)
+	}
 	var failed error
 	p := httputil.ReverseProxy{
 		Transport: transport, FlushInterval: -1,

@@ -13,17 +13,22 @@ import (
 	"sync"
 	"time"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 const (
-	// heartbeatInterval is how often a standby contacts the leader.
-	heartbeatInterval = time.Second
+	// maxHeartbeatInterval is how often a standby contacts the leader if the lease is long.
+	maxHeartbeatInterval = time.Second
+	// heartbeatDelay is how long heartbeats may fail before the state of a controller counts as unknown.
+	heartbeatDelay = 3 * time.Second
 	// heartbeatTimeout is how long heartbeats may fail before a controller counts as unreachable.
 	heartbeatTimeout = 10 * time.Second
-	// queryStandby is the query parameter that names the sender of a heartbeat.
+	// queryStandby is the query parameter that names the sender of a heartbeat. queryLoading is present while
+	// the sender loads the state.
 	queryStandby = "standby"
+	queryLoading = "loading"
 )
 
 // memberStore is implemented by the embedded database, which knows all controllers because they are its
@@ -56,15 +61,18 @@ func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
-// sendHeartbeats lets the leader know that this standby could take over.
+func (m *member) heartbeatInterval() time.Duration {
+	return min(m.cfg.leaseTTL()/engine.RenewalsPerTTL, maxHeartbeatInterval)
+}
+
+// sendHeartbeats checks that the leader is alive, and lets it know that this standby could take over.
 func (m *member) sendHeartbeats(ctx context.Context) {
 	for {
 		leaderChanged, now := m.leaderChangedChan(), time.Now()
-		n := m.leader.Load()
-		if n != nil && isRecent(m.leaseSeen.Load(), now, m.cfg.leaseTTL()) && m.heartbeat(ctx, n) == nil {
+		if n := m.leader.Load(); n != nil && m.heartbeat(ctx, n) == nil {
 			m.leaderSeen.Store(&now)
 		}
-		if !pause(ctx, heartbeatInterval, leaderChanged) {
+		if !pause(ctx, m.heartbeatInterval(), leaderChanged) {
 			return
 		}
 	}
@@ -73,12 +81,21 @@ func (m *member) sendHeartbeats(ctx context.Context) {
 func (m *member) heartbeat(ctx context.Context, n *leaderInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*probeTimeout)
 	defer cancel()
+	ctx, stop := m.untilReplaced(ctx, n)
+	defer stop()
 	base, way, err := m.findLeader(ctx, n)
 	if err != nil {
 		return err
 	}
-	query := url.Values{queryStandby: {m.name()}, "nonce": {rand.Text()}}.Encode()
-	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query, nil)
+	query := url.Values{"nonce": {rand.Text()}}
+	// A standby that cannot reach the database cannot take over, and so remains anonymous.
+	if isRecent(m.leaseSeen.Load(), time.Now(), m.ttlOfLeader()) && !m.stopping.Load() {
+		query.Set(queryStandby, m.name())
+	}
+	if f := m.follower.Load(); f != nil && f.Loading() {
+		query.Set(queryLoading, "true")
+	}
+	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query.Encode(), nil)
 	return err
 }
 
@@ -91,71 +108,114 @@ func (m *member) standbyHealth(now time.Time) error {
 	switch {
 	case m.leaseExpired():
 		return engine.ErrLeaseExpired
-	case !isRecent(m.leaseSeen.Load(), now, m.cfg.leaseTTL()):
+	case m.stopping.Load():
+		return errors.New("this controller is shutting down")
+	case !isRecent(m.leaseSeen.Load(), now, max(m.cfg.leaseTTL(), heartbeatDelay)):
 		return errors.New("there is no leader, or this controller cannot reach its database")
 	case m.leader.Load() == nil:
 		return errors.New("the leader has not published its address")
-	case !isRecent(m.leaderSeen.Load(), now, m.cfg.leaseTTL()):
+	case !isRecent(m.leaderSeen.Load(), now, max(m.cfg.leaseTTL(), heartbeatDelay)):
 		return errors.New("this controller cannot reach the leader")
 	}
 	return nil
 }
 
-// heartbeats records when each standby last contacted this controller.
-type heartbeats struct {
-	mu   sync.Mutex
-	last map[string]time.Time
+// heartbeat is the last message from a standby.
+type heartbeat struct {
+	at      time.Time
+	loading bool
 }
 
-func (h *heartbeats) record(name string, at time.Time) {
+// heartbeats records the last heartbeat of each standby.
+type heartbeats struct {
+	mu   sync.Mutex
+	last map[string]heartbeat
+}
+
+func (h *heartbeats) record(name string, loading bool, at time.Time) {
 	if name == "" {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.last == nil {
-		h.last = map[string]time.Time{}
+		h.last = map[string]heartbeat{}
 	}
-	h.last[name] = at
+	maps.DeleteFunc(h.last, func(_ string, b heartbeat) bool { return at.Sub(b.at) >= heartbeatTimeout })
+	h.last[name] = heartbeat{at, loading}
 }
 
-// alive lists the standbys whose heartbeats have not timed out.
-func (h *heartbeats) alive(now time.Time) []string {
+// since returns the heartbeats that arrived after the given time, by sender.
+func (h *heartbeats) since(t time.Time) map[string]heartbeat {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.last, func(_ string, at time.Time) bool { return now.Sub(at) >= heartbeatTimeout })
-	return slices.Collect(maps.Keys(h.last))
+	out := map[string]heartbeat{}
+	for name, b := range h.last {
+		if b.at.After(t) {
+			out[name] = b
+		}
+	}
+	return out
 }
 
-// watchControllers updates the alerts about controllers while this controller leads.
+// state returns the state of a standby whose heartbeats have been expected since the given time. The zero
+// heartbeat stands for none.
+func (b heartbeat) state(expectedSince, now time.Time) string {
+	switch {
+	case b.at.IsZero() && now.Sub(expectedSince) >= heartbeatTimeout:
+		return v1.MemberUnreachable
+	case b.at.IsZero(), now.Sub(b.at) >= heartbeatDelay:
+		return v1.MemberUnknown
+	case b.loading:
+		return v1.MemberLoading
+	}
+	return v1.MemberStandby
+}
+
+// watchControllers updates the status of the controllers while this controller leads.
 func (m *member) watchControllers(ctx context.Context, eng *engine.Engine) {
 	// A controller has heartbeatTimeout to send its first heartbeat. That time starts when this controller
 	// becomes the leader or regains its lease, or when the other controller joins.
 	expectedSince := map[string]time.Time{}
-	for pause(ctx, heartbeatInterval, nil) {
+	for first := true; first || pause(ctx, m.heartbeatInterval(), nil); first = false {
 		if eng.CheckCurrent() != nil {
 			clear(expectedSince)
 			continue
 		}
-		now := time.Now()
-		alive := append(m.heartbeats.alive(now), m.name())
-		var status model.HAStatus
+		status := model.HAStatus{Members: m.members(ctx, eng, expectedSince)}
 		if err := m.publishErr.Load(); err != nil {
 			status.PublishAddressError = (*err).Error()
 		}
 		_, status.EmbeddedDB = m.db.(memberStore)
-		for _, name := range m.knownControllers(ctx, eng, alive) {
-			if _, ok := expectedSince[name]; !ok {
-				expectedSince[name] = now
-			}
-			if !slices.Contains(alive, name) && now.Sub(expectedSince[name]) >= heartbeatTimeout {
-				status.Unreachable = append(status.Unreachable, name)
-			}
-		}
 		if !status.Equal(eng.World().ControllerStatus().HA) {
 			m.commit(ctx, eng, func(tx *model.Tx) { tx.SetHAStatus(status) })
 		}
 	}
+}
+
+// members returns the states of all controllers, or nil if this is the only one. It adds new controllers to
+// expectedSince.
+func (m *member) members(
+	ctx context.Context, eng *engine.Engine, expectedSince map[string]time.Time,
+) (out []v1.ControllerMember) {
+	now, self := time.Now(), m.name()
+	beats := m.heartbeats.since(now.Add(-heartbeatTimeout))
+	delete(beats, self)
+	names := m.knownControllers(ctx, eng, append(slices.Collect(maps.Keys(beats)), self))
+	if !slices.ContainsFunc(names, func(name string) bool { return name != self }) {
+		return nil
+	}
+	for _, name := range names {
+		if _, ok := expectedSince[name]; !ok {
+			expectedSince[name] = now
+		}
+		member := v1.ControllerMember{Name: name, State: beats[name].state(expectedSince[name], now)}
+		if name == self {
+			member.State = v1.MemberLeader
+		}
+		out = append(out, member)
+	}
+	return out
 }
 
 // knownControllers returns the sorted names of all controllers that should be running. Controllers on a
@@ -166,7 +226,7 @@ func (m *member) knownControllers(ctx context.Context, eng *engine.Engine, alive
 		return slices.Sorted(slices.Values(all))
 	}
 	if m.cfg.InPod {
-		return nil
+		return slices.Sorted(slices.Values(alive))
 	}
 	known := registeredControllers(eng.World())
 	missing := slices.ContainsFunc(alive, func(name string) bool { return known[name] == "" })
@@ -179,6 +239,7 @@ func (m *member) knownControllers(ctx context.Context, eng *engine.Engine, alive
 			}
 			tx.PutKeyValueStore(&model.KeyValueStore{Name: model.ControllerRegistry, Props: next})
 		})
+		known = registeredControllers(eng.World())
 	}
 	return slices.Sorted(maps.Keys(known))
 }

@@ -16,6 +16,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 )
 
 // leaderInfo tells the standbys how to reach and authenticate the leader. The leader publishes it in the
@@ -27,6 +28,8 @@ type leaderInfo struct {
 	CertificateHash []byte `json:"pin,omitempty"`
 	// Key is the HMAC key with which standbys and the leader authenticate each other.
 	Key []byte `json:"key"`
+	// LeaseTTL is how long the leader considers its lease valid. It is zero for an older version.
+	LeaseTTL time.Duration `json:"lease_ttl,omitempty"`
 }
 
 func (n *leaderInfo) encode() []byte {
@@ -73,7 +76,7 @@ func (n *leaderInfo) isValidSignature(signature string, parts ...string) bool {
 // ownLeaderInfo returns this controller's addresses. If HTTPS is configured, plain HTTP only redirects and is
 // omitted. The self-signed HTTPS listener is an additional address that standbys prefer if they can reach it.
 func (m *member) ownLeaderInfo() (*leaderInfo, error) {
-	n := &leaderInfo{}
+	n := &leaderInfo{LeaseTTL: m.cfg.leaseTTL()}
 	for l, t := range m.listeners {
 		if m.secure != (t != nil) {
 			continue

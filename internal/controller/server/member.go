@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
@@ -20,9 +19,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// leaderPollInterval is how often a standby checks who holds the lease.
-const leaderPollInterval = 250 * time.Millisecond
 
 // errReplaced stops a leader whose lease another controller has taken.
 var errReplaced = errors.New("another controller has taken over")
@@ -52,59 +48,72 @@ type member struct {
 	leaseSeen, leaderSeen atomic.Pointer[time.Time]
 	heartbeats            heartbeats
 
+	// follower holds the state while this controller is a standby.
+	follower atomic.Pointer[engine.Follower]
+
 	bodies rest.BodyBuffer
-	// listenersStopped is closed when all listeners have stopped.
-	listenersStopped chan struct{}
+	// waiting counts the requests that wait for a leader. The first of them signals pollNow.
+	waiting atomic.Int64
+	pollNow chan struct{}
+	// stopping is set when the process begins to shut down, and handingOver when it no longer admits requests
+	// as the leader. writes counts the admitted requests that may make changes.
+	stopping, handingOver atomic.Bool
+	writes                sync.WaitGroup
 
 	mu sync.Mutex
 	// leaderChanged is closed and replaced when the field leading or leader changes.
 	leaderChanged chan struct{}
 }
 
+func newMember(cfg Config, db store.Shared) *member {
+	return &member{
+		cfg:           cfg,
+		db:            db,
+		leaderChanged: make(chan struct{}),
+		pollNow:       make(chan struct{}, 1),
+		bodies:        rest.NewBodyBuffer(),
+	}
+}
+
 func runMember(
 	ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, selfSigned *autoHTTPS,
 ) error {
-	m := &member{
-		cfg:              cfg,
-		db:               db,
-		listeners:        listeners,
-		selfSigned:       selfSigned,
-		leaderChanged:    make(chan struct{}),
-		listenersStopped: make(chan struct{}),
-		bodies:           rest.NewBodyBuffer(),
-	}
+	m := newMember(cfg, db)
+	m.listeners, m.selfSigned = listeners, selfSigned
 	for _, t := range listeners {
 		m.secure = m.secure || t != nil
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	g, gctx := errgroup.WithContext(ctx)
-	for l, t := range listeners {
-		serve(gctx, g, cfg, l, t, selfSigned.redirectPythonClient(m.handler(t != nil)), m.closeStreams)
+	// The API and the role outlive ctx, because shutDown stops them in order.
+	api := startService(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		g, ctx := errgroup.WithContext(ctx)
+		for l, t := range listeners {
+			serve(ctx, g, cfg, l, t, selfSigned.redirectPythonClient(m.handler(t != nil)), m.closeStreams)
+		}
+		selfSigned.serveIfOpen(ctx, g, cfg, m.handler(true), m.closeStreams)
+		g.Go(func() error { m.registerWithLeader(ctx); return nil })
+		g.Go(func() error { m.sendHeartbeats(ctx); return nil })
+		return g.Wait()
+	})
+	role := startService(context.WithoutCancel(ctx), m.run)
+	select {
+	case <-ctx.Done():
+	case <-api.done:
+	case <-role.done:
 	}
-	selfSigned.serveIfOpen(gctx, g, cfg, m.handler(true), m.closeStreams)
-	var failed error
-	go func() {
-		failed = g.Wait()
-		close(m.listenersStopped)
-	}()
-	go m.registerWithLeader(gctx)
-	go m.sendHeartbeats(gctx)
-	err := m.run(gctx)
-	stop()
-	<-m.listenersStopped
-	return errors.Join(err, failed)
+	return m.shutDown(context.WithoutCancel(ctx), api, role)
 }
 
 // run alternates between the standby and leader roles until ctx is canceled.
 func (m *member) run(ctx context.Context) error {
-	process := ctx
 	for {
-		holder := uuid.NewString()
-		if err := m.standBy(ctx, holder); err != nil {
-			return nil // ctx was canceled
+		follower := engine.NewFollower(m.db)
+		lease, ok := m.standBy(ctx, follower)
+		if !ok {
+			return nil
 		}
-		c, err := assemble(ctx, m.cfg, m.db, holder)
+		c, err := assemble(m.cfg, m.db, func(cfg engine.Config) (*engine.Engine, error) {
+			return engine.TakeOver(ctx, cfg, lease, follower)
+		})
 		if errors.Is(err, store.ErrLeaseHeld) {
 			continue
 		}
@@ -114,51 +123,42 @@ func (m *member) run(ctx context.Context) error {
 		c.listeners = m.listeners
 		err = c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
 			g.Go(func() error { return awaitReplacement(ctx, c.eng) })
-			g.Go(func() error { m.awaitRequestsOnShutdown(ctx, process); return nil })
-			g.Go(func() error { m.publishLeaderInfo(ctx, c.eng); return nil })
 			g.Go(func() error { m.watchControllers(ctx, c.eng); return nil })
-			awaitSatellites(ctx, c.eng)
+			awaitSatellites(ctx, c.eng, satelliteWaitTimeout)
 			m.setLeader(c, nil)
+			g.Go(func() error { m.publishLeaderInfo(ctx, c.eng); return nil })
 		})
 		m.setLeader(nil, nil)
 		c.closeStreams()
 		if ctx.Err() != nil {
 			return err
 		}
-		if !errors.Is(err, errReplaced) {
+		if !errors.Is(err, errReplaced) && !c.eng.Deposed() {
 			return err
 		}
 		m.cfg.Log.Warn("another controller is now the leader; this controller is a standby")
 	}
 }
 
-// satelliteWaitTimeout limits how long a new leader waits for its satellites before it serves requests.
-const satelliteWaitTimeout = time.Second
+// satelliteWaitTimeout limits how long a new leader waits for its satellites before it serves requests. It is
+// short, because the previous leader's host is often a node, too. A change that needs a slower satellite waits
+// for it.
+const satelliteWaitTimeout = 150 * time.Millisecond
 
-// awaitSatellites waits until every satellite has been contacted once. Until then, nodes would appear offline
-// and placement would fail.
-func awaitSatellites(ctx context.Context, eng *engine.Engine) {
-	ctx, cancel := context.WithTimeout(ctx, satelliteWaitTimeout)
+// awaitSatellites waits until every satellite has been contacted once. Until then, nodes would appear offline.
+func awaitSatellites(ctx context.Context, eng *engine.Engine, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_ = eng.Await(ctx, func(w *model.World) bool {
 		for n := range w.Nodes.All {
 			s, ok := w.NodeStatus.Get(n.Name)
-			if !ok || (s.Attempts == 0 && s.State != model.ConnOnline) {
+			contacted := ok && (s.Attempts > 0 || s.State == model.ConnOnline)
+			if !contacted && n.Type.HasSatellite() && !n.Evicted {
 				return false
 			}
 		}
 		return true
 	})
-}
-
-// awaitRequestsOnShutdown keeps the engine running during shutdown until the requests in flight have
-// finished. The context leadership ends when this controller stops leading, and process ends when it shuts
-// down.
-func (m *member) awaitRequestsOnShutdown(leadership, process context.Context) {
-	<-leadership.Done()
-	if process.Err() != nil {
-		<-m.listenersStopped
-	}
 }
 
 // awaitReplacement returns errReplaced when another controller has taken the lease.
@@ -168,47 +168,6 @@ func awaitReplacement(ctx context.Context, eng *engine.Engine) error {
 		return nil
 	case <-eng.LeaseLost():
 		return errReplaced
-	}
-}
-
-// standBy watches the leader until this controller has acquired the lease.
-func (m *member) standBy(ctx context.Context, holder string) error {
-	var watch store.LeaseWatcher
-	ttl := m.cfg.leaseTTL()
-	failing := false
-	for first := true; ; first = false {
-		lease, text, err := m.db.Leader(ctx)
-		now := time.Now()
-		switch {
-		case err != nil:
-			if !failing && ctx.Err() == nil {
-				m.cfg.Log.Error("failed to read the current leader", "err", err)
-			}
-		case watch.IsExpired(lease, now, ttl):
-			if lease.Until.After(now) {
-				now = lease.Until // the previous leader's clock is ahead of ours
-			}
-			if _, err = m.db.Lead(ctx, holder, now, ttl); err == nil {
-				m.cfg.Log.Info("this controller is now the leader")
-				return nil
-			}
-			if !errors.Is(err, store.ErrLeaseHeld) {
-				m.cfg.Log.Error("failed to acquire the database lease", "err", err)
-			}
-		default:
-			if first {
-				m.cfg.Log.Info("another controller is the leader; this controller is a standby and forwards requests",
-					"leader", lease.Holder)
-			}
-			m.leaseSeen.Store(&now)
-			m.learnLeader(lease, text)
-		}
-		failing = err != nil
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(leaderPollInterval * (ttl / leaseTTLHA)):
-		}
 	}
 }
 
@@ -316,8 +275,12 @@ func (m *member) serveLocal(w http.ResponseWriter, r *http.Request) (handled boo
 			return true
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		if r.URL.Query().Has("verbose") {
-			fmt.Fprintln(w, "This controller is a standby.")
+		if !r.URL.Query().Has("verbose") {
+			return true
+		}
+		fmt.Fprintln(w, "This controller is a standby.")
+		if f := m.follower.Load(); f != nil && f.Loading() {
+			fmt.Fprintln(w, "warning: it is still loading the cluster state, and would take over late")
 		}
 		return true
 	case "/metrics":

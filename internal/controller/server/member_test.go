@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -17,7 +18,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
@@ -27,48 +28,38 @@ import (
 // flakyStore is a shared database that can be made unreachable, or made to reject the leader's connection
 // information.
 type flakyStore struct {
-	store.Store
+	*mem.Store
 	unreachable, rejectPublish atomic.Bool
 }
 
 var errUnreachable = errors.New("no route to the database")
 
-func (s *flakyStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+func (s *flakyStore) ChangeLease(
+	ctx context.Context, change func(store.Lease) (store.Lease, error),
+) (store.Lease, error) {
 	if s.unreachable.Load() {
 		return store.Lease{}, errUnreachable
 	}
-	return s.Store.Lead(ctx, holder, now, ttl)
+	return s.Store.ChangeLease(ctx, change)
 }
 
-func (s *flakyStore) Leader(context.Context) (store.Lease, []byte, error) {
+func (s *flakyStore) Leader(ctx context.Context) (store.Lease, []byte, error) {
 	if s.unreachable.Load() {
 		return store.Lease{}, nil, errUnreachable
 	}
-	return store.Lease{}, nil, nil
+	return s.Store.Leader(ctx)
 }
 
-func (s *flakyStore) PublishNotice(context.Context, store.Lease, []byte) error {
+func (s *flakyStore) PublishNotice(ctx context.Context, l store.Lease, notice []byte) error {
 	if s.rejectPublish.Load() {
 		return errors.New("address family not supported by protocol")
 	}
-	return nil
-}
-
-func (s *flakyStore) Advance(context.Context, store.Lease, uint64, uint64) (store.Lease, uint64, error) {
-	return store.Lease{}, 0, errors.ErrUnsupported
+	return s.Store.PublishNotice(ctx, l, notice)
 }
 
 // runTestMember runs a member in simulated time until the test ends.
 func runTestMember(t *testing.T, db store.Shared) *member {
-	cfg := Config{HA: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
-	m := &member{
-		cfg:              cfg,
-		db:               db,
-		leaderChanged:    make(chan struct{}),
-		listenersStopped: make(chan struct{}),
-		bodies:           rest.NewBodyBuffer(),
-	}
-	close(m.listenersStopped)
+	m := newMember(Config{HA: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}, db)
 	var g errgroup.Group
 	g.Go(func() error { return m.run(t.Context()) })
 	t.Cleanup(func() { _ = g.Wait() })
@@ -97,11 +88,99 @@ func TestLeaderWithoutLeaseServesNothing(t *testing.T) {
 		m := runTestMember(t, db)
 		for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable, http.StatusOK} {
 			db.unreachable.Store(want != http.StatusOK)
-			time.Sleep(leaseTTLHA)
+			time.Sleep(leaseTTLHA + engine.LeaseGrace)
 			began := time.Now()
 			for _, path := range []string{"/v1/nodes", "/health"} {
 				if got := statusOf(m, path); got != want || time.Since(began) > 0 {
 					t.Errorf("%s: got %d after %s, want %d immediately", path, got, time.Since(began), want)
+				}
+			}
+		}
+	})
+}
+
+func TestRequestWaitsForLateRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &flakyStore{Store: mem.New()}
+		m := runTestMember(t, db)
+		db.unreachable.Store(true)
+		time.Sleep(leaseTTLHA)
+		time.AfterFunc(time.Second, func() { db.unreachable.Store(false) })
+		began := time.Now()
+		if got := statusOf(m, "/v1/nodes"); got != http.StatusOK || time.Since(began) < time.Second {
+			t.Errorf("got %d after %s, want 200 after the renewal", got, time.Since(began))
+		}
+	})
+}
+
+// TestStallAndFailover cuts the leader off from the database, at every point of its renewal cycle.
+func TestStallAndFailover(t *testing.T) {
+	for offset := time.Duration(0); offset < leaseTTLHA/engine.RenewalsPerTTL; offset += 60 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			disk := mem.NewDisk()
+			db := &flakyStore{Store: disk.Open()}
+			leader, standby := runTestMember(t, db), runTestMember(t, disk.Open())
+			time.Sleep(offset)
+			db.unreachable.Store(true)
+			time.Sleep(time.Second)
+			db.unreachable.Store(false)
+			time.Sleep(2 * leaseTTLHA)
+			if leader.activeLeader() == nil {
+				t.Fatalf("offset %s: a stall as long as the lease caused a failover", offset)
+			}
+			db.unreachable.Store(true)
+			for stalled := time.Now(); standby.activeLeader() == nil; time.Sleep(time.Millisecond) {
+				if time.Since(stalled) > 2*time.Second {
+					t.Fatalf("offset %s: no failover", offset)
+				}
+			}
+			if leader.activeLeader() != nil {
+				t.Errorf("offset %s: two controllers serve requests", offset)
+			}
+		})
+	}
+}
+
+func TestStandbyLeavesLeaseToResponsiveLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := mem.NewDisk()
+		db := &flakyStore{Store: disk.Open()}
+		runTestMember(t, db)
+		standby := runTestMember(t, disk.Open())
+		db.unreachable.Store(true)
+		stalled := time.Now()
+		for ; standby.activeLeader() == nil && time.Since(stalled) < time.Minute; time.Sleep(time.Millisecond) {
+			standby.leaderSeen.Store(new(time.Now()))
+		}
+		if took := time.Since(stalled); took < leaseTTLHA*3/2 || took > 3*leaseTTLHA {
+			t.Errorf("the standby took over after %s", took)
+		}
+	})
+}
+
+func TestMemberStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := runTestMember(t, mem.New())
+		for _, step := range []struct {
+			heartbeat, loading bool
+			wait               time.Duration
+			want               string
+		}{
+			{true, true, time.Second, v1.MemberLoading},
+			{true, false, time.Second, v1.MemberStandby},
+			{false, false, heartbeatDelay, v1.MemberUnknown},
+			{false, false, heartbeatTimeout, v1.MemberUnreachable},
+		} {
+			if step.heartbeat {
+				m.heartbeats.record("bravo", step.loading, time.Now())
+			}
+			time.Sleep(step.wait)
+			w := httptest.NewRecorder()
+			m.handler(false).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/metrics", nil))
+			for name, state := range map[string]string{"bravo": step.want, m.name(): v1.MemberLeader} {
+				line := fmt.Sprintf("holdfast_controller_member{name=%q,state=%q} 1", name, state)
+				if !strings.Contains(w.Body.String(), line) {
+					t.Errorf("the metrics are missing %s", line)
 				}
 			}
 		}
@@ -155,7 +234,7 @@ func TestFailureToPublishAddressIsAnAlert(t *testing.T) {
 func TestSilentStandbyIsAnAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := runTestMember(t, &flakyStore{Store: mem.New()})
-		m.heartbeats.record("bravo", time.Now())
+		m.heartbeats.record("bravo", false, time.Now())
 		time.Sleep(heartbeatTimeout / 2)
 		if text := controllerAlerts(m); text != "" {
 			t.Errorf("alerts with a live standby: %q", text)
@@ -168,7 +247,7 @@ func TestSilentStandbyIsAnAlert(t *testing.T) {
 		w, body := httptest.NewRecorder(), strings.NewReader(`{"delete_props":["bravo"]}`)
 		r := httptest.NewRequest(http.MethodPut, "http://127.0.0.1/v1/key-value-store/"+model.ControllerRegistry, body)
 		m.handler(false).ServeHTTP(w, r)
-		time.Sleep(2 * heartbeatInterval)
+		time.Sleep(2 * m.heartbeatInterval())
 		if text := controllerAlerts(m); text != "" {
 			t.Errorf("alerts after the removal (%s): %q", w.Body, text)
 		}

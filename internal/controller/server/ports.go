@@ -4,19 +4,28 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 )
 
 // Ports keeps listening sockets open between two calls of Run, so that clients wait during a restart instead
 // of being refused. A nil Ports keeps nothing open.
-type Ports struct{ open map[string]*os.File }
+type Ports struct {
+	mu   sync.Mutex
+	open map[string]*os.File
+}
 
 func (p *Ports) listen(addr string) (net.Listener, error) {
-	if p != nil && p.open[addr] != nil {
+	if p == nil {
+		return net.Listen("tcp", addr)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.open[addr] != nil {
 		return net.FileListener(p.open[addr])
 	}
 	l, err := net.Listen("tcp", addr)
-	if err != nil || p == nil {
-		return l, err
+	if err != nil {
+		return nil, err
 	}
 	kept, err := l.(*net.TCPListener).File()
 	if err != nil {
@@ -30,8 +39,11 @@ func (p *Ports) listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Close closes the sockets.
+// Close stops keeping the sockets open. A running controller keeps serving them.
 func (p *Ports) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer clear(p.open)
 	for _, f := range p.open {
 		_ = f.Close() // nothing was written
 	}

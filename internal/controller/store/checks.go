@@ -31,22 +31,28 @@ func FinalError(err error, unconfirmed bool) error {
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// Next returns the lease that results when holder requests it at the time now. The lease is renewed if holder
-// already has it, and starts a new epoch if it is free or expired. Otherwise Next returns ErrLeaseHeld.
+// Next returns the lease that results when holder requests it at the time now. If holder still has the lease,
+// it is renewed in the same epoch, however late, because no other controller can have written. A free or
+// expired lease starts a new epoch. Otherwise Next returns ErrLeaseHeld.
 func (l Lease) Next(holder string, now time.Time, ttl time.Duration) (Lease, error) {
 	if holder == "" || !utf8.ValidString(holder) {
 		return Lease{}, fmt.Errorf("invalid lease holder %q", holder)
 	}
 	next := Lease{Epoch: l.Epoch, Holder: holder, Until: now.Add(ttl)}
-	valid := l.Holder != "" && now.Before(l.Until)
-	if valid && l.Holder != holder {
+	if l.Holder == holder {
+		return next, nil
+	}
+	if l.Holder != "" && now.Before(l.Until) {
 		return Lease{}, fmt.Errorf("%w: %s holds it until %s",
 			ErrLeaseHeld, l.Holder, l.Until.UTC().Format(time.RFC3339))
 	}
-	if !valid {
-		next.Epoch++
-	}
+	next.Epoch++
 	return next, nil
+}
+
+// Equal reports whether l and o are the same lease with the same renewal.
+func (l Lease) Equal(o Lease) bool {
+	return l.Epoch == o.Epoch && l.Holder == o.Holder && l.Until.Equal(o.Until)
 }
 
 // Fence returns ErrDeposed unless the writer's lease matches l, the lease stored in the database.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -11,6 +12,9 @@ type Shared interface {
 	// Leader returns the current lease and the notice that its holder has published since acquiring it. The
 	// notice is nil if the holder has published none.
 	Leader(ctx context.Context) (Lease, []byte, error)
+	// ChangeLease atomically replaces the stored lease by the result of change, and returns that result. It may
+	// call change more than once, also with the result of an earlier call.
+	ChangeLease(ctx context.Context, change func(Lease) (Lease, error)) (Lease, error)
 	// PublishNotice stores a message for the other controllers, such as the leader's address. Like a write,
 	// it is fenced by the lease's epoch. The notice is not one of the records.
 	PublishNotice(ctx context.Context, lease Lease, notice []byte) error
@@ -18,6 +22,33 @@ type Shared interface {
 	// imported, because satellites reject a controller with lower values. It returns the lease in the new
 	// epoch and the base revision for the next write.
 	Advance(ctx context.Context, lease Lease, rev, epoch uint64) (Lease, uint64, error)
+}
+
+// Claim renews the lease if holder has it, and otherwise acquires it if it is still exactly the lease seen. It
+// returns ErrLeaseHeld in all other cases. Unlike Store.Lead, it does not compare the clocks of different
+// hosts, so a controller whose clock is ahead cannot take a lease that is being renewed.
+func Claim(ctx context.Context, db Shared, seen Lease, holder string, now time.Time, ttl time.Duration) (Lease, error) {
+	return db.ChangeLease(ctx, func(stored Lease) (Lease, error) {
+		if stored.Holder != holder && !stored.Equal(seen) {
+			return Lease{}, fmt.Errorf("%w: the lease has changed, and is in epoch %d", ErrLeaseHeld, stored.Epoch)
+		}
+		stored.Until = time.Time{}
+		return stored.Next(holder, now, ttl)
+	})
+}
+
+// RecordID identifies a record.
+type RecordID struct{ Kind, Key string }
+
+// ReadFunc returns the records with the given IDs, in the same order. A record that does not exist has nil
+// Data. An unreadable record is an error.
+type ReadFunc func(ids []RecordID) ([]Record, error)
+
+// Viewer is a store that can read individual records, so that a standby can follow its changes.
+type Viewer interface {
+	// View calls fn with the current revision and a function that reads records as of that revision. It may
+	// call fn again if a read fails.
+	View(ctx context.Context, fn func(rev uint64, read ReadFunc) error) error
 }
 
 // KindSafeMode is the kind of the record that keeps the controller in safe mode until an operator confirms
@@ -54,7 +85,7 @@ func (w *LeaseWatcher) IsExpired(l Lease, now time.Time, ttl time.Duration) bool
 	if l.Holder == "" {
 		return true
 	}
-	if l.Epoch != w.seen.Epoch || l.Holder != w.seen.Holder || !l.Until.Equal(w.seen.Until) {
+	if !l.Equal(w.seen) {
 		w.seen, w.since = l, now
 		return false
 	}

@@ -64,6 +64,8 @@ var (
 	ErrDeposed = errors.New("another controller has taken over this database")
 	// ErrLeaseHeld means that another controller holds a lease that has not expired.
 	ErrLeaseHeld = errors.New("the database is in use by another controller")
+	// ErrBadRecord means that a ReadFunc cannot read a record. Load reports the details.
+	ErrBadRecord = errors.New("a record is damaged")
 	// ErrFull means that there is no space left for the database.
 	ErrFull = errors.New("no space left for the database")
 	// ErrUnknownOutcome means that a write may or may not have been applied.

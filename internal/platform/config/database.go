@@ -26,7 +26,7 @@ type Database struct {
 	// BackupToKubernetes also stores the automatic backups as Kubernetes objects in the controller's
 	// namespace.
 	BackupToKubernetes bool
-	// LeaseSeconds is how long the leader's lease lasts without renewal. Zero selects the default for the store.
+	// LeaseSeconds is how long the leader may stall without being replaced. Zero selects the default.
 	LeaseSeconds int
 }
 
@@ -47,7 +47,7 @@ func (d *Database) checkLeaseSeconds() (problem, fix string) {
 	if d.LeaseSeconds == 0 {
 		return "", ""
 	}
-	return inRange(&d.LeaseSeconds, 3, 60)()
+	return inRange(&d.LeaseSeconds, 1, 60)()
 }
 
 func (d *Database) fields() []*field {
@@ -76,8 +76,8 @@ func (d *Database) fields() []*field {
 		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix,
 			help: "Key prefix in an etcd cluster that is shared with other applications."},
 		{key: "db.lease_seconds", ptr: &d.LeaseSeconds, check: d.checkLeaseSeconds,
-			help: "Time without renewal after which a standby replaces the leader, from 3 to 60. Raise it on slow " +
-				"hosts, to the same value on all controllers. `0` selects 3, or 9 with the Kubernetes store."},
+			help: "Time for which the leader may stall without being replaced, from 1 to 60. A failover takes about " +
+				"1.5 times as long. Raise it on slow hosts. `0` selects 1, or 6 with the Kubernetes store."},
 		{key: "db.backup_interval", ptr: &d.BackupInterval,
 			help: "Time between automatic database backups, which are stored next to `db.path`; `0s` disables " +
 				"them."},

@@ -3,6 +3,8 @@ package model
 import (
 	"slices"
 	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ControllerStatus is the operating state of the running controller. It is volatile: it is derived from the
@@ -19,10 +21,10 @@ type ControllerStatus struct {
 	HA HAStatus
 }
 
-// HAStatus describes the problems of a cluster with several controllers.
+// HAStatus describes a cluster with several controllers.
 type HAStatus struct {
-	// Unreachable lists the controllers that have stopped sending heartbeats, sorted by name.
-	Unreachable []string
+	// Members lists the controllers, sorted by name. It is empty if there is only one.
+	Members []v1.ControllerMember
 	// EmbeddedDB is set if the controllers host the database themselves.
 	EmbeddedDB bool
 	// PublishAddressError is why the leader cannot publish its address; empty if it can.
@@ -34,7 +36,7 @@ const ControllerRegistry = "holdfast-controllers"
 
 // Equal reports whether c and o are the same.
 func (c HAStatus) Equal(o HAStatus) bool {
-	return slices.Equal(c.Unreachable, o.Unreachable) && c.EmbeddedDB == o.EmbeddedDB &&
+	return slices.Equal(c.Members, o.Members) && c.EmbeddedDB == o.EmbeddedDB &&
 		c.PublishAddressError == o.PublishAddressError
 }
 

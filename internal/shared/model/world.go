@@ -194,10 +194,12 @@ type recordKind struct {
 	name string
 	// read decodes a record and returns a function that adds the object to a World.
 	read func(data []byte, s *interner) (put func(*World), err error)
+	// table returns the table that holds the objects. An object has the same key in it as its record.
+	table func(*World) sortedMap
 }
 
-func kindOf[T any](name string, put func(*World, *T)) recordKind {
-	return recordKind{name: name, read: func(data []byte, s *interner) (func(*World), error) {
+func kindOf[T any](name string, put func(*World, *T), table func(*World) sortedMap) recordKind {
+	return recordKind{name: name, table: table, read: func(data []byte, s *interner) (func(*World), error) {
 		v := new(T)
 		if err := json.Unmarshal(data, v); err != nil {
 			return nil, fmt.Errorf("cannot read %s: %w", name, err)
@@ -237,26 +239,26 @@ const controllerKey = "controller"
 
 func kinds() []recordKind {
 	return []recordKind{
-		kindOf(kindController, (*World).putController),
-		kindOf(kindAuthority, (*World).putAuthority),
-		kindOf(kindNode, (*World).putNode),
-		kindOf(kindPoolDefinition, (*World).putPoolDefinition),
-		kindOf(kindPool, (*World).putPool),
-		kindOf(kindGroup, (*World).putGroup),
-		kindOf(kindDefinition, (*World).loadDefinition),
-		kindOf(kindResource, (*World).loadResource),
-		kindOf(kindNodeConn, (*World).putNodeConn),
-		kindOf(kindResourceConn, (*World).putResourceConn),
-		kindOf(kindKeyValueStore, (*World).putKeyValueStore),
-		kindOf(kindSnapshot, (*World).putSnapshot),
-		kindOf(kindRemote, (*World).putRemote),
-		kindOf(kindSchedule, (*World).putSchedule),
-		kindOf(kindFile, (*World).putFile),
-		kindOf(kindToken, (*World).putToken),
-		kindOf(kindTarget, (*World).putTarget),
-		kindOf(kindTransfer, (*World).putTransfer),
-		kindOf(kindSpaceDay, (*World).putSpaceDay),
-		kindOf(kindOperation, (*World).putOperation),
+		kindOf(kindController, (*World).putController, func(w *World) sortedMap { return w.Controllers.m }),
+		kindOf(kindAuthority, (*World).putAuthority, func(w *World) sortedMap { return w.Authorities.m }),
+		kindOf(kindNode, (*World).putNode, func(w *World) sortedMap { return w.Nodes.m }),
+		kindOf(kindPoolDefinition, (*World).putPoolDefinition, func(w *World) sortedMap { return w.PoolDefinitions.m }),
+		kindOf(kindPool, (*World).putPool, func(w *World) sortedMap { return w.Pools.m }),
+		kindOf(kindGroup, (*World).putGroup, func(w *World) sortedMap { return w.Groups.m }),
+		kindOf(kindDefinition, (*World).loadDefinition, func(w *World) sortedMap { return w.Definitions.m }),
+		kindOf(kindResource, (*World).loadResource, func(w *World) sortedMap { return w.Resources.m }),
+		kindOf(kindNodeConn, (*World).putNodeConn, func(w *World) sortedMap { return w.NodeConns.m }),
+		kindOf(kindResourceConn, (*World).putResourceConn, func(w *World) sortedMap { return w.ResourceConns.m }),
+		kindOf(kindKeyValueStore, (*World).putKeyValueStore, func(w *World) sortedMap { return w.KeyValueStores.m }),
+		kindOf(kindSnapshot, (*World).putSnapshot, func(w *World) sortedMap { return w.Snapshots.m }),
+		kindOf(kindRemote, (*World).putRemote, func(w *World) sortedMap { return w.Remotes.m }),
+		kindOf(kindSchedule, (*World).putSchedule, func(w *World) sortedMap { return w.Schedules.m }),
+		kindOf(kindFile, (*World).putFile, func(w *World) sortedMap { return w.Files.m }),
+		kindOf(kindToken, (*World).putToken, func(w *World) sortedMap { return w.Tokens.m }),
+		kindOf(kindTarget, (*World).putTarget, func(w *World) sortedMap { return w.Targets.m }),
+		kindOf(kindTransfer, (*World).putTransfer, func(w *World) sortedMap { return w.Transfers.m }),
+		kindOf(kindSpaceDay, (*World).putSpaceDay, func(w *World) sortedMap { return w.SpaceDays.m }),
+		kindOf(kindOperation, (*World).putOperation, func(w *World) sortedMap { return w.Operations.m }),
 	}
 }
 

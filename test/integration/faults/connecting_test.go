@@ -93,7 +93,7 @@ func TestSpawnWaitsForSatellitesAfterLeaseExpiry(t *testing.T) {
 }
 
 // lateRenewalStore is a database that receives one renewal after the lease has expired, as from a controller
-// whose process was paused.
+// whose process was paused. In the meantime, another controller has held the lease.
 type lateRenewalStore struct {
 	store.Store
 	late *atomic.Bool
@@ -104,6 +104,9 @@ func (s lateRenewalStore) Lead(
 ) (store.Lease, error) {
 	if s.late.Swap(false) {
 		time.Sleep(100 * time.Millisecond) // simulated time; no heartbeat may notice the reload
+		if _, err := s.Store.Lead(ctx, "other", now.Add(ttl), 0); err != nil {
+			return store.Lease{}, err
+		}
 		now = now.Add(ttl)
 	}
 	return s.Store.Lead(ctx, holder, now, ttl)

@@ -26,16 +26,23 @@ func failedWhileConnecting(w *model.World, err error) bool {
 	return nodesMissing && anyConnecting(w)
 }
 
-// anyConnecting reports whether a satellite has completed the handshake but has not sent its first report, or
-// was disconnected only because the controller briefly lost its lease.
+// anyConnecting reports whether a satellite has not been contacted yet, has completed the handshake but has not
+// sent its first report, or was disconnected only because the controller briefly lost its lease.
 func anyConnecting(w *model.World) bool {
-	for st := range w.NodeStatus.All {
-		if st.State == model.ConnConnected ||
-			(st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error())) {
+	for n := range w.Nodes.All {
+		st, known := w.NodeStatus.Get(n.Name)
+		if !n.Type.HasSatellite() || n.Evicted {
+			continue
+		}
+		if !known || st.State == model.ConnConnected || isOfflineForLease(st) {
 			return w.ControllerStatus().SafeModeReason == ""
 		}
 	}
 	return false
+}
+
+func isOfflineForLease(st *model.NodeStatus) bool {
+	return st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error())
 }
 
 // awaitConnected waits until no satellite is connecting, for at most connectTimeout.

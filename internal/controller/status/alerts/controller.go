@@ -21,6 +21,7 @@ func (f *collector) checkControllers() {
 		})
 	}
 	c := f.w.ControllerStatus().HA
+	f.out.Controllers = c.Members
 	if c.PublishAddressError != "" {
 		f.add("unannounced", "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
@@ -31,7 +32,11 @@ func (f *collector) checkControllers() {
 		})
 		return // no standby can send heartbeats
 	}
-	for _, name := range c.Unreachable {
+	for _, m := range c.Members {
+		if m.State != v1.MemberUnreachable {
+			continue
+		}
+		name := m.Name
 		remove := "holdfast key-value-store modify " + model.ControllerRegistry + " " + name
 		if c.EmbeddedDB {
 			remove = "holdfast-controller member remove " + name

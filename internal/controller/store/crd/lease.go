@@ -9,31 +9,35 @@ import (
 
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+	return d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.Next(holder, now, ttl) })
+}
+
+// Resign implements store.Store.
+func (d *DB) Resign(ctx context.Context, held store.Lease) error {
+	_, err := d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.AfterResign(held) })
+	return err
+}
+
+// ChangeLease implements store.Shared.
+func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Lease, error)) (store.Lease, error) {
 	var next store.Lease
 	err := d.updateHead(ctx, func(_ context.Context, h *head) (err error) {
-		next, err = store.Lease(h.Lease).Next(holder, now, ttl)
+		next, err = change(store.Lease(h.Lease))
 		h.Lease = storedLease(next)
 		return err
 	})
 	if err != nil {
 		return store.Lease{}, err
 	}
-	d.lease.Store(&next)
+	if next.Holder != "" {
+		d.lease.Store(&next)
+	}
 	return next, nil
 }
 
 func storedLease(l store.Lease) lease {
 	l.Until = l.Until.UTC()
 	return lease(l)
-}
-
-// Resign implements store.Store.
-func (d *DB) Resign(ctx context.Context, l store.Lease) error {
-	return d.updateHead(ctx, func(_ context.Context, h *head) error {
-		free, err := store.Lease(h.Lease).AfterResign(l)
-		h.Lease = storedLease(free)
-		return err
-	})
 }
 
 // Leader implements store.Shared.

@@ -64,6 +64,10 @@ const formatVersion = "1"
 
 // DB is a database in etcd. It is safe for concurrent use.
 type DB struct {
+	// NextElection, if not nil, returns a channel that is closed when etcd next elects a leader. It must be set
+	// before the database is used.
+	NextElection func() <-chan struct{}
+
 	client *clientv3.Client
 	prefix string
 	hosts  string

@@ -29,53 +29,55 @@ func owner(l store.Lease) string {
 
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	var before, next store.Lease
-	err := d.changeLease(ctx, func(stored store.Lease) (_ store.Lease, err error) {
-		before = stored
-		next, err = stored.Next(holder, now, ttl)
-		return next, err
+	return d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.Next(holder, now, ttl) })
+}
+
+// Resign implements store.Store.
+func (d *DB) Resign(ctx context.Context, held store.Lease) error {
+	_, err := d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.AfterResign(held) })
+	return err
+}
+
+// ChangeLease implements store.Shared.
+func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Lease, error)) (store.Lease, error) {
+	var stored, next store.Lease
+	err := d.retry(ctx, 1, func(ctx context.Context) (err error) {
+		var modRev int64
+		if stored, modRev, err = d.readLease(ctx); err != nil {
+			return err
+		}
+		if next, err = change(stored); err != nil {
+			return err
+		}
+		return d.writeLease(ctx, stored, next, modRev)
 	})
 	if err != nil {
-		return store.Lease{}, err
+		return store.Lease{}, d.translateError(err)
 	}
-	if before.Epoch != next.Epoch {
+	if stored.Epoch != next.Epoch {
 		d.cleanStaged(ctx, next)
 	}
 	d.compact(ctx)
 	return next, nil
 }
 
-// Resign implements store.Store.
-func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(stored store.Lease) (store.Lease, error) { return stored.AfterResign(lease) })
-}
-
-func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
-	return d.translateError(d.retry(ctx, 1, func(ctx context.Context) error {
-		stored, rev, err := d.readLease(ctx)
-		if err != nil {
-			return err
-		}
-		next, err := f(stored)
-		if err != nil {
-			return err
-		}
-		next.Until = next.Until.UTC()
-		text, err := json.Marshal(leaseValue(next))
-		if err != nil {
-			return fmt.Errorf("cannot encode the lease: %w", err)
-		}
-		writes := []clientv3.Op{d.put(keyLease, string(text))}
-		if owner(next) != owner(stored) {
-			writes = append(writes, d.put(keyOwner, owner(next)))
-		}
-		r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", rev)).
-			Then(writes...).Commit()
-		if err == nil && !r.Succeeded {
-			return errRetry
-		}
-		return err
-	}))
+// writeLease replaces the lease stored, whose key was last modified at the etcd revision modRev.
+func (d *DB) writeLease(ctx context.Context, stored, next store.Lease, modRev int64) error {
+	next.Until = next.Until.UTC()
+	text, err := json.Marshal(leaseValue(next))
+	if err != nil {
+		return fmt.Errorf("cannot encode the lease: %w", err)
+	}
+	writes := []clientv3.Op{d.put(keyLease, string(text))}
+	if owner(next) != owner(stored) {
+		writes = append(writes, d.put(keyOwner, owner(next)))
+	}
+	r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", modRev)).
+		Then(writes...).Commit()
+	if err == nil && !r.Succeeded {
+		return errRetry
+	}
+	return err
 }
 
 func (d *DB) readLease(ctx context.Context) (store.Lease, int64, error) {

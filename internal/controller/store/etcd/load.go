@@ -27,30 +27,45 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	return snap, d.translateError(err)
 }
 
-func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
+// head is a consistent view of the database.
+type head struct {
+	rev uint64
+	// etcdRev is the etcd revision at which all keys are read.
+	etcdRev int64
+	// changed holds the keys of a pending batch; see overlay.
+	changed map[string][]byte
+}
+
+func (d *DB) readHead(ctx context.Context) (h head, err error) {
 	r, err := d.client.Txn(ctx).Then(d.get(keyRev), d.get(keyPending)).Commit()
 	if err != nil {
+		return h, err
+	}
+	if h.rev, err = strconv.ParseUint(responseValue(r.Responses[0]), 10, 64); err != nil {
+		return h, fmt.Errorf("cannot parse the database revision: %w", err)
+	}
+	h.etcdRev = r.Header.Revision
+	if pendingValue := responseValue(r.Responses[1]); pendingValue != "" {
+		h.changed, err = d.overlay(ctx, pendingValue, h.etcdRev)
+	}
+	return h, err
+}
+
+func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
+	var h head
+	if err := d.retry(ctx, 1, func(ctx context.Context) error { h, err = d.readHead(ctx); return err }); err != nil {
 		return snap, err
 	}
-	if snap.Rev, err = strconv.ParseUint(responseValue(r.Responses[0]), 10, 64); err != nil {
-		return snap, fmt.Errorf("cannot parse the database revision: %w", err)
-	}
-	etcdRev := r.Header.Revision // read everything at this revision
-	changed := map[string][]byte{}
-	if pendingValue := responseValue(r.Responses[1]); pendingValue != "" {
-		if changed, err = d.overlay(ctx, pendingValue, etcdRev); err != nil {
-			return snap, err
-		}
-	}
+	snap.Rev = h.rev
 	chunks := map[string][]byte{}
-	if err := d.scan(ctx, dirChunk, etcdRev, changed, func(key string, data []byte) {
+	if err := d.scan(ctx, dirChunk, h, func(key string, data []byte) {
 		chunks[key] = data
 	}); err != nil {
 		return snap, err
 	}
 	chunkKeysByRecord := map[string][]string{}
 	kinds := map[string]string{}
-	err = d.scan(ctx, dirObject, etcdRev, changed, func(key string, data []byte) {
+	err = d.scan(ctx, dirObject, h, func(key string, data []byte) {
 		rec, keys, reason := decode(key, data, chunks)
 		if reason != "" {
 			snap.Bad = append(snap.Bad, store.BadRecord{Kind: rec.Kind, Key: rec.Key, Reason: reason, DataLost: true})
@@ -100,20 +115,18 @@ func (d *DB) overlay(ctx context.Context, pendingValue string, etcdRev int64) (m
 	return out, nil
 }
 
-// scan yields all keys under dir at the given etcd revision, with the changes of a pending batch applied.
-func (d *DB) scan(
-	ctx context.Context, dir string, etcdRev int64, changed map[string][]byte, yield func(string, []byte),
-) error {
+// scan yields all keys under dir as of h.
+func (d *DB) scan(ctx context.Context, dir string, h head, yield func(string, []byte)) error {
 	from, end := d.prefix+dir, clientv3.GetPrefixRangeEnd(d.prefix+dir)
 	for {
 		r, err := d.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(pageSize),
-			clientv3.WithRev(etcdRev))
+			clientv3.WithRev(h.etcdRev))
 		if err != nil {
 			return err
 		}
 		for _, kv := range r.Kvs {
 			key := strings.TrimPrefix(string(kv.Key), d.prefix)
-			if _, overridden := changed[key]; !overridden {
+			if _, overridden := h.changed[key]; !overridden {
 				yield(key, kv.Value)
 			}
 		}
@@ -122,7 +135,7 @@ func (d *DB) scan(
 		}
 		from = string(r.Kvs[len(r.Kvs)-1].Key) + "\x00"
 	}
-	for key, data := range changed {
+	for key, data := range h.changed {
 		if data != nil && strings.HasPrefix(key, dir) {
 			yield(key, data)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -32,7 +33,7 @@ func (d *DB) retry(ctx context.Context, requests int, f func(context.Context) er
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		err := d.ensureConnected(ctx)
 		if err == nil {
-			if err = withTimeout(ctx, attemptTimeout+extra, f); err == nil {
+			if err = d.attempt(ctx, attemptTimeout+extra, f); err == nil {
 				return nil
 			}
 			unconfirmed = unconfirmed || isUnconfirmed(err)
@@ -67,16 +68,35 @@ func (d *DB) ensureConnected(ctx context.Context) error {
 	if c := d.client.ActiveConnection(); c != nil && c.GetState() == connectivity.Ready {
 		return ctx.Err()
 	}
-	return withTimeout(ctx, attemptTimeout, func(ctx context.Context) error {
+	return d.attempt(ctx, attemptTimeout, func(ctx context.Context) error {
 		_, err := d.client.Get(ctx, d.prefix+keyFormat)
 		return err
 	})
 }
 
-func withTimeout(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
+// attempt calls f once. It ends the attempt early if etcd elects another leader, because a request that was
+// sent to the previous leader gets no response.
+func (d *DB) attempt(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return f(ctx)
+	if d.NextElection == nil {
+		return f(ctx)
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	elected := d.NextElection()
+	go func() {
+		select {
+		case <-elected:
+			abort(rpctypes.ErrLeaderChanged)
+		case <-ctx.Done():
+		}
+	}()
+	err := f(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), rpctypes.ErrLeaderChanged) {
+		return rpctypes.ErrLeaderChanged
+	}
+	return err
 }
 
 func grpcCode(err error) codes.Code {
@@ -88,7 +108,8 @@ func grpcCode(err error) codes.Code {
 
 // isRetryable reports whether retrying after err may succeed.
 func isRetryable(err error) bool {
-	if errors.Is(err, context.DeadlineExceeded) {
+	// etcd has no error code for a write that it drops while it transfers its leadership.
+	if errors.Is(err, context.DeadlineExceeded) || strings.HasSuffix(err.Error(), "raft proposal dropped") {
 		return true
 	}
 	c := grpcCode(err)

@@ -125,13 +125,24 @@ func (d *Disk) write(changes []store.Change) {
 
 // Lead implements store.Store.
 func (s *Store) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+	return s.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.Next(holder, now, ttl) })
+}
+
+// Resign implements store.Store.
+func (s *Store) Resign(ctx context.Context, held store.Lease) error {
+	_, err := s.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.AfterResign(held) })
+	return err
+}
+
+// ChangeLease implements store.Shared.
+func (s *Store) ChangeLease(ctx context.Context, change func(store.Lease) (store.Lease, error)) (store.Lease, error) {
 	if err := s.checkOpen(ctx); err != nil {
-		return store.Lease{}, fmt.Errorf("cannot acquire the lease: %w", err)
+		return store.Lease{}, fmt.Errorf("cannot change the lease: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	next, err := d.lease.Next(holder, now, ttl)
+	next, err := change(d.lease)
 	if err != nil {
 		return store.Lease{}, err
 	}
@@ -139,20 +150,22 @@ func (s *Store) Lead(ctx context.Context, holder string, now time.Time, ttl time
 	return next, nil
 }
 
-// Resign implements store.Store.
-func (s *Store) Resign(ctx context.Context, lease store.Lease) error {
+// View implements store.Viewer.
+func (s *Store) View(ctx context.Context, fn func(rev uint64, read store.ReadFunc) error) error {
 	if err := s.checkOpen(ctx); err != nil {
-		return fmt.Errorf("cannot release the lease: %w", err)
+		return fmt.Errorf("cannot read the database: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	free, err := d.lease.AfterResign(lease)
-	if err != nil {
-		return err
-	}
-	d.lease = free
-	return nil
+	return fn(d.rev, func(ids []store.RecordID) ([]store.Record, error) {
+		out := make([]store.Record, len(ids))
+		for i, id := range ids {
+			r := d.records[recordID{id.Kind, id.Key}]
+			out[i] = store.Record{Kind: id.Kind, Key: id.Key, Rev: r.Rev, Data: bytes.Clone(r.Data)}
+		}
+		return out, nil
+	})
 }
 
 // Leader implements store.Shared.

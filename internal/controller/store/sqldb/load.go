@@ -5,7 +5,9 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
@@ -18,7 +20,12 @@ const loadTimeout = time.Minute
 func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	snap, err := d.load(ctx)
+	var snap store.Snapshot
+	err := d.inSnapshot(ctx, func(tx *sql.Tx, rev uint64) (err error) {
+		snap, err = query(ctx, tx, "")
+		snap.Rev = rev
+		return err
+	})
 	if err != nil {
 		return store.Snapshot{}, d.translateError(err)
 	}
@@ -28,19 +35,61 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	return snap, nil
 }
 
-// load reads all records in one consistent snapshot.
-func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
+// View implements store.Viewer.
+func (d *DB) View(ctx context.Context, fn func(rev uint64, read store.ReadFunc) error) error {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	return d.translateError(d.inSnapshot(ctx, func(tx *sql.Tx, rev uint64) error {
+		return fn(rev, func(ids []store.RecordID) ([]store.Record, error) { return d.read(ctx, tx, ids) })
+	}))
+}
+
+// maxReadRows limits how many records one statement selects by ID.
+const maxReadRows = 1000
+
+// read implements store.ReadFunc.
+func (d *DB) read(ctx context.Context, tx *sql.Tx, ids []store.RecordID) ([]store.Record, error) {
+	found := make(map[store.RecordID]store.Record, len(ids))
+	for chunk := range slices.Chunk(ids, maxReadRows) {
+		args := make([]any, len(chunk))
+		for i, id := range chunk {
+			args[i] = rowID(store.Change{Kind: id.Kind, Key: id.Key})
+		}
+		snap, err := query(ctx, tx, d.bind(" WHERE id IN (?"+strings.Repeat(",?", len(chunk)-1)+")"), args...)
+		if err != nil {
+			return nil, err
+		}
+		if len(snap.Bad) > 0 {
+			return nil, fmt.Errorf("%w: %s %s", store.ErrBadRecord, snap.Bad[0].Kind, snap.Bad[0].Key)
+		}
+		for _, r := range snap.Records {
+			found[store.RecordID{Kind: r.Kind, Key: r.Key}] = r
+		}
+	}
+	out := make([]store.Record, len(ids))
+	for i, id := range ids {
+		out[i] = store.Record{Kind: id.Kind, Key: id.Key, Rev: found[id].Rev, Data: found[id].Data}
+	}
+	return out, nil
+}
+
+// inSnapshot calls fn with a read-only transaction in which the database stays at the revision rev.
+func (d *DB) inSnapshot(ctx context.Context, fn func(tx *sql.Tx, rev uint64) error) error {
 	tx, err := d.sql.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 	if err != nil {
-		return snap, err
+		return err
 	}
 	defer func() { _ = tx.Rollback() }() // read-only transaction
 	var st state
 	if err := d.readMeta(ctx, tx, metaState, "", &st); err != nil {
-		return snap, err
+		return err
 	}
-	snap.Rev = st.Rev
-	rows, err := tx.QueryContext(ctx, "SELECT kind, name, rev, data FROM holdfast_object")
+	return fn(tx, st.Rev)
+}
+
+// query reads the records that match a WHERE clause, which may be empty. It does not set the revision.
+func query(ctx context.Context, tx *sql.Tx, where string, args ...any) (snap store.Snapshot, err error) {
+	rows, err := tx.QueryContext(ctx, "SELECT kind, name, rev, data FROM holdfast_object"+where, args...)
 	if err != nil {
 		return snap, err
 	}

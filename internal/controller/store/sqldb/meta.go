@@ -63,35 +63,34 @@ func (d *DB) writeMeta(ctx context.Context, tx *sql.Tx, name string, v any) erro
 
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	var next store.Lease
-	err := d.changeLease(ctx, func(current store.Lease) (_ store.Lease, err error) {
-		next, err = current.Next(holder, now, ttl)
-		return next, err
-	})
-	if err != nil {
-		return store.Lease{}, err
-	}
-	return next, nil
+	return d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.Next(holder, now, ttl) })
 }
 
 // Resign implements store.Store.
-func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.AfterResign(lease) })
+func (d *DB) Resign(ctx context.Context, held store.Lease) error {
+	_, err := d.ChangeLease(ctx, func(l store.Lease) (store.Lease, error) { return l.AfterResign(held) })
+	return err
 }
 
-func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
-	return d.translateError(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		var current leaseRow
-		if err := d.readMeta(ctx, tx, metaLease, lockExclusive, &current); err != nil {
+// ChangeLease implements store.Shared.
+func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Lease, error)) (store.Lease, error) {
+	var next store.Lease
+	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		var row leaseRow
+		if err := d.readMeta(ctx, tx, metaLease, lockExclusive, &row); err != nil {
 			return err
 		}
-		next, err := f(store.Lease(current))
-		if err != nil {
+		if next, err = change(store.Lease(row)); err != nil {
 			return err
 		}
-		next.Until = next.Until.UTC()
-		return d.writeMeta(ctx, tx, metaLease, leaseRow(next))
-	}))
+		row = leaseRow(next)
+		row.Until = row.Until.UTC()
+		return d.writeMeta(ctx, tx, metaLease, row)
+	})
+	if err != nil {
+		return store.Lease{}, d.translateError(err)
+	}
+	return next, nil
 }
 
 // Leader implements store.Shared.

@@ -96,12 +96,17 @@ func testLeaseExpires(t *testing.T, open Open) {
 func testLeaseSameName(t *testing.T, open Open) {
 	st, _ := open(t)
 	a := lead(t, st, "a", start)
-	second := lead(t, st, "a", start.Add(ttl))
-	if second.Epoch <= a.Epoch {
-		t.Errorf("epoch went from %d to %d, want an increase", a.Epoch, second.Epoch)
+	late := lead(t, st, "a", start.Add(10*ttl))
+	if late.Epoch != a.Epoch || !late.Until.Equal(start.Add(11*ttl)) {
+		t.Errorf("the late renewal of %+v is %+v", a, late)
 	}
-	_, err := st.Apply(t.Context(), a, 0, []store.Change{put("k", "a", `1`)})
-	wantErr(t, "apply with the expired epoch", err, store.ErrDeposed)
+	apply(t, st, a, 0, put("k", "a", `1`))
+	b := lead(t, st, "b", start.Add(11*ttl))
+	if again := lead(t, st, "a", start.Add(12*ttl)); again.Epoch <= b.Epoch {
+		t.Errorf("epoch went from %d to %d after another holder, want an increase", b.Epoch, again.Epoch)
+	}
+	_, err := st.Apply(t.Context(), a, 1, nil)
+	wantErr(t, "apply with the first epoch", err, store.ErrDeposed)
 }
 
 func testDeposed(t *testing.T, open Open) {

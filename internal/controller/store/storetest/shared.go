@@ -1,7 +1,12 @@
 package storetest
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
@@ -64,5 +69,67 @@ func testAdvance(t *testing.T, open Open) {
 	nextLease, nextRev, err := shared.Advance(t.Context(), next, 3, 3)
 	if err != nil || nextRev <= rev || nextLease.Epoch <= next.Epoch {
 		t.Errorf("Advance with lower values went back to %+v and revision %d, %v", nextLease, nextRev, err)
+	}
+}
+
+func testClaim(t *testing.T, open Open) {
+	st, _ := open(t)
+	shared, ok := st.(store.Shared)
+	if !ok {
+		return // not a shared store
+	}
+	claim := func(seen store.Lease, holder string, clock time.Duration) (store.Lease, error) {
+		return store.Claim(t.Context(), shared, seen, holder, start.Add(clock), ttl)
+	}
+	first := lead(t, st, "a", start)
+	renewed, err := claim(first, "a", -time.Hour)
+	if err != nil || renewed.Epoch != first.Epoch {
+		t.Fatalf("renewal after a clock step: %+v, %v", renewed, err)
+	}
+	_, err = claim(first, "b", time.Hour)
+	wantErr(t, "claim of a renewed lease", err, store.ErrLeaseHeld)
+	b, err := claim(renewed, "b", -2*time.Hour)
+	if err != nil || b.Epoch <= first.Epoch {
+		t.Fatalf("claim by a controller whose clock is behind: %+v, %v", b, err)
+	}
+	_, err = claim(renewed, "a", time.Hour)
+	wantErr(t, "renewal by the previous holder", err, store.ErrLeaseHeld)
+	if err := st.Resign(t.Context(), b); err != nil {
+		t.Fatal(err)
+	}
+	_, err = claim(b, "b", 0)
+	wantErr(t, "renewal of a released lease", err, store.ErrLeaseHeld)
+}
+
+func testView(t *testing.T, open Open) {
+	st, _ := open(t)
+	viewer, ok := st.(store.Viewer)
+	if !ok {
+		return // the store cannot be followed
+	}
+	l := lead(t, st, "a", start)
+	large := `"` + strings.Repeat("x", 1200<<10) + `"`
+	apply(t, st, l, 0, put("k", "kept /ü", `1`), put("k", "deleted", `2`), put("k", "large", `3`))
+	changes := []store.Change{del("k", "deleted"), put("k", "large", large)}
+	want := []store.Record{rec("k", "large", 2, large), {Kind: "k", Key: "deleted"}, rec("k", "kept /ü", 1, `1`)}
+	for i := range 1100 {
+		changes = append(changes, put("many", fmt.Sprint(i), `4`))
+		want = append(want, rec("many", fmt.Sprint(i), 2, `4`))
+	}
+	apply(t, st, l, 1, changes...)
+	var ids []store.RecordID
+	for _, r := range want {
+		ids = append(ids, store.RecordID{Kind: r.Kind, Key: r.Key})
+	}
+	var got store.Snapshot
+	if err := viewer.View(t.Context(), func(rev uint64, read store.ReadFunc) (err error) {
+		got.Rev = rev
+		got.Records, err = read(ids)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(store.Snapshot{Rev: 2, Records: want}, got); diff != "" {
+		t.Errorf("view (-want +got):\n%.2000s", diff)
 	}
 }

@@ -43,7 +43,7 @@ func Run(t *testing.T, open Open) {
 		{"a valid lease cannot be taken over", testLeaseHeld},
 		{"a lease is renewed within its epoch", testLeaseRenewed},
 		{"an expired lease can be taken over", testLeaseExpires},
-		{"the same holder gets a new epoch after expiry", testLeaseSameName},
+		{"the same holder keeps its epoch after expiry", testLeaseSameName},
 		{"a deposed controller cannot write", testDeposed},
 		{"writing requires a lease", testNoLease},
 		{"resigning frees the lease immediately", testResign},
@@ -51,6 +51,8 @@ func Run(t *testing.T, open Open) {
 		{"the lease survives reopening", testLeaseReopen},
 		{"exactly one concurrent candidate leads", testConcurrentLead},
 		{"the leader's notice reaches other controllers", testPublishNotice},
+		{"a claim does not depend on clocks", testClaim},
+		{"a view reads single records", testView},
 		{"revision and epoch advance past another database", testAdvance},
 	} {
 		t.Run(tc.name, func(t *testing.T) { tc.test(t, open) })

@@ -31,8 +31,30 @@ type Overview struct {
 	Running  []TransferRow
 	Capacity []Capacity
 	Recent   []Change
+	// Controllers is empty if there is only one controller.
+	Controllers []ControllerRow
 	// Steps guide the user of an empty cluster to the first volume. They are omitted once a volume exists.
 	Steps []Step
+}
+
+// ControllerRow is one of several controllers.
+type ControllerRow struct {
+	Name  string
+	Label Label
+}
+
+func controllerLabel(state string) Label {
+	switch state {
+	case v1.MemberLeader:
+		return Label{ToneHealthy, "good", "Leader"}
+	case v1.MemberStandby:
+		return Label{ToneHealthy, "good", "Standby"}
+	case v1.MemberLoading:
+		return Label{ToneInProgress, "working", "Loading"}
+	case v1.MemberUnreachable:
+		return Label{ToneAttention, "attention", "Unreachable"}
+	}
+	return Label{ToneUnknown, "unknown", "Unknown"}
 }
 
 // AlertRow is an alert prepared for display.
@@ -59,6 +81,9 @@ func BuildOverview(f Facts, journal []v1.JournalEntry) Overview {
 		out.Alerts = append(out.Alerts, alertRow(alert))
 	}
 	out.MoreAlerts = len(f.Status.Alerts) - len(out.Alerts)
+	for _, m := range f.Status.Controllers {
+		out.Controllers = append(out.Controllers, ControllerRow{m.Name, controllerLabel(m.State)})
+	}
 	out.Syncs = f.Syncs
 	if k := len(out.Syncs); k > maxOverviewSyncs {
 		out.Syncs, out.MoreSyncs = out.Syncs[:maxOverviewSyncs], k-maxOverviewSyncs

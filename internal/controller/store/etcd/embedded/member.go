@@ -108,6 +108,7 @@ func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store,
 		server.Close()
 		return nil, err
 	}
+	db.NextElection = server.Server.LeaderChangedNotify
 	bgCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := &Store{DB: db, server: server, cancel: cancel}
 	go s.watch(bgCtx, log)
@@ -246,6 +247,8 @@ func (d Dir) config(ctx context.Context, log *slog.Logger) (*embed.Config, error
 		c.InitialCluster += "," + name + "=" + url
 		c.ClusterState = embed.ClusterStateFlagExisting
 	}
+	// An election takes one to two times ElectionMs, and should end before the controller's lease does.
+	c.TickMs, c.ElectionMs = 50, 600
 	c.MaxTxnOps = 1 << 16
 	c.MaxRequestBytes = 64 << 20
 	c.QuotaBackendBytes = 8 << 30
