@@ -11,6 +11,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -31,8 +32,7 @@ func Reconcile(tx *model.Tx, byDefault bool) (actions []string) {
 	}
 	for _, t := range current(tx.World) {
 		n := missing[t.NodeUUID]
-		hostReplaced := n != nil && n.HostReplacedAt != nil && n.HostReplacedAt.After(t.Created)
-		if n == nil || hostReplaced {
+		if n == nil || isOfPreviousHost(t, n, tx.Now) {
 			revoke(tx, *t)
 			actions = append(actions, "revoked token '"+t.Description+"'")
 			continue
@@ -44,12 +44,23 @@ func Reconcile(tx *model.Tx, byDefault bool) (actions []string) {
 			continue
 		}
 		t := &model.Token{Description: DescriptionPrefix + n.Name, NodeUUID: n.UUID, Role: "platform", Created: tx.Now}
+		if n.HostReplacedAt != nil && n.HostReplacedAt.After(t.Created) {
+			t.Created = *n.HostReplacedAt // the clock was set back; the token must not look outdated
+		}
 		tx.AddToken(t)
 		t.Hash = model.HashToken(secret(tx.World, t)) // it depends on the ID
 		tx.PutToken(t)
 		actions = append(actions, "created token '"+t.Description+"'")
 	}
 	return actions
+}
+
+// isOfPreviousHost reports whether a token may have been created before the node's host was replaced.
+func isOfPreviousHost(t *model.Token, n *model.Node, now time.Time) bool {
+	if n.HostReplacedAt == nil || n.HostReplacedAt.Equal(t.Created) {
+		return false
+	}
+	return n.HostReplacedAt.After(t.Created) || t.Created.After(now)
 }
 
 // RevokeAll revokes the tokens of all nodes. Reconcile then replaces them.

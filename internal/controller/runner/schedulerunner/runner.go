@@ -95,18 +95,19 @@ type task struct {
 
 // tasks returns the next occurrence of all scheduled work for a resource definition.
 func (r *Runner) tasks(w *model.World, d *model.Definition) (out []task) {
-	if at, enabled := snapshot.NextAutomatic(w, d); enabled {
+	now := time.Now()
+	if at, enabled := snapshot.NextAutomatic(w, d, now); enabled {
 		if failed, ok := r.failedAt.Load(model.Key(d.Name)); ok && failed.(time.Time).Add(retryDelay).After(at) {
 			at = failed.(time.Time).Add(retryDelay)
 		}
 		out = append(out, task{at, func(ctx context.Context) error { return r.takeSnapshot(ctx, d.Name) }})
 	}
-	for _, run := range append(backup.NextPeriodicRuns(w, d), schedule.NextBackups(w, d, time.Now(), r.since)...) {
+	for _, run := range append(backup.NextPeriodicRuns(w, d, now), schedule.NextBackups(w, d, now, r.since)...) {
 		out = append(out, task{run.At, func(ctx context.Context) error { return r.startBackup(ctx, run) }})
 	}
-	for _, run := range schedule.NextRestoreTests(w, d, r.since) {
-		if !run.At.After(time.Now()) && backup.RestoreTestMustWait(w) {
-			run.At = time.Now().Add(busyDelay)
+	for _, run := range schedule.NextRestoreTests(w, d, now, r.since) {
+		if !run.At.After(now) && backup.RestoreTestMustWait(w) {
+			run.At = now.Add(busyDelay)
 		}
 		out = append(out, task{run.At, func(ctx context.Context) error { return r.startRestoreTest(ctx, run) }})
 	}

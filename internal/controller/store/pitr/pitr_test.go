@@ -67,6 +67,10 @@ func TestScheduler(t *testing.T) {
 			[]string{"automatic-20270102T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
 		{"the clock was set back", -240 * time.Hour, false,
 			[]string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
+		{"not due after that", time.Hour, false,
+			[]string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
+		{"the backup with the future time is deleted first", 23 * time.Hour, false,
+			[]string{"automatic-20261224T030100Z.json", "automatic-20261225T030100Z.json", "by-hand.json"}},
 	} {
 		now, broken = now.Add(step.after), step.broken
 		if _, err := scheduler.BackupIfDue(t.Context(), now); (err != nil) != step.broken {

@@ -28,7 +28,7 @@ func (d *DB) backup(ctx context.Context) {
 		return
 	}
 	if len(existing) > 0 {
-		if created, err := timestampOf(existing[0]); err == nil && d.opt.now().Sub(created) < backupInterval {
+		if created, err := timestampOf(existing[0]); err == nil && d.opt.now().Sub(created).Abs() < backupInterval {
 			return
 		}
 	}

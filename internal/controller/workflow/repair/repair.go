@@ -225,7 +225,7 @@ func hasRepairRequest(r *model.Resource) bool { return r.DRBD != nil && r.DRBD.R
 // ExpireRequests cancels the repair requests of a definition that have expired.
 func ExpireRequests(tx *model.Tx, definition string) {
 	for _, r := range replica.Replicas(tx.World, definition) {
-		if hasRepairRequest(r) && tx.Now.Sub(*r.DRBD.RepairRequested) >= requestTimeout {
+		if hasRepairRequest(r) && tx.Now.Sub(*r.DRBD.RepairRequested).Abs() >= requestTimeout {
 			ExpireRequest(tx, definition, r.Node)
 		}
 	}

@@ -164,13 +164,17 @@ func AddIncoming(tx *model.Tx, s *model.SnapshotDefinition) {
 	tx.PutSnapshot(s)
 }
 
+// Sequence returns the number that orders the snapshots of a resource by age, or 0 if a snapshot has none.
+func Sequence(s *model.SnapshotDefinition) int {
+	n, _ := strconv.Atoi(s.Props[KeySequence])
+	return n
+}
+
 // nextSequence returns the next sequence number for a definition's snapshots.
 func nextSequence(w *model.World, definition string) int {
 	last := 0
 	for s := range w.Snapshots.Under(definition) {
-		if n, err := strconv.Atoi(s.Props[KeySequence]); err == nil {
-			last = max(last, n)
-		}
+		last = max(last, Sequence(s))
 	}
 	return last + 1
 }

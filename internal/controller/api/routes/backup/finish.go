@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -69,6 +70,7 @@ func markDone(tx *model.Tx, t *model.Transfer) {
 	// determines the base of the next incremental and the reported backup age.
 	last := LastSuccessful(tx.World, t.Definition, t.Remote)
 	hasOlderData := t.Taken != nil && last != nil && last.DataTime().After(*t.Taken)
+	hasOlderData = hasOlderData && !clockskew.IsFuture(last.DataTime(), tx.Now)
 	next := *t
 	next.Phase, next.Ended, next.From = model.TransferDone, &tx.Now, nil
 	tx.PutTransfer(&next)

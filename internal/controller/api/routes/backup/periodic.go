@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -28,7 +29,7 @@ const (
 const periodicSchedule = "@SnapshotShipping"
 
 // NextPeriodicRuns returns the next shipment of a resource within the cluster, if it has one.
-func NextPeriodicRuns(w *model.World, d *model.Definition) []schedule.Run {
+func NextPeriodicRuns(w *model.World, d *model.Definition, now time.Time) []schedule.Run {
 	target := inheritedProp(w, d, keyTargetNode)
 	if target == "" || d.Deleting != nil {
 		return nil
@@ -49,7 +50,8 @@ func NextPeriodicRuns(w *model.World, d *model.Definition) []schedule.Run {
 		if t.Active() {
 			return nil
 		}
-		if at := t.Requested.Add(time.Duration(minutes) * time.Minute); at.After(run.At) {
+		at := t.Requested.Add(time.Duration(minutes) * time.Minute)
+		if at.After(run.At) && !clockskew.IsFuture(t.Requested, now) {
 			run.At = at
 		}
 	}

@@ -3,7 +3,7 @@ package backup
 import (
 	"cmp"
 	"slices"
-	"strconv"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -115,7 +116,9 @@ func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog
 	})
 	fullCount := 0
 	for i, b := range slices.Backward(scheduled) {
-		if b.Manifest.BasedOn != "" || !IsIntact(w, t.Remote, c, b) {
+		// A backup with a future time is listed last, although it may be the oldest.
+		isMisdated := clockskew.IsFuture(time.UnixMilli(b.Manifest.DataTime()), c.ListedAt)
+		if b.Manifest.BasedOn != "" || isMisdated || !IsIntact(w, t.Remote, c, b) {
 			continue
 		}
 		if fullCount++; fullCount == keep {
@@ -146,7 +149,7 @@ func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int
 		}
 	}
 	slices.SortFunc(scheduled, func(a, b *model.SnapshotDefinition) int {
-		return cmp.Compare(sequenceNumber(a), sequenceNumber(b))
+		return cmp.Compare(snapshotting.Sequence(a), snapshotting.Sequence(b))
 	})
 	fullCount := 0
 	for i, s := range slices.Backward(scheduled) {
@@ -158,10 +161,4 @@ func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int
 		}
 	}
 	return nil
-}
-
-// sequenceNumber returns the number that orders the snapshots of a resource by age.
-func sequenceNumber(s *model.SnapshotDefinition) int {
-	n, _ := strconv.Atoi(s.Props[snapshotting.KeySequence])
-	return n
 }

@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -136,7 +137,7 @@ func setBase(w *model.World, t *model.Transfer) {
 	if !ok || old.UUID != last.SnapshotUUID || old.Deleting != nil {
 		return
 	}
-	if sequenceNumber(old) > sequenceNumber(s) {
+	if snapshotting.Sequence(old) > snapshotting.Sequence(s) {
 		return
 	}
 	n, onNode := old.OnNode(t.Node)

@@ -11,6 +11,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -74,16 +75,16 @@ const retryDelay = time.Minute
 // by the schedule before.
 func NextBackups(w *model.World, d *model.Definition, now, since time.Time) []Run {
 	return nextRuns(w, d, func(r *Run, b binding, s *model.Schedule) {
-		r.plan(w, s, b.lastTime(d, keyLastBackupTime, since), now)
+		r.plan(w, s, lastRun(b.lastTime(d, keyLastBackupTime, since), now), now)
 	})
 }
 
 // NextRestoreTests returns the next restore test of each schedule of a resource.
-func NextRestoreTests(w *model.World, d *model.Definition, since time.Time) []Run {
+func NextRestoreTests(w *model.World, d *model.Definition, now, since time.Time) []Run {
 	return nextRuns(w, d, func(r *Run, b binding, s *model.Schedule) {
 		// Restore tests apply only to backups in a bucket.
 		if rem, _ := w.Remotes.Get(b.remote); rem.Kind == model.RemoteS3 {
-			r.At = nextTick(s.RestoreTestCron, b.lastTime(d, keyLastRestoreTest, since))
+			r.At = nextTick(s.RestoreTestCron, lastRun(b.lastTime(d, keyLastRestoreTest, since), now))
 		}
 	})
 }
@@ -150,6 +151,15 @@ func (b binding) lastTime(d *model.Definition, key string, fallback time.Time) t
 		return time.UnixMilli(ms).In(fallback.Location())
 	}
 	return fallback
+}
+
+// lastRun returns the time from which the next run is planned. If the clock was set back since the last run, it
+// is unknown whether runs were missed, so one is due immediately.
+func lastRun(stored, now time.Time) time.Time {
+	if clockskew.IsFuture(stored, now) {
+		return now.AddDate(-1, 0, 0)
+	}
+	return stored
 }
 
 // plan fills in the time and the remaining fields of a run. If several are due, a full backup takes precedence

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
@@ -57,13 +59,17 @@ func automaticSnapshots(w *model.World, definition string) (out []*model.Snapsho
 			out = append(out, s)
 		}
 	}
-	slices.SortFunc(out, func(a, b *model.SnapshotDefinition) int { return a.ScheduledAt.Compare(*b.ScheduledAt) })
+	// The times are out of order if the clock was changed.
+	slices.SortFunc(out, func(a, b *model.SnapshotDefinition) int {
+		return cmp.Or(cmp.Compare(snapshotting.Sequence(a), snapshotting.Sequence(b)),
+			a.ScheduledAt.Compare(*b.ScheduledAt))
+	})
 	return out
 }
 
 // NextAutomatic returns when the next automatic snapshot of a resource is due, if it takes any. The first
-// snapshot is due as soon as automatic snapshots are enabled.
-func NextAutomatic(w *model.World, d *model.Definition) (at time.Time, enabled bool) {
+// snapshot is due as soon as automatic snapshots are enabled, and so is the first after the clock was set back.
+func NextAutomatic(w *model.World, d *model.Definition, now time.Time) (at time.Time, enabled bool) {
 	intervalMinutes := intProp(w, d, keyIntervalMinutes, 0)
 	ready := d.Deleting == nil && d.Rollback == nil && len(d.Volumes) > 0
 	if intervalMinutes <= 0 || !ready || !hasDiskful(w, d.Name) {
@@ -73,7 +79,9 @@ func NextAutomatic(w *model.World, d *model.Definition) (at time.Time, enabled b
 		return at, false // a snapshot would block the deletion
 	}
 	if existing := automaticSnapshots(w, d.Name); len(existing) > 0 {
-		at = existing[len(existing)-1].ScheduledAt.Add(time.Duration(intervalMinutes) * time.Minute)
+		if last := *existing[len(existing)-1].ScheduledAt; !clockskew.IsFuture(last, now) {
+			at = last.Add(time.Duration(intervalMinutes) * time.Minute)
+		}
 	}
 	return at, true
 }
@@ -131,7 +139,10 @@ func RecordMissed(tx *model.Tx, definition, reason string) {
 
 // ExpiredAutomatic returns the automatic snapshots of a resource definition that no retention setting keeps.
 // They are neither among the newest snapshots nor the newest of a retained hour, day or week.
-func ExpiredAutomatic(w *model.World, d *model.Definition, now time.Time) []*model.SnapshotDefinition {
+//
+// The age of a snapshot is the sum of the gaps between it and the newest. A gap counts for at most one period or
+// two intervals, so that neither a jump of the clock nor an outage expires many snapshots at once.
+func ExpiredAutomatic(w *model.World, d *model.Definition) []*model.SnapshotDefinition {
 	all := automaticSnapshots(w, d.Name)
 	keep := intProp(w, d, keyKeep, defaultKeep)
 	if keep <= 0 || len(all) <= keep {
@@ -139,16 +150,16 @@ func ExpiredAutomatic(w *model.World, d *model.Definition, now time.Time) []*mod
 	}
 	old := all[:len(all)-keep]
 	retained := map[string]bool{}
+	interval := time.Duration(intProp(w, d, keyIntervalMinutes, 0)) * time.Minute
 	for key, period := range retentionPeriods() {
-		oldest := now.Add(-time.Duration(intProp(w, d, key, 0)) * period)
-		newest := map[int64]string{}
-		for _, s := range all {
-			if s.ScheduledAt.After(oldest) {
-				newest[s.ScheduledAt.UnixNano()/int64(period)] = s.Name
+		maxAge, age := time.Duration(intProp(w, d, key, 0))*period, time.Duration(0)
+		seen, next := map[int64]bool{}, *all[len(all)-1].ScheduledAt
+		for _, s := range slices.Backward(all) {
+			age += min(max(next.Sub(*s.ScheduledAt), 0), max(period, 2*interval))
+			next = *s.ScheduledAt
+			if n := next.UnixNano() / int64(period); age < maxAge && !seen[n] {
+				seen[n], retained[s.Name] = true, true
 			}
-		}
-		for _, n := range newest {
-			retained[n] = true
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(old), func(s *model.SnapshotDefinition) bool { return retained[s.Name] })
@@ -166,7 +177,7 @@ func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 		next.AutoSnapshotFailure = nil
 		tx.PutDefinition(&next)
 	}
-	for _, s := range ExpiredAutomatic(tx.World, d, tx.Now) {
+	for _, s := range ExpiredAutomatic(tx.World, d) {
 		var nodes []string
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)

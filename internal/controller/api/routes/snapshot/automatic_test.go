@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -42,7 +43,7 @@ func TestExpiredAutomatic(t *testing.T) {
 				ScheduledAt: &at,
 			})
 			d, _ := tx.Definitions.Get("data")
-			for _, s := range ExpiredAutomatic(tx.World, d, now) {
+			for _, s := range ExpiredAutomatic(tx.World, d) {
 				tx.DeleteSnapshot("data", s.Name)
 			}
 			w = tx.Commit(uint64(i + 2))
@@ -57,6 +58,36 @@ func TestExpiredAutomatic(t *testing.T) {
 				}
 			})
 			t.Errorf("%v: %d snapshots remain, want %d: %s", c.props, len(remaining), c.want, strings.Join(names, ", "))
+		}
+	}
+}
+
+// TestClockJumps takes hourly snapshots while the clock jumps ten years ahead and is corrected.
+func TestClockJumps(t *testing.T) {
+	start := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
+	tx := model.NewWorld().Begin(model.Env{})
+	d := &model.Definition{Name: "data", Volumes: []model.VolumeDefinition{{}},
+		Props: map[string]string{keyIntervalMinutes: "60", keyKeep: "2", "AutoSnapshot/KeepHourly": "12"}}
+	tx.PutDefinition(d)
+	tx.PutResource(&model.Resource{Definition: "data", Node: "n1", Created: &start})
+	for i := range 60 {
+		now := start.Add(time.Duration(i) * time.Hour)
+		if i >= 20 && i < 23 {
+			now = now.AddDate(10, 0, 0)
+		}
+		if at, _ := NextAutomatic(tx.World, d, now); at.After(now) {
+			t.Fatalf("hour %d: the next snapshot is due only at %s", i, at)
+		}
+		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprint(i), ScheduledAt: &now,
+			Props: map[string]string{snapshotting.KeySequence: fmt.Sprint(i)}})
+		for _, s := range ExpiredAutomatic(tx.World, d) {
+			tx.DeleteSnapshot("data", s.Name)
+		}
+		// Each jump shifts the ages by an hour.
+		for n := range i + 1 {
+			if _, kept := tx.Snapshots.Get("data", fmt.Sprint(n)); (i-n < 11 && !kept) || (i-n > 12 && kept) {
+				t.Fatalf("hour %d: the snapshot of hour %d is kept: %v", i, n, kept)
+			}
 		}
 	}
 }
