@@ -41,7 +41,7 @@ func Fill(ctx context.Context, t Failer, db store.Store, definitions, replicas i
 		tx.PutDefinition(&model.Definition{
 			Name:    name,
 			UUID:    uuid.NewString(),
-			Group:   "grp",
+			Group:   "filled",
 			Stack:   []v1.LayerType{"STORAGE"},
 			Volumes: []model.VolumeDefinition{{UUID: uuid.NewString(), SizeKiB: 1 << 20, Minor: -1}},
 		})

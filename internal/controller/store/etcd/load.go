@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// pageSize is the number of keys read per request.
-const pageSize = 10_000
+// pageSize is the number of keys read per request. It is large, because etcd counts all remaining keys for every page.
+const pageSize = 40_000
 
 // Load implements store.Store.
 func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {

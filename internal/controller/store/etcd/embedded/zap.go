@@ -43,6 +43,8 @@ func (b slogCore) Write(e zapcore.Entry, f []zapcore.Field) error {
 	switch e.Message {
 	case "failed to update storage version", "bootstrap failed":
 		return nil // Skip both errors. The first resolves shortly on a new member, and StartEtcd returns the second.
+	case "setting up serving from embedded etcd failed.":
+		return nil // Every shutdown logs this, and a real failure is reported by the server's error channel.
 	}
 	enc := zapcore.NewMapObjectEncoder()
 	for _, x := range append(slices.Clip(b.fields), f...) {
