@@ -14,6 +14,8 @@ type Settings struct {
 	Node                             string
 	User, Password, Token            string
 	CertificateFile, KeyFile, CAFile string
+	// Groups lists the resource groups of the Docker volumes; see Config.
+	Groups []string
 	// VolumeDefaults holds the default options for new volumes.
 	VolumeDefaults map[string]string
 }
@@ -45,6 +47,7 @@ func ParseSettings(text string, getenv func(string) string) (Settings, error) {
 	out := Settings{
 		Controllers:     splitList(take("controllers", "LS_CONTROLLERS")),
 		Node:            take("node", ""),
+		Groups:          splitList(take("resourcegroups", "")),
 		User:            take("username", "LS_USERNAME"),
 		Password:        take("password", "LS_PASSWORD"),
 		Token:           take("token", "LS_BEARER_TOKEN"),

@@ -2,7 +2,8 @@
 // host to host. It uses the same options, names and properties as LINSTOR's plugin, so volumes created by
 // either work with both.
 //
-// Invariant: only resources that are tagged as Docker volumes are listed, mounted or deleted.
+// Invariant: only resources that are tagged as Docker volumes and belong to the driver's resource groups are
+// listed, mounted or deleted. Their properties and their content are untrusted input.
 package docker
 
 import (
@@ -12,11 +13,13 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
@@ -38,6 +41,9 @@ type Config struct {
 	Node string
 	// Root is the directory under which volumes are mounted.
 	Root string
+	// Groups lists the resource groups of the Docker volumes; new volumes belong to the first. The tag alone
+	// proves nothing, because the tenant of any group can set it. The default is LINSTOR's default group.
+	Groups []string
 	// Defaults holds the default options for new volumes.
 	Defaults map[string]string
 	Log      *slog.Logger
@@ -53,7 +59,24 @@ type Driver struct {
 }
 
 // New returns a driver.
-func New(cfg Config) *Driver { return &Driver{cfg: cfg, resourceLocks: map[string]*sync.Mutex{}} }
+func New(cfg Config) *Driver {
+	if len(cfg.Groups) == 0 {
+		cfg.Groups = []string{model.DefaultGroup}
+	}
+	return &Driver{cfg: cfg, resourceLocks: map[string]*sync.Mutex{}}
+}
+
+// checkOwned returns an error unless a resource is a volume of this driver.
+func (d *Driver) checkOwned(rd v1.ResourceDefinition) error {
+	if rd.Props[propIsDocker] != "true" {
+		return fmt.Errorf("resource %s is not a Docker volume", rd.Name)
+	}
+	if !slices.ContainsFunc(d.cfg.Groups, func(g string) bool { return strings.EqualFold(g, rd.ResourceGroupName) }) {
+		return fmt.Errorf("resource %s belongs to resource group %s, which is not in the driver's setting "+
+			"resourcegroups", rd.Name, rd.ResourceGroupName)
+	}
+	return nil
+}
 
 // lock locks a resource against concurrent mounting and unmounting.
 func (d *Driver) lock(resource string) (unlock func()) {
@@ -98,8 +121,8 @@ func (d *Driver) find(ctx context.Context, volume string) (v1.ResourceDefinition
 		case client.IsNotFound(err):
 		case err != nil:
 			return rd, err
-		case rd.Props[propIsDocker] != "true":
-			notFound = fmt.Errorf("%w: resource %s is not a Docker volume", errNoVolume, rd.Name)
+		case d.checkOwned(rd) != nil:
+			notFound = fmt.Errorf("%w: %w", errNoVolume, d.checkOwned(rd))
 		case volumeName(rd) == volume:
 			return rd, nil
 		}
@@ -116,8 +139,8 @@ func (d *Driver) unusedResourceName(ctx context.Context, volume string) (string,
 			return resource, nil
 		case err != nil:
 			return "", err
-		case rd.Props[propIsDocker] != "true":
-			return "", fmt.Errorf("resource %s exists and is not a Docker volume; choose another name", rd.Name)
+		case d.checkOwned(rd) != nil:
+			return "", fmt.Errorf("%w; choose another name", d.checkOwned(rd))
 		}
 	}
 	return "", fmt.Errorf("all possible resource names for volume %s are in use; choose another name", volume)
@@ -135,7 +158,7 @@ func (d *Driver) List(ctx context.Context) ([]Volume, error) {
 	}
 	out := []Volume{}
 	for _, rd := range all {
-		if rd.Props[propIsDocker] == "true" {
+		if d.checkOwned(rd) == nil {
 			out = append(out, d.toVolume(rd, mounted))
 		}
 	}
@@ -174,8 +197,9 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 		return err
 	}
 	rd := v1.ResourceDefinition{
-		Name:  resource,
-		Props: map[string]string{propIsDocker: "true", propFileSystem: o.FileSystem},
+		Name:              resource,
+		ResourceGroupName: d.cfg.Groups[0],
+		Props:             map[string]string{propIsDocker: "true", propFileSystem: o.FileSystem},
 	}
 	if rd.Name != volume {
 		rd.Props[propName] = volume

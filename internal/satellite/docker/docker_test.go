@@ -26,6 +26,8 @@ import (
 type host struct {
 	*simhost.Machine
 	mounts map[string]string
+	// symlinks holds the paths that are symbolic links.
+	symlinks map[string]bool
 }
 
 func (h host) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
@@ -36,6 +38,10 @@ func (h host) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 		device := c.Argv[len(c.Argv)-2]
 		if err = h.Mount(device, last); err == nil {
 			h.mounts[last] = device
+		}
+	case "test":
+		if h.symlinks[last] {
+			return hostio.Result{ExitCode: 1}, nil
 		}
 	case "umount":
 		err = h.Release(h.mounts[last])
@@ -74,11 +80,12 @@ func (a directTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // daemon simulates the Docker daemon of one host.
 type daemon struct {
-	t *testing.T
-	h http.Handler
+	t    *testing.T
+	h    http.Handler
+	host host
 }
 
-func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
+func newDaemon(t *testing.T, c *cluster.Cluster, node string, groups ...string) daemon {
 	t.Helper()
 	m := c.Node(node).Machine
 	m.MakeDir("/run/volumes")
@@ -86,14 +93,16 @@ func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
 	if err != nil {
 		t.Fatal(err)
 	}
+	h := host{m, map[string]string{}, map[string]bool{}}
 	d := docker.New(docker.Config{
-		API:  apiClient,
-		Host: host{m, map[string]string{}},
-		Node: node,
-		Root: "/run/volumes",
-		Log:  slog.New(slog.DiscardHandler),
+		Groups: groups,
+		API:    apiClient,
+		Host:   h,
+		Node:   node,
+		Root:   "/run/volumes",
+		Log:    slog.New(slog.DiscardHandler),
 	})
-	return daemon{t, d.Handler()}
+	return daemon{t, d.Handler(), h}
 }
 
 // call sends a request and returns the response body.
@@ -221,5 +230,45 @@ func TestNamesAndDeletion(t *testing.T) {
 			d.expect("VolumeDriver.Get", `{"Name":"`+name+`"}`, `"Name":"`+name+`"`)
 		}
 		d.expect("VolumeDriver.Get", `{"Name":"CASE"}`, "no such volume")
+	})
+}
+
+// TestUntrustedVolumes checks that neither the tenant of another group, nor the properties or the content of a
+// volume, can make the driver give a container access to something else than its volume.
+func TestUntrustedVolumes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster.New(t, nil)
+		defer c.Close()
+		c.Network = simhost.NewNetwork()
+		c.AddNode("n1", 64<<20)
+		c.StartController()
+		c.Register("n1")
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "shop"})
+		d, shop := newDaemon(t, c, "n1"), newDaemon(t, c, "n1", "SHOP")
+		shop.expect("VolumeDriver.Create", `{"Name":"planted","Opts":{"replicas":"1"}}`, "{}")
+		for _, method := range []string{"Create", "Mount", "Remove"} {
+			d.expect("VolumeDriver."+method, `{"Name":"planted"}`, "belongs to resource group shop")
+		}
+		d.expect("VolumeDriver.List", "{}", "{}")
+		time.Sleep(time.Minute)
+
+		const mount, options = `{"Name":"planted","ID":"a"}`, "Aux/docker-volume-mountopts"
+		set := func(value string) {
+			c.Must("PUT", "/v1/resource-definitions/planted",
+				v1.ResourceDefinitionModify{OverrideProps: map[string]string{options: value}})
+		}
+		for _, bad := range []string{"ro", "X-mount.mode=4777", "noatime,journal_path=/dev/sda", "errors=panic",
+			"helper=x", `context="a,bind"`} {
+			set(bad)
+			shop.expect("VolumeDriver.Mount", mount, "option mountopts")
+		}
+		set(`noatime,errors=remount-ro,context="system_u:object_r:container_file_t:s0:c1,c2"`)
+		shop.host.symlinks["/run/volumes/planted/data"] = true
+		shop.expect("VolumeDriver.Mount", mount, "symbolic link")
+		if len(shop.host.mounts) > 0 {
+			t.Errorf("a rejected volume is still mounted: %v", shop.host.mounts)
+		}
+		clear(shop.host.symlinks)
+		shop.expect("VolumeDriver.Mount", mount, `"/run/volumes/planted/data"`)
 	})
 }

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,6 +99,11 @@ func (d *Driver) Mount(ctx context.Context, volume, id string) (string, error) {
 	if slices.Contains(rd.Flags, "DELETE") {
 		return "", fmt.Errorf("volume %s is being deleted", volume)
 	}
+	if err := cmp.Or(checkFileSystem(rd.Props[propFileSystem]),
+		checkMountOptions(rd.Props[propMountOptions])); err != nil {
+		return "", fmt.Errorf("correct the property %s or %s of resource %s: %w",
+			propFileSystem, propMountOptions, rd.Name, err)
+	}
 	defer d.lock(rd.Name)()
 	mounted, err := d.mountPoints(ctx)
 	if err != nil {
@@ -109,15 +115,17 @@ func (d *Driver) Mount(ctx context.Context, volume, id string) (string, error) {
 			return "", err
 		}
 	}
-	_, err = d.updateUsage(ctx, volume, rd.Name, func(ids []string) []string {
-		if firstMount {
-			ids = nil // stale: the volume was unmounted outside the driver
-		}
-		if slices.Contains(ids, id) {
-			return ids
-		}
-		return append(ids, id)
-	})
+	if err = d.prepareDataDir(ctx, rd.Name); err == nil {
+		_, err = d.updateUsage(ctx, volume, rd.Name, func(ids []string) []string {
+			if firstMount {
+				ids = nil // stale: the volume was unmounted outside the driver
+			}
+			if slices.Contains(ids, id) {
+				return ids
+			}
+			return append(ids, id)
+		})
+	}
 	if err != nil && firstMount {
 		err = errors.Join(err, d.detach(ctx, rd.Name))
 	}
@@ -163,10 +171,18 @@ func (d *Driver) mount(ctx context.Context, rd v1.ResourceDefinition, device str
 	if err == nil && !slices.Contains(mounted, dir) {
 		err = fmt.Errorf("mount with options %q did not mount anything on %s", options, dir)
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// prepareDataDir creates the directory for the containers, and rejects a symbolic link in its place, which
+// would expose any directory of the host. Containers cannot replace it later, because they do not see its parent.
+func (d *Driver) prepareDataDir(ctx context.Context, resource string) error {
+	dir := d.dataDir(resource)
+	if _, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("test", "!", "-L", dir)); err != nil {
+		return fmt.Errorf("'data' in the file system of resource %s must not be a symbolic link; "+
+			"mount the device by hand and remove it, or delete the volume: %w", resource, err)
 	}
-	_, err = hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", d.dataDir(rd.Name)))
+	_, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", dir))
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,19 +45,41 @@ func ParseOptions(defaults, given map[string]string) (Options, error) {
 	return out, nil
 }
 
-// checkMountOptions rejects options that the mount command interprets itself, because they make it mount
-// something else or nothing. It also rejects ro, because Docker has its own way to mount a volume read-only.
+// allowedMountOptions lists the options of mount, ext4 and XFS that affect only the mounted file system. Other
+// options make mount run a helper, mount something else or nothing, open another device, or halt the host.
+const allowedMountOptions = `defaults rw atime noatime diratime nodiratime relatime norelatime strictatime
+nostrictatime lazytime nolazytime sync async dirsync dev nodev exec noexec suid nosuid symfollow nosymfollow
+iversion noiversion _netdev context fscontext defcontext rootcontext seclabel acl noacl user_xattr nouser_xattr
+discard nodiscard barrier nobarrier commit data data_err delalloc nodelalloc auto_da_alloc noauto_da_alloc
+dioread_lock dioread_nolock journal_checksum nojournal_checksum journal_async_commit journal_ioprio init_itable
+noinit_itable inode_readahead_blks max_batch_time min_batch_time max_dir_size_kb nombcache stripe resuid resgid
+errors=continue errors=remount-ro grpid nogrpid bsdgroups sysvgroups quota noquota usrquota grpquota prjquota
+uquota gquota pquota uqnoenforce gqnoenforce pqnoenforce allocsize attr2 noattr2 filestreams inode32 inode64
+largeio nolargeio logbufs logbsize noalign nouuid sunit swidth swalloc wsync`
+
+// checkMountOptions rejects options that are not in allowedMountOptions.
 func checkMountOptions(options string) error {
-	for o := range strings.SplitSeq(options, ",") {
-		key, _, _ := strings.Cut(strings.TrimSpace(o), "=")
-		switch lower := strings.ToLower(key); {
-		case lower == "ro":
+	allowed := strings.Fields(allowedMountOptions)
+	// Only an SELinux context may contain commas, which are then quoted.
+	for o := range strings.SplitSeq(quotedContext.ReplaceAllString(options, "context"), ",") {
+		key, _, _ := strings.Cut(o, "=")
+		switch {
+		case o == "ro":
 			return errors.New("option mountopts: remove ro and mount the volume read-only in the container instead: " +
 				"docker run -v VOLUME:/PATH:ro")
-		case strings.HasPrefix(lower, "x-"),
-			slices.Contains([]string{"bind", "rbind", "move", "remount", "loop", "offset"}, lower):
-			return fmt.Errorf("option mountopts: %q is not a file system option; remove it", key)
+		case o != "" && !slices.Contains(allowed, key) && !slices.Contains(allowed, o):
+			return fmt.Errorf("option mountopts: %q is not allowed; use only %s", o, strings.Join(allowed, ", "))
 		}
+	}
+	return nil
+}
+
+var quotedContext = regexp.MustCompile(`context="[\w:.-]+(,c[0-9.c]+)*"`)
+
+func checkFileSystem(fs string) error {
+	if minSizeKiB[fs] == 0 {
+		return fmt.Errorf("option fs: unsupported file system %q; use %s",
+			fs, strings.Join(slices.Sorted(maps.Keys(minSizeKiB)), " or "))
 	}
 	return nil
 }
@@ -65,11 +88,8 @@ func (o *Options) set(key, value string) error {
 	var err error
 	switch key {
 	case "fs":
-		if minSizeKiB[value] == 0 {
-			return fmt.Errorf("option fs: unsupported file system %q; use %s",
-				value, strings.Join(slices.Sorted(maps.Keys(minSizeKiB)), " or "))
-		}
 		o.FileSystem = value
+		return checkFileSystem(value)
 	case "fsopts":
 		o.MkfsParams = value
 	case "mountopts":

@@ -45,7 +45,7 @@ func LoadConfig(file, node string, getenv func(string) string) (Config, error) {
 		TLS:         tlsConfig,
 		UserAgent:   "holdfast-satellite",
 	})
-	return Config{API: api, Node: cmp.Or(s.Node, node), Defaults: s.VolumeDefaults}, err
+	return Config{API: api, Node: cmp.Or(s.Node, node), Groups: s.Groups, Defaults: s.VolumeDefaults}, err
 }
 
 // clientTLS returns the TLS configuration for the API client. Like the CLI, it verifies the controller's

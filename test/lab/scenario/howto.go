@@ -83,11 +83,11 @@ func followServicesGuide(ctx context.Context, t *testing.T, c cluster) {
 
 func followDockerGuide(ctx context.Context, t *testing.T, c cluster) {
 	g := openGuide(t, "howto/containers.md", "10G", "32M", "alpha,bravo", "n1")
-	token := lastLine(c.runCLI(ctx, t, "token", "create", "docker"))
+	token := lastLine(g.run(ctx, c.lab.Node(1), "docker-hosts"))
 	first, second := c.lab.Node(2), c.lab.Node(3)
 	for _, n := range []*vm.Node{first, second} {
-		mustShell(ctx, t, n, "cat >/etc/linstor/docker-volume.conf <<END\n"+g.file("ini")+"END\n"+
-			`echo '{"token": "`+token+`"}' >/var/lib/linstor.d/auth.json`+startDocker)
+		mustShell(ctx, t, n, "cat >/etc/linstor/docker-volume.conf <<END\n"+
+			strings.Replace(g.file("ini"), "TOKEN", token, 1)+"END\n"+startDocker)
 	}
 	g.run(ctx, first, "docker volume create")
 	mustShell(ctx, t, second, `systemctl start holdfast-docker
