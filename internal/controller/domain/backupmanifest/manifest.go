@@ -174,7 +174,11 @@ type Part struct {
 // Parse parses a backup manifest.
 func Parse(data []byte) (Manifest, error) {
 	var m Manifest
-	if err := json.Unmarshal(data, &m); err != nil {
+	err := checkComplexity(data)
+	if err == nil {
+		err = json.Unmarshal(data, &m)
+	}
+	if err != nil {
 		return m, fmt.Errorf("cannot parse backup manifest: %w", err)
 	}
 	if m.Resource == "" || len(m.Definition.Volumes) == 0 {

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
@@ -17,7 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// maxManifestBytes limits the size of a backup manifest.
+// maxManifestBytes limits the size of a backup manifest, and of all manifests that are being read.
 const maxManifestBytes = 64 << 20
 
 // maxParallelReads is the number of manifests that are read concurrently.
@@ -27,6 +30,8 @@ const maxParallelReads = 8
 type manifestCache struct {
 	mu      sync.Mutex
 	entries map[string]cachedManifest
+	// reading holds the bytes of the manifests that are being read.
+	reading *semaphore.Weighted
 }
 
 type cachedManifest struct {
@@ -61,7 +66,7 @@ func (s *Runner) readCatalog(
 	var manifestObjects []shipping.Object
 	err := store.List(ctx, prefix, func(o shipping.Object) bool {
 		objects[o.Key] = o.Bytes
-		if _, ok := backupmanifest.ParseManifestKey(o.Key); ok {
+		if _, ok := backupmanifest.ParseManifestKey(o.Key); ok && o.Bytes > 0 && o.Bytes <= maxManifestBytes {
 			manifestObjects = append(manifestObjects, o)
 		}
 		return true
@@ -69,12 +74,17 @@ func (s *Runner) readCatalog(
 	if err != nil {
 		return nil, err
 	}
+	s.manifests.evictDeleted(name, prefix, objects)
 	manifests, missing := s.manifests.lookup(name, manifestObjects)
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxParallelReads)
 	for _, o := range missing {
 		g.Go(func() error {
-			m, exists, err := readManifest(gctx, store, o.Key)
+			if err := s.manifests.reading.Acquire(gctx, o.Bytes); err != nil {
+				return err
+			}
+			defer s.manifests.reading.Release(o.Bytes)
+			m, exists, err := readManifest(gctx, store, o.Key, o.Bytes)
 			if err != nil || !exists {
 				return err
 			}
@@ -97,6 +107,16 @@ func (s *Runner) readCatalog(
 	return &c, nil
 }
 
+// evictDeleted removes the manifests that a listing of the given prefix no longer contains.
+func (m *manifestCache) evictDeleted(remote, prefix string, listed map[string]int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.entries, func(entry string, _ cachedManifest) bool {
+		_, exists := listed[strings.TrimPrefix(entry, remote+"/")]
+		return !exists && strings.HasPrefix(entry, remote+"/"+prefix)
+	})
+}
+
 // lookup returns the cached manifests, and the objects whose manifests are not cached.
 func (m *manifestCache) lookup(
 	remote string, objects []shipping.Object,
@@ -117,14 +137,14 @@ func (m *manifestCache) lookup(
 // readManifest reads the manifest of a backup. An object that does not parse as a manifest belongs to another
 // application and is treated as missing.
 func readManifest(
-	ctx context.Context, store shipping.Store, key string,
+	ctx context.Context, store shipping.Store, key string, maxBytes int64,
 ) (m backupmanifest.Manifest, exists bool, err error) {
 	err = quickRetry().Do(ctx, func() error {
 		r, err := store.Open(ctx, key, 0)
 		if err != nil {
 			return err
 		}
-		data, err := io.ReadAll(io.LimitReader(r, maxManifestBytes))
+		data, err := io.ReadAll(io.LimitReader(r, maxBytes))
 		_ = r.Close() // read-only
 		if err != nil {
 			return fmt.Errorf("cannot read object %s: %w", key, err)

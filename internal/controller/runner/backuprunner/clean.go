@@ -81,7 +81,7 @@ func (s *Runner) deleteObjects(ctx context.Context, t *model.Transfer) bool {
 // succeeded without a response. If the manifest exists, the backup is complete; finishIfComplete then records
 // it as successful and returns true.
 func (s *Runner) finishIfComplete(ctx context.Context, store shipping.Store, t *model.Transfer) (bool, error) {
-	m, exists, err := readManifest(ctx, store, t.Backup+".meta")
+	m, exists, err := readManifest(ctx, store, t.Backup+".meta", maxManifestBytes)
 	if err != nil || !exists || m.SnapshotUUID != t.SnapshotUUID {
 		return false, err
 	}

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
@@ -85,7 +87,8 @@ func New(cfg Config) *Runner {
 		reports:    map[string]wire.ShipReport{},
 		histories:  map[string]history{},
 		lastPolled: map[string]time.Time{},
-		manifests:  manifestCache{entries: map[string]cachedManifest{}},
+		manifests: manifestCache{
+			entries: map[string]cachedManifest{}, reading: semaphore.NewWeighted(maxManifestBytes)},
 	}
 	s.queue = workqueue.New(1, s.poll)
 	cfg.Engine.Listen(func(_, _ *model.World, touched model.Touched) {
