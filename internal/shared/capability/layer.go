@@ -36,6 +36,10 @@ type Part struct {
 	PoolKeys []string
 	// RequiredKeys lists other properties that must be set.
 	RequiredKeys []string
+	// SizeKey is the property with the part's size, and DefaultSize applies if it is not set. MinKiB is the
+	// smallest size. SizeKey is empty if the code of the layer determines the size.
+	SizeKey, DefaultSize string
+	MinKiB               int64
 }
 
 // LayerOf returns the entry of a layer. known is false if there is no such layer.

@@ -143,10 +143,12 @@ var layers = []Layer{
 			v1.LayerTypeBcache},
 		LargeBlocks:       true,
 		SettingsNamespace: "Cache/",
-		Parts: []Part{{
-			Suffix:   ".dmcache_cache",
-			PoolKeys: []string{"Cache/CachePool"},
-		}, {Suffix: ".dmcache_meta", PoolKeys: []string{"Cache/MetaPool", "Cache/CachePool"}}},
+		Parts: []Part{
+			{Suffix: ".dmcache_cache", PoolKeys: []string{"Cache/CachePool"},
+				SizeKey: "Cache/Cachesize", DefaultSize: "5%", MinKiB: 1024},
+			{Suffix: ".dmcache_meta", PoolKeys: []string{"Cache/MetaPool", "Cache/CachePool"},
+				SizeKey: "Cache/Metasize", DefaultSize: "12288", MinKiB: 4096},
+		},
 	},
 	{
 		Type:   v1.LayerTypeBcache,
@@ -155,7 +157,8 @@ var layers = []Layer{
 			v1.LayerTypeWritecache},
 		LargeBlocks:       true,
 		SettingsNamespace: "BCache/",
-		Parts:             []Part{{Suffix: ".bcache", PoolKeys: []string{"BCache/PoolName"}}},
+		Parts: []Part{{Suffix: ".bcache", PoolKeys: []string{"BCache/PoolName"},
+			SizeKey: "BCache/Size", DefaultSize: "5%", MinKiB: 512 << 10}},
 	},
 	{
 		Type:   v1.LayerTypeWritecache,
@@ -168,6 +171,8 @@ var layers = []Layer{
 			Suffix:       ".cache",
 			PoolKeys:     []string{"Writecache/PoolName"},
 			RequiredKeys: []string{"Writecache/Size"},
+			SizeKey:      "Writecache/Size",
+			MinKiB:       4096, // a smaller cache has no useful space beyond its own metadata
 		}},
 	},
 	{Type: v1.LayerTypeStorage, Column: "Storage"},

@@ -76,6 +76,10 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 			return err
 		}
 	}
+	if strings.HasPrefix(r.URL.Path, "/v1/nodes/") {
+		// Replicas that replace those of a node must not be blocked by the quota of a tenant.
+		return gateway.CheckChange(tx)
+	}
 	return ValidateChange(tx)
 }
 

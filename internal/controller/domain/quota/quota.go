@@ -1,9 +1,11 @@
-// Package quota limits the volumes of a resource group according to its quota properties, so that one tenant
-// cannot use all the space. The quota applies to every user, and only administrators can change it.
+// Package quota limits what a resource group consumes according to its quota properties, so that one tenant
+// cannot use all the space, DRBD ports or minor numbers. The quota applies to every user, and only administrators
+// can change it.
 package quota
 
 import (
-	"fmt"
+	"math"
+	"slices"
 	"strconv"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -12,26 +14,38 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// usage is the total number and size of a group's volumes.
-type usage struct{ volumes, kib int64 }
-
 const kibPerGiB = 1 << 20
 
-// Check rejects a change that creates or grows volumes beyond their group's quota. Volumes that already
-// exceed the quota remain and may shrink.
+// quotas lists the property of each component of a usage, the amount that one unit of the property stands
+// for, and the name of that unit.
+var quotas = [len(usage{})]struct {
+	key   string
+	scale int64
+	unit  string
+}{
+	volumeCount:   {prop.KeyQuotaVolumes, 1, "volumes"},
+	snapshotCount: {prop.KeyQuotaSnapshots, 1, "snapshots"},
+	sizeKiB:       {prop.KeyQuotaSize, kibPerGiB, "GiB of volumes, caches and external metadata"},
+	storageKiB:    {prop.KeyQuotaStorage, kibPerGiB, "GiB in replicas and snapshots"},
+}
+
+// Check rejects a change that increases the usage of a group beyond its quota. A group that already exceeds
+// its quota keeps its objects, and may shrink.
 func Check(tx *model.Tx) error {
-	seen := map[string]bool{}
+	growth := map[*model.Group]usage{}
 	for _, name := range tx.Touched().Definitions {
-		d, ok := tx.Definitions.Get(name)
-		if !ok || seen[model.Key(d.Group)] {
-			continue
+		for w, sign := range map[*model.World]int64{tx.Base(): -1, tx.World: 1} {
+			d, ok := w.Definitions.Get(name)
+			if !ok {
+				continue
+			}
+			if g, ok := tx.Groups.Get(d.Group); ok && limitsOf(g) != limitsOf(nil) {
+				growth[g] = growth[g].add(usageOf(w, d), sign)
+			}
 		}
-		seen[model.Key(d.Group)] = true
-		g, ok := tx.Groups.Get(d.Group)
-		if !ok {
-			continue
-		}
-		if err := checkGroup(tx, g); err != nil {
+	}
+	for g, grown := range growth {
+		if err := checkGroup(tx.World, g, grown); err != nil {
 			return err
 		}
 	}
@@ -42,60 +56,40 @@ func Check(tx *model.Tx) error {
 // quota, because it could be created again without one.
 func IsChanged(tx *model.Tx, group string) bool {
 	before, existed := tx.Base().Groups.Get(group)
-	if !existed {
-		return false
-	}
-	after, exists := tx.Groups.Get(group)
-	if !exists {
-		after = &model.Group{}
-	}
-	return before.Props[prop.KeyQuotaVolumes] != after.Props[prop.KeyQuotaVolumes] ||
-		before.Props[prop.KeyQuotaSize] != after.Props[prop.KeyQuotaSize]
+	after, _ := tx.Groups.Get(group)
+	return existed && limitsOf(before) != limitsOf(after)
 }
 
-func checkGroup(tx *model.Tx, g *model.Group) error {
-	volumes, hasVolumeLimit := limit(g, prop.KeyQuotaVolumes)
-	gib, hasSizeLimit := limit(g, prop.KeyQuotaSize)
-	if !hasVolumeLimit && !hasSizeLimit {
+// limitsOf returns the quotas of a group, which may be nil. Invalid values are rejected when a property is set.
+func limitsOf(g *model.Group) (limits usage) {
+	for i, q := range quotas {
+		limits[i] = math.MaxInt64
+		if g != nil && g.Props[q.key] != "" {
+			n, _ := strconv.ParseInt(g.Props[q.key], 10, 64)
+			limits[i] = n * q.scale
+		}
+	}
+	return limits
+}
+
+func checkGroup(w *model.World, g *model.Group, growth usage) error {
+	if slices.Max(growth[:]) <= 0 {
 		return nil
 	}
-	before, after := usageOf(tx.Base(), g.Name), usageOf(tx.World, g.Name)
-	if hasVolumeLimit && after.volumes > before.volumes && after.volumes > volumes {
-		return quotaError(g, prop.KeyQuotaVolumes, fmt.Sprintf("it may have at most %d volumes, but would have %d",
-			volumes, after.volumes))
+	var total usage
+	for d := range w.DefinitionsOf(g.Name) {
+		total = total.add(usageOf(w, d), 1)
 	}
-	if hasSizeLimit && after.kib > before.kib && after.kib > gib*kibPerGiB {
-		return quotaError(g, prop.KeyQuotaSize,
-			fmt.Sprintf("its volumes may total at most %d GiB, but would total %.1f GiB",
-				gib, float64(after.kib)/kibPerGiB))
-	}
-	return nil
-}
-
-// limit returns a quota and whether it is set. Invalid values are rejected when the property is set, so they
-// cannot occur.
-func limit(g *model.Group, key string) (int64, bool) {
-	n, err := strconv.ParseInt(g.Props[key], 10, 64)
-	return n, err == nil
-}
-
-func usageOf(w *model.World, group string) (u usage) {
-	for d := range w.DefinitionsOf(group) {
-		if d.Deleting != nil && d.Rollback == nil {
+	for i, limit := range limitsOf(g) {
+		if growth[i] <= 0 || total[i] <= limit {
 			continue
 		}
-		for _, v := range d.Volumes {
-			if v.Deleting == nil {
-				u.volumes, u.kib = u.volumes+1, u.kib+v.SizeKiB
-			}
-		}
+		q := quotas[i]
+		return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).
+			Because("it may have at most %d %s, but they would total %v", limit/q.scale, q.unit,
+				math.Ceil(float64(total[i])/float64(q.scale)*100)/100).
+			Fix("Delete what is not needed, or ask an administrator to increase the property %s of the "+
+				"resource group.", q.key).Ref("RscGrp", g.Name)
 	}
-	return u
-}
-
-func quotaError(g *model.Group, key, cause string) error {
-	return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).
-		Because("%s", cause).
-		Fix("Delete volumes that are not needed, or ask an administrator to increase the property %s of the "+
-			"resource group.", key).Ref("RscGrp", g.Name)
+	return nil
 }

@@ -26,20 +26,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 const (
 	cacheSuffix   = ".bcache"
-	keySize       = "BCache/Size"
 	keyBlockSize  = "BCache/Blocksize"
 	keyBucketSize = "BCache/Bucketsize"
 	keyOffset     = "BCache/DataOffset"
 	keyDiscard    = "BCache/Discard"
 	keyWriteback  = "BCache/Writeback"
 	keyPolicy     = "BCache/CacheReplacementPolicy"
-	// minCacheKiB is the minimum cache size according to the documentation of the property.
-	minCacheKiB = 524288
 	// minDataOffsetSectors is the smallest offset of the data on the backing device.
 	minDataOffsetSectors = 16
 )
@@ -100,7 +98,7 @@ func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, 
 
 // Parts returns the cache device and its size.
 func (Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error) {
-	kib, err := devmapper.PartKiB(v.Props, keySize, "5%", sizeKiB, minCacheKiB)
+	kib, err := capability.PartOf(cacheSuffix).SizeKiB(v.Props, sizeKiB)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
@@ -91,12 +92,15 @@ func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Par
 	if err != nil {
 		return nil, err
 	}
-	cacheKiB, err := devmapper.PartKiB(v.Props, "Cache/Cachesize", "5%", sizeKiB, max(1024, block/2))
+	data, meta := capability.PartOf(suffixCache), capability.PartOf(suffixMeta)
+	data.MinKiB = max(data.MinKiB, block/2)
+	cacheKiB, err := data.SizeKiB(v.Props, sizeKiB)
 	if err != nil {
 		return nil, err
 	}
 	// The kernel requires 4 MiB plus 16 bytes per cache block.
-	metaKiB, err := devmapper.PartKiB(v.Props, "Cache/Metasize", "12288", sizeKiB, 4096+(cacheKiB*2/block*16+1023)/1024)
+	meta.MinKiB += (cacheKiB*2/block*16 + 1023) / 1024
+	metaKiB, err := meta.SizeKiB(v.Props, sizeKiB)
 	if err != nil {
 		return nil, err
 	}

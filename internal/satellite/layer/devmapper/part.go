@@ -2,46 +2,14 @@ package devmapper
 
 import (
 	"context"
-	"math"
 	"regexp"
 	"strconv"
-	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
-
-// PartKiB returns the size of an auxiliary device from a property, which is either a number of KiB or a
-// percentage of the volume size. The result is at least minKiB and is rounded up to whole MiB. fallback
-// applies if the property is not set; if fallback is empty, the property is mandatory.
-func PartKiB(props map[string]string, key, fallback string, volumeKiB, minKiB int64) (int64, error) {
-	value := props[key]
-	if value == "" {
-		value = fallback
-	}
-	if value == "" {
-		return 0, apierror.New(v1.FailMissingProps, "The property '%s' is not set.", key).
-			Because("the layer needs the size of the device").
-			Fix("Set it, for example with 'controller set-property %s 5%%', or on a resource or volume definition.",
-				key)
-	}
-	number, percent := strings.CutSuffix(value, "%")
-	n, err := strconv.ParseFloat(number, 64)
-	kib := n
-	if percent {
-		kib = math.Ceil(float64(volumeKiB) * n / 100)
-	}
-	tooLarge := (percent && n > 100) || kib > 1<<50
-	// Unlike n <= 0, !(n > 0) also rejects NaN.
-	if err != nil || !(n > 0) || tooLarge {
-		return 0, InvalidPropertyError(key, value,
-			"a size in KiB, such as 1048576, or a percentage of the volume size, such as 5%")
-	}
-	const mib = 1024
-	return (max(int64(kib), minKiB) + mib - 1) / mib * mib, nil
-}
 
 // InvalidPropertyError returns the error for a property with an invalid value. expected describes the valid
 // values.

@@ -15,18 +15,16 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/devmapper"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
 const (
 	cacheSuffix    = ".cache"
-	keySize        = "Writecache/Size"
 	keyStartSector = "Writecache/Options/StartSector"
 	// blockSize is the cache block size in bytes that the kernel recommends.
 	blockSize = 4096
-	// minCacheKiB is the smallest cache that has useful space beyond its own metadata.
-	minCacheKiB = 4096
 )
 
 // Layer is the dm-writecache layer. Use New to create one.
@@ -79,7 +77,9 @@ func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Par
 	if err != nil {
 		return nil, err
 	}
-	kib, err := devmapper.PartKiB(v.Props, keySize, "", sizeKiB, minCacheKiB+first/2)
+	part := capability.PartOf(cacheSuffix)
+	part.MinKiB += first / 2
+	kib, err := part.SizeKiB(v.Props, sizeKiB)
 	if err != nil {
 		return nil, err
 	}
