@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -36,6 +38,8 @@ type Env struct {
 	NewUUID func() string
 	// Crypt is the master key, wrapped in LINSTOR's format. It is nil if the key is not available.
 	Crypt *masterkey.Record
+	// MasterKey is the unlocked master key, or nil if no passphrase was given.
+	MasterKey *masterkey.Key
 	// RequiresTokens is true if the controller's configuration admits only clients with a token.
 	RequiresTokens bool
 }
@@ -51,8 +55,15 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 	}
 	// LINSTOR stores targets as external files. This transaction is never committed.
 	tx := w.Begin(model.Env{})
+	if env.MasterKey != nil {
+		tx.Unlock(*env.MasterKey, masterkey.Record{})
+	}
 	for t := range w.Targets.All {
-		gatewayconf.Revert(tx, t)
+		if err := gatewayconf.Revert(tx, t); err != nil {
+			return nil, apierror.New(v1.FailNotFoundCryptKey, "Cannot export the CHAP password of target '%s'.", t.ID).
+				Because("it is encrypted, and cannot be decrypted without the master passphrase").
+				Fix("Set the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
+		}
 	}
 	e := &exporter{
 		w:        tx.World,

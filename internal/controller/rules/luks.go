@@ -29,6 +29,27 @@ func reconcileKeys(tx *model.Tx) {
 	}
 }
 
+// encryptTargetPasswords encrypts the CHAP passwords that a change sets, and those that were stored while there
+// was no master key. The files on the nodes do not change, so no target restarts.
+func encryptTargetPasswords(tx *model.Tx) {
+	key, unlocked := tx.MasterKey()
+	_, wasUnlocked := tx.Base().MasterKey()
+	if !unlocked || (wasUnlocked && !tx.Touched().Files) {
+		return
+	}
+	for _, t := range slices.Collect(tx.Targets.All) {
+		if t.Password == "" {
+			continue
+		}
+		// Only an invalid key causes an error. The target then keeps working with its password.
+		if encrypted, err := key.Encrypt(t.Password, tx.Random); err == nil {
+			next := *t
+			next.Password, next.EncryptedPassword = "", encrypted
+			tx.PutTarget(&next)
+		}
+	}
+}
+
 // assignMissingKeys assigns the missing keys of a replica. It ignores errors, because the request that adds a
 // replica reports them.
 func assignMissingKeys(tx *model.Tx, r *model.Resource) {

@@ -39,6 +39,7 @@ func All() []engine.Rule {
 		forEach("remove deleted definitions", touchedDefinitions, reapDefinition),
 		{Name: "remove deleted nodes", Apply: reapNodes},
 		{Name: "reconcile encryption keys", Apply: reconcileKeys},
+		{Name: "encrypt CHAP passwords", Apply: encryptTargetPasswords},
 	})
 }
 

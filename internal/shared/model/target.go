@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // TargetKind is the protocol of a gateway target, as it appears in the paths of the gateway API.
@@ -30,8 +33,10 @@ type Target struct {
 	// Allowed lists the initiators or networks that may connect. An empty list allows all.
 	Allowed  []string `json:",omitempty"`
 	Username string   `json:",omitempty"`
-	// Password is the password with which initiators authenticate. The API never exposes it.
-	Password string `json:",omitempty"`
+	// Password is the password with which initiators authenticate. The API never exposes it. As soon as the
+	// master key is unlocked, a rule replaces it with EncryptedPassword; see World.DecryptTarget.
+	Password          string `json:",omitempty"`
+	EncryptedPassword string `json:",omitempty"`
 	// Implementation is the server implementation that the user chose; empty selects the default.
 	Implementation string         `json:",omitempty"`
 	Volumes        []TargetVolume `json:",omitempty"`
@@ -74,6 +79,27 @@ func (t *Target) Volume(number int) (TargetVolume, bool) {
 		return TargetVolume{}, false
 	}
 	return t.Volumes[i], true
+}
+
+// DecryptTarget returns a target with its password in Password. It fails if the master key is needed but locked.
+func (w *World) DecryptTarget(t *Target) (*Target, error) {
+	if t.EncryptedPassword == "" {
+		return t, nil
+	}
+	key, unlocked := w.MasterKey()
+	if !unlocked {
+		return nil, apierror.New(v1.FailNotFoundCryptKey, "The CHAP password of target '%s' is locked.", t.ID).
+			Because("the master passphrase has not been entered since the controller was started").
+			Fix("Enter it with 'encryption enter-passphrase'.")
+	}
+	password, err := key.Decrypt(t.EncryptedPassword)
+	if err != nil {
+		return nil, apierror.New(v1.FailCryptInit, "The CHAP password of target '%s' cannot be decrypted.", t.ID).
+			Because("%v", err).Fix("Restore the controller's database from a backup.").Wrap(err)
+	}
+	out := *t
+	out.Password, out.EncryptedPassword = password, ""
+	return &out, nil
 }
 
 func (w *World) putTarget(t *Target) { w.Targets.m.set(Key(string(t.Kind), t.ID), t) }

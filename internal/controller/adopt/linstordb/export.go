@@ -31,7 +31,7 @@ func Write(w *model.World, originalPath string, settings *config.Controller, out
 	}
 	defer original.Close() // read-only
 	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString, RequiresTokens: settings.RequiresTokens()}
-	if env.Crypt, err = linstorKeyRecord(w, settings.MasterPassphrase); err != nil {
+	if err := addMasterKey(&env, w.WrappedKey(), settings.MasterPassphrase); err != nil {
 		return nil, err
 	}
 	return adopt.Export(w, original, env, out)
@@ -78,22 +78,24 @@ func LoadWorld(ctx context.Context, db dbadmin.Database, notes io.Writer) (*mode
 	return l.World, nil
 }
 
-// linstorKeyRecord returns the master key wrapped in LINSTOR's format. It returns nil if there is no master
-// key, or if rewrapping needs a passphrase and none is given.
-func linstorKeyRecord(w *model.World, passphrase string) (*masterkey.Record, error) {
-	r := w.WrappedKey()
-	if r == nil || r.Derivation == "" {
-		return r, nil
+// addMasterKey adds the master key to env, both unlocked and wrapped in LINSTOR's format. Without a passphrase,
+// it adds only a record that already has that format.
+func addMasterKey(env *adopt.Env, r *masterkey.Record, passphrase string) error {
+	if r != nil && r.Derivation == "" {
+		env.Crypt = r
 	}
-	if passphrase == "" {
-		return nil, nil
+	if r == nil || passphrase == "" {
+		return nil
 	}
 	key, err := unlockMasterKey(*r, passphrase)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	out, err := key.WrapForLinstor(passphrase, entropy.Bytes)
-	return &out, err
+	if env.MasterKey = &key; env.Crypt == nil {
+		env.Crypt = new(masterkey.Record)
+		*env.Crypt, err = key.WrapForLinstor(passphrase, entropy.Bytes)
+	}
+	return err
 }
 
 func unlockMasterKey(r masterkey.Record, passphrase string) (masterkey.Key, error) {

@@ -57,6 +57,7 @@ func (s *Server) checkOnNodes(ctx context.Context, next *model.World, kind model
 	if !ok || t.Stopped {
 		return nil
 	}
+	// The checks do not use the password, so it may be missing from the entries.
 	check := wire.ServiceCheck{Entries: gatewayconf.StartEntries(t), ProbeAddresses: s.newAddresses(t)}
 	nodes := gateway.Render(next, t).Status.Nodes
 	responses := s.runChecks(ctx, nodes, map[string]wire.ServiceCheck{id: check})

@@ -205,4 +205,10 @@ func (f *collector) checkLockedVolumes() {
 			return
 		}
 	}
+	for t := range f.w.Targets.All {
+		if t.EncryptedPassword != "" {
+			add(v1.AlertWarning, "Targets with CHAP cannot be started, changed or served from new replicas.")
+			return
+		}
+	}
 }

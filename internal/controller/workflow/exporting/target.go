@@ -59,9 +59,9 @@ func ExportedKiB(w *model.World, t *model.Target) (sum int64) {
 }
 
 // PromoterFileOn returns the desired content of a target's promoter configuration file on a node. The result
-// remove is true if the file must be deleted. If both results are zero, the target is not ready and the node
-// keeps its current file. The results depend only on stored state, because a controller to which no satellite
-// has reported yet must not stop any service.
+// remove is true if the file must be deleted. If both results are zero, the target is not ready or its
+// password is locked, and the node keeps its current file, with which it can also take the target over. The results
+// do not depend on reports, because a controller to which no satellite has reported yet must not stop any service.
 func PromoterFileOn(w *model.World, t *model.Target, node string) (text string, remove bool) {
 	d, known := w.Definitions.Get(t.Definition)
 	r, placed := w.Resources.Get(t.Definition, node)
@@ -72,7 +72,8 @@ func PromoterFileOn(w *model.World, t *model.Target, node string) (text string, 
 		return "", true
 	}
 	ready := gatewayconf.ReadyVolumes(t, d)
-	if !slices.Contains(ready, 0) {
+	t, err := w.DecryptTarget(t)
+	if err != nil || !slices.Contains(ready, 0) {
 		return "", false
 	}
 	return gatewayconf.FileContent(t, d, ready), false

@@ -45,15 +45,17 @@ func Adopt(tx *model.Tx, t *model.Target) {
 }
 
 // Revert replaces a target with an external file, which returns the target to LINSTOR Gateway. The nodes
-// already have exactly this content, so nothing is restarted.
-func Revert(tx *model.Tx, t *model.Target) {
+// already have exactly this content, so nothing is restarted. The file has the password in clear text.
+func Revert(tx *model.Tx, t *model.Target) error {
 	d, ok := tx.Definitions.Get(t.Definition)
-	if !ok {
-		return
+	t, err := tx.DecryptTarget(t)
+	if !ok || err != nil {
+		return err
 	}
 	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(FileContent(t, d, ReadyVolumes(t, d)))})
 	setAttachment(tx, t, t.ShouldRun(), setIOErrorPolicy)
 	tx.DeleteTarget(t.Kind, t.ID)
+	return nil
 }
 
 // ReadyVolumes returns the numbers of the volumes that can be served.

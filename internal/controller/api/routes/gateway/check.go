@@ -101,7 +101,7 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 	if err := p.setClients(t, in); err != nil {
 		return err
 	}
-	if err := setCredentials(t, in); err != nil {
+	if err := setCredentials(w, t, in); err != nil {
 		return err
 	}
 	return p.setImplementation(w, t, in.Implementation)
@@ -131,7 +131,7 @@ const (
 
 // setCredentials validates and sets a new CHAP user name and password. Unchanged values are not validated,
 // because they may come from LINSTOR Gateway.
-func setCredentials(t *model.Target, in *v1.GatewayTarget) error {
+func setCredentials(w *model.World, t *model.Target, in *v1.GatewayTarget) error {
 	if in.Username == t.Username && in.Password == t.Password {
 		return nil
 	}
@@ -149,6 +149,10 @@ func setCredentials(t *model.Target, in *v1.GatewayTarget) error {
 			return invalidFieldError(field, "the kernel would reject it",
 				"Use at most %d characters, and do not start with NULL.", maxSecretLen)
 		}
+	}
+	if _, unlocked := w.MasterKey(); !unlocked && w.WrappedKey() != nil {
+		return invalidFieldError("password", "it cannot be encrypted until the master passphrase has been entered",
+			"Enter it with 'encryption enter-passphrase'.")
 	}
 	t.Username, t.Password = in.Username, in.Password
 	return nil

@@ -96,6 +96,10 @@ func isInherited(w *model.World, group, key string) bool {
 
 // matchesExisting reports whether a create request describes exactly the existing target.
 func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
+	t, err := w.DecryptTarget(t)
+	if err != nil {
+		return false
+	}
 	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Render(w, t)
 	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) ||
 		!slices.Equal(requested.Allowed, t.Allowed) {

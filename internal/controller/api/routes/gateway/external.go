@@ -75,6 +75,8 @@ func (p protocol) revert(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		return nil, apierror.New(v1.FailInUse, "Cannot revert the %s now.", exporting.DisplayName(p.kind, t.ID)).
 			Because("its volumes are being created or deleted").Fix("Repeat the command when that has finished.")
 	}
-	gatewayconf.Revert(tx, t)
+	if err := gatewayconf.Revert(tx, t); err != nil {
+		return nil, err
+	}
 	return []v1.ApiCallRc{apicall.Modified(exporting.DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }

@@ -115,8 +115,21 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 		"volume "+r.Param("volume")+" of "+exporting.DisplayName(p.kind, t.ID))
 }
 
-// change applies f to a copy of a target and stores the result. It rejects a target that is being deleted.
+// change is like changeStored, but decrypts the password. It thereby rejects changes that could not be sent to
+// the nodes because the master key is locked.
 func (p protocol) change(tx *model.Tx, r *routes.Request, f func(*model.Target) error) ([]v1.ApiCallRc, error) {
+	return p.changeStored(tx, r, func(t *model.Target) error {
+		decrypted, err := tx.DecryptTarget(t)
+		if err != nil {
+			return err
+		}
+		*t = *decrypted
+		return f(t)
+	})
+}
+
+// changeStored applies f to a copy of a target and stores the result. It rejects a target that is being deleted.
+func (p protocol) changeStored(tx *model.Tx, r *routes.Request, f func(*model.Target) error) ([]v1.ApiCallRc, error) {
 	t, err := p.findOrAdopt(tx, r)
 	if err != nil {
 		return nil, err
@@ -140,7 +153,7 @@ func (p protocol) start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error)
 }
 
 func (p protocol) stop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return p.change(tx, r, func(t *model.Target) error { t.Stopped = true; return nil })
+	return p.changeStored(tx, r, func(t *model.Target) error { t.Stopped = true; return nil })
 }
 
 // remove marks a target for deletion; see FinishDelete.
