@@ -94,7 +94,8 @@ func TestRoles(t *testing.T) {
 		}
 	}
 	for user, token := range tokens {
-		cookie := []string{"Cookie", "holdfast-token=" + token}
+		session := visit(s, "POST", "/web/login", url.Values{"token": {token}}).Result().Cookies()[0]
+		cookie := []string{"Cookie", session.Name + "=" + session.Value}
 		got := visit(s, "POST", "/do/delete-volume", form, cookie...)
 		d, _ := s.World().Definitions.Get("web")
 		deleted := d == nil || d.Deleting != nil

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -28,6 +29,24 @@ func readOnlyCheck(auth *authn.Authenticator) func(*http.Request) bool {
 		user, err := auth.Authenticate(r)
 		return err == nil && user.Role == authz.Reader
 	}
+}
+
+// userName returns a function that tells the web UI who has sent a request with valid credentials.
+func userName(auth *authn.Authenticator) func(*http.Request) string {
+	return func(r *http.Request) string {
+		user, _ := auth.Authenticate(r)
+		return strings.ToLower(user.Name) // LDAP ignores the case
+	}
+}
+
+// updateSessions commits a change to the sessions of the web UI. It has no actor, so that logins do not displace
+// changes from the journal.
+func (c *Controller) updateSessions(ctx context.Context, change func(*model.Tx)) error {
+	_, err := c.eng.Do(ctx, "", func(tx *model.Tx) error {
+		change(tx)
+		return nil
+	})
+	return err
 }
 
 // openAuditLog returns the function that writes audit entries, or nil if there is no log directory.

@@ -162,15 +162,17 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		Observe:          collector.Observe,
 	})
 	site, err := webui.New(webui.Config{
-		GUI:           guiFS(cfg.GUIDir),
-		State:         c.eng,
-		API:           api,
-		Progress:      c.backups.Progress,
-		PasswordLogin: cfg.Access.Directory != nil,
-		IsReadOnly:    readOnlyCheck(auth),
-		Version:       cfg.Version,
-		Log:           cfg.Log,
-		Now:           time.Now,
+		GUI:            guiFS(cfg.GUIDir),
+		State:          c.eng,
+		API:            api,
+		Progress:       c.backups.Progress,
+		PasswordLogin:  cfg.Access.Directory != nil,
+		IsReadOnly:     readOnlyCheck(auth),
+		UserName:       userName(auth),
+		UpdateSessions: c.updateSessions,
+		Version:        cfg.Version,
+		Log:            cfg.Log,
+		Now:            time.Now,
 	})
 	if err != nil {
 		return err

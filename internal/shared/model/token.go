@@ -25,7 +25,7 @@ type Token struct {
 	// Revoked is when the token was revoked; nil if it was not. A revoked token remains listed but is
 	// rejected permanently.
 	Revoked *time.Time `json:",omitempty"`
-	// Role is the name of a role. Groups lists the resource groups to which an operator is restricted.
+	// Role is the name of a role. Groups lists the resource groups to which the token is restricted.
 	Role   string
 	Groups []string `json:",omitempty"`
 	// Host is the controller host for which a root token was created. It is empty for other tokens.
@@ -74,6 +74,7 @@ func (tx *Tx) AddToken(t *Token) {
 func (tx *Tx) PutToken(t *Token) {
 	tx.putToken(t)
 	tx.record(kindToken, t.Key(), t)
+	tx.touched.Credentials = true
 	tx.touched.Files = tx.touched.Files || t.NodeUUID != ""
 }
 

@@ -58,6 +58,8 @@ type Touched struct {
 	Schedules bool
 	// Files is set if a gateway target, an external file or a node token was written.
 	Files bool
+	// Credentials is set if a token was written or a session of the web UI has ended.
+	Credentials bool
 	// All is set if the change affects every node.
 	All bool
 	// Durable is set if stored state has changed, and Status if volatile state has changed.

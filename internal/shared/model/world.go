@@ -27,6 +27,7 @@ type World struct {
 	Schedules       Table[Schedule]
 	Files           Table[ExternalFile]
 	Tokens          Table[Token]
+	WebSessions     Table[WebSession]
 	Targets         Table[Target]
 	Transfers       Table[Transfer]
 	SpaceDays       Table[SpaceDay]
@@ -81,6 +82,7 @@ func NewWorld() *World {
 		Schedules:       newTable[Schedule](),
 		Files:           newTable[ExternalFile](),
 		Tokens:          newTable[Token](),
+		WebSessions:     newTable[WebSession](),
 		Targets:         newTable[Target](),
 		Transfers:       newTable[Transfer](),
 		SpaceDays:       newTable[SpaceDay](),
@@ -121,6 +123,7 @@ func (w *World) copy() *World {
 		Schedules:       copyTable(w.Schedules),
 		Files:           copyTable(w.Files),
 		Tokens:          copyTable(w.Tokens),
+		WebSessions:     copyTable(w.WebSessions),
 		Targets:         copyTable(w.Targets),
 		Transfers:       copyTable(w.Transfers),
 		SpaceDays:       copyTable(w.SpaceDays),
@@ -229,6 +232,7 @@ const (
 	kindSchedule       = "schedule"
 	kindFile           = "external-file"
 	kindToken          = "token"
+	kindWebSession     = "web-session"
 	kindTarget         = "gateway-target"
 	kindTransfer       = "transfer"
 	kindSpaceDay       = "space-day"
@@ -255,6 +259,7 @@ func kinds() []recordKind {
 		kindOf(kindSchedule, (*World).putSchedule, func(w *World) sortedMap { return w.Schedules.m }),
 		kindOf(kindFile, (*World).putFile, func(w *World) sortedMap { return w.Files.m }),
 		kindOf(kindToken, (*World).putToken, func(w *World) sortedMap { return w.Tokens.m }),
+		kindOf(kindWebSession, (*World).putWebSession, func(w *World) sortedMap { return w.WebSessions.m }),
 		kindOf(kindTarget, (*World).putTarget, func(w *World) sortedMap { return w.Targets.m }),
 		kindOf(kindTransfer, (*World).putTransfer, func(w *World) sortedMap { return w.Transfers.m }),
 		kindOf(kindSpaceDay, (*World).putSpaceDay, func(w *World) sortedMap { return w.SpaceDays.m }),

@@ -270,7 +270,7 @@ func (s *Server) maskedDatabase(ctx context.Context) any {
 	for _, r := range records {
 		rec, _ := r.(map[string]any)
 		switch rec["kind"] {
-		case "authority", "token", "key-value-store", "external-file", "remote", "gateway-target":
+		case "authority", "token", "web-session", "key-value-store", "external-file", "remote", "gateway-target":
 			rec["data"] = "not shown"
 		}
 		rec["name"] = rec["key"] // redaction would mask a field named "key"

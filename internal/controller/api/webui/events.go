@@ -89,7 +89,7 @@ func isOnlyReconnectAttempt(old, now *model.World, t model.Touched) bool {
 
 func (l *listener) isAffected(old, now *model.World, t model.Touched) bool {
 	switch {
-	case t.All:
+	case t.All, t.Credentials:
 	case l.kind == "definition":
 		return affectsDefinition(old, now, t, l.key)
 	case l.kind == "node":
@@ -173,6 +173,10 @@ func (s *Site) streamEvents(w http.ResponseWriter, r *http.Request, l *listener)
 	text := ": connected\n\n"
 	for {
 		if send(w, []byte(text)) != nil {
+			return
+		}
+		// The last event makes the page reload and show the login form.
+		if status, _ := s.probeAccess(r); status == http.StatusUnauthorized || status == http.StatusForbidden {
 			return
 		}
 		// Changes during the interval are combined into one event after it.

@@ -8,28 +8,30 @@ import (
 	"unicode"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// tokenCookie holds the credentials of a logged-in user for the API requests that the web UI makes. Scripts
-// cannot read it, and it is not sent with cross-site requests.
-const tokenCookie = "holdfast-token"
 
 // authorize reports whether the user may see the web UI. It asks the API, so that access is decided in only
 // one place. If access is denied, it writes a page with the reason and, if credentials would help, a login
 // form.
 func (s *Site) authorize(w http.ResponseWriter, r *http.Request) bool {
-	status, data := s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
+	status, data := s.probeAccess(r)
 	if status < http.StatusBadRequest {
 		return true
 	}
 	body := page.LoginPage{Login: status == http.StatusUnauthorized, Next: s.returnURL(r)}
 	if !body.Login {
 		body.Errors = parseMessages(status, data)
-	} else if len(r.CookiesNamed(tokenCookie)) > 0 {
+	} else if len(r.CookiesNamed(sessionCookie)) > 0 {
 		body.Notice = "Your session has ended. Log in again."
 	}
 	s.renderLogin(w, r, status, body)
 	return false
+}
+
+// probeAccess makes an API request that every user of the web UI may make.
+func (s *Site) probeAccess(r *http.Request) (status int, body []byte) {
+	return s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
 }
 
 func (s *Site) renderLogin(w http.ResponseWriter, r *http.Request, status int, body page.LoginPage) {
@@ -74,8 +76,7 @@ func (s *Site) returnURL(r *http.Request) string {
 	return r.URL.Path + "?" + values.Encode()
 }
 
-// login verifies a token, or a user name and password, against the API and stores the credentials in a
-// cookie.
+// login verifies a token, or a user name and password, against the API and starts a session.
 func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimSpace(r.PostFormValue("name"))
 	token := strings.TrimSpace(r.PostFormValue("token"))
@@ -84,11 +85,12 @@ func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 		next = "/"
 	}
 	r.Header.Set("Authorization", "Bearer "+token)
+	lifetime := tokenLifetime
 	if name != "" {
 		r.SetBasicAuth(name, r.PostFormValue("token"))
-		token = s.sealer.seal(r.Header.Get("Authorization"), s.cfg.Now())
+		lifetime = passwordLifetime
 	}
-	status, data := s.callAPI(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
+	status, data := s.probeAccess(r)
 	if status >= http.StatusBadRequest {
 		body := page.LoginPage{Login: true, Next: next, Errors: parseMessages(status, data)}
 		if status == http.StatusUnauthorized && len(body.Errors) > 0 {
@@ -99,40 +101,33 @@ func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 		s.renderLogin(w, r, status, body)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{
-		Name:     tokenCookie,
-		Value:    token,
-		Path:     "/",
-		HttpOnly: true,
-		Secure:   r.TLS != nil,
-		SameSite: http.SameSiteStrictMode,
-	})
+	cookie, err := s.startSession(r, lifetime)
+	if err != nil {
+		s.renderLogin(w, r, http.StatusServiceUnavailable,
+			page.LoginPage{Login: true, Next: next, Notice: "Cannot store the session: " + err.Error()})
+		return
+	}
+	setSessionCookie(w, r, cookie)
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
-// logout deletes the credentials cookie.
+// logout ends the session. The cookie is deleted even if that fails, because the user may leave the computer.
 func (s *Site) logout(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{
-		Name:     tokenCookie,
-		Path:     "/",
-		MaxAge:   -1,
-		HttpOnly: true,
-		Secure:   r.TLS != nil,
-		SameSite: http.SameSiteStrictMode,
-	})
+	setSessionCookie(w, r, "")
+	if id, _ := s.sessionOf(r); id != "" {
+		if err := s.cfg.UpdateSessions(r.Context(), func(tx *model.Tx) { tx.DeleteWebSession(id) }); err != nil {
+			s.renderLogin(w, r, http.StatusServiceUnavailable, page.LoginPage{Login: true, Next: "/",
+				Notice: "This browser is logged out, but copies of its cookie remain valid: " + err.Error()})
+			return
+		}
+	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
 // addCredentials adds the credentials of the browser session to the headers of an API request.
 func (s *Site) addCredentials(h http.Header, r *http.Request) {
-	c, err := r.Cookie(tokenCookie)
-	if err != nil || h.Get("Authorization") != "" {
-		return
-	}
-	if !strings.HasPrefix(c.Value, sealedPrefix) {
-		h.Set("Authorization", "Bearer "+c.Value)
-	} else if text, ok := s.sealer.open(c.Value, s.cfg.Now()); ok {
-		h.Set("Authorization", text)
+	if _, authorization := s.sessionOf(r); authorization != "" && h.Get("Authorization") == "" {
+		h.Set("Authorization", authorization)
 	}
 }
 

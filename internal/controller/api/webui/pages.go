@@ -120,7 +120,7 @@ func (s *Site) registerAdminPages() {
 	})
 	s.handlePage("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		body := page.BuildSettings(f, s.cfg.Version, colorScheme(r))
-		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
+		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(sessionCookie)) > 0
 		tokens, errs := getJSON[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
 		config, _ := getJSON[v1.ControllerConfig](s, r, "/v1/controller/config")
 		body.AddAPIData(tokens.List, len(errs) == 0, config)

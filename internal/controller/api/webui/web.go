@@ -3,12 +3,13 @@
 // so permissions, plans and messages are the same as for any other client. The web UI calls a resource
 // definition a volume.
 //
-// Invariants: this package never changes the state directly, and no page contains a secret.
+// Invariants: this package changes no state directly except its sessions, and no page contains a secret.
 package webui
 
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -47,8 +48,12 @@ type Config struct {
 	// IsReadOnly reports whether the sender of a request has read-only access. If it is nil, no user is
 	// read-only.
 	IsReadOnly func(*http.Request) bool
-	Log        *slog.Logger
-	Now        func() time.Time
+	// UserName returns the name under which the API knows the sender of a request.
+	UserName func(*http.Request) string
+	// UpdateSessions commits a change to the sessions.
+	UpdateSessions func(context.Context, func(*model.Tx)) error
+	Log            *slog.Logger
+	Now            func() time.Time
 	// GUI, if set, contains LINBIT's GUI, which is served below /ui/ as long as it has an index.html.
 	GUI fs.FS
 	// Files contains the templates and static files. If it is nil, the embedded files are used.
@@ -62,7 +67,6 @@ type Site struct {
 	templates *view.Templates
 	files     map[string][]byte
 	notifier  *notifier
-	sealer    cookieSealer
 	// origin rejects cross-origin requests that would make changes.
 	origin *http.CrossOriginProtection
 
@@ -81,7 +85,6 @@ func New(cfg Config) (*Site, error) {
 		mux:      http.NewServeMux(),
 		files:    map[string][]byte{},
 		notifier: newNotifier(),
-		sealer:   newCookieSealer(),
 		origin:   http.NewCrossOriginProtection(),
 	}
 	if cfg.Files == nil {

@@ -1,6 +1,7 @@
 package webui_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -28,10 +29,18 @@ func (s fixedState) Journal() []v1.JournalEntry { return nil }
 // newSite returns a web UI for a cluster. If token is not empty, the API requires it.
 func newSite(t testing.TB, w *model.World, token string) http.Handler {
 	t.Helper()
+	state := &fixedState{w}
 	s, err := webui.New(webui.Config{
-		State: fixedState{w},
-		Log:   slog.New(slog.DiscardHandler),
-		Now:   func() time.Time { return time.Unix(0, 0) },
+		State:    state,
+		UserName: func(*http.Request) string { return "user" },
+		UpdateSessions: func(_ context.Context, change func(*model.Tx)) error {
+			tx := state.world.Begin(model.Env{})
+			change(tx)
+			state.world = tx.Commit(0)
+			return nil
+		},
+		Log: slog.New(slog.DiscardHandler),
+		Now: func() time.Time { return time.Unix(0, 0) },
 		API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Path != "/v1/nodes" || r.URL.Query().Get("limit") == "":
@@ -178,7 +187,7 @@ func TestReadOnlyUser(t *testing.T) {
 		t.Errorf("a read-only user is offered actions, or the read-only notice is missing: %s", body)
 	}
 	r := httptest.NewRequest(http.MethodGet, "/nodes", nil)
-	r.AddCookie(&http.Cookie{Name: "holdfast-token", Value: "operator"})
+	r.Header.Set("Authorization", "Bearer operator")
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	if !strings.Contains(w.Body.String(), `href="/do/add-node"`) {
