@@ -10,11 +10,11 @@ type AuthToken struct {
 	Description string `json:"description"`
 	IpFilter    string `json:"ip_filter,omitempty"`
 	IsUserToken bool   `json:"is_user_token"`
-	// Role is reader, pool-creator, platform, operator, provisioner or administrator.
+	// Role is receiver, reader, pool-creator, platform, operator, provisioner or administrator.
 	Role string `json:"role,omitempty"`
 	// AddressOnly is set if every request from IpFilter has the role, without a secret.
 	AddressOnly bool `json:"address_only,omitempty"`
-	// ResourceGroups lists the resource groups to which an operator is restricted.
+	// ResourceGroups lists the resource groups to which an operator or a receiver is restricted.
 	ResourceGroups []string `json:"resource_groups,omitempty"`
 }
 
@@ -30,12 +30,12 @@ type CreateAuthToken struct {
 	// ExpiresAt is a date. The token expires at the start of that day in UTC.
 	ExpiresAt string `json:"expires_at,omitempty"`
 	IpFilter  string `json:"ip_filter,omitempty"`
-	// Role is reader, pool-creator, platform, operator, provisioner or administrator. The default is administrator.
+	// Role is receiver, reader, pool-creator, platform, operator, provisioner or administrator, the default.
 	Role string `json:"role,omitempty"`
 	// AddressOnly grants the role to every request from IpFilter, for clients that cannot send credentials. No
 	// secret is created. LINSTOR does not have this field.
 	AddressOnly bool `json:"address_only,omitempty"`
-	// ResourceGroups restricts an operator to the resources in these groups.
+	// ResourceGroups restricts an operator or a receiver to the resources in these groups.
 	ResourceGroups []string `json:"resource_groups,omitempty"`
 }
 

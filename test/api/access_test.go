@@ -38,6 +38,7 @@ func TestEveryEndpointHasAuthzRule(t *testing.T) {
 // test: sendAs, which sends a request with a given token, and rootToken, the administrator's token.
 func runWithTokenAuth(
 	t *testing.T, test func(e *env, sendAs func(token, method, path, body string) response, rootToken string),
+	prepare ...func(e *env),
 ) {
 	t.Helper()
 	run(t, 2, func(e *env) {
@@ -45,7 +46,7 @@ func runWithTokenAuth(
 		test(e, func(token, method, path, body string) response {
 			return e.send(method, path, body, "Authorization", "Bearer "+token)
 		}, rootToken)
-	})
+	}, prepare...)
 }
 
 func TestRequestsWithoutTokenAreRejected(t *testing.T) {

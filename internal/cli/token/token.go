@@ -24,9 +24,9 @@ func create() *cli.Command {
 		Aliases: []string{"c"},
 		Short:   "Creates a token and prints it. The token cannot be displayed again.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "platform",
-				"operator", "provisioner", "administrator").IgnoreCase()
-			s.Opt("-g,--resource-groups", "restrict an operator to these resource groups").OneOrMore()
+			s.Opt("--role", "role of the token (default: administrator)").Choose("receiver", "reader",
+				"pool-creator", "platform", "operator", "provisioner", "administrator").IgnoreCase()
+			s.Opt("-g,--resource-groups", "restrict an operator or a receiver to these resource groups").OneOrMore()
 			s.Opt("--expires", "first day on which the token is no longer valid (YYYY-MM-DD)")
 			s.Opt("--address", "the only IP address that the token may be used from")
 			s.Pos("description", "owner or purpose of the token")

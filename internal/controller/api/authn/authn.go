@@ -204,7 +204,8 @@ func principalOf(t *model.Token) (authz.Principal, error) {
 	if err != nil {
 		return authz.Principal{}, authz.Unauthenticated("the token's role is unknown to this version")
 	}
-	return authz.Principal{Name: fmt.Sprintf("token %d (%s)", t.ID, t.Description), Role: role, Groups: t.Groups}, nil
+	return authz.Principal{Name: fmt.Sprintf("token %d (%s)", t.ID, t.Description), Role: role, Groups: t.Groups,
+		Expires: t.Expires}, nil
 }
 
 // sameAddress reports whether from, the remote "IP:port" of a connection, has the IP address want.

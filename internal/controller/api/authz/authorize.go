@@ -12,7 +12,7 @@ const statusUnauthorized = 401
 
 // Authorize returns an error unless the caller may use a route such as "PUT /v1/nodes/{node}". The groups are
 // the resource groups of all objects that the request refers to or has changed; they matter only for
-// operators that are limited to resource groups. The error names the missing permission.
+// callers that are limited to resource groups. The error names the missing permission.
 func Authorize(who Principal, route string, groups ...string) error {
 	required := requiredLevel(route)
 	switch {
@@ -22,31 +22,32 @@ func Authorize(who Principal, route string, groups ...string) error {
 		return Unauthenticated("'" + who.Name + "' has no role in the controller's setting access.roles")
 	case who.Role == NoRole:
 		return Unauthenticated("the request has no credentials")
-	case who.Role == Platform && isForPlatforms(route):
+	case who.Role == Platform && isForPlatforms(route), who.Role == Receiver && route == clusterIDRoute:
 		return nil
 	case !who.Role.includes(required.role()):
 		return accessDeniedError("Permission denied for %s.", who).
 			Because("the request requires the role %s, but the caller has the role %s", required.role(), who.Role).
 			Fix("Ask a cluster administrator to do this or to create a token with that role.")
-	case !who.isLimited():
+	case !who.IsLimited():
 		return nil
-	case required == operator:
+	case required == operator, required == receiver && who.Role != Receiver:
 		return accessDeniedError("Permission denied for %s.", who).
 			Because("the request is not allowed for operators that are limited to resource groups").
 			Fix("Ask a cluster administrator to do this.")
 	}
-	if required != tenant {
+	if required != tenant && required != receiver {
 		return nil
 	}
 	for _, g := range groups {
-		if !who.owns(g) {
-			return accessDeniedError("Permission denied for %s in resource group '%s'.", who, g).
-				Because("the caller is an operator of other resource groups").
-				Fix("Specify an object in your own resource groups, or ask a cluster administrator.").Ref("RscGrp", g)
+		if err := who.CheckGroup(g); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// clusterIDRoute is where a sending cluster reads the ID of this cluster. A receiver gets no other property.
+const clusterIDRoute = "GET /v1/controller/properties"
 
 // isForPlatforms reports whether the drivers of virtualization platforms need a route that readers may not use.
 func isForPlatforms(route string) bool {

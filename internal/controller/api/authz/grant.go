@@ -33,13 +33,14 @@ func ParseGrant(s string) (Grant, error) {
 	return g, CheckRole(role, g.Groups, limited)
 }
 
-// CheckRole rejects a resource group limit that is empty or is set on a role other than Operator.
+// CheckRole rejects a resource group limit that is empty, is missing on Receiver, or is set on a role other than
+// Operator and Receiver.
 func CheckRole(role Role, groups []string, limited bool) error {
 	switch {
-	case limited && role != Operator:
-		return fmt.Errorf("only an operator can be limited to resource groups, not a %s", role)
-	case limited && len(groups) == 0:
-		return fmt.Errorf("the list of the operator's resource groups is empty; specify at least one group")
+	case limited && role != Operator && role != Receiver:
+		return fmt.Errorf("only an operator or a receiver can be limited to resource groups, not a %s", role)
+	case (limited || role == Receiver) && len(groups) == 0:
+		return fmt.Errorf("the list of the %s's resource groups is empty; specify at least one group", role)
 	}
 	return nil
 }

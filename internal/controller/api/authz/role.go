@@ -9,15 +9,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Role is a set of permissions. A higher role includes the lower roles, except that
-// only Administrator includes PoolCreator and Platform.
+// only Administrator includes PoolCreator and Platform, and only Operator and higher roles include Receiver.
 type Role int
 
 // Roles. NoRole has no permissions. An operator may be limited to resource groups; see Principal.
 const (
 	NoRole Role = iota
+	// Receiver may only ship snapshots into its resource groups, for the controller of another cluster.
+	Receiver
 	Reader
 	// PoolCreator is a reader that may also create storage pools, for agents that run on every node.
 	PoolCreator
@@ -31,6 +34,7 @@ const (
 
 // roleNames maps each role to its name in configuration files and on the command line.
 var roleNames = map[Role]string{
+	Receiver:      "receiver",
 	Reader:        "reader",
 	PoolCreator:   "pool-creator",
 	Platform:      "platform",
@@ -49,10 +53,14 @@ func (r Role) String() string {
 
 // includes reports whether r may call the endpoints that require the needed role.
 func (r Role) includes(needed Role) bool {
-	if needed == PoolCreator {
+	switch needed {
+	case PoolCreator:
 		return r == PoolCreator || r == Administrator
+	case Receiver:
+		return r == Receiver || r >= Operator
+	default:
+		return r >= needed
 	}
-	return r >= needed
 }
 
 // ParseRole parses a role name, ignoring case.
@@ -63,7 +71,7 @@ func ParseRole(s string) (Role, error) {
 		}
 	}
 	return NoRole, fmt.Errorf(
-		"unknown role %q; use reader, pool-creator, platform, operator, provisioner or administrator", s)
+		"unknown role %q; use receiver, reader, pool-creator, platform, operator, provisioner or administrator", s)
 }
 
 // Principal is the identity and role of a caller.
@@ -71,17 +79,26 @@ type Principal struct {
 	// Name identifies the caller in the journal and the audit log. It is empty for an anonymous caller.
 	Name string
 	Role Role
-	// Groups are the resource groups that an operator is limited to, for example the groups of a tenant. An
+	// Groups are the resource groups that an operator or a receiver is limited to, such as those of a tenant. An
 	// empty list means no limit.
 	Groups []string
+	// Expires is when the credentials expire; nil if they do not.
+	Expires *time.Time
 }
 
-// isLimited reports whether the caller is an operator that is limited to specific resource groups.
-func (w Principal) isLimited() bool { return w.Role == Operator && len(w.Groups) > 0 }
+// IsLimited reports whether the caller is limited to specific resource groups.
+func (w Principal) IsLimited() bool {
+	return w.Role == Receiver || (w.Role == Operator && len(w.Groups) > 0)
+}
 
-// owns reports whether group is among the resource groups that the caller is limited to.
-func (w Principal) owns(group string) bool {
-	return slices.ContainsFunc(w.Groups, func(g string) bool { return strings.EqualFold(g, group) })
+// CheckGroup returns an error if the caller is limited to other resource groups.
+func (w Principal) CheckGroup(group string) error {
+	if !w.IsLimited() || slices.ContainsFunc(w.Groups, func(g string) bool { return strings.EqualFold(g, group) }) {
+		return nil
+	}
+	return accessDeniedError("Permission denied for %s.", w).
+		Because("the request refers to an object outside of the resource groups %s", strings.Join(w.Groups, ", ")).
+		Fix("Specify an object in your own resource groups, or ask a cluster administrator.")
 }
 
 // String returns the name of the caller for use in messages.

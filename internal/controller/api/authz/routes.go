@@ -19,6 +19,8 @@ const (
 	// tenant is for objects in resource groups. It also admits operators that are limited to the group of the
 	// object.
 	tenant
+	// receiver is for incoming snapshots. It admits receivers, and operators that are not limited.
+	receiver
 	reader
 	public
 )
@@ -30,6 +32,8 @@ func (n accessLevel) role() Role {
 		return NoRole
 	case reader:
 		return Reader
+	case receiver:
+		return Receiver
 	case tenant, operator:
 		return Operator
 	case poolCreator:
@@ -214,10 +218,10 @@ operator      POST                 /v1/remotes/{remote}/backups/abort
 operator      POST                 /v1/remotes/{remote}/backups/restore
 operator      POST                 /v1/remotes/{remote}/backups/verify
 operator      POST                 /v1/remotes/{remote}/backups/ship
-operator      POST                 /v1/internal/backups/receive
-operator      GET                  /v1/internal/backups/receive/{id}
-operator      DELETE               /v1/internal/backups/receive/{id}
 operator      POST                 /v1/resource-groups/adjustall
+
+receiver      POST                 /v1/internal/backups/receive
+receiver      GET,DELETE           /v1/internal/backups/receive/{id}
 
 pool-creator  POST                 /v1/nodes/{node}/storage-pools
 
@@ -283,7 +287,7 @@ administrator PUT,DELETE           /v1/storage-pool-definitions/{storagepool}
 
 // levelsByName maps the names used in routeTable to access levels.
 var levelsByName = map[string]accessLevel{"public": public, "reader": reader, "tenant": tenant, "operator": operator,
-	"pool-creator": poolCreator, "provisioner": provisioner, "administrator": administrator}
+	"receiver": receiver, "pool-creator": poolCreator, "provisioner": provisioner, "administrator": administrator}
 
 // levelsByRoute maps a route such as "PUT /v1/nodes/{node}" to its access level.
 var levelsByRoute = parseRouteTable()

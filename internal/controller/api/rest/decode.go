@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,13 +17,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// maxBodyBytes limits the size of a request body. The largest bodies are key-value store values.
-const maxBodyBytes = 8 << 20
+// maxBodyBytes limits the size of any request body. defaultBodyBytes applies to the routes that do not set
+// routes.Route.MaxBodyBytes.
+const (
+	maxBodyBytes     = 8 << 20
+	defaultBodyBytes = 256 << 10
+)
 
 var wildcardPattern = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
 
 func newRequest(r *http.Request, pattern string) *routes.Request {
-	out := &routes.Request{Path: map[string]string{}, Query: r.URL.Query()}
+	out := &routes.Request{Path: map[string]string{}, Query: r.URL.Query(), Caller: caller(r)}
 	for _, m := range wildcardPattern.FindAllStringSubmatch(pattern, -1) {
 		out.Path[m[1]] = r.PathValue(m[1])
 	}
@@ -32,9 +37,18 @@ func newRequest(r *http.Request, pattern string) *routes.Request {
 // decode parses a request body strictly: an unknown or mistyped field is a client error. As in LINSTOR,
 // numbers, booleans and strings are accepted both quoted and unquoted; see coerce.
 func decode(r *http.Request, into any, optional bool) error {
-	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
+	return decodeUpTo(r, into, optional, defaultBodyBytes)
+}
+
+// decodeRoute is like decode for the body of a route.
+func decodeRoute(r *http.Request, rt routes.Route, into any) error {
+	return decodeUpTo(r, into, rt.BodyOptional, cmp.Or(rt.MaxBodyBytes, defaultBodyBytes))
+}
+
+func decodeUpTo(r *http.Request, into any, optional bool, limitBytes int64) error {
+	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limitBytes))
 	if err != nil {
-		return parseError("Cannot read the request body.", err, "")
+		return readError(err)
 	}
 	data = bytes.TrimSpace(data)
 	if len(data) == 0 || bytes.Equal(data, []byte("null")) {
@@ -53,7 +67,15 @@ func decode(r *http.Request, into any, optional bool) error {
 	if err != nil {
 		return explainDecodeError(err)
 	}
-	return nil
+	return checkInput(caller(r), into)
+}
+
+func readError(err error) error {
+	fix := ""
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		fix = fmt.Sprintf("Send at most %d bytes in one request.", tooLarge.Limit)
+	}
+	return parseError("Cannot read the request body.", err, fix)
 }
 
 var errTrailingData = errors.New("unexpected data after the first JSON document")

@@ -267,32 +267,18 @@ func (s *Server) serveEvents(
 		}
 	}
 	for {
-		if sendEvents(w, sub.take()) != nil || out.Flush() != nil {
+		// The context is checked after the events are taken, so that none is newer than a revocation.
+		if events := sub.take(); r.Context().Err() != nil || sendEvents(w, events) != nil || out.Flush() != nil {
 			return
 		}
 		select {
 		case <-sub.wake:
-			if !s.isStillAuthenticated(r) {
-				return
-			}
 		case <-r.Context().Done():
 			return
 		case <-s.streams.closed:
 			return
 		}
 	}
-}
-
-// isStillAuthenticated reports whether the credentials of a subscriber are still valid, since its token may
-// have been revoked. LDAP passwords are not verified again.
-func (s *Server) isStillAuthenticated(r *http.Request) bool {
-	_, password, basic := r.BasicAuth()
-	isLDAPUser := basic && !model.IsToken(password)
-	if isLDAPUser || s.cfg.Authenticator == nil {
-		return true
-	}
-	_, err := s.cfg.Authenticator.AuthenticateRoute(r, r.Pattern)
-	return err == nil
 }
 
 func sendEvents(w http.ResponseWriter, events []event) error {

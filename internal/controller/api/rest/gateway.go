@@ -294,6 +294,7 @@ func firstError(rcs []v1.ApiCallRc) error {
 
 // failTarget writes an error in LINSTOR Gateway's format. If status is 0, it is derived from the error.
 func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error, status int) {
+	err = withRevocationCause(r, err)
 	rc := s.errorRC(r, err, 0)
 	if status == 0 {
 		status = http.StatusInternalServerError

@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"bytes"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -18,8 +20,9 @@ import (
 // exceed a limit wait; small requests never do.
 const (
 	smallMessageBytes = 64 << 10
-	bodyBudgetBytes   = maxBodyBytes
-	listBudgetBytes   = 192 << 20
+	// One client can hold maxBodyBytes of bodyBudgetBytes, so that its slow uploads delay only its own requests.
+	bodyBudgetBytes = 4 * maxBodyBytes
+	listBudgetBytes = 192 << 20
 	// unknownListBytes is the assumed size of a list response that has not been measured yet. Such a request
 	// does not wait, because most lists are small and long lists are streamed.
 	unknownListBytes = smallMessageBytes
@@ -30,17 +33,20 @@ const (
 const (
 	// reserveTimeout is how long a request waits for memory.
 	reserveTimeout = 20 * time.Second
-	// stallTimeout is how long a client may make no progress in sending or receiving a message.
+	// stallTimeout is how long a client may take to send a request body, or to receive a chunk.
 	stallTimeout = 30 * time.Second
 	// chunkBytes is how much a client must receive within stallTimeout.
 	chunkBytes = 256 << 10
 )
 
 // memoryLimits limits the memory used by large requests and responses.
-type memoryLimits struct{ bodies, lists *semaphore.Weighted }
+type memoryLimits struct {
+	bodies BodyBuffer
+	lists  *semaphore.Weighted
+}
 
 func newMemoryLimits() memoryLimits {
-	return memoryLimits{bodies: semaphore.NewWeighted(bodyBudgetBytes), lists: semaphore.NewWeighted(listBudgetBytes)}
+	return memoryLimits{bodies: NewBodyBuffer(), lists: semaphore.NewWeighted(listBudgetBytes)}
 }
 
 // reserve waits until the given number of bytes is available and returns a function that releases them.
@@ -77,68 +83,108 @@ func (l *sizeEstimate) observe(bytes int) {
 	l.bytes.Store(max(int64(bytes), old-old/8))
 }
 
-// reserveBody reserves memory for a request body and returns a function that releases it.
-func (b memoryLimits) reserveBody(w http.ResponseWriter, r *http.Request) (func(), error) {
-	if r.Body == nil || r.Body == http.NoBody {
-		return func() {}, nil
-	}
-	done, err := reserve(r.Context(), b.bodies, expectedBodyBytes(r), bodyBudgetBytes)
-	if err == nil {
-		r.Body = deadlineReader{r.Body, http.NewResponseController(w), done}
-	}
-	return done, err
+// BodyBuffer reads request bodies with limited memory.
+type BodyBuffer struct {
+	total *semaphore.Weighted
+	mu    *sync.Mutex
+	// shares has an entry for each client with a large request.
+	shares map[string]*share
 }
 
-// expectedBodyBytes returns the size of a request body, or the maximum size if the client did not specify it.
-func expectedBodyBytes(r *http.Request) int64 {
-	if r.ContentLength >= 0 {
-		return r.ContentLength
-	}
-	return bodyBudgetBytes
+// share is the part of the budget that one client can use.
+type share struct {
+	bytes    *semaphore.Weighted
+	requests int
 }
-
-// deadlineReader is a request body that times out if the client stalls. It calls release at the end of the
-// body.
-type deadlineReader struct {
-	io.ReadCloser
-	conn    *http.ResponseController
-	release func()
-}
-
-func (t deadlineReader) Read(p []byte) (int, error) {
-	// Ignore the error, because not every connection supports deadlines.
-	_ = t.conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	n, err := t.ReadCloser.Read(p)
-	_ = t.conn.SetReadDeadline(time.Time{})
-	if err != nil {
-		t.release()
-	}
-	return n, err
-}
-
-// BodyBuffer reads the bodies of requests that are forwarded to another controller, with limited memory.
-type BodyBuffer struct{ bodies *semaphore.Weighted }
 
 // NewBodyBuffer returns a BodyBuffer.
-func NewBodyBuffer() BodyBuffer { return BodyBuffer{semaphore.NewWeighted(bodyBudgetBytes)} }
+func NewBodyBuffer() BodyBuffer {
+	return BodyBuffer{semaphore.NewWeighted(bodyBudgetBytes), &sync.Mutex{}, map[string]*share{}}
+}
 
-// Read reads the entire body of a request, which may be unauthenticated. The caller must call free to release
-// the reserved memory.
-func (i BodyBuffer) Read(w http.ResponseWriter, r *http.Request) (body []byte, free func(), err error) {
-	free, err = reserve(r.Context(), i.bodies, expectedBodyBytes(r), bodyBudgetBytes)
+// Read reads the entire body of a request that has not been authenticated, and charges it to the sender's
+// address. The caller must call free to release the reserved memory.
+func (b BodyBuffer) Read(w http.ResponseWriter, r *http.Request) (body []byte, free func(), err error) {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return b.read(w, r, host)
+}
+
+// buffer replaces the body of an authenticated request with a copy in memory. All anonymous callers count as
+// one client.
+func (b BodyBuffer) buffer(w http.ResponseWriter, r *http.Request) error {
+	if r.Body == nil || r.Body == http.NoBody {
+		return nil
+	}
+	body, free, err := b.read(w, r, caller(r).Name)
+	if err == nil {
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		free()
+	}
+	return err
+}
+
+// read reserves memory only once a body has turned out to be large, because its announced size costs nothing.
+func (b BodyBuffer) read(w http.ResponseWriter, r *http.Request, client string) ([]byte, func(), error) {
+	var body bytes.Buffer
+	in, conn := http.MaxBytesReader(w, r.Body, maxBodyBytes), http.NewResponseController(w)
+	receive := func(from io.Reader) error {
+		// Ignore the error, because not every connection supports deadlines.
+		_ = conn.SetReadDeadline(time.Now().Add(stallTimeout))
+		defer func() { _ = conn.SetReadDeadline(time.Time{}) }()
+		if _, err := body.ReadFrom(from); err != nil {
+			return readError(err)
+		}
+		return nil
+	}
+	if err := receive(io.LimitReader(in, smallMessageBytes+1)); err != nil || body.Len() <= smallMessageBytes {
+		return body.Bytes(), func() {}, err
+	}
+	size := r.ContentLength
+	if size < 0 || size > maxBodyBytes {
+		size = maxBodyBytes
+	}
+	free, err := b.reserve(r.Context(), client, size)
 	if err != nil {
 		return nil, nil, err
 	}
-	conn := http.NewResponseController(w)
-	// Ignore the error, because not every connection supports deadlines.
-	_ = conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-	_ = conn.SetReadDeadline(time.Time{})
-	if err != nil {
+	if err := receive(in); err != nil {
 		free()
-		return nil, nil, parseError("Cannot read the request body.", err, "")
+		return nil, nil, err
 	}
-	return body, free, nil
+	return body.Bytes(), free, nil
+}
+
+// reserve takes memory from the client's share first, so that the client's other requests do not queue ahead of
+// those of other clients.
+func (b BodyBuffer) reserve(ctx context.Context, client string, size int64) (func(), error) {
+	b.mu.Lock()
+	s := b.shares[client]
+	if s == nil {
+		s = &share{bytes: semaphore.NewWeighted(maxBodyBytes)}
+		b.shares[client] = s
+	}
+	s.requests++
+	b.mu.Unlock()
+	var held []func()
+	free := sync.OnceFunc(func() {
+		for _, release := range held {
+			release()
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if s.requests--; s.requests == 0 {
+			delete(b.shares, client)
+		}
+	})
+	for _, budget := range []*semaphore.Weighted{s.bytes, b.total} {
+		release, err := reserve(ctx, budget, size, maxBodyBytes)
+		if err != nil {
+			free()
+			return nil, err
+		}
+		held = append(held, release)
+	}
+	return free, nil
 }
 
 // send writes a response body in chunks and times out if the client stalls.

@@ -2,9 +2,12 @@ package rest
 
 import (
 	"context"
+	"io"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 )
 
 // TestLargeMessagesWaitForMemory also checks that small messages never wait.
@@ -41,33 +44,50 @@ func TestSizeEstimateDecaysSlowly(t *testing.T) {
 	}
 }
 
-// TestBodyBuffer checks that a standby controller applies the same limits to unauthenticated request bodies
-// as the leader applies to authenticated ones.
-func TestBodyBuffer(t *testing.T) {
-	in := NewBodyBuffer()
-	read := func(ctx context.Context, body string) (func(), error) {
-		r := httptest.NewRequestWithContext(ctx, "PUT", "/v1/nodes/x", strings.NewReader(body))
-		r.ContentLength = -1 // chunked encoding
-		got, free, err := in.Read(httptest.NewRecorder(), r)
-		if err == nil && string(got) != body {
-			t.Errorf("sent %d bytes, read %d", len(body), len(got))
+// TestSlowUploadsDelayOnlyTheirClient checks that a client's unfinished uploads block neither small requests nor
+// the large requests of other clients, and that the memory remains limited.
+func TestSlowUploadsDelayOnlyTheirClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBodyBuffer()
+		large := strings.Repeat("a", 2*smallMessageBytes)
+		read := func(host string, body io.Reader) error {
+			r := httptest.NewRequest("PUT", "/v1/nodes/x", body)
+			r.ContentLength, r.RemoteAddr = -1, host+":1234" // chunked encoding
+			_, free, err := b.Read(httptest.NewRecorder(), r)
+			if err == nil {
+				free()
+			}
+			return err
 		}
-		return free, err
-	}
-	if _, err := read(t.Context(), strings.Repeat("a", maxBodyBytes+1)); err == nil {
-		t.Error("an oversized body was accepted")
-	}
-	free, err := read(t.Context(), "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := read(canceled, "b"); err == nil {
-		t.Error("the second request did not wait")
-	}
-	free()
-	if _, err := read(t.Context(), "b"); err != nil {
-		t.Error(err)
-	}
+		stalled, end := io.Pipe()
+		var uploads sync.WaitGroup
+		stall := func(host, sent string) {
+			uploads.Go(func() { _ = read(host, io.MultiReader(strings.NewReader(sent), stalled)) })
+			synctest.Wait()
+		}
+		expect := func(host, body string, accepted bool) {
+			t.Helper()
+			if err := read(host, strings.NewReader(body)); (err == nil) != accepted {
+				t.Errorf("%d bytes from %s: %v", len(body), host, err)
+			}
+		}
+		expect("a", strings.Repeat("a", maxBodyBytes+1), false)
+		stall("a", " ")
+		expect("a", large, true)
+		for range 10 {
+			stall("a", large)
+		}
+		expect("b", large, true)
+		expect("a", "{}", true)
+		expect("a", large, false)
+		for _, host := range []string{"b", "c", "d"} {
+			stall(host, large)
+		}
+		expect("e", large, false)
+		_ = end.Close()
+		uploads.Wait()
+		if len(b.shares) > 0 {
+			t.Errorf("shares are left: %v", b.shares)
+		}
+	})
 }

@@ -77,6 +77,7 @@ func applyMask(c, mask v1.Code) v1.Code {
 // fail writes an error response. Any error other than an *apierror.Error is unexpected and creates an error
 // report.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error, mask v1.Code) {
+	err = withRevocationCause(r, err)
 	if r.Context().Err() != nil && errors.Is(err, r.Context().Err()) {
 		// The client has disconnected. That is not a server error, and no response is needed.
 		return

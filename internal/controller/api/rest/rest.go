@@ -97,6 +97,7 @@ type Server struct {
 	endpoints []string
 	streams   *eventStreams
 	limits    memoryLimits
+	open      openRequests
 	// gzipPool holds *gzip.Writer values. A new writer allocates a megabyte, which takes longer than sending
 	// a small response.
 	gzipPool sync.Pool
@@ -105,6 +106,8 @@ type Server struct {
 // New returns a Server. It registers a listener with the engine, so the engine must not be running yet.
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), streams: newEventStreams(), limits: newMemoryLimits()}
+	s.open.checks = map[*http.Request]func(){}
+	cfg.Engine.Listen(s.open.onChange)
 	cfg.Engine.Listen(s.streams.onChange)
 	for _, r := range cfg.Routes {
 		s.handle(r.Method+" /v1"+r.Path, s.handlerFor(r))
@@ -139,6 +142,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, pattern := s.mux.Handler(r)
 	finishAudit := s.startAudit(r, pattern)
 	r, rejection := s.authenticate(r, pattern)
+	if rejection == nil {
+		var stop func()
+		r, stop = s.endOnRevocation(r, pattern)
+		defer stop()
+	}
 	s.respond(rec, r, pattern, cmp.Or(rejection, pathErr))
 	finishAudit(r, rec.status)
 	if s.cfg.Observe != nil {
@@ -169,10 +177,7 @@ func (s *Server) respond(rec *statusRecorder, r *http.Request, pattern string, r
 	defer done()
 	defer s.recoverPanic(w, r)
 	if rejection == nil {
-		var free func()
-		if free, rejection = s.limits.reserveBody(rec, r); rejection == nil {
-			defer free()
-		}
+		rejection = s.limits.bodies.buffer(rec, r)
 	}
 	switch {
 	case rejection != nil:

@@ -33,7 +33,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, e
 	req.Now, req.Progress = s.cfg.Now(), s.cfg.Progress
 	if rt.Body != nil {
 		req.Body = rt.Body()
-		if err := decode(r, req.Body, rt.BodyOptional); err != nil {
+		if err := decodeRoute(r, rt, req.Body); err != nil {
 			s.failRoute(w, r, rt, err)
 			return
 		}
@@ -70,7 +70,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 	req := newRequest(r, rt.Path)
 	if rt.Body != nil {
 		req.Body = rt.Body()
-		if err := decode(r, req.Body, rt.BodyOptional); err != nil {
+		if err := decodeRoute(r, rt, req.Body); err != nil {
 			s.failRoute(w, r, rt, err)
 			return
 		}

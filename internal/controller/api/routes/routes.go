@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -31,6 +32,8 @@ type Route struct {
 	Body func() any
 	// BodyOptional means that the body may be omitted.
 	BodyOptional bool
+	// MaxBodyBytes raises the limit on the size of the body, for a route that receives a document or bulk data.
+	MaxBodyBytes int64
 	// Mask contains the operation and object bits of the return codes in the response.
 	Mask v1.Code
 	// Read handles a read-only request. Exactly one of Read and Write is set.
@@ -83,6 +86,9 @@ type Request struct {
 	Path  map[string]string
 	Query url.Values
 	Body  any
+	// Caller is the sender of the request. Package rest authorizes every request and its changes, so a route
+	// needs it only to hide objects or to choose defaults.
+	Caller authz.Principal
 	// Now is the time of a read-only request.
 	Now time.Time
 	// Progress returns the progress of the running transfers by ID, for a read-only request.

@@ -40,6 +40,11 @@ func Modify(
 			return strings.HasPrefix(key, prefix+"/") && !isReadOnly(class, key)
 		})
 	}
+	// A new object may be the copy of an older, larger object, which must remain restorable. The properties
+	// that a request gives to a new object are checked when the request is decoded.
+	if apiErr := CheckSize(current, next); apiErr != nil && len(current) > 0 {
+		return nil, nil, apiErr
+	}
 	return next, append(warnings, diff(current, next)...), nil
 }
 

@@ -21,6 +21,8 @@ import (
 const (
 	path = "/remotes/{remote}/backups"
 	mask = v1.MaskBackup
+	// maxOfferBytes limits a request that contains the manifest of a snapshot.
+	maxOfferBytes = 2 << 20
 )
 
 // Routes returns the backup endpoints.
@@ -89,13 +91,14 @@ func shippingRoutes() []routes.Route {
 			NoWait:  true,
 		},
 		{
-			Method:  "POST",
-			Path:    receivePath,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    routes.New[v1.BackupReceive],
-			Write:   receive,
-			NoWait:  true,
+			Method:       "POST",
+			Path:         receivePath,
+			Success:      201,
+			Mask:         mask | v1.MaskCreate,
+			Body:         routes.New[v1.BackupReceive],
+			MaxBodyBytes: maxOfferBytes,
+			Write:        receive,
+			NoWait:       true,
 		},
 		{Method: "GET", Path: receivePath + "/{id}", Read: receiveStatus},
 		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: abortReceive, NoWait: true},

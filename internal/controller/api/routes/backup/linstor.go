@@ -37,6 +37,7 @@ func linstorRoutes() []routes.Route {
 			Path:          base + "requestShip",
 			Mask:          mask | v1.MaskCreate,
 			Body:          routes.New[v1.LinstorShipRequest],
+			MaxBodyBytes:  maxOfferBytes,
 			AllowedSource: senderAddress,
 			WrapError:     rejectResponse,
 			Write:         handleLinstorShip,

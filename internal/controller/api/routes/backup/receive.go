@@ -2,9 +2,12 @@ package backup
 
 import (
 	"cmp"
+	"encoding/json"
+	"maps"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
@@ -12,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // receivePath is the endpoint at which the controller of another cluster asks this cluster to fetch a
@@ -24,7 +28,49 @@ func receivedID(senderID string) string { return "received-" + senderID }
 
 // receive makes a node fetch a snapshot from a node of another cluster.
 func receive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return Receive(tx, r.Body.(*v1.BackupReceive))
+	in := *r.Body.(*v1.BackupReceive)
+	if r.Caller.IsLimited() {
+		if err := limitReceive(tx.World, r.Caller, &in); err != nil {
+			return nil, err
+		}
+	}
+	return Receive(tx, &in)
+}
+
+// limitReceive confines a request to the caller's resource groups, before an error could describe another
+// resource. It removes the properties that the caller may not set, because the source may have any property.
+func limitReceive(w *model.World, who authz.Principal, in *v1.BackupReceive) error {
+	d, exists := w.Definitions.Get(in.Restore.TargetRscName)
+	if !exists {
+		in.Restore.DstRscGrp = cmp.Or(in.Restore.DstRscGrp, who.Groups[0])
+		d = &model.Definition{Group: in.Restore.DstRscGrp}
+	}
+	if err := cmp.Or(who.CheckGroup(d.Group), checkReceiver(w, who, in.ID)); err != nil {
+		return err
+	}
+	m, err := parseOffer(in.Meta)
+	if err != nil {
+		return err
+	}
+	all := []map[string]string{m.Definition.Props, m.Definition.LegacyProps}
+	for _, v := range m.Definition.Volumes {
+		all = append(all, v.Props, v.LegacyProps)
+	}
+	for _, props := range all {
+		maps.DeleteFunc(props, func(key, _ string) bool { return prop.CheckTenantKey(key) != nil })
+	}
+	in.Meta, err = json.Marshal(m)
+	return err
+}
+
+// checkReceiver rejects a request for a transfer into a resource outside of the caller's resource groups.
+func checkReceiver(w *model.World, who authz.Principal, senderID string) error {
+	if t := findReceived(w, senderID); t != nil {
+		if d, ok := w.Definitions.Get(t.Definition); ok {
+			return who.CheckGroup(d.Group)
+		}
+	}
+	return nil
 }
 
 // Receive makes a node fetch an offered snapshot. It is idempotent. The error FAIL_NOT_FOUND_SNAPSHOT asks
@@ -122,12 +168,20 @@ func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, wa
 	return s.Name, nil
 }
 
+func parseOffer(meta []byte) (backupmanifest.Manifest, error) {
+	m, err := backupmanifest.Parse(meta)
+	if err != nil {
+		return m, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta': %v", err).
+			Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
+	}
+	return m, nil
+}
+
 // OfferedCatalog returns a catalog that contains the single backup that another cluster offers.
 func OfferedCatalog(from *model.Sender) (*backupmanifest.Catalog, error) {
-	m, err := backupmanifest.Parse(from.Meta)
+	m, err := parseOffer(from.Meta)
 	if err != nil {
-		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta': %v", err).
-			Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
+		return nil, err
 	}
 	objects := map[string]int64{}
 	name := ""
@@ -214,6 +268,9 @@ func findReceived(w *model.World, senderID string) *model.Transfer {
 
 // receiveStatus reports the progress of a transfer to the sending cluster.
 func receiveStatus(w *model.World, r *routes.Request) (any, error) {
+	if err := checkReceiver(w, r.Caller, r.Param("id")); err != nil {
+		return nil, err
+	}
 	return ReceiveStatus(w, r.Param("id"))
 }
 
@@ -235,6 +292,9 @@ func ReceiveStatus(w *model.World, id string) (v1.BackupReceived, error) {
 
 // abortReceive aborts a transfer that the other cluster has stopped sending.
 func abortReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	if err := checkReceiver(tx.World, r.Caller, r.Param("id")); err != nil {
+		return nil, err
+	}
 	return AbortReceive(tx, r.Param("id")), nil
 }
 

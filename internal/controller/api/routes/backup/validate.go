@@ -84,6 +84,7 @@ func localSnapshotName(b *backupmanifest.Backup) string {
 
 // restorableProps returns the properties that can be set on an object in this cluster. It omits backup
 // settings, which belong to the original resource, and external files, which only administrators may deploy.
+// If the properties are too large, it also omits the custom data, so that the volume can still be restored.
 func restorableProps(class prop.Class, props map[string]string) map[string]string {
 	out := restoring.CopyableProps(class, props)
 	maps.DeleteFunc(out, func(key, value string) bool {
@@ -92,5 +93,8 @@ func restorableProps(class prop.Class, props map[string]string) map[string]strin
 		return err != nil ||
 			slices.Contains([]string{"Schedule", "BackupShipping", "SnapshotShipping", "files"}, namespace)
 	})
+	if prop.CheckSize(nil, out) != nil {
+		maps.DeleteFunc(out, func(key, _ string) bool { return strings.HasPrefix(key, "Aux/") })
+	}
 	return out
 }

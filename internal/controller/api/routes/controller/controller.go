@@ -3,6 +3,7 @@ package controller
 
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
@@ -34,7 +35,10 @@ func Routes() []routes.Route {
 	}
 }
 
-func list(w *model.World, _ *routes.Request) (any, error) {
+func list(w *model.World, r *routes.Request) (any, error) {
+	if r.Caller.Role == authz.Receiver {
+		return map[string]string{"Cluster/LocalID": w.Props()["Cluster/LocalID"]}, nil
+	}
 	if p := w.Props(); p != nil {
 		return render.Props(p), nil
 	}

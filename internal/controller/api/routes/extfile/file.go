@@ -32,6 +32,7 @@ func Routes() []routes.Route {
 			Path:         path,
 			Mask:         v1.MaskExternalFiles | v1.MaskModify,
 			Body:         routes.New[v1.ExternalFile],
+			MaxBodyBytes: 2 * maxContentBytes, // the content is in base64
 			Write:        modify,
 			ChangesFiles: true,
 		},

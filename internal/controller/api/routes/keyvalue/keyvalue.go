@@ -15,6 +15,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
+// Limits on one store and on all stores together. The overheads approximate the memory of a store and of an
+// entry, and thereby limit their numbers.
+const (
+	maxStoreBytes      = 8 << 20
+	maxTotalBytes      = 64 << 20
+	storeOverheadBytes = 1024
+	entryOverheadBytes = 64
+)
+
 // Routes returns the key-value store endpoints.
 func Routes() []routes.Route {
 	const path = "/key-value-store"
@@ -22,12 +31,13 @@ func Routes() []routes.Route {
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{instance}", Read: get},
 		{
-			Method: "PUT",
-			Path:   path + "/{instance}",
-			Mask:   v1.MaskControllerConfig | v1.MaskModify,
-			Body:   routes.New[v1.KeyValueStoreModify],
-			Write:  modify,
-			NoWait: true,
+			Method:       "PUT",
+			Path:         path + "/{instance}",
+			Mask:         v1.MaskControllerConfig | v1.MaskModify,
+			Body:         routes.New[v1.KeyValueStoreModify],
+			MaxBodyBytes: maxStoreBytes,
+			Write:        modify,
+			NoWait:       true,
 		},
 		{
 			Method: "DELETE",
@@ -73,6 +83,9 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if next.Props, f = applyChanges(current, in); f != nil {
 		return nil, f
 	}
+	if err := checkSize(tx.World, current, next); err != nil {
+		return nil, err
+	}
 	if len(next.Props) == 0 {
 		tx.DeleteKeyValueStore(n)
 	} else {
@@ -83,6 +96,36 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		Message: "Successfully updated " + displayName(next.Name) + ".",
 		ObjRefs: map[string]string{"KVS": next.Name},
 	}}, nil
+}
+
+// checkSize rejects a store that grows beyond a limit. A store that is already too large may shrink.
+func checkSize(w *model.World, current map[string]string, next *model.KeyValueStore) error {
+	before, after := sizeOf(current), sizeOf(next.Props)
+	if after <= before {
+		return nil
+	}
+	total := after - before
+	for k := range w.KeyValueStores.All {
+		total += sizeOf(k.Props)
+	}
+	if after <= maxStoreBytes && total <= maxTotalBytes {
+		return nil
+	}
+	return apierror.New(v1.FailInvalidRequest, "The %s is full.", displayName(next.Name)).
+		Because("it would have %d of at most %d bytes, and all stores together %d of at most %d bytes",
+			after, maxStoreBytes, total, maxTotalBytes).
+		Fix("Delete entries that are not needed.").Ref("KVS", next.Name)
+}
+
+func sizeOf(entries map[string]string) int {
+	if len(entries) == 0 {
+		return 0
+	}
+	n := storeOverheadBytes
+	for k, v := range entries {
+		n += len(k) + len(v) + entryOverheadBytes
+	}
+	return n
 }
 
 // applyChanges returns the entries after a modification. Keys are normalized like property keys, without

@@ -136,10 +136,11 @@ func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	role, err := authz.ParseRole(in.Role)
 	if err != nil {
 		return "", invalidFieldError("role", err,
-			"Use reader, pool-creator, platform, operator, provisioner or administrator.")
+			"Use receiver, reader, pool-creator, platform, operator, provisioner or administrator.")
 	}
 	if err := authz.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
-		return "", invalidFieldError("resource_groups", err, "Use the role operator, or omit the resource groups.")
+		return "", invalidFieldError("resource_groups", err,
+			"Specify resource groups for a receiver, optionally for an operator, and for no other role.")
 	}
 	for _, g := range in.ResourceGroups {
 		if _, ok := tx.Groups.Get(g); !ok {
