@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -94,6 +95,26 @@ func TestUserDataIsBounded(t *testing.T) {
 	})
 }
 
+// TestAnonymousUploadsBlockNoUser stalls large uploads to an endpoint that needs no credentials.
+func TestAnonymousUploadsBlockNoUser(t *testing.T) {
+	runWithTokenAuth(t, func(e *env, sendAs sendFunc, rootToken string) {
+		large := strings.Repeat(" ", 100_000)
+		stalled, end := io.Pipe()
+		defer end.Close()
+		for range 8 {
+			go e.Controller().API().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST",
+				"/v1/internal/backups/requestShip", io.MultiReader(strings.NewReader(large), stalled)))
+		}
+		synctest.Wait()
+		start := time.Now()
+		sendAs(rootToken, "PUT", "/v1/key-value-store/kv", `{"override_props":{"a":"`+large+`"}}`).
+			wantStatus(http.StatusOK)
+		if !time.Now().Equal(start) { // simulated time
+			t.Error("the request had to wait")
+		}
+	})
+}
+
 // openRequest starts a request, and returns its response and a function that reports whether it has ended.
 func (e *env) openRequest(method, path, body string, headers ...string) (*httptest.ResponseRecorder, func() bool) {
 	r := httptest.NewRequestWithContext(e.t.Context(), method, path, strings.NewReader(body))
@@ -128,7 +149,7 @@ func TestInvalidTokenEndsIdleRequests(t *testing.T) {
 			}
 		}
 		token, _ := createToken(sendAs, rootToken, `{"description":"c"}`)
-		if _, err := e.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
+		if _, err := e.Controller().Engine().Do(e.t.Context(), "test", func(tx *model.Tx) error {
 			stored, _ := tx.TokenByHash(model.HashToken(token))
 			expiring := *stored
 			expiring.Expires = new(tx.Now.Add(time.Second))

@@ -35,7 +35,7 @@ func TestReceiverRole(t *testing.T) {
 			v1.CreateAuthToken{Description: "x", Role: "receiver", ResourceGroups: []string{"dr"}})[0].ObjRefs["token"]
 		dst.Must("POST", "/v1/controller/auth/initialize-token-auth", v1.InitAuthTokenRequest{})
 		src.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "for the token"})
-		src.Must("PUT", "/v1/remotes/linstor/far", map[string]string{"token": token})
+		src.Must("PUT", "/v1/remotes/linstor/far", v1.LinstorRemote{URL: "https://far.example.com:3371", Token: token})
 		src.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{
 			OverrideProps: map[string]string{"Aux/a": "b", "AutoSnapshot/Keep": "0"}})
 

@@ -64,7 +64,8 @@ func TestCHAPPasswordAtRest(t *testing.T) {
 		c.mustCallGateway("PUT", path, `{"username":"u","password":"second-secret"}`)
 		expect("second-secret")
 		c.mustCallGateway("POST", path+"/revert", "")
-		if f := slices.Collect(c.World().Files.All); len(f) != 1 || !bytes.Contains(f[0].Content, []byte("second-secret")) {
+		f := slices.Collect(c.World().Files.All)
+		if len(f) != 1 || !bytes.Contains(f[0].Content, []byte("second-secret")) {
 			t.Errorf("the reverted file does not have the password: %v", f)
 		}
 	})

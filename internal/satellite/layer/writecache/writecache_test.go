@@ -40,6 +40,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestParts(t *testing.T) {
+	const keySize = "Writecache/Size"
 	for size, want := range map[string]int64{
 		"1%":    11 << 10,
 		"100%":  1 << 20,
@@ -47,15 +48,15 @@ func TestParts(t *testing.T) {
 		"65536": 64 << 10,
 		"100":   4 << 10,
 	} {
-		parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{"Writecache/Size": size}}, 1<<20)
+		parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{keySize: size}}, 1<<20)
 		matches := len(parts) == 1 && parts[0].SizeKiB == want && parts[0].Suffix == ".cache"
 		if err != nil || !matches {
 			t.Errorf("%s of 1 GiB: %+v, %v; want %d KiB", size, parts, err, want)
 		}
 	}
 	for _, bad := range []string{"", "0%", "101%", "NaN", "1e99", "-5"} {
-		if _, err := New().Parts(nil, &link.Volume{Props: map[string]string{"Writecache/Size": bad}}, 1<<20); err == nil ||
-			!strings.Contains(err.Error(), "Writecache/Size") {
+		if _, err := New().Parts(nil, &link.Volume{Props: map[string]string{keySize: bad}}, 1<<20); err == nil ||
+			!strings.Contains(err.Error(), keySize) {
 			t.Errorf("size %q: error %v does not name the property", bad, err)
 		}
 	}

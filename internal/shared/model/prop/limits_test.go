@@ -9,7 +9,8 @@ import (
 func TestOversizedPropertiesCanShrink(t *testing.T) {
 	large := strings.Repeat("x", maxBytes)
 	old := map[string]string{"Aux/a": large, "Aux/b": large, "Aux/c": "c"}
-	if _, _, err := Modify(ResourceDefinition, old, map[string]string{"Aux/c": "d"}, []string{"Aux/a"}, nil); err != nil {
+	change := map[string]string{"Aux/c": "d"}
+	if _, _, err := Modify(ResourceDefinition, old, change, []string{"Aux/a"}, nil); err != nil {
 		t.Errorf("cannot shrink: %v", err)
 	}
 	if _, _, err := Modify(ResourceDefinition, nil, old, nil, nil); err != nil {

@@ -22,6 +22,9 @@ import (
 // snapshot.
 const receivePath = "/internal/backups/receive"
 
+// maxIDBytes limits the ID of a transfer, which becomes part of a key in the database.
+const maxIDBytes = 128
+
 // receivedID derives the local ID of a transfer from its ID in the sending cluster. The IDs must differ
 // because the sender may be this cluster.
 func receivedID(senderID string) string { return "received-" + senderID }
@@ -78,7 +81,8 @@ func checkReceiver(w *model.World, who authz.Principal, senderID string) error {
 func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 	hasEndpoint := len(in.Addresses) > 0 && in.Port > 0 && in.Port <= 65535
 	hasCredentials := in.Fingerprint != "" && in.Token != ""
-	if in.ID == "" || !hasEndpoint || !hasCredentials {
+	hasID := in.ID != "" && len(in.ID) <= maxIDBytes
+	if !hasID || !hasEndpoint || !hasCredentials {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").
 			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or invalid").
 			Fix("Use 'backup ship' on the sending cluster.")
