@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
+	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -199,5 +201,36 @@ func TestPendingChangeBlocksTheExport(t *testing.T) {
 		if err := adopt.CheckBlocking(findings); err == nil || !strings.Contains(fmt.Sprint(findings), want) {
 			t.Errorf("%s: findings = %v", want, findings)
 		}
+	}
+}
+
+// TestExportDecryptsCHAPPasswords checks that a target is never exported without its password.
+func TestExportDecryptsCHAPPasswords(t *testing.T) {
+	original := sampleExport(t)
+	d, err := adopt.Read(bytes.NewReader(original))
+	tx := mustConvert(t, d, err)
+	key, _, err := masterkey.New("master", entropy.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	encrypted, err := key.Encrypt("chap-secret", entropy.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tx.PutTarget(&model.Target{Kind: model.TargetISCSI, ID: "iqn.2026-01.com.example:disk",
+		Definition: slices.Collect(tx.Definitions.All)[0].Name, Username: "u", EncryptedPassword: encrypted})
+	env := adopt.Env{Crypt: tx.WrappedKey(), NewUUID: func() string { return "uuid" }}
+	var out bytes.Buffer
+	if _, err := adopt.Export(tx.World, bytes.NewReader(original), env, &out); err == nil || out.Len() > 0 {
+		t.Errorf("exported %d bytes without the master key: %v", out.Len(), err)
+	}
+	env.MasterKey = &key
+	if _, err := adopt.Export(tx.World, bytes.NewReader(original), env, &out); err != nil {
+		t.Fatal(err)
+	}
+	d, err = adopt.Read(&out)
+	hasPassword := func(f *model.ExternalFile) bool { return bytes.Contains(f.Content, []byte("chap-secret")) }
+	if !slices.ContainsFunc(slices.Collect(mustConvert(t, d, err).Files.All), hasPassword) {
+		t.Error("no exported file has the password")
 	}
 }
