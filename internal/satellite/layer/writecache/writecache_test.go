@@ -40,6 +40,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestParts(t *testing.T) {
+	const keySize = "Writecache/Size"
 	for size, want := range map[string]int64{
 		"1%":    11 << 10,
 		"100%":  1 << 20,
