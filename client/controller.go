@@ -136,3 +136,8 @@ func (s *ControllerService) DownloadSosReport(
 ) (content []byte, name string, err error) {
 	return s.c.download(ctx, path("sos-report", "download"), opts)
 }
+
+// Recover rebuilds the database from the records on the nodes.
+func (s *ControllerService) Recover(ctx context.Context, r v1.RecoveryRequest, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("controller", "recovery"), r, opts)
+}

@@ -48,6 +48,19 @@ func (s *StoragePoolService) Delete(ctx context.Context, node, name string, opts
 	return s.c.change(ctx, http.MethodDelete, path("nodes", node, "storage-pools", name), nil, opts)
 }
 
+// Orphans returns the volumes that belong to no replica. Filters: "nodes", "storage_pools".
+func (s *StoragePoolService) Orphans(ctx context.Context, opts ...Option) ([]v1.Orphan, error) {
+	return get[[]v1.Orphan](ctx, s.c, path("view", "orphans"), opts)
+}
+
+// ImportOrphan creates a resource from the orphans with its name in a pool.
+func (s *StoragePoolService) ImportOrphan(
+	ctx context.Context, node, pool, resource string, in v1.OrphanImport, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools", pool, "orphans", resource, "import"),
+		in, opts)
+}
+
 // storagePoolCreate is a v1.StoragePool without the fields that occur only in responses.
 type storagePoolCreate struct {
 	StoragePoolName  string            `json:"storage_pool_name"`

@@ -74,6 +74,8 @@ DELETE /v1/nodes/n1/net-interfaces/default
 POST /v1/nodes/n1/storage-pools {"storage_pool_name":"other","provider_kind":"FILE","props":{"StorDriver/StorPoolName":"/other"}}
 PUT /v1/nodes/n1/storage-pools/pool {"override_props":{"Aux/x":"1"}}
 DELETE /v1/nodes/n3/storage-pools/pool
+POST /v1/nodes/n1/storage-pools/pool/orphans/stray/import
+POST /v1/controller/recovery
 POST /v1/storage-pool-definitions {"storage_pool_name":"other"}
 PUT /v1/storage-pool-definitions/pool {"override_props":{"Aux/x":"1"}}
 DELETE /v1/storage-pool-definitions/unused
@@ -142,6 +144,9 @@ const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evi
 // nothing.
 func TestDryRunOfEveryMutatingCall(t *testing.T) {
 	run(t, 3, func(e *env) {
+		if err := e.Node("n1").Machine.AddForeignFile("/pool/stray_00000.img", 'f', 8<<20); err != nil {
+			t.Fatal(err)
+		}
 		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		for _, prepare := range []string{"/v1/resource-groups/grp/volume-groups {}",

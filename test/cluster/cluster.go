@@ -63,6 +63,8 @@ type Cluster struct {
 	Freezer agent.Freezer
 	// Access configures authentication for controllers that are started later. By default the API is open.
 	Access authn.Config
+	// Configure, if set, changes the configuration of the controllers that are started later.
+	Configure func(*ctrlserver.Config)
 	// OnControllerStart, if set, is called with each new controller before it runs.
 	OnControllerStart func(*ctrlserver.Controller)
 	// RescanInterval is the interval at which satellites scan their host unprompted.
@@ -101,6 +103,7 @@ type Node struct {
 	cluster     *Cluster
 	mu          sync.Mutex
 	peer        link.Peer
+	newPeer     func() link.Peer
 	agent       *agent.Agent
 	process     *simhost.Process
 	stop        func()
@@ -239,7 +242,7 @@ func (n *Node) Start(log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
-	svc := satserver.NewService(satserver.Config{
+	cfg := satserver.Config{
 		Log:         log,
 		Level:       new(slog.LevelVar),
 		Version:     "test",
@@ -247,11 +250,20 @@ func (n *Node) Start(log *slog.Logger) {
 		Node:        n.Name,
 		StateDir:    "/var/lib",
 		ExtFileDirs: n.cluster.ExtFileDirs,
-	}, ag, nil)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.peer, n.agent, n.process = &inProcessPeer{Peer: svc, ctx: ctx}, ag, process
+	n.newPeer = func() link.Peer { return &inProcessPeer{Peer: satserver.NewService(cfg, ag, nil), ctx: ctx} }
+	n.peer, n.agent, n.process = n.newPeer(), ag, process
 	n.stop = func() { cancel(); wg.Wait() }
+}
+
+// Leave makes the running satellite accept a controller of any cluster, like "holdfast-satellite leave --force".
+func (n *Node) Leave() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.peer = n.newPeer()
+	n.breakConnections()
 }
 
 // Agent returns the agent of the running satellite.
@@ -305,6 +317,14 @@ func Get[T any](f Fixture, path string) T {
 // Register registers a node with the controller and creates a FILE_THIN storage pool named "pool" on it.
 func (c *Cluster) Register(name string) {
 	c.tb.Helper()
+	c.CreateNode(name)
+	c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "pool",
+		ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/pool"}})
+}
+
+// CreateNode registers a node with the controller.
+func (c *Cluster) CreateNode(name string) {
+	c.tb.Helper()
 	port := v1.FlexInt(3366)
 	c.Must("POST", "/v1/nodes", v1.Node{
 		Name: name,
@@ -316,8 +336,6 @@ func (c *Cluster) Register(name string) {
 			SatelliteEncryptionType: "plain",
 		}},
 	})
-	c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "pool",
-		ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/pool"}})
 }
 
 // Close stops the controller and all satellites.

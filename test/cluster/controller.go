@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
@@ -31,7 +32,7 @@ func (c *Cluster) StartController() {
 	// A lease expires within seconds, so a controller that waits this long would wait forever.
 	timeout := time.AfterFunc(10*time.Minute, stop)
 	defer timeout.Stop()
-	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{
+	cfg := ctrlserver.Config{
 		OpenStore:        func(context.Context) (store.Store, error) { return c.openStore(), nil },
 		DefaultWait:      30 * time.Second,
 		Log:              c.log,
@@ -43,7 +44,11 @@ func (c *Cluster) StartController() {
 		LogDir:           c.Dir,
 		BackupDir:        c.Dir,
 		Export:           c.Export,
-	})
+	}
+	if c.Configure != nil {
+		c.Configure(&cfg)
+	}
+	ctl, err := ctrlserver.New(ctx, cfg)
 	if err != nil {
 		stop()
 		c.tb.Fatalf("cannot start the controller: %v", err)
@@ -77,6 +82,13 @@ func (c *Cluster) StopController() {
 	if r := c.DetachController(); r != nil {
 		r.Stop()
 	}
+}
+
+// LoseDatabase replaces the controller with one whose in-memory database is empty.
+func (c *Cluster) LoseDatabase() {
+	c.StopController()
+	c.disk = mem.NewDisk()
+	c.StartController()
 }
 
 // Stop shuts this instance down gracefully.

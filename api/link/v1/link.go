@@ -77,6 +77,8 @@ type Welcome struct {
 	UnsupportedProviders map[string][]string `json:"unsupported_providers,omitempty"`
 	UnsupportedLayers    map[string][]string `json:"unsupported_layers,omitempty"`
 	Warnings             []string            `json:"warnings,omitempty"`
+	// RecordCluster is the cluster of the resource records that the node holds, or empty if it holds none.
+	RecordCluster string `json:"record_cluster,omitempty"`
 	// CanCopy reports that the satellite supports Volume.Copy. An older satellite would create an empty volume.
 	CanCopy bool `json:"can_copy,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.
@@ -116,6 +118,9 @@ type Set struct {
 	// satellite stops reconciling them and does not touch their devices.
 	ForgetPools     []string `json:"forget_pools,omitempty"`
 	ForgetResources []string `json:"forget_resources,omitempty"`
+	// Records holds the node's records or, in a difference, the records that have changed. Its cluster is that of
+	// Fence.
+	Records map[string]Record `json:"records,omitempty"`
 }
 
 // SetResponse is the response to a Set.
@@ -295,6 +300,8 @@ type PoolReport struct {
 	// FullCopyReason explains why a snapshot in this pool requires a slow copy of all data. It is empty if
 	// snapshots share blocks with their volume.
 	FullCopyReason string `json:"copies_whole,omitempty"`
+	// Orphans lists at most MaxOrphans volumes in the pool for which the node has no instruction.
+	Orphans []Orphan `json:"orphans,omitempty"`
 	// Degraded is set if the pool works but has lost redundancy. It describes the correction.
 	Degraded string `json:"degraded,omitempty"`
 	// LeftoverResources lists the resources that have volumes in the pool but no instruction on this node.

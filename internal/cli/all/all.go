@@ -47,6 +47,7 @@ import (
 func Commands() []*cli.Command {
 	return withExamples(append(append(builtin.Commands(), completion.Commands()...),
 		controller.Command(),
+		controller.RecoverCommand(),
 		node.Command(),
 		connection.NodeCommand(),
 		resourcedefinition.Command(),
@@ -57,6 +58,7 @@ func Commands() []*cli.Command {
 		volume.Command(),
 		snapshot.Command(),
 		storagepool.Command(),
+		storagepool.OrphanCommand(),
 		volumedefinition.Command(),
 		physicalstorage.Command(),
 		errorreport.Command(),

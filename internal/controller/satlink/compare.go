@@ -2,11 +2,14 @@ package satlink
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -33,36 +36,49 @@ func (m *Manager) enterSafeMode(ctx context.Context, node string) {
 	}
 }
 
-// Compare asks every satellite which steps it would execute for the current desired state. It changes
-// nothing, so it also works in safe mode.
-func (m *Manager) Compare(ctx context.Context) []Comparison {
-	w := m.cfg.Engine.World()
-	var nodes []*model.Node
-	for n := range w.Nodes.All {
-		if needsSession(n) {
-			nodes = append(nodes, n)
+// Compare asks every satellite which steps it would execute for the desired state in w. It changes nothing, so it
+// also works in safe mode.
+func (m *Manager) Compare(ctx context.Context, w *model.World) []Comparison {
+	return queryAll(ctx, m, w, func(ctx context.Context, node string, peer link.Peer, err error) Comparison {
+		var a wire.PlanResponse
+		if err == nil {
+			a, err = peer.Plan(ctx, wire.PlanRequest{Set: desired.Node(w, node, m.fence())})
 		}
-	}
-	out := make([]Comparison, len(nodes))
+		return Comparison{Node: node, Steps: a.Steps, Err: err}
+	})
+}
+
+// Inventories asks every satellite for its records. Like Compare, it changes nothing.
+func (m *Manager) Inventories(ctx context.Context) []recovery.Answer {
+	w := m.cfg.Engine.World()
+	return queryAll(ctx, m, w, func(ctx context.Context, node string, peer link.Peer, err error) recovery.Answer {
+		a := recovery.Answer{Node: node, Err: err}
+		if err == nil {
+			a.Inventory, a.Err = peer.Inventory(ctx, wire.InventoryRequest{Fence: m.fence()})
+		}
+		return a
+	})
+}
+
+// queryAll calls query for all satellites concurrently, outside of their sessions. err is the error of dialing.
+func queryAll[T any](
+	ctx context.Context, m *Manager, w *model.World,
+	query func(ctx context.Context, node string, peer link.Peer, err error) T,
+) []T {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	nodes := slices.DeleteFunc(slices.Collect(w.Nodes.All), func(n *model.Node) bool { return !needsSession(n) })
+	out := make([]T, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
-			steps, err := m.compare(ctx, w, n)
-			out[i] = Comparison{Node: n.Name, Steps: steps, Err: err}
+			peer, err := m.cfg.Dial(n)
+			if err == nil {
+				defer peer.Close()
+			}
+			out[i] = query(ctx, n.Name, peer, err)
 		})
 	}
 	wg.Wait()
 	return out
-}
-
-func (m *Manager) compare(ctx context.Context, w *model.World, n *model.Node) ([]wire.PlanStep, error) {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
-	peer, err := m.cfg.Dial(n)
-	if err != nil {
-		return nil, err
-	}
-	defer peer.Close()
-	a, err := peer.Plan(ctx, wire.PlanRequest{Set: desired.Node(w, n.Name, m.fence())})
-	return a.Steps, err
 }

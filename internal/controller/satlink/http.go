@@ -197,3 +197,8 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, onReport func(wire.R
 func (p *httpPeer) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.SnapshotExtents, error) {
 	return roundTrip[v1.SnapshotExtents](ctx, p, wire.PathExtents, req, 0)
 }
+
+// Inventory implements link.Peer.
+func (p *httpPeer) Inventory(ctx context.Context, req wire.InventoryRequest) (wire.Inventory, error) {
+	return roundTrip[wire.Inventory](ctx, p, wire.PathInventory, req, 0)
+}

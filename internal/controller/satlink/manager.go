@@ -84,6 +84,7 @@ func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 			m.markSnapshots(w, name)
 		}
 	}
+	m.markRecords(old, now, t)
 	if changesFiles(old, now, t) {
 		for _, s := range m.sessions {
 			s.filesDirty.Store(true)

@@ -11,6 +11,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -221,6 +222,7 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		MinIOSizeBytes: p.MinIOSizeBytes,
 		FullCopyReason: p.FullCopyReason,
 		Leftovers:      p.LeftoverResources,
+		Orphans:        recovery.ValidOrphans(p.Orphans),
 		Problem:        p.Problem,
 		DegradedReason: p.Degraded,
 	}

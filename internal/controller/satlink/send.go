@@ -13,6 +13,7 @@ import (
 // sendFull sends the node's complete desired state.
 func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence) error {
 	s.takeDirty()
+	s.records.takeDirty()
 	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
@@ -21,6 +22,7 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	set := desired.Node(w, s.node.Name, fence)
 	set.Base, set.Number = s.setNumber, s.setNumber+1
 	s.addFileChanges(w, &set)
+	set.Records = s.records.full(w, s.node)
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d
 	}
@@ -56,7 +58,7 @@ func (s *session) takeDirty() (resources map[string]bool, pools, all bool) {
 func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fence) error {
 	s.m.cfg.Engine.AwaitLease(ctx)
 	marked, pools, all := s.takeDirty()
-	files := s.filesDirty.Swap(false)
+	files, records := s.filesDirty.Swap(false), s.records.takeDirty()
 	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
@@ -82,7 +84,8 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	for key, resend := range marked {
 		s.addResourceChange(w, key, resend, &set)
 	}
-	changes := len(set.Pools) + len(set.Resources) + len(set.ForgetPools) + len(set.ForgetResources)
+	set.Records = s.records.changes(w, s.node, records, all)
+	changes := len(set.Pools) + len(set.Resources) + len(set.ForgetPools) + len(set.ForgetResources) + len(set.Records)
 	if changes == 0 && set.Services == nil && set.Files == nil {
 		return nil
 	}

@@ -33,6 +33,7 @@ type session struct {
 	allDirty       bool
 	filesDirty     atomic.Bool
 	dirty          chan struct{}
+	records        recordSync
 
 	// The remaining fields are used only by the session's goroutine.
 	sent         map[string]sentInstruction
@@ -102,6 +103,9 @@ func (s *session) wake() {
 func (s *session) needsReconnect(n *model.Node) bool {
 	readopted := n.HostReplacedAt != nil &&
 		(s.node.HostReplacedAt == nil || !n.HostReplacedAt.Equal(*s.node.HostReplacedAt))
+	if n.RecoveredFrom != s.node.RecoveredFrom {
+		return true
+	}
 	if n.UUID != s.node.UUID || readopted || s.epoch != s.m.cfg.Engine.Epoch() {
 		return true
 	}
@@ -195,6 +199,9 @@ func (s *session) runOnce(ctx context.Context) error {
 		Program: s.m.cfg.Program, Node: s.node.Name, NodeUUID: s.node.UUID})
 	s.m.recordDuration("Hello", s.node.Name, began)
 	if err != nil {
+		return err
+	}
+	if err := s.checkRecovered(welcome); err != nil {
 		return err
 	}
 	host := hostInfo(welcome)

@@ -146,6 +146,7 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		LogLevel:         logLevelReader(cfg.Level),
 		CreateJoinToken:  dialer.NewJoinToken,
 		Compare:          c.links.Compare,
+		Inventories:      c.links.Inventories,
 		RequireJoinToken: cfg.RequireJoinToken,
 		DefaultWait:      cfg.DefaultWait,
 		Operations:       c.operations,

@@ -84,6 +84,8 @@ type Agent struct {
 	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
 	snapshotSteps map[string]int
 	transfers     *transferSet
+	// records belong to the current set. formerRecords are the last records of the node's previous cluster.
+	records, formerRecords link.Records
 }
 
 // workItem is the agent's state for one resource.

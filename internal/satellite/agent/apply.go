@@ -39,10 +39,10 @@ func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 		a.attachOnly = false
 		a.outbox.forgetResources()
 	}
+	a.applyRecords(set)
 	poolsChanged := a.applyPools(set)
-	if set.Full {
-		a.forgetUnlisted(set)
-	}
+	// Orphans are not reported in attach-only mode, and a forgotten resource becomes an orphan.
+	orphansChanged := (set.Full && a.forgetUnlisted(set)) || isFirstSet
 	for _, name := range set.ForgetResources {
 		a.forget(name)
 	}
@@ -57,6 +57,8 @@ func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 	a.setNumber = set.Number
 	if poolsChanged {
 		a.assignPools()
+	} else if orphansChanged {
+		a.rescanPools()
 	}
 	return link.SetResponse{Number: a.setNumber}, nil
 }
@@ -148,7 +150,18 @@ func unsupportedKindError(kind v1.ProviderKind) *apierror.Error {
 		Fix("Use a kind that 'node info' shows as supported.")
 }
 
-func (a *Agent) forgetUnlisted(set link.Set) {
+// rescanPools scans and reports the pools again. The caller must hold mu.
+func (a *Agent) rescanPools() {
+	for _, s := range a.scanners {
+		if len(s.pools()) > 0 {
+			s.invalidate()
+			a.refresh(s)
+		}
+	}
+}
+
+// forgetUnlisted forgets the resources that a full set omits, and reports whether there were any.
+func (a *Agent) forgetUnlisted(set link.Set) (found bool) {
 	keep := map[string]bool{}
 	for _, r := range set.Resources {
 		keep[r.Name] = true
@@ -156,8 +169,10 @@ func (a *Agent) forgetUnlisted(set link.Set) {
 	for n := range a.items {
 		if !keep[n] {
 			a.forget(n)
+			found = true
 		}
 	}
+	return found
 }
 
 func (a *Agent) forget(name string) {

@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -21,6 +23,7 @@ func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err
 		}
 		a.recordPoolError(&rep, cause)
 		rep.LeftoverResources = a.leftoverResources(obs.Devices[p.Name])
+		rep.Orphans = a.orphans(obs.Devices[p.Name])
 		a.outbox.putPool(rep)
 	}
 }
@@ -35,13 +38,37 @@ func (a *Agent) leftoverResources(devices map[string]provider.ObservedDevice) []
 	}
 	var out []string
 	for name := range devices {
-		resource, ok := resourceOf(name)
+		resource, _, ok := parseStorageName(name)
 		if _, known := a.items[resource]; ok && !known && !slices.Contains(out, resource) {
 			out = append(out, resource)
 		}
 	}
 	slices.Sort(out)
 	return out
+}
+
+// orphans returns the devices of a pool that are named like a volume for which the node has no instruction.
+func (a *Agent) orphans(devices map[string]provider.ObservedDevice) (out []link.Orphan) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.attachOnly {
+		return nil
+	}
+	for name, d := range devices {
+		resource, number, ok := parseStorageName(name)
+		owner, _, _ := strings.Cut(resource, ".") // the suffix of a part
+		it, known := a.items[owner]
+		known = known && !it.forgotten &&
+			slices.ContainsFunc(it.spec.Volumes, func(v link.Volume) bool { return v.Number == number })
+		if ok && !known && !d.Remnant {
+			out = append(out, link.Orphan{Resource: resource, Volume: number, UUID: d.UUID, SizeKiB: d.SizeKiB,
+				Open: d.Open})
+		}
+	}
+	slices.SortFunc(out, func(x, y link.Orphan) int {
+		return cmp.Or(strings.Compare(x.Resource, y.Resource), x.Volume-y.Volume)
+	})
+	return out[:min(len(out), link.MaxOrphans)]
 }
 
 // poolFailure is an unexpected failure of a pool scan and the ID of its error report. The ID is empty if the

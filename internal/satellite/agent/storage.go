@@ -325,14 +325,14 @@ func StorageName(resource, suffix string, number int) string {
 	return fmt.Sprintf("%s%s_%05d", resource, suffix, number)
 }
 
-// resourceOf extracts the resource name from the StorageName of a data device.
-func resourceOf(device string) (string, bool) {
+// parseStorageName reverses StorageName. The suffix of a part remains in the resource name.
+func parseStorageName(device string) (resource string, number int, ok bool) {
 	i := strings.LastIndexByte(device, '_')
 	if i <= 0 || len(device)-i != 6 {
-		return "", false
+		return "", 0, false
 	}
-	_, err := strconv.ParseUint(device[i+1:], 10, 32)
-	return device[:i], err == nil
+	n, err := strconv.ParseUint(device[i+1:], 10, 32)
+	return device[:i], int(n), err == nil
 }
 
 // storageReport returns the storage layer's report for a pool device.

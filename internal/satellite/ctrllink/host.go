@@ -48,3 +48,14 @@ func (s *Service) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.Snap
 	}
 	return s.cfg.Agent.Extents(ctx, req)
 }
+
+// Inventory implements link.Peer. A controller in safe mode has no session, so only its cluster is checked.
+func (s *Service) Inventory(ctx context.Context, req wire.InventoryRequest) (wire.Inventory, error) {
+	s.mu.Lock()
+	isForeign := s.fence.Cluster != "" && s.fence.Cluster != req.Fence.Cluster
+	s.mu.Unlock()
+	if _, authenticated := callerOf(ctx); isForeign && !authenticated {
+		return wire.Inventory{}, rejectOtherController("the satellite belongs to another cluster")
+	}
+	return s.cfg.Agent.Inventory(ctx), nil
+}

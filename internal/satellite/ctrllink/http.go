@@ -30,6 +30,7 @@ func Handler(p link.Peer) http.Handler {
 	mux.HandleFunc("POST "+wire.PathCollect, jsonHandler(p.Collect))
 	mux.HandleFunc("POST "+wire.PathShip, jsonHandler(p.Ship))
 	mux.HandleFunc("POST "+wire.PathExtents, jsonHandler(p.Extents))
+	mux.HandleFunc("POST "+wire.PathInventory, jsonHandler(p.Inventory))
 	mux.HandleFunc("POST "+wire.PathLogLevel, jsonHandler(p.LogLevel))
 	mux.HandleFunc("POST "+wire.PathPing, jsonHandler(func(ctx context.Context, f wire.Fence) (struct{}, error) {
 		return struct{}{}, p.Ping(ctx, f)

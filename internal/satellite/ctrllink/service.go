@@ -174,6 +174,7 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	}
 	w := s.cfg.Capabilities(ctx)
 	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.SetNumber()
+	w.RecordCluster = s.cfg.Agent.RecordCluster()
 	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program",
 		h.Program, "version", version)
 	return w, nil

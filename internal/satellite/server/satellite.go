@@ -128,6 +128,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
+	cache.load()
 	srv := httplimit.NewServer(handler, 2*time.Minute, cfg.Log)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { ag.Run(gctx); return nil })
@@ -242,12 +243,19 @@ func newService(
 }
 
 // stateCache persists the node's desired state, so that devices come up after a reboot even if no controller
-// is reachable. It is only a cache: losing it loses no data.
+// is reachable, and its records. While the controller's database exists, losing the file loses nothing.
 type stateCache struct {
 	path  string
 	log   *slog.Logger
 	agent *agent.Agent
 	dirty chan struct{}
+}
+
+// savedState is the content of the cache file.
+type savedState struct {
+	wire.Set
+	Records       wire.Records `json:"current_records,omitzero"`
+	FormerRecords wire.Records `json:"former_records,omitzero"`
 }
 
 // saveInterval is the minimum time between two writes of the cache.
@@ -278,7 +286,9 @@ func (c *stateCache) run(ctx context.Context) {
 }
 
 func (c *stateCache) write() {
-	data, err := json.Marshal(withoutSecrets(c.agent.CurrentSet()))
+	state := savedState{Set: withoutSecrets(c.agent.CurrentSet())}
+	state.Records, state.FormerRecords = c.agent.Records()
+	data, err := json.Marshal(state)
 	if err == nil {
 		err = atomicfile.Write(c.path, data)
 	}
@@ -287,18 +297,24 @@ func (c *stateCache) write() {
 	}
 }
 
-// bringUp attaches the devices of the previous run.
-func (c *stateCache) bringUp(ctx context.Context) {
+// load passes the state of the previous run to the agent. It must run before the link is served, or the first
+// controller would not learn about the records, and would replace them.
+func (c *stateCache) load() {
 	data, err := os.ReadFile(c.path)
 	if err != nil {
 		return
 	}
-	var set wire.Set
-	if err := json.Unmarshal(data, &set); err != nil {
+	var state savedState
+	if err := json.Unmarshal(data, &state); err != nil {
 		c.log.Warn("cannot read the saved desired state; waiting for the controller", "err", err)
 		return
 	}
-	c.agent.Preload(set)
+	c.agent.PreloadRecords(state.Records, state.FormerRecords)
+	c.agent.Preload(state.Set)
+}
+
+// bringUp waits until the devices of the previous run are attached.
+func (c *stateCache) bringUp(ctx context.Context) {
 	deadline := time.NewTimer(attachTimeout)
 	defer deadline.Stop()
 	tick := time.NewTicker(50 * time.Millisecond)

@@ -46,6 +46,8 @@ type Peer interface {
 	Ship(ctx context.Context, req link.ShipRequest) (link.ShipResponse, error)
 	// Extents returns the ranges in which a snapshot has data or differs from an earlier snapshot.
 	Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error)
+	// Inventory returns the node's records and ownership tags. It changes nothing and needs no session.
+	Inventory(ctx context.Context, req link.InventoryRequest) (link.Inventory, error)
 	// Close closes the connection.
 	Close()
 }

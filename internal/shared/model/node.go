@@ -45,6 +45,8 @@ type Node struct {
 	Identity string `json:",omitempty"`
 	// HostReplacedAt is when another host was allowed to take the node's place; nil if that never happened.
 	HostReplacedAt *time.Time `json:"Adopted,omitempty"`
+	// RecoveredFrom is the ID of the former cluster whose records on this node have been recovered or skipped.
+	RecoveredFrom string `json:",omitempty"`
 	// Evacuating is set while replicas are being moved off the node. The node accepts no new replicas.
 	Evacuating bool `json:",omitempty"`
 	// Evicted is set if the node was evicted after being offline for too long.

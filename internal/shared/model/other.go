@@ -14,6 +14,8 @@ type Controller struct {
 	Props map[string]string
 	// WrappedKey is the wrapped master key; nil until a master passphrase is set. The API never exposes it.
 	WrappedKey *masterkey.Record `json:"Crypt,omitempty"`
+	// KeyRecoveredFrom is the ID of the former cluster from which the master key was recovered, if it was.
+	KeyRecoveredFrom string `json:",omitempty"`
 }
 
 // Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and

@@ -41,6 +41,12 @@ func (tx *Tx) SetWrappedKey(r masterkey.Record) {
 	tx.SetController(&Controller{Props: tx.Props(), WrappedKey: &r})
 }
 
+// RecoverWrappedKey replaces the master key with that of a former cluster, which is locked.
+func (tx *Tx) RecoverWrappedKey(r masterkey.Record, cluster string) {
+	tx.master = nil
+	tx.SetController(&Controller{Props: tx.Props(), WrappedKey: &r, KeyRecoveredFrom: cluster})
+}
+
 // Unlock sets the unlocked master key and its record in LINSTOR's format; neither is stored. It marks all
 // nodes as touched, because they must be sent the keys of the volumes that they can now open. It also marks
 // all encrypted resources as touched, so that the rules evaluate the reports that arrived while the key was

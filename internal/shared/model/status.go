@@ -117,6 +117,8 @@ type PoolStatus struct {
 	// Leftovers lists the resources that have volumes in the pool but no instruction on the node, for example
 	// after the node was evicted.
 	Leftovers []string
+	// Orphans lists the volumes for which the node had no instruction when it scanned the pool.
+	Orphans []link.Orphan
 	// Problem is why the pool cannot be used; nil if it can.
 	Problem *v1.ApiCallRc
 }

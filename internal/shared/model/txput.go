@@ -11,6 +11,9 @@ func (tx *Tx) SetController(c *Controller) {
 		// A caller that only sets properties must not erase the master key.
 		c.WrappedKey = r
 	}
+	if old := tx.Controller(); old != nil && c.KeyRecoveredFrom == "" {
+		c.KeyRecoveredFrom = old.KeyRecoveredFrom
+	}
 	tx.putController(c)
 	tx.record(kindController, Key(controllerKey), c)
 	tx.touched.All = true

@@ -146,6 +146,7 @@ reader        GET                  /v1/storage-pool-definitions
 reader        GET                  /v1/storage-pool-definitions/properties/info
 reader        GET                  /v1/storage-pool-definitions/{storagepool}
 reader        GET                  /v1/view/backup/queue
+reader        GET                  /v1/view/orphans
 reader        GET                  /v1/view/resources
 reader        GET                  /v1/view/schedules-by-resource
 reader        GET                  /v1/view/schedules-by-resource/{resource}
@@ -232,6 +233,8 @@ administrator POST                 /v1/controller/properties
 administrator DELETE               /v1/controller/properties/{key...}
 administrator PUT                  /v1/controller/config
 administrator GET,PUT              /v1/controller/comparison
+administrator POST                 /v1/controller/recovery
+administrator POST                 /v1/nodes/{node}/storage-pools/{storagepool}/orphans/{resource}/import
 administrator POST                 /v1/controller/auth/initialize-token-auth
 administrator GET,POST             /v1/controller/auth/token
 administrator GET                  /v1/events/audit

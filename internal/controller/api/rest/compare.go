@@ -7,25 +7,32 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // compare returns the steps that each node would perform to reach the desired state in the database.
 func (s *Server) compare(r *http.Request) (any, error) {
-	out := v1.Comparison{SafeMode: s.cfg.Engine.World().ControllerStatus().SafeModeReason, Nodes: []v1.NodePlan{}}
-	for _, c := range s.cfg.Compare(r.Context()) {
+	w := s.cfg.Engine.World()
+	return v1.Comparison{SafeMode: w.ControllerStatus().SafeModeReason, Nodes: s.comparePlans(r, w)}, nil
+}
+
+// comparePlans returns the steps that each node would perform to reach the desired state in w.
+func (s *Server) comparePlans(r *http.Request, w *model.World) []v1.NodePlan {
+	out := []v1.NodePlan{}
+	for _, c := range s.cfg.Compare(r.Context(), w) {
 		n := v1.NodePlan{Node: c.Node, Reachable: c.Err == nil, Steps: planSteps(c.Steps)}
 		if c.Err != nil {
 			n.Reason = c.Err.Error()
 		}
-		out.Nodes = append(out.Nodes, n)
+		out = append(out, n)
 	}
-	return out, nil
+	return out
 }
 
 // checkAllReachable returns an error if any node cannot report its planned steps.
 func (s *Server) checkAllReachable(r *http.Request) error {
 	var unreachableNodes []string
-	for _, c := range s.cfg.Compare(r.Context()) {
+	for _, c := range s.cfg.Compare(r.Context(), s.cfg.Engine.World()) {
 		if c.Err != nil {
 			unreachableNodes = append(unreachableNodes, c.Node)
 		}

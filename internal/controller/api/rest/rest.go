@@ -21,12 +21,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
 	"github.com/holdfast-storage/holdfast/internal/controller/operations"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Satellites is the part of the satellite link that the server uses.
@@ -63,7 +65,9 @@ type Config struct {
 	Operations *operations.Runner
 	Progress   func() map[string]v1.BackupProgress
 	// Compare asks all satellites which steps they would perform to reach the desired state.
-	Compare func(ctx context.Context) []satlink.Comparison
+	Compare func(ctx context.Context, w *model.World) []satlink.Comparison
+	// Inventories asks all satellites for their records.
+	Inventories func(ctx context.Context) []recovery.Answer
 	// ProbeRemote checks that a remote is reachable and writable.
 	ProbeRemote func(ctx context.Context, r wire.Remote) error
 	// ProbeCluster queries the identity of another cluster and, if needed, its certificate.

@@ -204,11 +204,12 @@ func otherDiskfulNodes(w *model.World, r *model.Resource) []string {
 // FinishRemoveDisk makes a replica diskless after its storage has been deleted.
 func FinishRemoveDisk(tx *model.Tx, r *model.Resource) {
 	next := cloneWithVolumes(r)
-	makeDiskless(next, r.ToggleTo)
+	MakeDiskless(next, r.ToggleTo)
 	tx.PutResource(next)
 }
 
-func makeDiskless(r *model.Resource, to model.DisklessKind) {
+// MakeDiskless turns r, which must be the caller's private copy, into a diskless replica of the given kind.
+func MakeDiskless(r *model.Resource, to model.DisklessKind) {
 	if to == model.Diskful {
 		to = model.DRBDDiskless
 	}

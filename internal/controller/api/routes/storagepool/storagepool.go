@@ -27,6 +27,16 @@ func Routes() []routes.Route {
 		{Method: "GET", Path: path, Read: listOfNode},
 		{Method: "GET", Path: "/view/storage-pools", Read: list},
 		{Method: "GET", Path: path + "/{storagepool}", Read: get},
+		{Method: "GET", Path: "/view/orphans", Read: listOrphans},
+		{
+			Method:       "POST",
+			Path:         path + "/{storagepool}/orphans/{resource}/import",
+			Success:      201,
+			Mask:         v1.MaskResource | v1.MaskCreate,
+			Body:         routes.New[v1.OrphanImport],
+			BodyOptional: true,
+			Write:        importOrphan,
+		},
 		{
 			Method:  "POST",
 			Path:    path,

@@ -9,7 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-func storageActions() []Action { return []Action{createPoolAction(), deletePoolAction()} }
+func storageActions() []Action {
+	return []Action{createPoolAction(), deletePoolAction(), importOrphanAction()}
+}
 
 func storageLink(url.Values) Link { return Link{"Storage", "/storage"} }
 
@@ -114,5 +116,20 @@ func deletePoolAction() Action {
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool")),
 				Command: commandLine("holdfast", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
+		}}
+}
+
+func importOrphanAction() Action {
+	return Action{Name: "import-orphan", Button: "Import orphan", Back: storageLink,
+		Title: func(v url.Values) string { return "Import " + v.Get("orphan") + " on " + v.Get("node") },
+		Text:  "The orphan becomes a resource with one replica and no DRBD layer. Its data is not changed.",
+		Fields: func(Facts, url.Values) []Field {
+			return []Field{hiddenField("node"), hiddenField("pool"), hiddenField("orphan")}
+		},
+		Call: func(v url.Values) (Call, []FieldError) {
+			node, pool, orphan := v.Get("node"), v.Get("pool"), v.Get("orphan")
+			return Call{Method: "POST",
+				Path:    apiPath("nodes", node, "storage-pools", pool, "orphans", orphan, "import"),
+				Command: commandLine("holdfast", "orphan", "import", node, pool, orphan)}, nil
 		}}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -16,7 +17,13 @@ type Storage struct {
 	Total  int
 	Found  int
 	Pages  Pagination
+	// Orphans lists the first orphans of the pools on the page, and OrphanCount is their total number.
+	Orphans     []v1.Orphan
+	OrphanCount int
 }
+
+// maxListedOrphans is the number of orphans on a page.
+const maxListedOrphans = 100
 
 // BuildStorage builds the storage pool list. Pools that need attention come first.
 func BuildStorage(f Facts, filter Filter) Storage {
@@ -38,6 +45,11 @@ func BuildStorage(f Facts, filter Filter) Storage {
 	out.Found = len(all)
 	first, last := out.Pages.paginate(filter, len(all))
 	out.Pools = all[first:last]
+	for _, p := range out.Pools {
+		out.Orphans = append(out.Orphans, recovery.Orphans(f.World, p.Node, p.Name)...)
+	}
+	out.OrphanCount = len(out.Orphans)
+	out.Orphans = out.Orphans[:min(out.OrphanCount, maxListedOrphans)]
 	return out
 }
 

@@ -1,0 +1,41 @@
+package controller
+
+import (
+	"context"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/args"
+)
+
+// RecoverCommand returns the recover command.
+func RecoverCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "recover",
+		Short: "Rebuilds a lost database from the records on the nodes. Without --confirm, it only shows the result.",
+		Args: func(s *args.Spec) {
+			s.Flag("--confirm", "store the result and start to manage the nodes")
+			s.Opt("--trust", "accept the records of these nodes even if no majority confirms them").OneOrMore()
+			s.Opt("--skip-nodes", "ignore the records of these nodes").OneOrMore()
+			s.Opt("--skip-resources", "do not recover these resources; their volumes become orphans").OneOrMore()
+		},
+		Run: func(ctx context.Context, c *cli.Call) error {
+			api, err := c.API()
+			if err != nil {
+				return err
+			}
+			opts, isPreview := c.Opts(), !c.Args.Bool("confirm")
+			if isPreview {
+				opts = []client.Option{client.DryRun()}
+			}
+			err = c.ShowChange(api.Controller.Recover(ctx, v1.RecoveryRequest{Trust: c.Args.List("trust"),
+				SkipNodes: c.Args.List("skip-nodes"), SkipResources: c.Args.List("skip-resources")}, opts...))
+			isText := !c.Globals.MachineReadable && !c.Globals.Curl
+			if err == nil && isPreview && isText {
+				c.Printf("\nIf this is correct, repeat the command with --confirm.\n")
+			}
+			return err
+		},
+	}
+}
