@@ -119,7 +119,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	if !c.DB.InMemory {
 		cfg.BackupDir, cfg.Export = filepath.Dir(c.DB.Path), dbadmin.ExportOpen
 		cfg.BackupInterval, cfg.BackupKeep = c.DB.BackupInterval, c.DB.BackupKeep
-		cfg.Archives = []pitr.Archive{pitr.Directory(cfg.BackupDir)}
+		cfg.Archives, cfg.BackupRemote = []pitr.Archive{pitr.Directory(cfg.BackupDir)}, c.DB.BackupRemote
 	}
 	if c.DB.BackupToKubernetes {
 		backups, err := crd.OpenBackups()

@@ -30,6 +30,10 @@ const dbUsage = `expected one of these commands:
   db restore-to-time [--force] TIME
                                 restore the state at a point in time, such as "2026-12-24 18:00", from
                                 the automatic database backups and the change log
+  db restore-from-s3 [--force] URL
+                                restore the newest automatic backup in a bucket, such as
+                                https://s3.example.com/BUCKET; reads AWS_ACCESS_KEY_ID,
+                                AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_CA_BUNDLE and MASTER_PASSPHRASE
   db move [--force]             copy all records to the database now configured in linstor.toml, and
                                 switch the running controller to it; API requests wait during the move
   db export-linstor EXPORT FILE
@@ -86,6 +90,8 @@ func DB(st daemon.Streams, args []string) int {
 		}
 	case "restore-to-time":
 		err = d.restoreToTime(ctx, filepath.Dir(c.DB.Path))
+	case "restore-from-s3":
+		err = d.restoreFromS3(ctx, c)
 	case "move":
 		err = d.move(ctx, c)
 	case "export-linstor":

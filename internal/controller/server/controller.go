@@ -99,6 +99,8 @@ type Config struct {
 	BackupDir string
 	// Archives receive the automatic backups of the database.
 	Archives []pitr.Archive
+	// BackupRemote names an S3 remote that also receives them, or is empty.
+	BackupRemote string
 	// BackupInterval is the time between automatic database backups; 0 disables them. BackupKeep is the
 	// number of backups to retain.
 	BackupInterval time.Duration

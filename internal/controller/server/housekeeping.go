@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
-	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -128,7 +127,7 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 	case taskBalance:
 		again, err = h.balance(ctx)
 	case taskDatabase:
-		again = h.backUpDatabase(ctx)
+		again, err = h.backUpDatabase(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
 		h.cfg.Log.Error("automatic maintenance failed; retrying", "task", key, "err", err)
@@ -202,26 +201,4 @@ func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
 		}
 		return actions
 	})
-}
-
-// backUpDatabase writes the database backups that are due.
-func (h *housekeeping) backUpDatabase(ctx context.Context) time.Duration {
-	export := newExporter(h.cfg, h.db, h.eng)
-	if export == nil {
-		return 0
-	}
-	for _, archive := range h.cfg.Archives {
-		name, err := pitr.Scheduler{
-			Archive:  archive,
-			Interval: h.cfg.BackupInterval,
-			Keep:     h.cfg.BackupKeep,
-			Export:   export,
-		}.BackupIfDue(ctx, time.Now())
-		if err != nil && ctx.Err() == nil {
-			h.cfg.Log.Error("database backup failed", "err", err)
-		} else if name != "" {
-			h.cfg.Log.Info("database backup written", "path", name)
-		}
-	}
-	return retryInterval
 }

@@ -26,6 +26,8 @@ type Database struct {
 	// BackupToKubernetes also stores the automatic backups as Kubernetes objects in the controller's
 	// namespace.
 	BackupToKubernetes bool
+	// BackupRemote names an S3 remote that also receives the automatic backups, encrypted.
+	BackupRemote string
 	// LeaseSeconds is how long the leader may stall without being replaced. Zero selects the default.
 	LeaseSeconds int
 }
@@ -85,7 +87,18 @@ func (d *Database) fields() []*field {
 			help: "Number of automatic database backups to retain."},
 		{key: "db.backup_to_kubernetes", ptr: &d.BackupToKubernetes,
 			help: "In a pod, also store the automatic database backups as Kubernetes objects."},
+		{key: "db.backup_remote", ptr: &d.BackupRemote, check: d.checkBackupRemote,
+			help: "Name of an S3 remote that also receives the automatic database backups, encrypted with the " +
+				"master key."},
 	}
+}
+
+func (d *Database) checkBackupRemote() (problem, fix string) {
+	if d.BackupRemote == "" || (d.BackupInterval > 0 && !d.InMemory) {
+		return "", ""
+	}
+	return "automatic database backups are disabled", "set db.backup_interval and use a database on disk, " +
+		"or remove the setting"
 }
 
 // checkURL rejects an unknown URL, which would otherwise silently result in an empty SQLite database.

@@ -9,8 +9,11 @@ package masterkey
 
 import (
 	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/pbkdf2"
 	"crypto/sha1"
+	"crypto/sha256"
 	"crypto/sha512"
 	"crypto/subtle"
 	"encoding/base64"
@@ -176,6 +179,45 @@ func (k Key) Decrypt(sealed string) (string, error) {
 	}
 	data, err := unpad(padded)
 	return string(data), err
+}
+
+// Seal encrypts and authenticates data with AES-GCM. The label is authenticated but not stored.
+func (k Key) Seal(data []byte, label string, random Random) ([]byte, error) {
+	salt := random(saltBytes)
+	aead, err := k.aead(salt, label)
+	if err != nil {
+		return nil, err
+	}
+	return aead.Seal(salt, make([]byte, aead.NonceSize()), data, nil), nil
+}
+
+// Open reverses Seal. It fails with ErrCorrupt if the key, the label or any byte differs.
+func (k Key) Open(sealed []byte, label string) ([]byte, error) {
+	if len(sealed) < saltBytes {
+		return nil, ErrCorrupt
+	}
+	aead, err := k.aead(sealed[:saltBytes], label)
+	if err != nil {
+		return nil, err
+	}
+	data, err := aead.Open(nil, make([]byte, aead.NonceSize()), sealed[saltBytes:], nil)
+	if err != nil {
+		return nil, ErrCorrupt
+	}
+	return data, nil
+}
+
+// aead derives a cipher for a single message, whose nonce can therefore be constant.
+func (k Key) aead(salt []byte, label string) (cipher.AEAD, error) {
+	derived, err := hkdf.Key(sha256.New, k.bytes[:], salt, label, sha256.Size)
+	if err != nil {
+		return nil, fmt.Errorf("cannot derive a key: %w", err)
+	}
+	block, err := aes.NewCipher(derived)
+	if err != nil {
+		return nil, fmt.Errorf("cannot create the cipher: %w", err)
+	}
+	return cipher.NewGCM(block)
 }
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }

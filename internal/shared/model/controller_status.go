@@ -14,6 +14,8 @@ type ControllerStatus struct {
 	Unauthenticated bool
 	// HTTPSError is why the leader does not serve HTTPS although it should; empty otherwise.
 	HTTPSError string
+	// DatabaseBackupError is why the last automatic database backup failed; empty otherwise.
+	DatabaseBackupError string
 	// SafeModeReason is why the controller is in safe mode; empty in normal operation. In safe mode, nodes
 	// receive no instructions until an operator confirms.
 	SafeModeReason string
@@ -89,6 +91,13 @@ func (tx *Tx) LeaveSafeMode(kind, key string) {
 func (tx *Tx) SetUnauthenticated(unauthenticated bool) {
 	if tx.status.Unauthenticated != unauthenticated {
 		tx.status.Unauthenticated, tx.touched.Status = unauthenticated, true
+	}
+}
+
+// SetDatabaseBackupError records why the last automatic database backup failed.
+func (tx *Tx) SetDatabaseBackupError(reason string) {
+	if tx.status.DatabaseBackupError != reason {
+		tx.status.DatabaseBackupError, tx.touched.Status = reason, true
 	}
 }
 

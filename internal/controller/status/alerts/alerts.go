@@ -61,6 +61,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.checkPools()
 	f.checkLockedVolumes()
 	f.checkFailedBackups()
+	f.checkDatabaseBackup()
 	f.checkStalledTransfers()
 	f.checkDamagedBackups()
 	f.out.Alerts = make([]v1.Alert, 0, len(f.byKey))

@@ -5,6 +5,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
+func (f *collector) checkDatabaseBackup() {
+	if reason := f.w.ControllerStatus().DatabaseBackupError; reason != "" {
+		f.add("database backup", "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: reason,
+				Message:    "The automatic backup of the controller's database has failed.",
+				Correction: "Fix the cause. The backup is retried every minute."}
+		})
+	}
+}
+
 // checkControllers reports problems that reduce the availability of the controller.
 func (f *collector) checkControllers() {
 	if reason := f.w.ControllerStatus().HTTPSError; reason != "" {

@@ -1,0 +1,71 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/dbbackup"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// backUpDatabase writes the database backups that are due, and records a failure for the alert.
+func (h *housekeeping) backUpDatabase(ctx context.Context) (time.Duration, error) {
+	export := newExporter(h.cfg, h.db, h.eng)
+	if export == nil {
+		return 0, nil
+	}
+	archives := slices.Clone(h.cfg.Archives)
+	var failure error
+	if name := h.cfg.BackupRemote; name != "" {
+		if bucket, err := h.openBackupRemote(name); err != nil {
+			failure = fmt.Errorf("db.backup_remote: %w", err)
+		} else {
+			archives = append(archives, bucket)
+		}
+	}
+	for _, archive := range archives {
+		name, err := pitr.Scheduler{
+			Archive:  archive,
+			Interval: h.cfg.BackupInterval,
+			Keep:     h.cfg.BackupKeep,
+			Export:   export,
+		}.BackupIfDue(ctx, time.Now())
+		if failure = errors.Join(failure, err); name != "" {
+			h.cfg.Log.Info("database backup written", "path", name)
+		}
+	}
+	reason := ""
+	if failure != nil && ctx.Err() == nil {
+		reason = failure.Error()
+		h.cfg.Log.Error("database backup failed", "err", failure)
+	}
+	if reason == h.eng.World().ControllerStatus().DatabaseBackupError {
+		return retryInterval, nil
+	}
+	_, err := h.eng.Do(ctx, "", func(tx *model.Tx) error { tx.SetDatabaseBackupError(reason); return nil })
+	return retryInterval, err
+}
+
+func (h *housekeeping) openBackupRemote(name string) (pitr.Archive, error) {
+	w := h.eng.World()
+	r, err := remote.Find(w, name, model.RemoteS3)
+	if err != nil {
+		return nil, err
+	}
+	settings, err := remote.S3Settings(w, r)
+	if err != nil {
+		return nil, err
+	}
+	key, err := volumekey.MasterKey(w)
+	if err != nil {
+		return nil, err
+	}
+	store, err := h.cfg.OpenRemote(settings)
+	return dbbackup.Bucket{Store: store, Cluster: h.cluster, Key: key, Wrapped: *w.WrappedKey()}, err
+}
