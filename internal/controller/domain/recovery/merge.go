@@ -34,6 +34,8 @@ type merge struct {
 	tx        *model.Tx
 	req       v1.RecoveryRequest
 	witnesses []*witness
+	// isFirst is set for the first recovery into an empty cluster. No other recovery replaces existing settings.
+	isFirst bool
 	// tags holds the ownership tags of the nodes that have scanned all their pools, by node key.
 	tags map[string]map[string]bool
 	// reported holds the problems of nodes that have been reported, so that they are not repeated for each resource.
@@ -45,7 +47,7 @@ type merge struct {
 // already has take precedence. If the result contains an error, the records conflict, and tx must be discarded.
 func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallRc {
 	m := &merge{tx: tx, req: req, tags: map[string]map[string]bool{}, reported: map[string]bool{}}
-	isFirst := tx.Definitions.Len() == 0 &&
+	m.isFirst = tx.Definitions.Len() == 0 &&
 		!slices.ContainsFunc(values(tx.Nodes.All), func(n model.Node) bool { return n.RecoveredFrom != "" })
 	for _, node := range slices.Concat(req.Trust, req.SkipNodes) {
 		if _, ok := tx.Nodes.Get(node); !ok {
@@ -57,7 +59,7 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 		m.addAnswer(a)
 	}
 	if len(m.witnesses) > 0 {
-		m.restoreSettings(isFirst)
+		m.restoreSettings()
 	}
 	m.restoreResources()
 	if !tx.HasDurableChanges() && !v1.HasError(m.findings) {

@@ -48,16 +48,15 @@ func (m *merge) restoreNode(w *witness) {
 	}
 }
 
-// restoreSettings restores the objects that several nodes share, apart from resources. Only the first recovery into
-// an empty cluster replaces settings, because they would change the resources that exist.
-func (m *merge) restoreSettings(isFirst bool) {
+// restoreSettings restores the objects that several nodes share, apart from resources.
+func (m *merge) restoreSettings() {
 	var props []vote[map[string]string]
 	pools, connections := ballots[model.PoolDefinition]{}, ballots[model.NodeConnection]{}
 	for _, w := range m.witnesses {
 		revision := w.revisions[link.NodeRecord]
 		props = append(props, vote[map[string]string]{w.name, revision, w.node.ControllerProps})
 		for _, d := range w.node.PoolDefinitions {
-			if _, ok := m.tx.PoolDefinitions.Get(d.Name); isFirst || !ok {
+			if _, ok := m.tx.PoolDefinitions.Get(d.Name); m.isFirst || !ok {
 				pools.add(model.Key(d.Name), vote[model.PoolDefinition]{w.name, revision, d})
 			}
 		}
@@ -69,7 +68,7 @@ func (m *merge) restoreSettings(isFirst bool) {
 			}
 		}
 	}
-	if isFirst {
+	if m.isFirst {
 		m.restoreControllerProps(props)
 	}
 	electAll(m, "storage pool definition", pools, nil, func(d model.PoolDefinition) { m.tx.PutPoolDefinition(&d) })
@@ -106,7 +105,7 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 			if !isWanted(key) {
 				continue
 			}
-			if !isUsed(m.tx.Base(), r.Group.Name) {
+			if _, exists := m.tx.Groups.Get(r.Group.Name); m.isFirst || !exists {
 				groups.add(model.Key(r.Group.Name), vote[model.Group]{w.name, w.revisions[key], r.Group})
 			}
 			if r.MasterKey != nil {
@@ -118,14 +117,6 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 	if len(keys) > 0 {
 		m.restoreMasterKey(keys[""])
 	}
-}
-
-// isUsed reports whether a resource group has definitions.
-func isUsed(w *model.World, group string) bool {
-	for range w.DefinitionsOf(group) {
-		return true
-	}
-	return false
 }
 
 func (m *merge) restoreMasterKey(votes []vote[masterkey.Record]) {
