@@ -67,7 +67,9 @@ func TestFollower(t *testing.T) {
 			mustDo(t, e, "", putStores("a", 3))
 			mustDo(t, e, "user", func(tx *model.Tx) error { tx.DeleteKeyValueStore("first 0"); return nil })
 		}, false},
-		{"more changes than are shown", func(t *testing.T, e *Engine) { mustDo(t, e, "user", putStores("a", 70)) }, false},
+		{"more changes than are shown", func(t *testing.T, e *Engine) {
+			mustDo(t, e, "user", putStores("a", 70))
+		}, false},
 		{"more changes than are listed", func(t *testing.T, e *Engine) {
 			mustDo(t, e, "user", putStores("a", maxFollowedChanges+1))
 		}, true},

@@ -8,8 +8,6 @@ import (
 	"io"
 	"slices"
 	"time"
-
-	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 )
 
 // Archive stores database backups, identified by their time in whole seconds.
@@ -44,10 +42,10 @@ func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, erro
 		return "", err
 	}
 	// Backups with a future time were written before the clock was set back, so they count as the oldest.
-	if i := slices.IndexFunc(existing, func(t time.Time) bool { return clockskew.IsFuture(t, now) }); i >= 0 {
+	if i := slices.IndexFunc(existing, func(t time.Time) bool { return t.After(now) }); i >= 0 {
 		existing = slices.Concat(existing[i:], existing[:i])
 	}
-	if n := len(existing); n > 0 && !clockskew.IsFuture(existing[n-1], now) && now.Sub(existing[n-1]) < s.Interval {
+	if n := len(existing); n > 0 && !existing[n-1].After(now) && now.Sub(existing[n-1]) < s.Interval {
 		return "", nil
 	}
 	at := now.UTC().Truncate(time.Second)

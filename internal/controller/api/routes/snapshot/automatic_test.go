@@ -85,7 +85,9 @@ func TestClockJumps(t *testing.T) {
 		}
 		// Each jump shifts the ages by an hour.
 		for n := range i + 1 {
-			if _, kept := tx.Snapshots.Get("data", fmt.Sprint(n)); (i-n < 11 && !kept) || (i-n > 12 && kept) {
+			_, kept := tx.Snapshots.Get("data", fmt.Sprint(n))
+			isLost, isOverdue := i-n < 11 && !kept, i-n > 12 && kept
+			if isLost || isOverdue {
 				t.Fatalf("hour %d: the snapshot of hour %d is kept: %v", i, n, kept)
 			}
 		}
