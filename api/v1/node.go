@@ -33,6 +33,9 @@ type Node struct {
 	// Unauthenticated reports that the satellite does not use TLS, and therefore accepts instructions from
 	// any client.
 	Unauthenticated bool `json:"unauthenticated,omitempty"`
+	// Quarantined reports that the controller has disconnected the satellite because it sent invalid data. The
+	// connection status is then OFFLINE.
+	Quarantined bool `json:"quarantined,omitempty"`
 	// APIUnauthenticated reports that the controller's API requires no authentication, so any client that
 	// reaches it controls this node.
 	APIUnauthenticated bool `json:"open_api,omitempty"`

@@ -92,6 +92,8 @@ const (
 	// AlertNode means that a node is offline or has been evicted, or that an evacuation or a migration is
 	// blocked.
 	AlertNode = "node"
+	// AlertQuarantined means that the controller has disconnected a node because it sent invalid data.
+	AlertQuarantined = "quarantined"
 	// AlertController means that a controller of a highly available cluster is unreachable or cannot reach
 	// the leader, or that the leader cannot serve HTTPS.
 	AlertController = "controller"
@@ -145,8 +147,8 @@ type Alert struct {
 func AlertKinds() []string {
 	return []string{AlertStandAlone, AlertUnavailable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
 		AlertUnknown,
-		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertOperation, AlertRedundancy,
-		AlertUnreplicated, AlertConfig, AlertUnauthenticated}
+		AlertQuarantined, AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertOperation,
+		AlertRedundancy, AlertUnreplicated, AlertConfig, AlertUnauthenticated}
 }
 
 // RunbookURL returns the address of the instructions for a kind of alert.

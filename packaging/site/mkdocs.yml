@@ -116,6 +116,7 @@ nav:
   - Design:
       - design/invariants.md
       - design/replication.md
+      - design/node-trust.md
       - design/torture.md
       - design/dependencies.md
   # hooks.py appends the decision records.

@@ -12,6 +12,9 @@ const (
 type Claim struct {
 	// Certificate is the satellite's new certificate (DER), issued for the key that the satellite presented.
 	Certificate []byte `json:"certificate"`
+	// Endorsements holds one certificate (DER) per rotation of the cluster's CA, oldest first, with which each CA
+	// names its successor. They move a satellite from an earlier CA to the current CA.
+	Endorsements [][]byte `json:"endorsements,omitempty"`
 }
 
 // LeaveRequest asks a satellite to leave its cluster. The satellite rejects the request while resources are

@@ -79,6 +79,10 @@ type Welcome struct {
 	Warnings             []string            `json:"warnings,omitempty"`
 	// CanCopy reports that the satellite supports Volume.Copy. An older satellite would create an empty volume.
 	CanCopy bool `json:"can_copy,omitempty"`
+	// CanRotate reports that the satellite supports Claim.Endorsements.
+	CanRotate bool `json:"can_rotate,omitempty"`
+	// Stamp is the Stamp of the last set that the satellite has accepted, even before a restart.
+	Stamp string `json:"stamp,omitempty"`
 	// Plain is set on the controller's side if the connection does not use TLS.
 	Plain bool `json:"-"`
 	// HashAlgorithms lists the hash algorithms of the host's kernel that DRBD can use for online verification.
@@ -104,6 +108,9 @@ type Set struct {
 	Fence Fence  `json:"fence"`
 	Full  bool   `json:"full,omitempty"`
 	Base  uint64 `json:"base"`
+	// Stamp is the controller's signed statement of the database revision from which the set is derived. The
+	// satellite only stores it, and returns it as proof to later controllers.
+	Stamp string `json:"stamp,omitempty"`
 	// Number is the number of the set that results from this message.
 	Number    uint64     `json:"number"`
 	Pools     []Pool     `json:"pools,omitempty"`
@@ -415,4 +422,6 @@ type ErrorResponse struct {
 	NeedFull bool `json:"need_full,omitempty"`
 	// Superseded reports that the satellite has already accepted a newer controller of the same cluster.
 	Superseded bool `json:"older,omitempty"`
+	// Stamp is the proof for Superseded; see Welcome.Stamp.
+	Stamp string `json:"stamp,omitempty"`
 }

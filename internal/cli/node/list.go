@@ -120,6 +120,8 @@ func stateCell(n v1.Node, anyEviction bool) table.Cell {
 	switch {
 	case cli.HasFlag(n.Flags, "EVICTED"):
 		return table.Colored("EVICTED", table.Red)
+	case n.Quarantined:
+		return table.Colored("QUARANTINED", table.Red)
 	case cli.HasFlag(n.Flags, "DELETE"):
 		text, color = "DELETE", table.Red
 	case cli.HasFlag(n.Flags, "EVACUATE"):

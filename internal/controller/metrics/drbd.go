@@ -21,7 +21,7 @@ func (s *scrape) collectReplication(out chan<- prometheus.Metric) {
 		"Amount of data that is out of sync with a peer.", perVolume, nil)
 	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a running resync or online verification.",
 		perVolume, nil)
-	states := drbd.ConnectionStates()
+	states, peers := drbd.ConnectionStates(), map[string]bool{}
 	for st := range s.world.ResourceStatus.All {
 		if st.DRBD == nil || !s.world.Online(st.Node) {
 			continue
@@ -29,7 +29,12 @@ func (s *scrape) collectReplication(out chan<- prometheus.Metric) {
 		definition := displayName(s.world, st.Definition)
 		r, exists := s.world.Resources.Get(st.Definition, st.Node)
 		collectReplicaState(out, definition, st, exists && r.Diskless == model.Diskful)
+		clear(peers)
 		for _, l := range st.DRBD.Links {
+			if peers[l.Peer] {
+				continue // a repeated series would fail the entire scrape
+			}
+			peers[l.Peer] = true
 			gauge(out, connection, float64(slices.Index(states, l.State)), definition, st.Node, l.Peer)
 			for _, v := range l.Volumes {
 				values := []string{definition, st.Node, l.Peer, strconv.Itoa(v.Number)}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -158,7 +159,7 @@ func (d *Dialer) claim(ctx context.Context, n *model.Node, a pki.Authority, m pk
 	if err := req.Write(c); err != nil {
 		return fmt.Errorf("cannot claim the satellite: %w", err)
 	}
-	resp, err := http.ReadResponse(bufio.NewReader(c), req)
+	resp, err := http.ReadResponse(bufio.NewReader(io.LimitReader(c, maxErrorBytes)), req)
 	if err != nil {
 		return fmt.Errorf("cannot claim the satellite: %w", err)
 	}

@@ -21,18 +21,6 @@ type Comparison struct {
 	Err error
 }
 
-// enterSafeMode is called when a satellite has seen a newer controller, which means that this controller's
-// database is stale. Without safe mode, every restart would raise this controller's epoch until the nodes
-// accepted its stale instructions.
-func (m *Manager) enterSafeMode(ctx context.Context, node string) {
-	reason := "satellite '" + node + "' has been managed by a newer controller of this cluster, " +
-		"so this database is stale; " +
-		"to use it anyway, run 'holdfast-controller db export' and then 'db import --force'"
-	if err := m.cfg.Engine.EnterSafeMode(ctx, reason); err != nil && ctx.Err() == nil {
-		m.cfg.Log.Error("failed to enter safe mode", "err", err)
-	}
-}
-
 // Compare asks every satellite which steps it would execute for the current desired state. It changes
 // nothing, so it also works in safe mode.
 func (m *Manager) Compare(ctx context.Context) []Comparison {

@@ -69,6 +69,7 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 		return d.connect(ctx, n, i, address, p)
 	})
 	p.hasUserTLS = i.Encryption == "SSL"
+	p.allowance = func() int { return deviceAllowance(d.Engine.World(), n.Name) }
 	return p, nil
 }
 

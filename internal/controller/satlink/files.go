@@ -54,7 +54,7 @@ const (
 
 // pollLegacyFiles keeps the files of a satellite up to date that is older than wire.VersionFiles, and therefore
 // ignores those in a set. It is needed only during an upgrade.
-func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wire.Fence) {
+func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wire.Fence) error {
 	for pause(ctx, legacyPollInterval) {
 		if s.m.cfg.Engine.CanInstruct() != nil {
 			continue
@@ -72,16 +72,19 @@ func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wir
 		if err == nil {
 			served.Fingerprints = services.Fingerprints
 		}
-		s.applyFileReport(ctx, wire.Report{Services: &served, Files: &installed})
+		if err := s.applyReport(ctx, wire.Report{Services: &served, Files: &installed}); err != nil {
+			return err
+		}
 	}
+	return ctx.Err()
 }
 
 // applyFileReport stores the state of the node's files, if a report changes it.
-func (s *session) applyFileReport(ctx context.Context, rep wire.Report) {
+func (s *session) applyFileReport(ctx context.Context, rep wire.Report) error {
 	if withFileReport(s.m.cfg.Engine.World(), s.node.Name, rep) == nil {
-		return
+		return nil
 	}
-	s.record(ctx, "files", func(tx *model.Tx) error {
+	return s.record(ctx, "files", func(tx *model.Tx) error {
 		if next := withFileReport(tx.World, s.node.Name, rep); next != nil {
 			tx.SetNodeStatus(next)
 		}

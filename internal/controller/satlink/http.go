@@ -21,6 +21,9 @@ import (
 // requestTimeout applies to all requests except the long-running ones, whose callers set their own deadline.
 const requestTimeout = 20 * time.Second
 
+// maxErrorBytes limits the headers of a response, and the body of an error.
+const maxErrorBytes = 1 << 20
+
 // httpPeer implements link.Peer over HTTP.
 type httpPeer struct {
 	base   string
@@ -29,15 +32,24 @@ type httpPeer struct {
 	// the user's TLS layer is in use.
 	plain      atomic.Bool
 	hasUserTLS bool
+	// allowance is that of messageReader.
+	allowance func() int
 }
 
 func newPeer(address string, connect func(context.Context) (net.Conn, error)) *httpPeer {
 	// The connect function sets up TLS, so the HTTP client always uses the http scheme.
-	return &httpPeer{
-		base: "http://" + address,
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
-			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx) }}},
+	p := &httpPeer{base: "http://" + address}
+	p.client = &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			MaxIdleConnsPerHost:    4,
+			IdleConnTimeout:        time.Minute,
+			MaxResponseHeaderBytes: maxErrorBytes,
+			DisableCompression:     true,
+			DialContext:            func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx) },
+		},
 	}
+	return p
 }
 
 // LocalPeer connects to a satellite on this host through a Unix socket that only this user can open.
@@ -76,9 +88,12 @@ func (p *httpPeer) send(ctx context.Context, path string, in any) (*http.Respons
 // decodeError returns the error for a response whose status is not 200.
 func decodeError(resp *http.Response, from string) error {
 	r := &link.RefusedError{}
-	data, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	data, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes))
 	if err != nil || json.Unmarshal(data, &r.ErrorResponse) != nil || r.Problem.Message == "" {
 		return fmt.Errorf("%s does not respond like a satellite: HTTP status %d", from, resp.StatusCode)
+	}
+	if size := bound(&r.ErrorResponse); size > maxStatusBytes {
+		return violationf("it sent an error of %d KiB", size>>10)
 	}
 	return r
 }
@@ -95,8 +110,16 @@ func roundTrip[Out any](ctx context.Context, p *httpPeer, path string, in any, t
 		return out, err
 	}
 	defer resp.Body.Close()
-	if err := json.NewDecoder(resp.Body).Decode(&out); err != nil {
+	body := &messageReader{r: resp.Body, limit: baseMessageCost, allowance: p.allowance}
+	isData := path == wire.PathCollect || path == wire.PathExtents
+	if isData || path == wire.PathShip {
+		body.limit = bulkMessageCost
+	}
+	if err := json.NewDecoder(body).Decode(&out); err != nil {
 		return out, fmt.Errorf("cannot read the satellite's response: %w", err)
+	}
+	if !isData && path != wire.PathReactor { // their content is passed on to the user unchanged
+		bound(&out)
 	}
 	return out, nil
 }
@@ -176,7 +199,8 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, onReport func(wire.R
 		return err
 	}
 	defer resp.Body.Close()
-	dec := json.NewDecoder(resp.Body)
+	body := &messageReader{r: resp.Body, limit: baseMessageCost, allowance: p.allowance}
+	dec := json.NewDecoder(body)
 	// A satellite that stops reporting counts as offline, even if the connection is still open.
 	silence := time.AfterFunc(reportTimeout, cancel)
 	defer silence.Stop()
@@ -188,6 +212,7 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, onReport func(wire.R
 			}
 			return fmt.Errorf("the satellite closed the connection: %w", err)
 		}
+		body.next()
 		silence.Reset(reportTimeout)
 		onReport(rep)
 	}

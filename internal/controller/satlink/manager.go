@@ -2,7 +2,8 @@
 // satellite, sends the node's desired state whenever that changes, and turns the satellite's reports into
 // status.
 //
-// Invariant: sessions are independent, so a node that hangs delays no other node.
+// Invariant: sessions are independent, so a node that hangs delays no other node. Everything that a node sends
+// is bounded, and a node that sends impossible data is quarantined; see docs/design/node-trust.md.
 package satlink
 
 import (
@@ -25,6 +26,9 @@ const (
 	pingTimeout       = 5 * time.Second
 	reportTimeout     = 5 * time.Second
 	maxReconnectDelay = 10 * time.Second
+	// firstReportTimeout and maxStalls limit how long and how often a satellite counts as connecting.
+	firstReportTimeout = 30 * time.Second
+	maxStalls          = 3
 )
 
 // Config holds the dependencies of a Manager.
@@ -46,6 +50,8 @@ type Config struct {
 // Manager maintains one session per node.
 type Manager struct {
 	cfg Config
+	// firstEpoch and firstRevision are the position of the database when this controller became the leader.
+	firstEpoch, firstRevision uint64
 
 	mu       sync.Mutex
 	sessions map[string]*session
@@ -55,6 +61,7 @@ type Manager struct {
 // New creates a manager and registers it as a listener of the engine. Run starts it.
 func New(cfg Config) *Manager {
 	m := &Manager{cfg: cfg, sessions: map[string]*session{}, changed: make(chan struct{}, 1)}
+	m.firstEpoch, m.firstRevision = cfg.Engine.Epoch(), cfg.Engine.World().Rev
 	cfg.Engine.Listen(m.onChange)
 	return m
 }

@@ -2,6 +2,7 @@ package satlink
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -34,6 +36,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 		Versions:             w.Versions,
 		Protocol:             w.Version,
 		CanCopy:              w.CanCopy,
+		CanRotate:            w.CanRotate,
 		Plaintext:            w.Plain,
 		Leftovers:            w.Running,
 		LayerSet:             map[v1.LayerType]bool{},
@@ -57,7 +60,7 @@ func hostInfo(w wire.Welcome) *model.HostInfo {
 // setState records the state of the connection. If host is nil, the previous host information is kept.
 func (s *session) setState(ctx context.Context, c connStatus, host *model.HostInfo) {
 	attempts := s.attempts
-	s.record(ctx, "connection state", func(tx *model.Tx) error {
+	err := s.record(ctx, "connection state", func(tx *model.Tx) error {
 		n, ok := tx.Nodes.Get(s.node.Name)
 		if !ok {
 			return nil
@@ -93,6 +96,10 @@ func (s *session) setState(ctx context.Context, c connStatus, host *model.HostIn
 		}
 		return nil
 	})
+	if err != nil {
+		s.m.cfg.Log.Error("failed to record a satellite's connection state", "node", s.node.Name, "err", err)
+		return
+	}
 	s.m.cfg.Log.Info("satellite connection changed", "node", s.node.Name, "state", c.state, "reason", c.reason)
 }
 
@@ -149,18 +156,21 @@ func setUname(tx *model.Tx, n *model.Node, uname string) {
 	tx.PutNode(&next)
 }
 
-// applyReport stores a satellite's report as status.
-func (s *session) applyReport(ctx context.Context, rep wire.Report) {
+// applyReport stores a satellite's report as status. It returns an error if the report is invalid.
+func (s *session) applyReport(ctx context.Context, rep wire.Report) error {
+	rep, err := checkReport(s.m.cfg.Engine.World(), s.node.Name, rep)
+	if err != nil {
+		return err
+	}
 	for _, e := range rep.Errors {
 		if s.m.cfg.OnErrorReport != nil {
 			s.m.cfg.OnErrorReport(s.node.Name, e)
 		}
 	}
-	s.applyFileReport(ctx, rep)
-	if len(rep.Pools)+len(rep.Resources) == 0 {
-		return
+	if err := s.applyFileReport(ctx, rep); err != nil || len(rep.Pools)+len(rep.Resources) == 0 {
+		return err
 	}
-	s.record(ctx, "report", func(tx *model.Tx) error {
+	return s.record(ctx, "report", func(tx *model.Tx) error {
 		for _, p := range rep.Pools {
 			applyPoolReport(tx, s.node.Name, p)
 		}
@@ -179,17 +189,21 @@ func (s *session) applyReport(ctx context.Context, rep wire.Report) {
 const recordRetryDelay = time.Second
 
 // record applies a status update. The rules may turn it into a durable change, which can fail. The satellite
-// does not repeat its reports, so record retries until it succeeds.
-func (s *session) record(ctx context.Context, op string, fn func(*model.Tx) error) {
+// does not repeat its reports, so record retries until it succeeds. It fails only if the update causes a panic.
+func (s *session) record(ctx context.Context, op string, fn func(*model.Tx) error) error {
 	for {
 		_, err := s.m.cfg.Engine.Do(ctx, "satellite "+s.node.Name, fn)
 		if err == nil || ctx.Err() != nil || s.m.cfg.Engine.Deposed() {
-			return
+			return nil
+		}
+		if p, ok := errors.AsType[*engine.PanicError](err); ok {
+			s.m.cfg.Log.Error("a satellite's status caused a panic", "node", s.node.Name, "err", err, "stack", p.Stack)
+			return violationf("the controller cannot process its report: %v", err)
 		}
 		s.m.cfg.Log.Error("failed to record a satellite's status", "op", op, "node", s.node.Name, "err", err)
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case <-time.After(recordRetryDelay):
 		}
 	}

@@ -27,12 +27,13 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	for _, d := range set.Resources {
 		s.sent[model.Key(d.Name)] = sentInstruction{d.Name, d.Fingerprint}
 	}
-	return s.apply(ctx, peer, set)
+	return s.apply(ctx, peer, w, set)
 }
 
-// apply sends a set. After an error, for example if the satellite does not have the set numbered set.Base, the
-// session restarts with a full set.
-func (s *session) apply(ctx context.Context, peer link.Peer, set wire.Set) error {
+// apply sends a set that was derived from w. After an error, for example if the satellite does not have the set
+// numbered set.Base, the session restarts with a full set.
+func (s *session) apply(ctx context.Context, peer link.Peer, w *model.World, set wire.Set) error {
+	set.Stamp = s.m.signedStamp(w, set.Fence.Epoch)
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
 	s.m.recordDuration("Apply", s.node.Name, began)
@@ -86,7 +87,7 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	if changes == 0 && set.Services == nil && set.Files == nil {
 		return nil
 	}
-	return s.apply(ctx, peer, set)
+	return s.apply(ctx, peer, w, set)
 }
 
 func (s *session) addResourceChange(w *model.World, key string, resend bool, set *wire.Set) {

@@ -1,6 +1,7 @@
 package satlink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type session struct {
 	sentFiles    string
 	setNumber    uint64
 	attempts     int
+	// stalls counts the consecutive attempts in which the satellite completed the handshake but did not come online.
+	stalls int
 }
 
 func newSession(m *Manager, n *model.Node) *session {
@@ -143,9 +146,11 @@ func (s *session) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.setState(ctx, stateOf(s.addLeaseError(err)), nil)
-		if r, ok := errors.AsType[*link.RefusedError](err); ok && r.Superseded {
-			s.m.enterSafeMode(ctx, s.node.Name)
+		status := stateOf(s.addLeaseError(s.checkRefusal(ctx, err)))
+		s.setState(ctx, status, nil)
+		if status.state == model.ConnQuarantined {
+			s.m.cfg.Log.Error("quarantined a satellite", "node", s.node.Name, "reason", status.reason)
+			return // the manager keeps the session, so that only a reconnect starts another
 		}
 		s.attempts++
 		if s.m.cfg.Now().Sub(began) > maxReconnectDelay {
@@ -171,11 +176,14 @@ type connStatus struct {
 }
 
 func stateOf(err error) connStatus {
+	if v, ok := errors.AsType[violationError](err); ok {
+		return connStatus{model.ConnQuarantined, truncate(v.Error()), ""}
+	}
 	var r *link.RefusedError
 	if errors.As(err, &r) && r.State != "" {
 		return connStatus{model.ConnState(r.State), r.Error(), r.Problem.Correction}
 	}
-	return connStatus{model.ConnOffline, err.Error(), ""}
+	return connStatus{model.ConnOffline, truncate(err.Error()), ""}
 }
 
 // runOnce connects, sends the complete desired state and then all changes. It returns the error that ended
@@ -197,11 +205,19 @@ func (s *session) runOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.m.checkStamp(ctx, s.node.Name, welcome.Stamp); err != nil {
+		return err
+	}
+	if err := checkWelcome(s.m.cfg.Engine.World(), s.node.Name, &welcome); err != nil {
+		return err
+	}
 	host := hostInfo(welcome)
-	s.setState(ctx, connStatus{
-		state:  model.ConnConnected,
-		reason: "the satellite is receiving its desired state",
-	}, host)
+	status := connStatus{state: model.ConnConnected, reason: "the satellite is receiving its desired state"}
+	if s.stalls++; s.stalls > maxStalls {
+		// Requests and rules wait for a connecting node, and must not do so forever.
+		status = connStatus{state: model.ConnOffline, reason: "the satellite responds, but does not come online"}
+	}
+	s.setState(ctx, status, host)
 	s.setNumber = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)
@@ -219,6 +235,8 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	defer cancel(nil)
 	first := make(chan struct{})
 	var once sync.Once
+	silent := time.AfterFunc(firstReportTimeout, func() { cancel(errors.New("the satellite sends only heartbeats")) })
+	defer silent.Stop()
 	wg.Go(func() {
 		err := peer.Watch(ctx, fence, func(rep wire.Report) {
 			if rep.Heartbeat {
@@ -227,7 +245,11 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 				}
 				return
 			}
-			s.applyReport(ctx, rep)
+			silent.Stop()
+			if err := s.applyReport(ctx, rep); err != nil {
+				cancel(err)
+				return
+			}
 			once.Do(func() { close(first) })
 		})
 		cancel(fmt.Errorf("report stream: %w", err))
@@ -239,9 +261,9 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 		return context.Cause(ctx)
 	}
 	if host.Protocol < wire.VersionFiles {
-		wg.Go(func() { s.pollLegacyFiles(ctx, peer, fence) })
+		wg.Go(func() { cancel(s.pollLegacyFiles(ctx, peer, fence)) })
 	}
-	s.attempts = 0
+	s.attempts, s.stalls = 0, 0
 	s.setState(ctx, connStatus{state: model.ConnOnline}, host)
 	for {
 		select {
@@ -249,7 +271,7 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 			return context.Cause(ctx)
 		case <-s.dirty:
 			if err := s.sendChanges(ctx, peer, fence); err != nil {
-				return fmt.Errorf("cannot send a change to the satellite: %w", err)
+				return fmt.Errorf("cannot send a change to the satellite: %w", cmp.Or(context.Cause(ctx), err))
 			}
 		}
 	}

@@ -69,6 +69,8 @@ type Config struct {
 	// fence before it takes effect.
 	InitialFence wire.Fence
 	SaveFence    func(wire.Fence) error
+	// InitialStamp is the stamp of the last set of the previous run.
+	InitialStamp string
 	// Leave removes the satellite from its cluster. It is nil if the satellite has no cluster membership.
 	Leave func() error
 }
@@ -79,6 +81,7 @@ type Service struct {
 
 	mu    sync.Mutex
 	fence wire.Fence
+	stamp string
 
 	// services and files are the current instructions, or nil. filesMu serializes their updates and guards
 	// watches.
@@ -94,7 +97,7 @@ var _ link.Peer = (*Service)(nil)
 
 // New returns a service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, fence: cfg.InitialFence, installing: make(chan struct{}, 1)}
+	return &Service{cfg: cfg, fence: cfg.InitialFence, stamp: cfg.InitialStamp, installing: make(chan struct{}, 1)}
 }
 
 // admit checks the fence of a message. The caller's certificate determines its cluster and its maximum epoch,
@@ -116,7 +119,7 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 		return nil
 	case s.fence.Cluster == "":
 	case f.Cluster == s.fence.Cluster && f.Epoch < s.fence.Epoch:
-		return rejectStaleEpoch(s.fence.Epoch, f.Epoch)
+		return rejectStaleEpoch(s.fence.Epoch, f.Epoch, s.stamp)
 	case !isHello:
 		return rejectOtherController("the satellite is connected to another controller")
 	case f.Cluster != s.fence.Cluster && !authenticated:
@@ -134,7 +137,7 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 }
 
 // rejectStaleEpoch rejects a controller that has been, or appears to be, deposed.
-func rejectStaleEpoch(current, claimed uint64) error {
+func rejectStaleEpoch(current, claimed uint64, stamp string) error {
 	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").
 		Because("a newer controller of the same cluster is the leader (epoch %d, yours is %d)", current, claimed).
 		Fix("If another controller is the leader, stop this one. Satellites also reject a controller whose " +
@@ -142,7 +145,7 @@ func rejectStaleEpoch(current, claimed uint64) error {
 			"import it again with 'holdfast-controller db import --force'. The controller then starts in safe " +
 			"mode, and changes nothing on the nodes until you have reviewed the changes.")
 	r := link.Refuse(string(model.ConnOtherController), f.RC())
-	r.Superseded = true
+	r.Superseded, r.Stamp = true, stamp
 	return r
 }
 
@@ -174,6 +177,9 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	}
 	w := s.cfg.Capabilities(ctx)
 	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.SetNumber()
+	s.mu.Lock()
+	w.Stamp = s.stamp
+	s.mu.Unlock()
 	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program",
 		h.Program, "version", version)
 	return w, nil
@@ -191,10 +197,16 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, er
 		r.NeedFull = true
 		return wire.SetResponse{}, r
 	}
-	if err == nil && s.cfg.OnApplied != nil {
+	if err != nil {
+		return applied, err
+	}
+	s.mu.Lock()
+	s.stamp = set.Stamp
+	s.mu.Unlock()
+	if s.cfg.OnApplied != nil {
 		s.cfg.OnApplied(set)
 	}
-	return applied, err
+	return applied, nil
 }
 
 // Watch implements link.Peer.

@@ -24,6 +24,8 @@ const (
 	DesiredStateFile = "wanted.json"
 	// FenceFile records which controller is the leader.
 	FenceFile = "controller.json"
+	// StampFile stores the stamp of the last set, which proves the database revision that the node has seen.
+	StampFile = "stamp"
 )
 
 // loadOrCreateKey reads the satellite's private key, or generates one. A corrupt key file is renamed and

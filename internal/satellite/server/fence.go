@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
+	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
 )
 
 // fenceFile persists the current controller's fence, so that a deposed controller is still rejected after a
@@ -49,4 +51,22 @@ func (f fenceFile) write(fence wire.Fence) error {
 		return fmt.Errorf("cannot encode the fence: %w", err)
 	}
 	return atomicfile.Write(f.path, data)
+}
+
+// stampPath returns the path of the stamp file, given another file in the state directory.
+func stampPath(sibling string) string {
+	return filepath.Join(filepath.Dir(sibling), identity.StampFile)
+}
+
+// readStamp returns the stamp that stateCache saved in the previous run, or "" if there is none.
+func (f fenceFile) readStamp() string {
+	if f.path == "" {
+		return ""
+	}
+	data, err := os.ReadFile(stampPath(f.path))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.log.Warn("cannot read the stamp; this node cannot detect a stale controller until its next change",
+			"err", err)
+	}
+	return string(data)
 }

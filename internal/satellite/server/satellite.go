@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -225,6 +226,7 @@ func newService(
 	return ctrllink.New(ctrllink.Config{
 		InitialFence:     fence.read(),
 		SaveFence:        fence.write,
+		InitialStamp:     fence.readStamp(),
 		Agent:            ag,
 		Devices:          deviceHandler{cfg.Host},
 		Inspector:        inspector{cfg.Host, ag},
@@ -248,12 +250,15 @@ type stateCache struct {
 	log   *slog.Logger
 	agent *agent.Agent
 	dirty chan struct{}
+	// stamp is the stamp of the last set, or nil if it has been saved.
+	stamp atomic.Pointer[string]
 }
 
 // saveInterval is the minimum time between two writes of the cache.
 const saveInterval = time.Second
 
-func (c *stateCache) markDirty(wire.Set) {
+func (c *stateCache) markDirty(set wire.Set) {
+	c.stamp.Store(&set.Stamp)
 	select {
 	case c.dirty <- struct{}{}:
 	default:
@@ -281,6 +286,9 @@ func (c *stateCache) write() {
 	data, err := json.Marshal(withoutSecrets(c.agent.CurrentSet()))
 	if err == nil {
 		err = atomicfile.Write(c.path, data)
+	}
+	if stamp := c.stamp.Swap(nil); stamp != nil {
+		err = errors.Join(err, atomicfile.Write(stampPath(c.path), []byte(*stamp)))
 	}
 	if err != nil {
 		c.log.Warn("failed to save the desired state", "err", err)

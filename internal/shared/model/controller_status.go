@@ -73,6 +73,10 @@ func (tx *Tx) EnterSafeMode(kind, key, reason string) {
 func (tx *Tx) LeaveSafeMode(kind, key string) {
 	tx.status.SafeModeReason = ""
 	tx.record(kind, key, nil)
+	if a := tx.ClusterCA(); a != nil {
+		// The time also exceeds the lineages of which a restored database has no record.
+		tx.RaiseLineage(max(a.Lineage+1, tx.Now.Unix()))
+	}
 	tx.touched.All = true
 	for _, st := range slices.Collect(tx.NodeStatus.All) {
 		if st.State == ConnOffline && st.Host == nil {

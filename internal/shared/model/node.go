@@ -43,6 +43,8 @@ type Node struct {
 	// Identity is the fingerprint of the satellite's key. Once it is set, no other host is accepted as this
 	// node. It is empty before the first connection and without TLS.
 	Identity string `json:",omitempty"`
+	// TrustsOldCA is set from a rotation of the cluster's CA until the satellite presents a new certificate.
+	TrustsOldCA bool `json:",omitempty"`
 	// HostReplacedAt is when another host was allowed to take the node's place; nil if that never happened.
 	HostReplacedAt *time.Time `json:"Adopted,omitempty"`
 	// Evacuating is set while replicas are being moved off the node. The node accepts no new replicas.

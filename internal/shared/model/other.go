@@ -24,6 +24,28 @@ type Authority struct {
 	// Certificate is DER-encoded, and Key is in PKCS #8 format.
 	Certificate []byte
 	Key         []byte
+	// Endorsements lead from the earlier CAs of the cluster to this CA; see link.Claim.
+	Endorsements [][]byte `json:",omitempty"`
+	// RevokedIdentities lists the keys of satellites that are never accepted again.
+	RevokedIdentities []string `json:",omitempty"`
+	// Lineage grows whenever an operator confirms a database that may be stale. It is part of the stamps that
+	// satellites hold, so that stamps of the abandoned history no longer cause safe mode.
+	Lineage int64 `json:",omitempty"`
+}
+
+// IsRevoked reports whether the key of a satellite has been revoked.
+func (w *World) IsRevoked(identity string) bool {
+	a := w.ClusterCA()
+	return a != nil && slices.Contains(a.RevokedIdentities, identity)
+}
+
+// RaiseLineage raises Authority.Lineage to at least lineage.
+func (tx *Tx) RaiseLineage(lineage int64) {
+	if a := tx.ClusterCA(); a != nil && a.Lineage < lineage {
+		next := *a
+		next.Lineage = lineage
+		tx.SetAuthority(&next)
+	}
 }
 
 // KeyValueStore is a named map in which users and plugins store their own data.

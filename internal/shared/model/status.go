@@ -22,6 +22,9 @@ const (
 	ConnOtherController ConnState = "OTHER_CONTROLLER"
 	ConnNoSatellite     ConnState = "NO_STLT_CONN"
 	ConnUnknown         ConnState = "UNKNOWN"
+	// ConnQuarantined means that the satellite has sent invalid data, and is not contacted again until a user
+	// reconnects it. LINSTOR's API has no such state, so it is rendered as ConnOffline.
+	ConnQuarantined ConnState = "QUARANTINED"
 )
 
 // NodeStatus is the observed state of a satellite and of the connection to it.
@@ -80,6 +83,8 @@ type HostInfo struct {
 	Protocol int
 	// CanCopy is set if the satellite supports block copies.
 	CanCopy bool
+	// CanRotate is set if the satellite can move to a new CA.
+	CanRotate bool
 	// Plaintext is set if the connection to the satellite does not use TLS.
 	Plaintext bool
 	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.

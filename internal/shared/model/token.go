@@ -30,6 +30,8 @@ type Token struct {
 	Groups []string `json:",omitempty"`
 	// Host is the controller host for which a root token was created. It is empty for other tokens.
 	Host string `json:",omitempty"`
+	// Member is the name of that controller in the embedded database, if it is a member.
+	Member string `json:",omitempty"`
 	// NodeUUID identifies the node of a node token. It is empty for other tokens.
 	NodeUUID string `json:",omitempty"`
 }

@@ -34,6 +34,9 @@ func OfflineCorrection(w *model.World, node string) string {
 		}
 	}
 	switch st.State {
+	case model.ConnQuarantined:
+		return "Find out whether the host is faulty or compromised, and repair it. " +
+			"Then end the quarantine with 'holdfast node reconnect " + node + "'."
 	case model.ConnVersionMismatch:
 		return "Upgrade the controller or the satellite, whichever is older; " +
 			"their protocol versions may differ by at most one. The controller retries automatically."

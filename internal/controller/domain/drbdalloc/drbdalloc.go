@@ -135,6 +135,9 @@ func freeMinor(w *model.World) (int, error) {
 	rs := rangesOf(w.Props()[keyMinorRange], name.DefaultMinors(), 0, name.MaxMinor)
 	n, ok := lowestFree(rs, leftoverMinors(w), w.FreeMinor)
 	if !ok {
+		n, ok = lowestFree(rs, nil, w.FreeMinor)
+	}
+	if !ok {
 		return 0, apierror.New(v1.FailPoolExhaustedMinorNumber, "There is no free DRBD minor number.").
 			Because("all numbers in the range %s are in use by volumes", rs).
 			Fix("Extend the range in controller property '%s', or delete volumes.", keyMinorRange)

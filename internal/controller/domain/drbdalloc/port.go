@@ -47,7 +47,7 @@ func portInUseError(w *model.World, node string, p int, field string) error {
 // freePort returns a free port. It prefers the port of the definition or of its other replicas, so that a
 // firewall needs only one port per resource. assigned lists the ports that the replica already has.
 func freePort(w *model.World, d *model.Definition, node string, addedNodes []string, assigned []int) (int, error) {
-	blocked := blockedPorts(w, node)
+	blocked := append(blockedPorts(w, node), leftoverPorts(w.NodeStatus.All)...)
 	isUsable := func(p int) bool {
 		if p <= 0 {
 			return false
@@ -79,6 +79,10 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 		return p, nil
 	}
 	if p, ok := lowestFree(ranges, blocked, nextFree); ok {
+		return p, nil
+	}
+	// The leftovers that other nodes report must not exhaust the ports of this node.
+	if p, ok := lowestFree(ranges, blockedPorts(w, node), nextFree); ok {
 		return p, nil
 	}
 	return 0, apierror.New(v1.FailPoolExhaustedTCPPort, "Node '%s' has no free TCP port for resource '%s'.",
@@ -114,12 +118,17 @@ func portRanges(w *model.World, node string) name.Ranges {
 	return rangesOf(text, name.DefaultPorts(), 1, name.MaxPort)
 }
 
+// blockedPorts returns the ports that a node's property excludes, and those of its own leftovers.
 func blockedPorts(w *model.World, node string) name.Ranges {
 	n, ok := w.Nodes.Get(node)
 	if !ok {
 		return nil
 	}
-	return append(slices.Clone(rangesOf(n.Props[keyBlockedPorts], nil, 1, name.MaxPort)), leftoverPorts(w)...)
+	blocked := slices.Clone(rangesOf(n.Props[keyBlockedPorts], nil, 1, name.MaxPort))
+	if st, ok := w.NodeStatus.Get(node); ok {
+		blocked = append(blocked, leftoverPorts(slices.Values([]*model.NodeStatus{st}))...)
+	}
+	return blocked
 }
 
 // SetPort changes the TCP port of all replicas of a definition. The caller must store the definition itself.

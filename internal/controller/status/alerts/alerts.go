@@ -147,14 +147,17 @@ func (f *collector) checkNodes() {
 
 func (f *collector) addOfflineNode(n *model.Node) {
 	st, _ := f.w.NodeStatus.Get(n.Name)
-	message := fmt.Sprintf("Node %s is offline", n.Name)
+	kind, message := v1.AlertNode, fmt.Sprintf("Node %s is offline", n.Name)
+	if st.State == model.ConnQuarantined {
+		kind, message = v1.AlertQuarantined, fmt.Sprintf("Node %s is quarantined", n.Name)
+	}
 	if k := f.offlineReplicas[model.Key(n.Name)]; k > 0 {
 		message += fmt.Sprintf("; %s a usable replica.", volumesMissing(k))
 	} else {
 		message += "."
 	}
 	alert := v1.Alert{
-		Kind:       v1.AlertNode,
+		Kind:       kind,
 		Severity:   v1.AlertWarning,
 		Node:       n.Name,
 		Message:    message,

@@ -23,6 +23,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
 	out.ConnectionStatus = string(connectionState(n, st, ok))
+	out.Quarantined = ok && st.State == model.ConnQuarantined
 	if ok && st.Host != nil {
 		out.StorageProviders, out.ResourceLayers = st.Host.Providers, st.Host.Layers
 		out.UnsupportedProviders, out.UnsupportedLayers = st.Host.UnsupportedProviders, st.Host.UnsupportedLayers
@@ -74,7 +75,7 @@ func connectionState(n *model.Node, st *model.NodeStatus, known bool) model.Conn
 		return model.ConnOnline
 	case n.ActiveInterface == "":
 		return model.ConnNoSatellite
-	case !known:
+	case !known, st.State == model.ConnQuarantined:
 		return model.ConnOffline
 	}
 	return st.State

@@ -114,8 +114,10 @@ func isRejectedByAll(w *model.World, t *model.Target) (rejected bool) {
 // Problems returns, by node, the reason why the node does not serve a target.
 func Problems(w *model.World, t *model.Target) map[string]string {
 	out, path := unservedReasons(w, t), gatewayconf.Path(t)
-	for st := range w.NodeStatus.All {
+	for r := range w.Resources.Under(t.Definition) {
+		st, reported := w.NodeStatus.Get(r.Node)
 		switch {
+		case !reported:
 		case st.TargetProblems[path] != "":
 			out[st.Node] = st.TargetProblems[path]
 		case slices.Contains(st.Stopping, path):

@@ -108,6 +108,9 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 	case alerts.IsNodePending(w, n.Name):
 		return Label{ToneUnknown, "unknown", "Connecting"}
 	}
+	if st, ok := w.NodeStatus.Get(n.Name); ok && st.State == model.ConnQuarantined {
+		return Label{ToneAttention, "attention", "Quarantined"}
+	}
 	return Label{ToneAttention, "attention", "Offline"}
 }
 

@@ -146,6 +146,7 @@ func alertLabel(alert v1.Alert) Label {
 	texts := map[string]string{v1.AlertStandAlone: "Disconnected", v1.AlertUnavailable: "Unavailable",
 		v1.AlertSuspended: "I/O suspended", v1.AlertLocked: "Locked", v1.AlertSafeMode: "Safe mode",
 		v1.AlertUnauthenticated: "No authentication",
+		v1.AlertQuarantined:     "Node quarantined",
 		v1.AlertNode:            "Node offline", v1.AlertFailed: "Failed", v1.AlertPool: "Pool",
 		v1.AlertSpace:      "Nearly full",
 		v1.AlertRedundancy: "Degraded", v1.AlertBackup: "No backup", v1.AlertController: "Controller",

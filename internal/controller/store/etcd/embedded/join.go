@@ -184,8 +184,12 @@ func (d Dir) ForceNewCluster(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return s.Close()
+	return errors.Join(s.SkipEpochs(ctx, missedEpochs), s.Close())
 }
+
+// missedEpochs exceeds the number of leaders that a lagging member can have missed. The satellites would reject
+// an epoch below theirs even after the operator has confirmed the database.
+const missedEpochs = 1 << 20
 
 func notMemberError() error {
 	return apierror.New(v1.FailNotFoundNode,

@@ -1,0 +1,82 @@
+package satlink
+
+import (
+	"errors"
+	"io"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+func TestBound(t *testing.T) {
+	p := wire.PoolReport{FreeKiB: math.MaxInt64, TotalKiB: math.MinInt64, DataPercent: 1e300, MetaPercent: -1,
+		Problem: &v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: strings.Repeat("é", maxTextBytes)}}
+	size := bound(&p)
+	if p.FreeKiB != maxQuantity || p.TotalKiB != -1 {
+		t.Errorf("sizes: %d, %d", p.FreeKiB, p.TotalKiB)
+	}
+	if p.DataPercent != 100 || p.MetaPercent != -1 || p.Problem.RetCode != v1.FailUnknownError {
+		t.Errorf("other numbers: %v, %v, %v", p.DataPercent, p.MetaPercent, p.Problem.RetCode)
+	}
+	if text := p.Problem.Message; len(text) > maxTextBytes || !utf8.ValidString(text) || size < len(text) {
+		t.Errorf("the text has %d bytes, and the report %d", len(text), size)
+	}
+}
+
+// serveRaw points a node at a server without any key.
+func (b fixture) serveRaw(node string, h http.HandlerFunc) {
+	srv := httptest.NewServer(h)
+	b.t.Cleanup(srv.Close)
+	b.setAddress(node, &fakeSatellite{addr: netip.MustParseAddrPort(srv.Listener.Addr().String())})
+}
+
+// TestKeylessServerIsQuarantined runs a session with a plain HTTP server at the address of a node that has not joined.
+func TestKeylessServerIsQuarantined(t *testing.T) {
+	endless := func(w http.ResponseWriter, start string) {
+		for _, err := io.WriteString(w, start); err == nil; {
+			_, err = io.WriteString(w, strings.Repeat("{},", 1000))
+		}
+	}
+	for name, serve := range map[string]http.HandlerFunc{
+		"newer epoch": func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"problem":{"message":"x"},"state":"OTHER_CONTROLLER","older":true}`, http.StatusConflict)
+		},
+		"endless welcome": func(w http.ResponseWriter, _ *http.Request) { endless(w, `{"running":[`) },
+		"endless report": func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == wire.PathWatch {
+				endless(w, `{"resources":[`)
+			}
+			_, _ = io.WriteString(w, `{"version":2}`)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newFixture(t)
+			b.serveRaw("new", serve)
+			m := &Manager{cfg: Config{Engine: b.Engine, Dial: b.Dial, Log: b.Log, Now: b.Now}}
+			n, _ := b.Engine.World().Nodes.Get("new")
+			s := newSession(m, n)
+			err := s.checkRefusal(t.Context(), s.runOnce(t.Context()))
+			if stateOf(err).state != model.ConnQuarantined || b.Engine.CanInstruct() != nil {
+				t.Errorf("the session ended with %v; the controller's state is %v", err, b.Engine.CanInstruct())
+			}
+		})
+	}
+}
+
+func TestMessageLimitGrowsWithTheNode(t *testing.T) {
+	for allowance, wantViolation := range map[int]bool{0: true, 1000: false} {
+		_, err := io.ReadAll(&messageReader{r: strings.NewReader("[1,2,3]"), limit: elementCost,
+			allowance: func() int { return allowance }})
+		if _, got := errors.AsType[violationError](err); got != wantViolation {
+			t.Errorf("allowance %d: %v", allowance, err)
+		}
+	}
+}
