@@ -67,6 +67,8 @@ PUT /v1/nodes/n1/evacuate
 PUT /v1/nodes/n1/reconnect
 PUT /v1/nodes/aux1/adopt
 PUT /v1/nodes/aux1/leave
+PUT /v1/nodes/n1/revoke
+POST /v1/controller/rotate-ca
 POST /v1/nodes/n1/join-token
 POST /v1/nodes/n1/net-interfaces {"name":"eth1","address":"10.0.0.1"}
 PUT /v1/nodes/n1/net-interfaces/default {"address":"10.0.0.2"}
@@ -161,6 +163,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
 		e.mustSend("POST", "/v1/controller/auth/token", `{"description":"first"}`)
 		e.addOperations()
+		e.pinIdentity("n1")
 		synctest.Wait()
 		var covered [][2]string
 		for line := range strings.SplitSeq(strings.TrimSpace(mutatingRequests), "\n") {
@@ -201,6 +204,19 @@ func (e *env) addOperations() {
 		workflow.End(tx, "failed", errors.New("no space"))
 		backingup.Start(tx, &model.Transfer{ID: "running", Kind: model.TransferBackup, Definition: "kept",
 			Phase: model.TransferQueued})
+		return nil
+	}); err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+// pinIdentity gives a node the key that an in-process satellite does not have.
+func (e *env) pinIdentity(node string) {
+	if _, err := e.Controller().Engine().Do(e.t.Context(), "test", func(tx *model.Tx) error {
+		n, _ := tx.Nodes.Get(node)
+		next := *n
+		next.Identity = "key"
+		tx.PutNode(&next)
 		return nil
 	}); err != nil {
 		e.t.Fatal(err)
