@@ -114,6 +114,11 @@ func (s *ControllerService) Confirm(ctx context.Context, opts ...Option) (*Reply
 	return s.c.change(ctx, http.MethodPut, path("controller", "comparison"), nil, opts)
 }
 
+// RotateCA replaces the certificate authority with which the controller and the satellites authenticate each other.
+func (s *ControllerService) RotateCA(ctx context.Context, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("controller", "rotate-ca"), nil, opts)
+}
+
 // SpaceReport returns the space report as text.
 func (s *ControllerService) SpaceReport(ctx context.Context, opts ...Option) (SpaceReport, error) {
 	return get[SpaceReport](ctx, s.c, path("space-report"), opts)

@@ -60,6 +60,11 @@ func (s *NodeService) Leave(ctx context.Context, name string, opts ...Option) (*
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "leave"), nil, opts)
 }
 
+// Revoke rejects the key of the node's satellite permanently, and ends its connections.
+func (s *NodeService) Revoke(ctx context.Context, name string, opts ...Option) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut, path("nodes", name, "revoke"), nil, opts)
+}
+
 // JoinToken creates a token with which a host joins the cluster as the node.
 func (s *NodeService) JoinToken(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("nodes", name, "join-token"), nil, opts)

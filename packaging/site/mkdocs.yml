@@ -62,6 +62,7 @@ nav:
       - operations/install.md
       - operations/sizing.md
       - operations/authentication.md
+      - operations/certificates.md
       - operations/web-ui.md
       - operations/maintenance.md
       - operations/long-running.md

@@ -18,7 +18,7 @@ func Command() *cli.Command {
 		Aliases: []string{"c"},
 		Short:   "Manages the controller and the settings of the cluster.",
 		Sub: []*cli.Command{listProperties(), setProperty(), drbdOptions(), setLogLevel(), version(),
-			queryMaxVolumeSize(), which(), backup(), compare()},
+			queryMaxVolumeSize(), which(), backup(), compare(), rotateCA()},
 	}
 }
 
@@ -131,6 +131,19 @@ func backup() *cli.Command {
 				return err
 			}
 			return c.ShowChange(api.Controller.BackupDatabase(ctx, c.Args.Str("backup_name"), c.Opts()...))
+		},
+	}
+}
+
+func rotateCA() *cli.Command {
+	return &cli.Command{
+		Name: "rotate-ca", Short: "Replaces the certificate authority of the controller and the satellites.",
+		Run: func(ctx context.Context, c *cli.Call) error {
+			api, err := c.API()
+			if err != nil {
+				return err
+			}
+			return c.ShowChange(api.Controller.RotateCA(ctx, c.Opts()...))
 		},
 	}
 }

@@ -41,3 +41,10 @@ func joinToken() *cli.Command {
 			return api.Nodes.JoinToken(ctx, name, o...)
 		})
 }
+
+func revoke() *cli.Command {
+	return nodeCommand("revoke", nil, "Disconnects a compromised node and rejects its key permanently.", "name",
+		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
+			return api.Nodes.Revoke(ctx, name, o...)
+		})
+}

@@ -20,7 +20,7 @@ func Command() *cli.Command {
 		Sub: []*cli.Command{
 			create(), createSpdk(), createEbs(), modify(), describe(), remove(), lost(), reconnect(),
 			interfaces(), list(), info(), listProperties(), setProperty(), restore(), evacuate(), setLogLevel(),
-			adopt(), leave(), joinToken(), check(),
+			adopt(), leave(), joinToken(), revoke(), check(),
 		},
 	}
 }

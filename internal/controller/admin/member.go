@@ -23,6 +23,7 @@ const memberUsage = `expected one of these commands:
   member add NAME [ADDRESS]     add a host and print its invitation
   member join                   join the cluster with an invitation read from standard input
   member remove NAME            remove a member; to withdraw an invitation, give its ADDRESS
+  member rotate-ca              replace the members' certificate authority; each member restarts once
   member list                   list the members
   member force-new-cluster      recover after permanently losing more than half of the members
   member dissolve               move the last member, which must be running, back to SQLite
@@ -60,6 +61,8 @@ func Member(st daemon.Streams, args []string) int {
 		err = m.remove(ctx)
 	case verb == "list" && n == 0:
 		err = m.list(ctx)
+	case verb == "rotate-ca" && n == 0:
+		err = m.rotateCA(ctx)
 	case verb == "force-new-cluster" && n == 0:
 		err = m.forceNewCluster(ctx)
 	case verb == "dissolve" && n == 0:
@@ -117,7 +120,7 @@ func (m memberCommand) add(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(m.Err, "On %s, run 'holdfast-controller member join' with this invitation on standard input, "+
-		"then start the controller. Keep the invitation secret.\n", name)
+		"then start the controller within an hour. Keep the invitation secret.\n", name)
 	fmt.Fprintln(m.Out, invitation)
 	return nil
 }
@@ -139,6 +142,23 @@ func (m memberCommand) remove(ctx context.Context) error {
 	fmt.Fprintf(m.Out,
 		"Member %s was removed. Disable the controller on that host and remove it from the clients' controller "+
 			"lists. You can then delete its directory %s.\n", m.settings.Args[0], m.dir)
+	fmt.Fprintln(m.Out, "Its certificate and its root token are revoked, but its disk has the keys of both "+
+		"certificate authorities. Unless you erase it, run 'holdfast-controller member rotate-ca' and then "+
+		"'holdfast controller rotate-ca'.")
+	return nil
+}
+
+func (m memberCommand) rotateCA(ctx context.Context) error {
+	started, err := m.dir.RotateCA(ctx)
+	if err != nil {
+		return err
+	}
+	if !started {
+		return errors.New("a rotation is already in progress; 'holdfast-controller member list' shows the members " +
+			"that it is waiting for")
+	}
+	fmt.Fprintln(m.Out, "The rotation has started, and the members restart one at a time. It is complete when "+
+		"'holdfast-controller member list' no longer mentions the previous CA.")
 	return nil
 }
 
@@ -149,7 +169,8 @@ func (m memberCommand) list(ctx context.Context) error {
 	}
 	w := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
 	for _, member := range members {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", member.Name, member.URL, member.State)
+		state := strings.Trim(member.State+", "+member.Rotation, ", ")
+		fmt.Fprintf(w, "%s\t%s\t%s\n", member.Name, member.URL, state)
 	}
 	return w.Flush()
 }

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
@@ -23,7 +25,7 @@ import (
 // performs the move itself, so it knows which database is authoritative even if the command is killed. Its
 // listeners stay open during the move, so clients wait instead of being rejected.
 type controlRequest struct {
-	// Verb is "move", "init" or "dissolve".
+	// Verb is "move", "init" or "dissolve". It is empty if the store itself needs a restart.
 	Verb string `json:"verb"`
 	// To is the new database according to the command's settings or, for "init", the member's address.
 	To    string `json:"to"`
@@ -93,6 +95,10 @@ func (s *supervisor) run(ctx context.Context) error {
 		if req == nil || err != nil {
 			return err
 		}
+		if req.conn == nil {
+			s.cfg.Resumed = true
+			continue
+		}
 		if err := s.handle(ctx, *req); err != nil {
 			return err
 		}
@@ -137,16 +143,41 @@ func (s *supervisor) runUntilRequest(ctx context.Context) (*controlRequest, erro
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	done := make(chan error)
-	go func() { done <- server.Run(ctx, s.cfg) }()
+	cfg := s.cfg
+	cfg.OpenStore = s.restartOnRequest(ctx, cfg.OpenStore)
+	go func() { done <- server.Run(ctx, cfg) }()
 	select {
 	case err := <-done:
 		return nil, err
 	case req := <-s.requests:
 		stop()
 		if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
-			s.cfg.Log.Warn("failed to close the database before moving it", "err", err)
+			s.cfg.Log.Warn("failed to close the database", "err", err)
 		}
 		return &req, nil
+	}
+}
+
+// restartOnRequest wraps open, so that the controller restarts when the members' CA is rotated.
+func (s *supervisor) restartOnRequest(
+	run context.Context, open func(context.Context) (store.Store, error),
+) func(context.Context) (store.Store, error) {
+	return func(ctx context.Context) (store.Store, error) {
+		db, err := open(ctx)
+		if member, ok := db.(*embedded.Store); ok && err == nil {
+			go func() {
+				select {
+				case <-member.RestartNeeded():
+				case <-run.Done():
+					return
+				}
+				select {
+				case s.requests <- controlRequest{}:
+				case <-run.Done():
+				}
+			}()
+		}
+		return db, err
 	}
 }
 

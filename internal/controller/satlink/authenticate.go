@@ -30,6 +30,11 @@ func rejectionError(state model.ConnState, f *apierror.Error) error {
 	return link.Refuse(string(state), f.RC())
 }
 
+func revokedError(node string) error {
+	return rejectionError(model.ConnAuthError, wrongSatelliteError("its key has been revoked").
+		Fix("Reinstall the host and run 'node adopt --force %s', or remove the node with 'node lost %s'.", node, node))
+}
+
 // authenticate verifies the identity of the satellite at the other end of c. If the satellite does not belong
 // to a cluster yet, or its certificate is due for renewal, authenticate issues it a certificate and returns
 // false. The caller must then connect again and set retried. The key of the first satellite that connects as
@@ -60,15 +65,16 @@ func (d *Dialer) authenticate(
 				info.Cluster, a.ClusterFingerprint()).
 				Fix("To move it to this cluster, delete the node in the other cluster and run 'holdfast-satellite "+
 					"leave' on it."))
-	case info.Affiliation == pki.Unclaimed && retried:
+	case info.Affiliation != pki.Member && retried:
 		return false, errors.New("the satellite has joined the cluster, but does not present the cluster's certificate")
-	case info.Affiliation == pki.Unclaimed:
+	case info.Affiliation != pki.Member:
+		// The key of an earlier CA may have leaked, so its certificates do not replace a join token.
 		if err := d.checkJoinToken(a, current, info); err != nil {
 			return false, err
 		}
 		return false, d.claim(ctx, n, a, info, c)
-	case current.Identity == "":
-		return true, d.pin(ctx, n, info, address)
+	case current.Identity == "" || current.TrustsOldCA:
+		return true, d.pin(ctx, n, a, info, address)
 	case info.NeedsRenewal && !retried:
 		if err := d.claim(ctx, n, a, info, c); err != nil {
 			// The old certificate remains usable as long as the key is the same.
@@ -82,6 +88,9 @@ func (d *Dialer) authenticate(
 // checkPinnedKey compares a satellite's key with the keys that are pinned for this node and for all other
 // nodes.
 func checkPinnedKey(w *model.World, n *model.Node, m pki.SatelliteInfo, address string) error {
+	if w.IsRevoked(m.Identity) {
+		return revokedError(n.Name)
+	}
 	if n.Identity == m.Identity {
 		return nil
 	}
@@ -117,18 +126,19 @@ func (d *Dialer) checkJoinToken(a pki.Authority, n *model.Node, m pki.SatelliteI
 	return nil
 }
 
-// pin stores the satellite's identity in the node.
-func (d *Dialer) pin(ctx context.Context, n *model.Node, m pki.SatelliteInfo, address string) error {
+// pin stores the identity of a satellite that has a certificate from the CA a.
+func (d *Dialer) pin(ctx context.Context, n *model.Node, a pki.Authority, m pki.SatelliteInfo, address string) error {
 	_, err := d.Engine.Do(ctx, "satellite "+n.Name, func(tx *model.Tx) error {
 		current, ok := tx.Nodes.Get(n.Name)
 		if !ok || current.UUID != n.UUID {
 			return fmt.Errorf("node '%s' has been deleted", n.Name)
 		}
-		if err := checkPinnedKey(tx.World, current, m, address); err != nil || current.Identity != "" {
+		if err := checkPinnedKey(tx.World, current, m, address); err != nil {
 			return err
 		}
 		next := *current
 		next.Identity = m.Identity
+		next.TrustsOldCA = tx.ClusterCA().Cluster != a.ClusterFingerprint() // it may just have been rotated again
 		tx.PutNode(&next)
 		return nil
 	})
@@ -144,7 +154,7 @@ func (d *Dialer) claim(ctx context.Context, n *model.Node, a pki.Authority, m pk
 	if err != nil {
 		return err
 	}
-	body, err := json.Marshal(wire.Claim{Certificate: certificate})
+	body, err := json.Marshal(wire.Claim{Certificate: certificate, Endorsements: a.Endorsements})
 	if err != nil {
 		return fmt.Errorf("cannot encode the claim: %w", err)
 	}

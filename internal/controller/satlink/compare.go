@@ -27,7 +27,7 @@ func (m *Manager) Compare(ctx context.Context) []Comparison {
 	w := m.cfg.Engine.World()
 	var nodes []*model.Node
 	for n := range w.Nodes.All {
-		if needsSession(n) {
+		if needsSession(n) && !w.IsRevoked(n.Identity) {
 			nodes = append(nodes, n)
 		}
 	}

@@ -38,6 +38,8 @@ type Dialer struct {
 	Now       func() time.Time
 	Log       *slog.Logger
 
+	conns openConns
+
 	mu sync.Mutex
 	// cert is this controller's client certificate, issued at issuedAt for epoch. authority is the CA that
 	// issued it, and stored is the database record from which authority was decoded.
@@ -90,7 +92,7 @@ func (d *Dialer) connect(
 		}
 		usable, err := d.authenticate(ctx, n, address, c, retried)
 		if usable && err == nil {
-			return c, nil
+			return d.conns.add(c, d.Engine.World), nil
 		}
 		c.Close()
 		if err != nil {
@@ -198,7 +200,7 @@ func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 		return pki.Authority{}, nil, errNoAuthority
 	}
 	if stored != d.stored {
-		a, err := pki.ReadAuthority(stored.Certificate, stored.Key)
+		a, err := readAuthority(stored)
 		if err != nil {
 			return a, nil, err
 		}

@@ -102,7 +102,9 @@ func newFixture(t *testing.T) fixture {
 		t.Fatal(err)
 	}
 	b := fixture{t, &Dialer{Engine: e, Now: time.Now, Log: log}}
-	b.do(func(tx *model.Tx) { tx.SetAuthority(&model.Authority{Certificate: certificate, Key: key}) })
+	b.do(func(tx *model.Tx) {
+		tx.SetAuthority(&model.Authority{Cluster: a.ClusterFingerprint(), Certificate: certificate, Key: key})
+	})
 	return b
 }
 

@@ -24,6 +24,8 @@ type session struct {
 	node *model.Node
 	// epoch is the controller's epoch when the session was created.
 	epoch uint64
+	// trust is the state of the certificates at that time.
+	trust trust
 	stop  context.CancelFunc
 
 	mu   sync.Mutex
@@ -46,11 +48,25 @@ type session struct {
 	stalls int
 }
 
+// trust holds the facts whose change invalidates the open connections to a satellite.
+type trust struct {
+	cluster string
+	revoked bool
+}
+
+func trustOf(w *model.World, n *model.Node) (t trust) {
+	if a := w.ClusterCA(); a != nil {
+		t = trust{a.Cluster, w.IsRevoked(n.Identity)}
+	}
+	return t
+}
+
 func newSession(m *Manager, n *model.Node) *session {
 	return &session{
 		m:              m,
 		node:           n,
 		epoch:          m.cfg.Engine.Epoch(),
+		trust:          trustOf(m.cfg.Engine.World(), n),
 		stop:           func() {},
 		dirtyResources: map[string]bool{},
 		dirty:          make(chan struct{}, 1),
@@ -100,9 +116,13 @@ func (s *session) wake() {
 	}
 }
 
-// needsReconnect reports whether the node was recreated or readopted, or its address or the controller's epoch
-// has changed. A satellite accepts a new epoch only in a handshake, with a certificate that was issued for it.
+// needsReconnect reports whether the node was recreated, readopted or revoked, or its address, the cluster's CA or
+// the controller's epoch has changed. A satellite accepts a new epoch only in a handshake, with a certificate that
+// was issued for it.
 func (s *session) needsReconnect(n *model.Node) bool {
+	if s.trust != trustOf(s.m.cfg.Engine.World(), n) {
+		return true
+	}
 	readopted := n.HostReplacedAt != nil &&
 		(s.node.HostReplacedAt == nil || !n.HostReplacedAt.Equal(*s.node.HostReplacedAt))
 	if n.UUID != s.node.UUID || readopted || s.epoch != s.m.cfg.Engine.Epoch() {
@@ -191,6 +211,9 @@ func stateOf(err error) connStatus {
 func (s *session) runOnce(ctx context.Context) error {
 	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
+	}
+	if s.trust.revoked {
+		return revokedError(s.node.Name)
 	}
 	peer, err := s.m.cfg.Dial(s.node)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -155,28 +154,34 @@ func (c *Controller) registerTokenFile(ctx context.Context, path, text string) e
 	if err != nil {
 		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
-	if err := c.registerRootToken(ctx, host, model.HashToken(text)); err != nil {
+	self, _ := memberNames(c.db)
+	if err := c.registerRootToken(ctx, rootToken{Host: host, Hash: model.HashToken(text), Member: self}); err != nil {
 		return fmt.Errorf("%w; remove %s and restart the controller to get a new token", err, path)
 	}
 	return nil
 }
 
 // registerRootToken adds the root token of a controller's host to the database.
-func (c *Controller) registerRootToken(ctx context.Context, host, hash string) error {
-	if t, ok := c.eng.World().TokenByHash(hash); ok {
-		if !t.Valid(time.Now()) {
+func (c *Controller) registerRootToken(ctx context.Context, root rootToken) error {
+	_, err := c.eng.DoIfChanges(ctx, "start", func(tx *model.Tx) error {
+		t, ok := tx.TokenByHash(root.Hash)
+		switch {
+		case !ok:
+			tx.AddToken(&model.Token{
+				Description: "root of " + root.Host,
+				Hash:        root.Hash,
+				Created:     tx.Now,
+				Host:        root.Host,
+				Member:      root.Member,
+				Role:        authz.Administrator.String(),
+			})
+		case !t.Valid(tx.Now):
 			return errors.New("the token was revoked or disabled")
+		case t.Member != root.Member:
+			next := *t
+			next.Member = root.Member
+			tx.PutToken(&next)
 		}
-		return nil
-	}
-	_, err := c.eng.Do(ctx, "start", func(tx *model.Tx) error {
-		tx.AddToken(&model.Token{
-			Description: "root of " + host,
-			Hash:        hash,
-			Created:     tx.Now,
-			Host:        host,
-			Role:        authz.Administrator.String(),
-		})
 		return nil
 	})
 	return err

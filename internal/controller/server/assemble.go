@@ -64,6 +64,7 @@ func assemble(cfg Config, db store.Store, open func(engine.Config) (*engine.Engi
 		Now:       time.Now,
 		Log:       cfg.Log,
 	}
+	eng.Listen(dialer.OnChange)
 	dial := cfg.Dial
 	if dial == nil {
 		dial = dialer.Dial

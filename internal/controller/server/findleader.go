@@ -145,6 +145,8 @@ func (n *leaderInfo) call(
 type rootToken struct {
 	Host string `json:"host"`
 	Hash string `json:"hash"`
+	// Member is the standby's name in the embedded database, if it has one.
+	Member string `json:"member,omitempty"`
 }
 
 // sendRootToken registers the token of root on this standby's host with the leader.
@@ -164,7 +166,8 @@ func (m *member) sendRootToken(ctx context.Context, n *leaderInfo) error {
 	if err != nil {
 		return err
 	}
-	body, err := json.Marshal(rootToken{Host: host, Hash: model.HashToken(text)})
+	self, _ := memberNames(m.db)
+	body, err := json.Marshal(rootToken{Host: host, Hash: model.HashToken(text), Member: self})
 	if err != nil {
 		return err
 	}
@@ -181,12 +184,12 @@ func rootTokenHandler(c *Controller) http.Handler {
 		var t rootToken
 		err := json.Unmarshal([]byte(r.URL.Query().Get("root")), &t)
 		if err == nil {
-			err = c.registerRootToken(r.Context(), t.Host, t.Hash)
+			err = c.registerRootToken(r.Context(), t)
 		}
 		if err != nil {
 			writeError(w, apierror.New(v1.FailAccessDeniedCommand,
 				"Cannot register the API token for the user root on host %s.", t.Host).
-				Because("%v", err))
+				Because("%v; to get a new token, remove the token file on that host and restart its controller", err))
 		}
 	})
 }

@@ -235,7 +235,11 @@ func (m *member) closeStreams() {
 func (m *member) publishLeaderInfo(ctx context.Context, eng *engine.Engine) {
 	key := entropy.Bytes(32)
 	var publishedEpoch uint64 // epoch in which the information was last published
+	var members []string
 	for {
+		if m.revokeRemovedMembers(ctx, eng, &members) {
+			key = entropy.Bytes(32) // with the old key, a former member could register another root token
+		}
 		lease := eng.Lease()
 		own, err := m.ownLeaderInfo()
 		if err == nil {

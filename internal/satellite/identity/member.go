@@ -75,6 +75,7 @@ type membership struct {
 	Certificate []byte    `json:"certificate"`
 	Since       time.Time `json:"since"`
 
+	ca      *x509.Certificate
 	cluster string
 }
 
@@ -184,7 +185,7 @@ func parseMembership(raw []byte) (*membership, error) {
 	if err != nil {
 		return nil, err
 	}
-	current.cluster = pki.Fingerprint(ca)
+	current.ca, current.cluster = ca, pki.Fingerprint(ca)
 	return current, nil
 }
 
@@ -209,7 +210,7 @@ func (m *Member) Admit(chain []*x509.Certificate) (pki.ControllerInfo, error) {
 }
 
 // Claim makes the satellite a member of the caller's cluster. If it is already a member, Claim renews its
-// certificate.
+// certificate. If its CA has endorsed the caller's CA, the satellite trusts only the caller's CA from then on.
 func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 	caller, err := pki.IdentifyController(chain, m.cfg.Now())
 	if err != nil {
@@ -228,7 +229,7 @@ func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 		return authenticationError(err)
 	case current == nil:
 		err = m.checkClaim(caller.Cluster)
-	case current.cluster != caller.Cluster:
+	case current.cluster != caller.Cluster && pki.Successor(current.ca, c.Endorsements) != caller.Cluster:
 		err = otherClusterError(current.cluster, caller.Cluster)
 	}
 	if err != nil {
@@ -244,6 +245,9 @@ func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 	if current == nil {
 		m.cfg.Log.Warn("satellite joined a cluster and now rejects all other clusters", "identity", m.self.Identity,
 			"cluster", caller.Cluster)
+	} else if current.cluster != caller.Cluster {
+		m.cfg.Log.Warn("the cluster has rotated its CA; the previous CA is no longer trusted", "cluster",
+			caller.Cluster, "previous", current.cluster)
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	w := wire.Welcome{
 		CanCopy:              true,
+		CanRotate:            true,
 		Program:              cfg.Version,
 		Uname:                uname(ctx, cfg),
 		OS:                   osName(ctx, cfg.Host),

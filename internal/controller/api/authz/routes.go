@@ -232,6 +232,7 @@ administrator POST                 /v1/controller/properties
 administrator DELETE               /v1/controller/properties/{key...}
 administrator PUT                  /v1/controller/config
 administrator GET,PUT              /v1/controller/comparison
+administrator POST                 /v1/controller/rotate-ca
 administrator POST                 /v1/controller/auth/initialize-token-auth
 administrator GET,POST             /v1/controller/auth/token
 administrator GET                  /v1/events/audit
@@ -255,6 +256,7 @@ administrator DELETE               /v1/nodes/{node}/lost
 administrator POST                 /v1/nodes/{node}/net-interfaces
 administrator PUT,DELETE           /v1/nodes/{node}/net-interfaces/{netinterface}
 administrator POST                 /v1/nodes/{node}/join-token
+administrator PUT                  /v1/nodes/{node}/revoke
 administrator PUT                  /v1/nodes/{node}/leave
 administrator PUT                  /v1/nodes/{node}/reconnect
 administrator PUT                  /v1/nodes/{node}/restore

@@ -6,6 +6,9 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -100,4 +103,33 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.respondRCs(w, http.StatusOK, mask, rcs)
+}
+
+// rotateAuthority replaces the CA of the link between the controller and the satellites.
+func (s *Server) rotateAuthority(w http.ResponseWriter, r *http.Request) {
+	const mask = v1.MaskControllerConfig | v1.MaskModify
+	if s.cfg.Engine.World().ControllerStatus().SafeModeReason != "" {
+		s.fail(w, r, apierror.New(v1.FailInvalidRequest, "Cannot rotate the cluster's certificate authority.").
+			Because("the controller is in safe mode, and a newer database backup would not have the new one").
+			Fix("End safe mode first; see 'controller compare'."), mask)
+		return
+	}
+	if isDryRun(r) {
+		if _, err := s.cfg.Engine.Preview(actor(r), satlink.RotateAuthority); err != nil {
+			s.fail(w, r, err, mask)
+			return
+		}
+		s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified, "The cluster's certificate authority can be rotated."))
+		return
+	}
+	out, err := s.cfg.Engine.Do(r.Context(), actor(r), satlink.RotateAuthority)
+	if err != nil {
+		s.fail(w, r, err, mask)
+		return
+	}
+	rc := apicall.Info(v1.Modified,
+		"The cluster has a new certificate authority with the fingerprint "+out.World.ClusterCA().Cluster+".")
+	rc.Details = "Each node switches to it when it connects; 'holdfast status' shows the nodes that have not. " +
+		"Back up the database now, because the nodes reject a controller with an earlier backup."
+	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
 }

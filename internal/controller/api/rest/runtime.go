@@ -39,6 +39,7 @@ func (s *Server) registerRuntimeRoutes() {
 	handleJSON("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
 	handleJSON("GET /controller/comparison", s.compare)
 	s.handle("PUT /v1/controller/comparison", s.leaveSafeMode)
+	s.handle("POST /v1/controller/rotate-ca", s.rotateAuthority)
 	handleJSON("GET /error-reports", s.listReports)
 	handleJSON("GET /journal", func(r *http.Request) (any, error) {
 		return routes.Page(&routes.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil

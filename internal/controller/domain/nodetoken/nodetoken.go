@@ -70,6 +70,15 @@ func RevokeAll(tx *model.Tx) {
 	}
 }
 
+// Revoke revokes the token of a node.
+func Revoke(tx *model.Tx, n *model.Node) {
+	for _, t := range current(tx.World) {
+		if t.NodeUUID == n.UUID {
+			revoke(tx, *t)
+		}
+	}
+}
+
 func revoke(tx *model.Tx, t model.Token) {
 	t.Revoked = new(tx.Now)
 	tx.PutToken(&t)
@@ -85,6 +94,9 @@ func current(w *model.World) []*model.Token {
 func needsToken(w *model.World, n *model.Node, byDefault bool) bool {
 	isHost := n.Type.HasSatellite() && !n.Type.IsSpecial() && !n.Evicted
 	if !isHost || w.ClusterCA() == nil || w.ControllerStatus().Unauthenticated {
+		return false
+	}
+	if w.IsRevoked(n.Identity) {
 		return false
 	}
 	if value := property(w, n, prop.KeyNodeToken); value != "" {

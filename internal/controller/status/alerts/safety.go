@@ -34,6 +34,7 @@ func (f *collector) checkSafety() {
 			}
 		})
 	}
+	f.checkRotation()
 	for st := range f.w.NodeStatus.All {
 		if st.Host != nil && st.Host.Plaintext {
 			f.add("plain "+st.Node, "", func() v1.Alert {
@@ -49,5 +50,25 @@ func (f *collector) checkSafety() {
 				}
 			})
 		}
+	}
+}
+
+// checkRotation reports the nodes that have missed a rotation of the cluster's CA.
+func (f *collector) checkRotation() {
+	for n := range f.w.Nodes.All {
+		if !n.TrustsOldCA || f.w.Online(n.Name) || IsNodePending(f.w, n.Name) {
+			continue
+		}
+		f.add("old CA "+n.Name, "", func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertUnauthenticated,
+				Severity:   v1.AlertWarning,
+				Node:       n.Name,
+				Message:    "The satellite on " + n.Name + " still trusts the cluster's previous CA.",
+				Cause:      "it has not connected since the rotation, so the previous key still controls its disks",
+				Correction: "Bring the node online. It then switches automatically.",
+				Command:    "holdfast explain node " + n.Name,
+			}
+		})
 	}
 }

@@ -33,6 +33,8 @@ const (
 type Authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
+	// Endorsements lead from the earlier CAs of the cluster to this CA. Rotate extends them.
+	Endorsements [][]byte
 }
 
 // NewAuthority creates the CA of a new cluster.
@@ -48,7 +50,7 @@ func NewAuthority(now time.Time) (Authority, error) {
 		MaxPathLenZero:        true,
 		KeyUsage:              x509.KeyUsageCertSign,
 		NotBefore:             now.Add(-backdate),
-		// This date means "never expires". A new CA certificate could not be distributed to offline nodes.
+		// This date means "never expires". A node may be offline for any length of time.
 		NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
@@ -56,7 +58,7 @@ func NewAuthority(now time.Time) (Authority, error) {
 		return Authority{}, fmt.Errorf("cannot create the cluster's certificate authority: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
-	return Authority{cert, key}, err
+	return Authority{cert: cert, key: key}, err
 }
 
 // ReadAuthority parses the output of Encode.
@@ -72,7 +74,7 @@ func ReadAuthority(certificate, key []byte) (Authority, error) {
 	if !k.PublicKey.Equal(cert.PublicKey) {
 		return Authority{}, errors.New("the cluster's CA certificate and key do not match")
 	}
-	return Authority{cert, k}, nil
+	return Authority{cert: cert, key: k}, nil
 }
 
 // Encode returns the certificate (DER) and the private key (PKCS #8) for storage.

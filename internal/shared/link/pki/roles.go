@@ -17,6 +17,7 @@ const (
 	roleController = "controller"
 	roleSatellite  = "satellite"
 	roleCandidate  = "candidate" // a satellite that belongs to no cluster yet
+	roleSuccessor  = "successor" // the CA that replaces the issuer
 )
 
 func roleName(parts ...string) *url.URL {
@@ -83,6 +84,8 @@ const (
 	Member
 	// Foreign means that the satellite belongs to another cluster.
 	Foreign
+	// Outdated means that the satellite has a certificate from an earlier CA of this cluster.
+	Outdated
 )
 
 // SatelliteInfo is the identity of a satellite according to its certificate.
@@ -116,6 +119,9 @@ func (a Authority) IdentifySatellite(chain []*x509.Certificate, now time.Time) (
 		info.Affiliation = Foreign
 		if len(chain) > 1 {
 			info.Cluster = Fingerprint(chain[1])
+		}
+		if len(chain) > 1 && Successor(chain[1], a.Endorsements) == a.ClusterFingerprint() {
+			info.Affiliation, info.NeedsRenewal = Outdated, true
 		}
 	default:
 		info.Affiliation, info.NeedsRenewal = Member, now.After(leaf.NotBefore.Add(backdate+renewAfter))

@@ -58,7 +58,7 @@ func (r *Satellite) publishFingerprint(ctx context.Context, c *storage.Client, s
 		return nil
 	}
 	return r.recordEvent(ctx, s, corev1.EventTypeWarning, "ClusterChanged",
-		"the controller has a new database, which belongs to cluster "+version.Cluster+
+		"the controller has a new database or has rotated its CA, and now belongs to cluster "+version.Cluster+
 			"; new satellites accept it once their pods have restarted, "+
-			"and satellites of the previous cluster reject it")
+			"and after a new database the satellites of the previous cluster reject it")
 }

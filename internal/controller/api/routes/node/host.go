@@ -1,10 +1,13 @@
 package node
 
 import (
+	"slices"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -61,7 +64,7 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	next := *n
 	now := tx.Now
-	next.Identity, next.HostReplacedAt = "", &now
+	next.Identity, next.TrustsOldCA, next.HostReplacedAt = "", false, &now
 	tx.PutNode(&next)
 	if st, ok := tx.NodeStatus.Get(n.Name); ok {
 		// Retry a connection that was previously rejected.
@@ -72,4 +75,31 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)
 	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
+}
+
+// revoke rejects the key of a node's satellite permanently. That ends its connections, and revokes its node token.
+func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	n, err := Find(tx.World, r.Param("node"))
+	if err != nil {
+		return nil, err
+	}
+	if n.Identity == "" || tx.ClusterCA() == nil {
+		return nil, apierror.New(v1.FailInvalidRequest, "Node '%s' has no key that could be revoked.", n.Name).
+			Because("its satellite has not connected yet, or does not use TLS").
+			Fix("Stop its satellite, and remove the node with 'node lost %s'.", n.Name).Ref("Node", n.Name)
+	}
+	if tx.IsRevoked(n.Identity) {
+		return []v1.ApiCallRc{apicall.Info(v1.WarnNoEffect, "The key of node '"+n.Name+"' is already revoked.")}, nil
+	}
+	authority := *tx.ClusterCA()
+	authority.RevokedIdentities = append(slices.Clone(authority.RevokedIdentities), n.Identity)
+	tx.SetAuthority(&authority)
+	next := *n
+	next.TrustsOldCA = false
+	tx.PutNode(&next)
+	nodetoken.Revoke(tx, n)
+	rc := apicall.Info(v1.Modified, "The key and the node token of node '"+n.Name+"' are revoked.")
+	rc.Details = "Its DRBD peers still accept it. Power the host off or disconnect it, then run 'node lost " + n.Name +
+		"', or reinstall it and run 'node adopt --force " + n.Name + "'."
+	return []v1.ApiCallRc{rc}, nil
 }

@@ -77,6 +77,7 @@ func Routes() []routes.Route {
 			Write:        adopt,
 		},
 		{Method: "PUT", Path: "/nodes/{node}/evict", Mask: v1.MaskNode | v1.MaskModify, Write: evict, NoWait: true},
+		{Method: "PUT", Path: "/nodes/{node}/revoke", Mask: v1.MaskNode | v1.MaskModify, Write: revoke, NoWait: true},
 		{Method: "GET", Path: "/nodes/properties/info", Read: routes.PropertyInfoReader(prop.Node)},
 	}, interfaceRoutes()...)
 }

@@ -31,11 +31,16 @@ func (d Dir) Create(name, host string) error {
 			Because("%s exists", d.file(fileMember)).
 			Fix("Use 'member add' to add other hosts.")
 	}
-	a, err := newCA()
+	a, err := newCA(nil)
 	if err != nil {
 		return err
 	}
-	return d.write(a, identity{Name: name, URL: urlOf(host)})
+	id := identity{Name: name, URL: urlOf(host)}
+	c, err := a.sign(id)
+	if err != nil {
+		return err
+	}
+	return d.write(a, c, id)
 }
 
 func urlOf(host string) string {
@@ -45,51 +50,39 @@ func urlOf(host string) string {
 	return "https://" + host
 }
 
-// invitation contains everything that a new member needs, including secrets.
+// invitation contains everything that a new member needs to connect. Its certificate is revoked when the invitation
+// has been used or has expired. The member gets the CA's key only from the database.
 type invitation struct {
-	Identity identity `json:"identity"`
-	CACert   []byte   `json:"authority"`
-	CAKey    []byte   `json:"authority_key"`
+	Identity    identity    `json:"identity"`
+	CACert      []byte      `json:"authority"`
+	Credentials credentials `json:"credentials"`
 }
 
 // Invite registers a new member and returns the invitation with which it joins.
 func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
-	if !d.IsMember() {
-		return "", notMemberError()
-	}
-	a, err := d.loadCA()
-	if err != nil {
-		return "", err
-	}
-	in := invitation{
-		Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}},
-		CACert:   a.certificate,
-		CAKey:    a.key,
-	}
-	err = d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		list, err := c.MemberList(ctx)
+	in := invitation{Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}}}
+	err := d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
+		t, _, _, err := d.readTrust(ctx, c)
+		if err == nil {
+			err = checkNotRotating(t)
+		}
 		if err != nil {
 			return err
 		}
-		invited := false
-		for _, m := range list.Members {
-			switch {
-			case m.Name == name:
-				return apierror.New(v1.FailExistsNode, "A controller named %s already exists.", name).
-					Fix("Use another name, or 'member remove %s' first.", name)
-			case m.Name == "" && slices.Contains(m.PeerURLs, in.Identity.URL):
-				// Keep the existing entry. A member that is removed and added within a second gets the same
-				// ID, which etcd never accepts again.
-				invited = true
-			case m.Name != "":
-				in.Identity.Others[m.Name] = m.PeerURLs[0]
+		id, err := addLearner(ctx, c, in.Identity)
+		if err != nil {
+			return err
+		}
+		_, err = d.updateTrust(ctx, c, func(t *trust) (err error) {
+			if in.Credentials, err = t.CA.sign(in.Identity); err != nil {
+				return err
 			}
-		}
-		if invited {
-			return nil
-		}
-		// A learner does not vote until it has all the data, so it does not count toward the quorum.
-		_, err = c.MemberAddAsLearner(ctx, []string{in.Identity.URL})
+			serial, _, err := t.CA.inspect(in.Credentials)
+			in.CACert = t.CA.Certificate
+			err = errors.Join(err, checkNotRotating(t))
+			t.setMember(id, memberTrust{Serial: serial, Invited: true})
+			return err
+		})
 		return err
 	})
 	if err != nil {
@@ -100,6 +93,44 @@ func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
 		return "", fmt.Errorf("cannot encode the invitation: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(text), nil
+}
+
+func checkNotRotating(t *trust) error {
+	if !t.isRotating() {
+		return nil
+	}
+	return apierror.New(v1.FailInUse, "Cannot add a controller while the members' CA is being rotated.").
+		Fix("Start or remove the members that 'member list' shows as unreachable or invited, and try again.")
+}
+
+// addLearner adds a member to etcd unless it is already invited, and returns its ID. It also fills in.Others.
+func addLearner(ctx context.Context, c *clientv3.Client, in identity) (id uint64, err error) {
+	list, err := c.MemberList(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range list.Members {
+		switch {
+		case m.Name == in.Name:
+			return 0, apierror.New(v1.FailExistsNode, "A controller named %s already exists.", in.Name).
+				Fix("Use another name, or 'member remove %s' first.", in.Name)
+		case m.Name == "" && slices.Contains(m.PeerURLs, in.URL):
+			// Keep the existing entry. A member that is removed and added within a second gets the same
+			// ID, which etcd never accepts again.
+			id = m.ID
+		case m.Name != "":
+			in.Others[m.Name] = m.PeerURLs[0]
+		}
+	}
+	if id != 0 {
+		return id, nil
+	}
+	// A learner does not vote until it has all the data, so it does not count toward the quorum.
+	added, err := c.MemberAddAsLearner(ctx, []string{in.URL})
+	if err != nil {
+		return 0, err
+	}
+	return added.Member.ID, nil
 }
 
 // Join reads an invitation and makes this host a member.
@@ -116,12 +147,15 @@ func (d Dir) Join(r io.Reader) (name string, err error) {
 	if err == nil {
 		err = json.Unmarshal(text, &in)
 	}
-	if err != nil || in.Identity.Name == "" {
+	if incomplete := in.Identity.Name == "" || len(in.Credentials) == 0; err == nil && incomplete {
+		err = errors.New("it is incomplete, or comes from a controller of an earlier version")
+	}
+	if err != nil {
 		return "", apierror.New(v1.APICallParseError, "The input is not a valid invitation.").Because("%v", err).
 			Fix("Provide the output of 'holdfast-controller member add NAME', run on another controller's host, " +
 				"on standard input.")
 	}
-	return in.Identity.Name, d.write(certAuthority{certificate: in.CACert, key: in.CAKey}, in.Identity)
+	return in.Identity.Name, d.write(certAuthority{Certificate: in.CACert}, in.Credentials, in.Identity)
 }
 
 // Member is a controller that holds a replica of the database.
@@ -129,6 +163,8 @@ type Member struct {
 	Name, URL string
 	// State is empty for a healthy voting member.
 	State string
+	// Rotation says what keeps the member from completing a rotation of the CA. It is empty otherwise.
+	Rotation string
 }
 
 // List lists the members.
@@ -138,8 +174,12 @@ func (d Dir) List(ctx context.Context) (out []Member, err error) {
 		if err != nil {
 			return err
 		}
+		t, _, _, err := d.readTrust(ctx, c)
+		if err != nil {
+			return err
+		}
 		for _, m := range r.Members {
-			member := Member{Name: m.Name, URL: m.PeerURLs[0]}
+			member := Member{Name: m.Name, URL: m.PeerURLs[0], Rotation: t.Members[m.ID].Step}
 			switch {
 			case m.Name == "":
 				member.State = "invited"
@@ -155,7 +195,7 @@ func (d Dir) List(ctx context.Context) (out []Member, err error) {
 	return out, err
 }
 
-// Remove removes a member by name or address.
+// Remove removes a member by name or address. The remaining members then revoke its certificate.
 func (d Dir) Remove(ctx context.Context, name string) error {
 	return d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		r, err := c.MemberList(ctx)

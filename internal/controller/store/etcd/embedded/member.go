@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
@@ -30,9 +31,10 @@ const Port = 3380
 const (
 	fileMember      = "member.json"
 	fileCACert      = "ca.pem"
-	fileCAKey       = "ca.key"
-	fileCertificate = "member.pem"
-	fileKey         = "member.key"
+	fileCAKey       = "ca.key" // only on the first member, until the first rotation
+	fileCredentials = "member.pem"
+	fileLegacyKey   = "member.key"
+	fileRevoked     = "revoked.crl"
 	dirData         = "data"
 	fileSocket      = "socket"
 )
@@ -74,6 +76,9 @@ type Store struct {
 	*etcd.DB
 	server *embed.Etcd
 	cancel context.CancelFunc
+	// restart is the channel of RestartNeeded. following counts the goroutine that writes the member's files.
+	restart   chan struct{}
+	following sync.WaitGroup
 }
 
 var _ store.Shared = (*Store)(nil)
@@ -84,6 +89,10 @@ func (d Dir) Open(ctx context.Context, log *slog.Logger) (*Store, error) {
 }
 
 func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store, error) {
+	trusted, err := os.ReadFile(d.file(fileCACert))
+	if err = errors.Join(err, d.prepareTLS()); err != nil {
+		return nil, fmt.Errorf("cannot read the member's certificates: %w", err)
+	}
 	server, err := d.start(ctx, log, forceNew)
 	// Retry a first start, because another member may have been invited since the member list was read.
 	for tries := 0; err != nil && tries < 10; tries++ {
@@ -100,6 +109,7 @@ func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store,
 		return nil, err
 	}
 	if err := d.waitReady(ctx, server, log); err != nil {
+		server.Server.HardStop() // Close would wait for the server to become ready
 		server.Close()
 		return nil, err
 	}
@@ -110,9 +120,10 @@ func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store,
 	}
 	db.NextElection = server.Server.LeaderChangedNotify
 	bgCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s := &Store{DB: db, server: server, cancel: cancel}
+	s := &Store{DB: db, server: server, cancel: cancel, restart: make(chan struct{})}
 	go s.watch(bgCtx, log)
 	go s.promoteLearners(bgCtx, d)
+	s.following.Go(func() { s.followTrust(bgCtx, d, trusted, log) })
 	return s, nil
 }
 
@@ -163,6 +174,13 @@ func (d Dir) waitReady(ctx context.Context, server *embed.Etcd, log *slog.Logger
 	ready := server.Server.ReadyNotify()
 	poll := time.NewTicker(100 * time.Millisecond)
 	defer poll.Stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		if d.awaitRejection(ctx, server) {
+			cancel(errRemoved)
+		}
+	}()
 	for {
 		select {
 		case <-ready:
@@ -179,7 +197,7 @@ func (d Dir) waitReady(ctx context.Context, server *embed.Etcd, log *slog.Logger
 		case <-t.C:
 			log.Warn("waiting for a majority of the controllers")
 		case <-ctx.Done():
-			return ctx.Err()
+			return context.Cause(ctx)
 		case <-poll.C:
 		}
 		if ready == nil && !server.Server.IsLearner() {
@@ -215,6 +233,7 @@ func (s *Store) Members() (self string, all []string) {
 // Close closes the database and stops the server.
 func (s *Store) Close() error {
 	s.cancel()
+	s.following.Wait()
 	err := s.DB.Close()
 	s.server.Close()
 	return err

@@ -117,6 +117,9 @@ func TestGrowAndShrink(t *testing.T) {
 	if err := first.Remove(t.Context(), "two"); err != nil {
 		t.Fatal(err)
 	}
+	await(t, "the removed member's certificate is rejected", func() bool {
+		return !slices.ContainsFunc(list, func(m Member) bool { return dirs["two"].isReachable(t.Context(), m.URL) })
+	})
 	if _, err := dirs["two"].Open(t.Context(), slog.New(slog.DiscardHandler)); !errors.Is(err, errRemoved) {
 		t.Errorf("starting a removed member returned %v", err)
 	}

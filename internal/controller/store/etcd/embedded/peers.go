@@ -2,15 +2,19 @@ package embedded
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/server/v3/embed"
 )
 
 // peerInfo is an entry in the member list of another member.
@@ -51,13 +55,15 @@ func (d Dir) currentPeers(ctx context.Context, id identity) (map[string]string, 
 		}
 		return out, nil
 	}
-	return nil, fmt.Errorf("none of the other controllers responds: %w", errors.Join(errs...))
+	return nil, fmt.Errorf("none of the other controllers responds, or the invitation has expired: %w",
+		errors.Join(errs...))
 }
 
 func (d Dir) peerTLS() transport.TLSInfo {
 	return transport.TLSInfo{
-		CertFile:            d.file(fileCertificate),
-		KeyFile:             d.file(fileKey),
+		CertFile:            d.file(fileCredentials),
+		KeyFile:             d.file(fileCredentials),
+		CRLFile:             d.file(fileRevoked),
 		TrustedCAFile:       d.file(fileCACert),
 		ClientCertAuth:      true,
 		SkipClientSANVerify: true,
@@ -77,8 +83,48 @@ func (d Dir) peerClient() (*http.Client, error) {
 
 // isReachable reports whether this host can reach a member.
 func (d Dir) isReachable(ctx context.Context, url string) bool {
+	_, err := d.probe(ctx, url)
+	return err == nil
+}
+
+// awaitRejection returns true if the other members persistently reject this member's certificate, and false when
+// ctx is canceled. A member that was removed while it was stopped cannot learn of that in any other way.
+func (d Dir) awaitRejection(ctx context.Context, server *embed.Etcd) bool {
+	const rounds = 3 // a member that shuts down also closes connections
+	for rejections := 0; rejections < rounds; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(trustInterval):
+		}
+		accepted, rejected := false, false
+		for _, m := range server.Server.Cluster().Members() {
+			if m.ID != server.Server.MemberID() {
+				handshake, err := d.probe(ctx, m.PeerURLs[0])
+				accepted = accepted || err == nil
+				closed := handshake && !os.IsTimeout(err)
+				rejected = rejected || closed
+			}
+		}
+		if rejections++; accepted || !rejected {
+			rejections = 0
+		}
+	}
+	return true
+}
+
+// probe sends a request to a member. handshake reports whether the member has proved its identity.
+func (d Dir) probe(ctx context.Context, url string) (handshake bool, err error) {
 	c, err := d.peerClient()
-	return err == nil && getJSON(ctx, c, url+"/members", new([]peerInfo)) == nil
+	if err != nil {
+		return false, err
+	}
+	var done atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		TLSHandshakeDone: func(_ tls.ConnectionState, err error) { done.Store(err == nil) },
+	})
+	err = getJSON(ctx, c, url+"/members", new([]peerInfo))
+	return done.Load(), err
 }
 
 // hasStarted reports whether the member has run before.
