@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -224,7 +225,11 @@ func (d Dir) ForceNewCluster(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.SkipEpochs(ctx, missedEpochs), s.Close())
+	// Unlike Advance, this keeps the revision, so that the satellites can still prove that the database is stale.
+	_, err = s.ChangeLease(ctx, func(stored store.Lease) (store.Lease, error) {
+		return store.Lease{Epoch: stored.Epoch + missedEpochs}, nil
+	})
+	return errors.Join(err, s.Close())
 }
 
 // missedEpochs exceeds the number of leaders that a lagging member can have missed. The satellites would reject
