@@ -149,7 +149,7 @@ func checkResourceReport(w *model.World, node string, r *wire.ResourceReport) (k
 	switch model.Progress(r.Progress) {
 	case model.ProgressWorking, model.ProgressReady, model.ProgressFailed, model.ProgressDeleted:
 	default:
-		return false, violationf("the report about resource '%s' has the invalid progress %.40q", definition, r.Progress)
+		return false, violationf("resource '%s' has the invalid progress %.40q", definition, r.Progress)
 	}
 	if replica == nil {
 		return true, nil

@@ -129,7 +129,8 @@ func TestRevocationAndRotation(t *testing.T) {
 	})
 	list, err := first.List(ctx)
 	must(t, err)
-	if len(restarted) != 3 || len(list) != 3 || slices.ContainsFunc(list, func(m Member) bool { return m.State != "" }) {
+	unhealthy := slices.ContainsFunc(list, func(m Member) bool { return m.State != "" })
+	if len(restarted) != 3 || len(list) != 3 || unhealthy {
 		t.Errorf("after %d restarts, the members are %+v", len(restarted), list)
 	}
 	if isAccepted(thief) {
