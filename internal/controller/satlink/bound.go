@@ -6,6 +6,7 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -71,23 +72,36 @@ func boundValue(v reflect.Value) (size int) {
 			size += boundValue(entry.Key()) + boundValue(entry.Value())
 		}
 	case reflect.Struct:
+		if v.Type() == reflect.TypeFor[time.Time]() {
+			resetInvalidTime(v)
+			return 0
+		}
 		for i := range v.NumField() {
-			size += boundValue(v.Field(i))
-			clampQuantity(v, i)
+			if f := v.Field(i); f.Kind() == reflect.Int64 {
+				clampQuantity(v, i)
+			} else {
+				size += boundValue(f)
+			}
 		}
 	default:
 	}
 	return size
 }
 
-// clampQuantity limits field i of a struct if it is a size.
+// resetInvalidTime resets a time that can be decoded but not encoded, such as one with the offset +24:00. It would
+// fail every response that includes it.
+func resetInvalidTime(v reflect.Value) {
+	t, _ := reflect.TypeAssert[time.Time](v)
+	if _, err := t.MarshalJSON(); err != nil && v.CanSet() {
+		v.SetZero()
+	}
+}
+
+// clampQuantity limits the integer field i of a struct if it is a size.
 func clampQuantity(v reflect.Value, i int) {
 	f := v.Field(i)
-	if f.Kind() != reflect.Int64 || !f.CanSet() {
-		return
-	}
 	clamped := min(max(f.Int(), -1), maxQuantity)
-	if clamped == f.Int() {
+	if clamped == f.Int() || !f.CanSet() {
 		return
 	}
 	if name := v.Type().Field(i).Name; strings.HasSuffix(name, "KiB") || strings.HasSuffix(name, "Bytes") {

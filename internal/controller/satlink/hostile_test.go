@@ -179,6 +179,10 @@ func TestHostileNodeHarmsOnlyItself(t *testing.T) {
 		"long text": {onReplica(func(r *wire.ResourceReport) {
 			r.Problem = &v1.ApiCallRc{Message: strings.Repeat("é", 1<<20)}
 		}), model.ConnOnline},
+		"time that cannot be encoded": {onReplica(func(r *wire.ResourceReport) {
+			r.Progress = "failed"
+			_ = json.Unmarshal([]byte(`{"problem":{"created_at":"2020-01-01T00:00:00+24:00"}}`), r)
+		}), model.ConnOnline},
 		"many links": {onReplica(func(r *wire.ResourceReport) { r.DRBD.Links = make([]wire.DRBDLink, 1e4) }),
 			model.ConnQuarantined},
 		"repeated link": {onReplica(func(r *wire.ResourceReport) { r.DRBD.Links = slices.Repeat(r.DRBD.Links, 2) }),
@@ -226,6 +230,7 @@ func TestQuarantineLastsUntilReconnect(t *testing.T) {
 func mutate(r *rand.Rand, v reflect.Value, depth int) {
 	hit := depth > 0 && r.IntN(12) == 0
 	switch k := v.Kind(); {
+	case !v.CanSet():
 	case k == reflect.Struct:
 		for i := range v.NumField() {
 			mutate(r, v.Field(i), depth+1)
