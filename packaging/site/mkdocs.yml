@@ -62,6 +62,7 @@ nav:
       - operations/install.md
       - operations/sizing.md
       - operations/authentication.md
+      - operations/certificates.md
       - operations/web-ui.md
       - operations/maintenance.md
       - operations/long-running.md
@@ -116,6 +117,7 @@ nav:
   - Design:
       - design/invariants.md
       - design/replication.md
+      - design/node-trust.md
       - design/torture.md
       - design/dependencies.md
   # hooks.py appends the decision records.

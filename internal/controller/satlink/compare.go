@@ -24,18 +24,6 @@ type Comparison struct {
 	Err error
 }
 
-// enterSafeMode is called when a satellite has seen a newer controller, which means that this controller's
-// database is stale. Without safe mode, every restart would raise this controller's epoch until the nodes
-// accepted its stale instructions.
-func (m *Manager) enterSafeMode(ctx context.Context, node string) {
-	reason := "satellite '" + node + "' has been managed by a newer controller of this cluster, " +
-		"so this database is stale; " +
-		"to use it anyway, run 'holdfast-controller db export' and then 'db import --force'"
-	if err := m.cfg.Engine.EnterSafeMode(ctx, reason); err != nil && ctx.Err() == nil {
-		m.cfg.Log.Error("failed to enter safe mode", "err", err)
-	}
-}
-
 // Compare asks every satellite which steps it would execute for the desired state in w. It changes nothing, so it
 // also works in safe mode.
 func (m *Manager) Compare(ctx context.Context, w *model.World) []Comparison {
@@ -67,7 +55,9 @@ func queryAll[T any](
 ) []T {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	nodes := slices.DeleteFunc(slices.Collect(w.Nodes.All), func(n *model.Node) bool { return !needsSession(n) })
+	nodes := slices.DeleteFunc(slices.Collect(w.Nodes.All), func(n *model.Node) bool {
+		return !needsSession(n) || w.IsRevoked(n.Identity)
+	})
 	out := make([]T, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {

@@ -38,6 +38,8 @@ type Dialer struct {
 	Now       func() time.Time
 	Log       *slog.Logger
 
+	conns openConns
+
 	mu sync.Mutex
 	// cert is this controller's client certificate, issued at issuedAt for epoch. authority is the CA that
 	// issued it, and stored is the database record from which authority was decoded.
@@ -69,6 +71,7 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 		return d.connect(ctx, n, i, address, p)
 	})
 	p.hasUserTLS = i.Encryption == "SSL"
+	p.allowance = func() int { return deviceAllowance(d.Engine.World(), n.Name) }
 	return p, nil
 }
 
@@ -89,7 +92,7 @@ func (d *Dialer) connect(
 		}
 		usable, err := d.authenticate(ctx, n, address, c, retried)
 		if usable && err == nil {
-			return c, nil
+			return d.conns.add(c, d.Engine.World), nil
 		}
 		c.Close()
 		if err != nil {
@@ -197,7 +200,7 @@ func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 		return pki.Authority{}, nil, errNoAuthority
 	}
 	if stored != d.stored {
-		a, err := pki.ReadAuthority(stored.Certificate, stored.Key)
+		a, err := readAuthority(stored)
 		if err != nil {
 			return a, nil, err
 		}
