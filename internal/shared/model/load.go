@@ -3,6 +3,9 @@ package model
 import (
 	"runtime"
 	"sync"
+
+	json "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // LoadResult is the result of Load.
@@ -96,3 +99,10 @@ func (r reader) read(records []record) {
 		}
 	}
 }
+
+// decodeOptions select the behavior of encoding/json, except that a record is not validated in a separate pass.
+var decodeOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+
+// unmarshal decodes a record. It uses the successor of encoding/json, because decoding dominates the start of a
+// large cluster.
+func unmarshal(data []byte, v any) error { return json.Unmarshal(data, v, decodeOptions) }

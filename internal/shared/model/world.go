@@ -1,7 +1,6 @@
 package model
 
 import (
-	"encoding/json"
 	"fmt"
 	"sync"
 )
@@ -204,7 +203,7 @@ type recordKind struct {
 func kindOf[T any](name string, put func(*World, *T), table func(*World) sortedMap) recordKind {
 	return recordKind{name: name, table: table, read: func(data []byte, s *interner) (func(*World), error) {
 		v := new(T)
-		if err := json.Unmarshal(data, v); err != nil {
+		if err := unmarshal(data, v); err != nil {
 			return nil, fmt.Errorf("cannot read %s: %w", name, err)
 		}
 		if v, ok := any(v).(internable); ok {
