@@ -1,6 +1,7 @@
 package satlink
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"math"
@@ -28,6 +29,18 @@ func TestBound(t *testing.T) {
 	}
 	if text := p.Problem.Message; len(text) > maxTextBytes || !utf8.ValidString(text) || size < len(text) {
 		t.Errorf("the text has %d bytes, and the report %d", len(text), size)
+	}
+}
+
+func TestBoundResetsInvalidTime(t *testing.T) {
+	var rc v1.ApiCallRc
+	if err := json.Unmarshal([]byte(`{"created_at":"2020-01-01T00:00:00+24:00"}`), &rc); err != nil {
+		t.Fatal(err)
+	}
+	_, before := json.Marshal(rc)
+	bound(&rc)
+	if _, after := json.Marshal(rc); before == nil || after != nil {
+		t.Errorf("encoding returned %v before, and %v afterwards", before, after)
 	}
 }
 

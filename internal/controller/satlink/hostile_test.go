@@ -179,10 +179,6 @@ func TestHostileNodeHarmsOnlyItself(t *testing.T) {
 		"long text": {onReplica(func(r *wire.ResourceReport) {
 			r.Problem = &v1.ApiCallRc{Message: strings.Repeat("é", 1<<20)}
 		}), model.ConnOnline},
-		"time that cannot be encoded": {onReplica(func(r *wire.ResourceReport) {
-			r.Progress = "failed"
-			_ = json.Unmarshal([]byte(`{"problem":{"created_at":"2020-01-01T00:00:00+24:00"}}`), r)
-		}), model.ConnOnline},
 		"many links": {onReplica(func(r *wire.ResourceReport) { r.DRBD.Links = make([]wire.DRBDLink, 1e4) }),
 			model.ConnQuarantined},
 		"repeated link": {onReplica(func(r *wire.ResourceReport) { r.DRBD.Links = slices.Repeat(r.DRBD.Links, 2) }),
