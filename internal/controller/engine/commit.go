@@ -2,9 +2,7 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -158,17 +156,12 @@ func (e *Engine) persist(done []evaluatedRequest, changes []store.Change) error 
 	ctx := context.Background()
 	base := e.World().Rev
 	entry := e.journalEntry(base+1, done, changes)
-	hasEntry := len(entry.Actors) > 0 || e.shared != nil
-	if hasEntry {
-		data, err := json.Marshal(entry)
-		if err != nil {
-			return fmt.Errorf("cannot encode the journal entry: %w", err)
-		}
-		changes = append(changes, store.Change{Kind: kindJournal, Key: journalKey(base + 1), Data: data})
+	changes, err := e.withJournalEntry(changes, entry)
+	if err != nil {
+		return err
 	}
-	_, err := e.cfg.Store.Apply(ctx, *e.lease.Load(), base, changes)
-	if err == nil {
-		if hasEntry {
+	if _, err = e.cfg.Store.Apply(ctx, *e.lease.Load(), base, changes); err == nil {
+		if e.isJournaled(entry) {
 			e.journal.put(journalKey(base+1), entry)
 		}
 		if e.cfg.OnStored != nil {

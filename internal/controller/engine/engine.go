@@ -189,12 +189,17 @@ func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notSto
 	if !e.unresolved.Load() || e.loadedEpoch.Load() != lease.Epoch {
 		return false, nil // a new epoch fences older writes
 	}
-	rev, err := e.cfg.Store.Apply(ctx, lease, e.World().Rev, nil)
+	base := e.World().Rev
+	changes, err := e.withJournalEntry(nil, e.journalEntry(base+1, nil, nil))
+	if err != nil {
+		return false, err
+	}
+	rev, err := e.cfg.Store.Apply(ctx, lease, base, changes)
 	if errors.Is(err, store.ErrStale) {
 		return false, nil
 	}
 	if err == nil && e.cfg.OnStored != nil {
-		e.cfg.OnStored(rev, nil)
+		e.cfg.OnStored(rev, changes)
 	}
 	return err == nil, err
 }

@@ -52,7 +52,10 @@ func (f *Follower) Update(ctx context.Context) (loaded bool, err error) {
 func (f *Follower) finish(ctx context.Context) (*storedState, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, err := f.update(ctx)
+	loaded, err := f.update(ctx)
+	if err != nil && !loaded {
+		f.state, err = loadState(ctx, f.db) // a slow takeover is better than none
+	}
 	s := f.state
 	f.state, f.finished = nil, true
 	return s, err

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"testing"
@@ -78,6 +79,13 @@ func TestFollower(t *testing.T) {
 				mustDo(t, e, "user", putStores(fmt.Sprint(i), 1))
 			}
 		}, true},
+		{"a write with an unknown outcome", func(t *testing.T, e *Engine) {
+			e.unresolved.Store(true)
+			time.Sleep(time.Second) // simulated time, in which the engine fences the write
+			if e.World().Rev != 2 {
+				t.Fatalf("revision %d", e.World().Rev)
+			}
+		}, false},
 		{"safe mode", func(t *testing.T, e *Engine) {
 			if err := e.EnterSafeMode(t.Context(), "a reason"); err != nil {
 				t.Fatal(err)
@@ -131,6 +139,31 @@ func TestFollowerNoticesAnotherHistory(t *testing.T) {
 			if loaded, err := f.Update(t.Context()); !loaded || err != nil {
 				t.Errorf("%s database: loaded %v, %v", name, loaded, err)
 			}
+		}
+	})
+}
+
+// unviewableStore cannot read single records.
+type unviewableStore struct{ *mem.Store }
+
+func (unviewableStore) View(context.Context, func(uint64, store.ReadFunc) error) error {
+	return io.ErrUnexpectedEOF
+}
+
+func TestTakeOverLoadsIfItCannotCatchUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := mem.NewDisk()
+		f := NewFollower(unviewableStore{disk.Open()})
+		if _, err := f.Update(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		leader, stop := takeOver(t, NewFollower(disk.Open()))
+		mustDo(t, leader, "user", putStores("a", 1))
+		stop()
+		successor, stop := takeOver(t, f)
+		defer stop()
+		if diff := cmp.Diff(contentOf(leader), contentOf(successor)); diff != "" {
+			t.Errorf("state (-leader +successor):\n%s", diff)
 		}
 	})
 }

@@ -113,6 +113,23 @@ func (e *Engine) journalEntry(rev uint64, done []evaluatedRequest, changes []sto
 	return out
 }
 
+// isJournaled reports whether an entry is stored. Standbys need an entry for every revision.
+func (e *Engine) isJournaled(entry v1.JournalEntry) bool {
+	return len(entry.Actors) > 0 || e.shared != nil
+}
+
+// withJournalEntry adds a batch's entry to its changes, if the entry is stored.
+func (e *Engine) withJournalEntry(changes []store.Change, entry v1.JournalEntry) ([]store.Change, error) {
+	if !e.isJournaled(entry) {
+		return changes, nil
+	}
+	data, err := json.Marshal(entry)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode the journal entry: %w", err)
+	}
+	return append(changes, store.Change{Kind: kindJournal, Key: journalKey(uint64(entry.Revision)), Data: data}), nil
+}
+
 // changeVerb classifies a change as create, modify or delete. A deletion is recorded twice: when it is
 // requested, because that entry names the user, and when the nodes have completed it.
 func changeVerb(before, after *model.World, c store.Change) string {

@@ -226,7 +226,7 @@ func (m *member) untilReplaced(ctx context.Context, n *leaderInfo) (context.Cont
 	go func() {
 		for {
 			leaderChanged := m.leaderChangedChan()
-			if now := m.leader.Load(); now == nil || !bytes.Equal(now.Key, n.Key) {
+			if !n.isSameTerm(m.leader.Load()) {
 				pause(ctx, lingerTime, nil)
 				cancel(errReplaced) // a change may have been made
 				return

@@ -28,6 +28,8 @@ type leaderInfo struct {
 	CertificateHash []byte `json:"pin,omitempty"`
 	// Key is the HMAC key with which standbys and the leader authenticate each other.
 	Key []byte `json:"key"`
+	// Epoch identifies the leader's term, during which Key may be replaced. It is zero for an older version.
+	Epoch uint64 `json:"epoch,omitempty"`
 	// LeaseTTL is how long the leader considers its lease valid. It is zero for an older version.
 	LeaseTTL time.Duration `json:"lease_ttl,omitempty"`
 }
@@ -58,6 +60,14 @@ func (n *leaderInfo) equal(o *leaderInfo) bool {
 	}
 	return slices.Equal(n.URLs, o.URLs) && bytes.Equal(n.CertificateHash, o.CertificateHash) &&
 		bytes.Equal(n.Key, o.Key)
+}
+
+// isSameTerm reports whether o, which may be nil, describes the same leader as n.
+func (n *leaderInfo) isSameTerm(o *leaderInfo) bool {
+	if o == nil || n.Epoch != o.Epoch {
+		return false
+	}
+	return n.Epoch != 0 || bytes.Equal(n.Key, o.Key)
 }
 
 // sign returns the HMAC of the parts.

@@ -243,7 +243,7 @@ func (m *member) publishLeaderInfo(ctx context.Context, eng *engine.Engine) {
 		lease := eng.Lease()
 		own, err := m.ownLeaderInfo()
 		if err == nil {
-			own.Key = key
+			own.Key, own.Epoch = key, lease.Epoch
 		}
 		if err == nil && (lease.Epoch != publishedEpoch || !own.equal(m.published.Load())) {
 			m.published.Store(own) // before any standby can use it

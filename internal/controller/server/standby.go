@@ -137,7 +137,7 @@ func (m *member) claim(ctx context.Context, seen store.Lease, holder string) (st
 // follow keeps the follower current until stop is closed. That does not cancel a load in progress, because the
 // new leader needs its result.
 func (m *member) follow(ctx context.Context, f *engine.Follower, stop <-chan struct{}) {
-	for failing := false; ; {
+	for failing, reloading := false, false; ; {
 		began, wait := time.Now(), followInterval
 		loaded, err := f.Update(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -148,6 +148,10 @@ func (m *member) follow(ctx context.Context, f *engine.Follower, stop <-chan str
 			debug.FreeOSMemory() // the raw records are no longer needed
 			wait = 0             // the journal reaches back only so far
 		}
+		if loaded && reloading {
+			wait = max(followInterval, 4*time.Since(began)) // the leader's changes cannot be followed at present
+		}
+		reloading = loaded
 		select {
 		case <-ctx.Done():
 			return

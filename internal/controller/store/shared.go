@@ -46,8 +46,7 @@ type ReadFunc func(ids []RecordID) ([]Record, error)
 
 // Viewer is a store that can read individual records, so that a standby can follow its changes.
 type Viewer interface {
-	// View calls fn with the current revision and a function that reads records as of that revision. It may
-	// call fn again if a read fails.
+	// View calls fn with the current revision and a function that reads records as of that revision.
 	View(ctx context.Context, fn func(rev uint64, read ReadFunc) error) error
 }
 

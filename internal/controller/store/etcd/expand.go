@@ -10,6 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
+// readTimeoutPerGroup is the extra time for reading each group of a staged batch.
+const readTimeoutPerGroup = 20 * time.Millisecond
+
 // expand writes the records of a pending batch. Any controller may do this, even concurrently with others,
 // because all of them write the same values and only while the batch is pending.
 //
@@ -22,7 +25,7 @@ func (d *DB) expand(ctx context.Context, pendingValue string) error {
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	watchdog := time.AfterFunc(retryTimeout, cancel)
+	watchdog := time.AfterFunc(retryTimeout+time.Duration(p.Groups)*readTimeoutPerGroup, cancel)
 	defer watchdog.Stop()
 	groups, err := d.readStaged(ctx, p, 0)
 	if errors.Is(err, errKeyDeleted) {

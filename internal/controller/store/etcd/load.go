@@ -36,8 +36,18 @@ type head struct {
 	changed map[string][]byte
 }
 
+// read executes reads in one request. Each request is retried separately, because a large read as a whole can take
+// longer than an attempt may.
+func (d *DB) read(ctx context.Context, gets ...clientv3.Op) (r *clientv3.TxnResponse, err error) {
+	err = d.retry(ctx, 1, func(ctx context.Context) error {
+		r, err = d.client.Txn(ctx).Then(gets...).Commit()
+		return err
+	})
+	return r, err
+}
+
 func (d *DB) readHead(ctx context.Context) (h head, err error) {
-	r, err := d.client.Txn(ctx).Then(d.get(keyRev), d.get(keyPending)).Commit()
+	r, err := d.read(ctx, d.get(keyRev), d.get(keyPending))
 	if err != nil {
 		return h, err
 	}
@@ -52,8 +62,8 @@ func (d *DB) readHead(ctx context.Context) (h head, err error) {
 }
 
 func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
-	var h head
-	if err := d.retry(ctx, 1, func(ctx context.Context) error { h, err = d.readHead(ctx); return err }); err != nil {
+	h, err := d.readHead(ctx)
+	if err != nil {
 		return snap, err
 	}
 	snap.Rev = h.rev

@@ -14,20 +14,20 @@ import (
 
 // View implements store.Viewer.
 func (d *DB) View(ctx context.Context, fn func(rev uint64, read store.ReadFunc) error) error {
-	return d.translateError(d.retry(ctx, 1, func(ctx context.Context) error {
-		h, err := d.readHead(ctx)
-		if err != nil {
-			return err
-		}
-		return fn(h.rev, func(ids []store.RecordID) (out []store.Record, err error) {
-			for group := range slices.Chunk(ids, maxOps) {
-				if out, err = d.appendRecords(ctx, h, out, group); err != nil {
-					return nil, err
-				}
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	h, err := d.readHead(ctx)
+	if err != nil {
+		return d.translateError(err)
+	}
+	return fn(h.rev, func(ids []store.RecordID) (out []store.Record, err error) {
+		for group := range slices.Chunk(ids, maxOps) {
+			if out, err = d.appendRecords(ctx, h, out, group); err != nil {
+				return nil, d.translateError(err)
 			}
-			return out, nil
-		})
-	}))
+		}
+		return out, nil
+	})
 }
 
 // appendRecords reads records in one request and appends them to out. It also notes their chunks, which this
@@ -39,7 +39,7 @@ func (d *DB) appendRecords(
 	for i, id := range ids {
 		gets[i] = clientv3.OpGet(d.prefix+recordKey(id.Kind, id.Key), clientv3.WithRev(h.etcdRev))
 	}
-	r, err := d.client.Txn(ctx).Then(gets...).Commit()
+	r, err := d.read(ctx, gets...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,9 @@ type Archive interface {
 	Remove(ctx context.Context, at time.Time) error
 }
 
+// clockTolerance is how far the clocks of controllers that share an archive may differ.
+const clockTolerance = 10 * time.Minute
+
 // Scheduler writes backups at regular intervals.
 type Scheduler struct {
 	Archive Archive
@@ -41,11 +44,10 @@ func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, erro
 	if err != nil {
 		return "", err
 	}
-	// Backups with a future time were written before the clock was set back, so they count as the oldest.
-	if i := slices.IndexFunc(existing, func(t time.Time) bool { return t.After(now) }); i >= 0 {
-		existing = slices.Concat(existing[i:], existing[:i])
-	}
-	if n := len(existing); n > 0 && !existing[n-1].After(now) && now.Sub(existing[n-1]) < s.Interval {
+	// A backup with a future time may be old or new, depending on which clock was wrong. It is neither counted nor
+	// deleted.
+	existing = slices.DeleteFunc(existing, func(t time.Time) bool { return t.Sub(now) > clockTolerance })
+	if n := len(existing); n > 0 && now.Sub(existing[n-1]) < s.Interval {
 		return "", nil
 	}
 	at := now.UTC().Truncate(time.Second)

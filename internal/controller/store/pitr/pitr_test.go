@@ -49,6 +49,7 @@ func TestScheduler(t *testing.T) {
 		},
 	}
 	now := time.Date(2027, 1, 1, 3, 0, 0, 0, time.UTC)
+	future := []string{"automatic-20270102T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}
 	for _, step := range []struct {
 		name   string
 		after  time.Duration
@@ -66,11 +67,10 @@ func TestScheduler(t *testing.T) {
 		{"the oldest backup is deleted", 24 * time.Hour, false,
 			[]string{"automatic-20270102T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
 		{"the clock was set back", -240 * time.Hour, false,
-			[]string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
-		{"not due after that", time.Hour, false,
-			[]string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
-		{"the backup with the future time is deleted first", 23 * time.Hour, false,
-			[]string{"automatic-20261224T030100Z.json", "automatic-20261225T030100Z.json", "by-hand.json"}},
+			append([]string{"automatic-20261224T030100Z.json"}, future...)},
+		{"not due after that", time.Hour, false, append([]string{"automatic-20261224T030100Z.json"}, future...)},
+		{"backups with a future time are kept", 23 * time.Hour, false,
+			append([]string{"automatic-20261224T030100Z.json", "automatic-20261225T030100Z.json"}, future...)},
 	} {
 		now, broken = now.Add(step.after), step.broken
 		if _, err := scheduler.BackupIfDue(t.Context(), now); (err != nil) != step.broken {

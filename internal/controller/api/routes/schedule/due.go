@@ -165,7 +165,7 @@ func lastRun(stored, now time.Time) time.Time {
 // plan fills in the time and the remaining fields of a run. If several are due, a full backup takes precedence
 // over an incremental, and both over a retry. The time stays zero if no run is planned.
 func (r *Run) plan(w *model.World, s *model.Schedule, last, now time.Time) {
-	newest := newestTransfer(w, r)
+	newest := newestTransfer(w, r, now)
 	if newest != nil && newest.Active() {
 		return // the run is caught up afterwards
 	}
@@ -183,12 +183,13 @@ func (r *Run) plan(w *model.World, s *model.Schedule, last, now time.Time) {
 }
 
 // newestTransfer returns the most recent transfer that the schedule of a run has started, or nil.
-func newestTransfer(w *model.World, r *Run) *model.Transfer {
+func newestTransfer(w *model.World, r *Run, now time.Time) *model.Transfer {
 	var out *model.Transfer
 	for t := range w.Transfers.Under(r.Definition) {
 		sameBinding := model.Key(t.Schedule) == model.Key(r.Schedule) && model.Key(t.Remote) == model.Key(r.Remote)
 		newer := out == nil || t.Requested.After(out.Requested)
-		if t.Kind == model.TransferBackup && sameBinding && newer {
+		isMisdated := clockskew.IsFuture(t.Requested, now) && !t.Active()
+		if isCandidate := sameBinding && !isMisdated; t.Kind == model.TransferBackup && isCandidate && newer {
 			out = t
 		}
 	}
