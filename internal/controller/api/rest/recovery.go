@@ -49,6 +49,9 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 			plan.Messages = slices.Concat(plan.Messages, out.Notes, s.awaitRecovered(ctx, out))
 		}
 	}
+	if v1.HasError(plan.Messages) && !isDryRun(r) {
+		plan.Messages = withoutSuccesses(plan.Messages)
+	}
 	switch rcs := s.completeRCs(recoveryMask, plan.Messages); {
 	case err != nil && !errors.Is(err, errConflicts):
 		s.fail(w, r, err, recoveryMask)
@@ -58,6 +61,13 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.write(w, statusOf(http.StatusOK, rcs), rcs)
 	}
+}
+
+// withoutSuccesses returns the messages of a recovery that a conflict has prevented.
+func withoutSuccesses(rcs []v1.ApiCallRc) []v1.ApiCallRc {
+	rcs = slices.DeleteFunc(rcs, func(rc v1.ApiCallRc) bool { return !rc.RetCode.IsError() && !rc.RetCode.IsWarning() })
+	return append(rcs, v1.ApiCallRc{RetCode: v1.FailInvalidResourceState, Message: "Nothing was recovered.",
+		Correction: "Resolve the conflicts above, and run the command again."})
 }
 
 // destructiveSteps returns a conflict for each step that would destroy data of a recovered resource.

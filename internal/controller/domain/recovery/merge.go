@@ -231,10 +231,13 @@ func elect[T any](m *merge, object string, votes []vote[T], concerned func(T) []
 	return best.value, holders
 }
 
-// electAll calls restore with the elected version of each object.
-func electAll[T any](m *merge, kind string, b ballots[T], concerned func(T) []string, restore func(T)) {
+// electAll calls restore with the elected version of each object. The function settings returns the argument of
+// merge.confirm.
+func electAll[T any](m *merge, kind string, b ballots[T], concerned, settings func(T) []string, restore func(T)) {
 	for _, key := range slices.Sorted(maps.Keys(b)) {
-		if value, holders := elect(m, kind+" '"+strings.ToLower(key)+"'", b[key], concerned); holders != nil {
+		object := kind + " '" + strings.ToLower(key) + "'"
+		value, holders := elect(m, object, b[key], concerned)
+		if holders != nil && m.confirm(object, holders, settings(value)) {
 			restore(value)
 		}
 	}

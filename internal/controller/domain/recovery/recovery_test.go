@@ -401,6 +401,31 @@ func TestLyingNode(t *testing.T) {
 	})
 }
 
+// TestSettingsOfOneNodeNeedTrust uses genuine records, which a node could just as well have invented.
+func TestSettingsOfOneNodeNeedTrust(t *testing.T) {
+	run(t, func(c fixture) {
+		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{
+			OverrideProps: map[string]string{"Holdfast/NodeToken": "false"}})
+		c.Must("PUT", "/v1/nodes/n3", map[string]any{"override_props": map[string]string{"Holdfast/NodeToken": "true"}})
+		c.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "own",
+			VolumeSizes: []int64{4096}, SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)),
+				NodeNameList: []string{"n3"}, LayerStack: []string{"storage"}}})
+		c.loseDatabase(nodes()...)
+		c.Must("POST", recoveryPath, nil)
+		if n := cluster.Get[v1.Node](c, "/v1/nodes/n3"); n.Props["Holdfast/NodeToken"] != "" {
+			c.t.Errorf("the node has granted itself a token: %v", n.Props)
+		}
+		c.unlock()
+		c.Must("PUT", "/v1/resource-groups/DfltRscGrp", v1.ResourceGroupModify{
+			OverrideProps: map[string]string{"FileSystem/Type": "xfs"}})
+		c.setProperty("own", "StorDriver/LvcreateOptions", "--stripes 2")
+		c.loseDatabase(nodes()...)
+		c.ExpectRejected("POST", recoveryPath, nil, "FileSystem/Type=xfs")
+		c.ExpectRejected("POST", recoveryPath, nil, "--stripes 2")
+		c.Must("POST", recoveryPath, v1.RecoveryRequest{Trust: []string{"n3"}})
+	})
+}
+
 func TestNodesStoreOnlyTheirOwnKeys(t *testing.T) {
 	run(t, func(c fixture) {
 		settle()

@@ -52,7 +52,7 @@ func (m *merge) restoreResources() {
 // answered: removing them would disconnect those nodes.
 func (m *merge) restoreResource(name string, votes []vote[*resource]) {
 	r, holders := elect(m, "resource '"+name+"'", votes, (*resource).members)
-	if holders == nil || !m.checkMembers(r) {
+	if holders == nil || !m.checkMembers(r) || !m.confirm("resource '"+name+"'", holders, privilegedSettings(r)) {
 		return
 	}
 	if unfinished := m.disarm(r); len(unfinished) > 0 {

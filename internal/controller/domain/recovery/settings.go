@@ -8,9 +8,11 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // withDefaults returns props plus the defaults that it does not set.
@@ -24,6 +26,11 @@ func withDefaults(props, defaults map[string]string) map[string]string {
 // restoreNode adds the interfaces, properties and storage pools of a node.
 func (m *merge) restoreNode(w *witness) {
 	n, _ := m.tx.Nodes.Get(w.name)
+	if prop.IsTrue(w.node.Props[prop.KeyNodeToken]) && !contains(m.req.Trust, w.name) {
+		delete(w.node.Props, prop.KeyNodeToken)
+		m.warn(fmt.Sprintf("The property %s of node '%s' is not recovered.", prop.KeyNodeToken, w.name),
+			"a node cannot grant itself access to the API", "If the node needs a token, set the property again.")
+	}
 	next := *n
 	next.Props, next.Interfaces = withDefaults(n.Props, w.node.Props), slices.Clone(n.Interfaces)
 	if w.node.Type == model.NodeCombined {
@@ -71,8 +78,13 @@ func (m *merge) restoreSettings() {
 	if m.isFirst {
 		m.restoreControllerProps(props)
 	}
-	electAll(m, "storage pool definition", pools, nil, func(d model.PoolDefinition) { m.tx.PutPoolDefinition(&d) })
+	electAll(m, "storage pool definition", pools, nil,
+		func(d model.PoolDefinition) []string {
+			return describeProps(d.Props, func(string) bool { return true })
+		},
+		func(d model.PoolDefinition) { m.tx.PutPoolDefinition(&d) })
 	electAll(m, "node connection", connections, func(c model.NodeConnection) []string { return []string{c.A, c.B} },
+		func(model.NodeConnection) []string { return nil }, // both of its nodes must agree
 		func(c model.NodeConnection) { m.tx.PutNodeConn(&c) })
 }
 
@@ -90,8 +102,10 @@ func (m *merge) restoreControllerProps(votes []vote[map[string]string]) {
 			changed = append(changed, key)
 		}
 	}
-	if len(changed) > 0 {
+	settings := describeProps(withDefaults(next, replaced), func(key string) bool { return contains(changed, key) })
+	if len(changed) > 0 && m.confirm("the controller's properties", holders, settings) {
 		m.tx.SetController(&model.Controller{Props: next})
+		nodetoken.RevokeAll(m.tx) // the properties may disable them; otherwise they are replaced
 		m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.Modified,
 			Message: "Found controller properties: " + strings.Join(changed, ", ") + "."})
 	}
@@ -113,7 +127,7 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 			}
 		}
 	}
-	electAll(m, "resource group", groups, nil, func(g model.Group) { m.tx.PutGroup(&g) })
+	electAll(m, "resource group", groups, nil, m.groupSettings, func(g model.Group) { m.tx.PutGroup(&g) })
 	if len(keys) > 0 {
 		m.restoreMasterKey(keys[""])
 	}

@@ -70,6 +70,9 @@ func (c *checker) node(n *nodeRecord) {
 	for _, p := range n.Pools {
 		pools = append(pools, p.Name)
 		c.valid(name.CheckStoragePool(p.Name))
+		if p.SharedSpace != "" {
+			c.valid(name.CheckSharedSpace(p.SharedSpace))
+		}
 		c.require(p.Node == n.Name && capability.Of(p.Kind).Has(capability.Implemented), "a storage pool is invalid")
 	}
 	for _, d := range n.PoolDefinitions {
