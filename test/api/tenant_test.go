@@ -29,6 +29,22 @@ func createToken(sendAs sendFunc, rootToken, body string) (token, path string) {
 }
 
 // TestTenantProperties checks that every request with properties applies the allow-list.
+func TestTenantPortsAndSecrets(t *testing.T) {
+	runWithTokenAuth(t, func(_ *env, sendAs sendFunc, rootToken string) {
+		tenant, _ := createToken(sendAs, rootToken, `{"description":"t","resource_groups":["grp"]}`)
+		const path, definition = "/v1/resource-definitions", `,"resource_definition":{"name":"db",` +
+			`"resource_group_name":"grp","layer_data":[{"type":"DRBD"},{"type":"STORAGE"}]}}`
+		sendAs(tenant, "POST", path, `{"drbd_port":22`+definition).wantStatus(http.StatusForbidden)
+		sendAs(tenant, "POST", path, `{"drbd_port":7500`+definition).wantStatus(http.StatusCreated)
+		sendAs(rootToken, "PUT", path+"/db", `{"override_props":{"DrbdOptions/Net/shared-secret":"guessed"}}`).
+			wantStatus(http.StatusOK)
+		r := sendAs(tenant, "GET", path+"?props=DrbdOptions/Net/shared-secret%3Dguessed", "")
+		if strings.Contains(string(r.body), `"db"`) {
+			t.Errorf("the filter confirms a secret: %s", r.body)
+		}
+	})
+}
+
 func TestTenantProperties(t *testing.T) {
 	runWithTokenAuth(t, func(_ *env, sendAs sendFunc, rootToken string) {
 		tenant, _ := createToken(sendAs, rootToken, `{"description":"t","resource_groups":["grp"]}`)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -73,6 +74,11 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 	}
 	if changesExternalFile(r, tx) || quota.IsChanged(tx, r.PathValue("resource_group")) {
 		if err := authz.Authorize(caller(r), administratorRoute); err != nil {
+			return err
+		}
+	}
+	if caller(r).IsLimited() {
+		if err := drbdalloc.CheckPortsInRange(tx); err != nil {
 			return err
 		}
 	}

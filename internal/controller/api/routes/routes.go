@@ -197,7 +197,8 @@ func HasProps(r *Request, props map[string]string) bool {
 			k = key
 		}
 		got, ok := props[k]
-		if !ok || (exact && got != v) {
+		// A secret never matches, because the filter would confirm a guess.
+		if differs := exact && got != v; !ok || differs || prop.IsSecret(k) {
 			return false
 		}
 	}

@@ -110,6 +110,42 @@ func nextFreeOnAllNodes(w *model.World, node string, addedNodes []string, nextFr
 	}
 }
 
+// CheckPortsInRange rejects a change that adds a DRBD port outside of the range for automatic allocation. It applies
+// to tenants, who could otherwise occupy the port of any service on a node.
+func CheckPortsInRange(tx *model.Tx) error {
+	for _, definition := range tx.Touched().Definitions {
+		before := portsOf(tx.Base(), definition)
+		for _, p := range portsOf(tx.World, definition) {
+			// A port that an administrator has chosen may be extended to another node.
+			isKnown := slices.ContainsFunc(before, func(b nodePort) bool { return b.port == p.port })
+			if ranges := portRanges(tx.World, p.node); !isKnown && !ranges.Contains(p.port) {
+				return apierror.New(v1.FailAccessDeniedCommand, "Permission denied for TCP port %d.", p.port).
+					Because("users who are limited to resource groups may use only the ports %s", ranges).
+					Fix("Omit the port, so that it is allocated automatically.")
+			}
+		}
+	}
+	return nil
+}
+
+// nodePort is a port of a replica, or the preferred port of a definition if node is empty.
+type nodePort struct {
+	node string
+	port int
+}
+
+func portsOf(w *model.World, definition string) (out []nodePort) {
+	if d, ok := w.Definitions.Get(definition); ok && d.DRBD.Port != 0 {
+		out = append(out, nodePort{port: d.DRBD.Port})
+	}
+	for r := range w.Resources.Under(definition) {
+		for i := 0; r.DRBD != nil && i < len(r.DRBD.Ports); i++ {
+			out = append(out, nodePort{r.Node, r.DRBD.Ports[i]})
+		}
+	}
+	return out
+}
+
 func portRanges(w *model.World, node string) name.Ranges {
 	text := w.Props()[keyPortRange]
 	if n, ok := w.Nodes.Get(node); ok && n.Props[keyPortRange] != "" {
