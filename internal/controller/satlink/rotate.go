@@ -45,6 +45,7 @@ func RotateAuthority(tx *model.Tx) error {
 		return err
 	}
 	next := *stored
+	next.Rotated = tx.Now
 	next.Cluster, next.Endorsements = rotated.ClusterFingerprint(), rotated.Endorsements
 	if next.Certificate, next.Key, err = rotated.Encode(); err != nil {
 		return err

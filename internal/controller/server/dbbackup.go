@@ -34,6 +34,7 @@ func (h *housekeeping) backUpDatabase(ctx context.Context) (time.Duration, error
 			Archive:  archive,
 			Interval: h.cfg.BackupInterval,
 			Keep:     h.cfg.BackupKeep,
+			Outdated: rotationTime(h.eng.World()),
 			Export:   export,
 		}.BackupIfDue(ctx, time.Now())
 		if failure = errors.Join(failure, err); name != "" {
@@ -50,6 +51,14 @@ func (h *housekeeping) backUpDatabase(ctx context.Context) (time.Duration, error
 	}
 	_, err := h.eng.Do(ctx, "", func(tx *model.Tx) error { tx.SetDatabaseBackupError(reason); return nil })
 	return retryInterval, err
+}
+
+// rotationTime returns when the cluster's CA was last rotated, or the zero time.
+func rotationTime(w *model.World) time.Time {
+	if a := w.ClusterCA(); a != nil {
+		return a.Rotated
+	}
+	return time.Time{}
 }
 
 func (h *housekeeping) openBackupRemote(name string) (pitr.Archive, error) {

@@ -77,6 +77,9 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 	if t.All {
 		h.queue.Add(taskBalance)
 	}
+	if old != nil && !rotationTime(old).Equal(rotationTime(w)) {
+		h.queue.AddAfter(taskDatabase, time.Second) // the times of backups have whole seconds
+	}
 	hasChanged := func(node string) bool {
 		before, _ := old.Nodes.Get(node)
 		after, _ := w.Nodes.Get(node)

@@ -194,8 +194,9 @@ func (c *Controller) Settings() v1.ControllerConfig {
 func (c *Controller) Usage(w io.Writer) {
 	fmt.Fprint(w, `usage: holdfast-controller [options]
        holdfast-controller config show [--json] [options]
-       holdfast-controller db check|repair|export|import|move|restore-to-time|export-linstor ... [options]
-       holdfast-controller member init|add|join|remove|list|force-new-cluster|dissolve ... [options]
+       holdfast-controller db check|repair|export|import|move|export-linstor ... [options]
+       holdfast-controller db restore-to-time|restore-from-s3 ... [options]
+       holdfast-controller member init|add|join|remove|list|rotate-ca|force-new-cluster|dissolve ... [options]
        holdfast-controller cluster init ...
        holdfast-controller adopt inspect|shadow|switch|revert|status ...
 

@@ -28,6 +28,8 @@ type Authority struct {
 	Key         []byte
 	// Endorsements lead from the earlier CAs of the cluster to this CA; see link.Claim.
 	Endorsements [][]byte `json:",omitempty"`
+	// Rotated is when this CA replaced the previous CA. Earlier database backups cannot control the nodes.
+	Rotated time.Time `json:",omitzero"`
 	// RevokedIdentities lists the keys of satellites that are never accepted again.
 	RevokedIdentities []string `json:",omitempty"`
 	// Lineage grows whenever an operator confirms a database that may be stale. It is part of the stamps that

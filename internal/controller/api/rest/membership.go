@@ -130,6 +130,6 @@ func (s *Server) rotateAuthority(w http.ResponseWriter, r *http.Request) {
 	rc := apicall.Info(v1.Modified,
 		"The cluster has a new certificate authority with the fingerprint "+out.World.ClusterCA().Cluster+".")
 	rc.Details = "Each node switches to it when it connects; 'holdfast status' shows the nodes that have not. " +
-		"Back up the database now, because the nodes reject a controller with an earlier backup."
+		"The nodes reject a controller with an earlier database backup, so an automatic backup follows, if enabled."
 	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
 }

@@ -86,8 +86,8 @@ func checkGroup(w *model.World, g *model.Group, growth usage) error {
 		}
 		q := quotas[i]
 		return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).
-			Because("it may have at most %d %s, but they would total %v", limit/q.scale, q.unit,
-				math.Ceil(float64(total[i])/float64(q.scale)*100)/100).
+			Because("it would total %v %s, but may have at most %d",
+				math.Ceil(float64(total[i])/float64(q.scale)*100)/100, q.unit, limit/q.scale).
 			Fix("Delete what is not needed, or ask an administrator to increase the property %s of the "+
 				"resource group.", q.key).Ref("RscGrp", g.Name)
 	}

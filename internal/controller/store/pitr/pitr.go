@@ -30,6 +30,8 @@ type Scheduler struct {
 	Interval time.Duration
 	// Keep is the number of backups to retain.
 	Keep int
+	// Outdated is a time before which backups are of little use, so that a new backup is due. It may be zero.
+	Outdated time.Time
 	// Export writes the entire content of the database.
 	Export func(ctx context.Context, w io.Writer) error
 }
@@ -47,7 +49,7 @@ func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, erro
 	// A backup with a future time may be old or new, depending on which clock was wrong. It is neither counted nor
 	// deleted.
 	existing = slices.DeleteFunc(existing, func(t time.Time) bool { return t.Sub(now) > clockTolerance })
-	if n := len(existing); n > 0 && now.Sub(existing[n-1]) < s.Interval {
+	if n := len(existing); n > 0 && !s.isDue(existing[n-1], now) {
 		return "", nil
 	}
 	at := now.UTC().Truncate(time.Second)
@@ -63,4 +65,9 @@ func (s Scheduler) BackupIfDue(ctx context.Context, now time.Time) (string, erro
 		}
 	}
 	return name, nil
+}
+
+func (s Scheduler) isDue(newest, now time.Time) bool {
+	isOutdated := newest.Before(s.Outdated) && !s.Outdated.After(now)
+	return isOutdated || now.Sub(newest) >= s.Interval
 }

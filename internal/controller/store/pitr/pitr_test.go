@@ -81,3 +81,15 @@ func TestScheduler(t *testing.T) {
 		}
 	}
 }
+
+func TestOutdatedBackupIsReplacedOnce(t *testing.T) {
+	now := time.Date(2027, 1, 1, 3, 0, 0, 0, time.UTC)
+	s := pitr.Scheduler{Archive: pitr.Directory(t.TempDir()), Interval: 24 * time.Hour, Keep: 7,
+		Outdated: now.Add(90 * time.Minute), Export: func(context.Context, io.Writer) error { return nil }}
+	for hour, want := range []bool{true, false, true, false} {
+		name, err := s.BackupIfDue(t.Context(), now.Add(time.Duration(hour)*time.Hour))
+		if err != nil || (name != "") != want {
+			t.Errorf("hour %d: backup %q, %v; want one: %v", hour, name, err, want)
+		}
+	}
+}
