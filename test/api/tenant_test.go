@@ -118,7 +118,7 @@ func TestAnonymousUploadsBlockNoUser(t *testing.T) {
 		stalled, end := io.Pipe()
 		defer end.Close()
 		for range 8 {
-			go e.Controller().API().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST",
+			go e.Controller().API().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost,
 				"/v1/internal/backups/requestShip", io.MultiReader(strings.NewReader(large), stalled)))
 		}
 		synctest.Wait()

@@ -228,8 +228,8 @@ func mutate(r *rand.Rand, v reflect.Value, depth int) {
 	switch k := v.Kind(); {
 	case !v.CanSet():
 	case k == reflect.Struct:
-		for i := range v.NumField() {
-			mutate(r, v.Field(i), depth+1)
+		for _, field := range v.Fields() {
+			mutate(r, field, depth+1)
 		}
 	case k == reflect.Pointer && hit && v.IsNil():
 		v.Set(reflect.New(v.Type().Elem()))

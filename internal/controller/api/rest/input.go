@@ -45,7 +45,7 @@ func checkField(who authz.Principal, field string, v reflect.Value) error {
 			err = checkField(who, field, v.Index(i))
 		}
 	case reflect.Map:
-		if props, ok := v.Interface().(map[string]string); ok {
+		if props, ok := reflect.TypeAssert[map[string]string](v); ok {
 			return checkProps(who, field, props)
 		}
 	default:

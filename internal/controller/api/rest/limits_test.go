@@ -51,7 +51,7 @@ func TestSlowUploadsDelayOnlyTheirClient(t *testing.T) {
 		b := NewBodyBuffer()
 		large := strings.Repeat("a", 2*smallMessageBytes)
 		read := func(host string, body io.Reader) error {
-			r := httptest.NewRequest("PUT", "/v1/nodes/x", body)
+			r := httptest.NewRequest(http.MethodPut, "/v1/nodes/x", body)
 			r.ContentLength, r.RemoteAddr = -1, host+":1234" // chunked encoding
 			_, free, err := b.Read(httptest.NewRecorder(), r)
 			if err == nil {
