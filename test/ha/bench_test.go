@@ -17,7 +17,8 @@ import (
 )
 
 // BenchmarkFailover measures three controllers with the embedded database and default settings. Three simulated
-// satellites follow the leader; the other nodes have none. HOLDFAST_KILLS overrides the number of kills.
+// satellites follow the leader; the other nodes have none. HOLDFAST_KILLS overrides the number of kills, and
+// HOLDFAST_ROUNDS that of handovers and stalls.
 func BenchmarkFailover(b *testing.B) {
 	for _, replicas := range []int{300, 300_000} {
 		b.Run(fmt.Sprint(replicas, "-replicas"), func(b *testing.B) {
@@ -32,12 +33,12 @@ func BenchmarkFailover(b *testing.B) {
 			}
 			c.startMembers()
 			c.startSatellites(3)
-			kills := envInt("HOLDFAST_KILLS", 30)
+			kills, rounds := envInt("HOLDFAST_KILLS", 30), envInt("HOLDFAST_ROUNDS", 11)
 			b.ReportMetric(0, "ns/op")
 			reportDelays(b, "kill", c.measureKills(kills), 2*time.Second, 4*time.Second)
-			handovers := c.measureDisruptions(kills/3+1, c.terminate, c.start)
+			handovers := c.measureDisruptions(rounds, c.terminate, c.start)
 			reportDelays(b, "handover", handovers, 300*time.Millisecond, 300*time.Millisecond)
-			c.measureDisruptions(kills/3+1, c.stall, func(stalled int) {
+			c.measureDisruptions(rounds, c.stall, func(stalled int) {
 				if c.awaitStandbys() != stalled {
 					b.Error("MISS: a stall shorter than the lease caused a failover")
 				}

@@ -92,7 +92,7 @@ func (m *member) heartbeat(ctx context.Context, n *leaderInfo) error {
 	if isRecent(m.leaseSeen.Load(), time.Now(), m.ttlOfLeader()) && !m.stopping.Load() {
 		query.Set(queryStandby, m.name())
 	}
-	if f := m.follower.Load(); f != nil && f.Loading() {
+	if m.isLoading() {
 		query.Set(queryLoading, "true")
 	}
 	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query.Encode(), nil)

@@ -50,6 +50,8 @@ type member struct {
 
 	// follower holds the state while this controller is a standby.
 	follower atomic.Pointer[engine.Follower]
+	// settling is set until the memory of the first load has been freed, which takes seconds of CPU time.
+	settling atomic.Bool
 
 	bodies rest.BodyBuffer
 	// waiting counts the requests that wait for a leader. The first of them signals pollNow.
@@ -283,7 +285,7 @@ func (m *member) serveLocal(w http.ResponseWriter, r *http.Request) (handled boo
 			return true
 		}
 		fmt.Fprintln(w, "This controller is a standby.")
-		if f := m.follower.Load(); f != nil && f.Loading() {
+		if m.isLoading() {
 			fmt.Fprintln(w, "warning: it is still loading the cluster state, and would take over late")
 		}
 		return true

@@ -134,11 +134,18 @@ func (m *member) claim(ctx context.Context, seen store.Lease, holder string) (st
 	return lease, err == nil
 }
 
+// isLoading reports whether this standby would take over more slowly than usual.
+func (m *member) isLoading() bool {
+	f := m.follower.Load()
+	return (f != nil && f.Loading()) || m.settling.Load()
+}
+
 // follow keeps the follower current until stop is closed. That does not cancel a load in progress, because the
 // new leader needs its result.
 func (m *member) follow(ctx context.Context, f *engine.Follower, stop <-chan struct{}) {
 	for failing, reloading := false, false; ; {
 		began, wait := time.Now(), followInterval
+		m.settling.Store(f.Loading())
 		loaded, err := f.Update(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			m.cfg.Log.Error("failed to follow the leader's changes", "err", err)
@@ -148,6 +155,7 @@ func (m *member) follow(ctx context.Context, f *engine.Follower, stop <-chan str
 			debug.FreeOSMemory() // the raw records are no longer needed
 			wait = 0             // the journal reaches back only so far
 		}
+		m.settling.Store(false)
 		if loaded && reloading {
 			wait = max(followInterval, 4*time.Since(began)) // the leader's changes cannot be followed at present
 		}

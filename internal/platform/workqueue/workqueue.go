@@ -62,11 +62,20 @@ func (q *Queue) Run(ctx context.Context) {
 	q.mu.Unlock()
 	<-ctx.Done()
 	q.mu.Lock()
-	for _, e := range q.entries {
-		e.stopTimer()
-	}
+	q.ready = nil // holding the lock also ensures that no worker starts later
 	q.mu.Unlock()
 	q.wg.Wait()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	// Stopping the timers of a large cluster would delay the handover to another controller.
+	go stopTimers(q.entries)
+	q.entries = map[string]*entry{}
+}
+
+func stopTimers(entries map[string]*entry) {
+	for _, e := range entries {
+		e.stopTimer()
+	}
 }
 
 // Add processes a key as soon as a worker is free. It does not block.
