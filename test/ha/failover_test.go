@@ -251,6 +251,9 @@ func (c *cluster) post(i int, path string, body any) bool {
 	}
 	defer resp.Body.Close()
 	respBody, err := io.ReadAll(resp.Body)
+	if resp.StatusCode == http.StatusBadGateway {
+		c.t.Logf("%s at %s: %s", path, c.host(i), respBody)
+	}
 	// A leader that is isolated during a write cannot know the outcome.
 	inDoubt := bytes.Contains(respBody, []byte("It is not known whether the change was stored."))
 	if (resp.StatusCode == http.StatusInternalServerError && !inDoubt) || resp.StatusCode/100 == 4 {

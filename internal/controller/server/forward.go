@@ -22,18 +22,22 @@ const (
 	leaderWaitTimeout = 15 * time.Second
 	// forwardRetryInterval is how often a waiting request tries the same leader again.
 	forwardRetryInterval = 100 * time.Millisecond
+	// replacedGrace is how long a former leader may take to complete its responses.
+	replacedGrace = 500 * time.Millisecond
 )
 
 // handler serves the API on a leader, and forwards requests on a standby.
 func (m *member) handler(secure bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(headerFrom) != "" {
+			m.serveForwarded(w, r)
+			return
+		}
 		if m.stopping.Load() {
 			// Otherwise the connection may be closed just as the client sends its next request.
 			w.Header().Set("Connection", "close")
 		}
 		switch {
-		case r.Header.Get(headerFrom) != "":
-			m.serveForwarded(w, r)
 		case m.serveAsLeader(w, r, func(c *Controller) http.Handler { return c.handler(secure) }):
 		case m.serveLocal(w, r):
 		case m.secure && !secure:
@@ -162,10 +166,9 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 	for deadline := time.Now().Add(leaderWaitTimeout); ; {
 		leaderChanged := m.leaderChangedChan()
 		in := r.Clone(r.Context())
-		in.Body, in.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-		if len(body) == 0 {
-			in.Body = http.NoBody
-		}
+		// With GetBody, the transport repeats a request that a closing connection has provably not delivered.
+		in.GetBody = func() (io.ReadCloser, error) { return bodyReader(body), nil }
+		in.Body, in.ContentLength = bodyReader(body), int64(len(body))
 		if m.serveAsLeader(w, in, func(c *Controller) http.Handler { return c.handler(secure) }) {
 			return
 		}
@@ -190,6 +193,13 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 			return
 		}
 	}
+}
+
+func bodyReader(body []byte) io.ReadCloser {
+	if len(body) == 0 {
+		return http.NoBody
+	}
+	return io.NopCloser(bytes.NewReader(body))
 }
 
 // awaitLeader waits before a request is tried again. It returns false if ctx is canceled.
@@ -219,15 +229,14 @@ func canRetry(r *http.Request, err error) bool {
 }
 
 // untilReplaced returns a context that is canceled shortly after n has ceased to be the leader, because a
-// leader whose host has failed never closes its connections. The delay lets a leader that is handing over
-// complete its responses.
+// leader whose host has failed never closes its connections.
 func (m *member) untilReplaced(ctx context.Context, n *leaderInfo) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for {
 			leaderChanged := m.leaderChangedChan()
 			if !n.isSameTerm(m.leader.Load()) {
-				pause(ctx, lingerTime, nil)
+				pause(ctx, replacedGrace, nil)
 				cancel(errReplaced) // a change may have been made
 				return
 			}
