@@ -121,6 +121,15 @@ const (
 	elementCost = 64
 )
 
+// Limits for the stream of reports, in the same units. A satellite that exceeds them is slowed down, and loses
+// nothing: it merges the reports that it cannot send yet.
+const (
+	reportCostPerSecond = 8 << 20
+	reportCostBurst     = 64 << 20
+	// minReportCost accounts for the transaction that even an empty report causes.
+	minReportCost = 16 << 10
+)
+
 // deviceAllowance returns by how much a node's messages may exceed baseMessageCost.
 func deviceAllowance(w *model.World, node string) int {
 	devices := 0

@@ -1,15 +1,20 @@
 package satlink
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"math"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unicode/utf8"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -92,4 +97,25 @@ func TestMessageLimitGrowsWithTheNode(t *testing.T) {
 			t.Errorf("allowance %d: %v", allowance, err)
 		}
 	}
+}
+
+func TestFloodOfReportsIsSlowedDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seconds = 10 // longer than reportTimeout
+		const reports = (reportCostBurst + seconds*reportCostPerSecond) / minReportCost
+		controller, satellite := net.Pipe()
+		go func() {
+			defer satellite.Close()
+			if r, err := http.ReadRequest(bufio.NewReader(satellite)); err == nil {
+				_, _ = io.Copy(io.Discard, r.Body)
+				_, _ = io.WriteString(satellite, "HTTP/1.0 200 OK\r\n\r\n"+strings.Repeat("{}\n", reports))
+			}
+		}()
+		peer := newPeer("n1", func(context.Context) (net.Conn, error) { return controller, nil })
+		began, received := time.Now(), 0
+		err := peer.Watch(t.Context(), wire.Fence{}, func(wire.Report) { received++ })
+		if took := time.Since(began).Round(time.Second); received != reports || took != seconds*time.Second {
+			t.Errorf("received %d of %d reports in %s of simulated time: %v", received, reports, took, err)
+		}
+	})
 }

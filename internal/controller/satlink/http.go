@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -206,6 +208,7 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, onReport func(wire.R
 	// A satellite that stops reporting counts as offline, even if the connection is still open.
 	silence := time.AfterFunc(reportTimeout, cancel)
 	defer silence.Stop()
+	limiter := rate.NewLimiter(reportCostPerSecond, reportCostBurst)
 	for {
 		var rep wire.Report
 		if err := dec.Decode(&rep); err != nil {
@@ -214,9 +217,13 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, onReport func(wire.R
 			}
 			return fmt.Errorf("the satellite closed the connection: %w", err)
 		}
+		silence.Stop() // the controller's own delays are not the satellite's fault
+		onReport(rep)
+		if err := limiter.WaitN(ctx, min(max(body.cost, minReportCost), reportCostBurst)); err != nil {
+			return err
+		}
 		body.next()
 		silence.Reset(reportTimeout)
-		onReport(rep)
 	}
 }
 
