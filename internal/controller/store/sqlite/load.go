@@ -3,12 +3,13 @@ package sqlite
 import (
 	"context"
 	"database/sql/driver"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"unicode/utf8"
+
+	json "github.com/go-json-experiment/json/v1" // validates faster than encoding/json
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
