@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -29,13 +30,18 @@ func RecoverCommand() *cli.Command {
 			if isPreview {
 				opts = []client.Option{client.DryRun()}
 			}
-			err = c.ShowChange(api.Controller.Recover(ctx, v1.RecoveryRequest{Trust: c.Args.List("trust"),
-				SkipNodes: c.Args.List("skip-nodes"), SkipResources: c.Args.List("skip-resources")}, opts...))
+			reply, err := api.Controller.Recover(ctx, v1.RecoveryRequest{Trust: c.Args.List("trust"),
+				SkipNodes: c.Args.List("skip-nodes"), SkipResources: c.Args.List("skip-resources")}, opts...)
+			if err := c.ShowChange(reply, err); err != nil {
+				return err
+			}
 			isText := !c.Globals.MachineReadable && !c.Globals.Curl
-			if err == nil && isPreview && isText {
+			if isPreview && isText && !slices.ContainsFunc(reply.RCs, isNoop) {
 				c.Printf("\nIf this is correct, repeat the command with --confirm.\n")
 			}
-			return err
+			return nil
 		},
 	}
 }
+
+func isNoop(rc v1.ApiCallRc) bool { return rc.RetCode&^(v1.MaskBitsOp|v1.MaskBitsObj) == v1.InfoNoop }
