@@ -66,7 +66,7 @@ three_controllers() {
 service_user_access() {
   local api n
   api=https://$(address n2):3371/v1
-  retry 30 expect 200 n4 root "$api/nodes" GET
+  retry 30 expect 401 n4 root "$api/nodes" GET
   expect 401 n4 cinder "$api/nodes" GET
   on n1 'holdfast platform setup openstack'
   for n in n1 n4; do

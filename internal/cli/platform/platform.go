@@ -150,7 +150,8 @@ func (d driver) printSummary(c *cli.Call, group string, tokensDisabled bool) {
 		c.Printf("Each satellite writes its token to %[1]s, unless authentication is off\n"+
 			"or the property "+prop.KeyNodeToken+" is false.\n"+
 			"Root can read it, and so can the group %[2]s on the nodes that have that group.\n"+
-			"Check this on the driver's host with: ls -l %[1]s\n", client.TokenFile, group)
+			"The token can change or delete any volume. On nodes without the driver, set that property to false.\n"+
+			"Check the file on the driver's host with: ls -l %[1]s\n", client.TokenFile, group)
 	}
 	c.Printf("If access.mode is 'certificate', the driver needs a client certificate instead.\n")
 	c.Printf("Next step: %s\n", d.nextStep)

@@ -120,8 +120,6 @@ type Config struct {
 	Access authn.Config
 	// TokenFile is the file with the token for root on this host. If empty, no token is created.
 	TokenFile string
-	// NodeTokens is the default of the property that gives nodes an API token.
-	NodeTokens bool
 	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
 	// GUIDir is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.

@@ -16,7 +16,8 @@ func controllerTable() []Property {
 			Help:       "Whether HTTPS is enabled with a generated certificate if no certificate is configured",
 			Deprecated: "It has no effect: HTTPS is enabled unless the controller's configuration file disables it."},
 		{Key: KeyNodeToken, Constraint: trueFalse(), in: ctrl | node,
-			Help: "Whether a node gets an API token for platform drivers; the default is true, except in Kubernetes"},
+			Help: "Whether a node gets an API token for platform drivers; outside Kubernetes, " +
+				"the default is the value of Auth/TokenAuthenticationEnabled"},
 		{Key: KeyNodeTokenGroup, Constraint: pattern(`[A-Za-z0-9_][A-Za-z0-9_.-]*`, "the name or ID of a group"),
 			Default: "holdfast", in: ctrl | node, Help: "Group that may read a node's API token"},
 		{Key: KeyLiveMigration, in: rscConn, ReadOnlyReason: "make-available sets it, and unmake-available deletes it",

@@ -258,7 +258,9 @@ func initialize(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {
 		nodetoken.RevokeAll(tx)
-		return []v1.ApiCallRc{apicall.Info(v1.Modified, "The node tokens were revoked; the nodes get new tokens.")}, nil
+		rc := apicall.Info(v1.Modified, "The node tokens were revoked; the nodes that had a token get a new one.")
+		rc.Details = "To give other nodes a token, set the property " + prop.KeyNodeToken + " to true."
+		return []v1.ApiCallRc{rc}, nil
 	}
 	for t := range tx.Tokens.All {
 		if isUserToken(t) && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {
