@@ -51,6 +51,8 @@ type Comparison struct {
 	// empty in normal operation.
 	SafeMode string     `json:"safe_mode,omitempty"`
 	Nodes    []NodePlan `json:"nodes"`
+	// Missing describes, in safe mode, the resources and changes that only the nodes have recorded.
+	Missing []string `json:"missing,omitempty"`
 }
 
 // PlanStep is one command or file change on a node.

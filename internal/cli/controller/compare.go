@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -45,6 +46,10 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 		}
 		for _, n := range got.Nodes {
 			c.ShowNodePlan(n)
+		}
+		if len(got.Missing) > 0 {
+			c.Printf("\nThe database may be missing changes. Run '%s recover' before you end safe mode:\n    %s\n",
+				c.Prog(), strings.Join(got.Missing, "\n    "))
 		}
 		if got.SafeMode != "" {
 			c.Printf("\nIf these steps are correct, run '%s controller compare --confirm' to end safe mode.\n"+

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -103,7 +104,7 @@ func showIdentities(c *cli.Call, nodes []v1.Node) error {
 	}
 	t := c.Table().Columns("Node", "Identity", "Cluster")
 	for _, n := range nodes {
-		t.Row(table.Text(n.Name), table.Text(n.Identity), table.Text(n.Cluster))
+		t.Row(table.Text(n.Name), table.Text(n.Identity), table.Text(cmp.Or(n.Cluster, "unknown")))
 	}
 	c.Printf("\n")
 	return t.Render(c.Env.Out)

@@ -180,7 +180,8 @@ func (m memberCommand) forceNewCluster(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintln(m.Out,
-		"This host is now the only controller. Start it. Delete the member directory on the former members before "+
-			"you start them again.")
+		"This host is now the only controller. Start it. Delete the member directory and the root token on the "+
+			"former members before you start them again.\nThe latest changes may be missing: check 'holdfast "+
+			"status', and repeat recent revocations of tokens and nodes.")
 	return nil
 }

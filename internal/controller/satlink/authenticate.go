@@ -64,7 +64,7 @@ func (d *Dialer) authenticate(
 			wrongSatelliteError("it belongs to another cluster (%s), not to this cluster (%s)",
 				info.Cluster, a.ClusterFingerprint()).
 				Fix("To move it to this cluster, delete the node in the other cluster and run 'holdfast-satellite "+
-					"leave' on it."))
+					"leave' on it. If that cluster's database is lost, use 'leave --force' and 'holdfast recover'."))
 	case info.Affiliation != pki.Member && retried:
 		return false, errors.New("the satellite has joined the cluster, but does not present the cluster's certificate")
 	case info.Affiliation != pki.Member:

@@ -1,11 +1,13 @@
 package rest
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -13,7 +15,23 @@ import (
 // compare returns the steps that each node would perform to reach the desired state in the database.
 func (s *Server) compare(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
-	return v1.Comparison{SafeMode: w.ControllerStatus().SafeModeReason, Nodes: s.comparePlans(r, w)}, nil
+	out := v1.Comparison{SafeMode: w.ControllerStatus().SafeModeReason, Nodes: s.comparePlans(r, w)}
+	if out.SafeMode == "" {
+		return out, nil
+	}
+	answers := s.cfg.Inventories(r.Context())
+	_, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
+		for _, rc := range recovery.Merge(tx, answers, v1.RecoveryRequest{}) {
+			if rc.RetCode == v1.Created || rc.RetCode.IsError() {
+				out.Missing = append(out.Missing, rc.Message)
+			}
+		}
+		return errConflicts // only the findings are needed, so the rules do not have to run
+	})
+	if !errors.Is(err, errConflicts) {
+		return nil, err
+	}
+	return out, nil
 }
 
 // comparePlans returns the steps that each node would perform to reach the desired state in w.

@@ -17,7 +17,8 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 	wasDeleted := d.Deleting != nil && d.Rollback == nil
 	switch {
 	case d.Rollback != nil:
-		note("it was being rolled back to snapshot %q", d.Rollback.Snapshot)
+		note("it was being rolled back to snapshot %q (if it has no replicas now, restore a snapshot into a new "+
+			"resource)", d.Rollback.Snapshot)
 	case wasDeleted:
 		note("it was being deleted")
 	case d.Clone != nil && d.Clone.Snapshot != "":
@@ -130,7 +131,7 @@ func (m *merge) disarmSnapshot(s *model.SnapshotDefinition, note func(string, ..
 		})
 		switch {
 		case n.Incoming || (n.Created == nil && !n.TakeOver):
-			note("snapshot '%s' on node '%s' was incomplete, and is left out", s.Name, n.Node)
+			note("snapshot '%s' on node '%s' was incomplete, and is left out (remove its storage by hand)", s.Name, n.Node)
 			continue
 		case n.Deleting != nil && isGone:
 			continue

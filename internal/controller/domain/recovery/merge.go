@@ -58,6 +58,10 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 	for _, a := range answers {
 		m.addAnswer(a)
 	}
+	if len(answers) > 0 && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Err == nil }) {
+		m.conflict("No node has supplied its records.", "all nodes are offline or still belong to the former cluster",
+			"Let the nodes rejoin; see 'explain node NODE'.")
+	}
 	if len(m.witnesses) > 0 {
 		m.restoreSettings()
 	}

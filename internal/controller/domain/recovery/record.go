@@ -188,6 +188,7 @@ func recordOfNode(w *model.World, n *model.Node) nodeRecord {
 func recordedProps(props map[string]string) map[string]string {
 	out := maps.Clone(props)
 	maps.DeleteFunc(out, func(key, _ string) bool {
+		key = strings.TrimLeft(key, "/")
 		isCredential := prop.IsSecret(key) && !strings.HasPrefix(key, "DrbdOptions/")
 		isAccess := strings.HasPrefix(key, "Auth/") || strings.HasPrefix(key, "StorDriver/RemoteSpdk/")
 		return isCredential || isAccess || key == keyClusterID

@@ -221,6 +221,49 @@ func TestResourceNewerThanTheBackup(t *testing.T) {
 	})
 }
 
+func TestResizeAndSnapshotNewerThanTheBackup(t *testing.T) {
+	run(t, func(c fixture) {
+		settle()
+		old, _ := c.World().Definitions.Get("web")
+		c.Must("PUT", "/v1/resource-definitions/web/volume-definitions/0",
+			map[string]any{"size_kib": 2 * old.Volumes[0].SizeKiB})
+		settle()
+		want := c.state()
+		_, err := c.Controller().Engine().Do(c.t.Context(), "test", func(tx *model.Tx) error {
+			tx.EnterSafeMode(store.KindSafeMode, store.KeySafeMode, "a backup was restored")
+			tx.DeleteSnapshot("web", "snap")
+			tx.PutDefinition(old)
+			return nil
+		})
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		settle()
+		for _, wantMissing := range []int{1, 0} {
+			if got := cluster.Get[v1.Comparison](c, "/v1/controller/comparison").Missing; len(got) != wantMissing {
+				c.t.Errorf("the comparison lists %q as missing, want %d entries", got, wantMissing)
+			}
+			c.Must("POST", recoveryPath, nil)
+		}
+		c.Must("PUT", "/v1/controller/comparison", nil)
+		settle()
+		c.expectState(want)
+	})
+}
+
+func TestNodeTokensAreNotEnabledAgain(t *testing.T) {
+	run(t, func(c fixture) {
+		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{
+			OverrideProps: map[string]string{"Holdfast/NodeToken": "true"}})
+		settle()
+		c.loseDatabase(nodes()...)
+		clustertest.ExpectWarning(c.t, c.Must("POST", recoveryPath, nil), "Node tokens are not enabled again")
+		if got := c.World().Props()["Holdfast/NodeToken"]; got != "" {
+			c.t.Errorf("the property was recovered as %q", got)
+		}
+	})
+}
+
 func TestGatewayTargetKeepsRunning(t *testing.T) {
 	run(t, func(c fixture) {
 		p := clustertest.NewPromoterCluster(c.Cluster)

@@ -41,7 +41,9 @@ func (m *merge) restoreResources() {
 		return cmp.Or(len(all[b])-len(all[a]), strings.Compare(a, b))
 	}) {
 		name := all[key][0].value.Definition.Name
-		if _, exists := m.tx.Definitions.Get(key); !exists {
+		if d, exists := m.tx.Definitions.Get(key); exists {
+			m.catchUp(d, all[key])
+		} else {
 			m.restoreResource(name, all[key])
 		}
 		m.completeResource(name)
@@ -251,7 +253,7 @@ func (m *merge) checkDevices(node string, recorded, stored *resource) {
 	if isUnknown {
 		m.warn(fmt.Sprintf("Node '%s' has volumes or snapshots of resource '%s' that are not recovered.", node, name),
 			"the accepted record of the resource does not contain them",
-			"They remain on the node unchanged; see 'orphan list'.")
+			"They remain on the node unchanged. 'orphan list' shows the volumes once the node is online.")
 	}
 	if r, ok := m.tx.Resources.Get(name, node); ok && m.isStorageMissing(r, true) {
 		m.warn(fmt.Sprintf("The storage of resource '%s' on node '%s' is missing.", name, node),

@@ -93,9 +93,17 @@ func (m *merge) restoreControllerProps(votes []vote[map[string]string]) {
 	if holders == nil {
 		return
 	}
+	if prop.IsTrue(props[prop.KeyNodeToken]) {
+		delete(props, prop.KeyNodeToken)
+		m.warn("Node tokens are not enabled again.", "a node could have removed its own exemption from its record",
+			"Set "+prop.KeyNodeToken+" to false on the nodes that need no token, and repeat 'platform setup'.")
+	}
 	own, replaced := maps.Clone(m.tx.Props()), recordedProps(m.tx.Props())
 	maps.DeleteFunc(own, func(key, _ string) bool { _, ok := replaced[key]; return ok })
 	next := withDefaults(own, recordedProps(props))
+	if value, isSet := replaced[prop.KeyNodeToken]; isSet {
+		next[prop.KeyNodeToken] = value // the administrator's choice in the new cluster
+	}
 	var changed []string
 	for _, key := range slices.Sorted(maps.Keys(withDefaults(next, replaced))) {
 		if next[key] != m.tx.Props()[key] {

@@ -64,7 +64,12 @@ func privilegedSettings(r *resource) []string {
 func (m *merge) groupSettings(g model.Group) []string {
 	if old, exists := m.tx.Groups.Get(g.Name); exists && string(encode(old)) != string(encode(g)) {
 		all := describeProps(g.Props, func(string) bool { return true })
-		return append(all, "the placement "+string(encode(g.Filter)))
+		for _, v := range g.Volumes {
+			all = append(all, fmt.Sprintf("volume group %d with %s", v.Number,
+				describeProps(v.Props, func(string) bool { return true })))
+		}
+		g.Props, g.Volumes = nil, nil // they may contain secrets
+		return append(all, "the settings "+string(encode(g)))
 	}
 	out := describeProps(g.Props, isPrivileged)
 	for _, v := range g.Volumes {

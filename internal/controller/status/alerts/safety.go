@@ -14,8 +14,8 @@ func (f *collector) checkSafety() {
 				Severity: v1.AlertCritical,
 				Message:  "The controller is in safe mode and changes nothing on the nodes.",
 				Cause:    g.SafeModeReason,
-				Correction: "Review what would change on the nodes. Then confirm the changes, " +
-					"or stop the controller and restore a more recent backup of its database.",
+				Correction: "Review what would change on the nodes, and add what the database has missed with " +
+					"'holdfast recover'. Then confirm the changes, or restore a more recent database backup.",
 				Command: "holdfast controller compare",
 			}
 		})

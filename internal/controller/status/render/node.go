@@ -33,7 +33,10 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	}
 	out.APIUnauthenticated = w.ControllerStatus().Unauthenticated
 	if a := w.ClusterCA(); a != nil && n.Identity != "" {
-		out.Identity, out.Cluster = n.Identity, a.Cluster
+		out.Identity = n.Identity
+		if !n.TrustsOldCA && !w.IsRevoked(n.Identity) {
+			out.Cluster = a.Cluster
+		}
 	}
 	if at, scheduled := replica.EvictionTime(w, n); scheduled {
 		out.EvictionTimestamp = at.UnixMilli()

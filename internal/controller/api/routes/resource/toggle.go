@@ -192,8 +192,12 @@ func addDisk(
 		}
 	}
 	if replica.HasActiveDisk(res) {
-		return []v1.ApiCallRc{noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")},
-			replica.CheckSameLayers(res, stack)
+		rc := noopRC(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")
+		if from := disk.MigrateFrom; from != "" && from != res.Props[replica.KeyMigrateFrom] {
+			rc.RetCode, rc.Details = v1.WarnNoEffect, "The replica on node '"+from+"' is not removed."
+			rc.Correction = "If you no longer need it, run 'resource delete " + from + " " + d.Name + "'."
+		}
+		return []v1.ApiCallRc{rc}, replica.CheckSameLayers(res, stack)
 	}
 	out, err := placement.AddDisk(tx, d, res, disk)
 	if err != nil {
