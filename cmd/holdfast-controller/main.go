@@ -133,6 +133,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.Lease = time.Duration(c.DB.LeaseSeconds) * time.Second
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
+	cfg.NodeTokens = !cfg.InPod
 	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}

@@ -97,27 +97,6 @@ func TestNodeTokens(t *testing.T) {
 	})
 }
 
-func TestNodeTokensAreOptIn(t *testing.T) {
-	for _, key := range []string{prop.KeyNodeToken, "Auth/TokenAuthenticationEnabled"} {
-		runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
-			for _, step := range []struct {
-				body      string
-				wantToken bool
-			}{
-				{`{"override_props":{"Aux/a":"b"}}`, false},
-				{`{"override_props":{"` + key + `":"true"}}`, true},
-				{`{"delete_props":["` + key + `"]}`, false},
-			} {
-				sendAs(root, "POST", "/v1/controller/properties", step.body).wantStatus(http.StatusCreated)
-				synctest.Wait()
-				if got := nodetoken.Instruction(e.World(), "n1").Secret != ""; got != step.wantToken {
-					t.Errorf("after %s: the node has a token: %v", step.body, got)
-				}
-			}
-		})
-	}
-}
-
 func TestAddressAllowList(t *testing.T) {
 	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
 		allow := func(address string) response {

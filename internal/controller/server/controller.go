@@ -120,6 +120,8 @@ type Config struct {
 	Access authn.Config
 	// TokenFile is the file with the token for root on this host. If empty, no token is created.
 	TokenFile string
+	// NodeTokens makes LINSTOR's switch for token authentication also give every node an API token.
+	NodeTokens bool
 	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
 	// GUIDir is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.

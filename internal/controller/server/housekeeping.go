@@ -123,7 +123,7 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 		err = h.updateTargets(ctx)
 	case taskTokens:
 		err = h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
-			return nodetoken.Reconcile(tx, h.cfg.InPod)
+			return nodetoken.Reconcile(tx, h.cfg.NodeTokens)
 		})
 	case taskSpace:
 		again, err = h.recordSpace(ctx)

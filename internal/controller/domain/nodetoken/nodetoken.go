@@ -24,10 +24,10 @@ const DescriptionPrefix = "satellite:"
 // Reconcile creates and revokes node tokens, and describes what it did.
 //
 // A token lets a compromised node delete any volume, so nodes get none unless prop.KeyNodeToken requests it. The
-// exception, outside Kubernetes, is a cluster that uses LINSTOR's switch for token authentication: its clients
+// exception, with followSwitch, is a cluster that uses LINSTOR's switch for token authentication: its clients
 // expect a token on every node.
-func Reconcile(tx *model.Tx, inKubernetes bool) (actions []string) {
-	byDefault := !inKubernetes && prop.IsTrue(tx.Props()[model.KeyTokenAuthentication])
+func Reconcile(tx *model.Tx, followSwitch bool) (actions []string) {
+	byDefault := followSwitch && prop.IsTrue(tx.Props()[model.KeyTokenAuthentication])
 	missing := map[string]*model.Node{}
 	for n := range tx.Nodes.All {
 		if needsToken(tx.World, n, byDefault) {
