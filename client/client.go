@@ -22,6 +22,7 @@ type Client struct {
 	Controller          *ControllerService
 	KeyValues           *KeyValueService
 	Operations          *OperationService
+	Scrubs              *ScrubService
 	ErrorReports        *ErrorReportService
 	Encryption          *EncryptionService
 	Files               *FileService
@@ -79,6 +80,7 @@ func (c *Client) addServices() {
 	c.Controller = &ControllerService{c}
 	c.KeyValues = &KeyValueService{c}
 	c.Operations = &OperationService{c}
+	c.Scrubs = &ScrubService{c}
 	c.ErrorReports = &ErrorReportService{c}
 	c.Encryption = &EncryptionService{c}
 	c.Files = &FileService{c}

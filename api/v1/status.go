@@ -110,6 +110,8 @@ const (
 	// AlertOperation means that an operation has failed and has been neither acknowledged nor repeated, or
 	// that a copy is waiting for an offline node.
 	AlertOperation = "operation"
+	// AlertScrub means that a scrub has found different data, or has repaired a replica.
+	AlertScrub = "scrub"
 	// AlertRedundancy means that a replica is missing, outdated or out of sync, or that a replication link
 	// is down or stalled.
 	AlertRedundancy = "redundancy"
@@ -146,7 +148,7 @@ type Alert struct {
 // AlertKinds returns all alert kinds, most severe first.
 func AlertKinds() []string {
 	return []string{AlertStandAlone, AlertUnavailable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
-		AlertUnknown,
+		AlertScrub, AlertUnknown,
 		AlertQuarantined, AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertOperation,
 		AlertRedundancy, AlertUnreplicated, AlertConfig, AlertUnauthenticated}
 }

@@ -71,6 +71,7 @@ nav:
       - operations/upgrades.md
       - operations/controller-ha.md
       - operations/databases.md
+      - operations/scrub.md
       - operations/disaster-recovery.md
       - operations/qos.md
       - operations/monitoring.md

@@ -1,6 +1,7 @@
 package simhost
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,7 +29,7 @@ func (l *drbdLink) verifyCommand(c hostio.Cmd, o options) hostio.Result {
 		return l.res.stateError(-15, "Need a connection to start verify or resync")
 	}
 	if o.args[0] == "verify" {
-		l.verify(l.peerEnd(), nr)
+		l.verify(l.peerEnd(), nr, cmp.Or(o.values["start"], "0"))
 	} else {
 		l.startSync(l.peerEnd(), nr, o.values["reset-bitmap"] != "no")
 	}
@@ -37,15 +38,16 @@ func (l *drbdLink) verifyCommand(c hostio.Cmd, o options) hostio.Result {
 }
 
 // verify records the differences in the out-of-sync bitmaps of both nodes. Like DRBD, it never clears a bit.
-func (l *drbdLink) verify(o *drbdLink, nr int) {
-	l.logf(nr, "Starting Online Verify from sector 0")
+// All simulated data is in the first block.
+func (l *drbdLink) verify(o *drbdLink, nr int, startSector string) {
+	l.logf(nr, "Starting Online Verify from sector %s", startSector)
 	local, remote := l.res.vols[nr].lowerContent(), o.res.vols[nr].lowerContent()
 	entries := map[string]string{}
 	maps.Copy(entries, local.all())
 	maps.Copy(entries, remote.all())
 	for _, end := range []*drbdLink{l, o} {
 		for _, key := range slices.Sorted(maps.Keys(entries)) {
-			if key != keyDRBD && local.Get(key) != remote.Get(key) {
+			if startSector == "0" && key != keyDRBD && local.Get(key) != remote.Get(key) {
 				end.res.vols[nr].md.setOutOfSync(end.peerID, key)
 				end.logf(nr, "Out of sync: start=0, size=8 (sectors)")
 			}

@@ -13,7 +13,7 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		"timestamps",
 		"full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
-		"on-no-data-accessible:", "on-no-quorum:", "start:", "reset-bitmap:", "sync-from-peer-node-id:")
+		"on-no-data-accessible:", "on-no-quorum:", "start:", "stop:", "reset-bitmap:", "sync-from-peer-node-id:")
 	if bad != nil {
 		return *bad
 	}

@@ -44,6 +44,8 @@ type DRBD struct {
 	// the diskful replicas that remain. Data that none of these replicas has must not be deleted before they
 	// have received it.
 	RemainingPeers map[int][]int `json:"staying,omitempty"`
+	// Scrub is set during a scrub. The satellite then starts no verification or resync of its own.
+	Scrub *ScrubTask `json:"scrub,omitempty"`
 }
 
 // DRBDNode is one member of a DRBD resource.
@@ -201,6 +203,8 @@ type DRBDReport struct {
 	Stalled bool `json:"stalled,omitempty"`
 	// Forgotten lists the requests from DRBD.Forget that have been completed.
 	Forgotten map[int]int64 `json:"forgotten,omitempty"`
+	// Scrub is set if DRBD.Scrub is, unless the satellite is too old to support it.
+	Scrub *ScrubReport `json:"scrub,omitempty"`
 }
 
 // DRBDLink is the connection to one peer.

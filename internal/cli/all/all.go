@@ -32,6 +32,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/cli/resourcegroup"
 	"github.com/holdfast-storage/holdfast/internal/cli/schedule"
+	"github.com/holdfast-storage/holdfast/internal/cli/scrub"
 	"github.com/holdfast-storage/holdfast/internal/cli/snapshot"
 	"github.com/holdfast-storage/holdfast/internal/cli/sosreport"
 	"github.com/holdfast-storage/holdfast/internal/cli/status"
@@ -79,6 +80,7 @@ func Commands() []*cli.Command {
 		apply.Command(),
 		apply.ExportCommand(),
 		doctor.Command(),
+		scrub.Command(),
 		status.Command(),
 		watch.Command(),
 		cluster.Command(),

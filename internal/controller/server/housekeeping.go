@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -41,6 +42,7 @@ const (
 	taskTokens   = "tokens"
 	taskSpace    = "space"
 	taskBalance  = "balance"
+	taskScrubs   = "scrubs"
 	taskDatabase = "database"
 )
 
@@ -73,6 +75,9 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 	for key := range t.Definitions {
 		h.queue.AddAfter(taskResource+"/"+key, checkInterval)
 		h.queue.AddAfter(taskRules+"/"+key, retryInterval)
+	}
+	if t.All || len(t.Definitions) > 0 {
+		h.queue.AddAfter(taskScrubs, retryInterval)
 	}
 	if t.All {
 		h.queue.Add(taskBalance)
@@ -129,6 +134,8 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 		again, err = h.recordSpace(ctx)
 	case taskBalance:
 		again, err = h.balance(ctx)
+	case taskScrubs:
+		again, err = h.startScrubs(ctx)
 	case taskDatabase:
 		again, err = h.backUpDatabase(ctx)
 	}
@@ -203,5 +210,18 @@ func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
 			actions = append(actions, fmt.Sprintf("balanced resource '%s': %s", a.Definition, a.Message))
 		}
 		return actions
+	})
+}
+
+// startScrubs starts the scheduled scrubs that are due. The search reads all resources, so it runs outside of a
+// transaction.
+func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
+	const searchInterval = 10 * time.Minute
+	due, isScheduled := scrubbing.Due(h.eng.World(), time.Now())
+	if !isScheduled {
+		return 0, nil
+	}
+	return searchInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
+		return scrubbing.StartScheduled(tx, due)
 	})
 }

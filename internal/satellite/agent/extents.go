@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // maxExtents limits a response to a few megabytes.
@@ -30,10 +30,11 @@ func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.Snapsh
 	if err != nil {
 		return v1.SnapshotExtents{}, err
 	}
-	out := v1.SnapshotExtents{SizeBytes: snap.observed.SizeKiB * 1024, Extents: coalesce(src.Extents, 0)}
-	for gap := int64(4096); len(out.Extents) > maxExtents; gap *= 2 {
-		out.Extents = coalesce(src.Extents, gap)
+	out := v1.SnapshotExtents{SizeBytes: snap.observed.SizeKiB * 1024}
+	for _, e := range src.Extents {
+		out.Extents = append(out.Extents, v1.Extent(e))
 	}
+	out.Extents = drbd.MergeExtents(out.Extents, maxExtents)
 	return out, done()
 }
 
@@ -46,17 +47,4 @@ func (a *Agent) isTransferring(resource string) bool {
 		}
 	}
 	return false
-}
-
-// coalesce merges sorted extents that are at most gap bytes apart.
-func coalesce(extents []shipping.Extent, gap int64) []v1.Extent {
-	var out []v1.Extent
-	for _, e := range extents {
-		if last := len(out) - 1; last >= 0 && e.Offset <= out[last].Offset+out[last].Length+gap {
-			out[last].Length = max(out[last].Length, e.Offset+e.Length-out[last].Offset)
-			continue
-		}
-		out = append(out, v1.Extent{Offset: e.Offset, Length: e.Length})
-	}
-	return out
 }

@@ -35,6 +35,8 @@ type Definition struct {
 	DataLost *time.Time `json:",omitempty"`
 	// Truncated is set if a user has deleted all replicas at once, so that their absence is not a problem.
 	Truncated bool `json:",omitempty"`
+	// Scrubs is nil if the resource has never been scrubbed.
+	Scrubs *Scrubs `json:",omitempty"`
 }
 
 // AutoSnapshotFailure describes consecutive automatic snapshots that could not be taken.

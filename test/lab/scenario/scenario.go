@@ -134,6 +134,7 @@ func doctorScenarios(drbd []string) []Scenario {
 		{Name: "doctor/full-pool-data", Modules: drbd, Binaries: true, Run: fullData},
 		{Name: "doctor/full-pool-metadata", Modules: drbd, Binaries: true, Run: fullMetadata},
 		{Name: "doctor/out-of-sync-blocks", Modules: drbd, Binaries: true, Run: outOfSyncBlocks},
+		{Name: "doctor/scrub-and-repair", Modules: drbd, Binaries: true, Run: scrubAndRepair},
 	}
 }
 

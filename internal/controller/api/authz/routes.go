@@ -122,6 +122,7 @@ reader        GET                  /v1/resource-definitions/{resource}/resources
 reader        GET                  /v1/resource-definitions/{resource}/resources/{node}/volumes
 reader        GET                  /v1/resource-definitions/{resource}/resources/{node}/volumes/properties/info
 reader        GET                  /v1/resource-definitions/{resource}/resources/{node}/volumes/{volume_number}
+reader        GET                  /v1/resource-definitions/{resource}/scrub
 reader        GET                  /v1/resource-definitions/{resource}/snapshots
 reader        GET                  /v1/resource-definitions/{resource}/snapshots/{snapshot}
 reader        GET                  /v1/resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}
@@ -154,6 +155,7 @@ reader        GET                  /v1/view/orphans
 reader        GET                  /v1/view/resources
 reader        GET                  /v1/view/schedules-by-resource
 reader        GET                  /v1/view/schedules-by-resource/{resource}
+reader        GET                  /v1/view/scrubs
 reader        GET                  /v1/view/snapshots
 reader        GET                  /v1/view/storage-pools
 
@@ -219,6 +221,7 @@ operator      POST                 /v1/remotes/{remote}/backups/abort
 operator      POST                 /v1/remotes/{remote}/backups/restore
 operator      POST                 /v1/remotes/{remote}/backups/verify
 operator      POST                 /v1/remotes/{remote}/backups/ship
+operator      POST,DELETE          /v1/resource-definitions/{resource}/scrub
 operator      POST                 /v1/resource-groups/adjustall
 
 receiver      POST                 /v1/internal/backups/receive

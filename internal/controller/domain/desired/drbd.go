@@ -74,6 +74,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		}
 	}
 	addRepairRequests(w, r, out)
+	out.Scrub = scrubTask(d.RunningScrub(), r.Node)
 	if !proxied {
 		out.Proxy = nil
 	}

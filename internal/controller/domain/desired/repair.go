@@ -28,3 +28,14 @@ func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
 	out.Reconnect, out.Discard, out.CancelDiscard = ids(r.DRBD.Reconnect), ids(r.DRBD.Discard),
 		ids(r.DRBD.RetractDiscard)
 }
+
+// scrubTask returns a node's part of a scrub, or nil if it takes part in none.
+func scrubTask(s *model.Scrub, node string) *link.ScrubTask {
+	switch {
+	case s == nil || s.Phase == model.ScrubQueued || !slices.Contains(s.Nodes, node):
+		return nil
+	case s.TaskNode == node:
+		return new(s.Task)
+	}
+	return &link.ScrubTask{}
+}

@@ -25,7 +25,7 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 		note("it was being cloned")
 		d.Clone = nil
 	}
-	d.Deleting, d.Rollback = nil, nil
+	d.Deleting, d.Rollback, d.Scrubs = nil, nil, nil
 	for i := range d.Volumes {
 		disarmVolume(&d.Volumes[i], note)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/resizing"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/toggling"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -42,6 +43,7 @@ var workflows = sync.OnceValue(func() []workflow.Workflow {
 		repair.Workflow(),
 		handover.Workflow(),
 		exporting.Workflow(),
+		scrubbing.Workflow(),
 	}
 })
 

@@ -30,7 +30,9 @@ type Layer struct {
 	reconnects     reconnectTimes
 	forgetRequests forgetRequests
 	marksHistories map[markedVolume]*marksHistory
-	handlers       []string
+	// scrubRuns holds the current scrub task by resource name.
+	scrubRuns map[string]scrubRun
+	handlers  []string
 }
 
 var (
@@ -46,7 +48,7 @@ var (
 // New returns a DRBD layer, which inspects the node on first use. handlers lists the binaries that DRBD may
 // run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer {
-	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...)}
+	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{}}
 }
 
 // Kind returns v1.LayerTypeDrbd.

@@ -40,6 +40,7 @@ func (l *Layer) planOutOfSyncMarks(w *DesiredState, s *State, logs map[peerVolum
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	delete(l.scrubRuns, s.Name)
 	now := time.Now()
 	idle := len(out.Steps) == 0 && len(out.Waiting) == 0 && !s.Suspended.Any()
 	out.Marks = map[peerVolume]link.MarkState{}
@@ -104,8 +105,7 @@ func mayResync(w *DesiredState, s *State, at peerVolume) bool {
 	})
 }
 
-// marksStep returns the step that performs an action. The exit codes with which DRBD rejects the command
-// count as success, so that the replica is not reported as failed. The marks then remain and are reported as
+// marksStep returns the step that performs an action. If DRBD rejects it, the marks remain and are reported as
 // unresolved.
 func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
@@ -117,8 +117,19 @@ func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 		why = "verify volume " + volume + " against " + peer.Name + ": blocks are marked out of sync"
 		cmd = hostio.Command("drbdsetup", "verify", s.Name, id, volume, "--start=0")
 	case peer.PeerRole == drbd.RolePrimary:
-		minor := strconv.Itoa(s.Devices[at.volume].Minor)
-		cmd = hostio.Command("drbdsetup", "invalidate", minor, "--sync-from-peer-node-id="+id, "--reset-bitmap=no")
+		cmd = resyncMarksCommand(s, at)
 	}
+	return refusableStep(why, cmd)
+}
+
+// resyncMarksCommand returns the command that replaces the marked local blocks with those of a peer.
+func resyncMarksCommand(s *State, at peerVolume) hostio.Cmd {
+	return hostio.Command("drbdsetup", "invalidate", strconv.Itoa(s.Devices[at.volume].Minor),
+		"--sync-from-peer-node-id="+strconv.Itoa(at.peer), "--reset-bitmap=no")
+}
+
+// refusableStep returns a step for which the exit codes of a refusal by DRBD count as success, so that the replica
+// is not reported as failed. The caller must check its effect.
+func refusableStep(why string, cmd hostio.Cmd) provider.Step {
 	return provider.Step{Cmd: &cmd, Why: why, Effect: provider.EffectModify, OKExitCodes: []int{10, 11, 17}}
 }

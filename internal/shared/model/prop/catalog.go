@@ -58,6 +58,7 @@ var loadCatalog = sync.OnceValue(buildCatalog)
 func tables() [][]Property {
 	return [][]Property{
 		allocationTable(), autoplacerTable(), autoSnapshotTable(), backupTable(), balanceTable(), bcacheTable(),
+		scrubTable(),
 		cacheTable(),
 		cloneTable(), commandTable(), controllerTable(), drbdAutoTable(), drbdDiskTable(), drbdEvictionTable(),
 		drbdHandlerTable(),

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcegroup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/scrub"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/storagepool"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/token"
@@ -43,6 +44,7 @@ func Routes() []routes.Route {
 		backup.Routes(),
 		schedule.Routes(),
 		operation.Routes(),
+		scrub.Routes(),
 		token.Routes(),
 		view.Routes(),
 	)

@@ -11,7 +11,7 @@ import (
 )
 
 func volumeActions() []Action {
-	return []Action{spawnAction(), growAction(), deleteVolumeAction()}
+	return []Action{spawnAction(), growAction(), scrubAction(), deleteVolumeAction()}
 }
 
 func spawnAction() Action {

@@ -151,6 +151,7 @@ func alertLabel(alert v1.Alert) Label {
 		v1.AlertSpace:      "Nearly full",
 		v1.AlertRedundancy: "Degraded", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
 		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
+		v1.AlertScrub:        "Scrub",
 		v1.AlertUnreplicated: "Not replicated", v1.AlertOperation: "Failed"}
 	if alert.Severity == v1.AlertCritical {
 		return Label{ToneBad, "bad", texts[alert.Kind]}

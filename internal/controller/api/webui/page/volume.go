@@ -45,6 +45,7 @@ type Volume struct {
 	Misplaced []string
 	// Links are the connections with DRBD's own state names.
 	Links []DRBDLink
+	Scrub *Scrub
 }
 
 // Replica is a volume on one node.
@@ -99,6 +100,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 		Drawing:   draw(w, d, h),
 		Misplaced: policyViolations(w)(d),
 		Links:     drbdLinks(w, d.Name),
+		Scrub:     scrubOf(w, d),
 	}
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))

@@ -1,0 +1,81 @@
+// Package scrub implements the endpoints that start, cancel and list scrubs.
+package scrub
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Routes returns the scrub endpoints.
+func Routes() []routes.Route {
+	const path, mask = "/resource-definitions/{resource}/scrub", v1.MaskModify | v1.MaskResourceDefinition
+	return []routes.Route{
+		{Method: "GET", Path: "/view/scrubs", Read: list},
+		{Method: "GET", Path: path, Read: get},
+		{Method: "POST", Path: path, Mask: mask, Body: routes.New[v1.ScrubRequest], BodyOptional: true, Write: start,
+			NoWait: true},
+		{Method: "DELETE", Path: path, Mask: mask, Write: cancel, NoWait: true},
+	}
+}
+
+func list(w *model.World, r *routes.Request) (any, error) {
+	out := []v1.ScrubStatus{}
+	for d := range w.Definitions.All {
+		if replica.IsReplicated(d) && d.Deleting == nil {
+			out = append(out, render.Scrub(w, d))
+		}
+	}
+	return routes.Page(r, out), nil
+}
+
+func get(w *model.World, r *routes.Request) (any, error) {
+	d, err := resourcedefinition.Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	return render.Scrub(w, d), nil
+}
+
+func start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	s, err := scrubbing.Start(tx, d, *r.Body.(*v1.ScrubRequest))
+	if err != nil {
+		return nil, err
+	}
+	rc := v1.ApiCallRc{RetCode: v1.Modified, ObjRefs: map[string]string{v1.RefOperation: s.Operation, "RscDfn": d.Name},
+		Message: "The replicas of resource '" + d.Name + "' on " + describe.List(s.Nodes) + " will be compared."}
+	switch {
+	case s.Request.Keep != "":
+		rc.Details = "Blocks that differ are overwritten with the data on " + s.Request.Keep + "."
+	case s.Request.NoRepair || len(s.Nodes) == 2:
+		rc.Details = "Differences are reported, but not repaired."
+	default:
+		rc.Details = "Blocks that differ from the majority are overwritten."
+	}
+	return []v1.ApiCallRc{rc}, nil
+}
+
+func cancel(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	running := render.Scrub(tx.World, d).Running
+	if running == nil {
+		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Resource '"+d.Name+"' is not being scrubbed.")}, nil
+	}
+	op, _ := tx.Operations.Get(running.ID)
+	rc := apicall.Info(v1.Modified, "The scrub of resource '"+d.Name+"' is canceled.")
+	rc.Details = "DRBD finishes the range that it is comparing or resyncing."
+	return []v1.ApiCallRc{rc}, scrubbing.Kind().RequestCancel(tx, op)
+}

@@ -1,0 +1,17 @@
+package render
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Scrub returns the running and the last scrub of a resource.
+func Scrub(w *model.World, d *model.Definition) v1.ScrubStatus {
+	out := v1.ScrubStatus{Resource: d.Name, Last: d.LastScrub()}
+	if s := d.RunningScrub(); s != nil {
+		if op, ok := w.Operations.Get(s.Operation); ok {
+			out.Running = new(Operation(w, op, nil))
+		}
+	}
+	return out
+}

@@ -1,0 +1,52 @@
+package scrubbing
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// majoritySource returns a node that agrees with a majority in every block, or "" if there is none. A resync
+// copies all blocks in which two replicas differ, so a source that is wrong anywhere would spread its damage.
+// Among equal candidates, the first node wins. The differences must cover all pairs of nodes.
+func majoritySource(nodes []string, differences []v1.ScrubDifference) (source string) {
+	// A block that is written between two comparisons can make a damaged replica agree with a majority, but not
+	// with more replicas than a correct one.
+	fewest := (len(nodes) + 1) / 2
+	for _, node := range nodes {
+		if n := mostOpponents(involving(differences, node)); n < fewest {
+			source, fewest = node, n
+		}
+	}
+	return source
+}
+
+// mostOpponents returns the largest number of differences that include the same block.
+func mostOpponents(differences []v1.ScrubDifference) (most int) {
+	for _, d := range differences {
+		for _, e := range d.Extents { // the maximum is reached at the start of an extent
+			includes := func(o v1.Extent) bool { return o.Offset <= e.Offset && e.Offset < end(o) }
+			n := 0
+			for _, other := range differences {
+				if other.Volume == d.Volume && slices.ContainsFunc(other.Extents, includes) {
+					n++
+				}
+			}
+			most = max(most, n)
+		}
+	}
+	return most
+}
+
+func involving(differences []v1.ScrubDifference, node string) []v1.ScrubDifference {
+	return slices.DeleteFunc(slices.Clone(differences), func(d v1.ScrubDifference) bool {
+		return d.NodeA != node && d.NodeB != node
+	})
+}
+
+// differingFrom returns the nodes whose data differs from that of source.
+func differingFrom(source string, nodes []string, differences []v1.ScrubDifference) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
+		return node == source || len(involving(involving(differences, source), node)) == 0
+	})
+}

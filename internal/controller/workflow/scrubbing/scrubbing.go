@@ -1,0 +1,197 @@
+// Package scrubbing is the workflow that compares the replicas of a resource with DRBD's online verification, and
+// repairs those that differ from the majority.
+//
+// A scrub compares one replica with each of the others. It then rechecks the differing ranges between all pairs,
+// snapshots the replicas to repair, resyncs the blocks that DRBD has marked, and confirms the result by comparing
+// again. Each phase consists of jobs, one per volume and pair. DRBD cannot pause a verification, so a job is divided
+// into tasks, between which a scrub can pause, stop or resume.
+//
+// Invariant: data is overwritten only with that of a replica that agrees with a majority everywhere, or that the
+// user has chosen.
+package scrubbing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const kindName = "scrub"
+
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{
+		Name: "scrub",
+		// No other change has to wait for a scrub.
+		Waits: func(*model.World, *model.Definition) []workflow.Wait { return nil },
+		Kinds: []workflow.Kind{Kind()},
+	}
+}
+
+// Kind returns the kind of the operation.
+func Kind() workflow.Kind {
+	return workflow.Kind{Name: kindName, Step: step, Undo: stop, Phase: phase, Progress: progress,
+		Cancel: func(tx *model.Tx, op *model.Operation) error {
+			stop(tx, op)
+			workflow.End(tx, op.ID, nil)
+			return nil
+		}}
+}
+
+// Start queues a scrub and returns it. It fails if the request is invalid, or the replicas cannot be compared now.
+func Start(tx *model.Tx, d *model.Definition, in v1.ScrubRequest) (*model.Scrub, error) {
+	s := &model.Scrub{Request: in, Phase: model.ScrubQueued}
+	s.Nodes, s.Disks = disksOf(tx.World, d)
+	if r, ok := tx.Resources.Get(d.Name, in.Keep); ok {
+		s.Request.Keep = r.Node
+	}
+	if cause, fix := refusal(tx.World, d, s); cause != "" {
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot scrub resource '%s'.", d.Name).
+			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name)
+	}
+	s.Operation = tx.NewUUID()
+	workflow.Start(tx, model.Operation{ID: s.Operation, Kind: kindName, Resources: []string{d.Name}, Subject: d.Name,
+		Background: true})
+	put(tx, d.Name, func(all *model.Scrubs) { all.Running, all.Started = s, tx.Now })
+	return s, nil
+}
+
+func refusal(w *model.World, d *model.Definition, s *model.Scrub) (cause, fix string) {
+	in := s.Request
+	hasRepairOptions := in.Keep != "" || in.WithoutSnapshot
+	switch {
+	case in.NoRepair && hasRepairOptions:
+		return "field 'no_repair' excludes 'keep' and 'without_snapshot'", "Omit --no-repair, or the other options."
+	case d.RunningScrub() != nil:
+		return "it is already being scrubbed", "Wait, or run 'scrub cancel " + d.Name + "'."
+	case len(s.Nodes) < 2:
+		return "it does not have two active diskful DRBD replicas to compare", "See 'resource list -r " + d.Name + "'."
+	case in.Keep != "" && !slices.Contains(s.Nodes, in.Keep):
+		return fmt.Sprintf("field 'keep': node %q has no diskful replica", in.Keep),
+			"Name one of these nodes: " + strings.Join(s.Nodes, ", ") + "."
+	}
+	if cause := obstacle(w, d, s.Nodes); cause != "" {
+		return cause, "Repeat the command when the resource is healthy; see 'explain resource " + d.Name + "'."
+	}
+	r, _ := w.Resources.Get(d.Name, s.Nodes[0])
+	for _, option := range desired.Resource(w, r).DRBD.Net {
+		if option.Name == "verify-alg" {
+			return "", ""
+		}
+	}
+	return "it has no hash algorithm for DRBD's online verification",
+		"Run 'resource-definition set-property " + d.Name + " DrbdOptions/Net/verify-alg sha256'."
+}
+
+// disksOf returns the values of Scrub.Nodes and Scrub.Disks for the current replicas.
+func disksOf(w *model.World, d *model.Definition) (nodes, disks []string) {
+	for r := range w.Resources.Under(d.Name) {
+		if r.DRBD == nil || !replica.HasActiveDisk(r) || len(r.Volumes) == 0 {
+			continue
+		}
+		nodes = append(nodes, r.Node)
+		for _, v := range r.Volumes {
+			disks = append(disks, fmt.Sprint(v.UUID, "/", r.DeletionCount+r.DiskRemovalCount))
+		}
+	}
+	return nodes, disks
+}
+
+// obstacle returns why the replicas on the given nodes cannot be compared now, or "".
+func obstacle(w *model.World, d *model.Definition, nodes []string) string {
+	if offline := replica.OfflineDiskfulNodes(w, d.Name); len(offline) > 0 {
+		return "node '" + offline[0] + "' is offline"
+	}
+	for i, node := range nodes {
+		if r, _ := w.Resources.Get(d.Name, node); !replica.IsUpToDate(w, r) {
+			return "the replica on node '" + node + "' is not UpToDate"
+		}
+		for _, peer := range nodes[:i] {
+			if !replica.IsConnected(w, d.Name, node, peer) {
+				return "the replicas on '" + peer + "' and '" + node + "' are not connected"
+			}
+		}
+	}
+	for _, vd := range d.Volumes {
+		if vd.Resize != nil || vd.Deleting != nil || replica.NetKiB(w, d.Name, vd.Number) <= 0 {
+			return fmt.Sprintf("volume %d is being created, resized or deleted", vd.Number)
+		}
+	}
+	return ""
+}
+
+// scrubOf returns the definition and the scrub of an operation. Both are nil if the resource has been deleted.
+func scrubOf(w *model.World, op *model.Operation) (*model.Definition, *model.Scrub) {
+	d, ok := w.Definitions.Get(op.Resources[0])
+	if !ok || d.RunningScrub() == nil || d.RunningScrub().Operation != op.ID {
+		return nil, nil
+	}
+	return d, d.RunningScrub()
+}
+
+func put(tx *model.Tx, definition string, change func(*model.Scrubs)) {
+	d, _ := tx.Definitions.Get(definition)
+	next := *d
+	if next.Scrubs = new(model.Scrubs); d.Scrubs != nil {
+		*next.Scrubs = *d.Scrubs
+	}
+	change(next.Scrubs)
+	tx.PutDefinition(&next)
+}
+
+// stop withdraws an unfinished scrub. Confirmed differences become its result, and its snapshots are kept.
+func stop(tx *model.Tx, op *model.Operation) {
+	d, s := scrubOf(tx.World, op)
+	if s == nil {
+		return
+	}
+	put(tx, d.Name, func(all *model.Scrubs) {
+		all.Running = nil
+		if s.Phase == model.ScrubRepair || s.Phase == model.ScrubConfirm {
+			result := s.Result
+			result.Outcome, result.Ended = v1.ScrubDifferent, tx.Now.UnixMilli()
+			result.Cause, result.Correction = "the repair did not finish", "Run 'holdfast scrub start "+d.Name+"'."
+			all.Last = &result
+		}
+	})
+}
+
+func phase(w *model.World, op *model.Operation) string {
+	_, s := scrubOf(w, op)
+	switch {
+	case s == nil:
+		return "ending"
+	case s.Waiting != "":
+		return "waiting: " + s.Waiting
+	}
+	return map[model.ScrubPhase]string{
+		model.ScrubQueued:  "queued",
+		model.ScrubCompare: "comparing the replicas",
+		model.ScrubRecheck: "rechecking the differences",
+		model.ScrubRepair:  "repairing " + strings.Join(s.Result.Targets, ", "),
+		model.ScrubConfirm: "verifying the repair",
+	}[s.Phase]
+}
+
+// progress covers the first phase, which takes nearly all the time.
+func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
+	d, s := scrubOf(w, op)
+	if s == nil || s.Phase != model.ScrubCompare || s.Waiting != "" {
+		return nil
+	}
+	doneKiB, totalKiB := s.OffsetBytes>>10, int64(1)
+	for i, j := range jobsOf(d, s) {
+		vd, _ := d.Volume(j.volume)
+		if totalKiB += vd.SizeKiB; i < s.Job {
+			doneKiB += vd.SizeKiB
+		}
+	}
+	return &v1.BackupProgress{Percent: int(min(100*doneKiB/totalKiB, 99))}
+}

@@ -1,0 +1,187 @@
+package scrubbing
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const (
+	// maxTaskBytes takes a little more than a minute at DRBD's default rate.
+	maxTaskBytes = 8 << 30
+	minTaskBytes = 1 << 20
+	// rateInterval is the period over which the rate limit is averaged.
+	rateInterval = 30 * time.Second
+	// maxPause is the longest pause that the rate limit can require. A longer one means that the clock was set back.
+	maxPause = (minTaskBytes >> 10) * time.Second
+	// maxFailures limits the attempts of a task, and retryDelay is the pause between them.
+	maxFailures = 6
+	retryDelay  = 10 * time.Second
+	// blockedTimeout is how long a scrub waits for a node or a replica. It outlasts a reboot.
+	blockedTimeout = 30 * time.Minute
+	// pollInterval is how often a waiting scrub checks the conditions whose change does not wake it.
+	pollInterval = 5 * time.Second
+)
+
+// run is a scrub during one step. It modifies a copy of the stored state.
+type run struct {
+	model.Scrub
+	tx    *model.Tx
+	d     *model.Definition
+	op    *model.Operation
+	ended bool
+}
+
+func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
+	d, s := scrubOf(tx.World, op)
+	if s == nil || d.Deleting != nil {
+		return 0, Kind().RequestCancel(tx, op)
+	}
+	r := &run{Scrub: *s, tx: tx, d: d, op: op}
+	if _, disks := disksOf(tx.World, d); !slices.Equal(disks, s.Disks) {
+		return 0, r.failure("its replicas or volumes were changed")
+	}
+	again, err := r.advance()
+	if !r.ended && !reflect.DeepEqual(&r.Scrub, s) {
+		put(tx, d.Name, func(all *model.Scrubs) { all.Running = &r.Scrub })
+	}
+	return again, err
+}
+
+func (r *run) failure(cause string) error {
+	return apierror.New(v1.FailInvalidResourceState, "The scrub of resource '%s' did not finish.", r.d.Name).
+		Because("%s", cause).Fix("When the resource is healthy, run 'scrub start %s'.", r.d.Name)
+}
+
+func (r *run) advance() (time.Duration, error) {
+	if err := r.collect(); err != nil {
+		return 0, err
+	}
+	if r.Waiting = r.blocker(); r.Waiting != "" {
+		r.BlockedSince = cmp.Or(r.BlockedSince, r.tx.Now)
+		if r.tx.Now.Sub(r.BlockedSince) >= blockedTimeout {
+			return 0, r.failure(r.Waiting)
+		}
+		return pollInterval, nil
+	}
+	r.BlockedSince = time.Time{}
+	if r.TaskNode != "" {
+		return 0, nil
+	}
+	if r.Waiting = r.pauseReason(); r.Waiting != "" {
+		return pollInterval, nil
+	}
+	return r.startTask(), nil
+}
+
+// blocker returns the fault that keeps the scrub from proceeding, or "".
+func (r *run) blocker() string {
+	w := r.tx.World
+	st, _ := w.ResourceStatus.Get(r.d.Name, r.TaskNode)
+	isStarting := st != nil && st.Progress == model.ProgressWorking
+	if isBusy := isStarting || r.Task.Resync; isBusy && len(replica.OfflineDiskfulNodes(w, r.d.Name)) == 0 {
+		return "" // the task's replica does not count as UpToDate meanwhile
+	}
+	if cause := obstacle(w, r.d, r.Nodes); cause != "" || r.Phase == model.ScrubQueued {
+		return cause
+	}
+	for _, node := range r.Nodes {
+		if r.reportOf(node) == nil {
+			return "the satellite of node '" + node + "' has not joined the scrub yet, or needs an upgrade"
+		}
+	}
+	return r.missingSnapshot()
+}
+
+func (r *run) reportOf(node string) *link.ScrubReport {
+	if st, ok := r.tx.ResourceStatus.Get(r.d.Name, node); ok && st.DRBD != nil {
+		return st.DRBD.Scrub
+	}
+	return nil
+}
+
+// collect records the result of the pending task, if it has ended.
+func (r *run) collect() error {
+	task, node, report := r.Task, r.TaskNode, r.reportOf(r.TaskNode)
+	if report == nil || report.ID != task.ID {
+		return nil
+	}
+	r.Task, r.TaskNode = link.ScrubTask{}, ""
+	problem := report.Problem
+	if slices.ContainsFunc(report.Different, isInvalid) {
+		problem = "it reported an invalid range"
+	}
+	switch {
+	case problem != "":
+		r.NotBefore = r.tx.Now.Add(retryDelay)
+		if r.Failures++; r.Failures >= maxFailures {
+			return r.failure("node '" + node + "': " + problem)
+		}
+	case task.Resync:
+		r.Job, r.Failures = r.Job+1, 0
+	default:
+		r.Found = withDifference(r.Found, jobsOf(r.d, &r.Scrub)[r.Job], report.Different)
+		r.OffsetBytes, r.Failures = end(task.Range), 0
+		r.Result.SkippedKiB += max(report.SkippedKiB, 0)
+	}
+	return nil
+}
+
+// startTask starts the next task, or the next phase if there is none. It returns the time until the task is due.
+func (r *run) startTask() time.Duration {
+	for jobs := jobsOf(r.d, &r.Scrub); r.Job < len(jobs); r.Job, r.OffsetBytes = r.Job+1, 0 {
+		j := jobs[r.Job]
+		peer, _ := r.tx.Resources.Get(r.d.Name, j.peer)
+		task := link.ScrubTask{PeerID: peer.DRBD.NodeID, Volume: j.volume, Resync: r.Phase == model.ScrubRepair}
+		if !task.Resync {
+			if task.Range = nextRange(r.scope(j.volume), r.OffsetBytes, r.taskBytes()); task.Range.Length == 0 {
+				continue
+			}
+		}
+		if pause := r.NotBefore.Sub(r.tx.Now); pause > 0 && pause <= maxPause {
+			return pause
+		}
+		task.ID = r.tx.NewUUID()
+		r.Task, r.TaskNode, r.NotBefore = task, j.node, time.Time{}
+		if rate := r.rateKiB(); rate > 0 {
+			r.NotBefore = r.tx.Now.Add(time.Duration(task.Range.Length>>10) * time.Second / time.Duration(rate))
+		}
+		return 0
+	}
+	r.endPhase()
+	return 0
+}
+
+// scope returns the parts of a volume that the current phase compares.
+func (r *run) scope(volume int) (out []v1.Extent) {
+	if r.Phase == model.ScrubCompare {
+		return []v1.Extent{{Length: replica.NetKiB(r.tx.World, r.d.Name, volume) << 10}}
+	}
+	for _, d := range r.Result.Differences {
+		if d.Volume == volume {
+			out = append(out, d.Extents...)
+		}
+	}
+	return drbd.MergeExtents(out, drbd.MaxDifferences)
+}
+
+func (r *run) rateKiB() int64 { return number(r.tx.World, r.d, prop.KeyScrubMaxRate) }
+
+// taskBytes shrinks after a failure, because the differences of a large range can overflow the kernel log.
+func (r *run) taskBytes() int64 {
+	size := int64(maxTaskBytes)
+	if rate := r.rateKiB(); rate > 0 {
+		size = min(size, rate<<10*int64(rateInterval.Seconds()))
+	}
+	return max(size>>(3*r.Failures), minTaskBytes)
+}

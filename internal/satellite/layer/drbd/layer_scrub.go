@@ -1,0 +1,145 @@
+package drbd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+const (
+	// verifyOverlapBytes extends each verification. DRBD ends it when the last block has been compared, even if
+	// earlier blocks are still in flight.
+	verifyOverlapBytes = 16 << 20
+	// verifyAlignBytes is a multiple of every bitmap block size, so that DRBD logs the requested start sector.
+	verifyAlignBytes = 1 << 20
+)
+
+// scrubLog is the kernel log's record of the volume and peer of a scrub task.
+type scrubLog struct {
+	verifyLog
+	err error
+}
+
+func readScrubLog(ctx context.Context, h hostio.Host, d *link.DRBD, s *State) scrubLog {
+	if d == nil || d.Scrub == nil || d.Scrub.ID == "" {
+		return scrubLog{}
+	}
+	text, err := kernelLog(ctx, h)
+	return scrubLog{parseVerifyLog(text, s, peerVolume{d.Scrub.PeerID, d.Scrub.Volume}), err}
+}
+
+// scrubRun is the execution of a scrub task.
+type scrubRun struct {
+	task link.ScrubTask
+	// issued is set once the command has been planned. logStart is the value of verifyLog.start at that time.
+	issued   bool
+	logStart string
+	report   link.ScrubReport
+}
+
+// planScrub adds the step of a scrub task if the plan has nothing else to do, and returns the task's report. It
+// replaces planOutOfSyncMarks, whose verifications would be mistaken for those of the scrub, and vice versa.
+func (l *Layer) planScrub(
+	task link.ScrubTask, w *DesiredState, s *State, log scrubLog, out *Outcome,
+) *link.ScrubReport {
+	if s == nil || w.Preview {
+		return &link.ScrubReport{}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.marksHistories, func(key markedVolume, _ *marksHistory) bool { return key.resource == s.Name })
+	out.Marks = map[peerVolume]link.MarkState{}
+	for _, at := range markedVolumes(s) {
+		out.Marks[at] = link.MarksVerifying
+	}
+	run := l.scrubRuns[s.Name]
+	if run.task != task {
+		run = scrubRun{task: task}
+	}
+	if isPending := run.report.ID != task.ID; isPending && len(out.Steps) == 0 && !s.Suspended.Any() {
+		out.Steps = run.advance(w, s, log)
+	}
+	l.scrubRuns[s.Name] = run
+	return &run.report
+}
+
+// advance returns the command that starts the task, or records its result once it has ended.
+func (r *scrubRun) advance(w *DesiredState, s *State, log scrubLog) []provider.Step {
+	at := peerVolume{r.task.PeerID, r.task.Volume}
+	peer := s.Connections[at.peer].Volumes[at.volume]
+	switch {
+	case s.Connections[at.peer].Connection != drbd.Connected:
+		r.end("the replicas are not connected")
+	case peer.Replication != drbd.Established:
+		// Wait for the running verification or resync.
+	case peer.Disk != drbd.DiskUpToDate || s.Devices[at.volume].Disk != drbd.DiskUpToDate:
+		r.end("a replica is not UpToDate")
+	case r.task.Resync:
+		return r.advanceResync(w, s, at)
+	case log.err != nil:
+		r.end(log.err.Error())
+	case !r.issued:
+		r.issued, r.logStart = true, log.start
+		return []provider.Step{r.verifyStep(s)}
+	default:
+		r.endVerification(log.verifyLog)
+	}
+	return nil
+}
+
+func (r *scrubRun) end(problem string) { r.report = link.ScrubReport{ID: r.task.ID, Problem: problem} }
+
+func (r *scrubRun) startSector() int64 {
+	return (r.task.Range.Offset &^ (verifyAlignBytes - 1)) / sectorBytes
+}
+
+func (r *scrubRun) verifyStep(s *State) provider.Step {
+	t := r.task
+	stopSector := (t.Range.Offset + t.Range.Length + verifyOverlapBytes) / sectorBytes
+	return refusableStep(fmt.Sprintf("scrub: compare volume %d with %s", t.Volume, s.Connections[t.PeerID].Name),
+		hostio.Command("drbdsetup", "verify", s.Name, strconv.Itoa(t.PeerID), strconv.Itoa(t.Volume),
+			fmt.Sprint("--start=", r.startSector()), fmt.Sprint("--stop=", stopSector)))
+}
+
+// endVerification accepts the log only if it contains both the start and the end of this task's verification.
+func (r *scrubRun) endVerification(log verifyLog) {
+	isNext := log.previousStart == r.logStart || log.previousStart == ""
+	isOurs := log.start != r.logStart && isNext && strings.HasSuffix(log.start, fmt.Sprint(" ", r.startSector()))
+	switch {
+	case !isOurs:
+		r.end("DRBD refused the verification, or the kernel log has overflowed")
+	case !log.finished:
+		r.end("the verification was interrupted")
+	case slices.ContainsFunc(log.different, func(e v1.Extent) bool { return e.Length <= 0 }):
+		r.end("the kernel log describes the differences in an unknown format")
+	default:
+		r.report = link.ScrubReport{ID: r.task.ID, SkippedKiB: log.skippedKiB,
+			Different: drbd.MergeExtents(log.different, drbd.MaxDifferences)}
+	}
+}
+
+func (r *scrubRun) advanceResync(w *DesiredState, s *State, at peerVolume) []provider.Step {
+	peer := s.Connections[at.peer]
+	switch {
+	case peer.Volumes[at.volume].OutOfSyncKiB == 0:
+		r.end("")
+	case r.issued:
+		r.end("blocks are still marked out of sync after the resync")
+	case !mayResync(w, s, at):
+		r.end("a resync could stop I/O, because both nodes are Primary or quorum-minimum-redundancy is set")
+	default:
+		r.issued = true
+		why := fmt.Sprintf("scrub: replace the blocks of volume %d that differ from %s", at.volume, peer.Name)
+		return []provider.Step{refusableStep(why, resyncMarksCommand(s, at))}
+	}
+	return nil
+}

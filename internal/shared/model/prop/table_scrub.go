@@ -1,0 +1,23 @@
+package prop
+
+// Properties that control scrubs.
+const (
+	KeyScrubInterval   = "Scrub/IntervalDays"
+	KeyScrubWindow     = "Scrub/Window"
+	KeyScrubMaxRate    = "Scrub/MaxRate"
+	KeyScrubMaxPerNode = "Scrub/MaxPerNode"
+)
+
+func scrubTable() []Property {
+	const clock = `([01][0-9]|2[0-3]):[0-5][0-9]`
+	return []Property{
+		{Key: KeyScrubInterval, Constraint: between(0, 3650), Default: "0", Unit: "days", in: ctrl | rscDefOrGroup,
+			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs"},
+		{Key: KeyScrubWindow, Constraint: pattern(clock+"-"+clock, "two times such as 22:00-06:00"),
+			in: ctrl | rscDefOrGroup, Help: "Time of day, in UTC, outside of which scheduled scrubs pause"},
+		{Key: KeyScrubMaxRate, Constraint: between(0, 1<<31-1), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,
+			Help: "Limit for the average rate at which a scrub advances; 0 leaves only DRBD's c-max-rate"},
+		{Key: KeyScrubMaxPerNode, Constraint: between(1, 64), Default: "1", in: ctrl | node,
+			Help: "Maximum number of scrubs in which a node takes part at the same time"},
+	}
+}

@@ -1,0 +1,69 @@
+package model
+
+import (
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// Scrubs holds the current and the last scrub of a resource.
+type Scrubs struct {
+	// Started is when the latest scrub was requested, even if it did not complete.
+	Started time.Time
+	Running *Scrub          `json:",omitempty"`
+	Last    *v1.ScrubResult `json:",omitempty"`
+}
+
+// Scrub is the state of a running scrub. See package scrubbing.
+type Scrub struct {
+	Operation string
+	Request   v1.ScrubRequest `json:",omitzero"`
+	// Nodes lists the nodes with a disk, and Disks identifies their volumes. The findings apply only to these disks.
+	Nodes, Disks []string
+	Phase        ScrubPhase
+	// Job counts the completed jobs of the phase, and OffsetBytes is the position in the current job.
+	Job         int   `json:",omitempty"`
+	OffsetBytes int64 `json:",omitempty"`
+	// Task is the pending task of TaskNode, or the zero value.
+	Task     link.ScrubTask `json:",omitzero"`
+	TaskNode string         `json:",omitempty"`
+	// NotBefore is the earliest time for the next task.
+	NotBefore time.Time `json:",omitzero"`
+	// Failures counts the consecutive tasks that have failed.
+	Failures int `json:",omitempty"`
+	// Waiting says why the scrub is paused. BlockedSince is set if the reason is a fault.
+	Waiting      string    `json:",omitempty"`
+	BlockedSince time.Time `json:",omitzero"`
+	// Found holds the differences of the current phase, and Result the findings of the earlier phases.
+	Found  []v1.ScrubDifference `json:",omitempty"`
+	Result v1.ScrubResult       `json:",omitzero"`
+}
+
+// ScrubPhase is a phase of a scrub. The values are part of the database format.
+type ScrubPhase string
+
+// The phases of a scrub, in order.
+const (
+	ScrubQueued  ScrubPhase = "queued"
+	ScrubCompare ScrubPhase = "compare"
+	ScrubRecheck ScrubPhase = "recheck"
+	ScrubRepair  ScrubPhase = "repair"
+	ScrubConfirm ScrubPhase = "confirm"
+)
+
+// RunningScrub returns the scrub in progress, or nil.
+func (d *Definition) RunningScrub() *Scrub {
+	if d.Scrubs == nil {
+		return nil
+	}
+	return d.Scrubs.Running
+}
+
+// LastScrub returns the result of the last complete scrub, or nil.
+func (d *Definition) LastScrub() *v1.ScrubResult {
+	if d.Scrubs == nil {
+		return nil
+	}
+	return d.Scrubs.Last
+}
