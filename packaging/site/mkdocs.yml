@@ -72,6 +72,7 @@ nav:
       - operations/controller-ha.md
       - operations/databases.md
       - operations/scrub.md
+      - operations/delete-protection.md
       - operations/disaster-recovery.md
       - operations/qos.md
       - operations/monitoring.md

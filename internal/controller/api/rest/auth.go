@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -84,14 +86,15 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 	}
 	if strings.HasPrefix(r.URL.Path, "/v1/nodes/") {
 		// Replicas that replace those of a node must not be blocked by the quota of a tenant.
-		return gateway.CheckChange(tx)
+		return cmp.Or(protection.Check(tx), gateway.CheckChange(tx))
 	}
 	return ValidateChange(tx)
 }
 
-// ValidateChange rejects a transaction that exceeds the quota of a group or breaks a gateway target.
+// ValidateChange rejects a transaction that deletes protected data, breaks a gateway target or exceeds the quota
+// of a group.
 func ValidateChange(tx *model.Tx) error {
-	if err := gateway.CheckChange(tx); err != nil {
+	if err := cmp.Or(protection.Check(tx), gateway.CheckChange(tx)); err != nil {
 		return err
 	}
 	return quota.Check(tx)

@@ -78,7 +78,8 @@ func CopyableProps(class prop.Class, props map[string]string) map[string]string 
 	for k, v := range props {
 		p, known := prop.Find(class, k)
 		settable := known && p.ReadOnlyReason == "" && p.RejectReason == ""
-		if settable && !slices.Contains(historyProps, k) {
+		// A copy is not protected, so that it can be canceled and deleted.
+		if settable && !slices.Contains(historyProps, k) && k != prop.KeyDeleteProtection {
 			out[k] = v
 		}
 	}

@@ -7,6 +7,9 @@ const (
 	KeyLiveMigration  = "Holdfast/LiveMigration"
 )
 
+// KeyDeleteProtection protects a resource definition or a snapshot from deletion. It is not inherited.
+const KeyDeleteProtection = "Holdfast/DeleteProtection"
+
 // controllerTable returns the settings for the controller's own services.
 func controllerTable() []Property {
 	return []Property{
@@ -18,6 +21,8 @@ func controllerTable() []Property {
 		{Key: KeyNodeToken, Constraint: trueFalse(), in: ctrl | node,
 			Help: "Whether a node gets an API token for platform drivers; outside Kubernetes, " +
 				"the default is the value of Auth/TokenAuthenticationEnabled"},
+		{Key: KeyDeleteProtection, Constraint: trueFalse(), Default: "false", in: rscDef | snap,
+			Help: "Whether every request that would delete the data is refused"},
 		{Key: KeyNodeTokenGroup, Constraint: pattern(`[A-Za-z0-9_][A-Za-z0-9_.-]*`, "the name or ID of a group"),
 			Default: "holdfast", in: ctrl | node, Help: "Group that may read a node's API token"},
 		{Key: KeyLiveMigration, in: rscConn, ReadOnlyReason: "make-available sets it, and unmake-available deletes it",

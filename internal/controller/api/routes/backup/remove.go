@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -209,7 +210,7 @@ func forgetBackup(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapsh
 	if !ok || keepSnapshot || s.UUID != b.Manifest.SnapshotUUID {
 		return
 	}
-	if s.Deleting == nil && !isSnapshotInUse(tx.World, s) {
+	if s.Deleting == nil && !isSnapshotInUse(tx.World, s) && !protection.IsSet(s.Props) {
 		snapshotting.Abort(tx, s)
 	}
 }

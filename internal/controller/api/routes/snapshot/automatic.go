@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
@@ -166,7 +167,7 @@ func ExpiredAutomatic(w *model.World, d *model.Definition) []*model.SnapshotDefi
 }
 
 // RecordTaken records that an automatic snapshot was taken and deletes the snapshots that have expired as a
-// result. An expired snapshot that is in use is kept until the next snapshot is taken.
+// result. An expired snapshot that is in use or protected is kept until the next snapshot is taken.
 func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
@@ -182,7 +183,7 @@ func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)
 		}
-		if checkDeletable(tx.World, s, nodes) == nil {
+		if !protection.IsSet(s.Props) && checkDeletable(tx.World, s, nodes) == nil {
 			snapshotting.Delete(tx, s, nodes...)
 			deleted = append(deleted, s.Name)
 		}

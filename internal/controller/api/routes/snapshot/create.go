@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -250,6 +251,11 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	if protection.IsSet(props) && !protection.IsSet(s.Props) && isTransient(tx.World, s) {
+		return nil, apierror.New(v1.FailInUse, "Cannot protect snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("it is being deleted, or a running operation may delete it").
+			Fix("Wait for the operation; see 'operation list'.")
+	}
 	next := *s
 	next.Props = props
 	tx.PutSnapshot(&next)
@@ -257,4 +263,12 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		apicall.Modified(describe.SnapshotName(s.Definition, s.Name), s.UUID, "RscDfn", s.Definition,
 			"Snapshot", s.Name),
 	}, out...), nil
+}
+
+// isTransient reports whether a snapshot is being deleted, or is used by work that may delete it when it ends.
+func isTransient(w *model.World, s *model.SnapshotDefinition) bool {
+	if t, ok := w.TargetOf(s.Definition); ok && t.Deleting != nil {
+		return true
+	}
+	return s.Deleting != nil || snapshotting.IsTemporary(w, s) || checkDeletable(w, s, nil) != nil
 }

@@ -1,0 +1,134 @@
+// Package protection enforces the delete protection of resources and snapshots. It checks the result of a request
+// instead of the request, so that it covers every route.
+package protection
+
+import (
+	"fmt"
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// IsSet reports whether the properties of a resource definition or a snapshot protect it.
+func IsSet(props map[string]string) bool { return prop.IsTrue(props[prop.KeyDeleteProtection]) }
+
+// Check rejects a transaction that deletes protected data, or protects data whose deletion has begun.
+func Check(tx *model.Tx) error {
+	var names []string
+	for _, name := range tx.Touched().Definitions {
+		names = append(names, name)
+	}
+	if tx.Touched().Files {
+		for t := range tx.Targets.All {
+			names = append(names, t.Definition)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if err := checkResource(tx, name); err != nil {
+			return err
+		}
+		for s := range tx.Base().Snapshots.Under(name) {
+			if IsSet(s.Props) && losesSnapshot(tx.World, s) {
+				return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is protected.", s.Name, name).
+					Because("the request would delete its data").Ref("RscDfn", name).Ref("Snapshot", s.Name).
+					Fix("Run 'snapshot set-property %s %s %s false' first.", name, s.Name, prop.KeyDeleteProtection)
+			}
+		}
+	}
+	return nil
+}
+
+func checkResource(tx *model.Tx, name string) error {
+	old, existed := tx.Base().Definitions.Get(name)
+	if !existed {
+		return nil
+	}
+	if !IsSet(old.Props) {
+		if d, ok := tx.Definitions.Get(name); ok && IsSet(d.Props) && isDeletionPending(tx.World, d) {
+			return apierror.New(v1.FailInUse, "Cannot protect resource '%s'.", name).Ref("RscDfn", name).
+				Because("its data is being deleted or rolled back").Fix("See 'explain resource %s'.", name)
+		}
+		return nil
+	}
+	loss := lossOf(tx.Base(), tx.World, old)
+	if loss == "" {
+		return nil
+	}
+	return apierror.New(v1.FailInUse, "Resource '%s' is protected.", name).Because("the request would %s", loss).
+		Fix("Run 'resource-definition set-property %s %s false' first.", name, prop.KeyDeleteProtection).
+		Ref("RscDfn", name)
+}
+
+// isDeleted reports whether a resource or its gateway target is being deleted. A rollback counts, because it
+// deletes the replicas.
+func isDeleted(w *model.World, name string) bool {
+	if t, ok := w.TargetOf(name); ok && t.Deleting != nil {
+		return true
+	}
+	d, ok := w.Definitions.Get(name)
+	return !ok || d.Deleting != nil || d.Rollback != nil
+}
+
+func isDeletionPending(w *model.World, d *model.Definition) bool {
+	replicas := replica.Replicas(w, d.Name)
+	losesLastDisk := !slices.ContainsFunc(replicas, keepsDisk) &&
+		slices.ContainsFunc(replicas, func(r *model.Resource) bool { return r.Diskless == model.Diskful })
+	return isDeleted(w, d.Name) || losesLastDisk ||
+		slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Deleting != nil })
+}
+
+// lossOf describes the data of a resource that is kept in before but not in after, or returns "".
+func lossOf(before, after *model.World, old *model.Definition) string {
+	switch {
+	case isDeleted(before, old.Name):
+		return ""
+	case isDeleted(after, old.Name):
+		return "delete it, or replace its data"
+	}
+	d, _ := after.Definitions.Get(old.Name)
+	for _, vd := range old.Volumes {
+		now, exists := d.Volume(vd.Number)
+		if isKept := exists && now.Deleting == nil; !isKept && vd.Deleting == nil {
+			return fmt.Sprintf("delete its volume %d", vd.Number)
+		}
+	}
+	remaining := replica.Replicas(after, d.Name)
+	for r := range before.Resources.Under(d.Name) {
+		holdsData := func(o *model.Resource) bool {
+			isSame := o.UUID == r.UUID || replica.HoldSameData(before, r, o)
+			return isSame && keepsDisk(o)
+		}
+		if keepsDisk(r) && !slices.ContainsFunc(remaining, holdsData) {
+			return "delete its last replica of the data on node '" + r.Node + "'"
+		}
+	}
+	return ""
+}
+
+func keepsDisk(r *model.Resource) bool {
+	return r.Diskless == model.Diskful && r.Deleting == nil && !replica.IsRemovingDisk(r)
+}
+
+// losesSnapshot reports whether data of a complete snapshot is being deleted in after.
+func losesSnapshot(after *model.World, old *model.SnapshotDefinition) bool {
+	had, has := liveParts(old), 0
+	if s, ok := after.Snapshots.Get(old.Definition, old.Name); ok {
+		has = liveParts(s)
+	}
+	isIrreplaceable := has == 0 || replica.UnreplicatedSnapshotNodes(old) != nil
+	return old.Group == "" && has < had && isIrreplaceable
+}
+
+func liveParts(s *model.SnapshotDefinition) (n int) {
+	for _, part := range s.Nodes {
+		if part.Created != nil && part.Deleting == nil && !part.Incoming {
+			n++
+		}
+	}
+	return n
+}
