@@ -80,6 +80,20 @@ func (s *NodeService) Evacuate(ctx context.Context, name string, e v1.NodeEvacua
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "evacuate"), e, opts)
 }
 
+// EnterMaintenance starts the operation that puts a node into maintenance mode.
+func (s *NodeService) EnterMaintenance(
+	ctx context.Context, name string, r v1.MaintenanceEnter, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("nodes", name, "maintenance", "enter"), r, opts)
+}
+
+// ExitMaintenance starts the operation that ends the maintenance mode of a node, if it is in that mode.
+func (s *NodeService) ExitMaintenance(
+	ctx context.Context, name string, r v1.MaintenanceExit, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("nodes", name, "maintenance", "exit"), r, opts)
+}
+
 // Evict declares an offline node failed and replaces its replicas.
 func (s *NodeService) Evict(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "evict"), nil, opts)

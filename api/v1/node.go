@@ -30,6 +30,8 @@ type Node struct {
 	// Cluster is the fingerprint of the cluster that the satellite belongs to, as shown by
 	// 'holdfast-satellite status'.
 	Cluster string `json:"cluster,omitempty"`
+	// Maintenance is set while the node is in maintenance mode.
+	Maintenance bool `json:"maintenance,omitempty"`
 	// Unauthenticated reports that the satellite does not use TLS, and therefore accepts instructions from
 	// any client.
 	Unauthenticated bool `json:"unauthenticated,omitempty"`

@@ -58,6 +58,8 @@ type NodeCounts struct {
 	Online int `json:"online"`
 	// Pending nodes have not connected since the controller started.
 	Pending int `json:"pending"`
+	// Maintenance counts the nodes in maintenance mode, whether or not they are online.
+	Maintenance int `json:"maintenance,omitempty"`
 }
 
 // The severities of an Alert.

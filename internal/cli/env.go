@@ -35,6 +35,8 @@ type Env struct {
 	RunSatellite func(ctx context.Context, words []string) error
 	// RunController is like RunSatellite for the controller binary.
 	RunController func(ctx context.Context, words []string) error
+	// RunShell runs a command line of the user with sh, and with an additional variable in the form NAME=value.
+	RunShell func(ctx context.Context, command, variable string) error
 	// LookupHost resolves a node's name.
 	LookupHost func(name string) ([]string, error)
 	// Transport replaces the HTTP transport in tests. If it is nil, the network is used.

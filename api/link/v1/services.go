@@ -16,6 +16,8 @@ type ServicesRequest struct {
 	ReplacedChecksums map[string]string `json:"replaces,omitempty"`
 	// Checks holds read-only checks, keyed by a name that the response echoes.
 	Checks map[string]ServiceCheck `json:"checks,omitempty"`
+	// Maintenance says whether the node must stop all of its services and start none. Nil changes nothing.
+	Maintenance *bool `json:"maintenance,omitempty"`
 }
 
 // ServiceCheck asks whether a node could run the entries of a promoter's start list.

@@ -71,6 +71,7 @@ func environment(ctx context.Context) cli.Env {
 		ReadPassword:  readPassword,
 		Edit:          edit,
 		RunSatellite:  daemonBinary("holdfast-satellite").run,
+		RunShell:      runShell,
 		RunController: daemonBinary("holdfast-controller").run,
 		LookupHost:    net.LookupHost,
 	}
@@ -159,4 +160,11 @@ func (d daemonBinary) run(ctx context.Context, words []string) error {
 		return fmt.Errorf("this command requires %s on this host: %w", d, err)
 	}
 	return nil
+}
+
+func runShell(ctx context.Context, command, variable string) error {
+	cmd := exec.CommandContext(ctx, "sh", "-c", command)
+	cmd.Env = append(os.Environ(), variable)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	return cmd.Run()
 }

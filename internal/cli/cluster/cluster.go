@@ -1,4 +1,4 @@
-// Package cluster implements the command that installs a new cluster. It delegates to the controller binary.
+// Package cluster implements the commands that install a cluster and restart its nodes.
 package cluster
 
 import (
@@ -10,7 +10,8 @@ import (
 
 // Command returns the cluster command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "cluster", Short: "Installs a cluster.", Sub: []*cli.Command{initialize()}}
+	return &cli.Command{Name: "cluster", Short: "Installs a cluster, and restarts its nodes.",
+		Sub: []*cli.Command{initialize(), rollingRestart()}}
 }
 
 func initialize() *cli.Command {

@@ -126,6 +126,8 @@ func stateCell(n v1.Node, anyEviction bool) table.Cell {
 		text, color = "DELETE", table.Red
 	case cli.HasFlag(n.Flags, "EVACUATE"):
 		text, color = "EVACUATE", table.Yellow
+	case n.Maintenance:
+		text, color = text+", maintenance", table.Yellow
 	}
 	if !offline || !anyEviction {
 		return table.Colored(text, color)

@@ -20,6 +20,7 @@ func Command() *cli.Command {
 		Sub: []*cli.Command{
 			create(), createSpdk(), createEbs(), modify(), describe(), remove(), lost(), reconnect(),
 			interfaces(), list(), info(), listProperties(), setProperty(), restore(), evacuate(), setLogLevel(),
+			maintenance(),
 			adopt(), leave(), joinToken(), revoke(), check(),
 		},
 	}

@@ -31,7 +31,7 @@ func wait() *cli.Command {
 			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(1, 1<<31-1)
 			s.Pos("id", idHelp)
 		},
-		Run: func(ctx context.Context, c *cli.Call) error { return await(ctx, c, c.Args.Str("id")) },
+		Run: func(ctx context.Context, c *cli.Call) error { return Await(ctx, c, c.Args.Str("id")) },
 	}
 }
 
@@ -42,7 +42,17 @@ func DeclareWait(s *args.Spec) {
 
 // ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
 func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
-	wait, id := c.Args.Bool("wait"), ""
+	return showStarted(ctx, c, reply, err, c.Args.Bool("wait"))
+}
+
+// ShowAndAwait is like ShowStarted, but always waits, unless the request had nothing to do.
+func ShowAndAwait(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
+	isNoop := err == nil && reply != nil && reply.Ref(v1.RefOperation) == ""
+	return showStarted(ctx, c, reply, err, !isNoop)
+}
+
+func showStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error, wait bool) error {
+	id := ""
 	switch {
 	case c.Globals.DryRun || c.Globals.Curl:
 		return c.ShowChange(reply, err)
@@ -59,7 +69,7 @@ func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err erro
 	case wait && id == "":
 		return cli.Exitf(cli.ExitReply, "Error: The operation was started, but the controller is too old for --wait.")
 	case wait:
-		return cmp.Or(await(ctx, c, id), err)
+		return cmp.Or(Await(ctx, c, id), err)
 	case id != "" && !c.Globals.MachineReadable:
 		c.Printf("Follow it with '%s operation wait %s'.\n", c.Prog(), shortID(id))
 	}
@@ -76,18 +86,18 @@ func AwaitCopy(ctx context.Context, c *cli.Call, messages []v1.ApiCallRc) (isCop
 		return false, nil
 	}
 	if !c.Globals.MachineReadable {
-		return true, await(ctx, c, id)
+		return true, Await(ctx, c, id)
 	}
 	// The reply has been printed, and a second JSON document would make the output invalid.
 	out := c.Env.Out
 	c.Env.Out = io.Discard
 	defer func() { c.Env.Out = out }()
-	return true, await(ctx, c, id)
+	return true, Await(ctx, c, id)
 }
 
-// await waits until an operation has ended, shows its progress on a terminal, and prints its result. It honors
+// Await waits until an operation has ended, shows its progress on a terminal, and prints its result. It honors
 // the command's --wait-timeout. The error is nil only if the operation has succeeded.
-func await(ctx context.Context, c *cli.Call, id string) error {
+func Await(ctx context.Context, c *cli.Call, id string) error {
 	api, err := c.API()
 	if err != nil {
 		return err

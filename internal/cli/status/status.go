@@ -54,8 +54,11 @@ func summary(s v1.ClusterStatus) string {
 	if len(s.Alerts) > 0 {
 		alerts = fmt.Sprintf("Alerts: %d", len(s.Alerts))
 	}
-	return fmt.Sprintf("Health: %s · Resources: %s · Nodes: %d/%d online · %s",
-		health(s), resources, s.Nodes.Online, s.Nodes.Total, alerts)
+	nodes := fmt.Sprintf("%d/%d online", s.Nodes.Online, s.Nodes.Total)
+	if s.Nodes.Maintenance > 0 {
+		nodes += fmt.Sprintf(", %d in maintenance", s.Nodes.Maintenance)
+	}
+	return fmt.Sprintf("Health: %s · Resources: %s · Nodes: %s · %s", health(s), resources, nodes, alerts)
 }
 
 // controllers lists the controllers with their states.

@@ -18,6 +18,11 @@ func changesFiles(old, now *model.World, t model.Touched) bool {
 	if t.Files || t.All {
 		return true
 	}
+	for _, node := range t.DirectNodes {
+		if old.InMaintenance(node) != now.InMaintenance(node) {
+			return true
+		}
+	}
 	for _, name := range t.Definitions {
 		if t.Durable && (hasFiles(old, name) || hasFiles(now, name)) {
 			return true

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -76,7 +77,8 @@ func End(tx *model.Tx, id string, err error) {
 			return
 		}
 		for _, old := range slices.Collect(tx.Operations.All) {
-			if old.RaisesAlert() && old.Kind == op.Kind && old.Resources[0] == op.Resources[0] {
+			isSameObject := cmp.Or(old.Resources[0], old.Subject) == cmp.Or(op.Resources[0], op.Subject)
+			if old.RaisesAlert() && old.Kind == op.Kind && isSameObject {
 				Acknowledge(tx, old)
 			}
 		}

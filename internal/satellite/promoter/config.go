@@ -30,6 +30,21 @@ const evictedPrefix = "/run/holdfast-evicted."
 // EvictedFile returns the marker file that keeps a resource's services off this node while it exists.
 func EvictedFile(resource string) string { return evictedPrefix + resource }
 
+// allResources stands for every resource in the name of a marker file. It is not a valid resource name.
+const allResources = "@all"
+
+// SetMaintenance keeps all services off this node, or allows them again.
+func SetMaintenance(ctx context.Context, h hostio.Host, enabled bool) error {
+	evicted, err := evictedResources(ctx, h)
+	switch {
+	case err != nil || slices.Contains(evicted, allResources) == enabled:
+		return err
+	case enabled:
+		return h.WriteFile(ctx, hostio.File{Path: EvictedFile(allResources)})
+	}
+	return h.Remove(ctx, EvictedFile(allResources))
+}
+
 // configLoader reads the configuration files and parses those that have changed.
 type configLoader struct {
 	host  hostio.Host

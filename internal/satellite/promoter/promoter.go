@@ -254,6 +254,8 @@ func (m *manager) blockReason(resource string) string {
 	switch {
 	case m.reactorActive:
 		return "drbd-reactor is active on this node"
+	case slices.Contains(m.evicted, allResources):
+		return "the node is in maintenance mode"
 	case slices.Contains(m.evicted, resource):
 		return "the services were evicted"
 	}

@@ -55,6 +55,23 @@ type Node struct {
 	Evicted bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the node is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
+	// Maintenance is set while the node is expected to go offline.
+	Maintenance *Maintenance `json:",omitempty"`
+}
+
+// Maintenance is the maintenance mode of a node. The node runs no services, gets no automatically placed replicas,
+// and is not evicted.
+type Maintenance struct {
+	// Operation is the ID of the latest operation that enters or exits the mode.
+	Operation string
+	// Session identifies the satellite process that was running when the mode was entered.
+	Session string `json:",omitempty"`
+}
+
+// InMaintenance reports whether a node is in maintenance mode.
+func (w *World) InMaintenance(node string) bool {
+	n, ok := w.Nodes.Get(node)
+	return ok && n.Maintenance != nil
 }
 
 // NetInterface is a named IP address of a node.

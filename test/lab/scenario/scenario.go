@@ -73,6 +73,7 @@ func All() []Scenario {
 		{Name: "replicated/twenty-at-once", Modules: drbd, Binaries: true, Run: spawnTwenty},
 		{Name: "replicated/daemons-killed-under-load", Modules: drbd, Binaries: true, Run: daemonsKilled},
 		{Name: "replicated/disk-failure", Modules: drbd, Binaries: true, Run: diskFailure},
+		{Name: "replicated/rolling-restart", Modules: drbd, Binaries: true, Run: rollingRestart},
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},

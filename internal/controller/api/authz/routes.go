@@ -263,6 +263,8 @@ administrator PUT                  /v1/nodes/{node}/config
 administrator PUT                  /v1/nodes/{node}/evacuate
 administrator PUT                  /v1/nodes/{node}/evict
 administrator DELETE               /v1/nodes/{node}/lost
+administrator POST                 /v1/nodes/{node}/maintenance/enter
+administrator POST                 /v1/nodes/{node}/maintenance/exit
 administrator POST                 /v1/nodes/{node}/net-interfaces
 administrator PUT,DELETE           /v1/nodes/{node}/net-interfaces/{netinterface}
 administrator POST                 /v1/nodes/{node}/join-token

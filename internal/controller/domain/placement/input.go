@@ -44,6 +44,7 @@ func describeNode(u nodeInputs) *placer.Node {
 		SupportsMixing: mixing.HostSupports(u.Status),
 		Props:          n.Props,
 		Evacuating:     n.Evacuating,
+		Maintenance:    n.Maintenance != nil,
 		Evicted:        n.Evicted,
 		Deleting:       n.Deleting != nil,
 		ResourceCount:  u.Resources,

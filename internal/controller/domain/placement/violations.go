@@ -63,7 +63,7 @@ func newViolationChecker(w *model.World, g *model.Group) (*violationChecker, err
 	for _, n := range Nodes(w) {
 		// Ignore evacuation and eviction: such a node is vacated regardless of the group's filter.
 		inService := *n
-		inService.Evacuating, inService.Evicted = false, false
+		inService.Evacuating, inService.Evicted, inService.Maintenance = false, false, false
 		c.nodes[model.Key(n.Name)] = &inService
 	}
 	return c, nil

@@ -70,6 +70,8 @@ func (g *rejectionGroup) tip() string {
 	switch g.code {
 	case CodeOffline:
 		return "bring the satellite on " + nodes + " online"
+	case CodeMaintenance:
+		return "end the maintenance of " + nodes
 	case CodeEvacuating, CodeEvicted:
 		return "restore node " + nodes
 	case CodeNotEnoughSpace:

@@ -21,6 +21,7 @@ const (
 	CodeMinIOSize           Code = "min_io_size"
 	CodeDeleting            Code = "node_deleting"
 	CodeEvacuating          Code = "node_evacuating"
+	CodeMaintenance         Code = "node_in_maintenance"
 	CodeEvicted             Code = "node_evicted"
 	CodeNotListed           Code = "node_not_listed"
 	CodeReplicasOnSame      Code = "replicas_on_same"

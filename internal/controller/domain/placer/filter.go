@@ -144,6 +144,8 @@ func (w *solver) evaluatePlacement(n *Node, s *nodeState) cause {
 		return cause{code: CodeDeleting}
 	case n.Evacuating:
 		return cause{code: CodeEvacuating}
+	case n.Maintenance:
+		return cause{code: CodeMaintenance}
 	case n.Evicted:
 		return cause{code: CodeEvicted}
 	case w.allowedNodes != nil && !w.allowedNodes[fold(n.Name)]:

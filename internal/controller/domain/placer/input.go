@@ -46,6 +46,7 @@ type Node struct {
 	Online        bool
 	OfflineReason string
 	Evacuating    bool
+	Maintenance   bool
 	Evicted       bool
 	Deleting      bool
 	// NoAutoplace is true if the AutoplaceTarget property is false for the node or the entire cluster.

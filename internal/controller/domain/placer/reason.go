@@ -68,6 +68,8 @@ func (c *cause) nodeText() string {
 		return "the node is being deleted"
 	case CodeEvacuating:
 		return "the node is being evacuated"
+	case CodeMaintenance:
+		return "the node is in maintenance mode"
 	case CodeEvicted:
 		return "the node is evicted"
 	case CodeNotListed:

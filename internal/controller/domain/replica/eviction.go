@@ -25,7 +25,7 @@ func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
 		return time.Time{}, false // the controller's own stale database may be why the node is offline
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
-	if !ok || st.State != model.ConnOffline {
+	if !ok || st.State != model.ConnOffline || n.Maintenance != nil {
 		return time.Time{}, false
 	}
 	ordinarySatellite := n.Type.HasSatellite() && !n.Type.IsSpecial()

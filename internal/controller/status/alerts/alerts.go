@@ -123,6 +123,9 @@ func (f *collector) checkNodes() {
 		if n.Evacuating {
 			f.checkEvacuation(n)
 		}
+		if n.Maintenance != nil {
+			f.out.Nodes.Maintenance++
+		}
 		f.checkFiles(n)
 		switch {
 		case n.Evicted:
@@ -149,6 +152,9 @@ func (f *collector) checkNodes() {
 
 func (f *collector) addOfflineNode(n *model.Node) {
 	st, _ := f.w.NodeStatus.Get(n.Name)
+	if n.Maintenance != nil && st.State == model.ConnOffline {
+		return // resources that become unavailable have alerts of their own
+	}
 	kind, message := v1.AlertNode, fmt.Sprintf("Node %s is offline", n.Name)
 	if st.State == model.ConnQuarantined {
 		kind, message = v1.AlertQuarantined, fmt.Sprintf("Node %s is quarantined", n.Name)

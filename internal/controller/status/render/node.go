@@ -23,6 +23,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
 	out.ConnectionStatus = string(connectionState(n, st, ok))
+	out.Maintenance = n.Maintenance != nil
 	out.Quarantined = ok && st.State == model.ConnQuarantined
 	if ok && st.Host != nil {
 		out.StorageProviders, out.ResourceLayers = st.Host.Providers, st.Host.Layers

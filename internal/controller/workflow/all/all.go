@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/nodemaintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/resizing"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
@@ -44,6 +45,7 @@ var workflows = sync.OnceValue(func() []workflow.Workflow {
 		handover.Workflow(),
 		exporting.Workflow(),
 		scrubbing.Workflow(),
+		nodemaintenance.Workflow(),
 	}
 })
 

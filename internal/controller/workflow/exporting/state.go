@@ -14,6 +14,7 @@ import (
 // Request returns the desired state of a node's services.
 func Request(w *model.World, node string) (req link.ServicesRequest) {
 	req.ReplacedChecksums, req.Fingerprints = map[string]string{}, map[string]string{}
+	req.Maintenance = new(w.InMaintenance(node))
 	for t := range w.Targets.All {
 		if t.ReplacedChecksum != "" {
 			req.ReplacedChecksums[gatewayconf.Path(t)] = t.ReplacedChecksum

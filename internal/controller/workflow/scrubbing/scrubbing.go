@@ -110,6 +110,9 @@ func obstacle(w *model.World, d *model.Definition, nodes []string) string {
 		return "node '" + offline[0] + "' is offline"
 	}
 	for i, node := range nodes {
+		if w.InMaintenance(node) {
+			return "node '" + node + "' is in maintenance mode"
+		}
 		if r, _ := w.Resources.Get(d.Name, node); !replica.IsUpToDate(w, r) {
 			return "the replica on node '" + node + "' is not UpToDate"
 		}

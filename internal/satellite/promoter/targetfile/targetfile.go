@@ -44,6 +44,9 @@ func (p Installer) Install(ctx context.Context, req link.ServicesRequest) link.S
 			out.Problems[path] = err.Error()
 		}
 	}
+	if req.Maintenance != nil {
+		recordProblem(promoter.MainFile, promoter.SetMaintenance(ctx, p.host, *req.Maintenance))
+	}
 	for _, f := range req.Files {
 		recordProblem(f.Path, p.write(ctx, f, req.ReplacedChecksums[f.Path]))
 	}

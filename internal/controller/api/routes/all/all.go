@@ -30,6 +30,7 @@ import (
 func Routes() []routes.Route {
 	return slices.Concat(
 		node.Routes(),
+		node.MaintenanceRoutes(),
 		storagepool.Routes(),
 		resourcegroup.Routes(),
 		resourcedefinition.Routes(),

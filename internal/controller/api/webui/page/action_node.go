@@ -28,43 +28,17 @@ func evacuateAction() Action {
 			"Volumes remain available.", "PUT", "evacuate", "evacuate")
 }
 
-// Properties that exclude a node from automatic placement and eviction.
-const (
-	keyAutoplaceTarget = "AutoplaceTarget"
-	keyAllowEviction   = "DrbdOptions/AutoEvictAllowEviction"
-)
-
-func isInMaintenance(n *model.Node) bool {
-	return strings.EqualFold(n.Props[keyAutoplaceTarget], "false") &&
-		strings.EqualFold(n.Props[keyAllowEviction], "false")
-}
-
 // maintenanceAction returns the action that starts or ends the maintenance of a node.
 func maintenanceAction(end bool) Action {
-	a := nodeAction("maintain", "Start maintenance", "Start maintenance of ",
-		"Volumes are not changed. No new replicas are placed on the node, "+
-			"and its replicas are not replaced while it is offline.", "PUT", "", "")
 	if end {
-		a = nodeAction("end-maintenance", "End maintenance", "End maintenance of ",
-			"The node accepts new replicas again, and is evicted if it remains offline.", "PUT", "", "")
+		return nodeAction("end-maintenance", "End maintenance", "End maintenance of ",
+			"The node returns to service when it is online and its replicas have caught up.", "POST",
+			"maintenance/exit", "maintenance exit")
 	}
-	a.Call = func(v url.Values) (Call, []FieldError) {
-		body := v1.NodeModify{OverrideProps: map[string]string{keyAutoplaceTarget: "false", keyAllowEviction: "false"}}
-		value := []string{"false"}
-		if end {
-			body, value = v1.NodeModify{DeleteProps: []string{keyAutoplaceTarget, keyAllowEviction}}, nil
-		}
-		set := func(key string) string {
-			return commandLine(append([]string{"holdfast", "node", "set-property", v.Get("node"), key}, value...)...)
-		}
-		return Call{
-			Method:  "PUT",
-			Path:    apiPath("nodes", v.Get("node")),
-			Body:    body,
-			Command: set(keyAutoplaceTarget) + "\n" + set(keyAllowEviction),
-		}, nil
-	}
-	return a
+	return nodeAction("maintain", "Start maintenance", "Start maintenance of ",
+		"Services move to other nodes; see Activity for the result before you shut the node down. "+
+			"No new replicas are placed on it, and it is not evicted while it is offline.", "POST",
+		"maintenance/enter", "maintenance enter")
 }
 
 // nodeAction returns an action whose only parameter is the node.
@@ -80,7 +54,7 @@ func nodeAction(name, button, title, text, method, path, subcommand string) Acti
 			return Call{
 				Method:  method,
 				Path:    p,
-				Command: commandLine("holdfast", "node", subcommand, v.Get("node")),
+				Command: commandLine(append(strings.Fields("holdfast node "+subcommand), v.Get("node"))...),
 			}, nil
 		}}
 }

@@ -101,7 +101,7 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 		return Label{ToneHealthy, "none", "No satellite"}
 	case w.Online(n.Name) && n.Evacuating:
 		return Label{ToneInProgress, "working", "Evacuating"}
-	case w.Online(n.Name) && isInMaintenance(n):
+	case w.Online(n.Name) && n.Maintenance != nil:
 		return Label{ToneHealthy, "none", "In maintenance"}
 	case w.Online(n.Name):
 		return Label{ToneHealthy, "good", "Online"}
@@ -110,6 +110,9 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 	}
 	if st, ok := w.NodeStatus.Get(n.Name); ok && st.State == model.ConnQuarantined {
 		return Label{ToneAttention, "attention", "Quarantined"}
+	}
+	if n.Maintenance != nil {
+		return Label{ToneUnknown, "unknown", "Offline for maintenance"}
 	}
 	return Label{ToneAttention, "attention", "Offline"}
 }
@@ -219,7 +222,7 @@ func BuildNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 		Active:        n.ActiveInterface,
 		Evacuating:    n.Evacuating,
 		Evicted:       n.Evicted,
-		InMaintenance: isInMaintenance(n),
+		InMaintenance: n.Maintenance != nil,
 	}
 	out.Name, out.Label, out.Replicas, out.Pools = n.Name, nodeLabel(w, n), w.ResourceCount(n.Name), poolsOn(w, n.Name)
 	if i, ok := n.SatelliteAddress(); ok {
