@@ -131,7 +131,8 @@ func (m *merge) disarmSnapshot(s *model.SnapshotDefinition, note func(string, ..
 		})
 		switch {
 		case n.Incoming || (n.Created == nil && !n.TakeOver):
-			note("snapshot '%s' on node '%s' was incomplete, and is left out (remove its storage by hand)", s.Name, n.Node)
+			note("snapshot '%s' on node '%s' was incomplete, and is left out (remove its storage by hand)",
+				s.Name, n.Node)
 			continue
 		case n.Deleting != nil && isGone:
 			continue
