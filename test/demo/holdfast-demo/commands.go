@@ -32,6 +32,7 @@ func commands() []command {
 		{"fill-pool", "NODE", "use up all space in the node's storage pool 'data'", (*demo).fillPool},
 		{"free-pool", "NODE", "undo fill-pool", (*demo).freePool},
 		{"fail-disk", "NODE RESOURCE", "cause an I/O error on the disk of a replica", (*demo).failDisk},
+		{"corrupt", "NODE RESOURCE", "silently change the data on the disk of a replica", (*demo).corrupt},
 		{"use", "NODE RESOURCE", "open the volume as an application would, and write to it", (*demo).use},
 		{"release", "NODE RESOURCE", "close the volume", (*demo).release},
 		{"read", "NODE RESOURCE", "print the data on the node's disk (from a peer if it has none)", (*demo).read},
@@ -95,6 +96,14 @@ func (d *demo) failDisk(ctx context.Context, t target) (string, error) {
 	t.node.drbd.FailDisk(t.resource, 0)
 	return fmt.Sprintf("The disk of %s on %s has failed.", t.resource, t.node.name),
 		d.awaitReplica(ctx, t, func(r v1.ResourceWithVolumes) bool { return diskState(r) != upToDate })
+}
+
+func (d *demo) corrupt(_ context.Context, t target) (string, error) {
+	if disk := t.node.drbd.Inspect(t.resource, 0).Disk; disk != upToDate {
+		return "", fmt.Errorf("%s has no up-to-date DRBD replica on %s", t.resource, t.node.name)
+	}
+	t.node.drbd.Corrupt(t.resource, 0, "corrupted on "+t.node.name)
+	return fmt.Sprintf("The data of %s on %s is corrupted.", t.resource, t.node.name), nil
 }
 
 func (d *demo) use(ctx context.Context, t target) (string, error) {

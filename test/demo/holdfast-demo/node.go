@@ -48,6 +48,10 @@ func newNode(name string, net *simhost.Network, f *simhost.Fabric, s *simhost.Se
 	simhost.NewBcache(m)
 	simhost.NewThrottles(m)
 	simhost.NewServices(m, s)
+	// The controller chooses the algorithm for DRBD's online verification from this list.
+	if err := m.AddForeignFileWithData("/proc/crypto", []byte("name: sha256\ntype: shash\n")); err != nil {
+		return nil, err
+	}
 	for _, dir := range externalFileDirs() {
 		m.MakeDir(dir)
 	}

@@ -30,13 +30,15 @@ func run(t *testing.T, test func(*testing.T, *clustertest.Cluster)) {
 }
 
 func TestResource(t *testing.T) {
-	run(t, func(_ *testing.T, c *clustertest.Cluster) {
+	run(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Must("PUT", data, protect("true"))
 		c.Must("POST", data+"/snapshots", v1.Snapshot{Name: "snap"})
 		c.WriteData("n1", "new")
 		c.ExpectRejected("POST", data+"/snapshot-rollback/snap", nil, "is protected")
 		c.Must("DELETE", data+"/snapshots/snap", nil)
-		c.Must("POST", data+"/clone", map[string]string{"name": "copy"})
+		if status, body := c.Call("POST", data+"/clone", map[string]string{"name": "copy"}); status != 201 {
+			t.Fatalf("the clone returned %d: %s", status, body)
+		}
 		time.Sleep(time.Minute)
 		c.Must("DELETE", "/v1/resource-definitions/copy", nil)
 		c.Must("DELETE", data+"/resources/n2", nil)

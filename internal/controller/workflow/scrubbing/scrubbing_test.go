@@ -30,6 +30,7 @@ func run(t *testing.T, disks string, test func(fixture)) {
 		words := strings.Fields(disks)
 		c := fixture{clustertest.WithDRBD(t, len(words)), t, []string{"n1", "n2", "n3"}[:len(words)]}
 		defer c.Close()
+		c.set("DrbdOptions/Net/verify-alg", "sha256")
 		c.Spawn(map[int]string{2: "two", 3: "three"}[len(words)], "data")
 		time.Sleep(10 * time.Second)
 		c.WriteData("n1", "good")

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // satellitePort is the default port of a satellite.
