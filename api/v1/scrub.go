@@ -45,6 +45,8 @@ type ScrubResult struct {
 	Targets []string `json:"targets,omitempty"`
 	// Snapshots hold the data that the targets had before.
 	Snapshots []string `json:"snapshots,omitempty"`
+	// NeedsChoice means that only ScrubRequest.Keep can repair the differences, even if a majority forms later.
+	NeedsChoice bool `json:"needs_choice,omitempty"`
 	// Cause says why differences remain, and Correction how to repair them.
 	Cause      string `json:"cause,omitempty"`
 	Correction string `json:"correction,omitempty"`

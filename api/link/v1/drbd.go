@@ -44,6 +44,8 @@ type DRBD struct {
 	// the diskful replicas that remain. Data that none of these replicas has must not be deleted before they
 	// have received it.
 	RemainingPeers map[int][]int `json:"staying,omitempty"`
+	// MarksDiffer says that a scrub has found differences, so that out-of-sync marks must not be considered stale.
+	MarksDiffer bool `json:"marks_differ,omitempty"`
 	// Scrub is set during a scrub. The satellite then starts no verification or resync of its own.
 	Scrub *ScrubTask `json:"scrub,omitempty"`
 }

@@ -255,7 +255,7 @@ func (e *exporter) formatBool(path, key, value string) string {
 
 // isHoldfastOnly reports whether a property exists only in Holdfast.
 func isHoldfastOnly(key string) bool {
-	return strings.HasPrefix(key, "Holdfast/") ||
+	return strings.HasPrefix(key, "Holdfast/") || strings.HasPrefix(key, "Scrub/") ||
 		slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor"},
 			key)
 }

@@ -43,6 +43,14 @@ func (w *World) IsRevoked(identity string) bool {
 	return a != nil && slices.Contains(a.RevokedIdentities, identity)
 }
 
+// Lineage returns Authority.Lineage, or 0 before the first start.
+func (w *World) Lineage() int64 {
+	if a := w.ClusterCA(); a != nil {
+		return a.Lineage
+	}
+	return 0
+}
+
 // RaiseLineage raises Authority.Lineage to at least lineage.
 func (tx *Tx) RaiseLineage(lineage int64) {
 	if a := tx.ClusterCA(); a != nil && a.Lineage < lineage {

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -13,6 +15,8 @@ type Scrubs struct {
 	Started time.Time
 	Running *Scrub          `json:",omitempty"`
 	Last    *v1.ScrubResult `json:",omitempty"`
+	// LastDisks identifies the disks that Last describes; see Resource.DiskID.
+	LastDisks []string `json:",omitempty"`
 }
 
 // Scrub is the state of a running scrub. See package scrubbing.
@@ -28,6 +32,10 @@ type Scrub struct {
 	// Task is the pending task of TaskNode, or the zero value.
 	Task     link.ScrubTask `json:",omitzero"`
 	TaskNode string         `json:",omitempty"`
+	// TaskStarted is when the pending task was issued.
+	TaskStarted time.Time `json:",omitzero"`
+	// Lineage is Authority.Lineage at the start. It changes if the database is restored.
+	Lineage int64 `json:",omitempty"`
 	// NotBefore is the earliest time for the next task.
 	NotBefore time.Time `json:",omitzero"`
 	// Failures counts the consecutive tasks that have failed.
@@ -66,4 +74,36 @@ func (d *Definition) LastScrub() *v1.ScrubResult {
 		return nil
 	}
 	return d.Scrubs.Last
+}
+
+// DiskID identifies the disk of one of the replica's volumes. It changes whenever that disk may have been recreated.
+func (r *Resource) DiskID(v Volume) string {
+	return fmt.Sprint(v.UUID, "/", r.DeletionCount+r.DiskRemovalCount)
+}
+
+// KnownDifferences returns the differences that the last scrub has left between disks that still exist.
+func (w *World) KnownDifferences(d *Definition) []v1.ScrubDifference {
+	if last := d.LastScrub(); last == nil || last.Outcome != v1.ScrubDifferent {
+		return nil
+	}
+	exists := func(node string, volume int) bool {
+		r, ok := w.Resources.Get(d.Name, node)
+		if !ok {
+			return false
+		}
+		v, _ := r.Volume(volume)
+		return slices.Contains(d.Scrubs.LastDisks, r.DiskID(v))
+	}
+	return slices.DeleteFunc(slices.Clone(d.Scrubs.Last.Differences), func(o v1.ScrubDifference) bool {
+		return !exists(o.NodeA, o.Volume) || !exists(o.NodeB, o.Volume)
+	})
+}
+
+// ReplicasMayDiffer reports whether the last or the running scrub has found differences that are not repaired.
+// One UpToDate replica is then no substitute for another.
+func (w *World) ReplicasMayDiffer(d *Definition) bool {
+	if s := d.RunningScrub(); s != nil && len(s.Found)+len(s.Result.Differences) > 0 {
+		return true
+	}
+	return len(w.KnownDifferences(d)) > 0
 }

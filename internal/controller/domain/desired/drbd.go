@@ -74,7 +74,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		}
 	}
 	addRepairRequests(w, r, out)
-	out.Scrub = scrubTask(d.RunningScrub(), r.Node)
+	out.Scrub, out.MarksDiffer = scrubTask(w, d.RunningScrub(), r.Node), w.ReplicasMayDiffer(d)
 	if !proxied {
 		out.Proxy = nil
 	}

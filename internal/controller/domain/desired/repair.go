@@ -30,11 +30,11 @@ func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
 }
 
 // scrubTask returns a node's part of a scrub, or nil if it takes part in none.
-func scrubTask(s *model.Scrub, node string) *link.ScrubTask {
+func scrubTask(w *model.World, s *model.Scrub, node string) *link.ScrubTask {
 	switch {
 	case s == nil || s.Phase == model.ScrubQueued || !slices.Contains(s.Nodes, node):
 		return nil
-	case s.TaskNode == node:
+	case s.TaskNode == node && s.Lineage == w.Lineage():
 		return new(s.Task)
 	}
 	return &link.ScrubTask{}

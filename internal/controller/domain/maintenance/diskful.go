@@ -95,7 +95,8 @@ func removeSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) []strin
 		return nil
 	}
 	for _, o := range removalCandidates(tx.World, d, r) {
-		if replica.OtherUpToDate(tx.World, d.Name, o.Node) != nil {
+		blocker, _ := replica.RemovalBlocker(tx.World, d.Name, o.Node)
+		if blocker == "" && replica.OtherUpToDate(tx.World, d.Name, o.Node) != nil {
 			replica.Delete(tx, o)
 			return []string{"removing resource '" + d.Name + "' on node '" + o.Node + "': node '" + r.Node +
 				"' is now UpToDate, and the place count is " +

@@ -79,6 +79,9 @@ func evacuateReplica(tx *model.Tx, n *model.Node, d *model.Definition, r *model.
 	case replica.MigrationTarget(replica.Replicas(tx.World, d.Name), n.Name) != nil:
 		return "", ""
 	}
+	if cause, fix := replica.RemovalBlocker(tx.World, d.Name, n.Name); cause != "" {
+		return cause, fix + " " + willRetry
+	}
 	if want := replica.DesiredCount(tx.World, d); want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) >= want {
 		return dropSurplus(tx, d, r)
 	}

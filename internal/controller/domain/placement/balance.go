@@ -121,6 +121,9 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 			fmt.Sprintf("%d replicas have a failed disk (DrbdOptions/SkipDisk is set), but property %s allows only %d",
 				skipped, keySkipDiskLimit, limit))
 	}
+	if cause, _ := replica.RemovalBlocker(w, definition, ""); cause != "" {
+		blockers = append(blockers, cause)
+	}
 	if !upToDate {
 		blockers = append(blockers, "no replica is known to be UpToDate and online")
 	}

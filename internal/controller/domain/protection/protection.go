@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -97,17 +98,39 @@ func lossOf(before, after *model.World, old *model.Definition) string {
 			return fmt.Sprintf("delete its volume %d", vd.Number)
 		}
 	}
-	remaining := replica.Replicas(after, d.Name)
 	for r := range before.Resources.Under(d.Name) {
-		holdsData := func(o *model.Resource) bool {
-			isSame := o.UUID == r.UUID || replica.HoldSameData(before, r, o)
-			return isSame && keepsDisk(o)
-		}
-		if keepsDisk(r) && !slices.ContainsFunc(remaining, holdsData) {
-			return "delete its last replica of the data on node '" + r.Node + "'"
+		if losesDisk(after, r) && !hasSubstitute(before, after, old, r) {
+			return "delete the disk on node '" + r.Node + "', and no other replica is known to have the same data"
 		}
 	}
 	return ""
+}
+
+// losesDisk reports whether the disk of r is being deleted in after, or its record is dropped.
+func losesDisk(after *model.World, r *model.Resource) bool {
+	now, exists := after.Resources.Get(r.Definition, r.Node)
+	if !exists {
+		isStillNeeded := r.Deleting == nil || membership.IsDeletionDeferred(r)
+		return r.Diskless == model.Diskful && isStillNeeded
+	}
+	return keepsDisk(r) && !keepsDisk(now)
+}
+
+// hasSubstitute reports whether a replica that remains is known to have the data of r.
+func hasSubstitute(before, after *model.World, d *model.Definition, r *model.Resource) bool {
+	if r.DRBD != nil {
+		// DRBD cannot say whether a deactivated replica has newer data than the others.
+		n, _ := before.Nodes.Get(r.Node)
+		isDeactivated := r.Inactive && !n.Evicted
+		if isDeactivated || before.ReplicasMayDiffer(d) || replica.OtherUpToDate(before, d.Name, r.Node) == nil {
+			return false
+		}
+	}
+	return slices.ContainsFunc(replica.Replicas(after, d.Name), func(o *model.Resource) bool {
+		isUpToDate := !o.Inactive && replica.IsUpToDate(before, o)
+		isCurrent := o.DRBD == nil || isUpToDate
+		return keepsDisk(o) && isCurrent && replica.HoldSameData(before, r, o)
+	})
 }
 
 func keepsDisk(r *model.Resource) bool {

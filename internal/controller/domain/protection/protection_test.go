@@ -78,3 +78,19 @@ func TestSnapshot(t *testing.T) {
 		c.Must("DELETE", path, nil)
 	})
 }
+
+// TestStaleReplicaIsNoSubstitute checks that the replica with the latest write is kept.
+func TestStaleReplicaIsNoSubstitute(t *testing.T) {
+	run(t, func(_ *testing.T, c *clustertest.Cluster) {
+		c.Must("PUT", data, protect("true"))
+		c.Must("POST", data+"/resources/n2/deactivate", nil)
+		c.WriteData("n1", "new")
+		c.ExpectRejected("DELETE", data+"/resources/n1", nil, "is protected")
+		c.Must("POST", data+"/resources/n1/deactivate", nil)
+		c.Must("POST", data+"/resources/n2/activate", nil)
+		c.ExpectRejected("DELETE", data+"/resources/n1", nil, "is protected")
+		c.Node("n1").Stop()
+		time.Sleep(time.Minute)
+		c.ExpectRejected("DELETE", "/v1/nodes/n1/lost", nil, "is protected")
+	})
+}

@@ -6,7 +6,6 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -136,7 +135,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated:
 		}
 	}
-	h.hasDifferences = h.hasDifferences || scrubbing.HasDifferences(w, d)
+	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0
 	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
 	h.State = overallState(h, inProgress, pending)

@@ -10,7 +10,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -20,7 +19,7 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 	if h.hasFailure {
 		f.checkSatelliteFailures(d)
 	}
-	if h.hasOutOfSync && !scrubbing.HasDifferences(f.w, d) { // the scrub has an alert of its own
+	if h.hasOutOfSync && len(f.w.KnownDifferences(d)) == 0 { // the scrub has an alert of its own
 		f.addOutOfSync(d)
 	}
 	if h.Unreplicated != nil {

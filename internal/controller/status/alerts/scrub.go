@@ -12,7 +12,7 @@ import (
 // hardware, until the user has deleted its snapshot.
 func (f *collector) checkScrub(d *model.Definition) {
 	last := d.LastScrub()
-	if scrubbing.HasDifferences(f.w, d) {
+	if len(f.w.KnownDifferences(d)) > 0 {
 		f.add("scrub "+d.Name, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertCritical, Since: last.Ended,
 				Message: "A scrub found that the replicas have different data.", Cause: last.Cause,

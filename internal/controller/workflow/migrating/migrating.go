@@ -57,8 +57,10 @@ func evacuationWait(n *model.Node) workflow.Wait {
 func migrationWait(w *model.World, r *model.Resource, from string) workflow.Wait {
 	source, ok := w.Resources.Get(r.Definition, from)
 	sourceRemains := "the replica on node '" + from + "' has not been removed yet"
-	switch {
+	switch blocker, fix := replica.RemovalBlocker(w, r.Definition, from); {
 	case !ok || !replica.IsUpToDate(w, r):
+	case blocker != "":
+		return workflow.Wait{Missing: sourceRemains, Reason: blocker, Correction: fix}
 	case replica.IsInUse(w, source):
 		return workflow.Wait{
 			Missing:    sourceRemains,
@@ -95,13 +97,13 @@ func advanceReplica(tx *model.Tx, d *model.Definition, r *model.Resource) {
 	from := r.Props[replica.KeyMigrateFrom]
 	source, ok := tx.Resources.Get(d.Name, from)
 	syncing := len(r.Volumes) > 0 && !replica.IsUpToDate(tx.World, r)
-	switch {
+	switch blocker, _ := replica.RemovalBlocker(tx.World, d.Name, from); {
 	case !ok || source.Deleting != nil || !replica.HasActiveDisk(source):
 		// There is no source to migrate from anymore.
 		replica.SetProp(tx, r, replica.KeyMigrateFrom, "")
 	case !replica.HasActiveDisk(r) || r.Toggle != model.ToggleNone || syncing:
 		// The target is still syncing.
-	case replica.IsInUse(tx.World, source) || !replica.HasDataElsewhere(tx.World, source):
+	case replica.IsInUse(tx.World, source) || !replica.HasDataElsewhere(tx.World, source) || blocker != "":
 		// The source is deleted once it is unused and another replica has its data.
 	default:
 		replica.Delete(tx, source)

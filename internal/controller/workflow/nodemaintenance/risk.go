@@ -9,12 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-const keyMinimumRedundancy = "DrbdOptions/Resource/quorum-minimum-redundancy"
 
 // risksOf describes the resources that would be harmed if a node went offline, or returns "".
 func risksOf(w *model.World, node string) string {
@@ -57,7 +54,7 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 			!replica.IsDisconnected(w, d.Name, r.Node, o.Node)
 	}
 	st, _ := w.ResourceStatus.Get(d.Name, r.Node)
-	mayDiffer := scrubbing.HasDifferences(w, d) || replica.HasOutOfSyncMarks(st, link.MarksDiffer)
+	mayDiffer := w.ReplicasMayDiffer(d) || replica.HasOutOfSyncMarks(st, link.MarksDiffer, link.MarksVerifying)
 	isScrubbed := d.RunningScrub() != nil && d.RunningScrub().Phase != model.ScrubQueued
 	switch {
 	case r.DRBD == nil && hasDisk:
@@ -68,12 +65,13 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 	case !slices.ContainsFunc(survivors, hasData):
 		return "would have no up-to-date replica"
 	case mayDiffer:
-		return "has replicas with different data, which DRBD could resync in the wrong direction"
+		return "may have different data on its replicas, which DRBD could resync in the wrong direction (see " +
+			"'scrub status " + d.Name + "')"
 	case isScrubbed:
 		return "is being scrubbed (wait, or run 'scrub cancel " + d.Name + "')"
 	}
 	quorum, _ := w.Prop(d, replica.KeyQuorum)
-	redundancy, _ := w.Prop(d, keyMinimumRedundancy)
+	redundancy, _ := w.Prop(d, replica.KeyMinimumRedundancy)
 	for _, o := range survivors {
 		isRelevant := replica.IsInUse(w, o) || hasData(o)
 		if o.DRBD != nil && isRelevant && !votesOf(w, o, survivors).allowIO(quorum, redundancy) {

@@ -21,12 +21,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Check returns the reason why a resource cannot be rolled back to a snapshot now, or nil.
@@ -34,6 +36,10 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 	if d.Deleting != nil || d.Rollback != nil {
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
+	}
+	if protection.IsSet(d.Props) {
+		return rollbackError(d, s, v1.FailInUse, "the resource is protected from deletion",
+			"Restore into a new resource, or set its property "+prop.KeyDeleteProtection+" to false.")
 	}
 	if isGatewayTarget(w, d) && restoring.CheckVolumes(s, d) != nil {
 		return rollbackError(d, s, v1.FailInvalidVolumeSize,

@@ -14,6 +14,8 @@ type job struct {
 	node, peer string
 }
 
+func jobOf(d v1.ScrubDifference) job { return job{d.Volume, d.NodeA, d.NodeB} }
+
 // jobsOf returns the jobs of the current phase, in order.
 func jobsOf(d *model.Definition, s *model.Scrub) (out []job) {
 	for _, vd := range d.Volumes {
@@ -84,7 +86,7 @@ func withDifference(all []v1.ScrubDifference, j job, extents []v1.Extent) []v1.S
 		return all
 	}
 	all = slices.Clone(all)
-	i := slices.IndexFunc(all, func(d v1.ScrubDifference) bool { return job{d.Volume, d.NodeA, d.NodeB} == j })
+	i := slices.IndexFunc(all, func(d v1.ScrubDifference) bool { return jobOf(d) == j })
 	if i < 0 {
 		i, all = len(all), append(all, v1.ScrubDifference{Volume: j.volume, NodeA: j.node, NodeB: j.peer})
 	}

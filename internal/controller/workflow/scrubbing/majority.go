@@ -50,3 +50,27 @@ func differingFrom(source string, nodes []string, differences []v1.ScrubDifferen
 		return node == source || len(involving(involving(differences, source), node)) == 0
 	})
 }
+
+// hasShifted reports whether two replicas that differed earlier now agree in a block in which others differ. A write
+// would have made all replicas equal, so DRBD has copied one of the two to the other, and their votes are one vote.
+func hasShifted(earlier, now []v1.ScrubDifference) bool {
+	for _, old := range earlier {
+		var same, all []v1.Extent
+		for _, d := range now {
+			if d.Volume == old.Volume {
+				all = append(all, d.Extents...)
+			}
+			if jobOf(d) == jobOf(old) {
+				same = d.Extents
+			}
+		}
+		if slices.ContainsFunc(old.Extents, func(e v1.Extent) bool { return overlaps(all, e) && !overlaps(same, e) }) {
+			return true
+		}
+	}
+	return false
+}
+
+func overlaps(extents []v1.Extent, e v1.Extent) bool {
+	return slices.ContainsFunc(extents, func(o v1.Extent) bool { return o.Offset < end(e) && e.Offset < end(o) })
+}

@@ -35,15 +35,28 @@ func (r *run) endPhase() {
 	case r.Phase == model.ScrubCompare:
 		r.Result.Differences, r.Phase = found, model.ScrubRecheck
 	case r.Phase == model.ScrubRecheck:
+		isTrusted := r.canTrustMajority(found)
 		r.Result.Differences = found
-		r.startRepair()
+		r.startRepair(isTrusted)
 	default:
 		r.Result.Differences = found
 		r.leaveToUser("the replicas still differ after a repair", "Check the disks, and run '%s'.")
 	}
 }
 
-func (r *run) startRepair() {
+// canTrustMajority reports false if differing data may have been copied between replicas, or to a new replica, since
+// it was first found.
+func (r *run) canTrustMajority(found []v1.ScrubDifference) bool {
+	known := r.tx.KnownDifferences(r.d)
+	if last := r.d.LastScrub(); last != nil && last.Outcome == v1.ScrubDifferent {
+		if last.NeedsChoice || !slices.Equal(r.d.Scrubs.LastDisks, r.Disks) {
+			return false
+		}
+	}
+	return !hasShifted(slices.Concat(known, r.Result.Differences), found)
+}
+
+func (r *run) startRepair(canTrustMajority bool) {
 	candidates := slices.Clone(r.Nodes)
 	for o := range r.tx.Resources.Under(r.d.Name) {
 		if !replica.IsInUse(r.tx.World, o) {
@@ -55,15 +68,22 @@ func (r *run) startRepair() {
 			candidates[0], candidates[i] = candidates[i], candidates[0]
 		}
 	}
-	source := cmp.Or(r.Request.Keep, majoritySource(candidates, r.Result.Differences))
-	if source == "" {
-		r.leaveToUser("no replica agrees with a majority in every block",
-			"Check the nodes for disk errors, and choose the correct replica with '%s --keep NODE'.")
+	majority, cause := majoritySource(candidates, r.Result.Differences), "no replica agrees with a majority everywhere"
+	if majority != "" && !canTrustMajority {
+		majority, cause = "", "the majority may consist of copies of the damaged replica"
+	}
+	source := cmp.Or(r.Request.Keep, majority)
+	if r.Result.NeedsChoice = majority == ""; source == "" {
+		r.leaveToUser(cause, "Check the nodes for disk errors, and choose the correct replica with '%s --keep NODE'.")
 		return
 	}
 	targets := differingFrom(source, r.Nodes, r.Result.Differences)
 	if r.Request.NoRepair {
 		r.leaveToUser("no repair was requested; the majority agrees with "+source, "To repair them, run '%s'.")
+		return
+	}
+	if minimum, _ := r.tx.Prop(r.d, replica.KeyMinimumRedundancy); cmp.Or(minimum, "off") != "off" {
+		r.leaveToUser("a resync could stop I/O, because quorum-minimum-redundancy is set", "Unset it, and run '%s'.")
 		return
 	}
 	if r.Request.WithoutSnapshot || r.requestSnapshots(targets) {
@@ -106,7 +126,7 @@ func (r *run) missingSnapshot() string {
 			part, _ = s.OnNode(r.Result.Targets[i])
 		}
 		if part.Created == nil || part.Deleting != nil {
-			return "snapshot '" + name + "' has not been taken yet, or was deleted"
+			return "snapshot '" + name + "' has not been taken yet, or was deleted (see 'holdfast status')"
 		}
 	}
 	return ""
@@ -121,7 +141,8 @@ func (r *run) leaveToUser(cause, fixFormat string) {
 func (r *run) finish(outcome v1.ScrubOutcome) {
 	result := r.Result
 	r.ended, result.Outcome, result.Ended = true, outcome, r.tx.Now.UnixMilli()
-	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Running, all.Last = nil, &result })
+	result.NeedsChoice = result.NeedsChoice && outcome == v1.ScrubDifferent
+	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Running, all.Last, all.LastDisks = nil, &result, r.Disks })
 	details := "'holdfast scrub status " + r.d.Name + "' shows the ranges."
 	workflow.Update(r.tx, r.op.ID, func(op *model.Operation) {
 		switch outcome {
@@ -138,16 +159,4 @@ func (r *run) finish(outcome v1.ScrubOutcome) {
 		}
 	})
 	workflow.End(r.tx, r.op.ID, nil)
-}
-
-// HasDifferences reports whether the last scrub has left differences between nodes that both still have a disk.
-func HasDifferences(w *model.World, d *model.Definition) bool {
-	last := d.LastScrub()
-	if last == nil || last.Outcome != v1.ScrubDifferent {
-		return false
-	}
-	nodes, _ := disksOf(w, d)
-	return slices.ContainsFunc(last.Differences, func(o v1.ScrubDifference) bool {
-		return slices.Contains(nodes, o.NodeA) && slices.Contains(nodes, o.NodeB)
-	})
 }

@@ -47,7 +47,7 @@ func Kind() workflow.Kind {
 
 // Start queues a scrub and returns it. It fails if the request is invalid, or the replicas cannot be compared now.
 func Start(tx *model.Tx, d *model.Definition, in v1.ScrubRequest) (*model.Scrub, error) {
-	s := &model.Scrub{Request: in, Phase: model.ScrubQueued}
+	s := &model.Scrub{Request: in, Phase: model.ScrubQueued, Lineage: tx.Lineage()}
 	s.Nodes, s.Disks = disksOf(tx.World, d)
 	if r, ok := tx.Resources.Get(d.Name, in.Keep); ok {
 		s.Request.Keep = r.Node
@@ -98,7 +98,7 @@ func disksOf(w *model.World, d *model.Definition) (nodes, disks []string) {
 		}
 		nodes = append(nodes, r.Node)
 		for _, v := range r.Volumes {
-			disks = append(disks, fmt.Sprint(v.UUID, "/", r.DeletionCount+r.DiskRemovalCount))
+			disks = append(disks, r.DiskID(v))
 		}
 	}
 	return nodes, disks
@@ -108,6 +108,11 @@ func disksOf(w *model.World, d *model.Definition) (nodes, disks []string) {
 func obstacle(w *model.World, d *model.Definition, nodes []string) string {
 	if offline := replica.OfflineDiskfulNodes(w, d.Name); len(offline) > 0 {
 		return "node '" + offline[0] + "' is offline"
+	}
+	for r := range w.Resources.Under(d.Name) {
+		if r.Inactive && r.Diskless == model.Diskful && !replica.IsNodeVacating(w, r.Node) {
+			return "the replica on node '" + r.Node + "' is inactive"
+		}
 	}
 	for i, node := range nodes {
 		if w.InMaintenance(node) {
@@ -149,19 +154,22 @@ func put(tx *model.Tx, definition string, change func(*model.Scrubs)) {
 	tx.PutDefinition(&next)
 }
 
-// stop withdraws an unfinished scrub. Confirmed differences become its result, and its snapshots are kept.
+// stop withdraws an unfinished scrub. Its differences are recorded, because DRBD has marked them.
 func stop(tx *model.Tx, op *model.Operation) {
 	d, s := scrubOf(tx.World, op)
 	if s == nil {
 		return
 	}
+	result := s.Result
+	result.Outcome, result.Ended = v1.ScrubDifferent, tx.Now.UnixMilli()
+	result.Cause, result.Correction = "the scrub did not finish", "Run 'holdfast scrub start "+d.Name+"'."
+	for _, o := range s.Found {
+		result.Differences = withDifference(result.Differences, jobOf(o), o.Extents)
+	}
+	isNews := len(result.Differences) > 0 && len(tx.KnownDifferences(d)) == 0
 	put(tx, d.Name, func(all *model.Scrubs) {
-		all.Running = nil
-		if s.Phase == model.ScrubRepair || s.Phase == model.ScrubConfirm {
-			result := s.Result
-			result.Outcome, result.Ended = v1.ScrubDifferent, tx.Now.UnixMilli()
-			result.Cause, result.Correction = "the repair did not finish", "Run 'holdfast scrub start "+d.Name+"'."
-			all.Last = &result
+		if all.Running = nil; isNews {
+			all.Last, all.LastDisks = &result, s.Disks
 		}
 	})
 }

@@ -237,3 +237,36 @@ func TestSchedule(t *testing.T) {
 		c.expect(v1.ScrubRepaired, "good good good")
 	})
 }
+
+// TestCopiedDamageIsNoMajority simulates a reconnect in which DRBD resyncs the marks in the wrong direction.
+func TestCopiedDamageIsNoMajority(t *testing.T) {
+	run(t, "bad good good", func(c fixture) {
+		c.set("Scrub/MaxRate", "20000")
+		c.Must("POST", scrubPath, nil)
+		c.awaitPhase(model.ScrubRecheck)
+		c.Node("n2").DRBD.Corrupt("data", 0, "bad")
+		c.expect(v1.ScrubDifferent, "bad bad good")
+		c.Must("POST", scrubPath, nil)
+		c.expect(v1.ScrubDifferent, "bad bad good")
+	})
+}
+
+// TestDifferingReplicasAreKept checks what may happen between a canceled scrub and the user's choice.
+func TestDifferingReplicasAreKept(t *testing.T) {
+	run(t, "bad good", func(c fixture) {
+		c.set("Scrub/MaxRate", "20000") // the last range is equal
+		c.Must("POST", scrubPath, nil)
+		c.awaitPhase(model.ScrubRecheck)
+		c.Must("DELETE", scrubPath, nil)
+		c.expect(v1.ScrubDifferent, "bad good")
+		c.ExpectRejected("POST", "/v1/nodes/n2/maintenance/enter", nil, "different data")
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "snap"})
+
+		c.AddNode("n3", 64<<20)
+		c.Register("n3")
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n3/migrate-disk/n2", nil)
+		time.Sleep(5 * time.Minute)
+		c.Must("POST", scrubPath, nil)
+		c.expect(v1.ScrubDifferent, "bad good")
+	})
+}

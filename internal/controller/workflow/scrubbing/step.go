@@ -29,6 +29,8 @@ const (
 	retryDelay  = 10 * time.Second
 	// blockedTimeout is how long a scrub waits for a node or a replica. It outlasts a reboot.
 	blockedTimeout = 30 * time.Minute
+	// taskTimeout is enough for maxTaskBytes at DRBD's default c-min-rate, to which a busy disk slows a task.
+	taskTimeout = 12 * time.Hour
 	// pollInterval is how often a waiting scrub checks the conditions whose change does not wake it.
 	pollInterval = 5 * time.Second
 )
@@ -50,6 +52,9 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 	r := &run{Scrub: *s, tx: tx, d: d, op: op}
 	if _, disks := disksOf(tx.World, d); !slices.Equal(disks, s.Disks) {
 		return 0, r.failure("its replicas or volumes were changed")
+	}
+	if s.Lineage != tx.Lineage() {
+		return 0, r.failure("the database was restored, so its findings may be outdated")
 	}
 	again, err := r.advance()
 	if !r.ended && !reflect.DeepEqual(&r.Scrub, s) {
@@ -76,7 +81,10 @@ func (r *run) advance() (time.Duration, error) {
 	}
 	r.BlockedSince = time.Time{}
 	if r.TaskNode != "" {
-		return 0, nil
+		if left := taskTimeout - r.tx.Now.Sub(r.TaskStarted); left > 0 {
+			return left, nil
+		}
+		return 0, r.failure("a verification or resync on node '" + r.TaskNode + "' does not end")
 	}
 	if r.Waiting = r.pauseReason(); r.Waiting != "" {
 		return pollInterval, nil
@@ -151,7 +159,7 @@ func (r *run) startTask() time.Duration {
 		if pause := r.NotBefore.Sub(r.tx.Now); pause > 0 && pause <= maxPause {
 			return pause
 		}
-		task.ID = r.tx.NewUUID()
+		task.ID, r.TaskStarted = r.tx.NewUUID(), r.tx.Now
 		r.Task, r.TaskNode, r.NotBefore = task, j.node, time.Time{}
 		if rate := r.rateKiB(); rate > 0 {
 			r.NotBefore = r.tx.Now.Add(time.Duration(task.Range.Length>>10) * time.Second / time.Duration(rate))

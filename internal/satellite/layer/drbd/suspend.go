@@ -65,6 +65,10 @@ func (l *Layer) CheckQuiesced(
 			return false, nil, nil
 		}
 	}
+	if r.DRBD.MarksDiffer {
+		// The log does not count, because a scrub may have verified an equal range last.
+		return true, nodesInSync(r.DRBD, &s, nil), nil
+	}
 	return true, nodesInSync(r.DRBD, &s, readVerifyLogs(ctx, h, &s)), nil
 }
 
