@@ -50,7 +50,7 @@ func newNode(name string, net *simhost.Network, f *simhost.Fabric, s *simhost.Se
 	simhost.NewServices(m, s)
 	// The controller chooses the algorithm for DRBD's online verification from this list.
 	m.MakeDir("/proc")
-	if err := m.AddForeignFileWithData("/proc/crypto", []byte("name: sha256\ntype: shash\n")); err != nil {
+	if err := m.AddForeignFileWithData("/proc/crypto", []byte("name: sha256-generic\ntype: shash\n")); err != nil {
 		return nil, err
 	}
 	for _, dir := range externalFileDirs() {

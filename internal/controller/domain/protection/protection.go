@@ -76,7 +76,7 @@ func isDeleted(w *model.World, name string) bool {
 }
 
 func isDeletionPending(w *model.World, d *model.Definition) bool {
-	replicas := replica.Replicas(w, d.Name)
+	replicas := slices.Collect(w.Resources.Under(d.Name))
 	losesLastDisk := !slices.ContainsFunc(replicas, keepsDisk) &&
 		slices.ContainsFunc(replicas, func(r *model.Resource) bool { return r.Diskless == model.Diskful })
 	return isDeleted(w, d.Name) || losesLastDisk ||
@@ -126,7 +126,7 @@ func hasSubstitute(before, after *model.World, d *model.Definition, r *model.Res
 			return false
 		}
 	}
-	return slices.ContainsFunc(replica.Replicas(after, d.Name), func(o *model.Resource) bool {
+	return slices.ContainsFunc(slices.Collect(after.Resources.Under(d.Name)), func(o *model.Resource) bool {
 		isUpToDate := !o.Inactive && replica.IsUpToDate(before, o)
 		isCurrent := o.DRBD == nil || isUpToDate
 		return keepsDisk(o) && isCurrent && replica.HoldSameData(before, r, o)
