@@ -11,6 +11,12 @@ import (
 
 // outOfSyncFindings reports blocks that are marked out of sync between connected, UpToDate replicas.
 func outOfSyncFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
+	if known := w.KnownDifferences(d); len(known) > 0 {
+		// Unlike the commands below, a repair by a scrub takes snapshots first.
+		return []v1.DoctorFinding{{Kind: v1.DoctorOutOfSync, Nodes: []string{known[0].NodeA, known[0].NodeB},
+			Message: "A scrub found that the replicas have different data. " + d.LastScrub().Correction,
+			Advice:  []v1.DoctorAdvice{{Text: "To see the ranges, run:", Command: "holdfast scrub status " + d.Name}}}}
+	}
 	var out []v1.DoctorFinding
 	for _, m := range replica.OutOfSyncPairs(w, d.Name, (*model.World).Online) {
 		if m.A.DRBD == nil || m.B.DRBD == nil {
