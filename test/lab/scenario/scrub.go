@@ -66,7 +66,7 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 			t.Errorf("%s has %s, want %s", n.Name(), got, want)
 		}
 	}
-	t.Log(c.outputOf(ctx, "status"), mustShell(ctx, t, one, "dmesg | grep -aiE 'online verify|resync' | tail -60"))
+	t.Log(c.outputOf(ctx, "status"))
 }
 
 // scrub scrubs the resource "vol", and checks the outcome and the repaired nodes.
