@@ -65,6 +65,8 @@ DELETE /v1/nodes/aux1/lost
 PUT /v1/nodes/aux1/restore
 PUT /v1/nodes/n1/evacuate
 PUT /v1/nodes/n1/reconnect
+POST /v1/nodes/n3/maintenance/enter
+POST /v1/nodes/n3/maintenance/exit
 PUT /v1/nodes/aux1/adopt
 PUT /v1/nodes/aux1/leave
 PUT /v1/nodes/n1/revoke
@@ -138,9 +140,9 @@ POST /v1/physical-storage/n1 {"provider_kind":"LVM","device_paths":["/dev/vdb"]}
 
 // skippedEndpoints lists the endpoints that are missing from mutatingRequests. Most of them need DRBD,
 // encryption or an offline node, which the test cluster does not have. TestDryRunOfBackups covers remotes,
-// schedules and backups.
+// schedules and backups, and TestDryRun in package scrubbing covers scrubs.
 const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evict /encryption-passphrase /remotes " +
-	"/schedules /internal/backups"
+	"/schedules /internal/backups /scrub"
 
 // TestDryRunOfEveryMutatingCall checks that a dry run of every mutating endpoint returns a plan and changes
 // nothing.

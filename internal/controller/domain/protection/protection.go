@@ -14,8 +14,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// IsSet reports whether the properties of a resource definition or a snapshot protect it.
+// IsSet reports whether an object's own properties protect it.
 func IsSet(props map[string]string) bool { return prop.IsTrue(props[prop.KeyDeleteProtection]) }
+
+// Covers reports whether a resource is protected by its own property or that of its group. An unfinished clone is
+// not, so that it can be canceled.
+func Covers(w *model.World, d *model.Definition) bool {
+	value, _ := w.Prop(d, prop.KeyDeleteProtection)
+	isCloning := d.Clone != nil && d.Clone.Snapshot != ""
+	return prop.IsTrue(value) && !isCloning
+}
 
 // Check rejects a transaction that deletes protected data, or protects data whose deletion has begun.
 func Check(tx *model.Tx) error {
@@ -49,8 +57,9 @@ func checkResource(tx *model.Tx, name string) error {
 	if !existed {
 		return nil
 	}
-	if !IsSet(old.Props) {
-		if d, ok := tx.Definitions.Get(name); ok && IsSet(d.Props) && isDeletionPending(tx.World, d) {
+	if !Covers(tx.Base(), old) {
+		d, exists := tx.Definitions.Get(name)
+		if isRequested := exists && IsSet(d.Props) && !IsSet(old.Props); isRequested && isDeletionPending(tx.World, d) {
 			return apierror.New(v1.FailInUse, "Cannot protect resource '%s'.", name).Ref("RscDfn", name).
 				Because("its data is being deleted or rolled back").Fix("See 'explain resource %s'.", name)
 		}

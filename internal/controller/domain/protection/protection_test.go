@@ -82,7 +82,7 @@ func TestSnapshot(t *testing.T) {
 // TestStaleReplicaIsNoSubstitute checks that the replica with the latest write is kept.
 func TestStaleReplicaIsNoSubstitute(t *testing.T) {
 	run(t, func(_ *testing.T, c *clustertest.Cluster) {
-		c.Must("PUT", data, protect("true"))
+		c.Must("PUT", "/v1/resource-groups/two", protect("true"))
 		c.Must("POST", data+"/resources/n2/deactivate", nil)
 		c.WriteData("n1", "new")
 		c.ExpectRejected("DELETE", data+"/resources/n1", nil, "is protected")

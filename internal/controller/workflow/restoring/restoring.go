@@ -78,7 +78,7 @@ func CopyableProps(class prop.Class, props map[string]string) map[string]string 
 	for k, v := range props {
 		p, known := prop.Find(class, k)
 		settable := known && p.ReadOnlyReason == "" && p.RejectReason == ""
-		// A copy is not protected, so that it can be canceled and deleted.
+		// The protection applies to the original data, not to a copy.
 		if settable && !slices.Contains(historyProps, k) && k != prop.KeyDeleteProtection {
 			out[k] = v
 		}

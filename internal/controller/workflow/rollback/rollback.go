@@ -37,7 +37,7 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
-	if protection.IsSet(d.Props) {
+	if protection.Covers(w, d) {
 		return rollbackError(d, s, v1.FailInUse, "the resource is protected from deletion",
 			"Restore into a new resource, or set its property "+prop.KeyDeleteProtection+" to false.")
 	}

@@ -270,3 +270,19 @@ func TestDifferingReplicasAreKept(t *testing.T) {
 		c.expect(v1.ScrubDifferent, "bad good")
 	})
 }
+
+func TestDryRun(t *testing.T) {
+	run(t, "good good bad", func(c fixture) {
+		dryRun := func(method string) {
+			if status, body := c.Call(method, scrubPath+"?dry_run=true", nil); status != 200 {
+				c.t.Errorf("%s returned %d: %s", method, status, body)
+			}
+		}
+		c.set("Scrub/MaxRate", "20000")
+		dryRun("POST")
+		c.expect("", "good good bad")
+		c.Must("POST", scrubPath, nil)
+		dryRun("DELETE")
+		c.expect(v1.ScrubRepaired, "good good good")
+	})
+}

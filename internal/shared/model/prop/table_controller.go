@@ -7,7 +7,7 @@ const (
 	KeyLiveMigration  = "Holdfast/LiveMigration"
 )
 
-// KeyDeleteProtection protects a resource definition or a snapshot from deletion. It is not inherited.
+// KeyDeleteProtection protects a resource definition or a snapshot from deletion. Snapshots do not inherit it.
 const KeyDeleteProtection = "Holdfast/DeleteProtection"
 
 // controllerTable returns the settings for the controller's own services.
@@ -21,7 +21,7 @@ func controllerTable() []Property {
 		{Key: KeyNodeToken, Constraint: trueFalse(), in: ctrl | node,
 			Help: "Whether a node gets an API token for platform drivers; outside Kubernetes, " +
 				"the default is the value of Auth/TokenAuthenticationEnabled"},
-		{Key: KeyDeleteProtection, Constraint: trueFalse(), Default: "false", in: rscDef | snap,
+		{Key: KeyDeleteProtection, Constraint: trueFalse(), Default: "false", in: rscDefOrGroup | snap,
 			Help: "Whether every request that would delete the data is refused"},
 		{Key: KeyNodeTokenGroup, Constraint: pattern(`[A-Za-z0-9_][A-Za-z0-9_.-]*`, "the name or ID of a group"),
 			Default: "holdfast", in: ctrl | node, Help: "Group that may read a node's API token"},
