@@ -47,7 +47,7 @@ type ScrubResult struct {
 	Snapshots []string `json:"snapshots,omitempty"`
 	// NeedsChoice means that only ScrubRequest.Keep can repair the differences, even if a majority forms later.
 	NeedsChoice bool `json:"needs_choice,omitempty"`
-	// Cause says why differences remain, and Correction how to repair them.
+	// Cause says why differences remain or have disappeared, and Correction what to do.
 	Cause      string `json:"cause,omitempty"`
 	Correction string `json:"correction,omitempty"`
 }

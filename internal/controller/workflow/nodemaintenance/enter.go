@@ -111,9 +111,6 @@ func leave(tx *model.Tx, op *model.Operation) {
 		next := *n
 		next.Maintenance = nil
 		tx.PutNode(&next)
-		for r := range tx.ResourcesOn(n.Name) {
-			tx.Revisit(r.Definition) // a migration may have been waiting
-		}
 	}
 }
 

@@ -31,6 +31,10 @@ func (r *run) endPhase() {
 		r.finish(v1.ScrubRepaired)
 	case len(found) == 0:
 		r.Result = v1.ScrubResult{SkippedKiB: r.Result.SkippedKiB}
+		if r.tx.ReplicasMayDiffer(r.d) {
+			r.Result.Cause = "blocks that differed earlier have been rewritten or resynced"
+			r.Result.Correction = "If the nodes reconnected meanwhile, check your data: DRBD may have kept either side."
+		}
 		r.finish(v1.ScrubClean)
 	case r.Phase == model.ScrubCompare:
 		r.Result.Differences, r.Phase = found, model.ScrubRecheck

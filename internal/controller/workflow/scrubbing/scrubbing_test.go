@@ -125,7 +125,9 @@ func TestTransientDifferenceIsNoAlarm(t *testing.T) {
 		c.Must("POST", scrubPath, nil)
 		c.awaitPhase(model.ScrubRecheck)
 		c.WriteData("n1", "new")
-		c.expect(v1.ScrubClean, "new new")
+		if c.expect(v1.ScrubClean, "new new").Cause == "" {
+			c.t.Error("the result does not mention the earlier difference")
+		}
 	})
 }
 
