@@ -70,6 +70,14 @@ func scenarios() []scenario {
 		d.Volumes[0].Resize = &model.Resize{FromKiB: 1024, Step: link.GrowZeroing}
 	}
 	return []scenario{
+		{dir: "scrubbing", wantMissing: "the result of the scrub",
+			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+				d.Scrubs = &model.Scrubs{Running: &model.Scrub{Phase: model.ScrubCompare}}
+			}},
+		{dir: "nodemaintenance", wantMissing: "the end of the maintenance", wantCorrection: true,
+			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				tx.PutNode(&model.Node{Name: a.Node, Type: model.NodeSatellite, Maintenance: &model.Maintenance{}})
+			}},
 		{dir: "exporting", wantMissing: "its resource",
 			change: func(tx *model.Tx, d *model.Definition, _, _ *model.Resource) {
 				tx.PutTarget(&model.Target{Kind: model.TargetNFS, ID: "r", Definition: d.Name, Deleting: &tx.Now})

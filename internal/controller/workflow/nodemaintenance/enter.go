@@ -36,8 +36,19 @@ func Workflow() workflow.Workflow {
 	// After a failed or canceled exit, the node stays in maintenance mode.
 	exit := workflow.Kind{Name: kindExit, Step: stepExit, Phase: exitPhase, Undo: func(*model.Tx, *model.Operation) {},
 		Cancel: func(tx *model.Tx, op *model.Operation) error { workflow.End(tx, op.ID, nil); return nil }}
-	return workflow.Workflow{Name: "node maintenance", Kinds: []workflow.Kind{enter, exit},
-		Waits: func(*model.World, *model.Definition) []workflow.Wait { return nil }}
+	return workflow.Workflow{Name: "node maintenance", Kinds: []workflow.Kind{enter, exit}, Waits: waits}
+}
+
+func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
+	for r := range w.Resources.Under(d.Name) {
+		if w.InMaintenance(r.Node) {
+			out = append(out, workflow.Wait{Node: r.Node, Object: "node '" + r.Node + "'", Desired: "in service",
+				Observed: "in maintenance mode", Missing: "the end of the maintenance",
+				Reason:     "until then, no other replica is removed automatically",
+				Correction: "When the work is done, run 'node maintenance exit " + r.Node + "'."})
+		}
+	}
+	return out
 }
 
 // Enter puts a node into maintenance mode. It returns the ID of the operation that waits for its services to move,

@@ -27,12 +27,16 @@ const kindName = "scrub"
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{
-		Name: "scrub",
-		// No other change has to wait for a scrub.
-		Waits: func(*model.World, *model.Definition) []workflow.Wait { return nil },
-		Kinds: []workflow.Kind{Kind()},
+	return workflow.Workflow{Name: "scrub", Waits: waits, Kinds: []workflow.Kind{Kind()}}
+}
+
+func waits(_ *model.World, d *model.Definition) []workflow.Wait {
+	s := d.RunningScrub()
+	if s == nil {
+		return nil
 	}
+	return []workflow.Wait{{Object: "scrub of resource '" + d.Name + "'", Desired: "complete", Observed: "running",
+		Missing: "the result of the scrub", Reason: "it is " + describePhase(s)}}
 }
 
 // Kind returns the kind of the operation.
@@ -176,6 +180,10 @@ func stop(tx *model.Tx, op *model.Operation) {
 
 func phase(w *model.World, op *model.Operation) string {
 	_, s := scrubOf(w, op)
+	return describePhase(s)
+}
+
+func describePhase(s *model.Scrub) string {
 	switch {
 	case s == nil:
 		return "ending"
