@@ -30,14 +30,33 @@ func evacuateAction() Action {
 // maintenanceAction returns the action that starts or ends the maintenance of a node.
 func maintenanceAction(end bool) Action {
 	if end {
-		return nodeAction("end-maintenance", "End maintenance", "End maintenance of ",
+		a := nodeAction("end-maintenance", "End maintenance", "End maintenance of ",
 			"The node returns to service when it is online and its replicas have caught up.", "POST",
 			"maintenance/exit", "maintenance exit")
+		return withForce(a, "Yes, do not wait for the node", v1.MaintenanceExit{Force: true})
 	}
-	return nodeAction("maintain", "Start maintenance", "Start maintenance of ",
+	a := nodeAction("maintain", "Start maintenance", "Start maintenance of ",
 		"Services move to other nodes; see Activity for the result before you shut the node down. "+
 			"No new replicas are placed on it, and it is not evicted while it is offline.", "POST",
 		"maintenance/enter", "maintenance enter")
+	return withForce(a, "Yes, even if volumes become unavailable", v1.MaintenanceEnter{Force: true})
+}
+
+// withForce adds the option --force to a nodeAction. If the user selects it, the request has the given body.
+func withForce(a Action, optionText string, body any) Action {
+	call := a.Call
+	a.Fields = func(Facts, url.Values) []Field {
+		return []Field{hiddenField("node"),
+			{Name: "force", Label: "Force", Kind: "select", Options: []Option{{"no", "No"}, {"yes", optionText}}}}
+	}
+	a.Call = func(v url.Values) (Call, []FieldError) {
+		c, invalid := call(v)
+		if v.Get("force") == "yes" {
+			c.Body, c.Command = body, c.Command+" --force"
+		}
+		return c, invalid
+	}
+	return a
 }
 
 // nodeAction returns an action whose only parameter is the node.
