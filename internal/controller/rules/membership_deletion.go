@@ -111,9 +111,21 @@ func volumesWithData(d *model.Definition, r *model.Resource) []int {
 // UpToDate. If r is up, it must be connected to o. If r is offline, it must have been connected to o when it
 // last reported.
 func hasAllData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
-	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !replica.IsUpWithoutPeer(tx.World, r.Definition,
-		r.Node, o.Node) &&
+	mustConnect := replica.IsUpWithoutPeer(tx.World, r.Definition, r.Node, o.Node) && !cannotComeUp(tx, r)
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !mustConnect &&
 		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+}
+
+// cannotComeUp reports whether DRBD is down because the storage of a replica is missing or has no valid header, for
+// example because the deletion has interrupted its creation. Such a replica would never connect.
+func cannotComeUp(tx *model.Tx, r *model.Resource) bool {
+	st, ok := replica.CurrentStatus(tx.World, r)
+	if !ok || st.Problem == nil || st.DRBD == nil {
+		return false
+	}
+	code := st.Problem.RetCode.Number()
+	isUnusable := code == v1.FailUUIDVolume.Number() || code == v1.FailNotFoundVolume.Number()
+	return isUnusable && st.DRBD.Role == ""
 }
 
 // mayHaveLatestData reports whether o may have the latest data, as far as the controller knows.
