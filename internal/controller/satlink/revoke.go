@@ -42,7 +42,8 @@ func (d *Dialer) OnChange(old, now *model.World, _ model.Touched) {
 	}
 	for c, identity := range d.conns.identities.Range {
 		if conn, ok := c.(*tls.Conn); ok && now.IsRevoked(fmt.Sprint(identity)) {
-			go conn.Close() // it may block, and a listener must not
+			// A revoked node gets no TLS shutdown. Closing may still block, and a listener must not.
+			go conn.NetConn().Close()
 		}
 	}
 }
