@@ -48,7 +48,7 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// An orphaned child may keep the pipes open after the command has exited.
 	p.WaitDelay = orDefault(h.GracePeriod, DefaultGracePeriod)
-	if err := p.Start(); err != nil {
+	if err := startProcess(p, c.Realtime); err != nil {
 		return hostio.Result{}, fmt.Errorf("cannot run %s: %w", c.Argv[0], err)
 	}
 	done := make(chan error, 1)

@@ -28,6 +28,8 @@ type Cmd struct {
 	// Timeout is how long the command may make no progress (use no CPU time and perform no I/O) before it is
 	// aborted. It does not limit the total run time. Zero selects the host's default.
 	Timeout time.Duration
+	// Realtime requests that ordinary threads do not preempt the command, if the host permits that.
+	Realtime bool `json:",omitempty"`
 }
 
 // Command returns a Cmd with the given arguments.

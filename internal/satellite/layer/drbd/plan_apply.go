@@ -127,7 +127,7 @@ func (p *planner) apply() error {
 		Stdin: p.configText,
 	}
 	if p.attachesWhileRunning() {
-		p.setAttachTimeout()
+		p.markAsAttach()
 	}
 	p.writeConfig(p.w.LastAppliedPath(), "save a copy of the applied DRBD configuration")
 	return nil

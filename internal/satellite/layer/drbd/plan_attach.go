@@ -41,7 +41,7 @@ func (p *planner) attachInUse(volumes []int) {
 	for _, n := range volumes {
 		p.addCommand(provider.EffectAttach, fmt.Sprintf("attach the disk of volume %d", n),
 			append(p.drbdadmCommand(), "attach", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), n))...)
-		p.setAttachTimeout()
+		p.markAsAttach()
 	}
 	p.stop = true
 }
@@ -50,10 +50,11 @@ func (p *planner) adjustSkipDiskCommand() []string {
 	return append(p.drbdadmCommand(), "adjust", "--skip-disk", p.w.Resource.FullName())
 }
 
-// setAttachTimeout marks the last step as a disk attach, which may stall.
-func (p *planner) setAttachTimeout() {
+// markAsAttach marks the last step as a disk attach, which may stall. DRBD notifies the peers before it changes its
+// own state, and loses their replies if the command is preempted in between.
+func (p *planner) markAsAttach() {
 	last := &p.out.Steps[len(p.out.Steps)-1]
-	last.Cmd.Timeout, last.ContinuesAfterTimeout = attachTimeout, true
+	last.Cmd.Timeout, last.Cmd.Realtime, last.ContinuesAfterTimeout = attachTimeout, true, true
 }
 
 // restoreIOPolicy restores the configured behavior on loss of data or quorum after attachInUse has overridden
