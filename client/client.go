@@ -23,6 +23,8 @@ type Client struct {
 	KeyValues           *KeyValueService
 	Operations          *OperationService
 	Scrubs              *ScrubService
+	Moves               *MoveService
+	Trash               *TrashService
 	ErrorReports        *ErrorReportService
 	Encryption          *EncryptionService
 	Files               *FileService
@@ -81,6 +83,8 @@ func (c *Client) addServices() {
 	c.KeyValues = &KeyValueService{c}
 	c.Operations = &OperationService{c}
 	c.Scrubs = &ScrubService{c}
+	c.Moves = &MoveService{c}
+	c.Trash = &TrashService{c}
 	c.ErrorReports = &ErrorReportService{c}
 	c.Encryption = &EncryptionService{c}
 	c.Files = &FileService{c}

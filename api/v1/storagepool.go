@@ -36,6 +36,8 @@ type StoragePool struct {
 	SupportsSnapshots bool              `json:"supports_snapshots"`
 	SharedSpace       string            `json:"shared_space,omitempty"`
 	ExternalLocking   bool              `json:"external_locking,omitempty"`
+	// Disks is a Holdfast extension. It is empty if the node is offline or cannot check its disks.
+	Disks []DiskHealth `json:"disks,omitempty"`
 }
 
 // StorageResource is the storage layer of one replica.

@@ -46,8 +46,8 @@ func imageDefinitions() []imageDefinition {
 	nfs := baseImage{name: "nfs", packages: []string{"nfs-ganesha", "nfs-ganesha-vfs"}}
 	storage := baseImage{name: "storage", packages: []string{
 		"bcache-tools", "btrfs-progs", "ca-certificates", "cryptsetup-bin", "dmsetup", "drbd-utils", "e2fsprogs",
-		"iproute2", "kmod", "lvm2", "mount", "nvme-cli", "procps", "socat", "thin-provisioning-tools", "udev",
-		"xfsprogs", "zfsutils-linux", "zstd",
+		"iproute2", "kmod", "lvm2", "mount", "nvme-cli", "procps", "smartmontools", "socat", "thin-provisioning-tools",
+		"udev", "xfsprogs", "zfsutils-linux", "zstd",
 	}}
 	client := map[string]string{"usr/bin/linstor": "holdfast"}
 	lvm := map[string]string{"etc/lvm/lvmlocal.conf": lvmConfig}
@@ -84,7 +84,7 @@ func satelliteTools() []string {
 		"losetup", "ls", "lsblk", "lvchange", "lvconvert", "lvcreate", "lvextend", "lvm", "lvremove", "lvrename",
 		"lvresize", "lvs", "make-bcache", "mkdir", "mkfs.ext4", "mkfs.xfs", "modinfo", "modprobe", "mount", "mv",
 		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee",
-		"test", "thin_check",
+		"fstrim", "smartctl", "test", "thin_check",
 		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgs", "wipefs",
 		"xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}

@@ -71,7 +71,9 @@ nav:
       - operations/upgrades.md
       - operations/controller-ha.md
       - operations/databases.md
+      - operations/capacity.md
       - operations/scrub.md
+      - operations/trash.md
       - operations/delete-protection.md
       - operations/disaster-recovery.md
       - operations/qos.md

@@ -79,6 +79,13 @@ POST /v1/nodes/n1/storage-pools {"storage_pool_name":"other","provider_kind":"FI
 PUT /v1/nodes/n1/storage-pools/pool {"override_props":{"Aux/x":"1"}}
 DELETE /v1/nodes/n3/storage-pools/pool
 POST /v1/nodes/n1/storage-pools/pool/orphans/stray/import
+POST /v1/nodes/n3/storage-pools/pool/drain
+POST /v1/nodes/n1/storage-pools/pool/rebuild
+POST /v1/actions/rebalance
+POST /v1/trash/old/restore
+DELETE /v1/trash/old
+POST /v1/resource-definitions/data/move
+POST /v1/resource-definitions/data/resources/n1/move {"to_pool":"pool"}
 POST /v1/controller/recovery
 POST /v1/storage-pool-definitions {"storage_pool_name":"other"}
 PUT /v1/storage-pool-definitions/pool {"override_props":{"Aux/x":"1"}}
@@ -165,6 +172,9 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"kept","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		e.takeSnapshot("kept", "s1", "n1", "n2")
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"old","volume_sizes":[65536],
+			"resource_definition_props":{"Holdfast/TrashRetentionHours":"1"}}`)
+		e.mustSend("DELETE", "/v1/resource-definitions/old", "")
 		e.mustSend("PUT", "/v1/nodes/aux1/evacuate", "")
 		e.mustSend("PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`)
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)

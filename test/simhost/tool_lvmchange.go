@@ -380,3 +380,33 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 	l.m.noteChange()
 	return ok("  Volume group %q successfully created\n", name)
 }
+
+func (l *LVM) lvrename(c hostio.Cmd) hostio.Result {
+	o, bad := lvmArgs(c)
+	if bad != nil {
+		return *bad
+	}
+	if len(o.args) != 2 {
+		return notModeled(c, "anything but VG/OLD VG/NEW")
+	}
+	v, notFound := l.find(o.args[0])
+	if notFound != nil {
+		return *notFound
+	}
+	name, isSameGroup := strings.CutPrefix(o.args[1], v.vg.name+"/")
+	switch {
+	case v.active || !isSameGroup:
+		return notModeled(c, "an active volume, or another volume group")
+	case v.vg.lvs[name] != nil:
+		return fail(5, "  Logical Volume %q already exists in volume group %q", name, v.vg.name)
+	}
+	for _, snapshot := range v.vg.lvs {
+		if snapshot.origin == v.name {
+			snapshot.origin = name
+		}
+	}
+	delete(v.vg.lvs, v.name)
+	v.name, v.vg.lvs[name] = name, v
+	l.m.noteChange()
+	return ok("")
+}

@@ -225,6 +225,8 @@ type Volume struct {
 	// Release asks the node to deactivate a volume in a shared pool so that another node can lock it. The
 	// volume is neither created nor grown while Release is set.
 	Release bool `json:"release,omitempty"`
+	// Trash, together with Delete, requests that the storage is renamed instead of destroyed; see TrashName.
+	Trash bool `json:"trash,omitempty"`
 	// DataElsewhere, together with Delete, means that the volume's data remains on another node, the NVMe
 	// target. Dirty data in a local cache must be written back to that node first.
 	DataElsewhere bool `json:"elsewhere,omitempty"`
@@ -309,6 +311,10 @@ type PoolReport struct {
 	FullCopyReason string `json:"copies_whole,omitempty"`
 	// Orphans lists at most MaxOrphans volumes in the pool for which the node has no instruction.
 	Orphans []Orphan `json:"orphans,omitempty"`
+	// Unzeroed is set for a thin pool in which blocks that were never written may hold old data.
+	Unzeroed bool `json:"unzeroed,omitempty"`
+	// Disks is the health of the pool's disks, as far as it has been checked.
+	Disks []v1.DiskHealth `json:"disks,omitempty"`
 	// Degraded is set if the pool works but has lost redundancy. It describes the correction.
 	Degraded string `json:"degraded,omitempty"`
 	// LeftoverResources lists the resources that have volumes in the pool but no instruction on this node.
@@ -347,6 +353,8 @@ type VolumeReport struct {
 	// Identity is the UUID that the volume must have to be adopted from LINSTOR, because a layer's device
 	// already carries that UUID. It is empty if there is no such device.
 	Identity string `json:"identity,omitempty"`
+	// Trashed reports that all storage of the deleted volume exists under its TrashName.
+	Trashed bool `json:"trashed,omitempty"`
 	// Dropped reports that the storage has been destroyed, as Volume.Drop allows.
 	Dropped bool          `json:"dropped,omitempty"`
 	Layers  []LayerReport `json:"layers,omitempty"`

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/file"
 	"github.com/holdfast-storage/holdfast/internal/cli/gateway"
 	"github.com/holdfast-storage/holdfast/internal/cli/keyvalue"
+	"github.com/holdfast-storage/holdfast/internal/cli/move"
 	"github.com/holdfast-storage/holdfast/internal/cli/node"
 	"github.com/holdfast-storage/holdfast/internal/cli/operation"
 	"github.com/holdfast-storage/holdfast/internal/cli/physicalstorage"
@@ -38,6 +39,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/status"
 	"github.com/holdfast-storage/holdfast/internal/cli/storagepool"
 	"github.com/holdfast-storage/holdfast/internal/cli/token"
+	"github.com/holdfast-storage/holdfast/internal/cli/trash"
 	"github.com/holdfast-storage/holdfast/internal/cli/upgrade"
 	"github.com/holdfast-storage/holdfast/internal/cli/volume"
 	"github.com/holdfast-storage/holdfast/internal/cli/volumedefinition"
@@ -81,6 +83,8 @@ func Commands() []*cli.Command {
 		apply.ExportCommand(),
 		doctor.Command(),
 		scrub.Command(),
+		trash.Command(),
+		move.Rebalance(),
 		status.Command(),
 		watch.Command(),
 		cluster.Command(),

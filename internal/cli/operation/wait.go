@@ -42,6 +42,10 @@ func DeclareWait(s *args.Spec) {
 
 // ShowStarted prints the reply to a request that starts an operation. With --wait, it then waits for the result.
 func ShowStarted(ctx context.Context, c *cli.Call, reply *client.Reply, err error) error {
+	isNoop := reply != nil && len(reply.RCs) > 0 && reply.RCs[0].RetCode.Number() == v1.InfoNoop.Number()
+	if isNoop && err == nil && reply.Ref(v1.RefOperation) == "" {
+		return c.ShowChange(reply, nil)
+	}
 	return showStarted(ctx, c, reply, err, c.Args.Bool("wait"))
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/move"
 	"github.com/holdfast-storage/holdfast/internal/cli/volume"
 )
 
@@ -18,7 +19,7 @@ func Command() *cli.Command {
 		Sub: []*cli.Command{
 			create(), makeAvailable(), remove(), list(), involved(), volume.ListCommand("list-volumes", "lv", false),
 			unmakeAvailable(), listProperties(),
-			setProperty(), peerOptions(), toggleDisk(), activate(), deactivate(), transactional(),
+			setProperty(), peerOptions(), toggleDisk(), activate(), deactivate(), transactional(), move.Resource(),
 		},
 	}
 }

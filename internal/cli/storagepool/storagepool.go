@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
+	"github.com/holdfast-storage/holdfast/internal/cli/move"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
@@ -17,7 +18,8 @@ const backingPoolProp = "StorDriver/StorPoolName"
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "storage-pool", Aliases: []string{"sp"}, Short: "Manages the storage pools of the nodes.",
-		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty()},
+		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty(), listDisks(),
+			move.Drain(), move.Rebuild()},
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
@@ -256,8 +257,8 @@ func (e *exporter) formatBool(path, key, value string) string {
 // isHoldfastOnly reports whether a property exists only in Holdfast.
 func isHoldfastOnly(key string) bool {
 	return strings.HasPrefix(key, "Holdfast/") || strings.HasPrefix(key, "Scrub/") ||
-		slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor"},
-			key)
+		slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor",
+			prop.KeyThinAutoExtend, prop.KeyTrimInterval}, key)
 }
 
 // key converts a name to the form that LINSTOR uses in key columns.
@@ -312,7 +313,12 @@ func pendingChange(w *model.World, r *model.Resource) string {
 }
 
 // checkOperations reports the running operations, whose incomplete volumes LINSTOR would take for complete ones.
+// It also reports the trash, whose volumes LINSTOR would never remove.
 func (e *exporter) checkOperations() {
+	for entry := range e.w.Trash.All {
+		e.findings = append(e.findings, Finding{Object: "deleted resource " + entry.Definition.Name, Blocking: true,
+			Reason: "LINSTOR has no trash", Remedy: "Use 'holdfast trash restore' or 'holdfast trash purge' first."})
+	}
 	for op := range e.w.Operations.All {
 		if op.Running() {
 			e.findings = append(e.findings, Finding{Object: "operation " + op.ID, Blocking: true,

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const (
@@ -85,7 +86,8 @@ func (in *Installer) createTestVolume(ctx context.Context, hosts []*host) (devic
 	}
 	_, err = in.api.ResourceGroups.Spawn(ctx, resourceGroup, v1.ResourceGroupSpawn{
 		ResourceDefinitionName: in.testVolume(), VolumeSizes: []int64{testVolumeKiB},
-		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(hosts))), NodeNameList: names},
+		SelectFilter:            &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(hosts))), NodeNameList: names},
+		ResourceDefinitionProps: map[string]string{prop.KeyTrashRetention: "0"},
 	})
 	if err != nil {
 		return "", err

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
@@ -38,6 +39,7 @@ func All() []engine.Rule {
 		forEach("remove deleted volumes", touchedDefinitions, reapVolumes),
 		forEach("remove deleted definitions", touchedDefinitions, reapDefinition),
 		{Name: "remove deleted nodes", Apply: reapNodes},
+		{Name: "reconcile the trash", Apply: trash.Reconcile},
 		{Name: "reconcile encryption keys", Apply: reconcileKeys},
 		{Name: "encrypt CHAP passwords", Apply: encryptTargetPasswords},
 	})
@@ -173,6 +175,7 @@ func reapResources(tx *model.Tx, d *model.Definition) {
 			continue
 		}
 		if st, ok := replica.CurrentStatus(tx.World, r); ok && st.Progress == model.ProgressDeleted {
+			trash.Confirm(tx, r, st)
 			tx.DeleteResource(r.Definition, r.Node)
 		}
 	}

@@ -189,7 +189,7 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	stack := replica.Stack(tx.World, d, nil)
 	c, ok := placement.PlaceTiebreaker(tx.World, d, stack)
 	if !ok {
-		if !needsTiebreakerAfterMigration(tx, d) {
+		if d.Moves != nil || !needsTiebreakerAfterMigration(tx, d) {
 			return false
 		}
 		fix := replica.TiebreakerAdvice(tx.World, d)

@@ -210,6 +210,9 @@ func (s *session) record(ctx context.Context, op string, fn func(*model.Tx) erro
 	}
 }
 
+// maxDisksPerPool bounds the alerts that one report can raise.
+const maxDisksPerPool = 256
+
 func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 	pool, ok := tx.Pools.Get(node, p.Name)
 	if !ok {
@@ -239,6 +242,8 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		Orphans:        recovery.ValidOrphans(p.Orphans),
 		Problem:        p.Problem,
 		DegradedReason: p.Degraded,
+		Unzeroed:       p.Unzeroed,
+		Disks:          p.Disks[:min(len(p.Disks), maxDisksPerPool)],
 	}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
@@ -277,6 +282,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 			DiskState:        v.DiskState,
 			Deleted:          v.Deleted,
 			StorageDestroyed: v.Dropped,
+			Trashed:          v.Trashed,
 			FileSystem:       v.FileSystem,
 			Identity:         v.Identity,
 			LayerIDs:         v.LayerIDs,

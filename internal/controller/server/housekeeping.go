@@ -13,9 +13,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -34,16 +36,20 @@ const (
 
 // Keys in the housekeeping queue. taskResource and taskRules are followed by a slash and the key of a resource.
 const (
-	taskResource = "resource"
-	taskRules    = "rules"
-	taskAll      = "all"
-	taskNodes    = "nodes"
-	taskTargets  = "targets"
-	taskTokens   = "tokens"
-	taskSpace    = "space"
-	taskBalance  = "balance"
-	taskScrubs   = "scrubs"
-	taskDatabase = "database"
+	taskResource  = "resource"
+	taskRules     = "rules"
+	taskAll       = "all"
+	taskNodes     = "nodes"
+	taskTargets   = "targets"
+	taskTokens    = "tokens"
+	taskSpace     = "space"
+	taskBalance   = "balance"
+	taskScrubs    = "scrubs"
+	taskDatabase  = "database"
+	taskMoves     = "moves"
+	taskTrash     = "trash"
+	taskRebuild   = "rebuild"
+	taskRebalance = "rebalance"
 )
 
 // housekeeping runs the work that depends on time. A change wakes the tasks of its objects, and a task repeats
@@ -55,6 +61,10 @@ type housekeeping struct {
 	repairs sync.Map
 	// balanced is when the balancer last ran.
 	balanced time.Time
+	// started is when this controller became the leader.
+	started time.Time
+	// failedSince maps the UUID of a resource to when it was first seen to need a rebuild.
+	failedSince map[string]time.Time
 }
 
 func newHousekeeping(c *Controller) *housekeeping {
@@ -65,7 +75,7 @@ func newHousekeeping(c *Controller) *housekeeping {
 }
 
 func (h *housekeeping) run(ctx context.Context) {
-	h.balanced = time.Now()
+	h.balanced, h.started = time.Now(), time.Now()
 	h.onChange(nil, h.eng.World(), model.Touched{All: true})
 	h.queue.AddAfter(taskDatabase, retryInterval)
 	h.queue.Run(ctx)
@@ -101,6 +111,10 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 		h.queue.AddAfter(taskNodes, checkInterval)
 	}
 	h.queue.AddAfter(taskSpace, checkInterval)
+	h.wakeMoves(w, t)
+	if w.Trash.Len() > 0 {
+		h.queue.AddAfter(taskTrash, time.Second)
+	}
 	for target := range w.Targets.All {
 		if target.Deleting != nil || !exporting.IsReady(target) {
 			h.queue.AddAfter(taskTargets, targetDelay)
@@ -136,6 +150,16 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 		again, err = h.balance(ctx)
 	case taskScrubs:
 		again, err = h.startScrubs(ctx)
+	case taskTrash:
+		again, err = h.purgeTrash(ctx)
+	case taskMoves:
+		again, err = h.scheduleMoves(ctx)
+	case taskRebuild:
+		again, err = h.rebuild(ctx)
+	case taskRebalance:
+		if migrating.IsRebalanceAutomatic(h.eng.World()) {
+			again, err = rebalanceInterval, h.commit(ctx, "housekeeping", migrating.RebalanceAutomatically)
+		}
 	case taskDatabase:
 		again, err = h.backUpDatabase(ctx)
 	}
@@ -223,5 +247,17 @@ func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
 	}
 	return searchInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
 		return scrubbing.StartScheduled(tx, due)
+	})
+}
+
+// purgeTrash purges the entries that have expired or fill a thin pool.
+func (h *housekeeping) purgeTrash(ctx context.Context) (time.Duration, error) {
+	if h.eng.World().Trash.Len() == 0 {
+		return 0, nil
+	}
+	// A step of the wall clock must not shorten the retention.
+	now := slices.MinFunc([]time.Time{time.Now(), h.started.Round(0).Add(time.Since(h.started))}, time.Time.Compare)
+	return retryInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
+		return append(trash.PurgeExpired(tx, now), trash.PurgeUnderPressure(tx)...)
 	})
 }

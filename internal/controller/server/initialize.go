@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/google/uuid"
@@ -21,7 +22,7 @@ const (
 )
 
 // initialize creates the objects of a new cluster.
-func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
+func initialize(ctx context.Context, eng *engine.Engine, cluster string, extraProps map[string]string) error {
 	fresh := eng.World().Props()[keyClusterID] == ""
 	if !fresh && !needsNewAuthority(eng.World()) {
 		return nil
@@ -37,7 +38,7 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 		if !fresh {
 			return nil
 		}
-		tx.SetController(&model.Controller{Props: map[string]string{
+		props := map[string]string{
 			keyClusterID:                             cluster,
 			"DrbdOptions/auto-quorum":                "io-error",
 			"DrbdOptions/auto-add-quorum-tiebreaker": "True",
@@ -45,7 +46,9 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 			"DrbdOptions/AutoEvictAllowEviction":     "True",
 			"DrbdOptions/auto-verify-algo-allowed-list": "crct10dif-pclmul;crct10dif-generic;sha384-generic;" +
 				"sha512-generic;sha256-generic;md5-generic",
-		}})
+		}
+		maps.Copy(props, extraProps)
+		tx.SetController(&model.Controller{Props: props})
 		for name, id := range map[string]string{
 			model.DefaultPool:         uuidDefaultPool,
 			model.DefaultDisklessPool: uuidDisklessPool,

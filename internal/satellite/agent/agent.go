@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -66,6 +67,8 @@ type Agent struct {
 	scanners      []*scanner
 	scannerByKind map[v1.ProviderKind]*scanner
 	layers        map[v1.LayerType]scannedLayer
+	// disks holds the result of the latest disk check, by the backing storage of the pool.
+	disks atomic.Pointer[map[string][]v1.DiskHealth]
 
 	mu            sync.Mutex
 	setNumber     uint64
@@ -168,6 +171,8 @@ func (a *Agent) Run(ctx context.Context) {
 	if a.cfg.RescanInterval > 0 {
 		wg.Go(func() { a.rescanLoop(ctx) })
 		wg.Go(func() { a.pollHealth(ctx) })
+		wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.checkDisks) })
+		wg.Go(func() { a.trimLoop(ctx) })
 	}
 	for _, l := range a.layers {
 		if w, ok := l.layer.(layer.Watcher); ok {

@@ -196,3 +196,10 @@ func (r *Reader) Close() {
 	defer r.box.mu.Unlock()
 	delete(r.box.readers, r)
 }
+
+// volumesOf returns the volumes in the latest report about a resource.
+func (o *outbox) volumesOf(resource string) []link.VolumeReport {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.resources[resource].Volumes
+}

@@ -112,7 +112,7 @@ func (w *planner) planStorageDown(removing []link.Volume) {
 		}
 		rep.Deleted = deleted
 		if deleted {
-			*rep = link.VolumeReport{Number: v.Number, Deleted: true}
+			*rep = link.VolumeReport{Number: v.Number, Deleted: true, Trashed: v.Trash && w.isTrashed(v)}
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (w *planner) planVolumeDown(v link.Volume) bool {
 	}
 	deleted := true
 	for _, pd := range devices {
-		pd.remove = true
+		pd.remove, pd.trash = true, v.Trash
 		_, have, steps, err := w.planDevice(pd)
 		if w.goal(&v) != layer.GoalDropDisk {
 			w.recordStorage(v.Number, pd, have, false)

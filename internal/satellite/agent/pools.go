@@ -24,6 +24,9 @@ func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err
 		a.recordPoolError(&rep, cause)
 		rep.LeftoverResources = a.leftoverResources(obs.Devices[p.Name])
 		rep.Orphans = a.orphans(obs.Devices[p.Name])
+		if disks := a.disks.Load(); disks != nil {
+			rep.Disks = (*disks)[p.Backing]
+		}
 		a.outbox.putPool(rep)
 	}
 }
@@ -39,6 +42,7 @@ func (a *Agent) leftoverResources(devices map[string]provider.ObservedDevice) []
 	var out []string
 	for name := range devices {
 		resource, _, ok := parseStorageName(name)
+		ok = ok && !link.IsTrashName(resource)
 		if _, known := a.items[resource]; ok && !known && !slices.Contains(out, resource) {
 			out = append(out, resource)
 		}
@@ -122,6 +126,7 @@ func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolRepo
 		DataPercent: st.Space.DataPercent, MetaPercent: st.Space.MetaPercent,
 		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes,
 		FullCopyReason: st.FullCopyReason,
+		Unzeroed:       st.UnzeroedChunkKiB > 0,
 		Degraded:       st.Degraded}
 	if err == nil {
 		err = st.Err

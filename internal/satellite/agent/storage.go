@@ -26,6 +26,8 @@ type poolDevice struct {
 	props   map[string]string
 	// create, remove and takeOver are the grants from the controller.
 	create, remove, takeOver bool
+	// trash requests that a device that is removed keeps its data under another name.
+	trash bool
 	// release requests that a device in a shared pool is deactivated on this node.
 	release bool
 	// from is the snapshot from which the device is restored, or nil.
@@ -142,7 +144,10 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 	if have != nil && have.Err != nil {
 		return layer.Device{}, have, nil, have.Err
 	}
-	steps, err := w.deviceSteps(pd, pool, prov, state, want, have)
+	steps, handled, err := w.trashSteps(pd, want, have)
+	if !handled && err == nil {
+		steps, err = w.deviceSteps(pd, pool, prov, state, want, have)
+	}
 	if err != nil {
 		return layer.Device{}, have, nil, err
 	}
@@ -296,13 +301,9 @@ func (w *planner) removeSteps(
 		return nil, nil
 	}
 	if have != nil && have.UUID == want.UUID && have.Open {
-		if !w.preview || len(w.layers) == 0 {
-			return nil, apierror.New(v1.FailInUse,
-				"Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
-				Because("%s is open", have.Path).
-				Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
+		if !w.previewsRelease() {
+			return nil, w.inUseError(pd, have)
 		}
-		// The layers above will have released the device by then.
 		closed := *have
 		closed.Open = false
 		have = &closed
@@ -311,6 +312,16 @@ func (w *planner) removeSteps(
 		return f.PreviewDelete(pool, want, have)
 	}
 	return prov.PlanDelete(pool, want, have)
+}
+
+// previewsRelease reports whether the plan is a preview in which the layers above release an open device first.
+func (w *planner) previewsRelease() bool { return w.preview && len(w.layers) > 0 }
+
+func (w *planner) inUseError(pd poolDevice, have *provider.ObservedDevice) error {
+	return apierror.New(v1.FailInUse,
+		"Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
+		Because("%s is open", have.Path).
+		Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
 }
 
 func findDevice(obs provider.Observation, pool, name string) *provider.ObservedDevice {

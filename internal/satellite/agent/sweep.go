@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// sweepState tracks a scanner's cleanup of the devices whose deletion its provider has deferred.
+// sweepState tracks a scanner's execution of the steps of its provider.Sweeper.
 type sweepState struct {
 	running bool
 	// minGeneration is the first generation whose scans reflect the previous sweep.
@@ -15,16 +15,15 @@ type sweepState struct {
 	failures map[string]bool
 }
 
-// sweep removes, in the background, devices whose deletion the provider has deferred and that a scan now
-// shows to be unused. The tags on the device serve as the grant, because its resource may have been deleted
-// long ago.
+// sweep runs the steps of a provider.Sweeper in the background. For a deferred deletion, the tags on the device serve
+// as the grant, because its resource may have been deleted long ago.
 func (a *Agent) sweep(s *scanner, sc *scan, pools []provider.Pool) {
 	sweeper, ok := s.provider.(provider.Sweeper)
 	if !ok || sc.err != nil {
 		return
 	}
-	deletions := sweeper.PlanSweep(pools, sc.obs)
-	if len(deletions) == 0 || a.isAttachOnly() {
+	plans := sweeper.PlanSweep(pools, sc.obs)
+	if len(plans) == 0 || a.isAttachOnly() {
 		return
 	}
 	s.mu.Lock()
@@ -33,7 +32,7 @@ func (a *Agent) sweep(s *scanner, sc *scan, pools []provider.Pool) {
 		return
 	}
 	// start fails if the agent has stopped.
-	s.sweepState.running = s.lifecycle.start(func() { a.sweepAll(s.lifecycle.ctx, s, deletions) }) == nil
+	s.sweepState.running = s.lifecycle.start(func() { a.sweepAll(s.lifecycle.ctx, s, plans) }) == nil
 }
 
 func (a *Agent) isAttachOnly() bool {
@@ -42,10 +41,10 @@ func (a *Agent) isAttachOnly() bool {
 	return a.attachOnly
 }
 
-func (a *Agent) sweepAll(ctx context.Context, s *scanner, deletions [][]provider.Step) {
+func (a *Agent) sweepAll(ctx context.Context, s *scanner, plans [][]provider.Step) {
 	swept := false
 	failures := map[string]bool{}
-	for _, steps := range deletions {
+	for _, steps := range plans {
 		err := a.sweepOne(ctx, steps)
 		if err == nil {
 			swept = true
@@ -54,7 +53,7 @@ func (a *Agent) sweepAll(ctx context.Context, s *scanner, deletions [][]provider
 		message := err.Error()
 		failures[message] = true
 		if ctx.Err() == nil && !s.isFailureLogged(message) {
-			a.cfg.Log.Warn("deferred deletion failed; will retry", "err", err)
+			a.cfg.Log.Warn("pool maintenance failed; will retry", "err", err)
 		}
 	}
 	generation := s.invalidate()

@@ -143,6 +143,8 @@ type PoolState struct {
 	// Notes pass provider-specific details, such as the physical volumes to allocate from, from Scan to the
 	// provider's Plan methods.
 	Notes map[string]string
+	// ExtendableKiB is the unused space into which a thin pool can be extended.
+	ExtendableKiB int64 `json:"-"`
 	// UnzeroedChunkKiB is the chunk size of a thin pool that does not zero new chunks. It is 0 for other
 	// pools.
 	UnzeroedChunkKiB int64 `json:",omitempty"`
@@ -219,13 +221,25 @@ type Releaser interface {
 	PlanRelease(pool Pool, have *ObservedDevice) ([]Step, error)
 }
 
-// Sweeper is implemented by providers that defer deletions: if a volume cannot be removed yet because one of
-// the user's objects depends on it, the provider renames the volume and removes it later.
+// Renamer is implemented by providers whose kinds are capability.Renamable.
+type Renamer interface {
+	// PlanRename returns the next steps that give an unused device the name of want. The device carries want.UUID,
+	// and no other volume has the new name. PlanRename is called until the old name is absent, and has no side effects.
+	PlanRename(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
+}
+
+// DiskLister is implemented by providers whose pools are on local disks.
+type DiskLister interface {
+	// ListDisks returns the paths of the block devices that hold a pool. They need not be entire disks.
+	ListDisks(ctx context.Context, h hostio.Host, pool Pool) ([]string, error)
+}
+
+// Sweeper is implemented by providers whose pools need work that belongs to no instruction: completing a deletion
+// that was deferred because of dependents, or extending a pool.
 type Sweeper interface {
-	// PlanSweep returns the steps that complete the deferred deletions of volumes that no longer have
-	// dependents, one list per device. It only removes devices that carry the tags that the provider set when
-	// it deferred the deletion, and it uses a command that fails if a dependent still exists. It has no side
-	// effects.
+	// PlanSweep returns the steps that a scan calls for, one list per device. It only removes devices that carry
+	// the tags that the provider set when it deferred the deletion, and it uses a command that fails if a dependent
+	// still exists. It has no side effects.
 	PlanSweep(pools []Pool, obs Observation) [][]Step
 }
 

@@ -48,6 +48,8 @@ const (
 	TemporarySnapshots
 	// Shippable means that snapshots can be sent to other clusters and to backup remotes.
 	Shippable
+	// Renamable means that volumes can be renamed, which the trash requires.
+	Renamable
 	// SnapshotsBlockDeletion means that a volume cannot be removed while it has snapshots.
 	SnapshotsBlockDeletion
 	// Discards means that a volume releases entire allocation units when DRBD discards them.

@@ -16,7 +16,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "LVM",
 		Backing:  volumeGroup,
 		Families: []string{"lvm"},
-		Traits:   Implemented | CreatableOnDevices | Mixable | TemporarySnapshots,
+		Traits:   Implemented | CreatableOnDevices | Mixable | TemporarySnapshots | Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindLvmThin,
@@ -24,7 +24,8 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "LVMThin",
 		Backing:  thinPool,
 		Families: []string{"lvm thin"},
-		Traits:   Implemented | CreatableOnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable | Discards,
+		Traits: Implemented | CreatableOnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable | Discards |
+			Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindZfs,
@@ -33,7 +34,7 @@ var pools = assignFamilyBits([]Pool{
 		Backing:  dataset,
 		Families: []string{"zfs"},
 		Traits: Implemented | CreatableOnDevices | Mixable | ZeroFilled | Snapshots | Shippable |
-			SnapshotsBlockDeletion,
+			SnapshotsBlockDeletion | Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindZfsThin,
@@ -43,7 +44,7 @@ var pools = assignFamilyBits([]Pool{
 		Families: []string{"zfs"},
 		Traits: Implemented | CreatableOnDevices | Mixable | Thin | ZeroFilled | Snapshots | Shippable |
 			SnapshotsBlockDeletion |
-			Discards,
+			Discards | Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindFile,
@@ -51,7 +52,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "File/Thin",
 		Backing:  directory,
 		Families: []string{"file"},
-		Traits:   Implemented | ZeroFilled | Snapshots | Shippable,
+		Traits:   Implemented | ZeroFilled | Snapshots | Shippable | Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindFileThin,
@@ -59,7 +60,7 @@ var pools = assignFamilyBits([]Pool{
 		Column:   "File/Thin",
 		Backing:  directory,
 		Families: []string{"file"},
-		Traits:   Implemented | Thin | ZeroFilled | Snapshots | Shippable,
+		Traits:   Implemented | Thin | ZeroFilled | Snapshots | Shippable | Renamable,
 	},
 	{
 		Kind:     v1.ProviderKindSpdk,

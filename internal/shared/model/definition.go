@@ -37,6 +37,8 @@ type Definition struct {
 	Truncated bool `json:",omitempty"`
 	// Scrubs is nil if the resource has never been scrubbed.
 	Scrubs *Scrubs `json:",omitempty"`
+	// Moves is nil unless disks are being moved or rebuilt.
+	Moves *MovePlan `json:",omitempty"`
 }
 
 // AutoSnapshotFailure describes consecutive automatic snapshots that could not be taken.
@@ -190,6 +192,8 @@ type Resource struct {
 	Volumes  []Volume `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the replica is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
+	// Trash is the ID of the TrashEntry that keeps the storage of a replica that is being deleted, if any.
+	Trash string `json:",omitempty"`
 	// BorrowedSharedSpace is set if the replica uses volumes that a replica on another node owns. It is the name of
 	// the shared space that holds these volumes. It is empty for a replica that owns its storage. See package
 	// sharedpool.

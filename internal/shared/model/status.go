@@ -119,6 +119,10 @@ type PoolStatus struct {
 	FullCopyReason string
 	// DegradedReason is set if the pool works but has lost redundancy. The text says how to repair it.
 	DegradedReason string
+	// Unzeroed is set for a thin pool in which blocks that were never written may hold old data.
+	Unzeroed bool
+	// Disks is the health of the pool's disks, as far as it has been checked.
+	Disks []v1.DiskHealth
 	// Leftovers lists the resources that have volumes in the pool but no instruction on the node, for example
 	// after the node was evicted.
 	Leftovers []string
@@ -188,6 +192,8 @@ type VolumeStatus struct {
 	DiskState    string
 	// Deleted is set once the volume has been deleted on the node.
 	Deleted bool
+	// Trashed is set if the node has kept the storage of the deleted volume.
+	Trashed bool
 	// Copy is the progress of a block copy to the volume; nil if none is running.
 	Copy *link.CopyReport
 	// FileSystem is the file system found on a volume that was to be formatted.
@@ -271,4 +277,9 @@ func (w *World) SnapshotLost(s *SnapshotDefinition, n SnapshotNode) bool {
 	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
 	rep, _ := st.Snapshot(n.UUID)
 	return rep.Lost
+}
+
+// IsFull reports whether the pool's problem is that it has run out of space.
+func (s *PoolStatus) IsFull() bool {
+	return s.Problem != nil && s.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number()
 }

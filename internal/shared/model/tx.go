@@ -202,3 +202,10 @@ func (tx *Tx) touchNodeDirectly(name string) {
 func (tx *Tx) touchPool(node, name string) {
 	tx.touched.Pools[Key(node, name)] = [2]string{node, name}
 }
+
+// Trial returns a transaction on top of the current state of tx, for changes that are tried and then discarded.
+func (tx *Tx) Trial() *Tx {
+	trial := tx.Begin(Env{Now: tx.Now})
+	trial.NewUUID, trial.NewSecret, trial.Random, trial.Actor = tx.NewUUID, tx.NewSecret, tx.Random, tx.Actor
+	return trial
+}

@@ -31,6 +31,7 @@ type World struct {
 	Transfers       Table[Transfer]
 	SpaceDays       Table[SpaceDay]
 	Operations      Table[Operation]
+	Trash           Table[TrashEntry]
 
 	// The status tables are volatile: they are filled from satellite reports and are never stored.
 	NodeStatus     Table[NodeStatus]
@@ -86,6 +87,7 @@ func NewWorld() *World {
 		Transfers:       newTable[Transfer](),
 		SpaceDays:       newTable[SpaceDay](),
 		Operations:      newTable[Operation](),
+		Trash:           newTable[TrashEntry](),
 		NodeStatus:      newTable[NodeStatus](),
 		PoolStatus:      newTable[PoolStatus](),
 		ResourceStatus:  newTable[ResourceStatus](),
@@ -127,6 +129,7 @@ func (w *World) copy() *World {
 		Transfers:       copyTable(w.Transfers),
 		SpaceDays:       copyTable(w.SpaceDays),
 		Operations:      copyTable(w.Operations),
+		Trash:           copyTable(w.Trash),
 		NodeStatus:      copyTable(w.NodeStatus),
 		PoolStatus:      copyTable(w.PoolStatus),
 		ResourceStatus:  copyTable(w.ResourceStatus),
@@ -236,6 +239,7 @@ const (
 	kindTransfer       = "transfer"
 	kindSpaceDay       = "space-day"
 	kindOperation      = "operation"
+	kindTrash          = "trash"
 )
 
 const controllerKey = "controller"
@@ -263,6 +267,7 @@ func kinds() []recordKind {
 		kindOf(kindTransfer, (*World).putTransfer, func(w *World) sortedMap { return w.Transfers.m }),
 		kindOf(kindSpaceDay, (*World).putSpaceDay, func(w *World) sortedMap { return w.SpaceDays.m }),
 		kindOf(kindOperation, (*World).putOperation, func(w *World) sortedMap { return w.Operations.m }),
+		kindOf(kindTrash, (*World).putTrash, func(w *World) sortedMap { return w.Trash.m }),
 	}
 }
 

@@ -151,6 +151,7 @@ reader        GET                  /v1/storage-pool-definitions
 reader        GET                  /v1/storage-pool-definitions/properties/info
 reader        GET                  /v1/storage-pool-definitions/{storagepool}
 reader        GET                  /v1/view/backup/queue
+reader        GET                  /v1/trash
 reader        GET                  /v1/view/orphans
 reader        GET                  /v1/view/resources
 reader        GET                  /v1/view/schedules-by-resource
@@ -222,7 +223,12 @@ operator      POST                 /v1/remotes/{remote}/backups/restore
 operator      POST                 /v1/remotes/{remote}/backups/verify
 operator      POST                 /v1/remotes/{remote}/backups/ship
 operator      POST,DELETE          /v1/resource-definitions/{resource}/scrub
+operator      POST                 /v1/resource-definitions/{resource}/move
+operator      POST                 /v1/resource-definitions/{resource}/resources/{node}/move
 operator      POST                 /v1/resource-groups/adjustall
+operator      POST                 /v1/actions/rebalance
+operator      DELETE               /v1/trash/{entry}
+operator      POST                 /v1/trash/{entry}/restore
 
 receiver      POST                 /v1/internal/backups/receive
 receiver      GET,DELETE           /v1/internal/backups/receive/{id}
@@ -267,6 +273,8 @@ administrator POST                 /v1/nodes/{node}/maintenance/enter
 administrator POST                 /v1/nodes/{node}/maintenance/exit
 administrator POST                 /v1/nodes/{node}/net-interfaces
 administrator PUT,DELETE           /v1/nodes/{node}/net-interfaces/{netinterface}
+administrator POST                 /v1/nodes/{node}/storage-pools/{storagepool}/drain
+administrator POST                 /v1/nodes/{node}/storage-pools/{storagepool}/rebuild
 administrator POST                 /v1/nodes/{node}/join-token
 administrator PUT                  /v1/nodes/{node}/revoke
 administrator PUT                  /v1/nodes/{node}/leave

@@ -3,11 +3,13 @@ package rest
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"sort"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -18,7 +20,10 @@ import (
 func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route, req *routes.Request) {
 	var rcs []v1.ApiCallRc
 	var snapshots []*model.SnapshotDefinition
-	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
+	var purged []*model.TrashEntry
+	change := func(tx *model.Tx) error {
+		trash.AssumePurged(tx, purged)
+		req.Placements = nil
 		var err error
 		if rcs, err = rt.Write(tx, req); err != nil {
 			return err
@@ -28,8 +33,12 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 			return err
 		}
 		return authorizeChange(r, tx)
-	})
-	rcs = append(rcs, tx.Notes()...)
+	}
+	tx, err := s.cfg.Engine.Preview(actor(r), change)
+	if purged = s.trashInTheWay(r, rt, *req, err); len(purged) > 0 {
+		tx, err = s.cfg.Engine.Preview(actor(r), change)
+	}
+	rcs = slices.Concat(rcs, tx.Notes(), purgeNotices(purged))
 	for i := range rcs {
 		rcs[i].RetCode = applyMask(rcs[i].RetCode, rt.Mask)
 	}

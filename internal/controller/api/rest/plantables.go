@@ -34,6 +34,11 @@ func diffOtherObjects(base, now *model.World, add addChangeFunc) {
 			add("operation", op.ID, "", true, true, true, "")
 		}
 	}
+	for e := range base.Trash.All {
+		if kept, _ := now.Trash.Get(e.ID); kept != e {
+			add("trash", e.Definition.Name, "", true, true, true, "removed from the trash")
+		}
+	}
 	diffTable(base.Tokens, now.Tokens, "token", func(t *model.Token) []string { return []string{t.Key()} }, add)
 	diffTable(base.NodeConns, now.NodeConns, "node-connection", func(c *model.NodeConnection) []string {
 		return []string{c.A, c.B}

@@ -32,6 +32,8 @@ func redundancyChanges(tx *model.Tx) []v1.RedundancyChange {
 		case now != nil && now.Rollback != nil:
 			c.Warning = "the replicas would be recreated from snapshot '" + now.Rollback.Snapshot +
 				"'; all data written since then would be lost"
+		case after.diskful < before.diskful && tx.Trash.Len() > tx.Base().Trash.Len():
+			c.Warning = "the data would go to the trash, and be destroyed when it is purged"
 		case after.diskful == 0 && before.diskful > 0:
 			c.Warning = "the last replica of the data would be destroyed"
 		case before.unreplicated && after.diskful < before.diskful:

@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -182,10 +183,15 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	if err != nil && s.awaitDeviceClosed(r, err) {
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
+	purged := s.trashInTheWay(r, rt, *req, err)
+	if len(purged) > 0 && s.purge(ctx, r, purged) == nil {
+		out, err = s.cfg.Engine.Do(detached, actor(r), change)
+		err = withPurgeNotices(err, purged)
+	}
 	if err != nil {
 		return nil, err
 	}
-	rcs = append(withOperationRef(rcs, applied.Operation), out.Notes...)
+	rcs = slices.Concat(withOperationRef(rcs, applied.Operation), out.Notes, purgeNotices(purged))
 	awaitNodes := func(out engine.Outcome) []v1.ApiCallRc {
 		if rt.NoWait {
 			return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
@@ -35,6 +36,8 @@ type Spec struct {
 	Port      int
 	Secret    string
 	Transport string
+	// IsOrphan is set if the name is that of existing storage.
+	IsOrphan bool
 }
 
 // Create creates a resource definition.
@@ -108,6 +111,10 @@ func chooseName(tx *model.Tx, in Spec) (string, error) {
 	}
 	if f := name.CheckResource(n); f != nil {
 		return "", f
+	}
+	if link.IsTrashName(strings.ToLower(n)) && !in.IsOrphan {
+		return "", apierror.New(v1.FailInvalidResourceName, "The name '%s' is reserved.", n).
+			Because("the volumes in the trash have names of this form").Fix("Choose another name.")
 	}
 	old, ok := tx.Definitions.Get(n)
 	if !ok {

@@ -75,6 +75,12 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 			"DrbdOptions/Net/protocol": "C", "DrbdOptions/Net/on-congestion": "block",
 		}}}, levels...)
 	}
+	if s.isMoveTarget(a) || s.isMoveTarget(b) {
+		if rate, ok := prop.Get(prop.KeyMoveMaxRate, s.shared...); ok {
+			levels = append([]prop.Level{{Class: prop.ResourceConnection, Name: "move",
+				Props: map[string]string{"DrbdOptions/PeerDevice/c-max-rate": rate}}}, levels...)
+		}
+	}
 	out := link.DRBDConnection{
 		A: nameA, B: nameB, Proxy: proxied,
 		Net:        options("DrbdOptions/Net/", levels, prop.ResourceConnection, prop.NodeConnection),
@@ -182,4 +188,9 @@ func (s *scope) allowsMigration(a, b *replica) bool {
 	}
 	c, _ := s.w.ResourceConns.Get(s.d.Name, a.r.Node, b.r.Node)
 	return c == m || (isDiskless(m.A) && isDiskless(m.B))
+}
+
+// isMoveTarget reports whether a replica receives its data as part of a move or an evacuation.
+func (s *scope) isMoveTarget(m *replica) bool {
+	return m.r.Props[model.KeyMigrateFrom] != "" || s.d.RunningMove().To.Node == m.r.Node
 }

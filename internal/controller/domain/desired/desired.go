@@ -59,6 +59,7 @@ func volumeInstruction(
 		Gross:         vd.Gross,
 		Create:        notCreatedYet && (r.Deleting == nil || shouldDelete(w, r)),
 		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
+		Trash:         shouldDelete(w, r) && vd.Deleting == nil && r.Trash != "",
 		DataElsewhere: shouldDelete(w, r) && vd.Deleting == nil && dataOutlivesInitiator(w, d, r, v),
 		Drop:          r.Toggle == model.ToggleRemoving,
 		Props:         VolumeProps(w, d, vd, r, v),

@@ -10,6 +10,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -142,10 +143,14 @@ func PlaceReplacements(tx *model.Tx, d *model.Definition) {
 	}
 	// Place one replica at a time, because some replacements are better than none if there is not enough
 	// space for all.
+	placeOne := func(tx *model.Tx) error {
+		filter := v1.AutoSelectFilter{AdditionalPlaceCount: new(v1.FlexInt(1))}
+		_, err := placement.Autoplace(tx, nil, d.Name, &filter, nil)
+		return err
+	}
 	for range missing {
-		one := v1.FlexInt(1)
-		if _, err := placement.Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one},
-			nil); err != nil {
+		if placeOne(tx) != nil {
+			trash.MakeRoom(tx, placeOne)
 			return
 		}
 	}

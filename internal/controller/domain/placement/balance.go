@@ -58,7 +58,7 @@ func Balance(tx *model.Tx) []BalanceAction {
 		if d.Deleting != nil || !model.HasLayer(d.Stack, v1.LayerTypeDrbd) || !isBalancingEnabled(tx.World, d) {
 			continue
 		}
-		have, stable := balanceState(tx, d.Name)
+		have, stable := balanceState(tx, d.Name, g.PlaceCount())
 		if !stable {
 			continue
 		}
@@ -82,16 +82,22 @@ func isBalancingEnabled(w *model.World, d *model.Definition) bool {
 }
 
 // balanceState returns the number of diskful replicas that will remain, and whether balancing may act now.
-func balanceState(tx *model.Tx, definition string) (have int, stable bool) {
+// Failed disks count only up to the place count, so that their replacements are not surplus.
+func balanceState(tx *model.Tx, definition string, want int) (have int, stable bool) {
+	failed := 0
 	blockers, notBefore := BalanceBlockers(tx.World, definition)
 	for r := range tx.Resources.Under(definition) {
 		n, ok := tx.Nodes.Get(r.Node)
 		inService := ok && !n.Evacuating && !n.Evicted
-		if inService && r.Diskless == model.Diskful {
+		switch {
+		case !inService || r.Diskless != model.Diskful:
+		case replica.HasFailedDisk(tx.World, r):
+			failed++
+		default:
 			have++
 		}
 	}
-	return have, len(blockers) == 0 && !tx.Now.Before(notBefore)
+	return max(have, min(have+failed, want)), len(blockers) == 0 && !tx.Now.Before(notBefore)
 }
 
 // BalanceBlockers returns the reasons why the replica count of a definition is not adjusted for now: a
@@ -123,6 +129,9 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 	}
 	if cause, _ := replica.RemovalBlocker(w, definition, ""); cause != "" {
 		blockers = append(blockers, cause)
+	}
+	if d, ok := w.Definitions.Get(definition); ok && d.Moves != nil {
+		blockers = append(blockers, "its replicas are being moved")
 	}
 	if !upToDate {
 		blockers = append(blockers, "no replica is known to be UpToDate and online")

@@ -50,7 +50,7 @@ func changeAny(t *rapid.T, tx *model.Tx) {
 	props := map[string]string{
 		placer.KeyRatio:       fmt.Sprint(n),
 		placer.KeyMinThinFree: fmt.Sprint(n * 10),
-		keyAutoplaceTarget:    fmt.Sprint(n == 1),
+		KeyAutoplaceTarget:    fmt.Sprint(n == 1),
 	}
 	switch rapid.IntRange(0, 9).Draw(t, "what") {
 	case 0:
@@ -66,7 +66,7 @@ func changeAny(t *rapid.T, tx *model.Tx) {
 			Node:  node,
 			Name:  pool,
 			Kind:  kind,
-			Props: map[string]string{keyAutoplaceTarget: fmt.Sprint(n == 1)},
+			Props: map[string]string{KeyAutoplaceTarget: fmt.Sprint(n == 1)},
 		})
 	case 5:
 		tx.SetPoolStatus(&model.PoolStatus{Node: node, Pool: pool, Known: true, FreeKiB: n, TotalKiB: 3})
@@ -90,7 +90,7 @@ func compareWithUncached(t *rapid.T, w *model.World) {
 	}
 	var nodes []*placer.Node
 	for u := range w.NodeEntries {
-		nodes = append(nodes, describeNode(nodeInputs{u, prop.IsFalse(w.Props()[keyAutoplaceTarget])}))
+		nodes = append(nodes, describeNode(nodeInputs{u, prop.IsFalse(w.Props()[KeyAutoplaceTarget])}))
 	}
 	if got := Pools(w); len(got)+len(pools) > 0 && !cmp.Equal(got, pools) {
 		t.Fatalf("pools: %s", cmp.Diff(pools, got))

@@ -2,13 +2,11 @@ package placement
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -95,58 +93,6 @@ func undoPlacement(tx *model.Tx, definition string, placed []placer.Decision) {
 		}
 		tx.DeleteResource(definition, c.Node)
 	}
-}
-
-// FindReplacement finds the location for a replica that replaces the replica on node from, as if that replica
-// were already gone. If targets is not empty, only those nodes are used. The excluded nodes are never used.
-func FindReplacement(
-	w *model.World, d *model.Definition, from string, targets, excluded []string,
-) (placer.Decision, error) {
-	filter := v1.AutoSelectFilter{}
-	if g, ok := w.Groups.Get(d.Group); ok {
-		filter = g.Filter
-	}
-	stack := replica.Stack(w, d, nil)
-	q, err := Query(w, &filter, stack)
-	if err != nil {
-		return placer.Decision{}, err
-	}
-	q.Resource = d.Name
-	q.PlaceCount, q.Additional = 0, 1
-	q.AllowMixing = mixing.IsAllowed(w, d)
-	q.MinIOSizeBytes = mixing.FrozenBlockSize(w, d)
-	if len(targets) > 0 {
-		q.NodeNames = slices.DeleteFunc(slices.Clone(targets), func(n string) bool {
-			return len(filter.NodeNameList) > 0 && !slices.ContainsFunc(filter.NodeNameList, func(l string) bool {
-				return model.Key(l) == model.Key(n)
-			})
-		})
-		if len(q.NodeNames) == 0 {
-			q.NodeNames = targets
-		}
-	}
-	if q.VolumeSizesKiB, err = volumeSizes(w, d, stack); err != nil {
-		return placer.Decision{}, err
-	}
-	q.Veto = nodesWithLeftovers(w, d.Name)
-	for _, n := range excluded {
-		if got, ok := w.Nodes.Get(n); ok {
-			n = got.Name
-		}
-		q.Veto[n] = "it was excluded with --do-not-target"
-	}
-	maps.Copy(q.Veto, nodesUnableToAddDisk(w, d.Name))
-	deployed := Replicas(w, d.Name)
-	for i := range deployed {
-		if model.Key(deployed[i].Node) == model.Key(from) {
-			deployed[i].Deleting, deployed[i].Leaving = true, !deployed[i].Diskless
-		}
-	}
-	res, err := placer.Place(Nodes(w), Pools(w), deployed, q)
-	if err != nil {
-		return placer.Decision{}, err
-	}
-	return res.Chosen[0], nil
 }
 
 // nodesUnableToAddDisk returns the nodes whose replica cannot get a disk now, with the reason: the replica is

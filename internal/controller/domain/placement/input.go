@@ -13,12 +13,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const keyAutoplaceTarget = "AutoplaceTarget"
+// KeyAutoplaceTarget is the property that excludes a node or a pool from automatic placement if it is false.
+const KeyAutoplaceTarget = "AutoplaceTarget"
 
 // Nodes returns the placer's view of the nodes that have a satellite. The caller must not modify the nodes.
 func Nodes(w *model.World) []*placer.Node {
 	out := make([]*placer.Node, 0, w.Nodes.Len())
-	clusterDisabled := prop.IsFalse(w.Props()[keyAutoplaceTarget])
+	clusterDisabled := prop.IsFalse(w.Props()[KeyAutoplaceTarget])
 	cache := sharedInputCache(w)
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
@@ -48,9 +49,9 @@ func describeNode(u nodeInputs) *placer.Node {
 		Evicted:        n.Evicted,
 		Deleting:       n.Deleting != nil,
 		ResourceCount:  u.Resources,
-		NoAutoplace:    prop.IsFalse(n.Props[keyAutoplaceTarget]),
+		NoAutoplace:    prop.IsFalse(n.Props[KeyAutoplaceTarget]),
 	}
-	if _, setOnNode := n.Props[keyAutoplaceTarget]; !setOnNode {
+	if _, setOnNode := n.Props[KeyAutoplaceTarget]; !setOnNode {
 		p.NoAutoplace = u.clusterDisabled
 	}
 	if st := u.Status; st != nil {
@@ -152,7 +153,7 @@ func describePool(u poolInputs) *placer.Pool {
 		Diskless:    p.Diskless(),
 		ReservedKiB: reservation.ReservedKiB,
 		SharedSpace: p.SharedSpace,
-		NoAutoplace: prop.IsFalse(p.Props[keyAutoplaceTarget]) || capability.Of(p.Kind).Stack != nil,
+		NoAutoplace: prop.IsFalse(p.Props[KeyAutoplaceTarget]) || capability.Of(p.Kind).Stack != nil,
 	}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB

@@ -21,6 +21,21 @@ func Place(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Result, e
 	return a.Result, nil
 }
 
+// Candidates returns the pools that could hold one more diskful replica. It is much cheaper than Place, because it
+// neither chooses nor explains.
+func Candidates(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (out []*Pool) {
+	w := newSolver(nodes, &q)
+	if w.prepare(sortedReplicas(deployed)) != nil {
+		return nil
+	}
+	for _, p := range pools {
+		if _, y := w.evaluate(p); y.code == "" && !p.Diskless {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
 // attempt is the raw result of a placement, before a failure is turned into an error.
 type attempt struct {
 	Result

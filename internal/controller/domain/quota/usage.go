@@ -1,6 +1,8 @@
 package quota
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -31,7 +33,14 @@ const roundingKiB = 64 << 10
 
 // usageOf returns what a resource definition consumes. Thin volumes and snapshots count with the size to which
 // they can grow, because no request is needed to fill them.
-func usageOf(w *model.World, d *model.Definition) (u usage) {
+func usageOf(w *model.World, d *model.Definition) usage {
+	return usageWith(w, d, slices.Collect(w.Snapshots.Under(d.Name)))
+}
+
+// OfDisks returns what a resource consumes without its snapshots, for model.TrashEntry.
+func OfDisks(w *model.World, d *model.Definition) [4]int64 { return usageWith(w, d, nil) }
+
+func usageWith(w *model.World, d *model.Definition, snapshots []*model.SnapshotDefinition) (u usage) {
 	if d.Deleting != nil && d.Rollback == nil {
 		return u
 	}
@@ -59,7 +68,7 @@ func usageOf(w *model.World, d *model.Definition) (u usage) {
 			}
 		}
 	}
-	for s := range w.Snapshots.Under(d.Name) {
+	for _, s := range snapshots {
 		// A rollback must be possible in a full group.
 		if s.Deleting != nil || s.Safety != nil {
 			continue

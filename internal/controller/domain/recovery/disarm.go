@@ -25,7 +25,7 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 		note("it was being cloned")
 		d.Clone = nil
 	}
-	d.Deleting, d.Rollback, d.Scrubs = nil, nil, nil
+	d.Deleting, d.Rollback, d.Scrubs, d.Moves = nil, nil, nil, nil
 	for i := range d.Volumes {
 		disarmVolume(&d.Volumes[i], note)
 	}
@@ -95,7 +95,7 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 			r.Volumes[i].Format = false
 		}
 	}
-	r.Deleting, r.Surplus = nil, false
+	r.Deleting, r.Surplus, r.Trash = nil, false, ""
 	if d := r.DRBD; d != nil {
 		if len(d.Discard) > 0 || d.PendingDiscard != nil {
 			note("the data on node '%s' was being discarded", r.Node)

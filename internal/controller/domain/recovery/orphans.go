@@ -43,14 +43,24 @@ func Orphans(w *model.World, node, pool string) (out []v1.Orphan) {
 }
 
 // orphansIn omits the reported orphans that a replica has received since the scan, or that belong to another node
-// with access to the same storage.
+// with access to the same storage, or to the trash.
 func orphansIn(w *model.World, p *model.Pool) []link.Orphan {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
 	if !ok {
 		return nil
 	}
+	if len(st.Orphans) == 0 {
+		return nil
+	}
+	inTrash := map[string]bool{}
+	for _, k := range w.TrashIn(p.Location()) {
+		inTrash[link.TrashName(k.UUID)] = true
+	}
 	return slices.DeleteFunc(slices.Clone(st.Orphans), func(o link.Orphan) bool {
 		resource, suffix, _ := strings.Cut(o.Resource, ".")
+		if inTrash[resource] {
+			return true
+		}
 		for r := range w.Resources.Under(resource) {
 			v, has := r.Volume(o.Volume)
 			isOwner := model.Key(r.Node) == model.Key(p.Node) || p.SharedSpace != ""
@@ -71,7 +81,7 @@ func Import(tx *model.Tx, p *model.Pool, resource, group string) ([]v1.ApiCallRc
 		return nil, err
 	}
 	stack := []v1.LayerType{v1.LayerTypeStorage}
-	d, _, err := definition.Create(tx, definition.Spec{Name: resource, Group: group, Stack: stack})
+	d, _, err := definition.Create(tx, definition.Spec{Name: resource, Group: group, Stack: stack, IsOrphan: true})
 	if err != nil {
 		return nil, err
 	}

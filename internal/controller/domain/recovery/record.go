@@ -138,7 +138,7 @@ func Record(w *model.World, node, key string) []byte {
 		return nil
 	}
 	r.Definition, r.Connections = *d, values(w.ResourceConns.Under(d.Name))
-	r.Definition.Scrubs = nil // its frequent changes would make the records of the nodes differ
+	r.Definition.Scrubs, r.Definition.Moves = nil, nil // their frequent changes would make the nodes' records differ
 	r.Target, _ = w.TargetOf(d.Name)
 	r.Files = slices.DeleteFunc(values(w.Files.All), func(f model.ExternalFile) bool {
 		return !desired.ReferencesFile(d, f.Path)

@@ -25,7 +25,7 @@ const (
 	KeyQuorumSetBy = "Internal/Drbd/QuorumSetBy"
 	KeyTiebreaker  = "DrbdOptions/auto-add-quorum-tiebreaker"
 	KeySkipDisk    = "DrbdOptions/SkipDisk"
-	KeyMigrateFrom = "MigrateFrom"
+	KeyMigrateFrom = model.KeyMigrateFrom
 	KeyDiskfulBy   = "DiskfulBy"
 	KeyPool        = model.KeyPool
 )
@@ -152,12 +152,12 @@ func WillBeDiskful(w *model.World, r *model.Resource) bool {
 }
 
 // EventualDiskfulCount returns the number of replicas that will have a disk once all pending operations have
-// completed. It counts the targets of migrations but not their sources.
+// completed. It counts the targets of migrations but neither their sources nor failed disks.
 func EventualDiskfulCount(w *model.World, definition string) int {
 	rs := Replicas(w, definition)
 	n := 0
 	for _, r := range rs {
-		if WillBeDiskful(w, r) && MigrationTarget(rs, r.Node) == nil {
+		if WillBeDiskful(w, r) && MigrationTarget(rs, r.Node) == nil && !HasFailedDisk(w, r) {
 			n++
 		}
 	}

@@ -77,6 +77,9 @@ func (f *collector) checkRemainingSnapshots(n *model.Node) {
 // checkMigrations reports a migration, for example during an evacuation, that has copied all data but cannot
 // finish because the source is in use.
 func (f *collector) checkMigrations(d *model.Definition, h Health) {
+	if d.Moves != nil {
+		return
+	}
 	for _, m := range h.members {
 		from := m.Props[replica.KeyMigrateFrom]
 		if from == "" || h.Replicas[m.Node] != ReplicaHealthy {

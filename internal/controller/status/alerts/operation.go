@@ -60,3 +60,16 @@ func (f *collector) checkStalledCopy(d *model.Definition, h Health) bool {
 	})
 	return true
 }
+
+// checkStalledMove raises an alert for a move that has been unable to proceed for some time.
+func (f *collector) checkStalledMove(d *model.Definition) {
+	if d.Moves == nil || !d.Moves.Stalled {
+		return
+	}
+	f.add("move "+d.Moves.Operation+d.Moves.Blocked, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertOperation, Severity: v1.AlertWarning, Message: "A move of replicas is stalled.",
+			Cause:      d.Moves.Blocked,
+			Correction: "The move continues when you have fixed the cause. You can also cancel it.",
+			Command:    "holdfast operation cancel " + d.Moves.Operation, Since: d.Moves.BlockedSince.UnixMilli()}
+	})
+}

@@ -2,11 +2,14 @@ package alerts
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Fill levels of a thin pool, in percent, at which an alert is raised. A full thin pool blocks all writes to
@@ -23,8 +26,11 @@ func (f *collector) checkPools() {
 		if !ok || p.Diskless() || !f.w.Online(p.Node) {
 			continue
 		}
+		f.checkDisks(p, st)
 		if st.Problem != nil {
-			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Alert { return poolAlert(p, st.Problem) })
+			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Alert {
+				return f.blameDisk(poolAlert(p, st.Problem), st)
+			})
 			continue
 		}
 		if st.DegradedReason != "" {
@@ -49,6 +55,16 @@ func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Alert {
 	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
 		alert.Severity, alert.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
 		alert.Correction += " Then run 'holdfast doctor' for the replicas whose disks were detached."
+	}
+	return alert
+}
+
+// blameDisk rewords the alert of an unusable pool if DRBD has seen I/O errors in that pool.
+func (f *collector) blameDisk(alert v1.Alert, st *model.PoolStatus) v1.Alert {
+	hadErrors := func(r *model.Resource) bool { return prop.IsTrue(r.Props[replica.KeySkipDisk]) }
+	if !st.IsFull() && slices.ContainsFunc(slices.Collect(f.w.ResourcesIn(st.Node, st.Pool)), hadErrors) {
+		alert.Message = "Disk failed: " + alert.Message
+		alert.Correction += " If you replace the disk, run 'storage-pool rebuild' afterwards."
 	}
 	return alert
 }
@@ -120,4 +136,20 @@ func (f *collector) checkPoolSpace(p *model.Pool, st *model.PoolStatus) {
 		alert.Severity = v1.AlertCritical
 	}
 	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert { return alert })
+}
+
+func (f *collector) checkDisks(p *model.Pool, st *model.PoolStatus) {
+	for _, disk := range st.Disks {
+		predicate, isBad := map[string]string{v1.DiskFailing: "is failing", v1.DiskWarning: "may fail"}[disk.State]
+		if !isBad {
+			continue
+		}
+		f.add("disk "+model.Key(p.Node, p.Name, disk.Device), "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+				Message:    fmt.Sprintf("Disk %s of storage pool %s on %s %s.", disk.Device, p.Name, p.Node, predicate),
+				Cause:      disk.Reason,
+				Correction: "Replace the disk. Unless it is part of a RAID, drain the pool first.",
+				Command:    "holdfast storage-pool drain " + p.Node + " " + p.Name}
+		})
+	}
 }

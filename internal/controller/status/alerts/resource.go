@@ -32,6 +32,10 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 		f.addSuspended(d, h)
 	}
 	f.checkMigrations(d, h)
+	f.checkStalledMove(d)
+	if f.checkTrashed(d) {
+		return
+	}
 	if h.State == StateEmpty {
 		f.addNoReplica(d)
 	}
@@ -233,13 +237,14 @@ func (f *collector) addDegraded(d *model.Definition, h Health) {
 func (f *collector) addFailedDisk(d *model.Definition, node string) {
 	f.add("disk "+node, d.Name, func() v1.Alert {
 		return v1.Alert{
-			Kind:       v1.AlertRedundancy,
-			Severity:   v1.AlertWarning,
-			Node:       node,
-			Message:    "The replica on " + node + " has no disk.",
-			Cause:      "the disk has failed, or was detached",
-			Correction: "Check the disk, and replace or reattach it as the runbook describes.",
-			Command:    "holdfast volume list -n " + node,
+			Kind:     v1.AlertRedundancy,
+			Severity: v1.AlertWarning,
+			Node:     node,
+			Message:  "The replica on " + node + " has no disk.",
+			Cause:    "the disk has failed, or was detached",
+			Correction: "Check the disk. Reattach it as the runbook describes, or replace it and run " +
+				"'storage-pool rebuild'.",
+			Command: "holdfast volume list -n " + node,
 		}
 	})
 }

@@ -1,9 +1,11 @@
 package alerts
 
 import (
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -27,10 +29,14 @@ func (f *collector) checkScrub(d *model.Definition) {
 		if !strings.HasPrefix(s.Name, scrubbing.SnapshotPrefix) || s.Deleting != nil {
 			continue
 		}
+		suspect := "the node on which the snapshot was taken"
+		if slices.Contains(last.Snapshots, s.Name) {
+			suspect = describe.NodeNames(last.Targets) // the snapshot may have moved since
+		}
 		f.add("scrub "+d.Name+" "+s.Name, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertWarning,
 				Message:    "A scrub found a replica with different data, and saved it in snapshot " + s.Name + ".",
-				Cause:      "the disk or the memory of the snapshot's node may be faulty",
+				Cause:      "the disk or the memory of " + suspect + " may be faulty",
 				Correction: "Check that node and your data. Then delete the snapshot to end this alert.",
 				Command:    "holdfast snapshot list -r " + d.Name}
 		})

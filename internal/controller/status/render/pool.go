@@ -34,6 +34,9 @@ func Pool(w *model.World, p *model.Pool) v1.StoragePool {
 		free, total := st.FreeKiB, st.TotalKiB
 		out.FreeCapacity, out.TotalCapacity = &free, &total
 	}
+	if ok && w.Online(p.Node) {
+		out.Disks = st.Disks
+	}
 	out.Reports = poolReports(w, p, st)
 	return out
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// A snapshot follows its replica in an evacuation with two transfers: the sender offers it on the evacuated
+// A snapshot follows its replica in an evacuation or a move with two transfers: the sender offers it on the old
 // node, and the receiver downloads it. The new part is added to the snapshot only when it is complete, and the
 // old part is deleted in the same transaction.
 
@@ -68,7 +68,8 @@ func startMoves(tx *model.Tx, d *model.Definition) {
 // isBusy reports whether a move has to wait for other work.
 func isBusy(w *model.World, d *model.Definition, s *model.SnapshotDefinition, n model.SnapshotNode) bool {
 	node, _ := w.Nodes.Get(n.Node)
-	if !node.Evacuating || !w.Online(n.Node) || d.Deleting != nil {
+	isLeaving := node.Evacuating || d.RunningMove().From.Node == n.Node
+	if !isLeaving || !w.Online(n.Node) || d.Deleting != nil {
 		return true
 	}
 	for t := range w.Transfers.Under(d.Name) {
@@ -92,9 +93,19 @@ func isNeeded(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	return isRestoring || isRollingBack
 }
 
+// CanFollow reports whether the part of a snapshot can be transferred to a replica that is ready for it.
+func CanFollow(tx *model.Tx, s *model.SnapshotDefinition, part model.SnapshotNode) bool {
+	_, ok := destination(tx, s, part)
+	return ok && CanMove(tx.World, part) && !tx.SnapshotLost(s, part)
+}
+
 // destination returns the new part for a node that has an up-to-date replica but not the snapshot.
 func destination(tx *model.Tx, s *model.SnapshotDefinition, from model.SnapshotNode) (model.SnapshotNode, bool) {
+	d, _ := tx.Definitions.Get(s.Definition)
 	for _, r := range replica.Replicas(tx.World, s.Definition) {
+		if m := d.RunningMove(); m.From.Node == from.Node && m.To.Node != r.Node {
+			continue
+		}
 		_, hasSnapshot := s.OnNode(r.Node)
 		isReady := replica.HasActiveDisk(r) && len(r.Volumes) > 0 && replica.IsUpToDate(tx.World, r)
 		if hasSnapshot || !isReady || replica.IsNodeVacating(tx.World, r.Node) {

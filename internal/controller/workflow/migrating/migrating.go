@@ -1,6 +1,13 @@
 // Package migrating is the workflow that moves a replica to another node. A new replica syncs from its peers,
 // and the source is deleted once the new replica is UpToDate and the source is not in use. Evacuation uses it
 // to empty a node.
+//
+// Draining, rebalancing and rebuilding are operations that consist of many such migrations. They store a
+// model.MovePlan for each resource, and Schedule executes the plans within common limits. A source that is in use
+// then becomes diskless instead of delaying the move.
+//
+// Invariant: a working disk is removed only while its replacement and all other working disks are UpToDate. A move
+// has no replacement only if the user has allowed that.
 package migrating
 
 import (
@@ -11,14 +18,18 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits}
+	return workflow.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits,
+		Kinds: kinds()}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
+	if d.Moves != nil {
+		out = append(out, planWait(d))
+	}
 	rs := replica.Replicas(w, d.Name)
 	for _, r := range rs {
-		if r.Deleting != nil {
+		if r.Deleting != nil || d.RunningMove().To.Node == r.Node {
 			continue
 		}
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" {
@@ -87,7 +98,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		if r.Props[replica.KeyMigrateFrom] != "" && r.Deleting == nil {
+		if r.Props[replica.KeyMigrateFrom] != "" && r.Deleting == nil && d.RunningMove().To.Node != r.Node {
 			advanceReplica(tx, d, r)
 		}
 	}

@@ -37,6 +37,10 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
+	if d.Moves != nil {
+		return rollbackError(d, s, v1.FailInUse, "its replicas are being moved",
+			"Wait for operation "+d.Moves.Operation+", or cancel it.")
+	}
 	if protection.Covers(w, d) {
 		return rollbackError(d, s, v1.FailInUse, "the resource is protected from deletion",
 			"Restore into a new resource, or set its property "+prop.KeyDeleteProtection+" to false.")

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -19,7 +21,7 @@ const day = 24 * time.Hour
 func Due(w *model.World, now time.Time) (names []string, isScheduled bool) {
 	var due []*model.Definition
 	for d := range w.Definitions.All {
-		interval := time.Duration(number(w, d, prop.KeyScrubInterval)) * day
+		interval := intervalOf(w, d)
 		isScheduled = isScheduled || interval > 0
 		if interval > 0 && isDue(w, d, interval, now) && isInWindow(w, d, now) {
 			due = append(due, d)
@@ -53,6 +55,25 @@ func StartScheduled(tx *model.Tx, names []string) (actions []string) {
 		}
 	}
 	return actions
+}
+
+// intervalOf returns 0 for a resource without scheduled scrubs. The default covers only storage whose unused blocks
+// read as zeros, because they would otherwise be reported as corruption.
+func intervalOf(w *model.World, d *model.Definition) time.Duration {
+	const defaultInterval = 30 * day
+	if _, isSet := w.Prop(d, prop.KeyScrubInterval); isSet || !replica.IsReplicated(d) {
+		return time.Duration(number(w, d, prop.KeyScrubInterval)) * day
+	}
+	for r := range w.Resources.Under(d.Name) {
+		for _, v := range r.Volumes {
+			st, ok := w.PoolStatus.Get(r.Node, v.Pool)
+			readsZeros := ok && !st.Unzeroed && desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack)
+			if r.Diskless == model.Diskful && !readsZeros {
+				return 0
+			}
+		}
+	}
+	return defaultInterval
 }
 
 func isDue(w *model.World, d *model.Definition, interval time.Duration, now time.Time) bool {

@@ -61,11 +61,7 @@ func (Provider) PreviewDelete(
 	if err != nil {
 		return nil, err
 	}
-	im.Loops = slices.Clone(im.Loops) // The observation is shared with the reconciler.
-	for i := range im.Loops {
-		im.Loops[i].Open = im.Loops[i].Open && have.Open
-	}
-	steps, err := planDelete(v, im)
+	steps, err := planDelete(v, im.releasedUnless(have.Open))
 	if err != nil || len(im.Loops) == 0 {
 		return steps, err
 	}
@@ -84,4 +80,13 @@ func removalSteps(v volume, im image) []provider.Step {
 	}
 	return append(steps, provider.Step{Remove: v.sidecarFile, Why: "remove the ownership file of the volume",
 		Effect: provider.EffectDestroy})
+}
+
+// releasedUnless returns the image as it is without users, unless isOpen is set.
+func (im image) releasedUnless(isOpen bool) image {
+	im.Loops = slices.Clone(im.Loops) // The observation is shared with the reconciler.
+	for i := range im.Loops {
+		im.Loops[i].Open = im.Loops[i].Open && isOpen
+	}
+	return im
 }

@@ -1,9 +1,9 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -12,29 +12,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// mountInfoPath is the file that lists the mounted file systems, one per line.
-const mountInfoPath = "/proc/self/mountinfo"
-
 // listMounts returns the mount points, or nil if the system does not provide them.
 func listMounts(ctx context.Context, h hostio.Host) ([]string, error) {
-	data, err := h.ReadFile(ctx, mountInfoPath)
+	mounts, err := hostio.Mounts(ctx, h)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot list mount points: %w", err)
-	}
-	out := []string{}
-	for line := range strings.Lines(string(data)) {
-		// The format is ID PARENT MAJOR:MINOR ROOT MOUNTPOINT ..., with whitespace in paths escaped in octal.
-		if f := strings.Fields(line); len(f) > 4 {
-			out = append(out, unescape.Replace(f[4]))
-		}
-	}
-	return out, nil
+	return dirsOf(mounts), err
 }
 
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+func dirsOf(mounts []hostio.Mount) []string {
+	out := make([]string, 0, len(mounts))
+	for _, m := range mounts {
+		out = append(out, m.Dir)
+	}
+	return out
+}
+
+// ListDisks implements provider.DiskLister.
+func (Provider) ListDisks(ctx context.Context, h hostio.Host, pool provider.Pool) (out []string, err error) {
+	mounts, err := hostio.Mounts(ctx, h)
+	dir := cmp.Or(mountOf(pool.Backing, dirsOf(mounts)), "/")
+	for _, m := range mounts {
+		if m.Dir == dir && strings.HasPrefix(m.Source, "/dev/") {
+			out = []string{m.Source} // a later mount hides an earlier mount
+		}
+	}
+	return out, err
+}
 
 // mountOf returns the mount point of the file system that contains dir. It returns "" for the root file
 // system, which is always mounted.

@@ -18,7 +18,7 @@ type mountInfoHost struct {
 }
 
 func (m mountInfoHost) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	if path == mountInfoPath {
+	if path == "/proc/self/mountinfo" {
 		return []byte(m.info), nil
 	}
 	return m.Host.ReadFile(ctx, path)

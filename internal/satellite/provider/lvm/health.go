@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -13,8 +14,8 @@ import (
 
 var _ provider.HealthPoller = (*Provider)(nil)
 
-// PollHealth lists the thin pools that are not in their normal mode. It queries the device mapper, which
-// takes no LVM lock and reads no disk.
+// PollHealth lists the thin pools that are filling up or not in their normal mode. It queries the device mapper,
+// which takes no LVM lock and reads no disk.
 func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider.Pool) (string, error) {
 	if !slices.ContainsFunc(pools, func(p provider.Pool) bool { return p.Kind == v1.ProviderKindLvmThin }) {
 		return "", nil
@@ -26,6 +27,9 @@ func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider
 	var out []string
 	for line := range strings.Lines(string(r.Stdout)) {
 		fields := strings.Fields(line)
+		if percent := fillPercent(fields); percent >= extendAtPercent {
+			out = append(out, fields[0]+strconv.Itoa(percent-percent%fillStepPercent))
+		}
 		for _, mode := range []string{"out_of_data_space", "ro", "needs_check", "Fail"} {
 			if slices.Contains(fields, mode) {
 				out = append(out, fields[0]+mode)
@@ -34,4 +38,28 @@ func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider
 	}
 	slices.Sort(out)
 	return strings.Join(out, " "), nil
+}
+
+// fillStepPercent is the change in the usage of a nearly full pool that is worth a scan.
+const fillStepPercent = 5
+
+// fillPercent returns the highest usage among the fields of the form USED/TOTAL: the metadata and the data.
+func fillPercent(fields []string) (percent int) {
+	for _, f := range fields {
+		var used, total int
+		if _, err := fmt.Sscanf(f, "%d/%d", &used, &total); err == nil && total > 0 {
+			percent = max(percent, 100*used/total)
+		}
+	}
+	return percent
+}
+
+// ListDisks implements provider.DiskLister.
+func (*Provider) ListDisks(ctx context.Context, h hostio.Host, pool provider.Pool) ([]string, error) {
+	b, err := parseBacking(pool)
+	if err != nil {
+		return nil, err
+	}
+	f, err := readState(ctx, h, []string{b.vg})
+	return f.vgs[b.vg].pvs, err
 }

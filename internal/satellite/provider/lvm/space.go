@@ -60,6 +60,7 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f scanResult) provider
 		s.Space.FreeKiB = int64(float64(l.Size.kib()) * (100 - float64(l.Data)) / 100)
 	}
 	if s.Err == nil {
+		s.ExtendableKiB = g.Free.kib()
 		if s.Full, s.Err = checkThinPool(p, b, l); s.Err == nil && (l.Data < 0 || l.Meta < 0) {
 			s.Err = inactiveThinPoolError(p, b)
 			s.Notes = map[string]string{noteInactive: "true"}

@@ -59,6 +59,7 @@ func tables() [][]Property {
 	return [][]Property{
 		allocationTable(), autoplacerTable(), autoSnapshotTable(), backupTable(), balanceTable(), bcacheTable(),
 		scrubTable(),
+		capacityTable(),
 		cacheTable(),
 		cloneTable(), commandTable(), controllerTable(), drbdAutoTable(), drbdDiskTable(), drbdEvictionTable(),
 		drbdHandlerTable(),

@@ -11,8 +11,9 @@ const (
 func scrubTable() []Property {
 	const clock = `([01][0-9]|2[0-3]):[0-5][0-9]`
 	return []Property{
-		{Key: KeyScrubInterval, Constraint: between(0, 3650), Default: "0", Unit: "days", in: ctrl | rscDefOrGroup,
-			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs"},
+		{Key: KeyScrubInterval, Constraint: between(0, 3650), Default: "30", Unit: "days", in: ctrl | rscDefOrGroup,
+			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs. " +
+				"The default applies only to storage whose unused blocks read as zeros"},
 		{Key: KeyScrubWindow, Constraint: pattern(clock+"-"+clock, "two times such as 22:00-06:00"),
 			in: ctrl | rscDefOrGroup, Help: "Time of day, in UTC, outside of which scheduled scrubs pause"},
 		{Key: KeyScrubMaxRate, Constraint: between(0, 1<<31-1), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,

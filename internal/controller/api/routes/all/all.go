@@ -46,6 +46,8 @@ func Routes() []routes.Route {
 		schedule.Routes(),
 		operation.Routes(),
 		scrub.Routes(),
+		resourcedefinition.TrashRoutes(),
+		storagepool.MoveRoutes(),
 		token.Routes(),
 		view.Routes(),
 	)

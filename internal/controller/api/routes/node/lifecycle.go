@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -31,7 +32,10 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	deleted := apicall.Deleted(describe.NodeName(n.Name), n.UUID, "Node", n.Name)
-	if len(replicas) == 0 {
+	if tx.Online(n.Name) {
+		trash.PurgeOn(tx, n.Name)
+	}
+	if len(slices.Collect(tx.ResourcesOn(n.Name))) == 0 {
 		tx.DeleteNode(n.Name)
 		return []v1.ApiCallRc{deleted}, nil
 	}

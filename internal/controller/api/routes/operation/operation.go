@@ -84,7 +84,7 @@ func cancel(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	case !known:
 		return nil, workflow.TooLateError(op, "this version does not support its kind")
 	}
-	return reply(v1.Modified, op, "is canceled; its changes are being undone"), kind.RequestCancel(tx, op)
+	return reply(v1.Modified, op, "is canceled; its unfinished changes are being undone"), kind.RequestCancel(tx, op)
 }
 
 func acknowledge(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {

@@ -8,6 +8,8 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -62,13 +64,17 @@ func checkLastDisk(tx *model.Tx, d *model.Definition, res *model.Resource) error
 		switch {
 		case r.Deleting != nil || model.Key(r.Node) == model.Key(res.Node) || r.DRBD == nil:
 		case r.Diskless == model.Diskful && r.Toggle != model.ToggleRemoving && r.Toggle != model.ToggleRemoveRequested:
+			if cause, _ := replica.RemovalBlocker(tx.World, d.Name, res.Node); cause != "" {
+				tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: cause,
+					Message: "The remaining replicas may be no substitute for the disk on node '" + res.Node + "'."})
+			}
 			return checkLastUpToDate(tx, d, res)
 		case r.Diskless != model.Tiebreaker:
 			users = append(users, "'"+r.Node+"'")
 		}
 	}
 	if len(users) == 0 {
-		if len(res.Volumes) > 0 && d.Deleting == nil {
+		if len(res.Volumes) > 0 && d.Deleting == nil && trash.RetentionHours(tx.World, d) == 0 {
 			tx.Note(v1.ApiCallRc{
 				RetCode: v1.WarnNotFound | v1.MaskResource | v1.MaskDelete,
 				Message: fmt.Sprintf("The last replica of resource '%s' is deleted together with its data.", d.Name),

@@ -14,7 +14,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -281,8 +283,12 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
-		res.Node)), nil
+	msgs = append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
+		res.Node))
+	if pool := props[model.KeyPool]; pool != "" && pool != res.Props[model.KeyPool] {
+		msgs = append(msgs, migrating.Follow(tx, d.Name, res.Node, pool)...)
+	}
+	return msgs, nil
 }
 
 // remove marks a replica for deletion. The record is removed when its satellite reports that the replica is
@@ -330,6 +336,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		replica.RetryDeletion(tx, res)
 		r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 	}
+	trash.Keep(tx, d.Name)
 	return append([]v1.ApiCallRc{
 		apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
 	}, out...), nil

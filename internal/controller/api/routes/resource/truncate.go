@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -38,6 +39,7 @@ func truncate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 		replica.Delete(tx, res)
 	}
+	trash.Keep(tx, d.Name)
 	next := *d
 	next.Truncated = true
 	tx.PutDefinition(&next)

@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -146,6 +147,9 @@ func diskState(w *model.World, r *model.Resource, volume int) string {
 // warnUnreplicatedLoss warns that the other disks of an unreplicated resource do not have the data of the
 // disk that is being deleted.
 func warnUnreplicatedLoss(tx *model.Tx, res *model.Resource) {
+	if d, ok := tx.Definitions.Get(res.Definition); ok && trash.RetentionHours(tx.World, d) > 0 {
+		return // the trash says what happens to the data
+	}
 	if len(res.Volumes) == 0 || !slices.Contains(replica.UnreplicatedNodes(tx.World, res.Definition), res.Node) {
 		return
 	}

@@ -14,9 +14,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -149,7 +151,14 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	// Clients expect the result of the modification in the second entry.
 	out := append(msgs, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
-	return append(out, adjustToNewGroup(tx, r, d, &next)...), nil
+	out = append(out, adjustToNewGroup(tx, r, d, &next)...)
+	switch pool := next.Props[model.KeyPool]; {
+	case pool != "" && pool != d.Props[model.KeyPool]:
+		out = append(out, migrating.Follow(tx, d.Name, "", pool)...)
+	case next.Group != d.Group:
+		out = append(out, migrating.Follow(tx, d.Name, "", "")...)
+	}
+	return out, nil
 }
 
 // adjustToNewGroup adds the replicas that a resource definition is missing after it has moved to another
@@ -273,6 +282,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		workflow.End(tx, d.Rollback.Operation, nil)
 	}
 	tx.PutDefinition(&next)
+	trash.Keep(tx, d.Name)
 	return []v1.ApiCallRc{apicall.Deleted(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 func storageActions() []Action {
-	return []Action{createPoolAction(), deletePoolAction(), importOrphanAction()}
+	return []Action{createPoolAction(), deletePoolAction(), importOrphanAction(), drainAction(), rebuildAction(),
+		rebalanceAction(), restoreTrashAction(), purgeTrashAction()}
 }
 
 func storageLink(url.Values) Link { return Link{"Storage", "/storage"} }

@@ -132,7 +132,7 @@ func deleteVolumeAction() Action {
 		Button:  "Delete with all data",
 		Title:   func(v url.Values) string { return "Delete " + volumeSubject(v) },
 		Split:   splitByVolume,
-		Text:    "All replicas and their data are destroyed. This cannot be undone.",
+		Text:    "All replicas are deleted. This cannot be undone, unless the plan says that the trash keeps the data.",
 		Confirm: confirmDeletion,
 		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },
 		Fields:  func(Facts, url.Values) []Field { return []Field{hiddenField("volume")} },

@@ -45,7 +45,7 @@ func BuildPlan(p v1.Plan) *Plan {
 	out := &Plan{Plan: p}
 	out.Messages, out.Redundancy, out.Changes = nil, slices.Clone(p.Redundancy), slices.Clone(p.Changes)
 	for _, m := range p.Messages {
-		if m.RetCode.IsWarning() {
+		if m.RetCode.IsWarning() || m.ObjRefs[v1.RefPlanDetail] != "" {
 			out.Warnings = append(out.Warnings, m)
 		} else {
 			out.Messages = append(out.Messages, m)

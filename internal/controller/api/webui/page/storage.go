@@ -20,6 +20,9 @@ type Storage struct {
 	// Orphans lists the first orphans of the pools on the page, and OrphanCount is their total number.
 	Orphans     []v1.Orphan
 	OrphanCount int
+	// Trash lists the latest entries of the trash, and TrashCount is their total number.
+	Trash      []TrashRow
+	TrashCount int
 }
 
 // maxListedOrphans is the number of orphans on a page.
@@ -27,7 +30,7 @@ const maxListedOrphans = 100
 
 // BuildStorage builds the storage pool list. Pools that need attention come first.
 func BuildStorage(f Facts, filter Filter) Storage {
-	out := Storage{Filter: filter}
+	out := Storage{Filter: filter, Trash: trashRows(f.World), TrashCount: f.World.Trash.Len()}
 	var all []PoolRow
 	for p := range f.World.Pools.All {
 		if p.Diskless() {

@@ -1,0 +1,19 @@
+package v1
+
+// DiskHealth is what a disk of a storage pool reports about itself through SMART. It is a Holdfast extension.
+type DiskHealth struct {
+	Device string `json:"device"`
+	Model  string `json:"model,omitempty"`
+	Serial string `json:"serial,omitempty"`
+	// State is DiskHealthy, DiskWarning, DiskFailing or DiskUnknown. Reason explains every state but the first.
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+}
+
+// Values of DiskHealth.State.
+const (
+	DiskHealthy = "healthy"
+	DiskWarning = "warning"
+	DiskFailing = "failing"
+	DiskUnknown = "unknown"
+)

@@ -1,0 +1,47 @@
+package resourcedefinition
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// TrashRoutes returns the endpoints of the trash.
+func TrashRoutes() []routes.Route {
+	const mask = v1.MaskResourceDefinition
+	return []routes.Route{
+		{Method: "GET", Path: "/trash", Read: listTrash},
+		{Method: "POST", Path: "/trash/{entry}/restore", Success: 201, Mask: mask | v1.MaskCreate,
+			Body: routes.New[v1.TrashRestore], BodyOptional: true, Write: restoreTrash},
+		{Method: "DELETE", Path: "/trash/{entry}", Mask: mask | v1.MaskDelete, Write: purgeTrash},
+	}
+}
+
+func listTrash(w *model.World, r *routes.Request) (any, error) {
+	return routes.Page(r, render.Trash(w)), nil
+}
+
+func restoreTrash(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	e, err := trash.Find(tx.World, r.Param("entry"))
+	if err != nil {
+		return nil, err
+	}
+	d, err := trash.Restore(tx, e, *r.Body.(*v1.TrashRestore))
+	if err != nil {
+		return nil, err
+	}
+	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "Resource '" + d.Name + "' restored from the trash.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "UUID": d.UUID}}}, nil
+}
+
+func purgeTrash(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	e, err := trash.Find(tx.World, r.Param("entry"))
+	if err != nil {
+		return nil, err
+	}
+	trash.Purge(tx, e, "")
+	return []v1.ApiCallRc{{RetCode: v1.Deleted,
+		Message: "Resource '" + e.Definition.Name + "' purged from the trash."}}, nil
+}

@@ -1,0 +1,82 @@
+package storagepool
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// MoveRoutes returns the endpoints that move and rebuild the disks in storage pools.
+func MoveRoutes() []routes.Route {
+	const pool, resource = "/nodes/{node}/storage-pools/{storagepool}", "/resource-definitions/{resource}"
+	out := []routes.Route{
+		{Path: pool + "/drain", Mask: v1.MaskStoragePool, Body: routes.New[v1.MoveRequest], Write: drain},
+		{Path: pool + "/rebuild", Mask: v1.MaskStoragePool, Body: routes.New[v1.RebuildRequest], Write: rebuild},
+		{Path: "/actions/rebalance", Mask: v1.MaskStoragePool, Body: routes.New[v1.RebalanceRequest], Write: rebalance},
+		{Path: resource + "/move", Mask: v1.MaskResource, Body: routes.New[v1.MoveRequest], Write: move},
+		{Path: resource + "/resources/{node}/move", Mask: v1.MaskResource, Body: routes.New[v1.MoveRequest],
+			Write: move},
+	}
+	for i := range out {
+		out[i].Method, out[i].BodyOptional, out[i].NoWait = "POST", true, true
+		out[i].Mask |= v1.MaskModify
+	}
+	return out
+}
+
+func drain(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	p, err := find(tx.World, r)
+	if err != nil {
+		return nil, err
+	}
+	return migrating.Drain(tx, p, *r.Body.(*v1.MoveRequest))
+}
+
+func rebuild(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	p, err := find(tx.World, r)
+	if err != nil {
+		return nil, err
+	}
+	if backing := r.Body.(*v1.RebuildRequest).Backing; backing != "" {
+		if err := replaceBacking(tx, p, backing); err != nil {
+			return nil, err
+		}
+	}
+	return migrating.Rebuild(tx, p)
+}
+
+func replaceBacking(tx *model.Tx, p *model.Pool, backing string) error {
+	if err := checkBacking(p.Kind, backing); err != nil {
+		return err
+	}
+	isSameName := capability.Of(p.Kind).SameBacking(p.Props[model.KeyPoolBacking], backing)
+	if isSameName && p.Props[model.KeyPoolIdentity] == "" {
+		return nil // the pool already accepts any storage with that name
+	}
+	if !isSameName {
+		if err := checkBackingUnused(tx.World, p.Node, p.Kind, backing); err != nil {
+			return err
+		}
+	}
+	next := *p
+	next.Props = replica.WithProp(p.Props, model.KeyPoolIdentity, "")
+	next.Props[model.KeyPoolBacking] = backing
+	tx.PutPool(&next)
+	return migrating.AbandonStorage(tx, p)
+}
+
+func rebalance(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	return migrating.Rebalance(tx, r.Body.(*v1.RebalanceRequest).StoragePool)
+}
+
+func move(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	return migrating.Move(tx, d, r.Param("node"), *r.Body.(*v1.MoveRequest))
+}

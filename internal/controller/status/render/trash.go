@@ -1,0 +1,31 @@
+package render
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Trash renders the entries of the trash, oldest first.
+func Trash(w *model.World) []v1.TrashEntry {
+	all := []v1.TrashEntry{}
+	for _, e := range trash.OldestFirst(w) {
+		out := v1.TrashEntry{ID: e.ID, ResourceName: e.Definition.Name, ResourceGroup: e.Definition.Group,
+			Deleted: e.Deleted.UnixMilli(), Expires: e.Expires.UnixMilli()}
+		for _, vd := range e.Definition.Volumes {
+			out.SizeKiB += vd.SizeKiB
+		}
+		for _, k := range e.Disks {
+			if k.Stored {
+				out.Nodes = append(out.Nodes, k.Node)
+			} else {
+				out.PendingNodes = append(out.PendingNodes, k.Node)
+			}
+			for _, kib := range k.UsedKiB {
+				out.UsedKiB += kib
+			}
+		}
+		all = append(all, out)
+	}
+	return all
+}

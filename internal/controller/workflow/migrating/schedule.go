@@ -1,0 +1,182 @@
+package migrating
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const (
+	defaultMaxPerNode = 2
+	// stallTimeout is how long a move may be blocked before it fails or, if it has started, raises an alert.
+	stallTimeout = 10 * time.Minute
+)
+
+// Schedule advances the running moves, starts queued moves within the limits, and ends the finished operations.
+func Schedule(tx *model.Tx) {
+	for _, d := range planned(tx.World, "") {
+		switch {
+		case d.Rollback != nil:
+			fail(tx, d, "the resource was rolled back")
+		case d.Deleting != nil:
+			setPlan(tx, d.Name, nil)
+		case d.Moves.Phase != model.MoveQueued:
+			recordBlocker(tx, d.Name, advanceMove(tx, d))
+		}
+	}
+	s := slots{w: tx.World, moves: map[string]int{}, repairs: map[string]int{}, resyncs: map[string]int{},
+		incomingKiB: map[model.Location]int64{}}
+	for _, q := range s.queue() {
+		blocker := ""
+		if s.isFreeFor(q) {
+			if blocker = startMove(tx, q.Definition, q.isRepair()); blocker == "" {
+				s.take(q)
+			}
+		}
+		recordBlocker(tx, q.Name, blocker)
+	}
+	endFinished(tx)
+}
+
+// rankedPlan is a resource with a plan, and the keys by which it is queued.
+type rankedPlan struct {
+	*model.Definition
+	priority, upToDate int
+}
+
+func (q rankedPlan) isRepair() bool { return q.priority == 0 }
+
+// slots counts the data movement by node.
+type slots struct {
+	w *model.World
+	// moves includes the repairs. resyncs caches the number of resyncs that belong to no move.
+	moves, repairs, resyncs map[string]int
+	incomingKiB             map[model.Location]int64
+}
+
+// queue counts the running moves, and returns the queued moves: repairs first, and among equals the resource with
+// the least redundancy.
+func (s slots) queue() (out []rankedPlan) {
+	for _, d := range planned(s.w, "") {
+		q := rankedPlan{Definition: d}
+		if op, ok := s.w.Operations.Get(d.Moves.Operation); ok && !restoresRedundancy(d.Moves.Moves[0]) {
+			q.priority = slices.Index(kindsByPriority(), op.Kind)
+		}
+		switch {
+		case d.Moves.Phase == model.MoveQueued:
+			for r := range s.w.Resources.Under(d.Name) {
+				if replica.IsUpToDate(s.w, r) {
+					q.upToDate++
+				}
+			}
+			out = append(out, q)
+		case !d.Moves.Stalled:
+			s.take(q)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b rankedPlan) int {
+		return cmp.Or(a.priority-b.priority, a.newness()-b.newness(), a.upToDate-b.upToDate)
+	})
+	return out
+}
+
+// newness puts the second half of a move before new moves, which limits the number of temporary replicas.
+func (q rankedPlan) newness() int {
+	if q.Moves.Moves[0].Returns {
+		return 0
+	}
+	return 1
+}
+
+func (s slots) take(q rankedPlan) {
+	m := q.Moves.Moves[0]
+	s.incomingKiB[m.To] += m.SizeKiB
+	for _, node := range []string{m.From.Node, m.To.Node} {
+		s.moves[node]++
+		if q.isRepair() {
+			s.repairs[node]++
+		}
+	}
+}
+
+// isFreeFor reports whether it is the turn of a move. A repair waits only for other repairs.
+func (s slots) isFreeFor(q rankedPlan) bool {
+	m := q.Moves.Moves[0]
+	for _, node := range []string{m.From.Node, m.To.Node} {
+		n, ok := s.w.Nodes.Get(node)
+		if !ok {
+			continue
+		}
+		used := s.repairs[node]
+		if !q.isRepair() {
+			used = s.moves[node] + s.otherResyncs(node)
+		}
+		limit := cmp.Or(n.Props[prop.KeyMoveMaxPerNode], s.w.Props()[prop.KeyMoveMaxPerNode])
+		if used >= numberOr(limit, defaultMaxPerNode) {
+			return false
+		}
+	}
+	// A pool's free space is reliable only when nothing is being copied into it.
+	if incoming := s.incomingKiB[m.To]; incoming > 0 && !hasRoom(s.w, m.To, incoming+m.SizeKiB) {
+		return false
+	}
+	return q.isRepair() || q.RunningScrub() == nil
+}
+
+// otherResyncs counts the resyncs to a node that have other causes, such as an evacuation, an eviction or a reboot.
+func (s slots) otherResyncs(node string) int {
+	n, counted := s.resyncs[node]
+	if counted {
+		return n
+	}
+	for r := range s.w.ResourcesOn(node) {
+		if _, isRunning := resyncOf(s.w, r.Definition, node); isRunning {
+			if d, ok := s.w.Definitions.Get(r.Definition); ok && d.RunningMove().To.Node != node {
+				n++
+			}
+		}
+	}
+	s.resyncs[node] = n
+	return n
+}
+
+// recordBlocker stores why a plan cannot proceed, and applies the stallTimeout.
+func recordBlocker(tx *model.Tx, resource, blocker string) {
+	d, _ := tx.Definitions.Get(resource)
+	if d.Moves == nil {
+		return
+	}
+	plan := *d.Moves
+	switch {
+	case blocker == "":
+		plan.BlockedSince = time.Time{}
+	case plan.Blocked == "":
+		plan.BlockedSince = tx.Now
+	}
+	plan.Blocked, plan.Stalled = blocker, blocker != "" && tx.Now.Sub(plan.BlockedSince) >= stallTimeout
+	// Without its plan, a resource that has not got its disk back is completed by the balancer.
+	to := plan.Moves[0].To.Node
+	awaitsNode := plan.Moves[0].Returns && !tx.Online(to) && !replica.IsNodeVacating(tx.World, to)
+	switch {
+	case plan.Stalled && plan.Phase == model.MoveQueued && !awaitsNode:
+		fail(tx, d, blocker)
+	case plan.Blocked != d.Moves.Blocked || plan.Stalled != d.Moves.Stalled:
+		setPlan(tx, resource, &plan)
+	}
+}
+
+// isUntouched reports whether a plan can be dropped without leaving anything half done.
+func isUntouched(plan *model.MovePlan) bool {
+	return plan.Phase == model.MoveQueued && !plan.Moves[0].Returns
+}
+
+func setPlan(tx *model.Tx, resource string, plan *model.MovePlan) {
+	d, _ := tx.Definitions.Get(resource)
+	next := *d
+	next.Moves = plan
+	tx.PutDefinition(&next)
+}
