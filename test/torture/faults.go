@@ -35,6 +35,8 @@ type injector struct {
 	stateMu sync.Mutex
 	// healed is closed when no fault is active.
 	healed chan struct{}
+	// poolFilled is when a PoolFull fault was last injected.
+	poolFilled time.Time
 }
 
 func newInjector(r *run, random *rand.Rand) *injector {
@@ -95,6 +97,9 @@ func (in *injector) during(ctx context.Context, f Fault, node string, body func(
 	healed := make(chan struct{})
 	in.stateMu.Lock()
 	in.healed = healed
+	if f.Effect == PoolFull {
+		in.poolFilled = time.Now()
+	}
 	in.stateMu.Unlock()
 	defer close(healed)
 
@@ -159,6 +164,14 @@ func (in *injector) awaitHealed(ctx context.Context) error {
 	case <-healed:
 		return sleep(ctx, in.interval()*3)
 	}
+}
+
+// hadFullPoolSince reports whether the controller may have seen a full pool after a time. It learns of the end of that
+// fault only from the next scan.
+func (in *injector) hadFullPoolSince(t time.Time) bool {
+	in.stateMu.Lock()
+	defer in.stateMu.Unlock()
+	return t.Before(in.poolFilled.Add(2 * in.Timeout))
 }
 
 func (r *run) allOnline(ctx context.Context) error {

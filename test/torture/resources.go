@@ -151,19 +151,32 @@ func (w *worker) replace(ctx context.Context, res *resource) error {
 
 // destroy verifies a resource and its snapshots for the last time, and deletes them.
 func (w *worker) destroy(ctx context.Context, res *resource) error {
-	for len(res.snapshots) > 0 {
-		if err := w.dropSnapshot(ctx, res, res.snapshots[0]); err != nil {
-			return err
-		}
-	}
-	if err := w.verify(ctx, res, exactly(res.data)); err != nil {
+	if err := w.retire(ctx, res); err != nil {
 		return err
 	}
 	return w.remove(ctx, res.name)
 }
 
-// remove deletes a resource definition if it exists, and waits until it is gone.
+// retire verifies a resource and its snapshots, and deletes the snapshots.
+func (w *worker) retire(ctx context.Context, res *resource) error {
+	for len(res.snapshots) > 0 {
+		if err := w.dropSnapshot(ctx, res, res.snapshots[0]); err != nil {
+			return err
+		}
+	}
+	return w.verify(ctx, res, exactly(res.data))
+}
+
+// remove deletes a resource definition if it exists, and purges it from the trash.
 func (w *worker) remove(ctx context.Context, name string) error {
+	if err := w.moveToTrash(ctx, name); err != nil {
+		return err
+	}
+	return w.purge(ctx, name)
+}
+
+// moveToTrash deletes a resource definition if it exists, and waits until it is gone.
+func (w *worker) moveToTrash(ctx context.Context, name string) error {
 	return w.do(ctx, "delete", name, func(request requester) error {
 		err := request(func(ctx context.Context, wait client.Option) error {
 			return errorOf(w.API.ResourceDefinitions.Delete(ctx, name, wait))

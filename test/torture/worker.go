@@ -36,7 +36,7 @@ type operation func(*worker, context.Context, *resource) error
 func operations() []operation {
 	return []operation{
 		(*worker).replace, (*worker).resize, (*worker).apply, (*worker).clone, (*worker).copy,
-		(*worker).restore,
+		(*worker).restore, (*worker).undelete,
 		(*worker).snapshot, (*worker).snapshot, (*worker).rollBack, (*worker).rollBack,
 		(*worker).backUp, (*worker).backUp,
 	}

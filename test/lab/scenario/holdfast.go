@@ -54,6 +54,14 @@ func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
 	t.Helper()
 	noError(t, c.lab.StartSatellites(ctx))
 	noError(t, c.lab.StartController(ctx))
+	c.disableSpaceManagement(ctx, t)
+}
+
+// disableSpaceManagement lets scenarios check that a deletion leaves nothing behind, and that a full pool is handled.
+func (c cluster) disableSpaceManagement(ctx context.Context, t *testing.T) {
+	t.Helper()
+	c.runCLI(ctx, t, "controller", "set-property", trashRetention, "0")
+	c.runCLI(ctx, t, "controller", "set-property", thinAutoExtend, "false")
 }
 
 // runCLI runs the CLI on node 1 and fails the test if the command fails.

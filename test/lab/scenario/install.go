@@ -62,7 +62,8 @@ func installCluster(controllers int) func(context.Context, *testing.T, *vm.Lab) 
 		if out := followTutorial(ctx, t, cluster{lab: l}, options); strings.TrimSpace(out) != "written on n2" {
 			t.Errorf("the tutorial's last command printed %q", out)
 		}
-		if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") {
+		if out := mustShell(ctx, t, workstation, "lvs --noheadings -o lv_name"); strings.Contains(out, "init-test") ||
+			strings.Contains(out, "trash-") {
 			t.Errorf("the test volume still exists:\n%s", out)
 		}
 		checkRecovery(ctx, t, cluster{lab: l})

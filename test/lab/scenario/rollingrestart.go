@@ -17,7 +17,7 @@ END
 setsid bash /run/restart.sh >/run/restart.log 2>&1 </dev/null &`
 
 // rollingRestart cuts the power of two nodes in turn while the third writes. If the second went down before the
-// first was back, the writer would lose quorum.
+// first was back, the writer would lose quorum. The node of the controller and the CLI follows last.
 func rollingRestart(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	one := l.Node(1)
@@ -46,6 +46,17 @@ func rollingRestart(ctx context.Context, t *testing.T, l *vm.Lab) {
 	awaitFile("/run/restart.log", "exit code 0")
 	t.Log(mustRun(ctx, t, one, "cat", "/run/restart.log"))
 	c.stopLoad(ctx, t, one)
+	c.verifyLoad(ctx, t, l.Node(3), "vol")
+
+	mustShell(ctx, t, l.Node(2), "mount "+c.device(ctx, t, l.Node(2), "vol")+" /mnt"+loadScript)
+	c.runCLI(ctx, t, "node", "maintenance", "enter", "n1")
+	one.PowerOff()
+	c.awaitWrites(ctx, t, l.Node(2))
+	noError(t, one.PowerOn(ctx))
+	noError(t, one.StartSatellite(ctx))
+	noError(t, l.StartController(ctx))
+	c.runCLI(ctx, t, "node", "maintenance", "exit", "n1")
+	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
 		c.verifyLoad(ctx, t, n, "vol")
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
@@ -85,4 +86,20 @@ func (c cluster) scrub(ctx context.Context, t *testing.T, want string, options .
 	if got != want || strings.Contains(out, "did not finish") {
 		t.Fatalf("the result is %q, want %q", got, want)
 	}
+}
+
+// benchScrub compares the duration of a scrub with that of a bare online verification. The target is a ratio of 1.1.
+func benchScrub(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "512M")
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
+	measure := func(script string) float64 {
+		start := time.Now()
+		mustShell(ctx, t, l.Node(1), script)
+		return time.Since(start).Seconds()
+	}
+	bare := measure(`drbdadm -c /var/lib/linstor.d/vol.res verify vol
+while drbdsetup status vol | grep Verify; do sleep 1; done`)
+	scrub := measure("holdfast scrub start vol --wait")
+	t.Logf("drbdadm verify: %.1f s; scrub: %.1f s; ratio: %.2f (target 1.1)", bare, scrub, scrub/bare)
 }
