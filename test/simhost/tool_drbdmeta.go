@@ -137,7 +137,9 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 	}
 	md.MaxPeers, _ = strconv.Atoi(o.args[5])
 	validPeers := md.MaxPeers >= 1 && md.MaxPeers <= 31
-	hasOtherSignature := old == nil && fsType(dev) != ""
+	// A copy to a device of another size keeps the signature of the old metadata, which is no file system.
+	isOnlyOldMetadata := fsType(dev) == "drbd" && dev.content().Get(KeyFSType) == ""
+	hasOtherSignature := old == nil && fsType(dev) != "" && !isOnlyOldMetadata
 	switch {
 	case !validPeers || md.ALStripes < 1 || md.ALStripeKiB < 4:
 		return fail(20, "invalid layout of the meta data")
