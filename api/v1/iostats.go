@@ -74,10 +74,12 @@ type IOStats struct {
 	// Timestamp is a Unix time in milliseconds, or 0 before the first sample.
 	Timestamp int64 `json:"timestamp"`
 	// Cluster is the sum over the nodes that have responded.
-	Cluster   IOUsage      `json:"cluster"`
-	Nodes     []NodeIO     `json:"nodes"`
-	Pools     []NodeIO     `json:"pools"`
-	Resources []ResourceIO `json:"resources"`
+	Cluster IOUsage `json:"cluster"`
+	// MissingNodes lists the nodes without data, which Cluster does not include. Filters affect neither field.
+	MissingNodes []string     `json:"missing_nodes,omitempty"`
+	Nodes        []NodeIO     `json:"nodes"`
+	Pools        []NodeIO     `json:"pools"`
+	Resources    []ResourceIO `json:"resources"`
 }
 
 // NodeIO is the I/O of the volumes of a node, or of one of its storage pools.

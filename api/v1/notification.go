@@ -83,6 +83,8 @@ type Notification struct {
 	ID string `json:"id"`
 	// Cluster is the ID of the cluster.
 	Cluster string `json:"cluster"`
+	// ClusterName is the value of the controller property Holdfast/ClusterName.
+	ClusterName string `json:"cluster_name,omitempty"`
 	// Group identifies the root cause, such as "offline/alpha", from its first notification to its resolution.
 	Group    string `json:"group"`
 	Status   string `json:"status"`

@@ -59,6 +59,8 @@ type logVol struct {
 	// with its origin and that use no additional space.
 	origin       string
 	sharedWrites int
+	// grownBytes is the space that GrowThinVolume has allocated.
+	grownBytes int64
 	// autoActivate is set if the volume is activated at boot.
 	autoActivate bool
 	// health is the lv_health_status of a thin pool.
@@ -195,6 +197,16 @@ func (l *LVM) SetThinPoolFull(vg, pool string, full bool) {
 	})
 }
 
+// GrowThinVolume allocates space to a thin volume without changing its content, up to a third of the volume or a
+// tenth of its pool. It ignores unknown names.
+func (l *LVM) GrowThinVolume(vg, name string, bytes int64) {
+	l.m.withLock(func() {
+		if v := l.vgs[vg].lvs[name]; v != nil && v.pool != nil {
+			v.grownBytes = min(v.grownBytes+bytes, v.size/3, v.pool.size/10)
+		}
+	})
+}
+
 // SetPVMissing sets whether a physical volume of the volume group is missing.
 func (l *LVM) SetPVMissing(vg string, missing bool) {
 	l.m.withLock(func() { l.vgs[vg].pvMissing = missing })
@@ -290,7 +302,7 @@ func (v *logVol) mappedBytes() int64 {
 	if v.pool == nil {
 		return 0
 	}
-	return min(v.size, int64(v.content.writes-v.sharedWrites)*(64<<10))
+	return min(v.size, v.grownBytes+int64(v.content.writes-v.sharedWrites)*(64<<10))
 }
 
 // dataPercent returns the data_percent field of a thin pool or thin volume.

@@ -29,10 +29,18 @@ func Command() *cli.Command {
 
 type namedRequest func(*client.MonitoringService, context.Context, string, ...client.Option) (*client.Reply, error)
 
+// connectWithName refuses a URL in place of the name, because the controller logs names.
+func connectWithName(c *cli.Call) (*client.Client, error) {
+	if strings.Contains(c.Args.Str("name"), "/") {
+		return nil, cli.Usagef("Error: a URL is in the place of the name; pass a name first, such as 'ops'")
+	}
+	return c.API()
+}
+
 func byName(name, short, help string, request namedRequest) *cli.Command {
 	return &cli.Command{Name: name, Short: short, Args: func(s *args.Spec) { s.Pos("name", help) },
 		Run: func(ctx context.Context, c *cli.Call) error {
-			api, err := c.API()
+			api, err := connectWithName(c)
 			if err != nil {
 				return err
 			}
@@ -56,7 +64,7 @@ func create() *cli.Command {
 			r := v1.NotificationReceiver{Name: c.Args.Str("name"), Kind: c.Args.Str("kind"),
 				SecretURL: c.Args.Str("url"), From: c.Args.Str("from"), To: c.Args.List("to"),
 				CriticalOnly: c.Args.Bool("critical-only")}
-			api, err := c.API()
+			api, err := connectWithName(c)
 			if err == nil && r.SecretURL == "" {
 				r.SecretURL, err = c.PromptSecret("url", "URL: ")
 			}
@@ -99,7 +107,7 @@ func createSilence() *cli.Command {
 			s.Opt("--node", "only alerts of this node, including the consequences of its outage")
 			s.Opt("--resource", "only alerts that concern this resource and no other")
 			s.Opt("--comment", "reason for the silence")
-			s.Pos("duration", "duration, such as 30m or 48h")
+			s.Pos("duration", "duration, such as 30m, 12h or 2d")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			for _, filter := range []string{"kind", "node", "resource"} {

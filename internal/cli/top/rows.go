@@ -19,17 +19,11 @@ func viewNames() []string { return []string{"volumes", "disks", "nodes", "pools"
 func (s sample) summary() string {
 	r := s.Cluster.Application
 	if r == nil {
-		return "Cluster: no I/O statistics yet"
+		return "Cluster: no node reports I/O statistics; the first sample takes about ten seconds"
 	}
 	text := fmt.Sprintf("Cluster: %.0f IOPS, %s/s, %.1f ms", r.IOPS(), formatBytes(r.Bytes()), r.LatencyMS())
-	var missing []string
-	for _, n := range s.Nodes {
-		if n.Application == nil {
-			missing = append(missing, n.Node)
-		}
-	}
-	if len(missing) > 0 {
-		text += "; no data from " + strings.Join(missing, ", ")
+	if len(s.MissingNodes) > 0 {
+		text += "; no data from " + strings.Join(s.MissingNodes, ", ")
 	}
 	return fmt.Sprintf("%s; operations: %d", text, len(s.Operations))
 }

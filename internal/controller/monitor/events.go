@@ -3,8 +3,10 @@ package monitor
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -26,13 +28,47 @@ type change struct {
 	touched    model.Touched
 }
 
-// OnChange implements engine.Listener. It drops the change rather than delay the engine.
+// backlog holds the changes that have not been examined yet.
+type backlog struct {
+	mu      sync.Mutex
+	changes []change
+	wake    chan struct{}
+}
+
+// add merges the changes beyond maxQueuedChanges into one. That bounds the memory, and loses only the states that both
+// begin and end during a burst.
+func (b *backlog) add(c change) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.changes) < maxQueuedChanges {
+		b.changes = append(b.changes, c)
+		return
+	}
+	if len(b.changes) == maxQueuedChanges {
+		b.changes = append(b.changes, change{old: c.old,
+			touched: model.Touched{Nodes: map[string]string{}, Definitions: map[string]string{}}})
+	}
+	merged := &b.changes[maxQueuedChanges]
+	maps.Copy(merged.touched.Nodes, c.touched.Nodes)
+	maps.Copy(merged.touched.Definitions, c.touched.Definitions)
+	merged.world, merged.touched.Operations = c.world, append(merged.touched.Operations, c.touched.Operations...)
+}
+
+func (b *backlog) take() (out []change) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out, b.changes = b.changes, nil
+	return out
+}
+
+// OnChange implements engine.Listener. It never waits for the change to be examined.
 func (m *Monitor) OnChange(old, now *model.World, t model.Touched) {
 	if m.cfg.Interval == 0 {
 		return
 	}
+	m.backlog.add(change{old, now, t})
 	select {
-	case m.changes <- change{old, now, t}:
+	case m.backlog.wake <- struct{}{}:
 	default:
 	}
 }
@@ -58,7 +94,9 @@ func (m *Monitor) recordEvents(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case c := <-m.changes:
+		case <-m.backlog.wake:
+		}
+		for _, c := range m.backlog.take() {
 			d.compare(c)
 		}
 	}

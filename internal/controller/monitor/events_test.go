@@ -29,7 +29,7 @@ func TestEvents(t *testing.T) {
 			time.Sleep(time.Minute) // simulated time
 		}
 		got := ""
-		for _, e := range slices.Backward(cluster.Get[[]v1.ClusterEvent](c, "/v1/view/events")) {
+		for _, e := range slices.Backward(cluster.Get[[]v1.ClusterEvent](c, "/v1/view/events?resources=data")) {
 			got += e.Message + " "
 		}
 		const want = "Node n1 went offline. data failed over from n1 to n2. Node n1 is online again."

@@ -44,7 +44,7 @@ type Config struct {
 type Monitor struct {
 	cfg     Config
 	current atomic.Pointer[v1.IOStats]
-	changes chan change
+	backlog backlog
 
 	mu     sync.Mutex
 	series map[string]*iostats.Series
@@ -62,7 +62,7 @@ type Totals struct{ Operations, Bytes, Seconds, Replication [2]float64 }
 
 // New returns a Monitor. Its OnChange must be registered with the engine.
 func New(cfg Config) *Monitor {
-	m := &Monitor{cfg: cfg, series: map[string]*iostats.Series{}, changes: make(chan change, maxQueuedChanges)}
+	m := &Monitor{cfg: cfg, series: map[string]*iostats.Series{}, backlog: backlog{wake: make(chan struct{}, 1)}}
 	m.current.Store(&v1.IOStats{})
 	return m
 }

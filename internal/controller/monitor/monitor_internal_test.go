@@ -53,6 +53,24 @@ func TestHistorySurvivesRestart(t *testing.T) {
 	})
 }
 
+func TestBurstLosesNoEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := busyCluster(100)
+		m := New(Config{Interval: time.Second})
+		for i := range maxQueuedChanges + 10 {
+			tx := w.Begin(model.Env{})
+			tx.PutNode(&model.Node{Name: fmt.Sprint("n", i%100), Evicted: i >= maxQueuedChanges})
+			w = tx.Commit(uint64(i + 2))
+			m.OnChange(tx.Base(), w, tx.Touched())
+		}
+		go m.recordEvents(t.Context())
+		synctest.Wait()
+		if got := m.Events(); len(got) != 11 {
+			t.Errorf("got %v, want the leader's start and ten evictions", got)
+		}
+	})
+}
+
 // BenchmarkHistory reports the time for a sample of 30,000 busy replicas, and the memory of their history.
 func BenchmarkHistory(b *testing.B) {
 	heap := func() float64 {

@@ -16,6 +16,8 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/notification"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const (
@@ -68,8 +70,9 @@ func (s Sender) Send(ctx context.Context, r v1.NotificationReceiver, batch ...v1
 }
 
 // Test sends a test notification, regardless of the queue and of silences.
-func (s Sender) Test(ctx context.Context, r v1.NotificationReceiver, cluster string) error {
-	return s.Send(ctx, r, v1.Notification{ID: uuid.NewString(), Cluster: cluster, Group: "test",
+func (s Sender) Test(ctx context.Context, r v1.NotificationReceiver, w *model.World) error {
+	return s.Send(ctx, r, v1.Notification{ID: uuid.NewString(), Group: "test",
+		Cluster: w.Props()["Cluster/LocalID"], ClusterName: w.Props()[prop.KeyClusterName],
 		Status: v1.NotificationTest, Severity: v1.AlertWarning, Title: "This is a test of receiver " + r.Name + ".",
 		Timestamp: time.Now().UnixMilli(), Alerts: []v1.Alert{}})
 }

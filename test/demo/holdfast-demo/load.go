@@ -24,7 +24,8 @@ type loadGenerator struct {
 
 type loadedDevice struct {
 	path string
-	at   time.Time
+	// since and at are the times of the first and the last sample.
+	since, at time.Time
 	// The arrays hold reads and writes, or the sent and the received KiB.
 	requests, ms, replicated [2]float64
 	busyMS                   float64
@@ -34,6 +35,8 @@ const (
 	loadMajor  = 250
 	requestKiB = 16
 	debugDir   = "/sys/kernel/debug/drbd/resources/"
+	// fillDelay is how long a volume stays empty, so that the examples in the documentation are reproducible.
+	fillDelay = 3 * time.Minute
 )
 
 // DeviceNumber implements hostio.Resolver.
@@ -44,7 +47,7 @@ func (h host) DeviceNumber(device string) ([2]uint32, bool) {
 	i := slices.IndexFunc(g.devices[h.node], func(d *loadedDevice) bool { return d.path == device })
 	if i < 0 {
 		i = len(g.devices[h.node])
-		g.devices[h.node] = append(g.devices[h.node], &loadedDevice{path: device, at: time.Now()})
+		g.devices[h.node] = append(g.devices[h.node], &loadedDevice{path: device, since: time.Now(), at: time.Now()})
 	}
 	return [2]uint32{loadMajor, uint32(i)}, device != ""
 }
@@ -113,6 +116,9 @@ func (g *loadGenerator) advance(n *node, disk *loadedDevice) {
 		return 1 + 0.4*math.Sin(now/period+seed) + 0.15*math.Sin(now/7+seed*period)
 	}
 	reads, writes := (200+2*seed)*wave(61)*seconds, (80+seed/2)*wave(37)*seconds
+	if time.Since(disk.since) > fillDelay {
+		n.lvm.GrowThinVolume(dataPool, path.Base(disk.path), int64(writes)*requestKiB<<10)
+	}
 	latency := func(o *node) float64 {
 		if o.diskIsSlow.Load() {
 			return 40 * (0.9 + 0.2*rand.Float64())

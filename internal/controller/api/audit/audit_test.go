@@ -15,6 +15,8 @@ func TestSecretsAreMasked(t *testing.T) {
 		{"/v1/nodes", `{"satellite_encryption_type":"SSL","Aux/db-pwd":"hush"}`,
 			`{"Aux/db-pwd":"********","satellite_encryption_type":"SSL"}`},
 		{"/v1/nodes", "", ""},
+		{"/v1/notifications/receivers", `{"secret_url":"https://h/hush"}`, `{"secret_url":"********"}`},
+		{"/v1/notifications/receivers", `{"name":"https://h/hush"}`, `"not shown"`},
 		{"/v1/nodes", `{"name":`, `"not shown"`},
 		{"/v1/encryption/passphrase", `"hush"`, `"********"`},
 		{"/v1/encryption/passphrase", `{"new_passphrase":"hush"}`, `{"new_passphrase":"********"}`},

@@ -21,7 +21,9 @@ func Mask(path string, body []byte) json.RawMessage {
 	maskAll := strings.Contains(path, "/key-value-store/") || strings.Contains(path, "/files/") ||
 		strings.Contains(path, "/passphrase")
 	out, err := json.Marshal(redact.Value(v, maskAll))
-	if err != nil {
+	// The URL of a receiver is a secret, even in the wrong field.
+	hasMisplacedURL := strings.Contains(path, "/notifications/receivers") && bytes.Contains(out, []byte("://"))
+	if err != nil || hasMisplacedURL {
 		return json.RawMessage(`"not shown"`)
 	}
 	return out

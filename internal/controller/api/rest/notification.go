@@ -18,7 +18,7 @@ func (s *Server) testReceiver(r *http.Request) (any, error) {
 	if isDryRun(r) {
 		return v1.Plan{Messages: []v1.ApiCallRc{apicall.Info(v1.MaskInfo, "A test would be sent.")}}, nil
 	}
-	if err := s.cfg.TestReceiver(r.Context(), receiver.NotificationReceiver, w.Props()["Cluster/LocalID"]); err != nil {
+	if err := s.cfg.TestReceiver(r.Context(), receiver.NotificationReceiver, w); err != nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "Receiver '%s' did not accept the test.", receiver.Name).
 			Because("%v", err).
 			Fix("Check that the controller can reach it. To correct its URL, delete and create it again.")

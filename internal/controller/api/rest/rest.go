@@ -71,7 +71,7 @@ type Config struct {
 	Inventories func(ctx context.Context) []recovery.Answer
 	Monitor     iostats.Source
 	// TestReceiver sends a test notification.
-	TestReceiver func(ctx context.Context, r v1.NotificationReceiver, cluster string) error
+	TestReceiver func(ctx context.Context, r v1.NotificationReceiver, w *model.World) error
 	// ProbeRemote finds out what a remote permits.
 	ProbeRemote func(ctx context.Context, r wire.Remote) (v1.S3Capabilities, error)
 	// ProbeCluster queries the identity of another cluster and, if needed, its certificate.

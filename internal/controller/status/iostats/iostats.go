@@ -84,6 +84,9 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 		if n.Type.HasSatellite() {
 			node := row(n.Name, "", v1.IOUsage{Application: &v1.IORates{}, Disk: &v1.IORates{}})
 			out.Nodes, out.Cluster = append(out.Nodes, node), add(out.Cluster, node.IOUsage)
+			if node.Application == nil {
+				out.MissingNodes = append(out.MissingNodes, n.Name)
+			}
 		}
 	}
 	for p := range w.Pools.All {
@@ -176,4 +179,13 @@ func Sorted(resources []v1.ResourceIO, key string) []v1.ResourceIO {
 		return cmp.Or(v1.CompareIO(key, a.Application, b.Application), strings.Compare(a.Name, b.Name))
 	})
 	return out
+}
+
+// ConcernsResource reports whether an event is about a resource, or about a node that has one of its replicas.
+func ConcernsResource(w *model.World, e v1.ClusterEvent, resource string) bool {
+	if e.Resource != "" {
+		return strings.EqualFold(e.Resource, resource)
+	}
+	_, hasReplica := w.Resources.Get(resource, e.Node)
+	return hasReplica
 }

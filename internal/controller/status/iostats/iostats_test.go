@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 func TestLatencySource(t *testing.T) {
@@ -65,4 +67,23 @@ func TestSeries(t *testing.T) {
 	expect(930, time.Minute, "gap gap gap 7/1 ")
 	add(910, 3, 1) // the clock was set back
 	expect(930, time.Minute, "gap 3/1 gap gap ")
+}
+
+func TestOfflinePrimaryIsUnknownUntilFailover(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.PutDefinition(&model.Definition{Name: "db"})
+	for _, node := range []string{"a", "b"} {
+		tx.PutNode(&model.Node{Name: node, Type: model.NodeSatellite})
+		tx.PutResource(&model.Resource{Definition: "db", Node: node, DRBD: &model.ReplicaDRBD{},
+			Volumes: []model.Volume{{}}})
+		tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: node, InUse: new(node == "a")})
+	}
+	for iops, wantKnown := range map[float64]bool{0: false, 10: true} {
+		volume := link.VolumeStats{Resource: "db", IOUsage: v1.IOUsage{Application: &v1.IORates{WriteIOPS: iops}}}
+		responses := map[string]link.StatsResponse{"b": {Seconds: 5, Volumes: []link.VolumeStats{volume}}}
+		got := Combine(tx.World, responses, time.Time{})
+		if r := got.Resources[0].Application; (r != nil) != wantKnown || fmt.Sprint(got.MissingNodes) != "[a]" {
+			t.Errorf("with %v IOPS on b: got %+v, without the nodes %v", iops, r, got.MissingNodes)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package notification
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // These limits keep the record of a receiver well below the size limit of every database.
@@ -56,6 +58,7 @@ func Enqueue(tx *model.Tx, firing map[string]Group, isOver func(key string) bool
 
 func push(tx *model.Tx, r *model.Receiver, n v1.Notification, status string) v1.Notification {
 	n.ID, n.Cluster, n.Status, n.Timestamp = tx.NewUUID(), tx.Props()["Cluster/LocalID"], status, tx.Now.UnixMilli()
+	n.ClusterName = tx.Props()[prop.KeyClusterName]
 	r.Queue = append(r.Queue, n)
 	return n
 }
@@ -135,6 +138,9 @@ func Subject(n v1.Notification) string {
 	if n.Status == v1.NotificationFiring {
 		label = n.Severity
 	}
+	if n.ClusterName != "" {
+		n.Title = n.ClusterName + ": " + n.Title
+	}
 	return "[" + strings.ToUpper(label) + "] " + strings.Join(strings.Fields(n.Title), " ")
 }
 
@@ -165,7 +171,8 @@ func Text(n v1.Notification) string {
 	if n.MoreAlerts > 0 {
 		line("Further alerts: ", strconv.Itoa(n.MoreAlerts))
 	}
-	return b.String() + "Holdfast cluster " + n.Cluster + ", " + time.UnixMilli(n.Timestamp).UTC().Format(time.RFC3339)
+	return b.String() + "Holdfast cluster " + cmp.Or(n.ClusterName, n.Cluster) + ", " +
+		time.UnixMilli(n.Timestamp).UTC().Format(time.RFC3339)
 }
 
 // Receivers returns the receivers with their status, and without their secrets.

@@ -18,6 +18,8 @@ func systemTable() []Property {
 			Help:           "Network interface through which the controller connects to the satellite",
 		},
 		{Key: "Cluster/LocalID", in: ctrl, ReadOnlyReason: fixOmitKey, Help: "ID of the cluster"},
+		{Key: KeyClusterName, in: ctrl, Help: "Name of the cluster in notifications",
+			Constraint: pattern(`^[\w.-]{1,63}$`, "up to 63 letters, digits and _ . -")},
 		{
 			Key:            "DrbdOptions/auto-verify-alg",
 			in:             rscDefOrGroup,
@@ -101,3 +103,6 @@ func systemNamespaceTable() []Property {
 		},
 	}
 }
+
+// KeyClusterName is the property that names the cluster for people.
+const KeyClusterName = "Holdfast/ClusterName"

@@ -3,10 +3,7 @@ package monitoring
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
@@ -38,21 +35,10 @@ func Routes() []routes.Route {
 	}
 }
 
-func invalid(field, cause, fix string) error {
-	return apierror.New(v1.FailInvalidRequest, "The value of '%s' is not valid.", field).
-		Because("%s", cause).Fix("%s", fix)
-}
-
-func checkOneOf(field, value string, known []string) error {
-	if slices.Contains(known, value) {
-		return nil
-	}
-	return invalid(field, fmt.Sprintf("%.40q is unknown", value), "Use one of these: "+strings.Join(known, ", ")+".")
-}
-
-func currentIO(_ *model.World, r *routes.Request) (any, error) {
+func currentIO(w *model.World, r *routes.Request) (any, error) {
 	order := cmp.Or(r.Query.Get("sort"), "iops")
-	if err := checkOneOf("sort", order, v1.IOSortKeys()); err != nil {
+	if err := cmp.Or(checkQuery(r, "nodes", "resources", "sort", "limit", "offset"),
+		checkOneOf("sort", order, v1.IOSortKeys()), checkFiltersExist(w, r)); err != nil {
 		return nil, err
 	}
 	out, nodes, resources := *r.Monitor.Current(), routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
@@ -70,15 +56,9 @@ func currentIO(_ *model.World, r *routes.Request) (any, error) {
 }
 
 func history(w *model.World, r *routes.Request) (any, error) {
-	for name := range r.Query {
-		// A misspelled filter would return the history of the cluster instead.
-		if err := checkOneOf("query", name, []string{"span", "rsc", "node", "storage_pool"}); err != nil {
-			return nil, err
-		}
-	}
-	span, err := time.ParseDuration(cmp.Or(r.Query.Get("span"), "1h"))
-	if err != nil || span <= 0 || span > iostats.MaxSpan {
-		return nil, invalid("span", "it must be at most 720h, in the units s, m or h", "Use a value such as 24h.")
+	span, err := parseDuration("span", cmp.Or(r.Query.Get("span"), "1h"), iostats.MaxSpan)
+	if err := cmp.Or(checkQuery(r, "span", "rsc", "node", "storage_pool"), err); err != nil {
+		return nil, err
 	}
 	resource, node, pool := r.Query.Get("rsc"), r.Query.Get("node"), r.Query.Get("storage_pool")
 	if resource != "" && node+pool != "" {
@@ -92,11 +72,17 @@ func history(w *model.World, r *routes.Request) (any, error) {
 	return r.Monitor.History(key, span), nil
 }
 
-func events(_ *model.World, r *routes.Request) (any, error) {
-	nodes, resources := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
+func events(w *model.World, r *routes.Request) (any, error) {
+	if err := checkQuery(r, "nodes", "resources", "limit", "offset"); err != nil {
+		return nil, err
+	}
+	nodes, resources := routes.NameFilter(r, "nodes"), r.List("resources")
 	out := []v1.ClusterEvent{}
 	for _, e := range r.Monitor.Events() {
-		if nodes.Has(e.Node) && resources.Has(e.Resource) {
+		concernsResource := len(resources) == 0 || slices.ContainsFunc(resources, func(name string) bool {
+			return iostats.ConcernsResource(w, e, name)
+		})
+		if nodes.Has(e.Node) && concernsResource {
 			out = append(out, e)
 		}
 	}

@@ -109,13 +109,12 @@ func createSilence(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	in := *r.Body.(*v1.Silence)
-	duration, err := time.ParseDuration(in.Duration)
+	duration, err := parseDuration("duration", in.Duration, maxSilence)
 	_, hasNode := tx.Nodes.Get(in.Node)
 	_, hasResource := tx.Definitions.Get(in.Resource)
 	switch {
-	case err != nil || duration < time.Second || duration > maxSilence:
-		return nil, invalid("duration", "it must be between 1s and 8784h, in the units s, m or h",
-			"Use a value such as 30m, or 48h for two days.")
+	case err != nil:
+		return nil, err
 	case in.Node != "" && !hasNode:
 		return nil, invalid("node", "the node does not exist", "See 'node list'.")
 	case in.Resource != "" && !hasResource:

@@ -79,7 +79,7 @@ func ioCharts(h v1.IOHistory, now *v1.IORates, replication *v1.ReplicationRates,
 		{Title: "Queue depth", Current: current.Queue, Lines: []ChartLine{
 			line("Requests", func(r *v1.IORates) (float64, bool) { return r.QueueDepth, true })}},
 	}
-	if traffic := (Chart{Title: "Replication", Unit: "B/s", Lines: []ChartLine{sent}}); traffic.HasData() {
+	if traffic := (Chart{Title: "Replication to peers", Unit: "B/s", Lines: []ChartLine{sent}}); traffic.HasData() {
 		if replication != nil {
 			traffic.Current = formatThroughput(replication.SentBytes)
 		}

@@ -53,7 +53,8 @@ func kindNames() [][2]string {
 		{"resource", "replica"},
 		{"resource-group", "group"}, {"storage-pool", "storage pool"}, {"gateway-target", "export"},
 		{"transfer", "backup of"}, {"schedule", "schedule"},
-		{"remote", "remote"}, {"token", "token"}, {"external-file", "file"}, {"controller", "settings"}}
+		{"remote", "remote"}, {"token", "token"}, {"external-file", "file"}, {"controller", "settings"},
+		{"notification-receiver", "receiver"}, {"silence", "silence"}}
 }
 
 // kindName returns the display name of a stored object kind.

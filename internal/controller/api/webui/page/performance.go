@@ -86,12 +86,7 @@ func (p *Performance) selectCurrent(stats *v1.IOStats, volume, node, pool string
 			}
 		}
 	default:
-		p.Title = "Cluster I/O"
-		for _, n := range stats.Nodes {
-			if n.Application == nil {
-				p.Missing = append(p.Missing, n.Node)
-			}
-		}
+		p.Title, p.Missing = "Cluster I/O", stats.MissingNodes
 		return stats.Cluster.Application, stats.Cluster.Replication
 	}
 	return nil, nil
@@ -103,9 +98,7 @@ func (p *Performance) selectEvents(f Facts, volume, node string, span time.Durat
 	for _, e := range f.Monitor.Events() {
 		isRelevant := node == "" || e.Node == node
 		if volume != "" {
-			if isRelevant = e.Resource == volume; e.Resource == "" {
-				_, isRelevant = f.World.Resources.Get(volume, e.Node)
-			}
+			isRelevant = iostats.ConcernsResource(f.World, e, volume)
 		}
 		if !isRelevant {
 			continue
