@@ -27,6 +27,8 @@ type Sampler struct {
 }
 
 type device struct {
+	// volume is needed because a loop device keeps its counters when another volume reuses it.
+	volume volumeID
 	number [2]uint32
 	counters
 }
@@ -51,14 +53,14 @@ func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (ou
 	}
 	all := parse(text)
 	s.at, s.devices = now, make(map[string]device, len(previous))
-	measure := func(path string) *v1.IORates {
+	measure := func(volume volumeID, path string) *v1.IORates {
 		number, exists := resolver.DeviceNumber(path)
 		current, isListed := all[number]
 		if !exists || !isListed {
 			return nil
 		}
-		s.devices[path] = device{number, current}
-		if old := previous[path]; old.number == number && out.Seconds > 0 {
+		s.devices[path] = device{volume, number, current}
+		if old := previous[path]; old.volume == volume && old.number == number && out.Seconds > 0 {
 			return ratesBetween(old.counters, current, out.Seconds)
 		}
 		return nil
@@ -68,10 +70,11 @@ func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (ou
 	for _, r := range reports {
 		for _, v := range r.Volumes {
 			stats := link.VolumeStats{Resource: r.Name, Number: v.Number}
-			stats.Application = measure(v.DevicePath)
+			id := volumeID{r.Name, v.Number}
+			stats.Application = measure(id, v.DevicePath)
 			for _, l := range v.Layers {
 				if l.Layer == v1.LayerTypeStorage && l.Suffix == "" {
-					stats.Disk = measure(l.DevicePath)
+					stats.Disk = measure(id, l.DevicePath)
 				}
 			}
 			if r.DRBD != nil && stats.Application != nil {

@@ -105,6 +105,18 @@ func TestReplicationIsReadInTurn(t *testing.T) {
 	})
 }
 
+func TestReusedDeviceStartsWithGap(t *testing.T) {
+	h := &busyHost{root: t.TempDir()}
+	s := New(h)
+	for i, name := range []string{"old", "new"} {
+		h.set(t, 1, 50*i)
+		h.reports[0].Name = name
+		if got, _ := s.Sample(t.Context(), h.reports); got.Volumes[0].IOUsage != (v1.IOUsage{}) {
+			t.Errorf("%s has %+v", name, got.Volumes[0].Application)
+		}
+	}
+}
+
 // BenchmarkSample reports the share of a core that 1,000 busy volumes cost, including the encoding.
 func BenchmarkSample(b *testing.B) {
 	h := &busyHost{root: b.TempDir()}
