@@ -13,6 +13,7 @@ import (
 	"net/textproto"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,11 +52,38 @@ func sendMail(ctx context.Context, server *url.URL, r v1.NotificationReceiver, n
 		}
 	}
 	if password, _ := server.User.Password(); server.User != nil {
-		if err := c.Auth(smtp.PlainAuth("", server.User.Username(), password, host)); err != nil {
+		user := server.User.Username()
+		auth := &passwordAuth{Auth: smtp.PlainAuth("", user, password, host), answers: []string{user, password}}
+		if err := c.Auth(auth); err != nil {
 			return fmt.Errorf("authentication failed: %w", err)
 		}
 	}
 	return submit(c, r, n)
+}
+
+// passwordAuth extends PLAIN, and its check for TLS, to servers that offer only LOGIN, such as Microsoft Exchange.
+type passwordAuth struct {
+	smtp.Auth
+	// answers holds the remaining responses of LOGIN.
+	answers []string
+}
+
+func (a *passwordAuth) Start(server *smtp.ServerInfo) (string, []byte, error) {
+	mechanism, response, err := a.Auth.Start(server)
+	if !slices.Contains(server.Auth, mechanism) && slices.Contains(server.Auth, "LOGIN") {
+		return "LOGIN", nil, err
+	}
+	a.answers = nil
+	return mechanism, response, err
+}
+
+func (a *passwordAuth) Next(challenge []byte, more bool) ([]byte, error) {
+	if !more || len(a.answers) == 0 {
+		return a.Auth.Next(challenge, more)
+	}
+	answer := a.answers[0]
+	a.answers = a.answers[1:]
+	return []byte(answer), nil
 }
 
 func submit(c *smtp.Client, r v1.NotificationReceiver, n v1.Notification) error {

@@ -70,6 +70,9 @@ func New(eng *engine.Engine, sender Sender, log *slog.Logger) *Notifier {
 func (n *Notifier) Run(ctx context.Context) {
 	n.started = time.Now()
 	n.queue.Add(evaluateKey)
+	for r := range n.eng.World().Receivers.All {
+		n.queue.Add(r.Name)
+	}
 	n.queue.Run(ctx)
 }
 
@@ -94,7 +97,7 @@ func (n *Notifier) evaluate(ctx context.Context) (time.Duration, error) {
 		n.lastSeen[key] = now
 	}
 	for key, at := range n.lastSeen {
-		if now.Sub(at) >= settleTime {
+		if now.Sub(at) >= settleTime+evaluateInterval { // the problem may have lasted until the next evaluation
 			delete(n.firstSeen, key)
 			delete(n.lastSeen, key)
 		}

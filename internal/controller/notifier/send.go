@@ -114,7 +114,7 @@ func alertmanagerBody(batch []v1.Notification) (out []map[string]any) {
 		}
 		out = append(out, map[string]any{"startsAt": start, "endsAt": end, "annotations": annotations,
 			"labels": map[string]string{"alertname": "Holdfast", "cluster": n.Cluster, "group": n.Group,
-				"kind": parts[0], "node": parts[1], "severity": n.Severity}})
+				"kind": parts[0], "node": parts[1], "severity": n.Severity, "cluster_name": n.ClusterName}})
 	}
 	return out
 }

@@ -78,22 +78,42 @@ func TestMail(t *testing.T) {
 	}
 }
 
-func TestRefusedRecipientDoesNotBlockOthers(t *testing.T) {
+// converse sends an e-mail to a server with fixed responses, and returns the requests.
+func converse(t *testing.T, credentials, responses string, to ...string) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
+	requests := make(chan []byte, 1)
 	go func() {
 		if conn, err := l.Accept(); err == nil {
 			defer conn.Close()
-			_, _ = io.WriteString(conn, "220 \n250 \n250 \n550 no such user\n250 \n354 \n250 \n221 \n")
-			_, _ = io.Copy(io.Discard, conn)
+			_, _ = io.WriteString(conn, responses+"250 \n354 \n250 \n221 \n")
+			text, _ := io.ReadAll(conn)
+			requests <- text
 		}
 	}()
 	err = notifier.Sender{}.Send(t.Context(), v1.NotificationReceiver{Kind: v1.ReceiverEmail, From: "a@example.com",
-		SecretURL: "smtp://" + l.Addr().String(), To: []string{"gone@example.com", "b@example.com"}}, outage())
+		SecretURL: "smtp://" + credentials + l.Addr().String(), To: to}, outage())
+	return string(<-requests), err
+}
+
+func TestRefusedRecipientDoesNotBlockOthers(t *testing.T) {
+	_, err := converse(t, "", "220 \n250 \n250 \n550 no such user\n", "gone@example.com", "b@example.com")
 	if text := fmt.Sprint(err); !strings.Contains(text, "gone@") || !strings.Contains(text, "recipients got") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAuthentication(t *testing.T) {
+	for offer, want := range map[string]string{
+		"LOGIN PLAIN":       "AUTH PLAIN AHUAcA==\r\nMAIL",
+		"LOGIN\n334 \n334 ": "AUTH LOGIN\r\ndQ==\r\ncA==\r\nMAIL",
+	} {
+		got, err := converse(t, "u:p@", "220 \n250-x\n250 AUTH "+offer+"\n235 \n250 \n", "b@example.com")
+		if err != nil || !strings.Contains(got, want) {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
 	}
 }

@@ -21,7 +21,7 @@ func (s *Server) testReceiver(r *http.Request) (any, error) {
 	if err := s.cfg.TestReceiver(r.Context(), receiver.NotificationReceiver, w); err != nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "Receiver '%s' did not accept the test.", receiver.Name).
 			Because("%v", err).
-			Fix("Check that the controller can reach it. To correct its URL, delete and create it again.")
+			Fix("Fix the cause at the receiver. To correct its URL, password or addresses, delete and create it again.")
 	}
 	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "Receiver '" + receiver.Name + "' accepted the test."}}, nil
 }

@@ -57,7 +57,7 @@ func outageBehind(w *model.World, a v1.Alert, groups map[string]Group, now time.
 			if !groups[outageKey(r.Node)].isOutage {
 				continue
 			}
-			if found = true; key == "" || isSilenced(w, groups[key].Alerts[0], now) {
+			if found = true; key == "" || IsSilenced(w, groups[key].Alerts[0], now) {
 				key = outageKey(r.Node)
 			}
 		}
@@ -77,14 +77,14 @@ func resourcesOf(a v1.Alert) []string {
 
 // audible returns the alerts that no silence matches. A silence of an outage includes its consequences.
 func (g Group) audible(w *model.World, now time.Time) []v1.Alert {
-	if g.isOutage && isSilenced(w, g.Alerts[0], now) {
+	if g.isOutage && IsSilenced(w, g.Alerts[0], now) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(g.Alerts), func(a v1.Alert) bool { return isSilenced(w, a, now) })
+	return slices.DeleteFunc(slices.Clone(g.Alerts), func(a v1.Alert) bool { return IsSilenced(w, a, now) })
 }
 
-// isSilenced reports whether silences cover an alert for all of its resources.
-func isSilenced(w *model.World, a v1.Alert, now time.Time) bool {
+// IsSilenced reports whether silences cover an alert for all of its resources.
+func IsSilenced(w *model.World, a v1.Alert, now time.Time) bool {
 	is := func(want, value string) bool { return want == "" || strings.EqualFold(want, value) }
 	isAudible := func(resource string) bool {
 		for s := range w.Silences.All {
@@ -106,7 +106,7 @@ func isSilenced(w *model.World, a v1.Alert, now time.Time) bool {
 func Unverifiable(w *model.World) (keys []string) {
 	for r := range w.Receivers.All {
 		for key, g := range r.Firing {
-			if slices.ContainsFunc(g.Alerts, func(a v1.Alert) bool { return concernsOfflineNode(w, a) }) {
+			if slices.ContainsFunc(g.Alerts, func(a v1.Alert) bool { return len(offlineNodesOf(w, a)) > 0 }) {
 				keys = append(keys, key)
 			}
 		}
@@ -114,15 +114,16 @@ func Unverifiable(w *model.World) (keys []string) {
 	return keys
 }
 
-func concernsOfflineNode(w *model.World, a v1.Alert) bool {
+// offlineNodesOf returns the offline nodes that an alert concerns, possibly repeatedly.
+func offlineNodesOf(w *model.World, a v1.Alert) []string {
 	nodes := []string{a.Node}
 	for _, resource := range resourcesOf(a) {
 		for r := range w.Resources.Under(resource) {
 			nodes = append(nodes, r.Node)
 		}
 	}
-	return slices.ContainsFunc(nodes, func(name string) bool {
+	return slices.DeleteFunc(nodes, func(name string) bool {
 		n, ok := w.Nodes.Get(name)
-		return ok && !n.Evicted && !w.Online(name)
+		return !ok || n.Evicted || w.Online(name)
 	})
 }

@@ -28,8 +28,11 @@ const (
 // MaxReceivers limits the number of receivers.
 const MaxReceivers = 20
 
-// updateInterval is the minimum time between two notifications of a group whose severity has not risen.
-const updateInterval = 5 * time.Minute
+// These are the minimum times between two notifications of a group whose severity has not risen.
+const (
+	updateInterval         = 5 * time.Minute
+	criticalUpdateInterval = 30 * time.Second
+)
 
 // Enqueue queues the notifications that receivers have not had yet. firing holds the groups that have lasted long
 // enough, and isOver reports whether a group has been absent long enough.
@@ -58,7 +61,11 @@ func Enqueue(tx *model.Tx, firing map[string]Group, isOver func(key string) bool
 
 func push(tx *model.Tx, r *model.Receiver, n v1.Notification, status string) v1.Notification {
 	n.ID, n.Cluster, n.Status, n.Timestamp = tx.NewUUID(), tx.Props()["Cluster/LocalID"], status, tx.Now.UnixMilli()
-	n.ClusterName = tx.Props()[prop.KeyClusterName]
+	if status == v1.NotificationFiring { // a resolution keeps the name, by which Alertmanager identifies the alert
+		n.ClusterName = tx.Props()[prop.KeyClusterName]
+	} else if strings.HasPrefix(n.Group, outageKey("")) {
+		n.Title = headline(n.Alerts[0]) // the consequences may continue because of another node
+	}
 	r.Queue = append(r.Queue, n)
 	return n
 }
@@ -70,13 +77,15 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 	if len(audible) == 0 || len(r.Queue) >= maxQueued {
 		return
 	}
-	next := summarize(key, audible)
 	last, isKnown := r.Firing[key]
+	next := summarize(key, audible)
+	next.Title = g.title(tx.World, audible, last.Members)
 	isCritical := next.Severity == v1.AlertCritical
 	hasSpread := next.Affected > last.Affected ||
 		slices.ContainsFunc(next.Members, func(m uint32) bool { return !slices.Contains(last.Members, m) })
 	isUnwanted := r.CriticalOnly && !isCritical
-	isTooSoon := tx.Now.Sub(time.UnixMilli(last.Timestamp)).Abs() < updateInterval
+	age := tx.Now.Sub(time.UnixMilli(last.Timestamp)).Abs()
+	isTooSoon := age < updateInterval
 	switch {
 	case !isKnown && (isUnwanted || len(r.Firing) >= maxFiring):
 		return
@@ -87,6 +96,7 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 		last.Members, last.Affected = next.Members, next.Affected
 		r.Firing[key] = last
 		return
+	case isCritical && next.Affected > last.Affected && age >= criticalUpdateInterval:
 	case g.isOutage && !isCritical, isUnwanted, isTooSoon:
 		return
 	}
@@ -99,18 +109,13 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 }
 
 func summarize(key string, all []v1.Alert) (out model.FiringGroup) {
-	out.Notification = v1.Notification{Group: key, Severity: v1.AlertWarning, Title: headline(all[0])}
+	out.Notification = v1.Notification{Group: key, Severity: v1.AlertWarning}
 	for _, a := range all {
 		if a.Severity == v1.AlertCritical {
 			out.Severity = v1.AlertCritical
 		}
-		// Numbers are ignored, because messages contain percentages and counts.
-		problem := strings.Join(strings.FieldsFunc(a.Message, unicode.IsDigit), "")
-		for _, resource := range append([]string{""}, resourcesOf(a)...) {
-			if len(out.Members) < maxMembers {
-				out.Members = append(out.Members, crc32.ChecksumIEEE([]byte(problem+resource)))
-			}
-		}
+		members := membersOf(a)
+		out.Members = append(out.Members, members[:min(len(members), maxMembers-len(out.Members))]...)
 		if out.Affected += max(a.Count, 1); len(out.Alerts) == maxAlerts {
 			out.MoreAlerts++
 			continue
@@ -120,6 +125,39 @@ func summarize(key string, all []v1.Alert) (out model.FiringGroup) {
 		out.Alerts = append(out.Alerts, a)
 	}
 	return out
+}
+
+// membersOf returns hashes that identify an alert and each of its resources.
+func membersOf(a v1.Alert) (out []uint32) {
+	// Numbers are ignored, because messages contain percentages and counts.
+	problem := strings.Join(strings.FieldsFunc(a.Message, unicode.IsDigit), "")
+	for _, resource := range append([]string{""}, resourcesOf(a)...) {
+		out = append(out, crc32.ChecksumIEEE([]byte(problem+resource)))
+	}
+	return out
+}
+
+// title names the worst consequence of an outage. For other groups, it prefers an alert that has not been sent yet.
+func (g Group) title(w *model.World, audible []v1.Alert, sent []uint32) string {
+	if len(audible) == 1 {
+		return headline(audible[0])
+	}
+	if g.isOutage {
+		i := slices.IndexFunc(audible, func(a v1.Alert) bool {
+			return a.Severity == v1.AlertCritical && a.Kind != v1.AlertNode
+		})
+		if i < 0 {
+			return headline(audible[0])
+		}
+		nodes := append(offlineNodesOf(w, audible[i]), audible[0].Node)
+		slices.Sort(nodes)
+		return fmt.Sprintf("%s Offline: %.200s.", headline(audible[i]), strings.Join(slices.Compact(nodes), ", "))
+	}
+	i := slices.IndexFunc(audible, func(a v1.Alert) bool {
+		isNew := slices.ContainsFunc(membersOf(a), func(m uint32) bool { return !slices.Contains(sent, m) })
+		return isNew && a.Severity == audible[0].Severity
+	})
+	return fmt.Sprintf("%s (and %d more)", headline(audible[max(i, 0)]), len(audible)-1)
 }
 
 func headline(a v1.Alert) string {
@@ -155,9 +193,9 @@ func Text(n v1.Notification) string {
 	if n.Status == v1.NotificationResolved {
 		n.Alerts, n.MoreAlerts = nil, 0
 	}
-	for i, a := range n.Alerts {
-		if i > 0 {
-			line("Also: ", headline(a))
+	for _, a := range n.Alerts {
+		if headline(a) != n.Title {
+			line("Alert: ", headline(a))
 		}
 		if a.Count > 1 {
 			line("Including: ", strings.Join(a.Resources, ", "))

@@ -121,3 +121,18 @@ func TestSubjectNamesCluster(t *testing.T) {
 	o.evaluate(0, alert(v1.AlertWarning))
 	o.expect("[WARNING] production: bad")
 }
+
+func TestSecondCriticalAlertIsSentSoonAndNamed(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverWebhook)
+	o.evaluate(0, alert(v1.AlertCritical, "db"))
+	o.evaluate(criticalUpdateInterval, alert(v1.AlertCritical, "db"), alert(v1.AlertCritical, "web"))
+	o.expect("[CRITICAL] db: bad", "[CRITICAL] web: bad (and 1 more)")
+}
+
+func TestTitleOfOutageNamesCriticalConsequence(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverWebhook)
+	o.evaluate(0, v1.Alert{Kind: v1.AlertNode, Node: "n2", Message: "n2 is offline."},
+		v1.Alert{Node: "n2", Resource: "db", Severity: v1.AlertCritical, Message: "I/O is suspended."})
+	o.evaluate(time.Minute)
+	o.expect("[CRITICAL] db: I/O is suspended. Offline: n2.", "[RESOLVED] n2 is offline.")
+}

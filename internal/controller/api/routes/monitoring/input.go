@@ -3,7 +3,6 @@ package monitoring
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +17,12 @@ import (
 
 func invalid(field, cause, fix string) error {
 	return apierror.New(v1.FailInvalidRequest, "The value of '%s' is not valid.", field).
-		Because("%s", cause).Fix("%s", fix).WithStatus(http.StatusBadRequest)
+		Because("%s", cause).Fix("%s", fix).WithStatus(400)
+}
+
+func tooMany(object string, limit int) error {
+	return apierror.New(v1.FailInvalidRequest, "Cannot create another %s.", object).
+		Because("a cluster can have at most %d", limit).Fix("Delete a %s first.", object)
 }
 
 func checkOneOf(field, value string, known []string) error {

@@ -37,7 +37,7 @@ func createReceiver(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	case exists:
 		return nil, invalid("name", "a receiver with that name exists", "Use another name, or delete that receiver.")
 	case tx.Receivers.Len() >= notification.MaxReceivers:
-		return nil, invalid("name", "the cluster has the maximum number of receivers", "Delete a receiver.")
+		return nil, tooMany("receiver", notification.MaxReceivers)
 	}
 	address, err := checkURL(in)
 	if err := cmp.Or(checkOneOf("kind", in.Kind, v1.ReceiverKinds()), err, checkAddresses(in)); err != nil {
@@ -77,15 +77,16 @@ func checkAddresses(in v1.NotificationReceiver) error {
 	case !isMail && in.From == "" && len(in.To) == 0:
 		return nil
 	case !isMail:
-		return invalid("to", "only e-mail has a sender and recipients", "Omit --from and --to.")
+		return invalid("to", "only e-mail has a sender and recipients", "Omit both (--from, --to).")
 	case len(in.To) == 0 || len(in.To) > maxRecipients:
-		return invalid("to", fmt.Sprint("e-mail needs 1 to ", maxRecipients, " recipients"), "Pass them to --to.")
+		return invalid("to", fmt.Sprint("e-mail needs 1 to ", maxRecipients, " recipients"),
+			"Specify the recipients (--to).")
 	}
 	field := "from"
 	for _, text := range append([]string{in.From}, in.To...) {
 		if a, err := mail.ParseAddress(text); err != nil || a.Address != text || len(text) > 254 {
 			return invalid(field, fmt.Sprintf("%.80q is not a plain e-mail address", text),
-				"Pass an address such as storage@example.com to --"+field+".")
+				"Use an address such as storage@example.com (--"+field+").")
 		}
 		field = "to"
 	}
@@ -122,7 +123,7 @@ func createSilence(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	case len(in.Comment) > maxTextBytes || strings.ContainsFunc(in.Comment, unicode.IsControl):
 		return nil, invalid("comment", "it is too long or has control characters", "Use one short line.")
 	case tx.Silences.Len() >= maxSilences:
-		return nil, invalid("duration", "the cluster has the maximum number of silences", "Delete a silence.")
+		return nil, tooMany("silence", maxSilences)
 	}
 	if err := checkOneOf("alert_kind", cmp.Or(in.AlertKind, v1.AlertNode), v1.AlertKinds()); err != nil {
 		return nil, err
