@@ -135,3 +135,17 @@ func TestGroupPlanWarnsOfMisplacedVolumes(t *testing.T) {
 		t.Errorf("the list does not explain the policy violation: %s", list)
 	}
 }
+
+func TestNotificationForms(t *testing.T) {
+	s := fixture.New(t, "n1")
+	defer s.Close()
+	submitConfirmed(t, s, "/do/add-silence", url.Values{"duration": {"2d"}, "node": {"n1"}, "kind": {"pool"}})
+	visit(s, "POST", "/do/add-receiver", url.Values{"step": {"do"}, "name": {"ops"}, "type": {"email"},
+		"secret": {"smtp://127.0.0.1:1"}, "from": {"a@x"}, "to": {"b@x, c@x"}, "severity": {"critical"}})
+	if r, ok := s.World().Receivers.Get("ops"); !ok || len(r.To) != 2 || !r.CriticalOnly {
+		t.Errorf("got the receiver %+v", r)
+	}
+	if got := visit(s, "GET", "/activity/notifications", nil).Body.String(); !strings.Contains(got, "pool alerts on") {
+		t.Errorf("the silence is missing: %s", got)
+	}
+}

@@ -43,6 +43,8 @@ func presenceIn(w *model.World, c store.Change) presence {
 		return find(w.Receivers, c.Key, nil)
 	case "silence":
 		return find(w.Silences, c.Key, nil)
+	case "token":
+		return find(w.Tokens, c.Key, nil)
 	case "transfer":
 		return find(w.Transfers, c.Key, nil)
 	}

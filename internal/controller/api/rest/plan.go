@@ -155,7 +155,7 @@ func planChanges(tx *model.Tx) []v1.PlanChange {
 
 func describeVolumes(before, after *model.Definition) string {
 	if before == nil || after == nil {
-		if after != nil {
+		if after != nil && len(after.Volumes) > 0 {
 			if len(after.Volumes) == 1 {
 				return "1 volume"
 			}

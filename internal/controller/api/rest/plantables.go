@@ -32,7 +32,13 @@ func diffOtherObjects(base, now *model.World, add addChangeFunc) {
 	diffTable(base.Receivers, now.Receivers, "notification-receiver", func(r *model.Receiver) []string {
 		return []string{r.Name}
 	}, add)
-	diffTable(base.Silences, now.Silences, "silence", func(s *v1.Silence) []string { return []string{s.ID} }, add)
+	diffTable(base.Silences, now.Silences, "silence", func(s *v1.Silence) []string { return []string{s.ID} },
+		func(object, name, node string, existed, exists, changed bool, details string) {
+			if s, _ := now.Silences.Get(name); !existed {
+				name = s.Scope() // the ID is random, and a plan must be reproducible to be confirmed
+			}
+			add(object, name, node, existed, exists, changed, details)
+		})
 	for old := range base.Operations.All {
 		// A new operation is not listed, because the plan shows what it would do.
 		if op, ok := now.Operations.Get(old.ID); ok && op != old {

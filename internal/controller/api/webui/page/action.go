@@ -253,11 +253,15 @@ func checkRequired(v url.Values, fields ...string) []FieldError {
 
 // nodeOptions returns an option for each satellite node that matches.
 func nodeOptions(w *model.World, match func(*model.Node) bool) []Option {
-	var out []Option
+	var online, offline []Option
 	for n := range w.Nodes.All {
-		if n.Type.HasSatellite() && match(n) {
-			out = append(out, Option{n.Name, n.Name})
+		switch {
+		case !n.Type.HasSatellite() || !match(n):
+		case w.Online(n.Name):
+			online = append(online, Option{n.Name, n.Name})
+		default:
+			offline = append(offline, Option{n.Name, n.Name + " (offline)"})
 		}
 	}
-	return out
+	return append(online, offline...) // the first option is the default
 }

@@ -71,7 +71,7 @@ func BuildActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport,
 	}
 	for _, n := range f.Status.Alerts {
 		if len(out.Alerts) < maxActivityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {
-			out.Alerts = append(out.Alerts, alertRow(n))
+			out.Alerts = append(out.Alerts, alertRow(f, n))
 		}
 	}
 	for _, s := range f.Syncs {

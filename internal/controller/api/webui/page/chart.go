@@ -19,8 +19,10 @@ type Chart struct {
 	// Unit is "", "ms", "B" or "B/s".
 	Unit string `json:"unit"`
 	// Start is a Unix time. It and Step are in seconds.
-	Start int64       `json:"start"`
-	Step  int64       `json:"step"`
+	Start int64 `json:"start"`
+	Step  int64 `json:"step"`
+	// End is set if the values are readings rather than averages. It is the Unix time of the last reading.
+	End   int64       `json:"end,omitempty"`
 	Lines []ChartLine `json:"lines"`
 	Marks []ChartMark `json:"marks"`
 }
@@ -119,14 +121,17 @@ func capacityChart(f Facts, pools []*model.Pool) Chart {
 	var usedKiB [hours]int64
 	var expected, measured [hours]int
 	var currentKiB int64
-	start, counted := hours-24, map[string]bool{}
+	isCurrent := true
+	start, counted := hours-1, map[string]bool{}
 	for _, p := range pools {
 		if p.Diskless() || (p.SharedSpace != "" && counted[p.SharedSpace]) {
 			continue
 		}
 		counted[p.SharedSpace] = true
-		if st, ok := f.World.PoolStatus.Get(p.Node, p.Name); ok && st.Known {
+		if st, ok := f.World.PoolStatus.Get(p.Node, p.Name); ok && st.Known && f.World.Online(p.Node) {
 			currentKiB += st.TotalKiB - st.FreeKiB
+		} else {
+			isCurrent = false
 		}
 		since := hours
 		for day := range f.World.SpaceDaysFrom(p.Node, p.Name, first/24) {
@@ -140,16 +145,16 @@ func capacityChart(f Facts, pools []*model.Pool) Chart {
 			expected[since]++
 		}
 	}
-	used := ChartLine{"Used", make([]*float32, hours-start)}
+	used := ChartLine{"Used", make([]*float32, hours-start+1)}
 	for h := start; h < hours; h++ {
 		if measured[h] > 0 && measured[h] == expected[h] {
 			used.Values[h-start] = new(float32(usedKiB[h]) * 1024)
 		}
 	}
 	out := Chart{Title: "Used space, hourly", Unit: "B", Start: int64(first+start) * 3600, Step: 3600,
-		Lines: []ChartLine{used}}
-	if out.HasData() {
-		out.Current = FormatSize(currentKiB)
+		End: f.Now.Unix() + 1, Lines: []ChartLine{used}}
+	if isCurrent && len(counted) > 0 {
+		out.Current, used.Values[hours-start] = FormatSize(currentKiB), new(float32(currentKiB)*1024)
 	}
 	return out
 }

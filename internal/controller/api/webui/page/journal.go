@@ -106,6 +106,8 @@ func displayName(w *model.World, kind, key string) string {
 	switch kind {
 	case "controller":
 		return ""
+	case "token":
+		return strings.TrimLeft(key, "0")
 	case "transfer":
 		return displayName(w, "resource-definition", parts[0])
 	case "snapshot-definition":

@@ -58,15 +58,21 @@ func addReceiverAction() Action {
 					{v1.ReceiverAlertmanager, "Alertmanager"}}},
 				{Name: "secret", Label: "URL", Kind: "password", Help: "For e-mail: smtp://USER:PASSWORD@HOST:587"},
 				{Name: "from", Label: "Sender", Kind: "text", Help: "Only for e-mail"},
-				{Name: "to", Label: "Recipient", Kind: "text", Help: "Only for e-mail"}}
+				{Name: "to", Label: "Recipients", Kind: "text", Help: "Only for e-mail; separated by commas"},
+				{Name: "severity", Label: "Alerts", Kind: "select",
+					Options: []Option{{"", "all"}, {v1.AlertCritical, "only critical"}}}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			body := v1.NotificationReceiver{Name: strings.TrimSpace(v.Get("name")),
 				Kind: cmp.Or(v.Get("type"), v1.ReceiverWebhook), SecretURL: strings.TrimSpace(v.Get("secret"))}
 			o := options{values: v, args: []string{"holdfast", "notification", "create", body.Kind, body.Name}}
 			body.From = *cmp.Or(o.text("from"), new(""))
-			if to := o.text("to"); to != nil {
-				body.To = []string{*to}
+			body.To = strings.Fields(strings.ReplaceAll(v.Get("to"), ",", " "))
+			for _, to := range body.To {
+				o.args = append(o.args, "--to", to)
+			}
+			if body.CriticalOnly = v.Get("severity") == v1.AlertCritical; body.CriticalOnly {
+				o.args = append(o.args, "--critical-only")
 			}
 			return Call{Method: "POST", Path: "/v1/notifications/receivers", Body: body,
 				Command: commandLine(o.args...)}, checkRequired(v, "name", "secret")
@@ -78,8 +84,13 @@ func addSilenceAction() Action {
 		Title: func(url.Values) string { return "Silence alerts" },
 		Text:  "The alerts are still shown here, but no notifications are sent for them.",
 		Fields: func(f Facts, _ url.Values) []Field {
+			kinds := []Option{{"", "all"}}
+			for _, kind := range v1.AlertKinds() {
+				kinds = append(kinds, Option{kind, kind})
+			}
 			nodes := nodeOptions(f.World, func(*model.Node) bool { return true })
-			return []Field{{Name: "duration", Label: "Duration", Kind: "text", Value: "2h", Help: "Such as 30m or 48h"},
+			return []Field{{Name: "duration", Label: "Duration", Kind: "text", Value: "2h", Help: "Such as 30m or 2d"},
+				{Name: "kind", Label: "Kind of alert", Kind: "select", Options: kinds},
 				{Name: "node", Label: "Node", Kind: "select", Options: append([]Option{{"", "all"}}, nodes...)},
 				{Name: "resource", Label: "Volume", Kind: "text", Help: "Leave empty for all"},
 				{Name: "comment", Label: "Comment", Kind: "text"}}
@@ -89,7 +100,7 @@ func addSilenceAction() Action {
 			o := options{values: v, args: []string{"holdfast", "notification", "silence", "create", duration}}
 			get := func(name string) string { return *cmp.Or(o.text(name), new("")) }
 			body := v1.Silence{Duration: duration, Node: get("node"), Resource: get("resource"),
-				Comment: get("comment")}
+				AlertKind: get("kind"), Comment: get("comment")}
 			return Call{Method: "POST", Path: "/v1/notifications/silences", Body: body,
 				Command: commandLine(o.args...)}, nil
 		}}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/notification"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -62,7 +63,8 @@ func controllerLabel(state string) Label {
 // AlertRow is an alert prepared for display.
 type AlertRow struct {
 	v1.Alert
-	Label Label
+	Label      Label
+	IsSilenced bool
 	// Subject links to the affected object.
 	Subject Link
 	// Action links to the page on which the problem can be fixed.
@@ -80,7 +82,7 @@ func BuildOverview(f Facts, journal []v1.JournalEntry) Overview {
 	}
 	out.Headline, out.Summary = headline(f)
 	for _, alert := range f.Status.Alerts[:min(maxOverviewAlerts, len(f.Status.Alerts))] {
-		out.Alerts = append(out.Alerts, alertRow(alert))
+		out.Alerts = append(out.Alerts, alertRow(f, alert))
 	}
 	out.MoreAlerts = len(f.Status.Alerts) - len(out.Alerts)
 	for _, m := range f.Status.Controllers {
@@ -103,8 +105,8 @@ func BuildOverview(f Facts, journal []v1.JournalEntry) Overview {
 	return out
 }
 
-func alertRow(alert v1.Alert) AlertRow {
-	row := AlertRow{Alert: alert, Label: alertLabel(alert)}
+func alertRow(f Facts, alert v1.Alert) AlertRow {
+	row := AlertRow{Alert: alert, Label: alertLabel(alert), IsSilenced: notification.IsSilenced(f.World, alert, f.Now)}
 	if alert.Since > 0 {
 		row.Since = time.UnixMilli(alert.Since)
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -47,6 +48,9 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 	}
 	for _, t := range tokens {
 		if (t.IsUserToken || t.AddressOnly) && t.DeletedAt == "" {
+			if at, err := time.Parse(time.RFC3339, t.ExpiresAt); err == nil {
+				t.ExpiresAt = at.UTC().Format(time.DateTime + " UTC")
+			}
 			s.Tokens = append(s.Tokens, Token{
 				ID:          t.ID,
 				Description: t.Description,

@@ -5,6 +5,8 @@
   // plots maps each element to its uPlot. zoom is the time range that the user has selected with the mouse.
   const plots = new Map();
   let zoom;
+  // hidden holds the lines that the user has switched off, so that they stay off after a refresh.
+  const hidden = new Set();
 
   // A canvas cannot use CSS variables, so they are resolved through an element.
   function color(name) {
@@ -27,6 +29,7 @@
     return new Date(1000 * seconds).toLocaleString([], { hourCycle: "h23", ...options });
   }
   const day = { month: "short", day: "numeric" }, clock = { hour: "2-digit", minute: "2-digit" };
+  const exactClock = { ...clock, second: "2-digit" };
 
   function drawMarks(u, marks) {
     const { ctx, bbox } = u;
@@ -57,7 +60,7 @@
     const line = { stroke: color("line"), width: 1 };
     const common = { stroke: color("muted"), font: "11px system-ui, sans-serif", grid: line, ticks: { show: false } };
     const times = (u, ticks, _, __, step) =>
-      ticks.map((t) => formatTime(t, step >= 86400 ? day : step >= 60 ? clock : { ...clock, second: "2-digit" }));
+      ticks.map((t) => formatTime(t, step >= 86400 ? day : step >= 60 ? clock : exactClock));
     const powersOfTwo = unit.startsWith("B") ? { incrs: Array.from({ length: 53 }, (_, i) => 2 ** i) } : {};
     return [
       { ...common, size: 22, space: 64, values: times },
@@ -66,8 +69,10 @@
   }
 
   function plot(element) {
-    const { unit, start, step, lines, ...chart } = JSON.parse(element.dataset.chart), marks = chart.marks ?? [];
-    const times = lines[0].values.map((_, i) => start + (i + 0.5) * step);
+    const { unit, start, step, end, lines, ...chart } = JSON.parse(element.dataset.chart), marks = chart.marks ?? [];
+    const times = lines[0].values.map((_, i) => (end ? Math.min(start + i * step, end) : start + (i + 0.5) * step));
+    const lineKey = (i) => element.getAttribute("aria-label") + i;
+    const hoverFormat = step > 300 ? { ...day, ...clock } : step < 60 ? exactClock : clock;
     // The chart of the used space has a time range of its own.
     const isShared = unit !== "B";
     const note = Object.assign(document.createElement("p"), { className: "mark" });
@@ -76,14 +81,15 @@
       width: element.clientWidth, height, padding: [8, 16, 0, 0], axes: axisOptions(unit),
       cursor: { y: false, drag: { x: isShared, setScale: false }, sync: { key: isShared ? "io" : "space" } },
       scales: {
-        x: { range: (isShared && zoom) || [start, start + times.length * step] },
-        y: { range: (u, min, max) => [0, max > 0 ? 1.1 * max : 1] },
+        x: { range: (isShared && zoom) || [start, end ?? start + times.length * step] },
+        y: { range: (u, min, max) => [0, max > 0 ? 1.1 * max : unit.startsWith("B") ? 2 ** 20 : 1] },
       },
-      series: [{ value: (u, t) => (t == null ? "" : formatTime(t, step > 300 ? { ...day, ...clock } : clock)) },
-        ...lines.map((line, i) => lineOptions(line, i, unit))],
+      series: [{ value: (u, t) => (t == null ? "" : formatTime(t, hoverFormat)) },
+        ...lines.map((line, i) => ({ ...lineOptions(line, i, unit), show: !hidden.has(lineKey(i)) }))],
       hooks: {
         draw: [(u) => drawMarks(u, marks)],
-        setCursor: [(u) => { note.textContent = element.matches(":hover") ? nearCursor(u).slice(0, 3).map((m) => m.text).join("\n") : ""; }],
+        setSeries: [(u, i, { show }) => (show ? hidden.delete(lineKey(i - 1)) : hidden.add(lineKey(i - 1)))],
+        setCursor: [(u) => { note.textContent = nearCursor(u).slice(0, 3).map((m) => m.text).join("\n"); }],
         setSelect: [({ select: { left, width }, posToVal }) => width > 8 && setZoom([left, left + width].map((x) => posToVal(x, "x")))],
       },
     }, [times, ...lines.map((line) => line.values)], element);
@@ -98,11 +104,25 @@
   }
 
   function drawAll() {
+    const hovered = document.querySelector("[data-chart]:hover"), cursor = plots.get(hovered)?.cursor;
     for (const u of plots.values()) u.destroy();
     plots.clear();
     for (const element of document.querySelectorAll("[data-chart]")) {
       element.replaceChildren();
       plots.set(element, plot(element));
+    }
+    if (cursor) requestAnimationFrame(() => plots.get(hovered)?.setCursor(cursor, true, true));
+    const zone = document.getElementById("time-zone");
+    if (zone) zone.textContent = "Time zone: " + Intl.DateTimeFormat().resolvedOptions().timeZone;
+    keepRange();
+  }
+
+  // keepRange passes the selected time range on to the pages of volumes, nodes and pools.
+  function keepRange() {
+    const range = new URLSearchParams(location.search).get("range");
+    if (!range) return;
+    for (const a of document.querySelectorAll('a:is([href^="/volumes/"], [href^="/nodes/"], [href^="/storage/"])')) {
+      a.search ||= new URLSearchParams({ range });
     }
   }
 
