@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
@@ -237,6 +239,8 @@ func (a *App) reportResult(c *Call, err error) int {
 	case errors.As(err, &timeout):
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)
 		return ExitTimeout
+	case errors.As(err, new(*fs.PathError)) && errors.Is(err, syscall.EPIPE):
+		return ExitUnknown // the reader of the output has exited, as "| head" does
 	case c != nil && c.Globals.Curl && c.curlPrinted:
 		return ExitOK // the rest of the command depends on a response that --curl does not fetch
 	default:

@@ -71,6 +71,8 @@ func listOmissions(ctx context.Context, api *client.Client, c Cluster) []string 
 			return t.IQN + t.NQN + t.Name
 		})
 	}
+	receivers, err := api.Monitoring.Receivers(ctx)
+	addOmitted(o, "notification receivers", receivers, err, func(r v1.NotificationReceiver) string { return r.Name })
 	o.addNodeSettings(ctx, api)
 	o.addSecrets(ctx, api)
 	return *o
