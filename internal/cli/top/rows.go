@@ -22,6 +22,9 @@ func (s sample) summary() string {
 		return "Cluster: no node reports I/O statistics; the first sample takes about ten seconds"
 	}
 	text := fmt.Sprintf("Cluster: %.0f IOPS, %s/s, %.1f ms", r.IOPS(), formatBytes(r.Bytes()), r.LatencyMS())
+	if r.Stalled {
+		text += "; some I/O is stalled"
+	}
 	if len(s.MissingNodes) > 0 {
 		text += "; no data from " + strings.Join(s.MissingNodes, ", ")
 	}

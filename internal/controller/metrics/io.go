@@ -63,10 +63,13 @@ func (s *scrape) collectPoolIO(out chan<- prometheus.Metric) {
 	}
 	utilization := prometheus.NewDesc("holdfast_pool_io_utilization_ratio",
 		"Utilization of the pool's busiest backing device.", []string{"node", "storage_pool"}, nil)
+	queue := prometheus.NewDesc("holdfast_pool_io_queue_depth",
+		"Mean number of pending requests of a pool's backing devices.", []string{"node", "storage_pool"}, nil)
 	totals := s.c.Monitor.Totals()
 	for _, p := range s.c.Monitor.Current().Pools {
 		if p.Disk != nil {
 			descs.collect(out, totals[monitor.Subject{Node: p.Node, Pool: p.StoragePool}], p.Node, p.StoragePool)
+			gauge(out, queue, p.Disk.QueueDepth, p.Node, p.StoragePool)
 			gauge(out, utilization, p.Disk.Utilization, p.Node, p.StoragePool)
 		}
 	}
@@ -78,10 +81,12 @@ func (s *scrape) collectResourceIO(out chan<- prometheus.Metric) {
 		prometheus.NewDesc("holdfast_resource_io_operations_total", "Requests to a resource.", labels, nil),
 		prometheus.NewDesc("holdfast_resource_io_bytes_total", "Data of the requests to a resource.", labels, nil),
 		prometheus.NewDesc("holdfast_resource_io_seconds_total",
-			"Total duration of a resource's requests. Its rate is the mean queue depth.", labels, nil),
+			"Total duration of a resource's requests.", labels, nil),
 	}
 	utilization := prometheus.NewDesc("holdfast_resource_io_utilization_ratio",
 		"Fraction of the time with a pending request.", []string{"resource", "claim"}, nil)
+	queue := prometheus.NewDesc("holdfast_resource_io_queue_depth",
+		"Mean number of pending requests of a resource.", []string{"resource", "claim"}, nil)
 	source := prometheus.NewDesc("holdfast_resource_latency_source",
 		"1 for the source of a resource's latency, unless that is low.", []string{"resource", "source", "node"}, nil)
 	totals := s.c.Monitor.Totals()
@@ -100,6 +105,7 @@ func (s *scrape) collectResourceIO(out chan<- prometheus.Metric) {
 	})
 	for _, r := range rows[:min(len(rows), maxIOResources)] {
 		descs.collect(out, r.Totals, r.Name, r.Claim)
+		gauge(out, queue, r.Application.QueueDepth, r.Name, r.Claim)
 		gauge(out, utilization, r.Application.Utilization, r.Name, r.Claim)
 		if r.LatencySource != nil {
 			gauge(out, source, 1, r.Name, r.LatencySource.Kind, r.LatencySource.Node)

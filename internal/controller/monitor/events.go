@@ -12,7 +12,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -84,7 +83,10 @@ func (m *Monitor) Events() []v1.ClusterEvent {
 
 func (m *Monitor) recordEvents(ctx context.Context) {
 	host, _ := os.Hostname()
-	d := detector{started: time.Now(), offline: map[string]bool{}, lastUser: map[string]string{}}
+	d := detector{started: time.Now(), offline: map[string]bool{}, lastUser: map[string]string{},
+		syncing: map[[2]string]bool{}}
+	ticker := time.NewTicker(m.cfg.Interval)
+	defer ticker.Stop()
 	d.add(v1.ClusterEvent{}, "The controller on %s became the leader.", host)
 	for {
 		m.mu.Lock()
@@ -95,6 +97,8 @@ func (m *Monitor) recordEvents(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.backlog.wake:
+		case <-ticker.C:
+			d.poll(m.cfg.World())
 		}
 		for _, c := range m.backlog.take() {
 			d.compare(c)
@@ -108,7 +112,15 @@ type detector struct {
 	// offline is a set of node UUIDs. lastUser holds the node that last used a definition, by key.
 	offline  map[string]bool
 	lastUser map[string]string
-	found    []v1.ClusterEvent
+	// syncing holds the resource and the node of each resync that has not finished.
+	syncing map[[2]string]bool
+	// recovering lists the nodes that are online again, but whose replicas are not all up to date.
+	recovering []string
+	// alerts are those of evaluated. sightings counts the consecutive polls that have found each problem.
+	evaluated *model.World
+	alerts    []v1.Alert
+	sightings map[problem]int
+	found     []v1.ClusterEvent
 }
 
 func (d *detector) add(e v1.ClusterEvent, format string, args ...any) {
@@ -147,6 +159,9 @@ func (d *detector) compareNode(old, now *model.World, n *model.Node) {
 	switch {
 	case isOnline && d.offline[n.UUID]:
 		delete(d.offline, n.UUID)
+		if !slices.Contains(d.recovering, n.Name) {
+			d.recovering = append(d.recovering, n.Name)
+		}
 		d.add(e, "Node %s is online again.", n.Name)
 	case isOnline && !old.Online(n.Name) && time.Since(d.started) > connectTime:
 		d.add(e, "Node %s is online.", n.Name)
@@ -177,17 +192,18 @@ func (d *detector) compareReplica(old, now *model.World, r *model.Resource) {
 		}
 		d.lastUser[key] = r.Node
 	}
+	// DRBD reports the end of a resync and the new disk state separately.
+	_, isSyncing := replica.ResyncProgress(now, r.Definition, r.Node)
+	switch id := [2]string{r.Definition, r.Node}; {
+	case isSyncing && !d.syncing[id]:
+		d.syncing[id] = true
+		d.add(e, "The resync of %s to %s started.", r.Definition, r.Node)
+	case !isSyncing && d.syncing[id] && replica.IsUpToDate(now, r):
+		delete(d.syncing, id)
+		d.add(e, "The resync of %s to %s finished.", r.Definition, r.Node)
+	}
 	if before == nil {
 		return
-	}
-	_, wasSyncing := replica.ResyncProgress(old, r.Definition, r.Node)
-	_, isSyncing := replica.ResyncProgress(now, r.Definition, r.Node)
-	isBehind := func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskUpToDate }
-	switch {
-	case isSyncing && !wasSyncing:
-		d.add(e, "The resync of %s to %s started.", r.Definition, r.Node)
-	case wasSyncing && !isSyncing && !slices.ContainsFunc(after.Volumes, isBehind):
-		d.add(e, "The resync of %s to %s finished.", r.Definition, r.Node)
 	}
 	if was, ok := old.Resources.Get(r.Definition, r.Node); ok && !replica.HasFailedDisk(old, was) {
 		if e.Warning = true; replica.HasFailedDisk(now, r) {

@@ -23,7 +23,9 @@ func TestEvents(t *testing.T) {
 			func() { c.HoldOpen("n1") },
 			func() { c.Node("n1").Stop(); c.Node("n1").Machine.PowerLoss(0) },
 			func() { c.HoldOpen("n2"); c.WriteData("n2", "new") },
-			func() { c.Node("n1").Start(c.Logger()) },
+			func() { c.Network.HoldResync(true); c.Node("n1").Start(c.Logger()) },
+			func() { c.Network.HoldResync(false) },
+			func() { c.Network.Isolate("n2") },
 		} {
 			step()
 			time.Sleep(time.Minute) // simulated time
@@ -32,8 +34,10 @@ func TestEvents(t *testing.T) {
 		for _, e := range slices.Backward(cluster.Get[[]v1.ClusterEvent](c, "/v1/view/events?resources=data")) {
 			got += e.Message + " "
 		}
-		const want = "Node n1 went offline. data failed over from n1 to n2. Node n1 is online again."
-		if !strings.Contains(got, want) {
+		const want = "Node n1 went offline. data failed over from n1 to n2. Node n1 is online again. " +
+			"The resync of data to n1 started. The resync of data to n1 finished. " +
+			"All replicas on n1 are in sync again. data: I/O is suspended on n2. "
+		if !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

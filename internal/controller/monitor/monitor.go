@@ -11,6 +11,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -30,6 +31,8 @@ const (
 // Config holds the dependencies of a Monitor.
 type Config struct {
 	World func() *model.World
+	// Do is engine.Engine.Do.
+	Do func(context.Context, string, func(*model.Tx) error) (engine.Outcome, error)
 	// Peer returns the connection to an online node.
 	Peer  func(node string) (link.Peer, bool)
 	Fence func() wire.Fence
@@ -45,6 +48,7 @@ type Monitor struct {
 	cfg     Config
 	current atomic.Pointer[v1.IOStats]
 	backlog backlog
+	stalls  stallTracker
 
 	mu     sync.Mutex
 	series map[string]*iostats.Series
@@ -103,6 +107,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		now, w := time.Now(), m.cfg.World()
 		m.record(w, iostats.Combine(w, m.poll(ctx, w, interval), now), min(now.Sub(last), 2*interval))
+		m.publishStalls(ctx)
 		if last = now; now.Sub(saved) >= saveInterval {
 			m.Save()
 			saved = now

@@ -5,12 +5,14 @@ import (
 	"log/slog"
 	"math"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -69,6 +71,27 @@ func TestBurstLosesNoEvent(t *testing.T) {
 			t.Errorf("got %v, want the leader's start and ten evictions", got)
 		}
 	})
+}
+
+func TestStallBecomesAlert(t *testing.T) {
+	w, responses := busyCluster(1)
+	tx, volume := w.Begin(model.Env{}), responses["n0"].Volumes[0]
+	tx.SetNodeStatus(&model.NodeStatus{Node: "n0", State: model.ConnOnline})
+	var tracker stallTracker
+	for _, step := range []struct {
+		second     int64
+		isStalled  bool
+		responses  map[string]link.StatsResponse
+		wantsAlert bool
+	}{{1, true, responses, false}, {31, true, responses, true}, {36, false, nil, true}, {41, false, responses, false}} {
+		volume.Application.Stalled, volume.Disk.Stalled = step.isStalled, step.isStalled
+		stats := iostats.Combine(w, step.responses, time.Unix(step.second, 0))
+		tx.SetStalls(tracker.update(stats, tx.ControllerStatus().Stalls))
+		got := fmt.Sprint(alerts.Status(tx.World).Alerts)
+		if strings.Contains(got, "wait for the disk on n0") != step.wantsAlert {
+			t.Errorf("at second %d: got %s", step.second, got)
+		}
+	}
 }
 
 // BenchmarkHistory reports the time for a sample of 30,000 busy replicas, and the memory of their history.

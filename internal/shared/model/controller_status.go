@@ -21,7 +21,18 @@ type ControllerStatus struct {
 	SafeModeReason string
 	// HA is the leader's view of controller high availability.
 	HA HAStatus
+	// Stalls holds the resources whose I/O has stopped according to the kernel's counters, by name. It is read-only.
+	Stalls map[string]Stall
 }
+
+// Stall describes requests of an application that do not complete.
+type Stall struct {
+	// Node is the node of the application. DiskNode is a node whose disk hangs, or empty if none is known.
+	Node, DiskNode string
+}
+
+// SetStalls replaces ControllerStatus.Stalls.
+func (tx *Tx) SetStalls(stalls map[string]Stall) { tx.status.Stalls, tx.touched.Status = stalls, true }
 
 // HAStatus describes a cluster with several controllers.
 type HAStatus struct {

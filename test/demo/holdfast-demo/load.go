@@ -14,7 +14,7 @@ import (
 )
 
 // loadGenerator invents the kernel's I/O counters, so that the charts have something to show. The load of a resource
-// depends on its name and on the time, and comes from the first node that has an UpToDate replica.
+// depends on its name and on the time, and comes from the Primary, or else from the first usable replica.
 type loadGenerator struct {
 	mu    sync.Mutex
 	nodes []*node
@@ -106,8 +106,10 @@ func (g *loadGenerator) advance(n *node, disk *loadedDevice) {
 		return
 	}
 	holders := slices.DeleteFunc(slices.Clone(g.nodes), func(o *node) bool {
-		return o.drbd.Inspect(name, 0).Disk != upToDate
+		view := o.drbd.Inspect(name, 0)
+		return view.Disk != upToDate || !view.HasQuorum
 	})
+	user := max(slices.IndexFunc(holders, func(o *node) bool { return o.drbd.Inspect(name, 0).Primary }), 0)
 	if !slices.Contains(holders, n) {
 		return
 	}
@@ -125,7 +127,7 @@ func (g *loadGenerator) advance(n *node, disk *loadedDevice) {
 		}
 		return 0.2 + 0.1*wave(37) + 0.05*rand.Float64()
 	}
-	if holders[0] != n {
+	if holders[user] != n {
 		disk.add(0, writes, 0, latency(n))
 		disk.replicated[1] += writes * requestKiB
 		return

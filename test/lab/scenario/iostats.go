@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -50,4 +51,26 @@ func findLatencySource(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, l.Node(2), fmt.Sprintf(setDelay, 0)+`
 tc qdisc add dev $(ip -o route get `+l.Node(1).Addr(vm.NetA)+` | cut -d' ' -f3) root netem delay 100ms`)
 	await("network")
+	mustShell(ctx, t, l.Node(2), `tc qdisc del dev $(ip -o route get `+l.Node(1).Addr(vm.NetA)+` | cut -d' ' -f3) root`)
+	c.checkStallAndEvents(ctx, t)
+}
+
+// checkStallAndEvents lets the Primary's disk hang, and then resyncs the Secondary.
+func (c cluster) checkStallAndEvents(ctx context.Context, t *testing.T) {
+	await := func(command, text string, isPresent bool) {
+		c.await(ctx, t, fmt.Sprintf("%q in %s: %t", text, command, isPresent), func() (bool, string) {
+			// The exit code of status is not 0 while there are alerts.
+			out := mustShell(ctx, t, c.lab.Node(1), vm.BinaryClient+" -m "+command+" || true")
+			return json.Valid([]byte(out)) && strings.Contains(out, text) == isPresent, out
+		})
+	}
+	mustShell(ctx, t, c.lab.Node(1), "dmsetup suspend --nolockfs delayed")
+	await("status", "wait for the disk on n1", true)
+	await("event list", "vol: I/O is stalled on n1", true)
+	mustShell(ctx, t, c.lab.Node(1), "dmsetup resume delayed")
+	await("status", "I/O is stalled", false)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
+	mustShell(ctx, t, c.lab.Node(2), "drbdadm invalidate vol")
+	await("event list", "The resync of vol to n2 finished", true)
+	t.Log(c.runCLI(ctx, t, "event", "list"))
 }

@@ -64,6 +64,8 @@ type Health struct {
 	hasFailure bool
 	// stalledNodes lists the nodes on which a DRBD handshake or resync makes no progress.
 	stalledNodes []string
+	// hasStalledIO is set if Suspended comes from the I/O statistics rather than from DRBD.
+	hasStalledIO bool
 	// hasOutOfSync is set if connected replicas have blocks that are marked out of sync, and hasDifferences
 	// if those blocks are confirmed to differ.
 	hasOutOfSync, hasDifferences bool
@@ -139,6 +141,9 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0
 	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
+	if stall, ok := w.ControllerStatus().Stalls[d.Name]; ok && len(h.Suspended) == 0 && w.Online(stall.Node) {
+		h.Suspended, h.hasStalledIO = []string{stall.Node}, true
+	}
 	h.State = overallState(h, inProgress, pending)
 	if h.State == StateUnavailable {
 		h.State = stateWithoutUsableReplica(h)

@@ -28,7 +28,9 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 	if h.StandAlone {
 		f.addStandAlone(d)
 	}
-	if len(h.Suspended) > 0 {
+	if h.hasStalledIO {
+		f.addStalledIO(d)
+	} else if len(h.Suspended) > 0 {
 		f.addSuspended(d, h)
 	}
 	f.checkMigrations(d, h)
@@ -283,6 +285,20 @@ func (f *collector) addStandAlone(d *model.Definition) {
 				"the nodes reconnect automatically, unless automatic repair is disabled.",
 			Command: "holdfast doctor " + d.Name,
 		}
+	})
+}
+
+func (f *collector) addStalledIO(d *model.Definition) {
+	stall := f.w.ControllerStatus().Stalls[d.Name]
+	cause := "requests are pending, but none has completed for at least 30 seconds"
+	if stall.DiskNode != "" {
+		cause += "; they wait for the disk on " + stall.DiskNode
+	}
+	f.add("stalled I/O "+stall.Node+cause, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Cause: cause,
+			Message:    "I/O is stalled on " + stall.Node + ".",
+			Correction: "Check the disks and the kernel logs of the nodes, and the replication network.",
+			Command:    "holdfast top --view disks --resources " + d.Name}
 	})
 }
 

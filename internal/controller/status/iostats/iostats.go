@@ -181,11 +181,11 @@ func Sorted(resources []v1.ResourceIO, key string) []v1.ResourceIO {
 	return out
 }
 
-// ConcernsResource reports whether an event is about a resource, or about a node that has one of its replicas.
+// ConcernsResource reports whether an event is about a resource, or about a node that had one of its replicas.
 func ConcernsResource(w *model.World, e v1.ClusterEvent, resource string) bool {
 	if e.Resource != "" {
 		return strings.EqualFold(e.Resource, resource)
 	}
-	_, hasReplica := w.Resources.Get(resource, e.Node)
-	return hasReplica
+	r, ok := w.Resources.Get(resource, e.Node)
+	return ok && r.Created != nil && r.Created.UnixMilli() <= e.Timestamp
 }

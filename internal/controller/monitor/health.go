@@ -1,0 +1,78 @@
+package monitor
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// minSightings keeps a state that passes within one poll from becoming an event.
+const minSightings = 2
+
+// problem identifies an alert for one of its resources.
+type problem struct{ kind, node, pool, resource string }
+
+// poll finds the events that are too costly to look for at every change.
+func (d *detector) poll(w *model.World) {
+	maps.DeleteFunc(d.syncing, func(id [2]string, _ bool) bool {
+		_, exists := w.Resources.Get(id[:]...)
+		return !exists
+	})
+	d.recovering = slices.DeleteFunc(d.recovering, func(node string) bool {
+		return !w.Online(node) || d.recordRecovery(w, node)
+	})
+	if time.Since(d.started) > connectTime {
+		d.recordAlerts(w)
+	}
+}
+
+// recordRecovery reports whether a node has caught up. Its event also covers resyncs that are too short to be seen.
+func (d *detector) recordRecovery(w *model.World, node string) bool {
+	hasReplicas := false
+	for r := range w.ResourcesOn(node) {
+		definition, ok := w.Definitions.Get(r.Definition)
+		if !ok || r.DRBD == nil || !replica.HasActiveDisk(r) {
+			continue
+		}
+		// A disk can be UpToDate merely because it has not reached its peers yet.
+		if hasReplicas = true; !alerts.HealthOf(w, definition).IsSynced() {
+			return false
+		}
+	}
+	if hasReplicas {
+		d.add(v1.ClusterEvent{Node: node}, "All replicas on %s are in sync again.", node)
+	}
+	return true
+}
+
+// recordAlerts records the start of each critical alert and of each alert about a pool.
+func (d *detector) recordAlerts(w *model.World) {
+	if w != d.evaluated {
+		d.evaluated, d.alerts = w, alerts.Status(w).Alerts
+	}
+	previous := d.sightings
+	d.sightings = map[problem]int{}
+	record := func(a v1.Alert, resource, message string) {
+		p := problem{a.Kind, a.Node, a.StoragePool, resource}
+		if d.sightings[p] = previous[p] + 1; d.sightings[p] == minSightings {
+			d.add(v1.ClusterEvent{Warning: true, Node: a.Node, Resource: resource}, "%s", message)
+		}
+	}
+	for _, a := range d.alerts {
+		isNotable := a.Severity == v1.AlertCritical || a.StoragePool != ""
+		if !isNotable || a.Kind == v1.AlertNode { // an outage has an event of its own
+			continue
+		}
+		if len(a.Resources) == 0 {
+			record(a, a.Resource, a.Message)
+		}
+		for _, resource := range a.Resources {
+			record(a, resource, resource+": "+a.Message)
+		}
+	}
+}
