@@ -100,8 +100,9 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 	case g.isOutage && !isCritical, isUnwanted, isTooSoon:
 		return
 	}
-	if isKnown && r.Kind == v1.ReceiverAlertmanager && last.Severity != next.Severity {
-		push(tx, r, last.Notification, v1.NotificationResolved) // another severity is another alert there
+	hasOtherLabels := last.Severity != next.Severity || last.ClusterName != tx.Props()[prop.KeyClusterName]
+	if isKnown && r.Kind == v1.ReceiverAlertmanager && hasOtherLabels {
+		push(tx, r, last.Notification, v1.NotificationResolved) // Alertmanager identifies an alert by its labels
 	}
 	next.Notification = push(tx, r, next.Notification, v1.NotificationFiring)
 	next.Alerts, next.MoreAlerts = next.Alerts[:1], len(audible)-1

@@ -136,3 +136,11 @@ func TestTitleOfOutageNamesCriticalConsequence(t *testing.T) {
 	o.evaluate(time.Minute)
 	o.expect("[CRITICAL] db: I/O is suspended. Offline: n2.", "[RESOLVED] n2 is offline.")
 }
+
+func TestNewClusterNameReplacesAlertInAlertmanager(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverAlertmanager)
+	o.evaluate(0, alert(v1.AlertWarning, "db"))
+	o.SetController(&model.Controller{Props: map[string]string{prop.KeyClusterName: "new"}})
+	o.evaluate(time.Hour, alert(v1.AlertWarning, "web"))
+	o.expect("[WARNING] db: bad", "[RESOLVED] db: bad", "[WARNING] new: web: bad")
+}
