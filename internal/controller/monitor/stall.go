@@ -53,7 +53,7 @@ func stallOf(r v1.ResourceIO) (out model.Stall) {
 	return out
 }
 
-// publishStalls makes the stalls of the current sample alerts. After a failure, the next sample retries.
+// publishStalls writes the current stalls to the World. After a failure, the next sample retries.
 func (m *Monitor) publishStalls(ctx context.Context) {
 	known := m.cfg.World().ControllerStatus().Stalls
 	stalls := m.stalls.update(m.Current(), known)
