@@ -222,12 +222,14 @@ func TestAuditStream(t *testing.T) {
 			wantStatus(http.StatusCreated)
 		sendAs("wrong", "DELETE", "/v1/nodes/n1", "").wantStatus(http.StatusUnauthorized)
 		sendAs(rootToken, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
+		sendAs(rootToken, "DELETE", "/v1/notifications/receivers/https:%2F%2Fh%2Fhush", "")
+		sendAs("wrong", "POST", "/v1/notifications/receivers/https:%2F%2Fh%2Fhush/test", "")
 		synctest.Wait()
 		cancel()
 		<-done
 		text := stream.Body.String()
 		for _, want := range []string{`"path":"/v1/encryption/passphrase"`, `"status":201`, `"role":"administrator"`,
-			`"method":"DELETE"`, `"status":401`} {
+			`"method":"DELETE"`, `"status":401`, `"path":"/v1/notifications/receivers/********"`} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s is missing in %s", want, text)
 			}

@@ -77,7 +77,7 @@ func JSON(v any) ([]byte, error) {
 }
 
 // Value masks strings in a decoded JSON value: the strings inside a field with a secret name, or every string
-// if maskAll is set. It modifies v in place.
+// if maskAll is set, and the passwords in URLs. It modifies v in place.
 func Value(v any, maskAll bool) any {
 	switch v := v.(type) {
 	case []any:
@@ -92,6 +92,9 @@ func Value(v any, maskAll bool) any {
 		isBool := strings.EqualFold(v, "true") || strings.EqualFold(v, "false")
 		if maskAll && v != "" && !isBool {
 			return Masked
+		}
+		if strings.Contains(v, "://") {
+			return urlPassword.ReplaceAllString(v, "${1}"+Masked+"@")
 		}
 	}
 	return v

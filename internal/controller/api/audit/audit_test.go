@@ -17,6 +17,8 @@ func TestSecretsAreMasked(t *testing.T) {
 		{"/v1/nodes", "", ""},
 		{"/v1/notifications/receivers", `{"secret_url":"https://h/hush"}`, `{"secret_url":"********"}`},
 		{"/v1/notifications/receivers", `{"name":"https://h/hush"}`, `"not shown"`},
+		{"/v1/notifications/receivers", `{"name":"h.example.com/hush"}`, `"not shown"`},
+		{"/v1/remotes/linstor", `{"url":"https://me:hush@h"}`, `{"url":"https://me:********@h"}`},
 		{"/v1/nodes", `{"name":`, `"not shown"`},
 		{"/v1/encryption/passphrase", `"hush"`, `"********"`},
 		{"/v1/encryption/passphrase", `{"new_passphrase":"hush"}`, `{"new_passphrase":"********"}`},
@@ -31,6 +33,32 @@ func TestSecretsAreMasked(t *testing.T) {
 	} {
 		if got := string(Mask(tt.path, []byte(tt.body))); got != tt.want {
 			t.Errorf("Mask(%s, %s) = %s, want %s", tt.path, tt.body, got, tt.want)
+		}
+	}
+}
+
+func TestMaskURI(t *testing.T) {
+	const receivers = "/v1/notifications/receivers"
+	for uri, want := range map[string]string{
+		receivers + "/https:%2F%2Fh%2Fhush/test":        receivers + "/********",
+		receivers + "/https://h/hush":                   receivers + "/********",
+		receivers + "/h.example.com%2Fhush":             receivers + "/********",
+		receivers + "/me:hush@h":                        receivers + "/********",
+		receivers + "/https://h/a?key=hush":             receivers + "/********",
+		"/v1/remotes?a=b:/&remote_name=s3":              "/v1/remotes?a=********&remote_name=s3",
+		"/v1/notifications/silences/h%2Fhush":           "/v1/notifications/silences/********",
+		"/v1/remotes?remote_name=smtp%3A%2F%2Fhush%40h": "/v1/remotes?remote_name=********",
+		"/v1/nodes/HTTPS%253a%252f%252fh%252fhush":      "/v1/nodes/********",
+		"/v1/nodes/https:/h/hush":                       "/v1/nodes/********",
+	} {
+		if got := MaskURI(uri); got != want {
+			t.Errorf("MaskURI(%s) = %s, want %s", uri, got, want)
+		}
+	}
+	for _, uri := range []string{receivers, receivers + "?wait=false", receivers + "/ops/test",
+		receivers + "/ops?wait=30s", "/v1/files/%2Fetc%2Fa.conf", "/api/v2/iscsi/iqn.2030-01.com.example:db/1"} {
+		if got := MaskURI(uri); got != uri {
+			t.Errorf("MaskURI(%s) = %s, want it unchanged", uri, got)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (s *Server) startAudit(r *http.Request, pattern string) (end func(r *http.R
 	body := &bodyRecorder{ReadCloser: r.Body}
 	r.Body = body
 	path := r.URL.RequestURI()
-	path = path[:min(len(path), maxAuditPathBytes)]
+	path = audit.MaskURI(path[:min(len(path), maxAuditPathBytes)])
 	return func(r *http.Request, status int) {
 		who := caller(r)
 		e := v1.AuditEntry{Time: s.cfg.Now().UTC(), User: who.String(), Role: who.Role.String(), Address: r.RemoteAddr,

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -126,8 +127,9 @@ func (s *Server) reportUnexpected(r *http.Request, err error) v1.ApiCallRc {
 	if p, ok := errors.AsType[*engine.PanicError](err); ok {
 		stack = p.Stack
 	}
-	id := s.cfg.Reports.Add(r.Method+" "+r.URL.Path, r.RemoteAddr, err, stack)
-	s.cfg.Log.Error("request failed unexpectedly", "op", r.Method+" "+r.URL.Path, "err", err, "report", id)
+	op := r.Method + " " + audit.MaskURI(r.URL.EscapedPath())
+	id := s.cfg.Reports.Add(op, r.RemoteAddr, err, stack)
+	s.cfg.Log.Error("request failed unexpectedly", "op", op, "err", err, "report", id)
 	return v1.ApiCallRc{
 		RetCode:        v1.FailUnknownError,
 		Message:        "An unexpected error occurred; no changes are known to have been made.",
