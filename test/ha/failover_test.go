@@ -327,7 +327,7 @@ func (c *cluster) checkInternalEndpoints() {
 	c.t.Helper()
 	for i := range controllerCount {
 		for _, path := range []string{"/holdfast/root-token", "//holdfast/root-token", "/holdfast/%72oot-token",
-			"/holdfast/leader"} {
+			"/holdfast/leader", "/holdfast/history"} {
 			resp, err := http.Post(c.url(i)+path+"?root="+url.QueryEscape(`{"host":"stranger","hash":"0123"}`),
 				"application/json", nil)
 			if err != nil {

@@ -83,35 +83,63 @@ func (m *Monitor) Events() []v1.ClusterEvent {
 
 func (m *Monitor) recordEvents(ctx context.Context) {
 	host, _ := os.Hostname()
-	d := detector{started: time.Now(), offline: map[string]bool{}, lastUser: map[string]string{},
-		syncing: map[[2]string]bool{}}
+	m.mu.Lock()
+	d := detector{started: time.Now(), memory: m.memory.clone(), syncing: map[[2]string]bool{}}
+	m.mu.Unlock()
 	ticker := time.NewTicker(m.cfg.Interval)
 	defer ticker.Stop()
 	d.add(v1.ClusterEvent{}, "The controller on %s became the leader.", host)
-	for {
-		m.mu.Lock()
-		m.events = append(m.events, d.found...)
-		m.events, d.found = m.events[max(len(m.events)-maxEvents, 0):], nil
-		m.mu.Unlock()
+	for isTick := false; ; {
+		if isTick || len(d.found) > 0 {
+			m.publishEvents(&d)
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.backlog.wake:
+			isTick = false
 		case <-ticker.C:
-			d.poll(m.cfg.World())
+			isTick = true
 		}
 		for _, c := range m.backlog.take() {
 			d.compare(c)
 		}
+		if isTick {
+			d.poll(m.cfg.World())
+		}
 	}
+}
+
+func (m *Monitor) publishEvents(d *detector) {
+	remembered := d.clone()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.events = append(m.events, d.found...)
+	m.events, m.memory, d.found = m.events[max(len(m.events)-maxEvents, 0):], remembered, nil
+}
+
+// memory is the part of a detector's state that is saved with the events. With it, the next leader can tell what has
+// changed since the failure of its predecessor, whose host is often a node, too.
+type memory struct {
+	// Offline is the set of the UUIDs of the nodes whose outage is an event already.
+	Offline map[string]bool
+	// LastUser holds the node that last used a definition, by the definition's UUID.
+	LastUser map[string]string
+}
+
+func (m memory) clone() memory {
+	out := memory{make(map[string]bool, len(m.Offline)), make(map[string]string, len(m.LastUser))}
+	maps.Copy(out.Offline, m.Offline)
+	maps.Copy(out.LastUser, m.LastUser)
+	return out
 }
 
 // detector derives events from successive Worlds.
 type detector struct {
+	memory
 	started time.Time
-	// offline is a set of node UUIDs. lastUser holds the node that last used a definition, by key.
-	offline  map[string]bool
-	lastUser map[string]string
+	// hasCheckedNodes is set once the nodes that did not connect to this leader have been recorded.
+	hasCheckedNodes bool
 	// syncing holds the resource and the node of each resync that has not finished.
 	syncing map[[2]string]bool
 	// recovering lists the nodes that are online again, but whose replicas are not all up to date.
@@ -135,11 +163,12 @@ func (d *detector) compare(c change) {
 		}
 	}
 	for key := range c.touched.Definitions {
-		if _, exists := c.world.Definitions.Get(key); !exists {
-			delete(d.lastUser, key)
-		}
-		for r := range c.world.Resources.Under(key) {
-			d.compareReplica(c.old, c.world, r)
+		if definition, exists := c.world.Definitions.Get(key); exists {
+			for r := range c.world.Resources.Under(key) {
+				d.compareReplica(c.old, c.world, r, definition.UUID)
+			}
+		} else if deleted, existed := c.old.Definitions.Get(key); existed {
+			delete(d.LastUser, deleted.UUID)
 		}
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(c.touched.Operations))) {
@@ -157,8 +186,8 @@ func (d *detector) compare(c change) {
 func (d *detector) compareNode(old, now *model.World, n *model.Node) {
 	e, isOnline := v1.ClusterEvent{Node: n.Name}, now.Online(n.Name)
 	switch {
-	case isOnline && d.offline[n.UUID]:
-		delete(d.offline, n.UUID)
+	case isOnline && d.Offline[n.UUID]:
+		delete(d.Offline, n.UUID)
 		if !slices.Contains(d.recovering, n.Name) {
 			d.recovering = append(d.recovering, n.Name)
 		}
@@ -166,7 +195,7 @@ func (d *detector) compareNode(old, now *model.World, n *model.Node) {
 	case isOnline && !old.Online(n.Name) && time.Since(d.started) > connectTime:
 		d.add(e, "Node %s is online.", n.Name)
 	case !isOnline && old.Online(n.Name):
-		d.offline[n.UUID], e.Warning = true, true
+		d.Offline[n.UUID], e.Warning = true, true
 		d.add(e, "Node %s went offline.", n.Name)
 	}
 	if before, ok := old.Nodes.Get(n.Name); ok && n.Evicted && !before.Evicted {
@@ -175,22 +204,22 @@ func (d *detector) compareNode(old, now *model.World, n *model.Node) {
 	}
 }
 
-func (d *detector) compareReplica(old, now *model.World, r *model.Resource) {
+func (d *detector) compareReplica(old, now *model.World, r *model.Resource, definitionUUID string) {
 	before, _ := old.ResourceStatus.Get(r.Definition, r.Node)
 	after, _ := now.ResourceStatus.Get(r.Definition, r.Node)
 	if before == after || after == nil || !now.Online(r.Node) {
 		return
 	}
-	e, key := v1.ClusterEvent{Node: r.Node, Resource: r.Definition}, model.Key(r.Definition)
+	e := v1.ClusterEvent{Node: r.Node, Resource: r.Definition}
 	if replica.IsInUse(now, r) && (before == nil || !replica.IsInUse(old, r)) {
-		switch last := d.lastUser[key]; {
+		switch last := d.LastUser[definitionUUID]; {
 		case last == "" || last == r.Node || r.DRBD == nil:
-		case now.Online(last):
+		case now.Online(last), time.Since(d.started) <= connectTime: // the last user may be about to connect
 			d.add(e, "%s is now in use on %s, after %s.", r.Definition, r.Node, last)
 		default:
 			d.add(e, "%s failed over from %s to %s.", r.Definition, last, r.Node)
 		}
-		d.lastUser[key] = r.Node
+		d.LastUser[definitionUUID] = r.Node
 	}
 	// DRBD reports the end of a resync and the new disk state separately.
 	_, isSyncing := replica.ResyncProgress(now, r.Definition, r.Node)

@@ -27,7 +27,23 @@ func (d *detector) poll(w *model.World) {
 		return !w.Online(node) || d.recordRecovery(w, node)
 	})
 	if time.Since(d.started) > connectTime {
+		d.recordMissingNodes(w)
 		d.recordAlerts(w)
+	}
+}
+
+// recordMissingNodes records, once, the outages that began before this controller became the leader.
+func (d *detector) recordMissingNodes(w *model.World) {
+	if d.hasCheckedNodes {
+		return
+	}
+	d.hasCheckedNodes = true
+	for n := range w.Nodes.All {
+		st, ok := w.NodeStatus.Get(n.Name)
+		if hasFailed := ok && st.State != model.ConnOnline && st.Attempts > 0; hasFailed && !d.Offline[n.UUID] {
+			d.Offline[n.UUID] = true
+			d.add(v1.ClusterEvent{Node: n.Name, Warning: true}, "Node %s is offline.", n.Name)
+		}
 	}
 }
 

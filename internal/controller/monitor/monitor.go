@@ -49,8 +49,12 @@ type Monitor struct {
 	current atomic.Pointer[v1.IOStats]
 	backlog backlog
 	stalls  stallTracker
+	// isLoaded is set once the file has been read.
+	isLoaded atomic.Bool
 
-	mu     sync.Mutex
+	mu sync.Mutex
+	// After the load, the maps are replaced rather than modified.
+	memory memory
 	series map[string]*iostats.Series
 	totals map[Subject]Totals
 	// events is ordered oldest first.

@@ -41,6 +41,7 @@ func TestHistorySurvivesRestart(t *testing.T) {
 		w, responses := busyCluster(2)
 		responses["n3"].Volumes[0].Application.WriteIOPS = -1
 		m := New(cfg)
+		m.load()
 		m.record(w, iostats.Combine(w, responses, time.Now()), time.Second)
 		m.events = []v1.ClusterEvent{{Message: "before"}}
 		m.Save()

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -113,18 +112,16 @@ func (n *leaderInfo) verifyCertificate(s tls.ConnectionState) error {
 // probe checks that the leader responds at a URL.
 func (n *leaderInfo) probe(ctx context.Context, transport http.RoundTripper, base string) error {
 	nonce := rand.Text()
-	text, err := n.call(ctx, transport, http.MethodGet, base+pathLeader+"?"+nonce, nil)
+	text, err := n.call(ctx, transport, http.MethodGet, base+pathLeader+"?"+nonce)
 	if err == nil && !n.isValidSignature(string(text), nonce) {
 		err = fmt.Errorf("%s is not the leader", base)
 	}
 	return err
 }
 
-// call sends a request to the leader in this controller's own name.
-func (n *leaderInfo) call(
-	ctx context.Context, transport http.RoundTripper, method, to string, body []byte,
-) ([]byte, error) {
-	r, err := http.NewRequestWithContext(ctx, method, to, bytes.NewReader(body))
+// open sends a request to the leader in this controller's own name, and returns the body of a successful response.
+func (n *leaderInfo) open(ctx context.Context, transport http.RoundTripper, method, to string) (io.ReadCloser, error) {
+	r, err := http.NewRequestWithContext(ctx, method, to, nil)
 	if err != nil {
 		return nil, fmt.Errorf("request to the leader failed: %w", err)
 	}
@@ -133,12 +130,21 @@ func (n *leaderInfo) call(
 	if err != nil {
 		return nil, fmt.Errorf("request to the leader failed: %w", err)
 	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<16))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("request to the leader failed: %s", resp.Status)
+	if resp.StatusCode != http.StatusOK {
+		_ = resp.Body.Close()
+		return nil, fmt.Errorf("request to the leader failed: %s", resp.Status)
 	}
-	return text, err
+	return resp.Body, nil
+}
+
+// call is like open, but reads a short response.
+func (n *leaderInfo) call(ctx context.Context, transport http.RoundTripper, method, to string) ([]byte, error) {
+	body, err := n.open(ctx, transport, method, to)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return io.ReadAll(io.LimitReader(body, 1<<16))
 }
 
 // rootToken identifies the API token of the user root on a standby's host.
@@ -173,8 +179,7 @@ func (m *member) sendRootToken(ctx context.Context, n *leaderInfo) error {
 	}
 	// The signature covers only the method and the URL, so the token's hash must be part of the URL.
 	_, err = n.call(ctx, transport, http.MethodPost,
-		base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode(),
-		nil)
+		base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode())
 	return err
 }
 

@@ -145,6 +145,8 @@ func (m *member) serveForwarded(w http.ResponseWriter, r *http.Request) {
 			return
 		case pathToken:
 			handler = rootTokenHandler
+		case pathHistory:
+			handler = historyHandler
 		default:
 			http.NotFound(w, r)
 			return

@@ -95,7 +95,7 @@ func (m *member) heartbeat(ctx context.Context, n *leaderInfo) error {
 	if m.isLoading() {
 		query.Set(queryLoading, "true")
 	}
-	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query.Encode(), nil)
+	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query.Encode())
 	return err
 }
 

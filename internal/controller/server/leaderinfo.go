@@ -161,8 +161,10 @@ func listenerHosts(listener string) (hosts []string, port string, err error) {
 // Endpoints and headers between controllers.
 const (
 	// pathLeader proves the leader's identity. pathToken registers the root token of a standby's host.
-	pathLeader = "/holdfast/leader"
-	pathToken  = "/holdfast/root-token"
+	// pathHistory returns the I/O history.
+	pathLeader  = "/holdfast/leader"
+	pathToken   = "/holdfast/root-token"
+	pathHistory = "/holdfast/history"
 	// headerFrom identifies the original client of a forwarded request, with a signature.
 	headerFrom = "Holdfast-From"
 )

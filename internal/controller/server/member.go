@@ -94,6 +94,7 @@ func runMember(
 		selfSigned.serveIfOpen(ctx, g, cfg, m.handler(true), m.closeStreams)
 		g.Go(func() error { m.registerWithLeader(ctx); return nil })
 		g.Go(func() error { m.sendHeartbeats(ctx); return nil })
+		g.Go(func() error { m.copyHistory(ctx); return nil })
 		return g.Wait()
 	})
 	role := startService(context.WithoutCancel(ctx), m.run)
