@@ -1,16 +1,17 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -177,10 +178,42 @@ func (d *detector) compare(c change) {
 			continue
 		}
 		if isRoutine := op.Scheduled && op.Problem == nil; !op.Running() && !isRoutine {
-			d.add(v1.ClusterEvent{Resource: op.Resources[0], Warning: op.State() == v1.OperationFailed},
-				"%s of %s: %s.", describe.Capitalize(op.Kind), op.Subject, op.State())
+			d.recordOperation(c.world, op)
 		}
 	}
+}
+
+// recordOperation records the end of an operation, with its problem or its first warning.
+func (d *detector) recordOperation(w *model.World, op *model.Operation) {
+	e := v1.ClusterEvent{Resource: op.Resources[0], Warning: op.State() == v1.OperationFailed}
+	if n, ok := w.Nodes.Get(op.Subject); ok && e.Resource == "" {
+		e.Node = n.Name
+	}
+	outcome := "succeeded."
+	switch {
+	case op.Canceled:
+		outcome = "was canceled."
+	case op.Problem != nil:
+		outcome = "failed: " + cmp.Or(op.Problem.Cause, op.Problem.Message)
+	case len(op.Warnings) > 0:
+		e.Warning, outcome = true, "ended with a warning: "+op.Warnings[0].Message
+	}
+	d.add(e, "The %s %s %.250s.", operationPhrase(op.Kind), op.Subject, strings.TrimSuffix(outcome, "."))
+}
+
+// operationPhrase returns the words that precede the subject of an operation.
+func operationPhrase(kind string) string {
+	switch kind {
+	case "gateway":
+		return "change to export"
+	case "verify":
+		return "verification of"
+	case "delete-backup":
+		return "backup deletion of"
+	case "restore-all":
+		return "restore of all"
+	}
+	return strings.ReplaceAll(kind, "-", " ") + " of"
 }
 
 func (d *detector) compareNode(old, now *model.World, n *model.Node) {
@@ -214,7 +247,7 @@ func (d *detector) compareReplica(old, now *model.World, r *model.Resource, defi
 	if replica.IsInUse(now, r) && (before == nil || !replica.IsInUse(old, r)) {
 		switch last := d.LastUser[definitionUUID]; {
 		case last == "" || last == r.Node || r.DRBD == nil:
-		case now.Online(last), time.Since(d.started) <= connectTime: // the last user may be about to connect
+		case !d.hasFailed(now, last):
 			d.add(e, "%s is now in use on %s, after %s.", r.Definition, r.Node, last)
 		default:
 			d.add(e, "%s failed over from %s to %s.", r.Definition, last, r.Node)

@@ -39,12 +39,21 @@ func (d *detector) recordMissingNodes(w *model.World) {
 	}
 	d.hasCheckedNodes = true
 	for n := range w.Nodes.All {
-		st, ok := w.NodeStatus.Get(n.Name)
-		if hasFailed := ok && st.State != model.ConnOnline && st.Attempts > 0; hasFailed && !d.Offline[n.UUID] {
+		if d.hasFailed(w, n.Name) && !d.Offline[n.UUID] {
 			d.Offline[n.UUID] = true
 			d.add(v1.ClusterEvent{Node: n.Name, Warning: true}, "Node %s is offline.", n.Name)
 		}
 	}
+}
+
+// hasFailed reports whether a node is offline, rather than about to connect to a new leader.
+func (d *detector) hasFailed(w *model.World, node string) bool {
+	n, exists := w.Nodes.Get(node)
+	st, hasStatus := w.NodeStatus.Get(node)
+	if !exists || !hasStatus || w.Online(node) {
+		return false
+	}
+	return d.Offline[n.UUID] || st.Attempts > 0
 }
 
 // recordRecovery reports whether a node has caught up. Its event also covers resyncs that are too short to be seen.

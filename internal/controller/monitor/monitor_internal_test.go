@@ -74,6 +74,32 @@ func TestBurstLosesNoEvent(t *testing.T) {
 	})
 }
 
+func TestEventsOfOperations(t *testing.T) {
+	w, _ := busyCluster(1)
+	for _, tt := range []struct {
+		op   model.Operation
+		want v1.ClusterEvent
+	}{
+		{model.Operation{Kind: "maintenance-start", Subject: "n1", Resources: []string{""}},
+			v1.ClusterEvent{Node: "n1", Message: "The maintenance start of n1 succeeded."}},
+		{model.Operation{Kind: "backup", Subject: "r0 to s3", Resources: []string{"r0"},
+			Problem: &v1.ApiCallRc{Cause: "the bucket is full"}},
+			v1.ClusterEvent{Resource: "r0", Warning: true,
+				Message: "The backup of r0 to s3 failed: the bucket is full."}},
+		{model.Operation{Kind: "scrub", Subject: "r0", Resources: []string{"r0"},
+			Warnings: []v1.ApiCallRc{{Message: "n1 differed."}}},
+			v1.ClusterEvent{Resource: "r0", Warning: true,
+				Message: "The scrub of r0 ended with a warning: n1 differed."}},
+	} {
+		var d detector
+		tt.op.Ended = new(time.Now())
+		d.recordOperation(w, &tt.op)
+		if tt.want.Timestamp = d.found[0].Timestamp; d.found[0] != tt.want {
+			t.Errorf("got %+v, want %+v", d.found[0], tt.want)
+		}
+	}
+}
+
 func TestStallBecomesAlert(t *testing.T) {
 	w, responses := busyCluster(1)
 	tx, volume := w.Begin(model.Env{}), responses["n0"].Volumes[0]

@@ -97,11 +97,17 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 	return out
 }
 
-func combineResource(w *model.World, d *model.Definition, measured map[volumeKey]v1.IOUsage) v1.ResourceIO {
-	out := v1.ResourceIO{Name: d.Name}
-	if claim := d.Props["Aux/csi.storage.k8s.io/pvc/name"]; claim != "" {
-		out.Claim = d.Props["Aux/csi.storage.k8s.io/pvc/namespace"] + "/" + claim
+// Claim returns the namespace and the name of a definition's Kubernetes claim, separated by a slash, or "".
+func Claim(d *model.Definition) string {
+	name := d.Props["Aux/csi.storage.k8s.io/pvc/name"]
+	if name == "" {
+		return ""
 	}
+	return d.Props["Aux/csi.storage.k8s.io/pvc/namespace"] + "/" + name
+}
+
+func combineResource(w *model.World, d *model.Definition, measured map[volumeKey]v1.IOUsage) v1.ResourceIO {
+	out := v1.ResourceIO{Name: d.Name, Claim: Claim(d)}
 	missesUser, lostUser, hasUser := false, false, false
 	for r := range w.Resources.Under(d.Name) {
 		if r.Inactive {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -94,35 +95,38 @@ func ioCharts(h v1.IOHistory, now *v1.IORates, replication *v1.ReplicationRates,
 }
 
 // Rates is v1.IORates formatted for display. All fields are empty if the rates are unknown.
-type Rates struct{ IOPS, Throughput, Latency, Queue, Utilization string }
+type Rates struct{ IOPS, Throughput, Latency, ReadLatency, WriteLatency, Queue, Utilization string }
 
 // FormatRates formats rates, which may be nil.
 func FormatRates(r *v1.IORates) (out Rates) {
 	if r == nil {
 		return out
 	}
-	out = Rates{IOPS: FormatNumber(int(math.Round(r.IOPS()))), Throughput: formatThroughput(r.Bytes()), Latency: "idle",
-		Queue: fmt.Sprintf("%.1f", r.QueueDepth), Utilization: fmt.Sprintf("%.0f %%", 100*r.Utilization)}
-	if r.Stalled {
-		out.Latency = "stalled"
-	} else if r.IOPS() > 0 {
-		out.Latency = fmt.Sprintf("%.2f ms", r.LatencyMS())
+	latency := func(ms, iops float64) string {
+		switch {
+		case r.Stalled:
+			return "stalled"
+		case iops == 0:
+			return "idle"
+		}
+		return fmt.Sprintf("%.2f ms", ms)
 	}
-	return out
+	return Rates{IOPS: FormatNumber(int(math.Round(r.IOPS()))), Throughput: formatThroughput(r.Bytes()),
+		Latency: latency(r.LatencyMS(), r.IOPS()), ReadLatency: latency(r.ReadLatencyMS, r.ReadIOPS),
+		WriteLatency: latency(r.WriteLatencyMS, r.WriteIOPS), Queue: fmt.Sprintf("%.1f", r.QueueDepth),
+		Utilization: fmt.Sprintf("%.0f %%", 100*r.Utilization)}
 }
 
 func formatThroughput(bytes float64) string { return FormatSize(int64(math.Round(bytes/1024))) + "/s" }
 
-// capacityChart shows the hourly usage of pools since their first record, for at most 30 days. An hour in which one of
-// them was not measured is a gap, because a partial sum would look like freed space.
-func capacityChart(f Facts, pools []*model.Pool) Chart {
-	const hours = 30 * 24
+// capacityChart shows the hourly usage of pools for a span, but for at least a day. An hour in which one of them was
+// not measured is a gap, because a partial sum would look like freed space.
+func capacityChart(f Facts, pools []*model.Pool, span time.Duration) Chart {
+	hours := max(int(span.Hours()), 24)
 	first := int(f.Now.Unix()/3600) - hours + 1
-	var usedKiB [hours]int64
-	var expected, measured [hours]int
+	usedKiB, expected, measured := make([]int64, hours), make([]int, hours), make([]int, hours)
 	var currentKiB int64
-	isCurrent := true
-	start, counted := hours-1, map[string]bool{}
+	isCurrent, counted := true, map[string]bool{}
 	for _, p := range pools {
 		if p.Diskless() || (p.SharedSpace != "" && counted[p.SharedSpace]) {
 			continue
@@ -141,20 +145,23 @@ func capacityChart(f Facts, pools []*model.Pool) Chart {
 				}
 			}
 		}
-		for start = min(start, since); since < hours; since++ {
+		for ; since < hours; since++ {
 			expected[since]++
 		}
 	}
-	used := ChartLine{"Used", make([]*float32, hours-start+1)}
-	for h := start; h < hours; h++ {
+	used := ChartLine{"Used", make([]*float32, hours+1)}
+	for h := range hours {
 		if measured[h] > 0 && measured[h] == expected[h] {
-			used.Values[h-start] = new(float32(usedKiB[h]) * 1024)
+			used.Values[h] = new(float32(usedKiB[h]) * 1024)
 		}
 	}
-	out := Chart{Title: "Used space, hourly", Unit: "B", Start: int64(first+start) * 3600, Step: 3600,
-		End: f.Now.Unix() + 1, Lines: []ChartLine{used}}
+	out := Chart{Title: "Used space", Unit: "B", Start: int64(first) * 3600, Step: 3600, End: f.Now.Unix() + 1,
+		Lines: []ChartLine{used}}
+	if span < 24*time.Hour {
+		out.Title += ", 24 h"
+	}
 	if isCurrent && len(counted) > 0 {
-		out.Current, used.Values[hours-start] = FormatSize(currentKiB), new(float32(currentKiB)*1024)
+		out.Current, used.Values[hours] = FormatSize(currentKiB), new(float32(currentKiB)*1024)
 	}
 	return out
 }

@@ -52,8 +52,8 @@ func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 			angle += math.Pi / 2
 		}
 		// Each replica is a box of 128 by 48 around its point.
-		p := Point{X: 210 + int(142*math.Cos(angle)), Node: r.Node, InUse: replica.IsInUse(w, r),
-			Y: out.Height/2 + int(float64(out.Height/2-26)*math.Sin(angle))}
+		p := Point{X: 210 + int(math.Round(142*math.Cos(angle))), Node: r.Node, InUse: replica.IsInUse(w, r),
+			Y: out.Height/2 + int(math.Round(float64(out.Height/2-26)*math.Sin(angle)))}
 		c, ok := h.Replicas.Lookup(r.Node)
 		p.Label, p.HasDisk = disklessLabel(r), ok
 		if ok {

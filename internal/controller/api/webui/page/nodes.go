@@ -49,6 +49,8 @@ type PoolRow struct {
 	Thin, Snapshots            bool
 	Replicas                   int
 	Backing, Problem, Fix      string
+	// IsFull means that the pool has run out of space. Its sizes are then not known.
+	IsFull bool
 	// Stale means that the node is offline and the values are from its last report.
 	Stale bool
 	// FullInDays is the number of days until the pool is full at the growth rate of recent weeks, or 0 if
@@ -153,6 +155,12 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 		out.Replicas++
 	}
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
+	if ok && st.Problem != nil {
+		out.Tone, out.Problem, out.Fix = ToneAttention, st.Problem.Message, st.Problem.Correction
+		if out.IsFull = st.IsFull(); out.IsFull {
+			out.Tone = ToneBad
+		}
+	}
 	if !ok || !st.Known {
 		return out
 	}
@@ -165,9 +173,6 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 	if p.Thin() {
 		fill, _ := alerts.FillPercent(st)
 		out.Tone, out.MetaPercent = usageTone(fill), max(0, st.MetaPercent)
-	}
-	if st.Problem != nil {
-		out.Tone, out.Problem, out.Fix = ToneAttention, st.Problem.Message, st.Problem.Correction
 	}
 	return out
 }

@@ -2,13 +2,11 @@ package page
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/notification"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -142,6 +140,8 @@ func alertAction(alert v1.Alert, subject Link) Link {
 		return Link{"View backups", "/protection?q=" + url.QueryEscape(alert.Resource)}
 	case alert.ResourceGroup != "":
 		return Link{"Place replicas", "/do/adjust?group=" + url.QueryEscape(alert.ResourceGroup)}
+	case strings.HasPrefix(alert.Command, "holdfast notification "):
+		return Link{"View receivers", "/activity/notifications"}
 	case alert.StoragePool != "":
 		return Link{"View pool", "/storage?q=" + url.QueryEscape(alert.StoragePool)}
 	case subject.Href != "":
@@ -167,64 +167,6 @@ func alertLabel(alert v1.Alert) Label {
 		return Label{ToneBad, "bad", texts[alert.Kind]}
 	}
 	return Label{ToneAttention, "attention", texts[alert.Kind]}
-}
-
-// Capacity is the combined space of all storage pools with the same name.
-type Capacity struct {
-	Name  string
-	Nodes int
-	// Sizes are in KiB. ReservedKiB is the size to which the volumes may grow.
-	UsedKiB, TotalKiB, ReservedKiB int64
-	Percent                        float64
-	Tone                           Tone
-	// FullInDays is the number of days until the first of the pools is full at the growth rate of recent
-	// weeks, or 0 if that is not soon.
-	FullInDays int
-	// Fullest is the node with the fullest pool, if its usage is well above the average.
-	Fullest        string
-	FullestPercent float64
-}
-
-func poolCapacities(w *model.World) []Capacity {
-	byName := map[string]*Capacity{}
-	shared := map[string]bool{}
-	for p := range w.Pools.All {
-		st, ok := w.PoolStatus.Get(p.Node, p.Name)
-		hasCapacity := ok && st.Known && st.TotalKiB > 0
-		alreadyCounted := p.SharedSpace != "" && shared[p.SharedSpace]
-		if p.Diskless() || !hasCapacity || alreadyCounted {
-			continue
-		}
-		shared[p.SharedSpace] = true
-		key := model.Key(p.Name)
-		c := byName[key]
-		if c == nil {
-			c = &Capacity{Name: p.Name}
-			byName[key] = c
-		}
-		used := st.TotalKiB - st.FreeKiB
-		c.Nodes, c.UsedKiB, c.TotalKiB = c.Nodes+1, c.UsedKiB+used, c.TotalKiB+st.TotalKiB
-		forecast, known := space.Forecast(w, p.Node, p.Name)
-		fillsUp := known && forecast.FullInDays > 0
-		if fillsUp && (c.FullInDays == 0 || forecast.FullInDays < c.FullInDays) {
-			c.FullInDays = forecast.FullInDays
-		}
-		c.ReservedKiB += w.PoolReservation(p.Node, p.Name).ReservedKiB
-		if full := 100 * float64(used) / float64(st.TotalKiB); full >= c.FullestPercent {
-			c.Fullest, c.FullestPercent = p.Node, full
-		}
-	}
-	out := make([]Capacity, 0, len(byName))
-	for _, c := range byName {
-		c.Percent = 100 * float64(c.UsedKiB) / float64(c.TotalKiB)
-		c.Tone = usageTone(c.FullestPercent)
-		if c.FullestPercent < c.Percent+10 {
-			c.Fullest = ""
-		}
-		out = append(out, *c)
-	}
-	slices.SortFunc(out, func(a, b Capacity) int { return strings.Compare(a.Name, b.Name) })
-	return out
 }
 
 // Step is a setup step for an empty cluster.

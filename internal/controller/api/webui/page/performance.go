@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	maxBusiest      = 6
-	maxRecentEvents = 8
-	maxChartMarks   = 40
+	maxRankedVolumes = 6
+	maxRecentEvents  = 8
+	maxChartMarks    = 40
 )
 
 // Performance is the I/O and the events of the cluster, a volume, a node or a storage pool.
@@ -26,13 +26,14 @@ type Performance struct {
 	Charts []Chart
 	// Missing lists the nodes that the cluster's sum does not include.
 	Missing []string
-	Busiest []BusyVolume
+	// Slowest lists the volumes with the highest latency, of those whose latency has a named source.
+	Busiest, Slowest []BusyVolume
 	// Volume is set on the page of a volume.
 	Volume *v1.ResourceIO
 	Events []v1.ClusterEvent
 }
 
-// BusyVolume is a row of the busiest volumes.
+// BusyVolume is a row of the busiest or the slowest volumes.
 type BusyVolume struct {
 	*v1.ResourceIO
 	Rates v1.IORates
@@ -60,7 +61,8 @@ func BuildPerformance(f Facts, volume, node, pool string) *Performance {
 	pools := slices.DeleteFunc(slices.Collect(f.World.Pools.All), func(p *model.Pool) bool {
 		return !isAt(v1.NodeIO{Node: p.Node, StoragePool: p.Name}, node, pool)
 	})
-	out.Charts, out.Busiest = append(out.Charts, capacityChart(f, pools)), busiest(stats, node, pool)
+	out.Charts = append(out.Charts, capacityChart(f, pools, span))
+	out.rankVolumes(stats, node, pool)
 	return out
 }
 
@@ -114,7 +116,8 @@ func (p *Performance) selectEvents(f Facts, volume, node string, span time.Durat
 	return marks
 }
 
-func busiest(stats *v1.IOStats, node, pool string) (out []BusyVolume) {
+// rankVolumes ranks the I/O of the applications, or that of the disks on a node.
+func (p *Performance) rankVolumes(stats *v1.IOStats, node, pool string) {
 	for i := range stats.Resources {
 		row := BusyVolume{ResourceIO: &stats.Resources[i]}
 		if node == "" && row.Application != nil {
@@ -126,13 +129,20 @@ func busiest(stats *v1.IOStats, node, pool string) (out []BusyVolume) {
 			}
 		}
 		if row.Rates.IOPS() > 0 || row.Rates.Stalled {
-			at, _ := slices.BinarySearchFunc(out, row, func(a, b BusyVolume) int {
-				return v1.CompareIO("iops", &a.Rates, &b.Rates)
-			})
-			out = slices.Insert(out, at, row)[:min(len(out)+1, maxBusiest)]
+			p.Busiest = insertRanked(p.Busiest, row, "iops")
+		}
+		if node == "" && row.Application != nil && row.LatencySource != nil {
+			p.Slowest = insertRanked(p.Slowest, row, "latency")
 		}
 	}
-	return out
+}
+
+// insertRanked keeps the first maxRankedVolumes rows in an order of v1.CompareIO.
+func insertRanked(rows []BusyVolume, row BusyVolume, order string) []BusyVolume {
+	at, _ := slices.BinarySearchFunc(rows, row, func(a, b BusyVolume) int {
+		return v1.CompareIO(order, &a.Rates, &b.Rates)
+	})
+	return slices.Insert(rows, at, row)[:min(len(rows)+1, maxRankedVolumes)]
 }
 
 // BuildPool builds the page of a storage pool. It returns false if the pool does not exist.

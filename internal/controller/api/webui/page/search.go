@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -21,8 +22,8 @@ type Hit struct{ Kind, Text, Href string }
 // maxHits is the number of results that a search lists.
 const maxHits = 50
 
-// BuildSearch finds the volumes, nodes, storage pools, groups and actions whose names contain text. Names that
-// start with the text come first.
+// BuildSearch finds the volumes, claims, nodes, storage pools, groups and actions whose names contain text. Names
+// that start with the text come first.
 func BuildSearch(f Facts, text string) Search {
 	out := Search{Text: text}
 	key := model.Key(strings.TrimSpace(text))
@@ -38,7 +39,9 @@ func BuildSearch(f Facts, text string) Search {
 	}
 	if key != "" {
 		for d := range f.World.Definitions.All {
-			match("volume", d.Name, "/volumes/"+url.PathEscape(d.Name))
+			href := "/volumes/" + url.PathEscape(d.Name)
+			match("volume", d.Name, href)
+			match("claim", iostats.Claim(d), href)
 		}
 		for n := range f.World.Nodes.All {
 			match("node", n.Name, "/nodes/"+url.PathEscape(n.Name))

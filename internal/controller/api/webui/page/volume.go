@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -19,12 +20,12 @@ import (
 
 // Volume is the page of one resource definition.
 type Volume struct {
-	Name, Group string
-	Label       Label
-	SizeKiB     int64
-	Volumes     []model.VolumeDefinition
-	Replicas    []Replica
-	Syncs       []Sync
+	Name, Group, Claim string
+	Label              Label
+	SizeKiB            int64
+	Volumes            []model.VolumeDefinition
+	Replicas           []Replica
+	Syncs              []Sync
 	// Reasons explain the configuration of the volume: quorum, tiebreaker and balancing.
 	Reasons   []v1.Explanation
 	Snapshots []Snapshot
@@ -100,6 +101,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 	out := Volume{
 		Name:       d.Name,
 		Group:      d.Group,
+		Claim:      iostats.Claim(d),
 		Label:      volumeLabel(d, h),
 		SizeKiB:    sizeOf(d),
 		Volumes:    d.Volumes,

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -68,10 +69,10 @@ type Pagination struct {
 
 // VolumeRow is a row of the volume list.
 type VolumeRow struct {
-	Name, Group string
-	SizeKiB     int64
-	Label       Label
-	Diskful     []Chip
+	Name, Group, Claim string
+	SizeKiB            int64
+	Label              Label
+	Diskful            []Chip
 	// UsedKiB is the space of the largest replica, or -1 if it is unknown.
 	UsedKiB    int64
 	Protection ProtectedRow
@@ -177,7 +178,7 @@ func (f Filter) matches(w *model.World, d *model.Definition) bool {
 	if f.Group != "" && model.Key(f.Group) != model.Key(d.Group) {
 		return false
 	}
-	if f.Text == "" || strings.Contains(model.Key(d.Name), model.Key(f.Text)) {
+	if f.Text == "" || strings.Contains(model.Key(d.Name, iostats.Claim(d)), model.Key(f.Text)) {
 		return true
 	}
 	// A node name matches the volumes on that node.
@@ -195,7 +196,7 @@ func sizeOf(d *model.Definition) int64 {
 
 func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) VolumeRow {
 	row := VolumeRow{Name: d.Name, Group: d.Group, SizeKiB: sizeOf(d), Label: l, UsedKiB: -1, Scrub: d.LastScrub(),
-		Protection: protectedRow(w, d, time.Time{})}
+		Claim: iostats.Claim(d), Protection: protectedRow(w, d, time.Time{})}
 	for r := range w.Resources.Under(d.Name) {
 		if state := replicaState(w, r, h); state.Measured {
 			row.UsedKiB = max(row.UsedKiB, state.AllocatedKiB)
