@@ -90,8 +90,9 @@ type Notification struct {
 	Status   string `json:"status"`
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
-	// Timestamp is the Unix time of the change in milliseconds.
+	// Timestamp is the Unix time of the change in milliseconds, and Started that of the group's first notification.
 	Timestamp int64 `json:"timestamp"`
+	Started   int64 `json:"started,omitempty"`
 	// Alerts starts with the root cause. MoreAlerts counts the omitted alerts.
 	Alerts     []Alert `json:"alerts"`
 	MoreAlerts int     `json:"more_alerts,omitempty"`

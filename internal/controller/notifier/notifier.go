@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -109,7 +110,8 @@ func (n *Notifier) evaluate(ctx context.Context) (time.Duration, error) {
 		return nil
 	})
 	for r := range n.eng.World().Receivers.All {
-		if len(r.Queue) > 0 && r.Status.Problem == "" {
+		isFailing := r.Status.Problem != "" && !strings.HasSuffix(r.Status.Problem, errPartlyDelivered.Error())
+		if len(r.Queue) > 0 && !isFailing {
 			n.queue.Add(r.Name)
 		} else {
 			n.queue.AddAfter(r.Name, refreshInterval)
@@ -141,6 +143,9 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 		n.log.Warn("notification failed; retrying", "receiver", r.Name, "err", failure)
 	}
 	_, err := n.eng.DoIfChanges(ctx, "", func(tx *model.Tx) error { recordDelivery(tx, r, failure); return nil })
+	if errors.Is(failure, errPartlyDelivered) {
+		failure = nil // the other recipients must not wait for a backoff
+	}
 	if len(r.Queue) > 1 && failure == nil {
 		again = time.Second // Slack accepts one message per second
 	}
@@ -153,9 +158,10 @@ func recordDelivery(tx *model.Tx, sent *model.Receiver, failure error) {
 		return
 	}
 	next := *current
-	if next.Status.Problem = ""; failure != nil {
-		// Errors can contain IDs and times. Keeping the first one avoids a database write for each retry.
-		next.Status.Problem = cmp.Or(current.Status.Problem, failure.Error())
+	if failure == nil {
+		next.Status.Problem = ""
+	} else if !isSameProblem(failure.Error(), current.Status.Problem) {
+		next.Status.Problem = failure.Error()
 	}
 	if len(sent.Queue) > 0 && (failure == nil || errors.Is(failure, errPartlyDelivered)) {
 		next.Queue = slices.DeleteFunc(slices.Clone(next.Queue), func(n v1.Notification) bool {
@@ -166,4 +172,11 @@ func recordDelivery(tx *model.Tx, sent *model.Receiver, failure error) {
 	if next.Status != current.Status || len(next.Queue) != len(current.Queue) {
 		tx.PutReceiver(&next)
 	}
+}
+
+// isSameProblem ignores the IDs and times in errors, which would cause a database write for each retry.
+func isSameProblem(a, b string) bool {
+	const statusCodeLength = 3
+	isID := func(word string) bool { return len(word) > statusCodeLength && strings.ContainsAny(word, "0123456789") }
+	return slices.Equal(slices.DeleteFunc(strings.Fields(a), isID), slices.DeleteFunc(strings.Fields(b), isID))
 }

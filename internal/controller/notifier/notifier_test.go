@@ -18,6 +18,7 @@ type inbox struct {
 	*clustertest.Cluster
 	t       *testing.T
 	hangs   atomic.Bool
+	isDown  atomic.Bool
 	arrived chan string
 }
 
@@ -28,6 +29,9 @@ func withInbox(t *testing.T, test func(*inbox)) {
 			if c.hangs.Load() {
 				<-r.Context().Done()
 				return nil, r.Context().Err()
+			}
+			if c.isDown.Load() {
+				return &http.Response{StatusCode: http.StatusBadGateway, Body: http.NoBody}, nil
 			}
 			var n v1.Notification
 			err := json.NewDecoder(r.Body).Decode(&n)
@@ -89,6 +93,20 @@ func TestQueueSurvivesFailover(t *testing.T) {
 		c.failOver()
 		c.hangs.Store(false)
 		c.expect("firing offline/n3", "resolved offline/n3")
+	})
+}
+
+func TestAlertNamesCurrentProblemOfReceiver(t *testing.T) {
+	withInbox(t, func(c *inbox) {
+		c.hangs.Store(true)
+		c.failNode()
+		c.expect()
+		c.isDown.Store(true)
+		c.hangs.Store(false)
+		c.expect()
+		if alert, _ := c.AlertAbout("do not reach"); alert.Cause != "hooks: HTTP status 502 Bad Gateway" {
+			c.t.Errorf("got the alert %+v", alert)
+		}
 	})
 }
 

@@ -4,11 +4,15 @@ import (
 	"net/http"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/monitoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 func (s *Server) testReceiver(r *http.Request) (any, error) {
+	if err := monitoring.CheckReceiverName(r.PathValue("receiver")); err != nil {
+		return nil, err
+	}
 	w := s.cfg.Engine.World()
 	receiver, ok := w.Receivers.Get(r.PathValue("receiver"))
 	if !ok {

@@ -57,7 +57,7 @@ func outageBehind(w *model.World, a v1.Alert, groups map[string]Group, now time.
 			if !groups[outageKey(r.Node)].isOutage {
 				continue
 			}
-			if found = true; key == "" || IsSilenced(w, groups[key].Alerts[0], now) {
+			if found = true; key == "" || isNodeSilenced(w, groups[key].Alerts[0].Node, now) {
 				key = outageKey(r.Node)
 			}
 		}
@@ -75,12 +75,18 @@ func resourcesOf(a v1.Alert) []string {
 	return a.Resources
 }
 
-// audible returns the alerts that no silence matches. A silence of an outage includes its consequences.
+// audible returns the alerts that no silence matches. A silence of a whole node includes the consequences of its
+// outage.
 func (g Group) audible(w *model.World, now time.Time) []v1.Alert {
-	if g.isOutage && IsSilenced(w, g.Alerts[0], now) {
+	if g.isOutage && isNodeSilenced(w, g.Alerts[0].Node, now) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(g.Alerts), func(a v1.Alert) bool { return IsSilenced(w, a, now) })
+}
+
+// isNodeSilenced reports whether a silence covers all kinds of alerts of a node.
+func isNodeSilenced(w *model.World, node string, now time.Time) bool {
+	return IsSilenced(w, v1.Alert{Node: node}, now)
 }
 
 // IsSilenced reports whether silences cover an alert for all of its resources.
@@ -106,7 +112,7 @@ func IsSilenced(w *model.World, a v1.Alert, now time.Time) bool {
 func Unverifiable(w *model.World) (keys []string) {
 	for r := range w.Receivers.All {
 		for key, g := range r.Firing {
-			if slices.ContainsFunc(g.Alerts, func(a v1.Alert) bool { return len(offlineNodesOf(w, a)) > 0 }) {
+			if slices.ContainsFunc(g.Alerts, func(a v1.Alert) bool { return len(OfflineNodesOf(w, a)) > 0 }) {
 				keys = append(keys, key)
 			}
 		}
@@ -114,8 +120,8 @@ func Unverifiable(w *model.World) (keys []string) {
 	return keys
 }
 
-// offlineNodesOf returns the offline nodes that an alert concerns, possibly repeatedly.
-func offlineNodesOf(w *model.World, a v1.Alert) []string {
+// OfflineNodesOf returns the offline nodes that an alert concerns, possibly repeatedly.
+func OfflineNodesOf(w *model.World, a v1.Alert) []string {
 	nodes := []string{a.Node}
 	for _, resource := range resourcesOf(a) {
 		for r := range w.Resources.Under(resource) {

@@ -79,7 +79,7 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 	}
 	last, isKnown := r.Firing[key]
 	next := summarize(key, audible)
-	next.Title = g.title(tx.World, audible, last.Members)
+	next.Title, next.Started = g.title(tx.World, audible, last.Members), cmp.Or(last.Started, tx.Now.UnixMilli())
 	isCritical := next.Severity == v1.AlertCritical
 	hasSpread := next.Affected > last.Affected ||
 		slices.ContainsFunc(next.Members, func(m uint32) bool { return !slices.Contains(last.Members, m) })
@@ -92,21 +92,33 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 	case !isKnown, isCritical && last.Severity != v1.AlertCritical:
 	case next.Severity != last.Severity && !isTooSoon:
 	case !hasSpread:
-		// Forget the members that have recovered, so that their next failure is reported.
-		last.Members, last.Affected = next.Members, next.Affected
-		r.Firing[key] = last
+		r.Firing[key] = shrink(last, next, r.Kind, len(audible))
 		return
 	case isCritical && next.Affected > last.Affected && age >= criticalUpdateInterval:
 	case g.isOutage && !isCritical, isUnwanted, isTooSoon:
 		return
 	}
-	hasOtherLabels := last.Severity != next.Severity || last.ClusterName != tx.Props()[prop.KeyClusterName]
-	if isKnown && r.Kind == v1.ReceiverAlertmanager && hasOtherLabels {
+	if isKnown && r.Kind == v1.ReceiverAlertmanager && hasOtherLabels(tx, last, next) {
 		push(tx, r, last.Notification, v1.NotificationResolved) // Alertmanager identifies an alert by its labels
 	}
 	next.Notification = push(tx, r, next.Notification, v1.NotificationFiring)
 	next.Alerts, next.MoreAlerts = next.Alerts[:1], len(audible)-1
 	r.Firing[key] = next
+}
+
+func hasOtherLabels(tx *model.Tx, last, next model.FiringGroup) bool {
+	isRenamed := last.ClusterName != tx.Props()[prop.KeyClusterName]
+	return isRenamed || last.Severity != next.Severity || last.Alerts[0].Kind != next.Alerts[0].Kind
+}
+
+// shrink forgets the members that have recovered, so that their next failure is reported. Alertmanager displays the
+// current state, so its next reminder has the current text, unless that would change the labels.
+func shrink(last, next model.FiringGroup, receiverKind string, alertCount int) model.FiringGroup {
+	last.Members, last.Affected = next.Members, next.Affected
+	if receiverKind == v1.ReceiverAlertmanager && last.Alerts[0].Kind == next.Alerts[0].Kind {
+		last.Title, last.Alerts, last.MoreAlerts = next.Title, next.Alerts[:1], alertCount-1
+	}
+	return last
 }
 
 func summarize(key string, all []v1.Alert) (out model.FiringGroup) {
@@ -150,7 +162,7 @@ func (g Group) title(w *model.World, audible []v1.Alert, sent []uint32) string {
 		if i < 0 {
 			return headline(audible[0])
 		}
-		nodes := append(offlineNodesOf(w, audible[i]), audible[0].Node)
+		nodes := append(OfflineNodesOf(w, audible[i]), audible[0].Node)
 		slices.Sort(nodes)
 		return fmt.Sprintf("%s Offline: %.200s.", headline(audible[i]), strings.Join(slices.Compact(nodes), ", "))
 	}
@@ -193,6 +205,7 @@ func Text(n v1.Notification) string {
 	}
 	if n.Status == v1.NotificationResolved {
 		n.Alerts, n.MoreAlerts = nil, 0
+		line("This problem has ended. It was first reported at ", formatTime(cmp.Or(n.Started, n.Timestamp))+".")
 	}
 	for _, a := range n.Alerts {
 		if headline(a) != n.Title {
@@ -210,9 +223,10 @@ func Text(n v1.Notification) string {
 	if n.MoreAlerts > 0 {
 		line("Further alerts: ", strconv.Itoa(n.MoreAlerts))
 	}
-	return b.String() + "Holdfast cluster " + cmp.Or(n.ClusterName, n.Cluster) + ", " +
-		time.UnixMilli(n.Timestamp).UTC().Format(time.RFC3339)
+	return b.String() + "Holdfast cluster " + cmp.Or(n.ClusterName, n.Cluster) + ", " + formatTime(n.Timestamp)
 }
+
+func formatTime(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339) }
 
 // Receivers returns the receivers with their status, and without their secrets.
 func Receivers(w *model.World) []v1.NotificationReceiver {

@@ -3,6 +3,7 @@ package notification
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,6 +114,34 @@ func TestSilencesMustCoverAllResources(t *testing.T) {
 	o.expect()
 	o.evaluate(0, alert(v1.AlertWarning, "db", "mail", "web"))
 	o.expect("[WARNING] 3 resources: bad")
+}
+
+func TestSilenceOfKindDoesNotHideConsequencesOfOutage(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverWebhook)
+	o.PutSilence(&v1.Silence{ID: "s", AlertKind: v1.AlertNode, Until: o.Now.Add(time.Hour).UnixMilli()})
+	o.evaluate(0, v1.Alert{Kind: v1.AlertNode, Node: "n2", Message: "n2 is offline."},
+		v1.Alert{Kind: v1.AlertSuspended, Node: "n2", Severity: v1.AlertCritical, Message: "I/O is suspended."})
+	o.expect("[CRITICAL] I/O is suspended.")
+}
+
+func TestAlertmanagerIsRemindedOnlyOfRemainingAlerts(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverAlertmanager)
+	o.evaluate(0, alert(v1.AlertWarning, "db"), alert(v1.AlertWarning, "web"))
+	o.evaluate(time.Minute, alert(v1.AlertWarning, "web"))
+	if r, _ := o.Receivers.Get("ops"); r.Firing["redundancy/n1"].Title != "web: bad" {
+		t.Errorf("the reminders are %+v", r.Firing)
+	}
+}
+
+func TestResolutionNamesStart(t *testing.T) {
+	o := newOutbox(t, v1.ReceiverWebhook)
+	o.evaluate(0, alert(v1.AlertWarning))
+	o.evaluate(time.Hour, alert(v1.AlertCritical))
+	o.evaluate(time.Hour)
+	r, _ := o.Receivers.Get("ops")
+	if got := Text(r.Queue[2]); !strings.Contains(got, "first reported at 2001-09-09T01:46:40Z") {
+		t.Errorf("got %q", got)
+	}
 }
 
 func TestSubjectNamesCluster(t *testing.T) {

@@ -86,5 +86,8 @@ func events(w *model.World, r *routes.Request) (any, error) {
 			out = append(out, e)
 		}
 	}
+	if len(out) == 0 { // a deleted object can have events
+		return out, checkFiltersExist(w, r)
+	}
 	return routes.Page(r, out), nil
 }

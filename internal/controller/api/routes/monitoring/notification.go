@@ -28,12 +28,27 @@ const (
 
 var namePattern = regexp.MustCompile(`^[A-Za-z][\w-]{0,47}$`)
 
+// CheckReceiverName refuses an invalid name without repeating it, because it may be a misplaced URL.
+func CheckReceiverName(name string) error {
+	if namePattern.MatchString(name) {
+		return nil
+	}
+	return invalid("name", "it is empty, too long, or has other characters",
+		"Use up to 48 letters, digits, '_' and '-', starting with a letter.")
+}
+
+func readOnly(field string) error {
+	return invalid(field, "only responses have this field", "Omit it.")
+}
+
 func createReceiver(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.NotificationReceiver)
+	if err := CheckReceiverName(in.Name); err != nil {
+		return nil, err
+	}
 	switch _, exists := tx.Receivers.Get(in.Name); {
-	case !namePattern.MatchString(in.Name):
-		return nil, invalid("name", "it is empty, too long, or has other characters",
-			"Use up to 48 letters, digits, '_' and '-', starting with a letter.")
+	case in.Status != v1.ReceiverStatus{}:
+		return nil, readOnly("status")
 	case exists:
 		return nil, invalid("name", "a receiver with that name exists", "Use another name, or delete that receiver.")
 	case tx.Receivers.Len() >= notification.MaxReceivers:
@@ -55,19 +70,25 @@ func checkURL(in v1.NotificationReceiver) (string, error) {
 	if in.Kind == v1.ReceiverEmail {
 		scheme, example = "smtp", "smtp://mail.example.com:587"
 	}
-	refusal := invalid("secret_url", "it is not an "+scheme+" or "+scheme+"s URL",
-		"Use a URL such as "+example+". Percent-encode special characters in a user or a password.")
+	refuse := func(cause string) (string, error) {
+		return "", invalid("secret_url", cause,
+			"Use a URL such as "+example+". Percent-encode special characters in a user or a password.")
+	}
 	u, err := url.Parse(in.SecretURL)
 	if err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme {
-		return "", refusal
+		return refuse("it is not an " + scheme + " or " + scheme + "s URL")
 	}
-	_, err = strconv.ParseUint(cmp.Or(u.Port(), "0"), 10, 16)
-	hasUnusedPart := u.Fragment != "" || (scheme == "smtp" && u.RequestURI() != "/")
-	if err != nil || hasUnusedPart || len(in.SecretURL) > maxTextBytes {
-		return "", refusal
-	}
-	if u.User == nil && u.Port() != "" && strings.Contains(u.RequestURI(), "@") {
-		return "", refusal // probably USER:123/REST@HOST, whose beginning would be displayed
+	switch port, err := strconv.ParseUint(cmp.Or(u.Port(), "1"), 10, 16); {
+	case err != nil, port == 0:
+		return refuse("its port is not between 1 and 65535")
+	case len(in.SecretURL) > maxTextBytes:
+		return refuse(fmt.Sprint("it is longer than ", maxTextBytes, " bytes"))
+	case u.Fragment != "":
+		return refuse("the part after its '#' would not be sent")
+	case scheme == "smtp" && u.RequestURI() != "/":
+		return refuse("the URL of an SMTP server has no path or query")
+	case u.User == nil && u.Port() != "" && strings.Contains(u.RequestURI(), "@"):
+		return refuse("its password seems to contain a '/' or a '?'") // the beginning would be displayed as the port
 	}
 	return u.Scheme + "://" + u.Host, nil
 }
@@ -94,6 +115,9 @@ func checkAddresses(in v1.NotificationReceiver) error {
 }
 
 func deleteReceiver(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	if err := CheckReceiverName(r.Param("receiver")); err != nil {
+		return nil, err
+	}
 	object := "receiver '" + r.Param("receiver") + "'"
 	old, ok := tx.Receivers.Get(r.Param("receiver"))
 	if !ok {
@@ -114,6 +138,10 @@ func createSilence(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	_, hasNode := tx.Nodes.Get(in.Node)
 	_, hasResource := tx.Definitions.Get(in.Resource)
 	switch {
+	case in.ID != "":
+		return nil, readOnly("id")
+	case in.Until != 0:
+		return nil, readOnly("until")
 	case err != nil:
 		return nil, err
 	case in.Node != "" && !hasNode:
