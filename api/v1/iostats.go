@@ -21,7 +21,8 @@ type IORates struct {
 	QueueDepth float64 `json:"queue_depth,omitempty"`
 	// Utilization is the fraction of the time with a pending request. For several devices, it is the maximum.
 	Utilization float64 `json:"utilization,omitempty"`
-	// Stalled means that a device had pending requests at both ends of the interval, and completed none.
+	// Stalled means that a device had pending requests at both ends of the interval, and completed none. For a
+	// resource, it also means that DRBD has suspended its I/O.
 	Stalled bool `json:"stalled,omitempty"`
 }
 
@@ -108,7 +109,7 @@ type VolumeIO struct {
 
 // LatencySource says where the requests of a resource spend their time.
 type LatencySource struct {
-	// Kind is LatencyDisk, LatencyNetwork, LatencyLayers or LatencyUnknown.
+	// Kind is LatencyDisk, LatencyNetwork, LatencyLayers, LatencySuspended or LatencyUnknown.
 	Kind string `json:"kind"`
 	// Node is the node of the disk.
 	Node string `json:"node,omitempty"`
@@ -122,8 +123,10 @@ const (
 	// LatencyNetwork is inferred if no disk explains the latency. It includes the time within DRBD.
 	LatencyNetwork = "network"
 	// LatencyLayers is the same for requests that do not cross the network.
-	LatencyLayers  = "layers"
-	LatencyUnknown = "unknown"
+	LatencyLayers = "layers"
+	// LatencySuspended means that DRBD blocks all requests, for example without quorum.
+	LatencySuspended = "suspended"
+	LatencyUnknown   = "unknown"
 )
 
 // String returns a few words, such as "disk on alpha", or "" for nil.
@@ -154,7 +157,7 @@ func CompareIO(key string, a, b *IORates) int {
 		case key == "throughput":
 			return r.Bytes()
 		case key == "latency":
-			return r.LatencyMS()
+			return max(r.ReadLatencyMS, r.WriteLatencyMS)
 		case key == "queue":
 			return r.QueueDepth
 		}
@@ -177,6 +180,8 @@ type IOPoint struct {
 	// Rates has neither Utilization nor Stalled.
 	Rates     *IORates `json:"rates,omitempty"`
 	SentBytes *float64 `json:"sent_bytes,omitempty"`
+	// Partial means that some nodes are missing from the cluster's sum, for at least a part of the step.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // ClusterEvent is something that has happened in the cluster.

@@ -14,7 +14,7 @@ func TestEventsSurviveFailover(t *testing.T) {
 	leader := c.awaitStandbys()
 	for _, i := range []int{(leader + 1) % controllerCount, (leader + 2) % controllerCount} {
 		c.eventually("a standby has the history", func() bool {
-			_, err := os.Stat(filepath.Join(c.dir, c.host(i), "io-history-1.bin"))
+			_, err := os.Stat(filepath.Join(c.dir, c.host(i), "io-history-2.bin"))
 			return err == nil
 		})
 	}

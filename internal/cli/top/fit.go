@@ -9,14 +9,16 @@ const minNameWidth = 14
 
 // fit shortens the names and omits columns until the table fits the width, because a clipped number is a wrong one.
 func fit(rows [][]string, width int) [][]string {
+	last := len(rows[0]) - 1
+	if rows[0][last] == "Claim" && columnWidth(rows[1:], last) == 0 {
+		deleteColumn(rows, last)
+	}
 	for len(rows[0]) > 1 && min(columnWidth(rows, 0), minNameWidth)+widthAfterName(rows) > width {
 		x := slices.IndexFunc(rows[0], func(title string) bool { return title == "Queue" || title == "Busy" })
 		if x < 0 {
 			x = len(rows[0]) - 1
 		}
-		for y, row := range rows {
-			rows[y] = slices.Delete(row, x, x+1)
-		}
+		deleteColumn(rows, x)
 	}
 	room := max(width-widthAfterName(rows), minNameWidth)
 	for _, row := range rows {
@@ -25,6 +27,12 @@ func fit(rows [][]string, width int) [][]string {
 		}
 	}
 	return rows
+}
+
+func deleteColumn(rows [][]string, x int) {
+	for y, row := range rows {
+		rows[y] = slices.Delete(row, x, x+1)
+	}
 }
 
 func columnWidth(rows [][]string, x int) (width int) {

@@ -139,7 +139,7 @@ var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "
 
 func (s *scrape) collectNodes(out chan<- prometheus.Metric) {
 	labels := []string{"address", "encryption", "port", "node", "nodetype"}
-	state := linstorDesc("node_state", "State of the connection to the satellite.", labels...)
+	state := linstorDesc("node_state", "State of the satellite connection; 0 is offline and 2 online.", labels...)
 	attempts := linstorDesc("node_reconnect_attempt_count", "Failed connection attempts since the last success.",
 		labels...)
 	for n := range s.world.Nodes.All {

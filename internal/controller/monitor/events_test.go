@@ -37,14 +37,16 @@ func TestEvents(t *testing.T) {
 		c := clustertest.New(t)
 		const want = "Node n1 went offline. data failed over from n1 to n2. Node n1 is online again. " +
 			"The resync of data to n1 started. The resync of data to n1 finished. " +
-			"All replicas on n1 are in sync again. data: I/O is suspended on n2. "
+			"All replicas on n1 are in sync again. data: I/O is suspended on n2. " +
+			"Resolved: data: I/O is suspended on n2. "
 		expectEvents(t, c, want,
 			func() { c.HoldOpen("n1") },
 			func() { c.Node("n1").Stop(); c.Node("n1").Machine.PowerLoss(0) },
 			func() { c.HoldOpen("n2"); c.WriteData("n2", "new") },
 			func() { c.Network.HoldResync(true); c.Node("n1").Start(c.Logger()) },
 			func() { c.Network.HoldResync(false) },
-			func() { c.Network.Isolate("n2") })
+			func() { c.Network.Isolate("n2") },
+			func() { c.Network.HealAll() })
 	})
 }
 

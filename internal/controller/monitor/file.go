@@ -16,7 +16,7 @@ import (
 )
 
 // fileName changes with the layout of iostats.Series.
-const fileName = "io-history-1.bin"
+const fileName = "io-history-2.bin"
 
 // errNotLoaded prevents an incomplete history from replacing a complete one.
 var errNotLoaded = errors.New("the history has not been loaded")

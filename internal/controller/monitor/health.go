@@ -8,6 +8,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/notification"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -75,18 +76,30 @@ func (d *detector) recordRecovery(w *model.World, node string) bool {
 	return true
 }
 
-// recordAlerts records the start of each critical alert and of each alert about a pool.
+// sighting is an alert that consecutive polls have found.
+type sighting struct {
+	polls   int
+	message string
+}
+
+// recordAlerts records the start and the end of each critical alert and of each alert about a pool.
 func (d *detector) recordAlerts(w *model.World) {
 	if w != d.evaluated {
 		d.evaluated, d.alerts = w, alerts.Status(w).Alerts
 	}
 	previous := d.sightings
-	d.sightings = map[problem]int{}
+	d.sightings = map[problem]sighting{}
 	record := func(a v1.Alert, resource, message string) {
 		p := problem{a.Kind, a.Node, a.StoragePool, resource}
-		if d.sightings[p] = previous[p] + 1; d.sightings[p] == minSightings {
+		if _, isRepeated := d.sightings[p]; isRepeated {
+			return
+		}
+		s := previous[p]
+		if s.polls++; s.polls == minSightings {
+			s.message = message
 			d.add(v1.ClusterEvent{Warning: true, Node: a.Node, Resource: resource}, "%s", message)
 		}
+		d.sightings[p] = s
 	}
 	for _, a := range d.alerts {
 		isNotable := a.Severity == v1.AlertCritical || a.StoragePool != ""
@@ -100,4 +113,32 @@ func (d *detector) recordAlerts(w *model.World) {
 			record(a, resource, resource+": "+a.Message)
 		}
 	}
+	d.recordResolutions(w, previous)
+}
+
+// recordResolutions records the end of the problems that the previous poll had, and this poll has not.
+func (d *detector) recordResolutions(w *model.World, previous map[problem]sighting) {
+	for p, s := range previous {
+		if _, continues := d.sightings[p]; continues || s.message == "" {
+			continue
+		}
+		if d.isVerifiable(w, p) {
+			d.add(v1.ClusterEvent{Node: p.node, Resource: p.resource}, "Resolved: %s", s.message)
+		} else {
+			d.sightings[p] = s
+		}
+	}
+}
+
+// isVerifiable reports whether the absence of an alert shows that its problem has ended. It may also be absent because
+// a node does not report, or because an alert lists only some of its resources.
+func (d *detector) isVerifiable(w *model.World, p problem) bool {
+	definition, hasResource := w.Definitions.Get(p.resource)
+	if hasResource && (p.kind == v1.AlertSuspended || p.kind == v1.AlertUnavailable) {
+		h := alerts.HealthOf(w, definition)
+		return h.Usable > 0 && len(h.Suspended) == 0
+	}
+	isTruncated := func(a v1.Alert) bool { return a.Kind == p.kind && a.Count > max(len(a.Resources), 1) }
+	concerned := v1.Alert{Node: p.node, Resource: p.resource}
+	return len(notification.OfflineNodesOf(w, concerned)) == 0 && !slices.ContainsFunc(d.alerts, isTruncated)
 }

@@ -23,7 +23,8 @@ const (
 	// replicasPerSecond bounds the controller's load: a larger cluster is sampled less often, down to maxInterval.
 	replicasPerSecond = 3000
 	maxInterval       = 2 * time.Minute
-	// maxSeries bounds the history to about 125 MB. Resources get a series at their first I/O, while there is room.
+	// maxSeries bounds the history to about 130 MB. If there are more objects, resources get a series at their first
+	// I/O, while there is room.
 	maxSeries    = 12_000
 	saveInterval = 15 * time.Minute
 )
@@ -151,17 +152,19 @@ func (m *Monitor) record(w *model.World, stats *v1.IOStats, elapsed time.Duratio
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	series, totals := make(map[string]*iostats.Series, len(m.series)), make(map[Subject]Totals, len(m.totals))
-	room := maxSeries - len(m.series)
+	now, room := time.UnixMilli(stats.Timestamp), maxSeries-len(m.series)
+	hasRoomForAll := len(stats.Resources)+len(stats.Nodes)+len(stats.Pools) < maxSeries
 	add := func(subject Subject, charted, counted *v1.IORates, replication *v1.ReplicationRates) {
 		key, _ := iostats.SeriesKey(w, subject.Resource, subject.Node, subject.Pool)
 		s := m.series[key]
 		isActive := charted != nil && *charted != v1.IORates{} && room > 0
-		if s == nil && (subject.Resource == "" || isActive) {
+		hasRoom := subject.Resource == "" || hasRoomForAll || isActive
+		if s == nil && charted != nil && hasRoom {
 			s, room = &iostats.Series{}, room-1
 		}
 		if s != nil {
 			if series[key] = s; charted != nil {
-				s.Add(time.UnixMilli(stats.Timestamp), elapsed, *charted, replication)
+				s.Add(now, elapsed, *charted, replication)
 			}
 		}
 		if t := m.totals[subject].plus(counted, replication, elapsed.Seconds()); t != (Totals{}) {
@@ -169,6 +172,9 @@ func (m *Monitor) record(w *model.World, stats *v1.IOStats, elapsed time.Duratio
 		}
 	}
 	add(Subject{}, stats.Cluster.Application, nil, stats.Cluster.Replication)
+	if stats.Cluster.Application != nil && len(stats.MissingNodes) > 0 {
+		series[iostats.ClusterKey].MarkPartial(now, elapsed)
+	}
 	for _, n := range stats.Nodes {
 		add(Subject{Node: n.Node}, n.Disk, n.Application, n.Replication)
 	}

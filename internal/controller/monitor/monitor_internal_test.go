@@ -56,6 +56,30 @@ func TestHistorySurvivesRestart(t *testing.T) {
 	})
 }
 
+func TestHistoryHasIdleTimeAndMarksMissingNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, responses := busyCluster(1)
+		m := New(Config{})
+		sample := func(iops float64) {
+			for _, r := range responses {
+				r.Volumes[0].Application.WriteIOPS = iops
+			}
+			time.Sleep(10 * time.Second) // simulated time
+			m.record(w, iostats.Combine(w, responses, time.Now()), 10*time.Second)
+		}
+		sample(0)
+		sample(10)
+		if r := m.History("r0", time.Hour).Points[59].Rates; math.Round(r.WriteIOPS) != 15 {
+			t.Errorf("the mean of 0 and 30 IOPS is %+v", r)
+		}
+		delete(responses, "n2")
+		sample(10)
+		if p := m.History(iostats.ClusterKey, 20*time.Second).Points; p[0].Partial || !p[1].Partial {
+			t.Errorf("only the last point is missing a node: %+v", p)
+		}
+	})
+}
+
 func TestBurstLosesNoEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, _ := busyCluster(100)

@@ -82,6 +82,12 @@ func (m member) ioBlockReasons() []string {
 	return reasons
 }
 
+// SuspendedNodes returns the nodes on which DRBD suspends or fails the I/O of a resource's users. Unlike
+// Health.Suspended, it does not include stalled I/O.
+func SuspendedNodes(w *model.World, d *model.Definition) []string {
+	return suspendedNodes(w, d, Health{members: membersOf(w, d.Name)})
+}
+
 // suspendedNodes returns the nodes on which suspended or failing I/O affects users: the nodes that use the
 // resource, or all nodes if none can write. The other cases are ignored, because a Secondary that is still
 // connecting has no quorum either, and a snapshot suspends I/O on purpose.

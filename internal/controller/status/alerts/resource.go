@@ -169,14 +169,14 @@ func (f *collector) addUnknown(d *model.Definition, h Health) {
 	})
 }
 
-func (f *collector) offlineSince(nodes []string) int64 {
-	var first int64
+// offlineSince returns the Unix time in milliseconds since which all of the nodes have been offline.
+func (f *collector) offlineSince(nodes []string) (last int64) {
 	for _, n := range nodes {
-		if st, ok := f.w.NodeStatus.Get(n); ok && (first == 0 || st.Since.UnixMilli() < first) {
-			first = st.Since.UnixMilli()
+		if st, ok := f.w.NodeStatus.Get(n); ok {
+			last = max(last, st.Since.UnixMilli())
 		}
 	}
-	return first
+	return last
 }
 
 // addDegraded reports why a resource is degraded. It skips offline nodes and satellite failures, which have

@@ -9,6 +9,8 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,6 +23,9 @@ type Source interface {
 	// Events returns the recent events, newest first.
 	Events() []v1.ClusterEvent
 }
+
+// ClusterKey is the key of the cluster's history.
+const ClusterKey = "cluster"
 
 // SeriesKey returns the key of the history of a resource, a node or a node's pool, or of the cluster if all names are
 // empty. It is the object's UUID, so a new object does not inherit the history of its name.
@@ -39,7 +44,7 @@ func SeriesKey(w *model.World, resource, node, pool string) (key string, exists 
 			return n.UUID, true
 		}
 	default:
-		return "cluster", true
+		return ClusterKey, true
 	}
 	return "", false
 }
@@ -97,13 +102,21 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 	return out
 }
 
+// maxClaimBytes is the length of a namespace, a slash and a name.
+const maxClaimBytes = 63 + 1 + 253
+
 // Claim returns the namespace and the name of a definition's Kubernetes claim, separated by a slash, or "".
+// Any user can set these properties, so text that Kubernetes would not permit is ignored.
 func Claim(d *model.Definition) string {
 	name := d.Props["Aux/csi.storage.k8s.io/pvc/name"]
 	if name == "" {
 		return ""
 	}
-	return d.Props["Aux/csi.storage.k8s.io/pvc/namespace"] + "/" + name
+	claim := d.Props["Aux/csi.storage.k8s.io/pvc/namespace"] + "/" + name
+	if len(claim) > maxClaimBytes || strings.ContainsFunc(claim, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return ""
+	}
+	return claim
 }
 
 func combineResource(w *model.World, d *model.Definition, measured map[volumeKey]v1.IOUsage) v1.ResourceIO {
@@ -135,7 +148,20 @@ func combineResource(w *model.World, d *model.Definition, measured map[volumeKey
 		out.Application = nil
 	}
 	out.LatencySource = latencySource(out.Volumes, model.HasLayer(d.Stack, v1.LayerTypeDrbd))
+	if out.Application != nil && out.Application.IOPS() == 0 {
+		markSuspension(&out, alerts.SuspendedNodes(w, d))
+	}
 	return out
+}
+
+// markSuspension keeps a suspended resource from looking idle. DRBD blocks its requests before the kernel counts them.
+func markSuspension(r *v1.ResourceIO, nodes []string) {
+	if len(nodes) == 0 {
+		return
+	}
+	r.Application.Stalled = true
+	r.LatencySource = &v1.LatencySource{Kind: v1.LatencySuspended,
+		Evidence: "DRBD has suspended I/O on " + describe.List(nodes) + ". Check the alerts."}
 }
 
 // wasInUse reports whether a replica was in use at its last report, which may be old.

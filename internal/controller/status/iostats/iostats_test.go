@@ -87,3 +87,29 @@ func TestOfflinePrimaryIsUnknownUntilFailover(t *testing.T) {
 		}
 	}
 }
+
+func TestSuspendedResourceIsNotIdle(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.PutDefinition(&model.Definition{Name: "db"})
+	tx.PutNode(&model.Node{Name: "a", Type: model.NodeSatellite})
+	tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline})
+	tx.PutResource(&model.Resource{Definition: "db", Node: "a", DRBD: &model.ReplicaDRBD{},
+		Volumes: []model.Volume{{}}})
+	tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "a", InUse: new(true),
+		DRBD: &link.DRBDReport{Suspended: []string{"quorum"}}})
+	volume := link.VolumeStats{Resource: "db", IOUsage: v1.IOUsage{Application: &v1.IORates{}}}
+	responses := map[string]link.StatsResponse{"a": {Seconds: 5, Volumes: []link.VolumeStats{volume}}}
+	got := Combine(tx.World, responses, time.Time{}).Resources[0]
+	if !got.Application.Stalled || got.LatencySource.String() != v1.LatencySuspended {
+		t.Errorf("got %+v, which waits for %q", got.Application, got.LatencySource)
+	}
+}
+
+func TestClaimIgnoresControlCharacters(t *testing.T) {
+	for name, want := range map[string]string{"data-0": "shop/data-0", "a\nb": "", "a\u202eb": ""} {
+		if got := Claim(&model.Definition{Props: map[string]string{"Aux/csi.storage.k8s.io/pvc/name": name,
+			"Aux/csi.storage.k8s.io/pvc/namespace": "shop"}}); got != want {
+			t.Errorf("%q: got %q, want %q", name, got, want)
+		}
+	}
+}

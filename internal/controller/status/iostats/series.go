@@ -36,10 +36,12 @@ const (
 	columnCount
 )
 
-// Series is the history of one object in 10 kB. Its fields are exported only for encoding.
+// Series is the history of one object in 11 kB. Its fields are exported only for encoding.
 type Series struct {
 	// Points holds logarithms with a precision of 0.04%; 0 is a gap.
 	Points [pointCount][columnCount]uint16
+	// Partial marks the points that are sums with missing parts.
+	Partial [pointCount]bool
 	// Newest holds the number of each tier's newest slot, and the sums and counts of that slot's samples.
 	Newest [tierCount]struct {
 		Slot   int64
@@ -57,6 +59,10 @@ func (s *Series) MarshalBinary() ([]byte, error) {
 			out = binary.LittleEndian.AppendUint16(out, code)
 		}
 	}
+	out, err := binary.Append(out, binary.LittleEndian, s.Partial[:])
+	if err != nil {
+		return nil, err
+	}
 	return binary.Append(out, binary.LittleEndian, &s.Newest)
 }
 
@@ -70,7 +76,10 @@ func (s *Series) UnmarshalBinary(data []byte) error {
 			s.Points[i][c], data = binary.LittleEndian.Uint16(data), data[2:]
 		}
 	}
-	_, err := binary.Decode(data, binary.LittleEndian, &s.Newest)
+	n, err := binary.Decode(data[:pointCount], binary.LittleEndian, s.Partial[:])
+	if err == nil {
+		_, err = binary.Decode(data[n:], binary.LittleEndian, &s.Newest)
+	}
 	return err
 }
 
@@ -97,6 +106,7 @@ func (s *Series) Add(now time.Time, interval time.Duration, r v1.IORates, replic
 			first, last := min(slot, previous+1), max(slot, previous)
 			for n := max(first, last-t.slots); n <= last; n++ {
 				clear(s.point(t, n)[:])
+				s.Partial[t.index(n)] = false
 			}
 			newest.Slot, newest.Sums, newest.Counts = slot, [columnCount]float32{}, [columnCount]uint16{}
 		}
@@ -111,9 +121,19 @@ func (s *Series) Add(now time.Time, interval time.Duration, r v1.IORates, replic
 	}
 }
 
-func (s *Series) point(t tier, slot int64) *[columnCount]uint16 {
-	return &s.Points[t.offset+max(slot, 0)%t.slots]
+// MarkPartial marks the points of the last call to Add.
+func (s *Series) MarkPartial(now time.Time, interval time.Duration) {
+	for _, t := range tiers() {
+		slot := now.Unix() / t.seconds
+		for n := max(min(now.Add(-interval).Unix()/t.seconds+1, slot), slot-t.slots+1); n <= slot; n++ {
+			s.Partial[t.index(n)] = true
+		}
+	}
 }
+
+func (t tier) index(slot int64) int64 { return t.offset + max(slot, 0)%t.slots }
+
+func (s *Series) point(t tier, slot int64) *[columnCount]uint16 { return &s.Points[t.index(slot)] }
 
 // Read returns the finest points that cover a span. A nil Series has only gaps.
 func (s *Series) Read(now time.Time, span time.Duration) v1.IOHistory {
@@ -129,6 +149,7 @@ func (s *Series) Read(now time.Time, span time.Duration) v1.IOHistory {
 		slot := first + int64(n)
 		if age := s.Newest[i].Slot - slot; age >= 0 && age < t.slots {
 			out.Points[n] = decodePoint(s.point(t, slot))
+			out.Points[n].Partial = s.Partial[t.index(slot)]
 		}
 	}
 	return out

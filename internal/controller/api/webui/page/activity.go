@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 )
 
 // Activity is the page that lists alerts, running operations, changes and error reports.
@@ -82,7 +83,10 @@ func BuildActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport,
 	start := filter.start(f.Now)
 	if f.Monitor != nil {
 		for _, e := range f.Monitor.Events() {
-			if len(out.Events) < maxActivityChanges && e.Timestamp >= start.UnixMilli() && filter.matches(e.Message) {
+			if len(out.Events) == maxActivityChanges || e.Timestamp < start.UnixMilli() {
+				break
+			}
+			if filter.matches(e.Message) || iostats.ConcernsResource(f.World, e, filter.Text) {
 				out.Events = append(out.Events, e)
 			}
 		}

@@ -26,6 +26,8 @@ type Chart struct {
 	End   int64       `json:"end,omitempty"`
 	Lines []ChartLine `json:"lines"`
 	Marks []ChartMark `json:"marks"`
+	// Partial lists the indexes of the values that do not include all nodes.
+	Partial []int `json:"partial,omitempty"`
 }
 
 // ChartLine is a series of values; nil is a gap.
@@ -63,7 +65,11 @@ func ioCharts(h v1.IOHistory, now *v1.IORates, replication *v1.ReplicationRates,
 		return out
 	}
 	sent := ChartLine{"Sent", make([]*float32, len(h.Points))}
+	var partial []int
 	for i, p := range h.Points {
+		if p.Partial {
+			partial = append(partial, i)
+		}
 		if p.SentBytes != nil {
 			sent.Values[i] = new(float32(*p.SentBytes))
 		}
@@ -89,7 +95,7 @@ func ioCharts(h v1.IOHistory, now *v1.IORates, replication *v1.ReplicationRates,
 		out = append(out, traffic)
 	}
 	for i := range out {
-		out[i].Start, out[i].Step, out[i].Marks = h.Start/1000, h.StepSeconds, marks
+		out[i].Start, out[i].Step, out[i].Marks, out[i].Partial = h.Start/1000, h.StepSeconds, marks, partial
 	}
 	return out
 }

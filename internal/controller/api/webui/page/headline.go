@@ -2,7 +2,9 @@ package page
 
 import (
 	"fmt"
+	"strings"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 )
 
@@ -24,8 +26,31 @@ func countExtra(f Facts) extraCounts {
 	return out
 }
 
+// allAccessible is the claim that a critical alert, such as that of a full pool, may contradict.
+const allAccessible = "All data is accessible. "
+
 // headline returns the headline of the overview, which describes the most severe state, and a summary line.
 func headline(f Facts) (Label, string) {
+	label, summary := volumeHeadline(f)
+	critical := 0
+	for _, a := range f.Status.Alerts {
+		if a.Severity == v1.AlertCritical {
+			critical++
+		}
+	}
+	isMoreUrgent := label.Tone == ToneBad || label.Tone == ToneUnknown
+	if critical == 0 || isMoreUrgent || f.Status.Resources.Total == 0 {
+		return label, summary
+	}
+	text := fmt.Sprintf("There %s %s.", isOrAre(critical), FormatCount(critical, "critical alert"))
+	if summary = strings.TrimPrefix(summary, allAccessible); label.Tone == ToneAttention {
+		summary = label.Text + " " + summary
+	}
+	return Label{ToneBad, "bad", text}, summary
+}
+
+// volumeHeadline is the headline without regard to the alerts.
+func volumeHeadline(f Facts) (Label, string) {
 	r, n, extra := f.Status.Resources, f.Status.Nodes, countExtra(f)
 	nodesOnline := fmt.Sprintf("%d of %s online.", n.Online, FormatCount(n.Total, "node"))
 	if n.Total == 0 {
@@ -58,7 +83,7 @@ func headline(f Facts) (Label, string) {
 	case r.Degraded > 0:
 		return Label{
 			ToneAttention, "attention", sentence(r.Degraded, "is degraded", "are degraded"),
-		}, "All data is accessible. " + nodesOnline
+		}, allAccessible + nodesOnline
 	case r.Unreplicated > 0:
 		return Label{
 			ToneAttention, "attention", sentence(r.Unreplicated, "is not replicated", "are not replicated"),

@@ -26,6 +26,9 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 		if len(h.Disconnected) > 0 && h.Usable == h.Desired {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
+		if h.Usable == h.Desired {
+			return Label{ToneAttention, "attention", "Degraded"}
+		}
 		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d replicas", h.Usable, h.Desired)}
 	case alerts.StateUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}

@@ -45,6 +45,18 @@
     ctx.restore();
   }
 
+  // shadeSteps shades the steps with the given indexes.
+  function shadeSteps(u, indexes, start, step) {
+    const { ctx, bbox } = u, area = new Path2D();
+    const x = (i) => Math.round(Math.min(Math.max(u.valToPos(start + i * step, "x", true), bbox.left), bbox.left + bbox.width));
+    for (const i of indexes) area.rect(x(i), bbox.top, x(i + 1) - x(i), bbox.height);
+    ctx.save();
+    ctx.globalAlpha = 0.16;
+    ctx.fillStyle = color("attention");
+    ctx.fill(area);
+    ctx.restore();
+  }
+
   function lineOptions(line, i, unit) {
     const stroke = color("series-" + i), values = line.values;
     // A value between two gaps has no line.
@@ -69,7 +81,7 @@
   }
 
   function plot(element) {
-    const { unit, start, step, end, lines, ...chart } = JSON.parse(element.dataset.chart), marks = chart.marks ?? [];
+    const { unit, start, step, end, lines, partial = [], ...chart } = JSON.parse(element.dataset.chart), marks = chart.marks ?? [];
     const times = lines[0].values.map((_, i) => (end ? Math.min(start + i * step, end) : start + (i + 0.5) * step));
     const lineKey = (i) => element.getAttribute("aria-label") + i;
     const hoverFormat = step > 300 ? { ...day, ...clock } : step < 60 ? exactClock : clock;
@@ -77,6 +89,8 @@
     const isShared = unit !== "B";
     const note = Object.assign(document.createElement("p"), { className: "mark" });
     const nearCursor = (u) => marks.filter((m) => u.cursor.left >= 0 && Math.abs(u.valToPos(m.at, "x") - u.cursor.left) < 6);
+    const notes = (u) => [...(partial.includes(u.cursor.idx) ? ["Incomplete: some nodes did not report."] : []),
+      ...nearCursor(u).slice(0, 3).map((m) => m.text)];
     const u = new uPlot({
       width: element.clientWidth, height, padding: [8, 16, 0, 0], axes: axisOptions(unit),
       cursor: { y: false, drag: { x: isShared, setScale: false }, sync: { key: isShared ? "io" : "space" } },
@@ -87,9 +101,10 @@
       series: [{ value: (u, t) => (t == null ? "" : formatTime(t, hoverFormat)) },
         ...lines.map((line, i) => ({ ...lineOptions(line, i, unit), show: !hidden.has(lineKey(i)) }))],
       hooks: {
+        drawClear: [(u) => shadeSteps(u, partial, start, step)],
         draw: [(u) => drawMarks(u, marks)],
         setSeries: [(u, i, { show }) => (show ? hidden.delete(lineKey(i - 1)) : hidden.add(lineKey(i - 1)))],
-        setCursor: [(u) => { note.textContent = nearCursor(u).slice(0, 3).map((m) => m.text).join("\n"); }],
+        setCursor: [(u) => { note.textContent = notes(u).join("\n"); }],
         setSelect: [({ select: { left, width }, posToVal }) => width > 8 && setZoom([left, left + width].map((x) => posToVal(x, "x")))],
       },
     }, [times, ...lines.map((line) => line.values)], element);
