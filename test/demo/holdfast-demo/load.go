@@ -32,9 +32,10 @@ type loadedDevice struct {
 }
 
 const (
-	loadMajor  = 250
-	requestKiB = 16
-	debugDir   = "/sys/kernel/debug/drbd/resources/"
+	loadMajor    = 250
+	requestKiB   = 16
+	spareDevices = 64
+	debugDir     = "/sys/kernel/debug/drbd/resources/"
 	// fillDelay is how long a volume stays empty, so that the examples in the documentation are reproducible.
 	fillDelay = 3 * time.Minute
 )
@@ -86,6 +87,10 @@ func (h host) ReadFile(ctx context.Context, file string) ([]byte, error) {
 		text = fmt.Appendf(text, "%d %d x %.0f 0 %.0f %.0f %.0f 0 %.0f %.0f 0 %.0f %.0f\n", loadMajor, i, d.requests[0],
 			2*requestKiB*d.requests[0], d.ms[0], d.requests[1], 2*requestKiB*d.requests[1], d.ms[1], d.busyMS,
 			d.ms[0]+d.ms[1])
+	}
+	// A device gets its number only after this read. Listing it in advance makes its first rates appear sooner.
+	for i := range spareDevices {
+		text = fmt.Appendf(text, "%d %d x 0 0 0 0 0 0 0 0 0 0 0\n", loadMajor, len(g.devices[h.node])+i)
 	}
 	return text, nil
 }

@@ -55,7 +55,7 @@ tc qdisc add dev $(ip -o route get `+l.Node(1).Addr(vm.NetA)+` | cut -d' ' -f3) 
 	c.checkStallAndEvents(ctx, t)
 }
 
-// checkStallAndEvents lets the Primary's disk hang, and then resyncs the Secondary.
+// checkStallAndEvents lets the Primary's disk hang, suspends its I/O, and then resyncs the Secondary.
 func (c cluster) checkStallAndEvents(ctx context.Context, t *testing.T) {
 	await := func(command, text string, isPresent bool) {
 		c.await(ctx, t, fmt.Sprintf("%q in %s: %t", text, command, isPresent), func() (bool, string) {
@@ -69,6 +69,11 @@ func (c cluster) checkStallAndEvents(ctx context.Context, t *testing.T) {
 	await("event list", "vol: I/O is stalled on n1", true)
 	mustShell(ctx, t, c.lab.Node(1), "dmsetup resume delayed")
 	await("status", "I/O is stalled", false)
+	await("event list", "Resolved: vol: I/O is stalled on n1", true)
+	mustShell(ctx, t, c.lab.Node(1), "drbdadm suspend-io vol")
+	await("top", "DRBD has suspended I/O on n1", true)
+	mustShell(ctx, t, c.lab.Node(1), "drbdadm resume-io vol")
+	await("top", "DRBD has suspended", false)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	mustShell(ctx, t, c.lab.Node(2), "drbdadm invalidate vol")
 	await("event list", "The resync of vol to n2 finished", true)
