@@ -22,7 +22,7 @@ type IORates struct {
 	// Utilization is the fraction of the time with a pending request. For several devices, it is the maximum.
 	Utilization float64 `json:"utilization,omitempty"`
 	// Stalled means that a device had pending requests at both ends of the interval, and completed none. For a
-	// resource, it also means that DRBD has suspended its I/O.
+	// resource or the cluster, it also means that DRBD has suspended I/O.
 	Stalled bool `json:"stalled,omitempty"`
 }
 

@@ -126,12 +126,7 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 	if !ok {
 		return 0, nil
 	}
-	batch := slices.Clone(r.Queue[:min(len(r.Queue), 1)])
-	if len(batch) == 0 && r.Kind == v1.ReceiverAlertmanager {
-		for _, g := range r.Firing {
-			batch = append(batch, g.Notification)
-		}
-	}
+	batch := notification.NextBatch(r)
 	if len(batch) == 0 {
 		return 0, nil
 	}

@@ -18,6 +18,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
@@ -175,7 +176,7 @@ func (s *Server) checkDeletePath(r *http.Request) error {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidRequest, "Nothing was deleted.").
-		Because("a name in the path '%s' is empty, '.' or '..'", r.URL.Path).
+		Because("a name in the path '%s' is empty, '.' or '..'", audit.MaskURI(r.URL.Path)).
 		Fix("Specify the name of the object.").WithStatus(http.StatusBadRequest)
 }
 
@@ -204,16 +205,17 @@ func (s *Server) respond(rec *statusRecorder, r *http.Request, pattern string, r
 
 // notFound writes the response for an unknown path or method.
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
+	shown := audit.MaskURI(r.URL.Path)
 	for _, m := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
 		probe := r.Clone(r.Context())
 		probe.Method = m
 		if _, p := s.mux.Handler(probe); p != "" {
-			s.fail(w, r, apierror.New(v1.FailUnknownError, "Method %s is not allowed for '%s'.", r.Method, r.URL.Path).
+			s.fail(w, r, apierror.New(v1.FailUnknownError, "Method %s is not allowed for '%s'.", r.Method, shown).
 				Fix("Use %s.", m).WithStatus(http.StatusMethodNotAllowed), 0)
 			return
 		}
 	}
-	s.fail(w, r, apierror.New(v1.FailUnknownError, "Path '%s' not found on server.", r.URL.Path).
+	s.fail(w, r, apierror.New(v1.FailUnknownError, "Path '%s' not found on server.", shown).
 		Fix("Check the path; all API paths start with /v1.").WithStatus(http.StatusNotFound), 0)
 }
 

@@ -94,6 +94,9 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 			}
 		}
 	}
+	if out.Cluster.Application != nil && slices.ContainsFunc(out.Resources, isStalled) {
+		out.Cluster.Application.Stalled = true
+	}
 	for p := range w.Pools.All {
 		if !p.Diskless() {
 			out.Pools = append(out.Pools, row(p.Node, p.Name, v1.IOUsage{Disk: &v1.IORates{}}))
@@ -101,6 +104,8 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 	}
 	return out
 }
+
+func isStalled(r v1.ResourceIO) bool { return r.Application != nil && r.Application.Stalled }
 
 // maxClaimBytes is the length of a namespace, a slash and a name.
 const maxClaimBytes = 63 + 1 + 253

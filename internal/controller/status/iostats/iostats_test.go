@@ -99,8 +99,10 @@ func TestSuspendedResourceIsNotIdle(t *testing.T) {
 		DRBD: &link.DRBDReport{Suspended: []string{"quorum"}}})
 	volume := link.VolumeStats{Resource: "db", IOUsage: v1.IOUsage{Application: &v1.IORates{}}}
 	responses := map[string]link.StatsResponse{"a": {Seconds: 5, Volumes: []link.VolumeStats{volume}}}
-	got := Combine(tx.World, responses, time.Time{}).Resources[0]
-	if !got.Application.Stalled || got.LatencySource.String() != v1.LatencySuspended {
+	stats := Combine(tx.World, responses, time.Time{})
+	got := stats.Resources[0]
+	isMarked := stats.Cluster.Application.Stalled && got.Application.Stalled
+	if !isMarked || got.LatencySource.String() != v1.LatencySuspended {
 		t.Errorf("got %+v, which waits for %q", got.Application, got.LatencySource)
 	}
 }

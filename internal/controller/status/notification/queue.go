@@ -183,6 +183,20 @@ func headline(a v1.Alert) string {
 	return a.Message
 }
 
+// NextBatch returns what to send to a receiver now: its oldest notification, if any. Alertmanager is also reminded of
+// all firing groups, unless further notifications must come first. Frequent changes thus do not let its alerts expire.
+func NextBatch(r *model.Receiver) []v1.Notification {
+	batch := slices.Clone(r.Queue[:min(len(r.Queue), 1)])
+	if r.Kind == v1.ReceiverAlertmanager && len(r.Queue) <= 1 {
+		for _, g := range r.Firing {
+			if len(batch) == 0 || g.Group != batch[0].Group {
+				batch = append(batch, g.Notification)
+			}
+		}
+	}
+	return batch
+}
+
 // Subject returns the first line of a notification for people.
 func Subject(n v1.Notification) string {
 	label := n.Status

@@ -133,6 +133,19 @@ func TestAlertmanagerIsRemindedOnlyOfRemainingAlerts(t *testing.T) {
 	}
 }
 
+func TestNotificationToAlertmanagerIncludesReminders(t *testing.T) {
+	for kind, want := range map[string]int{v1.ReceiverWebhook: 1, v1.ReceiverAlertmanager: 2} {
+		o := newOutbox(t, kind)
+		o.evaluate(0, alert(v1.AlertWarning))
+		o.deliver()
+		o.evaluate(time.Second, alert(v1.AlertWarning), v1.Alert{Kind: v1.AlertScrub, Message: "new"})
+		r, _ := o.Receivers.Get("ops")
+		if got := NextBatch(r); len(got) != want || got[0].Title != "new" {
+			t.Errorf("%s: got %+v", kind, got)
+		}
+	}
+}
+
 func TestResolutionNamesStart(t *testing.T) {
 	o := newOutbox(t, v1.ReceiverWebhook)
 	o.evaluate(0, alert(v1.AlertWarning))

@@ -76,7 +76,7 @@ func checkURL(in v1.NotificationReceiver) (string, error) {
 	}
 	u, err := url.Parse(in.SecretURL)
 	if err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme {
-		return refuse("it is not an " + scheme + " or " + scheme + "s URL")
+		return refuse("it is not a valid " + scheme + " or " + scheme + "s URL")
 	}
 	switch port, err := strconv.ParseUint(cmp.Or(u.Port(), "1"), 10, 16); {
 	case err != nil, port == 0:
