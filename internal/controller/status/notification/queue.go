@@ -63,8 +63,12 @@ func push(tx *model.Tx, r *model.Receiver, n v1.Notification, status string) v1.
 	n.ID, n.Cluster, n.Status, n.Timestamp = tx.NewUUID(), tx.Props()["Cluster/LocalID"], status, tx.Now.UnixMilli()
 	if status == v1.NotificationFiring { // a resolution keeps the name, by which Alertmanager identifies the alert
 		n.ClusterName = tx.Props()[prop.KeyClusterName]
-	} else if strings.HasPrefix(n.Group, outageKey("")) {
-		n.Title = headline(n.Alerts[0]) // the consequences may continue because of another node
+	} else if node, isOutage := strings.CutPrefix(n.Group, outageKey("")); isOutage {
+		// The title must not name a consequence, which may continue because of another node.
+		n.Title = "Node " + node + " is offline."
+		if n.Alerts[0].Kind == v1.AlertNode { // otherwise that alert was silenced
+			n.Title = headline(n.Alerts[0])
+		}
 	}
 	r.Queue = append(r.Queue, n)
 	return n

@@ -122,6 +122,9 @@ func TestSilenceOfKindDoesNotHideConsequencesOfOutage(t *testing.T) {
 	o.evaluate(0, v1.Alert{Kind: v1.AlertNode, Node: "n2", Message: "n2 is offline."},
 		v1.Alert{Kind: v1.AlertSuspended, Node: "n2", Severity: v1.AlertCritical, Message: "I/O is suspended."})
 	o.expect("[CRITICAL] I/O is suspended.")
+	// The suspension may continue because of another node.
+	o.evaluate(time.Minute)
+	o.expect("[RESOLVED] Node n2 is offline.")
 }
 
 func TestAlertmanagerIsRemindedOnlyOfRemainingAlerts(t *testing.T) {
