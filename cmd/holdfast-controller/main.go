@@ -28,7 +28,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
-	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const binaryName = "holdfast-controller"
@@ -137,7 +136,6 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	cfg.Lease = time.Duration(c.DB.LeaseSeconds) * time.Second
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	cfg.NodeTokens = !cfg.InPod
-	cfg.InitialProps = map[string]string{prop.KeyTrashRetention: "24"}
 	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}

@@ -126,8 +126,6 @@ type Config struct {
 	TokenFile string
 	// NodeTokens makes LINSTOR's switch for token authentication also give every node an API token.
 	NodeTokens bool
-	// InitialProps are controller properties that a new cluster gets in addition to those that LINSTOR sets.
-	InitialProps map[string]string
 	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
 	// GUIDir is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.
@@ -281,7 +279,7 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	g, gctx := errgroup.WithContext(ctx)
 	done := make(chan error, 1)
 	go func() { done <- c.eng.Run(engCtx) }()
-	if err := initialize(gctx, c.eng, c.cluster, c.cfg.InitialProps); err != nil {
+	if err := initialize(gctx, c.eng, c.cluster); err != nil {
 		stopEngine()
 		return errors.Join(err, <-done)
 	}

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/google/uuid"
@@ -21,8 +20,9 @@ const (
 	keyClusterID     = "Cluster/LocalID"
 )
 
-// initialize creates the objects of a new cluster.
-func initialize(ctx context.Context, eng *engine.Engine, cluster string, extraProps map[string]string) error {
+// initialize creates the objects of a new cluster. Its properties are deliberately not configurable, so that every
+// test cluster starts as a user's cluster does.
+func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 	fresh := eng.World().Props()[keyClusterID] == ""
 	if !fresh && !needsNewAuthority(eng.World()) {
 		return nil
@@ -47,7 +47,6 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string, extraPr
 			"DrbdOptions/auto-verify-algo-allowed-list": "crct10dif-pclmul;crct10dif-generic;sha384-generic;" +
 				"sha512-generic;sha256-generic;md5-generic",
 		}
-		maps.Copy(props, extraProps)
 		tx.SetController(&model.Controller{Props: props})
 		for name, id := range map[string]string{
 			model.DefaultPool:         uuidDefaultPool,

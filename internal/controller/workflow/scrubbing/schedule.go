@@ -60,7 +60,6 @@ func StartScheduled(tx *model.Tx, names []string) (actions []string) {
 // intervalOf returns 0 for a resource without scheduled scrubs. The default covers only storage whose unused blocks
 // read as zeros, because they would otherwise be reported as corruption.
 func intervalOf(w *model.World, d *model.Definition) time.Duration {
-	const defaultInterval = 30 * day
 	if _, isSet := w.Prop(d, prop.KeyScrubInterval); isSet || !replica.IsReplicated(d) {
 		return time.Duration(number(w, d, prop.KeyScrubInterval)) * day
 	}
@@ -73,7 +72,7 @@ func intervalOf(w *model.World, d *model.Definition) time.Duration {
 			}
 		}
 	}
-	return defaultInterval
+	return prop.DefaultScrubIntervalDays * day
 }
 
 func isDue(w *model.World, d *model.Definition, interval time.Duration, now time.Time) bool {

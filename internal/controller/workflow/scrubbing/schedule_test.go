@@ -1,7 +1,6 @@
 package scrubbing_test
 
 import (
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-func TestDefaultSchedule(t *testing.T) {
+func TestNothingIsScheduledByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithEncryptedPair(t)
 		defer c.Close()
@@ -21,10 +20,8 @@ func TestDefaultSchedule(t *testing.T) {
 		c.Must("POST", "/v1/controller/properties",
 			v1.ControllerPropsModify{OverrideProps: map[string]string{prop.KeyScrubMaxPerNode: "2",
 				"DrbdOptions/Net/verify-alg": "sha256"}})
-		for days, want := range map[int][]string{29: nil, 31: {"plain"}} {
-			if got, _ := scrubbing.Due(c.World(), time.Now().AddDate(0, 0, days)); !slices.Equal(got, want) {
-				t.Errorf("after %d days, %v are due, want %v", days, got, want)
-			}
+		if due, isScheduled := scrubbing.Due(c.World(), time.Now().AddDate(1, 0, 0)); isScheduled {
+			t.Errorf("scrubs are scheduled, and %q are due after a year", due)
 		}
 	})
 }

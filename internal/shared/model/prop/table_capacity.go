@@ -25,7 +25,7 @@ func capacityTable() []Property {
 		{Key: KeyRebalanceThreshold, Constraint: between(1, 100), Default: "10", in: ctrl,
 			Help: "Difference in usage between storage pools, in percentage points, that rebalancing tolerates"},
 		{Key: KeyTrashRetention, Constraint: between(0, 24*366), Default: "0", Unit: "hours", in: ctrl | rscDefOrGroup,
-			Help: "Time for which a deleted resource can be restored; 0 disables the trash. New clusters set it to 24"},
+			Help: "Time for which a deleted resource can be restored; 0 disables the trash"},
 		{Key: KeyThinAutoExtend, Constraint: trueFalse(), Default: "true", in: ctrl | node | pool,
 			Help: "Whether an LVM thin pool is extended into the free space of its volume group when it is 80 % full"},
 		{Key: KeyTrimInterval, Constraint: between(0, 366), Default: "7", Unit: "days", in: ctrl | rscDefOrGroup,

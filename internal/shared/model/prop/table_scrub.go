@@ -1,5 +1,7 @@
 package prop
 
+import "strconv"
+
 // Properties that control scrubs.
 const (
 	KeyScrubInterval   = "Scrub/IntervalDays"
@@ -8,12 +10,16 @@ const (
 	KeyScrubMaxPerNode = "Scrub/MaxPerNode"
 )
 
+// DefaultScrubIntervalDays is the default of KeyScrubInterval. Scheduled scrubs are off, because a connection that
+// drops during a scrub can make DRBD copy damaged blocks to an intact replica.
+const DefaultScrubIntervalDays = 0
+
 func scrubTable() []Property {
 	const clock = `([01][0-9]|2[0-3]):[0-5][0-9]`
 	return []Property{
-		{Key: KeyScrubInterval, Constraint: between(0, 3650), Default: "30", Unit: "days", in: ctrl | rscDefOrGroup,
-			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs. " +
-				"The default applies only to storage whose unused blocks read as zeros"},
+		{Key: KeyScrubInterval, Constraint: between(0, 3650), Default: strconv.Itoa(DefaultScrubIntervalDays),
+			Unit: "days", in: ctrl | rscDefOrGroup,
+			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs"},
 		{Key: KeyScrubWindow, Constraint: pattern(clock+"-"+clock, "two times such as 22:00-06:00"),
 			in: ctrl | rscDefOrGroup, Help: "Time of day, in UTC, outside of which scheduled scrubs pause"},
 		{Key: KeyScrubMaxRate, Constraint: between(0, 1<<31-1), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,
