@@ -1,4 +1,4 @@
-package satlink_test
+package faults_test
 
 import (
 	"context"
@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // attack changes what a satellite sends. Nil functions change nothing.
@@ -68,9 +69,7 @@ func (p hostilePeer) Watch(ctx context.Context, f wire.Fence, send func(wire.Rep
 // attackedCluster returns a cluster in which n4 is hostile. The resource "data" is on n1, n2 and n3, and the
 // resource "shared" is on those nodes and on n4.
 func attackedCluster(t *testing.T, a attack) *clustertest.Cluster {
-	if testing.Short() {
-		t.Skip("each attack needs a cluster of its own")
-	}
+	tools.SkipIfShort(t, "each attack needs a cluster of its own")
 	c := clustertest.WithDRBD(t, 3)
 	c.Spawn("three", "data")
 	c.Spawn("three", "shared")

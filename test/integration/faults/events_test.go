@@ -1,4 +1,4 @@
-package monitor_test
+package faults_test
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ import (
 // expectEvents runs steps a simulated minute apart, and compares the last events of the resource "data".
 func expectEvents(t *testing.T, c *clustertest.Cluster, want string, steps ...func()) {
 	t.Helper()
-	c.SampleInterval, c.Dir = 5*time.Second, t.TempDir()
+	c.Dir = t.TempDir()
 	c.StartWithDRBD(3)
 	defer c.Close()
 	c.Spawn("three", "data")
