@@ -40,7 +40,7 @@ func BenchmarkFailover(b *testing.B) {
 			reportDelays(b, "handover", handovers, 300*time.Millisecond, 300*time.Millisecond)
 			c.measureDisruptions(rounds, c.stall, func(stalled int) {
 				if c.awaitStandbys() != stalled {
-					b.Error("MISS: a stall shorter than the lease caused a failover")
+					b.Error("a stall shorter than the lease caused a failover")
 				}
 			})
 		})
@@ -105,7 +105,7 @@ func (c *cluster) measureDisruptions(n int, disrupt, restore func(leader int)) (
 				for !stop.Load() {
 					began := time.Now()
 					if !c.write((leader + 1 + k) % controllerCount) {
-						c.t.Error("MISS: a write failed")
+						c.t.Error("a write failed")
 					}
 					longest[k] = max(longest[k], time.Since(began))
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 // BenchmarkRestic transfers the same volume with and without encryption, and with restic. Holdfast's times include
@@ -59,6 +60,11 @@ func BenchmarkRestic(b *testing.B) {
 	b.ReportMetric(seconds["restic backup"]/seconds["backup"], "x-restic-backup")
 	b.ReportMetric(seconds["restic restore"]/seconds["restore"], "x-restic-restore")
 	b.ReportMetric(float64(heap>>20), "MiB-heap")
+	speed.AtLeast(b, "encrypted throughput relative to unencrypted", seconds["plain"]/seconds["backup"], 0.9)
+	for _, step := range []string{"backup", "restore"} {
+		speed.AtLeast(b, step+" throughput relative to restic", seconds["restic "+step]/seconds[step], 1)
+	}
+	speed.AtMost(b, "MiB of heap", float64(heap>>20), 64)
 	b.Log(seconds)
 }
 

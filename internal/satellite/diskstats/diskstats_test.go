@@ -19,6 +19,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 func TestRates(t *testing.T) {
@@ -130,5 +131,7 @@ func BenchmarkSample(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(100*b.Elapsed().Seconds()/float64(b.N)/5, "%-of-a-core")
+	percent := 100 * b.Elapsed().Seconds() / float64(b.N) / 5
+	b.ReportMetric(percent, "%-of-a-core")
+	speed.AtMost(b, "percent of a core", percent, 1)
 }

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 // largeCluster returns a cluster of 100 nodes and 10,000 volumes with three replicas each.
@@ -138,6 +139,7 @@ func BenchmarkPages(b *testing.B) {
 					b.Fatalf("status = %d: %s", got.Code, got.Body)
 				}
 			}
+			speed.AtMost(b, "milliseconds for "+path, 1000*b.Elapsed().Seconds()/float64(b.N), 100)
 		})
 	}
 }

@@ -1,9 +1,10 @@
-package exporting
+package exporting_test
 
 import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -12,12 +13,12 @@ func TestMissingTarget(t *testing.T) {
 	now := time.Unix(1, 0)
 	for _, target := range []model.Target{{}, {Stopped: true}, {Deleting: &now}} {
 		tx := model.NewWorld().Begin(model.Env{Now: now, NewUUID: func() string { return "id" }})
-		op, _ := tx.Operations.Get(Start(tx, &target))
+		op, _ := tx.Operations.Get(exporting.Start(tx, &target))
 		tx.DeleteTarget("", "")
-		_, err := step(tx, op, nil)
+		_, err := exporting.Workflow().Kinds[0].Step(tx, op, nil)
 		op, _ = tx.Operations.Get(op.ID)
 		if err != nil || op.Running() || op.Canceled != (target.Deleting == nil) {
-			t.Errorf("goal %s: operation = %+v, error = %v", goal(&target), op, err)
+			t.Errorf("target %+v: operation = %+v, error = %v", target, op, err)
 		}
 	}
 }

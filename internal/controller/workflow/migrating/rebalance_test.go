@@ -1,15 +1,18 @@
-package migrating
+package migrating_test
 
 import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 // layout maps a resource to the indexes of its nodes. Nodes whose indexes are equal modulo 3 share a zone.
@@ -60,17 +63,22 @@ func (l layout) world(nodes int) *model.Tx {
 
 // rebalance applies a plan to the layout, and returns the number of moves.
 func (l layout) rebalance(tb testing.TB, nodes int) (moves int) {
-	p := newPlanner(l.world(nodes))
-	if warnings := p.rebalance(""); warnings != nil {
-		tb.Errorf("got the warnings %+v", warnings)
+	tx := l.world(nodes)
+	reply, err := migrating.Rebalance(tx, "")
+	if err != nil || slices.ContainsFunc(reply, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() }) {
+		tb.Fatalf("got %+v, %v", reply, err)
 	}
-	for name, plan := range p.moves {
-		for _, m := range plan {
-			from, to := numberOr(m.From.Node[1:], -1), numberOr(m.To.Node[1:], -1)
+	for d := range tx.Definitions.All {
+		if d.Moves == nil {
+			continue
+		}
+		for _, m := range d.Moves.Moves {
+			from, _ := strconv.Atoi(m.From.Node[1:])
+			to, _ := strconv.Atoi(m.To.Node[1:])
 			if from%3 != to%3 {
-				tb.Errorf("%s puts two replicas into one zone", describeMove(name, m))
+				tb.Errorf("moving %s from %s to %s puts two replicas into one zone", d.Name, m.From, m.To)
 			}
-			l[name][slices.Index(l[name], from)] = to
+			l[d.Name][slices.Index(l[d.Name], from)] = to
 			moves++
 		}
 	}
@@ -85,16 +93,17 @@ func TestRebalancingConverges(t *testing.T) {
 	}
 }
 
-// BenchmarkRebalance plans for 30,000 replicas. The target is 2 s.
+// BenchmarkRebalance plans for 30,000 replicas.
 func BenchmarkRebalance(b *testing.B) {
 	const nodes = 102
 	l := grownCluster(nodes, 10000)
 	tx := l.world(nodes)
 	for b.Loop() {
-		if _, err := Rebalance(tx.Trial(), ""); err != nil {
+		if _, err := migrating.Rebalance(tx.Trial(), ""); err != nil {
 			b.Fatal(err)
 		}
 	}
+	speed.AtMost(b, "seconds for a plan", b.Elapsed().Seconds()/float64(b.N), 2)
 	b.ReportMetric(float64(l.rebalance(b, nodes)), "moves")
 	if n := l.rebalance(b, nodes); n > 0 {
 		b.Errorf("the second run has %d moves", n)

@@ -1,10 +1,11 @@
-package repair
+package repair_test
 
 import (
 	"testing"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -17,7 +18,7 @@ func TestHealCancelsEarlierRestart(t *testing.T) {
 		tx.PutResource(&model.Resource{Definition: "web", Node: n, UUID: n, DRBD: &model.ReplicaDRBD{NodeID: i}})
 	}
 	restartsAfter := func(actions ...v1.DoctorAction) bool {
-		Heal(tx, d, v1.Diagnosis{SafeActions: actions})
+		repair.Heal(tx, d, v1.Diagnosis{SafeActions: actions})
 		r, _ := tx.Resources.Get("web", "n2")
 		return r.DRBD.Restart
 	}
@@ -44,7 +45,7 @@ func TestHealCountsAttempts(t *testing.T) {
 			tx.PutDefinition(d)
 			tx.PutResource(&model.Resource{Definition: "web", Node: "n1", UUID: "n1", DRBD: &model.ReplicaDRBD{}})
 		}
-		Heal(tx, d, v1.Diagnosis{SafeActions: []v1.DoctorAction{{
+		repair.Heal(tx, d, v1.Diagnosis{SafeActions: []v1.DoctorAction{{
 			Kind:      v1.DoctorReconnect,
 			Node:      "n1",
 			Peer:      "n2",
@@ -63,7 +64,7 @@ func TestHealCountsAttempts(t *testing.T) {
 			t.Errorf("%s later in situation %s: %d attempts, want %d", c.after, c.situation, got, c.want)
 		}
 	}
-	found := WithoutIneffective(v1.Diagnosis{SafeActions: []v1.DoctorAction{{
+	found := repair.WithoutIneffective(v1.Diagnosis{SafeActions: []v1.DoctorAction{{
 		Node:        "n1",
 		Ineffective: true,
 	}, {Node: "n2"}}})
@@ -79,7 +80,7 @@ func TestSurvivorWarnsAboutOfflineNodes(t *testing.T) {
 	for i, n := range []string{"n1", "n2", "n3"} {
 		tx.PutResource(&model.Resource{Definition: "web", Node: n, UUID: n, DRBD: &model.ReplicaDRBD{NodeID: i}})
 	}
-	got, err := Apply(tx, d, v1.Diagnosis{
+	got, err := repair.Apply(tx, d, v1.Diagnosis{
 		Findings: []v1.DoctorFinding{{Kind: v1.DoctorUnreachable, Nodes: []string{"n3"}}},
 		Choices:  []v1.DoctorChoice{{Survivor: "n1", Victims: []string{"n2"}}},
 	}, v1.DoctorRequest{Survivor: "n1", WithoutSnapshot: true})

@@ -63,9 +63,9 @@ func isInvalid(e v1.Extent) bool {
 	return e.Offset < 0 || e.Length <= 0 || max(e.Offset, e.Length) > maxVolumeBytes
 }
 
-// nextRange returns a range of at most limit bytes that covers the first parts of scope at or after offset. Its
+// NextRange returns a range of at most limit bytes that covers the first parts of scope at or after offset. Its
 // length is 0 if there are none. The extents of scope are sorted and disjoint.
-func nextRange(scope []v1.Extent, offset, limit int64) (out v1.Extent) {
+func NextRange(scope []v1.Extent, offset, limit int64) (out v1.Extent) {
 	for _, e := range scope {
 		if end(e) <= offset {
 			continue

@@ -6,10 +6,10 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// majoritySource returns a node that agrees with a majority in every block, or "" if there is none. A resync
+// MajoritySource returns a node that agrees with a majority in every block, or "" if there is none. A resync
 // copies all blocks in which two replicas differ, so a source that is wrong anywhere would spread its damage.
 // Among equal candidates, the first node wins. The differences must cover all pairs of nodes.
-func majoritySource(nodes []string, differences []v1.ScrubDifference) (source string) {
+func MajoritySource(nodes []string, differences []v1.ScrubDifference) (source string) {
 	// A block that is written between two comparisons can make a damaged replica agree with a majority, but not
 	// with more replicas than a correct one.
 	fewest := (len(nodes) + 1) / 2

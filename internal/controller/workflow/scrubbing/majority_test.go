@@ -1,4 +1,4 @@
-package scrubbing
+package scrubbing_test
 
 import (
 	"slices"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // TestMajoritySource checks all contents of up to four replicas with two blocks against a count of the votes.
@@ -22,22 +24,31 @@ func TestMajoritySource(t *testing.T) {
 				for b := range blocks {
 					disks[i][b], n = n%values, n/values
 					votes[b][disks[i][b]]++
-					for peer := range i {
-						if disks[peer][b] != disks[i][b] {
-							differences = withDifference(differences, job{0, nodes[peer], nodes[i]},
-								[]v1.Extent{{Offset: int64(b) * 4096, Length: 4096}})
-						}
+				}
+				for peer := range i {
+					if extents := differingBlocks(disks[peer][:], disks[i][:]); len(extents) > 0 {
+						differences = append(differences,
+							v1.ScrubDifference{NodeA: nodes[peer], NodeB: nodes[i], Extents: extents})
 					}
 				}
 			}
 			want := slices.IndexFunc(disks, func(d [blocks]int) bool {
 				return 2*min(votes[0][d[0]], votes[1][d[1]]) > replicas
 			})
-			if got := slices.Index(nodes, majoritySource(nodes, differences)); got != want {
+			if got := slices.Index(nodes, scrubbing.MajoritySource(nodes, differences)); got != want {
 				t.Fatalf("disks %v: the source is %d, want %d", disks, got, want)
 			}
 		}
 	}
+}
+
+func differingBlocks(a, b []int) (extents []v1.Extent) {
+	for i := range a {
+		if a[i] != b[i] {
+			extents = append(extents, v1.Extent{Offset: int64(i) * 4096, Length: 4096})
+		}
+	}
+	return drbd.MergeExtents(extents, drbd.MaxDifferences)
 }
 
 func TestNextRange(t *testing.T) {
@@ -45,7 +56,7 @@ func TestNextRange(t *testing.T) {
 	want := []v1.Extent{{Offset: 5, Length: 5}, {Offset: 100, Length: 10}, {Offset: 110, Length: 10},
 		{Offset: 120, Length: 5}}
 	var got []v1.Extent
-	for r := nextRange(scope, 0, 10); r.Length > 0; r = nextRange(scope, end(r), 10) {
+	for r := scrubbing.NextRange(scope, 0, 10); r.Length > 0; r = scrubbing.NextRange(scope, r.Offset+r.Length, 10) {
 		got = append(got, r)
 	}
 	if !slices.Equal(got, want) {

@@ -72,7 +72,7 @@ func (r *run) startRepair(canTrustMajority bool) {
 			candidates[0], candidates[i] = candidates[i], candidates[0]
 		}
 	}
-	majority, cause := majoritySource(candidates, r.Result.Differences), "no replica agrees with a majority everywhere"
+	majority, cause := MajoritySource(candidates, r.Result.Differences), "no replica agrees with a majority everywhere"
 	if majority != "" && !canTrustMajority {
 		majority, cause = "", "the majority may consist of copies of the damaged replica"
 	}

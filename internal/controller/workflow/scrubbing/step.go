@@ -152,7 +152,7 @@ func (r *run) startTask() time.Duration {
 		peer, _ := r.tx.Resources.Get(r.d.Name, j.peer)
 		task := link.ScrubTask{PeerID: peer.DRBD.NodeID, Volume: j.volume, Resync: r.Phase == model.ScrubRepair}
 		if !task.Resync {
-			if task.Range = nextRange(r.scope(j.volume), r.OffsetBytes, r.taskBytes()); task.Range.Length == 0 {
+			if task.Range = NextRange(r.scope(j.volume), r.OffsetBytes, r.taskBytes()); task.Range.Length == 0 {
 				continue
 			}
 		}
