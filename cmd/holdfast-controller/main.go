@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/admin"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink/special"
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/crd"
@@ -107,7 +106,6 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		Log:              log,
 		Level:            level,
 		StartSpecialNode: special.Start,
-		SampleInterval:   monitor.DefaultInterval,
 		GUIDir:           c.GUIDir,
 		MasterPassphrase: c.MasterPassphrase,
 		RequireJoinToken: c.RequireJoinToken,
@@ -135,7 +133,6 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.Lease = time.Duration(c.DB.LeaseSeconds) * time.Second
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
-	cfg.NodeTokens = !cfg.InPod
 	if cfg.OpenStore, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}

@@ -37,7 +37,7 @@ func readYAML(t *testing.T, name string, into any) {
 func scrapeMetrics(t *testing.T) (healthy, broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
-		c.Network, c.RescanInterval = simhost.NewNetwork(), time.Minute
+		c.Network = simhost.NewNetwork()
 		c.StartController()
 		defer c.Close()
 		scrape := func() string {

@@ -43,6 +43,7 @@ func runWithTokenAuth(
 	t.Helper()
 	run(t, 2, func(e *env) {
 		rootToken := e.mustSend("POST", "/v1/controller/auth/initialize-token-auth", `{}`).firstEntry().ObjRefs["token"]
+		synctest.Wait() // for the tokens of the nodes
 		test(e, func(token, method, path, body string) response {
 			return e.send(method, path, body, "Authorization", "Bearer "+token)
 		}, rootToken)
@@ -193,7 +194,8 @@ func TestTokenRevocation(t *testing.T) {
 		sendAs(rootToken, "POST", "/v1/controller/auth/token", `{"description":"past","expires_at":"1999-01-02"}`).
 			wantStatus(500)
 		list := sendAs(rootToken, "GET", "/v1/controller/auth/token", "")
-		if got := decode[v1.AuthTokenListResponse](list); got.Count != 4 || got.List[1].DeletedAt == "" {
+		// The tokens of the client and of the two nodes come first.
+		if got := decode[v1.AuthTokenListResponse](list); got.Count != 6 || got.List[3].DeletedAt == "" {
 			t.Errorf("token list = %s", list.body)
 		}
 		for tok := range e.World().Tokens.All {

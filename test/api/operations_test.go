@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // undocumentedEndpoints lists the endpoints that LINSTOR serves but the specification does not describe.
@@ -190,6 +192,7 @@ func sampleValue(s *openapi3.Schema, name string, depth int) any {
 // TestNoValueBreaksTheController puts unusual values into every field of every documented body, one at a
 // time. The response must be a plan, a success or a clear error, and never an error report.
 func TestNoValueBreaksTheController(t *testing.T) {
+	tools.SkipIfShort(t, "tries every value in every field")
 	values := []any{nil, "", "x", "\x00", "-1", strings.Repeat("x", 5000), 0, -1, 1 << 31, 1 << 53, 1.5, true, []any{},
 		[]any{nil}, []any{""}, map[string]any{},
 		map[string]any{"": ""}, map[string]any{"x": nil}}

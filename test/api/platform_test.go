@@ -117,7 +117,7 @@ func TestAddressAllowList(t *testing.T) {
 		e.send("GET", "/v1/nodes", "").wantStatus(http.StatusOK)
 		e.send("PUT", "/v1/nodes/n1", "{}").wantStatus(http.StatusForbidden)
 		e.send("GET", "/v1/nodes", "", "User-Agent", "Mozilla/5.0").wantStatus(http.StatusForbidden)
-		sendAs(root, "DELETE", "/v1/controller/auth/token/3", "").wantStatus(http.StatusOK)
+		sendAs(root, "DELETE", "/v1/controller/auth/token/5", "").wantStatus(http.StatusOK)
 		e.send("GET", "/v1/nodes", "").wantStatus(http.StatusUnauthorized)
 	})
 }

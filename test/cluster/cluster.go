@@ -2,6 +2,9 @@
 // controller and the real satellite runtime, with simulated hosts, an in-memory database and in-process
 // connections instead of sockets. It is never linked into a released binary.
 //
+// A cluster has the shipped properties and runs every background task. Only authentication and the controller's
+// files, which need a token and a directory, are left to the test: see Cluster.Access and Cluster.Dir.
+//
 // Package clustertest adds the setups and assertions that tests share.
 package cluster
 
@@ -24,6 +27,7 @@ import (
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
 	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
@@ -45,8 +49,6 @@ type TB interface {
 
 // Cluster is a controller with its nodes.
 type Cluster struct {
-	// SampleInterval enables the I/O statistics and the events.
-	SampleInterval time.Duration
 	// Webhook, if set, serves all HTTP requests of the controller.
 	Webhook   func(*http.Request) (*http.Response, error)
 	tb        TB
@@ -71,8 +73,6 @@ type Cluster struct {
 	Configure func(*ctrlserver.Config)
 	// OnControllerStart, if set, is called with each new controller before it runs.
 	OnControllerStart func(*ctrlserver.Controller)
-	// RescanInterval is the interval at which satellites scan their host unprompted.
-	RescanInterval time.Duration
 	// Bucket is the object store behind every remote, regardless of the remote's name.
 	Bucket *shippingtest.Bucket
 	// OtherClusters are the clusters that the controller can reach, keyed by the host in their URLs. Offers
@@ -230,21 +230,20 @@ func (n *Node) Start(log *slog.Logger) {
 		host = n.cluster.WrapHost(n, process)
 	}
 	ag := agent.New(agent.Config{
-		Host:           host,
-		Providers:      all.Providers(),
-		Layers:         layers.Layers(),
-		Finishers:      layers.Finishers(),
-		Log:            log,
-		Workers:        4,
-		RescanInterval: n.cluster.RescanInterval,
-		Freezer:        n.cluster.Freezer,
-		Disks:          process,
-		OpenRemote:     n.cluster.openRemote,
-		Offer:          n.cluster.Offers.Offer,
-		Deliver:        n.cluster.Offers.Deliver,
-		StateDir:       "/var/lib",
-		Node:           n.Name,
-		Version:        "test",
+		Host:       host,
+		Providers:  all.Providers(),
+		Layers:     layers.Layers(),
+		Finishers:  layers.Finishers(),
+		Log:        log,
+		Workers:    config.DefaultSatellite().Workers,
+		Freezer:    n.cluster.Freezer,
+		Disks:      process,
+		OpenRemote: n.cluster.openRemote,
+		Offer:      n.cluster.Offers.Offer,
+		Deliver:    n.cluster.Offers.Deliver,
+		StateDir:   "/var/lib",
+		Node:       n.Name,
+		Version:    "test",
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup

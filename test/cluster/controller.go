@@ -13,6 +13,7 @@ import (
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
@@ -34,11 +35,10 @@ func (c *Cluster) StartController() {
 	defer timeout.Stop()
 	cfg := ctrlserver.Config{
 		OpenStore:        func(context.Context) (store.Store, error) { return c.openStore(), nil },
-		DefaultWait:      30 * time.Second,
+		DefaultWait:      config.DefaultController().SatelliteTimeout,
 		Log:              c.log,
 		Version:          v1.ControllerVersion{Version: "test", RestAPIVersion: version.RestAPI},
 		Dial:             c.dial,
-		SampleInterval:   c.SampleInterval,
 		OpenRemote:       c.openRemote,
 		ClusterTransport: c,
 		Access:           c.Access,

@@ -174,9 +174,7 @@ func portOf(addr string) string {
 // if the binary is not installed.
 func findBinary(t testing.TB, name string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("database servers are not started with -short")
-	}
+	tools.SkipIfShort(t, "starts a database server")
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
 	slices.Sort(found)
 	if len(found) > 0 {

@@ -19,10 +19,7 @@ import (
 // plain HTTP and grants full access without authentication.
 func Kubernetes(t testing.TB) *Server {
 	t.Helper()
-	binary, err := exec.LookPath("kube-apiserver")
-	if err != nil {
-		t.Skip("kube-apiserver is not installed")
-	}
+	binary := findBinary(t, "kube-apiserver")
 	backend := Etcd(t)
 	dir, addr := tempDir(t), FreeAddr(t)
 	key, tokens := filepath.Join(dir, "key.pem"), filepath.Join(dir, "tokens.csv")

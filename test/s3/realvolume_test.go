@@ -22,6 +22,7 @@ import (
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
 	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
@@ -111,7 +112,7 @@ func newHost(t *testing.T) *host {
 	ctx, cancel := context.WithCancel(context.Background())
 	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{
 		OpenStore:   func(context.Context) (store.Store, error) { return disk.Open(), nil },
-		DefaultWait: 30 * time.Second,
+		DefaultWait: config.DefaultController().SatelliteTimeout,
 		Log:         log,
 		Version:     v1.ControllerVersion{Version: "test"},
 		Dial:        func(*model.Node) (peers.Peer, error) { return svc, nil },

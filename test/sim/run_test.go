@@ -104,7 +104,6 @@ func (s *simulation) run() {
 
 func (s *simulation) buildCluster() {
 	s.c = cluster.New(simTB{s}, s.log)
-	s.c.RescanInterval = time.Minute
 	s.c.WrapLink = s.links.wrap
 	delays := newLockedRand(s.seed, 3)
 	s.c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {

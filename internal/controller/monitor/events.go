@@ -59,9 +59,6 @@ func (b *backlog) take() (out []change) {
 
 // OnChange implements engine.Listener. It never waits for the change to be examined.
 func (m *Monitor) OnChange(old, now *model.World, t model.Touched) {
-	if m.cfg.Interval == 0 {
-		return
-	}
 	m.backlog.add(change{old, now, t})
 	select {
 	case m.backlog.wake <- struct{}{}:
@@ -83,7 +80,7 @@ func (m *Monitor) recordEvents(ctx context.Context) {
 	m.mu.Lock()
 	d := detector{started: time.Now(), memory: m.memory.clone(), syncing: map[[2]string]bool{}}
 	m.mu.Unlock()
-	ticker := time.NewTicker(m.cfg.Interval)
+	ticker := time.NewTicker(minInterval)
 	defer ticker.Stop()
 	d.add(v1.ClusterEvent{}, "The controller on %s became the leader.", host)
 	for isTick := false; ; {

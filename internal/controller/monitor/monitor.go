@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// DefaultInterval is the time between two samples.
-	DefaultInterval = 5 * time.Second
+	// minInterval is the shortest time between two samples.
+	minInterval = 5 * time.Second
 	// replicasPerSecond bounds the controller's load: a larger cluster is sampled less often, down to maxInterval.
 	replicasPerSecond = 3000
 	maxInterval       = 2 * time.Minute
@@ -37,8 +37,6 @@ type Config struct {
 	// Peer returns the connection to an online node.
 	Peer  func(node string) (link.Peer, bool)
 	Fence func() wire.Fence
-	// Interval is the minimum time between two samples. 0 disables the sampling.
-	Interval time.Duration
 	// Dir holds the history while the controller is not running. If it is empty, the history is not kept.
 	Dir string
 	Log *slog.Logger
@@ -95,16 +93,13 @@ func (m *Monitor) Totals() map[Subject]Totals {
 
 // Run monitors the cluster until ctx is canceled. The caller then calls Save.
 func (m *Monitor) Run(ctx context.Context) {
-	if m.cfg.Interval == 0 {
-		return
-	}
 	m.load()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { m.recordEvents(ctx) })
 	for last, saved := time.Now(), time.Now(); ; {
 		byLoad := time.Duration(m.cfg.World().Resources.Len()/replicasPerSecond) * time.Second
-		interval := min(max(m.cfg.Interval, byLoad), maxInterval)
+		interval := min(max(minInterval, byLoad), maxInterval)
 		select {
 		case <-ctx.Done():
 			return

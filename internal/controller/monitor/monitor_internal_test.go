@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 // busyCluster returns resources with three replicas on 100 nodes, and a sample with I/O on all of them.
@@ -83,7 +84,7 @@ func TestHistoryHasIdleTimeAndMarksMissingNodes(t *testing.T) {
 func TestBurstLosesNoEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, _ := busyCluster(100)
-		m := New(Config{Interval: time.Second})
+		m := New(Config{})
 		for i := range maxQueuedChanges + 10 {
 			tx := w.Begin(model.Env{})
 			tx.PutNode(&model.Node{Name: fmt.Sprint("n", i%100), Evicted: i >= maxQueuedChanges})
@@ -158,6 +159,8 @@ func BenchmarkHistory(b *testing.B) {
 	for b.Loop() {
 		m.record(w, iostats.Combine(w, responses, time.Now()), 10*time.Second)
 	}
-	b.ReportMetric(heap()-before, "MB")
+	usedMB := heap() - before
+	b.ReportMetric(usedMB, "MB")
+	speed.AtMost(b, "MB of history", usedMB, 150)
 	runtime.KeepAlive([]any{m, w, responses})
 }

@@ -60,7 +60,7 @@ func (m *Monitor) publishStalls(ctx context.Context) {
 	if maps.Equal(stalls, known) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.cfg.Interval)
+	ctx, cancel := context.WithTimeout(ctx, minInterval)
 	defer cancel()
 	if _, err := m.cfg.Do(ctx, "", func(tx *model.Tx) error { tx.SetStalls(stalls); return nil }); err != nil {
 		m.cfg.Log.Warn("cannot report stalled I/O", "err", err)

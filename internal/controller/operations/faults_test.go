@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var everyWrite = flag.Bool("every-write", false, "inject each fault at every write instead of the first two")
@@ -156,9 +157,7 @@ func readAA(c *clustertest.Cluster) string {
 // TestFaults checks that an accepted operation ends, that it is shown as succeeded exactly if it took effect,
 // and that it leaves nothing behind.
 func TestFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipping fault injection in short mode")
-	}
+	tools.SkipIfShort(t, "injects many faults")
 	for _, s := range append(scenarios(), moreScenarios()...) {
 		for _, f := range faults() {
 			for write, fired := 1, true; fired && (write <= 2 || *everyWrite); write++ {

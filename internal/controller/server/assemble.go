@@ -100,7 +100,7 @@ func (c *Controller) addRunners() {
 	}
 	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
 	c.housekeeping = newHousekeeping(c)
-	c.monitor = monitor.New(monitor.Config{World: eng.World, Peer: peer, Fence: fence, Interval: c.cfg.SampleInterval,
+	c.monitor = monitor.New(monitor.Config{World: eng.World, Peer: peer, Fence: fence,
 		Do: eng.Do, Dir: c.cfg.BackupDir, Log: log})
 	eng.Listen(c.monitor.OnChange)
 	c.notifier = notifier.New(eng, notifier.Sender{Transport: c.cfg.ClusterTransport}, log)

@@ -99,8 +99,6 @@ type Config struct {
 	LogDir string
 	// BackupDir is the directory for database backups, the change log and the I/O history. Empty disables them.
 	BackupDir string
-	// SampleInterval is the time between two samples of the I/O statistics. 0 disables them and the events.
-	SampleInterval time.Duration
 	// Archives receive the automatic backups of the database.
 	Archives []pitr.Archive
 	// BackupRemote names an S3 remote that also receives them, or is empty.
@@ -124,8 +122,6 @@ type Config struct {
 	Access authn.Config
 	// TokenFile is the file with the token for root on this host. If empty, no token is created.
 	TokenFile string
-	// NodeTokens makes LINSTOR's switch for token authentication also give every node an API token.
-	NodeTokens bool
 	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
 	// GUIDir is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.

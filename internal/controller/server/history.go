@@ -20,7 +20,7 @@ const (
 
 // copyHistory keeps a copy of the leader's I/O history and events, so that they survive a failover.
 func (m *member) copyHistory(ctx context.Context) {
-	if m.cfg.BackupDir == "" || m.cfg.SampleInterval == 0 {
+	if m.cfg.BackupDir == "" {
 		return
 	}
 	hasFailed := false

@@ -142,7 +142,7 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 		err = h.updateTargets(ctx)
 	case taskTokens:
 		err = h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
-			return nodetoken.Reconcile(tx, h.cfg.NodeTokens)
+			return nodetoken.Reconcile(tx, !h.cfg.InPod)
 		})
 	case taskSpace:
 		again, err = h.recordSpace(ctx)

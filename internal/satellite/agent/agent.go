@@ -26,6 +26,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
+// rescanInterval is the interval between periodic scans of the node.
+const rescanInterval = time.Minute
+
 // Config configures an Agent.
 type Config struct {
 	Host      hostio.Host
@@ -36,8 +39,6 @@ type Config struct {
 	Log       *slog.Logger
 	// Workers is the number of resources that are reconciled concurrently.
 	Workers int
-	// RescanInterval is the interval between periodic scans of the node.
-	RescanInterval time.Duration
 	// AttachOnly restricts the agent to bringing up existing devices until the first set arrives from a
 	// controller.
 	AttachOnly bool
@@ -170,12 +171,10 @@ func (a *Agent) Run(ctx context.Context) {
 	for range max(1, a.cfg.Workers) {
 		wg.Go(func() { a.runWorker(ctx) })
 	}
-	if a.cfg.RescanInterval > 0 {
-		wg.Go(func() { a.rescanLoop(ctx) })
-		wg.Go(func() { a.pollHealth(ctx) })
-		wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.checkDisks) })
-		wg.Go(func() { a.trimLoop(ctx) })
-	}
+	wg.Go(func() { a.rescanLoop(ctx) })
+	wg.Go(func() { a.pollHealth(ctx) })
+	wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.checkDisks) })
+	wg.Go(func() { a.trimLoop(ctx) })
 	for _, l := range a.layers {
 		if w, ok := l.layer.(layer.Watcher); ok {
 			wg.Go(func() { a.watch(ctx, l, w) })
@@ -191,7 +190,7 @@ func (a *Agent) Run(ctx context.Context) {
 }
 
 func (a *Agent) rescanLoop(ctx context.Context) {
-	t := time.NewTicker(a.cfg.RescanInterval)
+	t := time.NewTicker(rescanInterval)
 	defer t.Stop()
 	for {
 		select {

@@ -189,8 +189,8 @@ func TestRetryKeepsOneTimer(t *testing.T) {
 				scans++
 			}
 		}
-		// Six retries, ten minutes apart, with a few scans each.
-		if scans > 6*4 {
+		// Each periodic scan restarts the timer, so any further scan comes from a second timer.
+		if scans > int(time.Hour/rescanInterval) {
 			t.Errorf("%d scans in an hour", scans)
 		}
 	})

@@ -47,9 +47,6 @@ func (m testFS) run(argv ...string) string {
 
 func mount(t *testing.T, kind, options string) testFS {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("not root")
-	}
 	tools.Need(t, "losetup", "mount", "mkfs."+kind)
 	m := testFS{t: t, image: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
 	m.run("truncate", "-s", "320M", m.image)

@@ -39,9 +39,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
-// rescanInterval is the interval between periodic scans of the node.
-const rescanInterval = time.Minute
-
 // attachTimeout limits how long startup waits for the devices of the previous run.
 const attachTimeout = 2 * time.Minute
 
@@ -101,24 +98,23 @@ func Run(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("cannot listen on %s: %w", cfg.Listen, err)
 	}
 	ag := agent.New(agent.Config{
-		Host:           cfg.Host,
-		Providers:      all.Providers(),
-		Layers:         cfg.Layers,
-		Finishers:      layers.Finishers(),
-		Log:            cfg.Log,
-		Workers:        cfg.Workers,
-		RescanInterval: rescanInterval,
-		AttachOnly:     true,
-		StartWatchdog:  cfg.StartWatchdog,
-		Freezer:        cfg.Freezer,
-		HookDir:        agent.DefaultHookDir,
-		Disks:          cfg.Disks,
-		OpenRemote:     openRemote,
-		Offer:          backupstream.Offer,
-		Deliver:        backupstream.Deliver,
-		StateDir:       cfg.StateDir,
-		Node:           nodeName(cfg),
-		Version:        cfg.Version,
+		Host:          cfg.Host,
+		Providers:     all.Providers(),
+		Layers:        cfg.Layers,
+		Finishers:     layers.Finishers(),
+		Log:           cfg.Log,
+		Workers:       cfg.Workers,
+		AttachOnly:    true,
+		StartWatchdog: cfg.StartWatchdog,
+		Freezer:       cfg.Freezer,
+		HookDir:       agent.DefaultHookDir,
+		Disks:         cfg.Disks,
+		OpenRemote:    openRemote,
+		Offer:         backupstream.Offer,
+		Deliver:       backupstream.Deliver,
+		StateDir:      cfg.StateDir,
+		Node:          nodeName(cfg),
+		Version:       cfg.Version,
 	})
 	cache := &stateCache{
 		path:  filepath.Join(cfg.StateDir, identity.DesiredStateFile),

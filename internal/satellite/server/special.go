@@ -33,14 +33,13 @@ func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *
 		isSpecialNode: true,
 	}
 	ag := agent.New(agent.Config{
-		Host:           cfg.Host,
-		Providers:      all.Providers(),
-		Layers:         layers.Layers(),
-		Log:            log,
-		Workers:        4,
-		RescanInterval: rescanInterval,
-		Node:           node,
-		Version:        version,
+		Host:      cfg.Host,
+		Providers: all.Providers(),
+		Layers:    layers.Layers(),
+		Log:       log,
+		Workers:   4,
+		Node:      node,
+		Version:   version,
 	})
 	srv := httplimit.NewServer(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
 	ctx, cancel := context.WithCancel(ctx)

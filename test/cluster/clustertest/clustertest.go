@@ -9,6 +9,7 @@
 package clustertest
 
 import (
+	"flag"
 	"log/slog"
 	"os"
 	"testing"
@@ -27,7 +28,8 @@ type Cluster struct {
 // controller and the satellites log to standard error.
 func New(t *testing.T) *Cluster {
 	var log *slog.Logger
-	if testing.Verbose() {
+	// testing.Verbose is also true with go test -json, whose reader has no use for the logs.
+	if flag.Lookup("test.v").Value.String() == "true" {
 		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelInfo}))
 	}
 	return &Cluster{Cluster: cluster.New(t, log), t: t}

@@ -3,7 +3,6 @@ package clustertest
 import (
 	"context"
 	"testing"
-	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -18,7 +17,7 @@ import (
 func NewSnapshotFixture(t *testing.T, wrap func(*cluster.Node, link.Peer) link.Peer) *Cluster {
 	t.Helper()
 	c := New(t)
-	c.WrapLink, c.RescanInterval = wrap, time.Minute
+	c.WrapLink = wrap
 	c.StartWithDRBD(3)
 	for _, name := range []string{"aa", "bb"} {
 		c.DefineResource(name, nil)

@@ -56,7 +56,6 @@ func clusterWithEditedResults(t *testing.T, nodes int, edit func(hostio.Cmd, *ho
 	t.Helper()
 	c := clustertest.New(t)
 	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return editingHost{h, edit} }
-	c.RescanInterval = time.Minute
 	c.StartWithDRBD(nodes)
 	return c
 }

@@ -64,7 +64,6 @@ func TestErrorReportsOfSatellites(t *testing.T) {
 func TestErrorReportsOfPools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		c.RescanInterval = time.Minute
 		c.StartWithDRBD(1)
 		defer c.Close()
 		m := c.Node("n1").Machine

@@ -148,7 +148,7 @@ func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string
 // parseWithDrbdadm checks that the real drbdadm can parse a resource file, if drbdadm is available.
 func parseWithDrbdadm(t *testing.T, text string) {
 	t.Helper()
-	if !tools.Have(t, "drbdadm") {
+	if !tools.Have("drbdadm") {
 		t.Log("skipping the check with the real drbdadm: it is not installed, or the test is not running as root")
 		return
 	}

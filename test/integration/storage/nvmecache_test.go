@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // cachedStacks returns the layer stacks that have a cache above NVMe, each with the properties it requires.
@@ -268,6 +269,7 @@ func TestRemoteCacheDeletedWhileDown(t *testing.T) {
 // TestRemoteCacheCrashes cuts the power at each step of removing an initiator. The target must end up with
 // all data.
 func TestRemoteCacheCrashes(t *testing.T) {
+	tools.SkipIfShort(t, "crashes after every step")
 	for n := range 12 {
 		forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 			c.writeToCache("n2", "precious")
@@ -327,6 +329,7 @@ func TestRemoteCacheDeletionCanceled(t *testing.T) {
 // TestRemoteCacheDeletionCanceledAfterCrash cuts the power at each step of removing an initiator. The
 // deletion must still be cancelable without data loss.
 func TestRemoteCacheDeletionCanceledAfterCrash(t *testing.T) {
+	tools.SkipIfShort(t, "crashes after every step")
 	for n := range 8 {
 		forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 			c.writeToCache("n2", "precious")

@@ -165,7 +165,8 @@ func reconnectAll(c *clustertest.Cluster) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Must("PUT", "/v1/nodes/"+name+"/reconnect", nil)
 	}
-	time.Sleep(time.Minute) // simulated time
+	time.Sleep(time.Minute) // simulated time, up to the next periodic scan
+	synctest.Wait()
 }
 
 // importResource adds the resource to the controller's state, as the conversion of LINSTOR's database does.

@@ -33,9 +33,6 @@ func nodes() []string { return []string{"n1", "n2", "n3"} }
 // run calls test with three nodes and the encrypted resource "web", which has disks on n1 and n2, a tiebreaker on
 // n3, data and a snapshot.
 func run(t *testing.T, test func(c fixture)) {
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	synctest.Test(t, func(t *testing.T) {
 		c := fixture{clustertest.New(t), t}
 		c.StartWithDRBD(3)

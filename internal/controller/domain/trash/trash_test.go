@@ -29,7 +29,6 @@ func run(t *testing.T, test func(fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := fixture{clustertest.New(t), t}
-		c.RescanInterval = time.Minute
 		c.StartWithDRBD(3)
 		defer c.Close()
 		c.Must("POST", "/v1/controller/properties",

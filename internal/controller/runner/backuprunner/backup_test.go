@@ -307,7 +307,6 @@ func TestBackupOfZFS(t *testing.T) {
 func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.New(t)
-	c.RescanInterval = time.Minute
 	c.StartWithDRBD(3)
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := c.Node(n).Machine

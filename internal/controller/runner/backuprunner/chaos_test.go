@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var backupRuns = flag.Uint64("backup-runs", 15, "number of seeds for TestBackupsUnderRandomFaults")
@@ -24,9 +25,7 @@ var backupRuns = flag.Uint64("backup-runs", 15, "number of seeds for TestBackups
 // satellites and controllers are killed at random. Each backup must either succeed and restore the data from
 // the time it was taken, or fail with a reason and leave nothing behind.
 func TestBackupsUnderRandomFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipping the random fault injection in short mode")
-	}
+	tools.SkipIfShort(t, "injects many faults")
 	for seed := range *backupRuns {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // clusterWithSchedule returns a cluster whose resources get a full backup every ten minutes and an
@@ -84,9 +85,7 @@ func TestScheduledBackups(t *testing.T) {
 // TestFiftyDueAtOnce checks that fifty resources that are due in the same minute are all backed up, with
 // limited concurrency on each node.
 func TestFiftyDueAtOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipping the backups of fifty resources in short mode")
-	}
+	tools.SkipIfShort(t, "backs up fifty resources")
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewBackupFixture(t)
 		defer c.Close()

@@ -18,7 +18,7 @@ func twoClusters(t *testing.T) (src, dst *clustertest.Cluster) {
 	t.Helper()
 	src = clustertest.NewSnapshotFixture(t, nil)
 	dst = clustertest.New(t)
-	dst.Offers, dst.RescanInterval = src.Offers, time.Minute
+	dst.Offers = src.Offers
 	dst.StartWithDRBD(2)
 	src.OtherClusters = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
 	src.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "far", URL: "far.example.com"})

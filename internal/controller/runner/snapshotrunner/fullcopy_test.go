@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// slowCopyHost is a host on which every cp command is delayed by a minute.
+// slowCopyHost is a host on which every cp command is delayed by three minutes.
 type slowCopyHost struct {
 	hostio.Host
 	started *atomic.Int32
@@ -25,7 +25,7 @@ type slowCopyHost struct {
 func (h slowCopyHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if c.Argv[0] == "cp" {
 		h.started.Add(1)
-		time.Sleep(time.Minute) // simulated time
+		time.Sleep(3 * time.Minute) // simulated time
 	}
 	return h.Host.Run(ctx, c)
 }
@@ -36,7 +36,6 @@ func clusterWithoutReflinks(t *testing.T) (c *clustertest.Cluster, copies *atomi
 	t.Helper()
 	c, copies = clustertest.New(t), new(atomic.Int32)
 	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowCopyHost{h, copies} }
-	c.RescanInterval = 20 * time.Second
 	c.StartWithDRBD(1)
 	c.Node("n1").Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 	time.Sleep(time.Minute) // simulated time

@@ -40,9 +40,9 @@ func clusterWithFullPool(t *testing.T, health, mode string) *clustertest.Cluster
 	t.Helper()
 	c := clustertest.New(t)
 	var modes atomic.Value
-	c.WrapHost, c.RescanInterval = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 		return thinStatus{h, &modes}
-	}, time.Hour
+	}
 	c.StartWithDRBD(2)
 	c.CreateS3Remote()
 	var lvm *simhost.LVM

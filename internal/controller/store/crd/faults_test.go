@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // segmentFillingBatches returns batches that each fill a segment; the last two follow a merge.
@@ -30,9 +31,7 @@ func TestStoreOnFakeServer(t *testing.T) {
 }
 
 func TestFaultAtEveryRequest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("injects a fault at every request, which takes several seconds")
-	}
+	tools.SkipIfShort(t, "injects a fault at every request, which takes several seconds")
 	storetest.Sweep{
 		Open: func(t *testing.T, f *storetest.Faults) (store.Shared, store.Shared) {
 			s := newFakeServer()

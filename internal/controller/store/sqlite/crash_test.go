@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // childEnv holds the database path when the test binary is run as a writer subprocess.
@@ -74,9 +75,7 @@ func crashBatch(rev uint64) []store.Change {
 // TestKilled kills a writer at random points and checks that every acknowledged batch is stored and that no
 // batch is partially applied.
 func TestKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills processes repeatedly, which takes several seconds")
-	}
+	tools.SkipIfShort(t, "kills processes repeatedly, which takes several seconds")
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	rng := rand.New(rand.NewPCG(3, 5))
 	for kill := range 40 {
@@ -146,9 +145,7 @@ func killWriter(t *testing.T, path string, after int, extra time.Duration) uint6
 // TestCrashDuringSalvage stops after each step of swapping in a salvaged database, and checks that the next
 // start recovers the same content.
 func TestCrashDuringSalvage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills processes repeatedly, which takes several seconds")
-	}
+	tools.SkipIfShort(t, "kills processes repeatedly, which takes several seconds")
 	for stop := range len(swapSteps("", "")) {
 		path := filepath.Join(t.TempDir(), "holdfast.db")
 		w := populate(t, path)

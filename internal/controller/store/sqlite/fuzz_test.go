@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 type recordID struct{ kind, key string }
@@ -135,9 +136,7 @@ func writeFiles(t *testing.T, path string, files map[string][]byte) {
 // TestDamagedFileAlwaysOpens checks the guarantees after disk corruption: the database opens, returns only
 // records that were really written, and reports any loss.
 func TestDamagedFileAlwaysOpens(t *testing.T) {
-	if testing.Short() {
-		t.Skip("rebuilds many databases, which takes several seconds")
-	}
+	tools.SkipIfShort(t, "rebuilds many databases, which takes several seconds")
 	origin := filepath.Join(t.TempDir(), "holdfast.db")
 	w := populate(t, origin)
 	intact := readFiles(t, origin)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 func seed(t *testing.T, d *DB, n int) store.Lease {
@@ -292,6 +293,7 @@ func checkFull(t *testing.T, d *DB, l store.Lease, cs []store.Change, free func(
 }
 
 func TestFullFileSystem(t *testing.T) {
+	tools.Need(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
 		t.Skipf("cannot mount a size-limited file system: %v", err)

@@ -10,6 +10,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // withFarNodes adds the nodes n3 and n4 to withSource. Only they have the pool "far".
@@ -93,9 +94,7 @@ func TestCopyBetweenNodes(t *testing.T) {
 }
 
 func TestInterruptedCopyBetweenNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipping fault injection in short mode")
-	}
+	tools.SkipIfShort(t, "injects many faults")
 	stop := func(c *clustertest.Cluster, node string) {
 		c.Node(node).Stop()
 		time.Sleep(time.Minute) // simulated time

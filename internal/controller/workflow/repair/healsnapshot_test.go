@@ -412,7 +412,6 @@ func TestForeignSnapshotsDoNotBlockDeletion(t *testing.T) {
 			t.Fatalf("n1 has %s", list())
 		}
 		k.Node("n1").Stop()
-		k.RescanInterval = time.Minute
 		k.Node("n1").Start(k.Logger())
 		time.Sleep(5 * time.Minute)
 		zfs("destroy", renamed+"@autosnap_daily")

@@ -18,7 +18,6 @@ const dataSnapshots = "/v1/resource-definitions/data/snapshots"
 func pairWithData(t *testing.T) (c *clustertest.Cluster, peerID int) {
 	t.Helper()
 	c = clustertest.New(t)
-	c.RescanInterval = time.Minute
 	c.StartWithDRBD(2)
 	c.Spawn("two", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // realHost runs commands on the host that runs the test.
@@ -37,17 +38,10 @@ func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 
 // TestReal creates a pool on a file, and volumes in it.
 func TestReal(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("not root")
-	}
-	for _, tool := range []string{"zfs", "zpool"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed", tool)
-		}
-	}
 	if _, err := os.Stat("/dev/zfs"); err != nil {
 		t.Skip("the kernel has no ZFS: /dev/zfs is missing")
 	}
+	tools.Need(t, "zfs", "zpool")
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) { testRealLifecycle(t, kind) })
 	}

@@ -13,14 +13,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // tempDir returns a directory with a short path, because the length of a socket path is limited.
 func tempDir(t testing.TB) Dir {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("etcd servers are not started with -short")
-	}
+	tools.SkipIfShort(t, "starts etcd servers")
 	dir, err := os.MkdirTemp("", "member-")
 	if err != nil {
 		t.Fatal(err)
