@@ -15,10 +15,5 @@ step "the volume and its file system were expanded while in use"
 
 writer vault encrypted
 progresses vault
-volume=$(volume_of data-vault-0)
-# Every ext4 file system has this directory, so its name would show on a disk that is not encrypted.
-disks=$(for n in n2 n3 n4; do
-  vm $n "for d in /dev/drbdpool/${volume}_00000; do test ! -e \$d || echo \$(blkid -po value -s TYPE \$d) \$(grep -ac 'lost+found' \$d); done"
-done | xargs)
-[ "$disks" = "crypto_LUKS 0 crypto_LUKS 0" ] || fail "expected two encrypted replicas, found: $disks"
+is_encrypted data-vault-0
 step "an encrypted class keeps clear text off the disks"

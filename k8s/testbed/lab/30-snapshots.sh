@@ -11,11 +11,11 @@ features=$(vm "$node" "lv=drbdpool/\$(lvs --noheadings -o lv_name -S origin=${vo
 progresses jenkins
 restore restored first $replicated jenkins
 has_records restored "$synced"
-restore unsatisfiable first encrypted jenkins
-until_ok shows 'encrypt' events unsatisfiable
-shows Pending k get pvc unsatisfiable
-k delete pod,pvc restored unsatisfiable --wait=false >/dev/null
-step "a snapshot of the frozen file system has all synced records; its restore into an encrypted class was refused"
+restore converted first encrypted jenkins
+has_records converted "$synced"
+is_encrypted converted
+k delete pod,pvc restored converted --wait=false >/dev/null
+step "a snapshot of the frozen file system has all synced records, also when it is restored into an encrypted class"
 
 certificate ca
 certificate s3 -CA "$BED/ca.crt" -CAkey "$BED/ca.key" -addext subjectAltName=IP:10.77.0.1

@@ -81,5 +81,16 @@ snapshot() {
 # in_sync NODE VOLUME REPLICAS: checks that DRBD on the node sees that many UpToDate replicas.
 in_sync() { [ "$(vm "$1" "drbdsetup status $2" | grep -c 'disk:UpToDate')" = "$3" ]; }
 
+# is_encrypted CLAIM: checks on the disks that the claim has two replicas, and that neither holds clear text.
+is_encrypted() {
+  local volume disks n
+  volume=$(volume_of "$1")
+  # Every ext4 file system has this directory, so its name would show on a disk that is not encrypted.
+  disks=$(for n in n2 n3 n4; do
+    vm $n "for d in /dev/drbdpool/${volume}_00000; do test ! -e \$d || echo \$(blkid -po value -s TYPE \$d) \$(grep -ac 'lost+found' \$d); done"
+  done | xargs)
+  [ "$disks" = "crypto_LUKS 0 crypto_LUKS 0" ] || fail "$1 should have two encrypted replicas, found: $disks"
+}
+
 # writers identifies the running containers of the first two writers.
 writers() { k get pod jenkins-0 vault-0 -o jsonpath='{range .items[*]}{.metadata.uid} {.status.containerStatuses[0].restartCount} {end}'; }
