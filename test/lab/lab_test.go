@@ -4,6 +4,7 @@ package lab
 
 import (
 	"context"
+	"flag"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -22,6 +23,8 @@ import (
 // several minutes.
 const scenarioTimeout = 30 * time.Minute
 
+var smoke = flag.Bool("smoke", false, "run only the scenarios of make lab-smoke")
+
 func TestLab(t *testing.T) {
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	t.Cleanup(stop)
@@ -32,7 +35,7 @@ func TestLab(t *testing.T) {
 	}
 	lab, err := vm.Open(ctx, config)
 	if err != nil {
-		t.Fatal("cannot start the lab:", err)
+		t.Fatal("RETRYABLE: cannot start the lab:", err)
 	}
 	t.Cleanup(func() {
 		if err := lab.Close(); err != nil {
@@ -43,7 +46,7 @@ func TestLab(t *testing.T) {
 	ran := 0
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
-			if reason := s.SkipReason(lab, binaries); reason != "" {
+			if reason := s.MissingModules(config); reason != "" {
 				t.Skip("not run:", reason)
 			}
 			ran++
@@ -64,6 +67,14 @@ func selectedScenarios(t *testing.T) []scenario.Scenario {
 		t.Fatal("HOLDFAST_LAB_RUN is not a regular expression:", err)
 	}
 	all := scenario.All()
+	if *smoke {
+		all = slices.DeleteFunc(all, func(s scenario.Scenario) bool {
+			return !slices.Contains(scenario.Smoke(), s.Name)
+		})
+		if len(all) != len(scenario.Smoke()) {
+			t.Fatal("scenario.Smoke names a scenario that does not exist")
+		}
+	}
 	chosen := slices.DeleteFunc(slices.Clone(all), func(s scenario.Scenario) bool {
 		return !pattern.MatchString(s.Name)
 	})
@@ -89,8 +100,13 @@ func runScenario(ctx context.Context, t *testing.T, lab *vm.Lab, s scenario.Scen
 		defer cancel()
 	}
 	if err := lab.Fresh(ctx, s.NodeCount()); err != nil {
+		t.Fatal("RETRYABLE: cannot start the VMs:", err)
+	}
+	versions, err := lab.Node(1).DRBDVersions(ctx)
+	if err != nil {
 		t.Fatal(err)
 	}
+	t.Log(versions)
 	t.Cleanup(func() {
 		if !t.Failed() {
 			return
@@ -109,10 +125,7 @@ func runScenario(ctx context.Context, t *testing.T, lab *vm.Lab, s scenario.Scen
 			t.Fatal(err)
 		}
 	}
-	s.Run(ctx, t, lab)
-	if !t.Failed() {
-		scenario.Compare(ctx, t, lab)
-	}
+	s.Check(ctx, t, lab)
 }
 
 // diagnosticsTimeout limits how long to wait for diagnostics from a VM that may be unresponsive.

@@ -1,4 +1,4 @@
-// Command labctl opens a shell in a lab VM, lets shell scripts control the lab, or removes the lab's cache.
+// Command labctl opens a shell in a lab VM, lets shell scripts control the lab, or fills or removes the lab's cache.
 // Scenarios are run by go test; see package lab.
 package main
 
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-const usage = "usage: labctl shell <node number> [binary directory] | labctl serve <socket> | labctl clean"
+const usage = "usage: labctl shell <node number> [binary directory] | serve <socket> | prepare | clean"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -35,6 +35,12 @@ func command(ctx context.Context, args []string) error {
 	switch {
 	case len(args) == 1 && args[0] == "clean":
 		return vm.Clean(ctx, config)
+	case len(args) == 1 && args[0] == "prepare":
+		lab, err := vm.Open(ctx, config)
+		if err != nil {
+			return err
+		}
+		return lab.Close()
 	case len(args) == 2 && args[0] == "serve":
 		return serve(ctx, config, args[1])
 	case len(args) >= 2 && len(args) <= 3 && args[0] == "shell":

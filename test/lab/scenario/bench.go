@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 // spawnAgainstScript compares the duration of a three-replica spawn with a plain script that runs the same
@@ -59,8 +60,9 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 	slices.Sort(product)
 	slices.Sort(bare)
 	p, b := product[runs/2], bare[runs/2]
-	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f (target 1.10)",
+	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f",
 		p.Round(time.Millisecond), b.Round(time.Millisecond), float64(p)/float64(b))
+	speed.AtMost(t, "duration of a spawn relative to the script", float64(p)/float64(b), 1.1)
 }
 
 // post returns a shell script that sends an API request without starting a process, so that the client's

@@ -34,7 +34,7 @@ func (p replicaPair) String() string {
 // Replicas that cannot connect, for example on a VM that is powered off, are skipped.
 func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Helper()
-	if !l.HasModule("drbd") {
+	if !l.Config().HasModule("drbd") {
 		return
 	}
 	noError(t, l.Heal(ctx))

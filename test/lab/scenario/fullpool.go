@@ -10,12 +10,19 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
+// A thin pool fills up only if its volume group has no room, because the satellite extends it otherwise.
+const (
+	reserveFreeSpace = "lvcreate -qq -an -Zn -l 100%FREE -n reserve vg"
+	releaseFreeSpace = "lvremove -qqy vg/reserve"
+)
+
 // smallPools starts Holdfast on thin pools that are created with the given lvcreate options. The kernel
 // queues writes to a full pool for 15 seconds instead of 60 before it fails them.
 func smallPools(ctx context.Context, t *testing.T, l *vm.Lab, options string) cluster {
 	t.Helper()
 	shellOnAll(ctx, t, l, `vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq --type thin-pool --zero n --chunksize 64k -n pool vg `+options+`
+`+reserveFreeSpace+`
 udevadm settle
 echo 15 >/sys/module/dm_thin_pool/parameters/no_space_timeout`)
 	c := cluster{lab: l}
@@ -94,10 +101,12 @@ func holdOpen(ctx context.Context, t *testing.T, n *vm.Node, dev, command string
 		" >/dev/null 2>&1 & echo $! >/run/holder")
 }
 
-// followAdvice carries out the doctor's advice, and nothing else, until all replicas are UpToDate.
+// followAdvice makes room in the volume groups, as a new disk would. It then carries out the doctor's advice, and
+// nothing else, until all replicas are UpToDate.
 func (c cluster) followAdvice(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	t.Logf("%s\n%s", c.outputOf(ctx, "status"), c.outputOf(ctx, "doctor", resource))
+	shellOnAll(ctx, t, c.lab, releaseFreeSpace)
 	var done []advice
 	c.await(ctx, t, "recovery by the doctor's advice", func() (bool, string) {
 		for _, a := range c.advice(ctx, t, resource) {

@@ -54,14 +54,6 @@ func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
 	t.Helper()
 	noError(t, c.lab.StartSatellites(ctx))
 	noError(t, c.lab.StartController(ctx))
-	c.disableSpaceManagement(ctx, t)
-}
-
-// disableSpaceManagement lets scenarios check that a deletion leaves nothing behind, and that a full pool is handled.
-func (c cluster) disableSpaceManagement(ctx context.Context, t *testing.T) {
-	t.Helper()
-	c.runCLI(ctx, t, "controller", "set-property", trashRetention, "0")
-	c.runCLI(ctx, t, "controller", "set-property", thinAutoExtend, "false")
 }
 
 // runCLI runs the CLI on node 1 and fails the test if the command fails.
@@ -166,7 +158,7 @@ const stepTimeout = 3 * time.Minute
 const pollPause = time.Second
 
 // await polls reached until it returns true. On timeout, it fails the test with the last state that reached
-// described.
+// described. Wait until data can be read, never until it is correct: polling would hide a wrong read.
 func (c cluster) await(ctx context.Context, t *testing.T, what string, reached func() (bool, string)) {
 	t.Helper()
 	c.awaitWithin(ctx, t, what, time.NewTimer(stepTimeout), reached)
@@ -204,6 +196,7 @@ func (c cluster) awaitWithin(
 		case <-ctx.Done():
 			reason = ctx.Err().Error()
 		case <-end.C:
+			noteTimeout(ctx, t, what)
 		}
 		t.Fatalf("waiting for %s: %s; last seen: %s\n%s", what, reason, last, c.diagnostics(context.WithoutCancel(ctx)))
 	}

@@ -77,6 +77,9 @@ func followServicesGuide(ctx context.Context, t *testing.T, c cluster) {
 	want := c.lab.Node(first).Name() + "\n" + c.lab.Node(second).Name()
 	c.await(ctx, t, "both hosts in the service's file", func() (bool, string) {
 		got := mustShell(ctx, t, c.lab.Node(second), "cat /srv/shop/hosts || true")
+		if !strings.HasPrefix(want, got) {
+			t.Fatalf("the service's file holds %q, want %q", got, want)
+		}
 		return got == want, got
 	})
 }

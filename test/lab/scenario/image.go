@@ -185,7 +185,6 @@ func bringUpFromImage(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	c := cluster{lab: l}
 	startFromImage(ctx, t, l)
 	noError(t, l.StartController(ctx))
-	c.disableSpaceManagement(ctx, t)
 	for _, n := range l.Nodes() {
 		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}

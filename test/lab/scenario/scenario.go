@@ -7,7 +7,6 @@ package scenario
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +23,8 @@ type Scenario struct {
 	Modules []string
 	// Binaries is true if the scenario needs the Holdfast binaries.
 	Binaries bool
+	// Targets lists the make targets that build what else the scenario needs.
+	Targets []string
 	// Unbounded exempts a scenario from the lab's time limit, because it has timeouts of its own.
 	Unbounded bool
 	Run       func(ctx context.Context, t *testing.T, l *vm.Lab)
@@ -32,11 +33,12 @@ type Scenario struct {
 // All returns the scenarios in the order in which they run.
 func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
+	release := []string{"packages", "dist"}
 	return slices.Concat(labScenarios(drbd), []Scenario{
 		{Name: "holdfast/spawn-grow-delete", Binaries: true, Run: spawnGrowDelete},
-		{Name: "holdfast/install-cluster", Modules: drbd, Run: installCluster(1)},
-		{Name: "holdfast/install-three-controllers", Modules: drbd, Run: installCluster(3)},
-		{Name: "holdfast/how-to-guides", Modules: drbd, Unbounded: true, Run: howToGuides},
+		{Name: "holdfast/install-cluster", Modules: drbd, Targets: release, Run: installCluster(1)},
+		{Name: "holdfast/install-three-controllers", Modules: drbd, Targets: release, Run: installCluster(3)},
+		{Name: "holdfast/how-to-guides", Modules: drbd, Targets: release, Unbounded: true, Run: howToGuides},
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
 		{Name: "holdfast/zfs-shipped", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsShipped},
@@ -92,8 +94,10 @@ func featureScenarios(drbd []string) []Scenario {
 		{Name: "monitoring/latency-source", Nodes: 2, Modules: drbd, Binaries: true, Run: findLatencySource},
 		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
 		{Name: "replicated/adopt-from-linstor", Modules: drbd, Binaries: true, Run: adoptFromLinstor},
-		{Name: "kubernetes/ha-agent-decides", Modules: drbd, Binaries: true, Run: haAgentDecides},
-		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Run: satelliteImage},
+		{Name: "kubernetes/ha-agent-decides", Modules: drbd, Binaries: true, Targets: []string{"kubernetes"},
+			Run: haAgentDecides},
+		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Targets: []string{"images"},
+			Run: satelliteImage},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
@@ -172,27 +176,11 @@ func (s Scenario) NodeCount() int {
 	return s.Nodes
 }
 
-// SkipReason describes the missing prerequisite of a scenario, or returns "" if it can run.
-func (s Scenario) SkipReason(l *vm.Lab, binaries string) string {
-	var missing []string
-	for _, m := range s.Modules {
-		if !l.HasModule(m) {
-			missing = append(missing, m+".ko")
-		}
-	}
-	if len(missing) > 0 {
-		return "needs the kernel modules " + strings.Join(missing, ", ") +
-			"; set HOLDFAST_LAB_MODULES to a directory that contains them"
-	}
-	if !s.Binaries {
+// MissingModules describes the kernel modules that the user has yet to provide, or returns "" if there are none.
+func (s Scenario) MissingModules(c vm.Config) string {
+	missing := slices.DeleteFunc(slices.Clone(s.Modules), c.HasModule)
+	if len(missing) == 0 {
 		return ""
 	}
-	if binaries == "" {
-		return "needs the Holdfast binaries; set HOLDFAST_LAB_BIN to their directory"
-	}
-	if missing := vm.MissingBinaries(binaries); len(missing) > 0 {
-		return fmt.Sprintf("directory %s does not contain %s; build the binaries first",
-			binaries, strings.Join(missing, ", "))
-	}
-	return ""
+	return "needs " + strings.Join(missing, ".ko, ") + ".ko in HOLDFAST_LAB_MODULES"
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
+	"github.com/holdfast-storage/holdfast/test/speed"
 )
 
 const (
@@ -101,5 +102,6 @@ func benchScrub(ctx context.Context, t *testing.T, l *vm.Lab) {
 	bare := measure(`drbdadm -c /var/lib/linstor.d/vol.res verify vol
 while drbdsetup status vol | grep Verify; do sleep 1; done`)
 	scrub := measure("holdfast scrub start vol --wait")
-	t.Logf("drbdadm verify: %.1f s; scrub: %.1f s; ratio: %.2f (target 1.1)", bare, scrub, scrub/bare)
+	t.Logf("drbdadm verify: %.1f s; scrub: %.1f s; ratio: %.2f", bare, scrub, scrub/bare)
+	speed.AtMost(t, "duration of a scrub relative to drbdadm verify", scrub/bare, 1.1)
 }

@@ -24,11 +24,16 @@ func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 	want := overwrite(ctx, t, l.Node(2), dev)
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Node(3).StartSatellite(ctx))
-	c.await(ctx, t, "the new data on node 3", func() (bool, string) {
-		out, err := l.Node(3).
-			Shell(ctx, "drbdsetup status vol | grep -q '^  disk:UpToDate' && head -c 16M "+dev+" | sha256sum")
-		return err == nil && out == want+"\n", out
-	})
+	checkFirstRead := func(n *vm.Node, condition string) {
+		c.await(ctx, t, "a successful read on "+n.Name(), func() (bool, string) {
+			out, err := n.Shell(ctx, condition+" && head -c 16M "+dev+" | sha256sum")
+			if err == nil && out != want+"\n" {
+				t.Fatalf("%s reads %s, want %s", n.Name(), out, want)
+			}
+			return err == nil, fmt.Sprint(err)
+		})
+	}
+	checkFirstRead(l.Node(3), "drbdsetup status vol | grep -q '^  disk:UpToDate'")
 	for _, n := range []int{3, 2} {
 		noError(t, l.Node(n).KillDaemon(ctx, vm.BinarySatellite))
 		mustShell(ctx, t, l.Node(n), "drbdsetup detach "+strings.TrimPrefix(dev, "/dev/drbd"))
@@ -49,8 +54,5 @@ func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
-	c.await(ctx, t, "the new data on node 1", func() (bool, string) {
-		out, err := l.Node(1).Shell(ctx, "head -c 16M "+dev+" | sha256sum")
-		return err == nil && out == want+"\n", out
-	})
+	checkFirstRead(l.Node(1), "true")
 }

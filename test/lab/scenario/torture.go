@@ -35,7 +35,8 @@ mkdir -p /srv/db /etc/linstor; mount /dev/disk/by-id/virtio-n1-data2 /srv/db
 printf '[db]\npath = "/srv/db/holdfast.db"\n[encrypt]\npassphrase = "hush"\n' >/etc/linstor/linstor.toml`
 
 // fillPool allocates all free space of the thin pool to a volume that Holdfast does not own.
-const fillPool = `lvcreate -qq --thin -V 1G -n filler vg/pool
+const fillPool = reserveFreeSpace + `
+lvcreate -qq --thin -V 1G -n filler vg/pool
 read -r _ _ _ _ _ chunks _ < <(dmsetup status vg-pool-tpool)
 dd if=/dev/zero of=/dev/vg/filler bs=64k count=$(( ${chunks#*/} - ${chunks%/*} )) oflag=direct status=none &>/dev/null &
 while kill -0 $! 2>/dev/null && ! dmsetup status vg-pool-tpool | grep -q out_of_data_space; do sleep 0.5; done`
@@ -43,8 +44,9 @@ while kill -0 $! 2>/dev/null && ! dmsetup status vg-pool-tpool | grep -q out_of_
 // removeFiller undoes fillPool. dd may be blocked on the full pool and then keeps its LV open, so the script
 // extends the pool first.
 const removeFiller = `pkill -KILL -f '^dd if=/dev/zero of=/dev/vg/filler' || true
+lvreduce -qqf -L -16M vg/reserve
 lvextend -qq -L +16M vg/pool
-for i in $(seq 30); do lvremove -qqy vg/filler && exit 0; sleep 1; done; exit 1`
+for i in $(seq 30); do lvremove -qqy vg/filler && exec ` + releaseFreeSpace + `; sleep 1; done; exit 1`
 
 // tortureCluster runs package torture on DRBD with LVM thin pools. HOLDFAST_TORTURE_DURATION and
 // HOLDFAST_TORTURE_SEED override the duration and the seed.
@@ -78,7 +80,8 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	counts, err := torture.Run(ctx, c.testbed(ctx, t), options)
 	t.Logf("seed %d:\n%s", seed, counts)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, c.diagnostics(context.WithoutCancel(ctx)))
+		t.Error(err) // before the diagnostics, which take a while
+		t.Fatal(c.diagnostics(context.WithoutCancel(ctx)))
 	}
 }
 

@@ -8,16 +8,11 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-const (
-	trashRetention = "Holdfast/TrashRetentionHours"
-	thinAutoExtend = "StorDriver/ThinAutoExtend"
-)
-
 // trashAndExtension restores resources that were deleted at once and replica by replica, and fills a thin pool.
 func trashAndExtension(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	one := l.Node(1)
-	c.runCLI(ctx, t, "controller", "set-property", trashRetention, "1")
+	c.runCLI(ctx, t, "controller", "set-property", "Holdfast/TrashRetentionHours", "1")
 	sums := map[string]string{"vol": c.spawnFilled(ctx, t, threeReplicaGroup, "vol"),
 		"pair": c.spawnFilled(ctx, t, twoReplicaGroup, "pair")}
 	for name := range sums {
@@ -47,7 +42,6 @@ func trashAndExtension(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitVolumes(ctx, t, nil)
 
 	mustShell(ctx, t, one, `lvcreate -qq --type thin-pool -L 20M -n small vg; lvcreate -qq -V 99M -n filler vg/small`)
-	c.runCLI(ctx, t, "controller", "set-property", thinAutoExtend)
 	c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", "n1", "small", "vg/small")
 	mustShell(ctx, t, one, "dd if=/dev/zero of=/dev/vg/filler bs=1M count=17 oflag=direct")
 	c.await(ctx, t, "the extension of the thin pool", func() (bool, string) {

@@ -14,6 +14,8 @@ type Config struct {
 	CacheDir string
 	// ModulesDir is an optional directory of kernel modules (*.ko) to load in every VM.
 	ModulesDir string
+	// DRBDUtilsDir is an optional directory with the programs of DRBDUtils, which replace Debian's in every VM.
+	DRBDUtilsDir string
 	// Mirror is the URL of the Debian mirror.
 	Mirror string
 	// Accel forces "kvm" or "tcg". If empty, the accelerator is detected.
@@ -25,11 +27,12 @@ type Config struct {
 // ConfigFromEnv reads the HOLDFAST_LAB_* variables.
 func ConfigFromEnv(log *slog.Logger) (Config, error) {
 	c := Config{
-		CacheDir:   os.Getenv("HOLDFAST_LAB_CACHE"),
-		ModulesDir: os.Getenv("HOLDFAST_LAB_MODULES"),
-		Mirror:     os.Getenv("HOLDFAST_LAB_MIRROR"),
-		Accel:      os.Getenv("HOLDFAST_LAB_ACCEL"),
-		Log:        log,
+		CacheDir:     os.Getenv("HOLDFAST_LAB_CACHE"),
+		ModulesDir:   os.Getenv("HOLDFAST_LAB_MODULES"),
+		DRBDUtilsDir: os.Getenv("HOLDFAST_LAB_DRBD_UTILS"),
+		Mirror:       os.Getenv("HOLDFAST_LAB_MIRROR"),
+		Accel:        os.Getenv("HOLDFAST_LAB_ACCEL"),
+		Log:          log,
 	}
 	if c.CacheDir == "" {
 		base, err := os.UserCacheDir()
@@ -54,6 +57,9 @@ func (c *Config) check() error {
 	case "", accelKVM, accelTCG:
 	default:
 		return fmt.Errorf("invalid HOLDFAST_LAB_ACCEL %q: use kvm or tcg, or unset it", c.Accel)
+	}
+	if _, err := drbdUtilsKey(c.DRBDUtilsDir); err != nil {
+		return err
 	}
 	if c.ModulesDir == "" {
 		return nil

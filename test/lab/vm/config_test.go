@@ -18,12 +18,14 @@ func TestConfigFromEnvNamesTheWrongVariable(t *testing.T) {
 		"missing modules directory": {map[string]string{"HOLDFAST_LAB_MODULES": filepath.Join(empty, "none")},
 			"HOLDFAST_LAB_MODULES"},
 		"empty modules directory": {map[string]string{"HOLDFAST_LAB_MODULES": empty}, "HOLDFAST_LAB_MODULES"},
+		"incomplete drbd-utils":   {map[string]string{"HOLDFAST_LAB_DRBD_UTILS": empty}, "HOLDFAST_LAB_DRBD_UTILS"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("HOLDFAST_LAB_CACHE", empty)
 			t.Setenv("HOLDFAST_LAB_ACCEL", tc.env["HOLDFAST_LAB_ACCEL"])
 			t.Setenv("HOLDFAST_LAB_MODULES", tc.env["HOLDFAST_LAB_MODULES"])
+			t.Setenv("HOLDFAST_LAB_DRBD_UTILS", tc.env["HOLDFAST_LAB_DRBD_UTILS"])
 			if _, err := ConfigFromEnv(slog.New(slog.DiscardHandler)); err == nil ||
 				!strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error is %v, want it to name %s", err, tc.want)

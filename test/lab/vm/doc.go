@@ -7,6 +7,6 @@
 // cache directory, and is removed by Close. If a run is killed, the next run finds and removes its leftovers
 // by those names. No packet from a VM leaves the namespace.
 //
-// The package never touches a process, file or interface that it did not create. If the host cannot run VMs,
-// Open fails with an error that says what to install.
+// The package never touches a process, file or interface that it did not create. It needs root and the tools that
+// test/tools.sh lists, which the make targets check.
 package vm

@@ -35,9 +35,6 @@ type Lab struct {
 
 // Open prepares the host, the image, the saved VM state and the network. Call Fresh to start the VMs.
 func Open(ctx context.Context, c Config) (_ *Lab, err error) {
-	if err := prepareHost(ctx, c); err != nil {
-		return nil, err
-	}
 	l := &Lab{config: c, log: c.Log, ns: namespaceOf(c), daemons: defaultDaemons()}
 	if err := os.MkdirAll(c.CacheDir, 0o755); err != nil {
 		return nil, fmt.Errorf("create cache directory: %w", err)
@@ -139,6 +136,9 @@ func (l *Lab) Fresh(ctx context.Context, count int) error {
 	l.timings.add("agent call", time.Since(start))
 	return nil
 }
+
+// Config returns the settings with which the lab was opened.
+func (l *Lab) Config() Config { return l.config }
 
 // Node returns VM i, counting from 1. It panics if there is no such VM.
 func (l *Lab) Node(i int) *Node { return l.nodes[i-1] }

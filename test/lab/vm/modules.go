@@ -10,11 +10,11 @@ import (
 )
 
 // HasModule reports whether the user has provided the named kernel module.
-func (l *Lab) HasModule(name string) bool {
-	if l.config.ModulesDir == "" {
+func (c Config) HasModule(name string) bool {
+	if c.ModulesDir == "" {
 		return false
 	}
-	files, err := moduleFiles(l.config.ModulesDir)
+	files, err := moduleFiles(c.ModulesDir)
 	return err == nil && slices.ContainsFunc(files, func(path string) bool { return moduleName(path) == name })
 }
 

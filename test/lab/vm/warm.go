@@ -19,12 +19,16 @@ func (l *Lab) stateKeyFor(ctx context.Context, initrdKey string) (string, error)
 	if err != nil {
 		return "", err
 	}
+	utils, err := drbdUtilsKey(l.config.DRBDUtilsDir)
+	if err != nil {
+		return "", err
+	}
 	cpu, err := hostCPU()
 	if err != nil {
 		return "", err
 	}
 	shape := strings.Join(newNode(l, 1).arguments(disks{data: make([]string, dataDisks)}), " ")
-	return keyOf("state v2", initrdKey, version, cpu, modules, shape), nil
+	return keyOf("state v2", initrdKey, version, cpu, modules, utils, shape), nil
 }
 
 // hostCPU returns a hash of the host's CPU model and flags, which a saved KVM guest depends on.
@@ -77,6 +81,9 @@ func (l *Lab) ensureWarm(ctx context.Context) error {
 	}
 	l.timings.add("cold boot of all VMs", time.Since(start))
 	if err := l.Each(ctx, l.loadModules); err != nil {
+		return err
+	}
+	if err := l.Each(ctx, l.replaceDRBDUtils); err != nil {
 		return err
 	}
 	if err := l.Each(ctx, func(ctx context.Context, n *Node) error { return n.save(ctx, tmp) }); err != nil {
