@@ -1,0 +1,125 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	lab "github.com/holdfast-storage/holdfast/test/lab/scenario"
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// scenario is the unit that is run, recorded and resumed.
+type scenario struct {
+	// name is the suite's make target, followed by the name within the suite if it has several scenarios.
+	name string
+	// build is the command that creates what command needs, or nil.
+	build, command []string
+	// inputs identifies what the scenario uses from outside the commit. A pass counts only for the same inputs.
+	inputs []string
+	// blocker says why the scenario cannot run on this host, or is empty.
+	blocker string
+}
+
+// catalog returns all scenarios, the short suites first.
+func catalog() ([]*scenario, error) {
+	// Without an older version, the suite's prerequisites say so.
+	tag, _ := output("git", "describe", "--tags", "--abbrev=0")
+	older, _ := output("git", "rev-parse", "-q", "--verify", cmp.Or(os.Getenv("FROM"), tag)+"^{commit}")
+	all := slices.Concat([]*scenario{
+		{name: "docs-test", build: makeCommand("demo-binaries"), command: makeCommand("docs-test")},
+		{name: "sim", command: makeCommand("sim")},
+		{name: "torture", build: makeCommand("build"), command: makeCommand("torture")},
+		{name: "upgrade-test", command: makeCommand("upgrade-test"), inputs: []string{"upgrade from " + older}},
+		{name: "system-test", build: makeCommand("system-packages"),
+			command: makeCommand("--old-file=system-packages", "system-test")},
+	}, labScenarios())
+	for _, suite := range []struct {
+		name, build, script string
+		inputs              []string
+	}{
+		{"k8s-test", "k8s-testbed", "k8s/testbed/test.sh", nil},
+		{"k8s-lab", "k8s-lab-images", "k8s/testbed/test.sh", labInputs([]string{"drbd", "drbd_transport_tcp"})},
+		{"bench", "build", "test/bench/run.sh", nil},
+	} {
+		names, err := output(suite.script, "--list", suite.name)
+		if err != nil {
+			return nil, err
+		}
+		for name := range strings.FieldsSeq(names) {
+			all = append(all, &scenario{name: suite.name + "/" + name, build: makeCommand(suite.build),
+				command: []string{suite.script, name}, inputs: suite.inputs})
+		}
+	}
+	markMissingPrerequisites(all)
+	return all, nil
+}
+
+func makeCommand(args ...string) []string {
+	return append([]string{"make", "--no-print-directory"}, args...)
+}
+
+func labScenarios() (all []*scenario) {
+	config := vm.Config{ModulesDir: os.Getenv("HOLDFAST_LAB_MODULES")}
+	for _, s := range lab.All() {
+		all = append(all, &scenario{
+			name:    "lab/" + s.Name,
+			build:   makeCommand(append([]string{"lab-image", "build"}, s.Targets...)...),
+			command: makeCommand("lab-run", "RUN=^"+regexp.QuoteMeta(s.Name)+"$"),
+			inputs:  labInputs(s.Modules),
+			blocker: s.MissingModules(config),
+		})
+	}
+	return all
+}
+
+// labInputs returns the digests of the given kernel modules and of the user's drbd-utils.
+func labInputs(modules []string) (inputs []string) {
+	add := func(variable, name string) {
+		dir := os.Getenv(variable)
+		if data, err := os.ReadFile(filepath.Join(dir, name)); dir != "" && err == nil {
+			inputs = append(inputs, fmt.Sprintf("%s with SHA-256 %x", name, sha256.Sum256(data)))
+		}
+	}
+	for _, name := range modules {
+		add("HOLDFAST_LAB_MODULES", name+".ko")
+	}
+	for _, name := range vm.DRBDUtils() {
+		add("HOLDFAST_LAB_DRBD_UTILS", name)
+	}
+	return inputs
+}
+
+// missingItem matches what test/prerequisites.sh misses. The remedies were printed before this program started.
+var missingItem = regexp.MustCompile(`(?m)^Missing: (.*?)\. `)
+
+func markMissingPrerequisites(all []*scenario) {
+	blockers := map[string]string{}
+	for _, s := range all {
+		suite, _, _ := strings.Cut(s.name, "/")
+		if _, known := blockers[suite]; !known {
+			blockers[suite] = missingPrerequisites(suite)
+		}
+		s.blocker = cmp.Or(blockers[suite], s.blocker)
+	}
+}
+
+func missingPrerequisites(suite string) string {
+	text, err := output("test/prerequisites.sh", suite)
+	if err == nil {
+		return ""
+	}
+	var items []string
+	for _, match := range missingItem.FindAllStringSubmatch(text, -1) {
+		items = append(items, match[1])
+	}
+	if items == nil {
+		return err.Error()
+	}
+	return "needs " + strings.Join(items, ", ")
+}
