@@ -12,6 +12,15 @@ MODULES  := . k8s k8s/image k8s/testbed/dns test/golinstor
 PKG      := github.com/holdfast-storage/holdfast
 BINARIES := holdfast holdfast-controller holdfast-satellite
 
+# All targets compile with the same settings, so that the binaries, the tests and the linter share one build cache.
+# The binaries are stripped, so debug information would only cost time, as would frequent garbage collection.
+export CGO_ENABLED := 0
+ifeq ($(findstring -dwarf=false,$(GOFLAGS)),)
+override GOFLAGS := $(or $(GOFLAGS),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS 2>/dev/null)) \
+                    -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+endif
+export GO GOFLAGS
+
 VERSION  ?= $(or $(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' 2>/dev/null)),0.1.0-dev)
 GIT_HASH ?= $(shell git rev-parse HEAD 2>/dev/null)
 # The commit's time, so that builds of one commit are reproducible.
@@ -41,68 +50,92 @@ BENCHTIME ?= 1s
 DURATION ?= 10m
 STORE    ?= etcd
 SIM      ?=
+FOR      ?= test-full
 
 .DEFAULT_GOAL := help
-.PHONY: help unit coverage system-test upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
+.PHONY: test-tools test-full test-lint test-race test-servers test-browser test-kubernetes test-sim test-docs test-torture
+.PHONY: format-check release-check release-report system-packages k8s-testbed k8s-lab-images
+.PHONY: help coverage system-test upgrade-test docs site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-binaries demo-down docs-test packages dist release components install clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-17s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: ## build the static binaries into bin/
+# require-TARGET reports what TARGET is missing before anything is compiled.
+require-%:
+	@test/prerequisites.sh $*
+
+build: require-go ## build the static binaries into bin/
 	@mkdir -p $(BINDIR)
-	CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BINDIR)/ $(BINARIES:%=./cmd/%)
+	GOARCH=$(ARCH) $(GO) build -ldflags '$(LDFLAGS)' -o $(BINDIR)/ $(BINARIES:%=./cmd/%)
 	@ln -sf holdfast $(BINDIR)/linstor
 
-kubernetes: ## build the static binaries for Kubernetes into bin/
+kubernetes: require-go ## build the static binaries for Kubernetes into bin/
 	@mkdir -p $(BINDIR)
-	cd k8s && CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o ../$(BINDIR)/ ./cmd/...
+	cd k8s && GOARCH=$(ARCH) $(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o ../$(BINDIR)/ ./cmd/...
 
 generate: ## regenerate the Kubernetes CRDs after a change in k8s/api
 	cd k8s && GOWORK=off $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.22.0 object paths=./api/... crd paths=./api/... output:crd:dir=deploy/crds
 
-unit: ## run the unit tests: no root, no installation, no servers
-	$(GO) test -short -vet=off ./api/... ./client/... ./cmd/... ./internal/... ./test/arch
-	cd k8s && $(GO) test -short -vet=off ./...
-
 coverage: ## report test coverage per top-level directory
-	@GO='$(GO)' test/coverage.sh
+	@test/coverage.sh
 
-test: ## run everything that CI runs (as root, it installs missing tools)
-	@GO='$(GO)' test/run.sh
+test: require-test ## run the tests that need only Go: no root, no installation
+	@test/run.sh short
 
-check: ## check formatting, go vet and the architecture rules (fast)
+test-tools: ## install the tools for test-full, or for another target (root; FOR=lab, FOR=release-check)
+	@test/install.sh $(FOR)
+
+test-full: require-test-full ## run the following eight stages (root; needs test-tools)
+	@test/run.sh full
+
+test-lint: lint ## formatting and golangci-lint
+test-race: ## the main module, with real storage tools and the race detector
+test-servers: ## real databases, S3 servers and notification receivers; controller failover
+test-browser: ## the web UI in Chromium
+test-kubernetes: ## the Kubernetes modules and golinstor
+test-sim: ## the first seeds of the deterministic simulation
+test-docs: demo-binaries ## the commands of the README and the tutorials
+test-torture: build ## two minutes of the torture test
+test-race test-servers test-browser test-kubernetes test-sim test-docs test-torture: test-%: require-test-%
+	@test/run.sh $*
+
+release-check: require-go ## run or resume all long suites on this commit, and print their results (RUN=REGEXP)
+	@test/prerequisites.sh release-check || echo 'The scenarios that need these will be listed as not run.'
+	@$(GO) build -o .cache/releasecheck ./test/releasecheck
+	@exec .cache/releasecheck -run '$(value RUN)'
+
+release-report: require-go ## print the results that release-check has recorded for this commit
+	@$(GO) run ./test/releasecheck -report -run '$(value RUN)'
+
+format-check: require-go
 	@test -z "$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go'))" || { echo 'run gofmt -w on:'; gofmt -l $$(git ls-files -co --exclude-standard '*.go'); exit 1; }
+
+check: format-check ## check formatting, go vet and the architecture rules (fast)
 	$(GO) vet ./...
 	$(GO) test ./test/arch
 
-lint: $(LINTER) ## run golangci-lint on every module (built on first use)
+lint: format-check $(LINTER) ## run golangci-lint on every module (built on first use)
 	@for m in $(MODULES); do echo "lint: $$m"; \
 	  (cd $$m && { [ $$m = k8s ] || export GOWORK=off; } && $(LINTER) run --config $(CURDIR)/.golangci.yml ./...) || exit 1; done
 
 $(LINTER):
 	GOBIN=$(dir $@) $(GO) install $(LINT)
 
-bench: build ## measure the speed and size targets
-	$(GO) run ./test/bench -bin bin
-	$(GO) test ./test/ha -run '^$$' -bench Failover -benchtime 1x -timeout 0
-	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
-	$(GO) test ./test/bench -run '^$$' -bench Copy -benchtime 3x
-	$(GO) test ./internal/controller/workflow/migrating -run '^$$' -bench Rebalance -benchtime 3x
-	$(GO) test ./test/s3 -run '^$$' -bench 'Upload|Restic' -benchtime 3x
-	$(GO) test -p 1 ./internal/satellite/diskstats ./internal/controller/monitor -run '^$$' -bench . -benchtime 20x
-	$(GO) test ./internal/controller/api/webui -run '^$$' -bench Pages -benchtime 10x
+bench: require-bench build ## measure the speed and size targets (root)
+	test/bench/run.sh
 	@if [ -n "$$HOLDFAST_LAB_MODULES" ]; then $(MAKE) lab RUN='^bench/|twenty-at-once'; \
 	  else echo 'Not measured: a spawn compared with a plain script on three VMs; set HOLDFAST_LAB_MODULES (see make lab).'; fi
 
 microbench: ## run the benchmarks of individual packages
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...
 
-sim: ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
+sim: require-sim ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
+	$(GO) test ./test/sim -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED)
 	$(GO) test ./internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
 	$(GO) test ./internal/controller/operations -run TestFaults -count=1 -timeout 0 -args -every-write
 
-torture: build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
+torture: require-torture build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
 	$(GO) test ./test/torture -run 'TestFilePools|TestIOStatistics' -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)
 
 explore: ## run the property tests with new random cases instead of fixed seeds
@@ -115,7 +148,7 @@ fuzz: ## run every fuzz test for FUZZTIME
 	  done; done
 
 demo-binaries: build
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w' -o bin/ ./test/demo/holdfast-demo
+	$(GO) build -ldflags '-s -w' -o bin/ ./test/demo/holdfast-demo
 
 demo: demo-binaries ## start a cluster of four simulated nodes on this host (SIM=100 for more)
 	@test/demo/demo.sh up $(SIM)
@@ -124,16 +157,18 @@ demo-down: ## stop the demo cluster and remove its files
 	@test/demo/demo.sh down
 
 docs-test: demo-binaries ## run the commands of the documentation on demo clusters (PAGES=howto-snapshots)
-	CGO_ENABLED=0 $(GO) test -trimpath -vet=off -count=1 ./test/docs -run 'TestPages/($(or $(PAGES),.))' -parallel 4 -args -bin $(CURDIR)/bin
+	$(GO) test -vet=off -count=1 ./test/docs -run 'TestPages/($(or $(PAGES),.))' -parallel 4 -args -bin $(CURDIR)/bin
 
-upgrade-test: ## test compatibility with an older version (FROM=revision; default: the last tag)
-	GO='$(GO)' test/upgrade/run.sh $(FROM)
+upgrade-test: require-upgrade-test ## test compatibility with an older version (FROM=revision; default: the last tag)
+	test/upgrade/run.sh $(FROM)
 
-system-test: ## test the packages in containers with systemd and sshd (root)
+system-test: require-system-test system-packages ## test the packages in containers with systemd and sshd (root)
+	test/system/run.sh .cache/system/old .cache/system/new
+
+system-packages:
 	rm -rf .cache/system
 	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/old VERSION=0.0.1
 	$(MAKE) --no-print-directory packages FORMATS=deb OUT=.cache/system/new
-	test/system/run.sh .cache/system/old .cache/system/new
 
 images: ## build container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG)
 	@for a in $(subst $(COMMA), ,$(ARCHES)); do $(MAKE) --no-print-directory build kubernetes ARCH=$$a BINDIR=.cache/bin/$$a || exit 1; done
@@ -145,14 +180,17 @@ push: ## push the images in dist/images to a registry (REGISTRY=registry.example
 charts: ## build the Helm charts and the operator's manifest into dist/charts (REGISTRY and TAG: where the images are)
 	k8s/deploy/package.sh $(OUT)/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
 
-k8s-test: images kubernetes ## test on a real Kubernetes cluster on this host (root; builds it on first use)
-	GO='$(GO)' k8s/testbed/build.sh
-	GO='$(GO)' k8s/testbed/test.sh $(RUN)
+k8s-test: require-k8s-test k8s-testbed ## test on a real Kubernetes cluster on this host (root; builds it on first use)
+	k8s/testbed/test.sh $(or $(RUN),$(shell k8s/testbed/test.sh --list $@))
 
-k8s-lab: images ## test the images on Kubernetes with real DRBD and LVM, in virtual machines (root; HOLDFAST_LAB_MODULES)
-	GO='$(GO)' k8s/testbed/build.sh
+k8s-lab: require-k8s-lab k8s-lab-images ## test the images on Kubernetes with real DRBD and LVM, in virtual machines (root; HOLDFAST_LAB_MODULES)
+	k8s/testbed/test.sh $(or $(RUN),$(shell k8s/testbed/test.sh --list $@))
+
+k8s-testbed: images kubernetes
+	k8s/testbed/build.sh
+
+k8s-lab-images: k8s-testbed lab-image
 	k8s/testbed/lab/build.sh
-	GO='$(GO)' k8s/testbed/test.sh $(or $(RUN),tutorials-kubernetes lab)
 
 packages: build ## build deb and rpm packages into dist/
 	@mkdir -p $(OUT)
@@ -206,5 +244,5 @@ install: build ## install the files of all three packages into DESTDIR
 clean: ## remove build results
 	rm -rf bin dist
 
-# The virtual machine lab: lab, lab-shell, lab-clean.
+# The virtual machine lab.
 -include test/lab/lab.mk

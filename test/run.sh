@@ -1,66 +1,90 @@
 #!/usr/bin/env bash
-# Runs the complete test suite and prints the duration of each stage.
+# Runs tests for the Makefile, which checks the prerequisites and sets the build flags:
+#   run.sh short   make test
+#   run.sh full    make test-full: all stages, even if one fails
+#   run.sh STAGE   make test-STAGE
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=test/tools.sh
+. test/tools.sh
 go=${GO:-go}
+export GOGC=${GOGC:-400} # the tests have small heaps, and would spend much of their time collecting them
+module=github.com/holdfast-storage/holdfast
 
-if ! command -v "$go" >/dev/null; then
-	echo "test: Go $(awk '$1 == "go" {print $2}' go.mod) or newer is required; see https://go.dev/dl/" >&2
-	exit 1
-fi
+# The stage "race" takes every package that these patterns do not match, so a new package is never left out.
+server_packages='internal/controller/(store|notifier)|test/(ha|s3)'
+browser_packages='test/web'
+sim_packages='test/sim/replay'
 
-# With the settings of "make build", the linter, the tests and the binaries share their compiled packages, and the
-# build cache does not depend on the location of the checkout.
-GOFLAGS="$("$go" env GOFLAGS) -trimpath"
-export GOFLAGS CGO_ENABLED=0
+# The linter includes go vet. Omitting the symbol table makes the tests link faster.
+go_test() { "$go" test -json -vet=off -ldflags='-s -w' -timeout 25m "$@"; }
+# Go's result cache does not notice changes to the programs that a test starts.
+uncached() { go_test -count=1 "$@"; }
+with_race_detector() { CGO_ENABLED=1 uncached -race "$@"; }
+tally() { "$go" build -o .cache/tally ./test/tally && .cache/tally "$@"; }
 
-timings=()
-# stage NAME COMMAND... runs a command and records its duration.
-stage() {
-	local name=$1 start=$SECONDS
-	shift
-	echo "== $name"
-	"$@"
-	timings+=("$(printf '%5d s  %s' $((SECONDS - start)) "$name")")
-	echo "== $name: $((SECONDS - start)) s"
+# select_packages GREP_FLAGS PATTERN prints the packages below the directories in PATTERN that have tests, each
+# followed by its imports.
+select_packages() {
+	"$go" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... |
+		grep "$1" "^$module/($2)[/ ]"
 }
 
-check_format() {
-	local files
-	files=$(find . -name '*.go' -not -path '*/.*' -not -path '*/testdata/*' -print0 | xargs -0 gofmt -l)
-	if [ -n "$files" ]; then
-		printf 'test: run gofmt -w on:\n%s\n' "$files" >&2
-		return 1
-	fi
+# test_packages GREP_FLAGS PATTERN runs all tests of the packages, with the race detector if they use concurrency.
+test_packages() {
+	local all concurrent sequential status=0
+	local concurrency="[[ ](sync|context|net|os/exec|testing/synctest|golang.org/x/sync|$module/test/cluster)[]/ ]"
+	# These two only run the Go tools and parse sources.
+	all=$(select_packages "$@" | sed -E "s,^($module/test/(arch|newprovider)) .*,\1,")
+	mapfile -t concurrent < <(grep -E "$concurrency" <<<"$all" | cut -d' ' -f1)
+	mapfile -t sequential < <(grep -vE "$concurrency" <<<"$all" | cut -d' ' -f1)
+	[ ${#sequential[@]} = 0 ] || uncached "${sequential[@]}" || status=1
+	[ ${#concurrent[@]} = 0 ] || with_race_detector "${concurrent[@]}" || status=1
+	return $status
 }
+
+short_tests() {
+	local status=0
+	go_test -short ./api/... ./client/... ./cmd/... ./internal/... ./test/api ./test/integration/... ./test/sim || status=1
+	uncached -short ./test/arch ./test/script || status=1
+	return $status
+}
+
+stage_race() { test_packages -vE "$server_packages|$browser_packages|$sim_packages"; }
+stage_servers() { test_packages -E "$server_packages"; }
+stage_browser() { test_packages -E "$browser_packages"; }
+stage_sim() { uncached "./$sim_packages/..."; }
+stage_docs() { uncached ./test/docs -run 'TestPages/(^README|^tutorials-)' -parallel 4 -args -bin "$PWD/bin"; }
+stage_torture() { uncached ./test/torture -run 'TestFilePools|TestIOStatistics' -args -duration=2m; }
 
 # The other modules run without the race detector, which would compile their many dependencies again.
-test_other_modules() {
-	(cd k8s && "$go" test -vet=off -timeout 5m ./...)
-	(cd k8s/image && GOWORK=off "$go" test -vet=off -timeout 5m ./...)
-	(cd test/golinstor && "$go" test -vet=off -timeout 5m ./...)
+stage_kubernetes() {
+	local status=0
+	(cd k8s && uncached ./...) || status=1
+	(cd k8s/image && GOWORK=off uncached ./...) || status=1
+	(cd test/golinstor && uncached ./...) || status=1
+	return $status
 }
 
-# test/arch only parses sources, which the race detector makes ten times slower.
-test_with_race_detector() {
-	"$go" list ./... | grep -v '/test/arch$' | CGO_ENABLED=1 xargs "$go" test -race -vet=off -timeout 25m
+all_stages() {
+	local stage start result results=() status=0
+	for stage in "${full_stages[@]}"; do
+		echo "== make test-$stage"
+		start=$SECONDS result=passed
+		make --no-print-directory "test-$stage" || result=FAILED status=1
+		results+=("$(printf '%-7s %5d s  make test-%s' $result $((SECONDS - start)) "$stage")")
+	done
+	printf '\n%s' "${results[@]}"
+	printf '\n%13d s  total\n' $SECONDS
+	return $status
 }
 
-# shellcheck source=test/install.sh
-stage "install tools" . test/install.sh
-stage "gofmt" check_format
-# The linter includes go vet, so the tests below run with -vet=off.
-stage "lint" make --no-print-directory lint GO="$go"
-stage "architecture rules" "$go" test -count=1 -vet=off ./test/arch
-stage "Kubernetes, image builder and golinstor" test_other_modules
-# The race detector cannot build the WebAssembly simulation, so it has a stage of its own.
-stage "deterministic simulation" "$go" test -count=1 -vet=off -timeout 20m ./test/sim/replay
-if [ "$(id -u)" = 0 ]; then
-	stage "torture test" make --no-print-directory torture GO="$go" DURATION=2m
-fi
-stage "README and tutorials" make --no-print-directory docs-test GO="$go" PAGES='^README|^tutorials-'
-stage "main module with the race detector" test_with_race_detector
-
-printf '\nAll tests passed.\n'
-printf '%s\n' "${timings[@]}"
-printf '%5d s  total\n' "$SECONDS"
+case $1 in
+short)
+	echo 'Compiling and running the tests. The first run takes several minutes.'
+	# A developer's host may lack a file system feature that a test needs; the CI host must have it.
+	short_tests | tally ${CI:+-allowed-skips test/skips.txt}
+	;;
+full) all_stages ;;
+*) "stage_$1" | tally -allowed-skips test/skips.txt ;;
+esac

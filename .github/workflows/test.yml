@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 jobs:
-  unit:
+  test:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -19,9 +19,11 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - run: make unit
+      - run: make test
+        env:
+          CI: "" # as on a newcomer's host; the other job checks the skips
 
-  test:
+  full:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The suite installs Debian packages, and needs privileges for loop devices, LVM and namespaces.

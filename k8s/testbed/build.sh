@@ -6,16 +6,6 @@ set -euo pipefail
 cd "$(dirname "$0")"
 go=${GO:-go} root=$(cd ../.. && pwd)
 export BIN=${BIN:-$root/.cache/k8s} CGO_ENABLED=0
-need=()
-for p in etcd=etcd-server containerd=containerd runc=runc nft=nftables mkfs.xfs=xfsprogs ganesha.nfsd=nfs-ganesha nfs-cat=libnfs-utils curl=curl socat=socat ip=iproute2 openssl=openssl docker-registry=docker-registry python3=python3 jq=jq; do
-  PATH=$PATH:/usr/sbin:/sbin command -v "${p%%=*}" >/dev/null || need+=("${p#*=}")
-done
-compgen -G '/usr/lib/*/ganesha/libfsalvfs.so' >/dev/null || need+=(nfs-ganesha-vfs)
-[ -x /usr/lib/cni/bridge ] || need+=(containernetworking-plugins)
-if [ "$(id -u)" != 0 ] || [ "${#need[@]}" != 0 ]; then
-  echo "k8s-test: root and these packages are required: ${need[*]:-none missing}; stop the services that they start" >&2
-  exit 1
-fi
 
 # in_module DIR ARGS…: runs go in one of the standalone modules here.
 in_module() { local dir=$1; shift; (cd "$dir" && GOWORK=off GOGC=400 "$go" "$@"); }
@@ -28,7 +18,6 @@ build() {
 mkdir -p "$BIN/images"
 parts=(kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubectl kubelet helm)
 if [ ! -x "$BIN/helm" ]; then
-  command -v micromamba >/dev/null || { echo "k8s-test: install micromamba, or put ${parts[*]} into $BIN" >&2; exit 1; }
   micromamba create -y -q -p "$BIN/conda" -c conda-forge kubernetes kubernetes-helm
   cp "${parts[@]/#/$BIN/conda/bin/}" "$BIN/"
   rm -rf "$BIN/conda"

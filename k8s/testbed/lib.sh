@@ -8,7 +8,7 @@ k() { "$testbed/bed.sh" k "$@"; }
 helm() { HELM_CONFIG_HOME=$BED/helm HELM_CACHE_HOME=$BED/helm "$testbed/bed.sh" in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
 linstor() { k -n "$ns" exec deploy/linstor-controller -- linstor --no-color "$@"; }
 step() { printf '%4ds  %s\n' "$SECONDS" "$*"; }
-fail() { echo "k8s-test: $*" >&2; exit 1; }
+fail() { echo "FAIL k8s-test: $*" >&2; exit 1; }
 await() { k wait --timeout="${wait_timeout}s" "$@" >/dev/null; }
 node_of() { k get pod "$@" -o jsonpath='{.spec.nodeName}'; }
 

@@ -1,15 +1,22 @@
 #!/usr/bin/env bash
 # test.sh [local] [replicated] [lab] [PAGE]: runs each scenario on a new, real Kubernetes cluster on this host.
 # PAGE, such as howto-kubernetes, runs the commands of a page of the documentation; see pages/.
+# test.sh --list TARGET prints the scenarios of the make target k8s-test or k8s-lab.
 # BIN and BED are as in build.sh and bed.sh. KEEP=1 leaves the last cluster running.
 set -euo pipefail
 cd "$(dirname "$0")"
+case "$*" in
+'--list k8s-test') exec echo local replicated howto-kubernetes howto-kubernetes-manifests ;;
+'--list k8s-lab') exec echo tutorials-kubernetes lab ;;
+'') sed -n '2,5s/^# //p' test.sh >&2; exit 2 ;;
+esac
 export BIN=${BIN:-$(cd ../.. && pwd)/.cache/k8s} BED=${BED:-/var/tmp/holdfast-k8s}
 . ./lib.sh
 down() { lab/vms.sh down; ./bed.sh down; }
 on_exit() {
   local code=$?
   if [ "$code" != 0 ]; then
+    echo "FAIL $scenario"
     k get pods -A -o wide || true
     k get events -A | grep Warning | tail -n 20 || true
     k get linstorclusters,linstorsatellites -o wide || true
@@ -21,7 +28,6 @@ on_exit() {
 }
 trap on_exit EXIT
 
-[ $# != 0 ] || set -- local replicated howto-kubernetes howto-kubernetes-manifests
 for scenario in "$@"; do
   [ ! -e "$BED" ] || down
   ./bed.sh up

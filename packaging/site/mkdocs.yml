@@ -127,6 +127,7 @@ nav:
       - design/invariants.md
       - design/replication.md
       - design/node-trust.md
+      - design/testing.md
       - design/torture.md
       - design/dependencies.md
   # hooks.py appends the decision records.

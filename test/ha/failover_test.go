@@ -92,7 +92,7 @@ func TestMain(m *testing.M) {
 func buildController(t testing.TB) string {
 	t.Helper()
 	bin := filepath.Join(binDir, "holdfast-controller")
-	args := []string{"build", "-o", bin}
+	args := []string{"build", "-ldflags=-s -w", "-o", bin}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{
 		Key:   "-race",
 		Value: "true",

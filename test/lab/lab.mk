@@ -1,18 +1,29 @@
-# The VM lab: up to four virtual machines on this host (see package test/lab/vm).
-# Variables: HOLDFAST_LAB_CACHE, HOLDFAST_LAB_MODULES (directory of .ko files),
-# HOLDFAST_LAB_ACCEL (kvm or tcg), HOLDFAST_LAB_MIRROR, HOLDFAST_LAB_UPSTREAM (a tar file with
-# linstor-gateway and drbd-reactor as installed), RUN (a regular expression of
-# scenario names).
+# The VM lab: up to four virtual machines on this host. docs/design/testing.md describes its variables.
 
-.PHONY: lab lab-shell lab-clean
+.PHONY: lab lab-smoke lab-run lab-image lab-shell lab-clean
 
 HOLDFAST_LAB_BIN ?= $(CURDIR)/bin
+# The tests run in other directories, where a relative path would be wrong.
+override HOLDFAST_LAB_MODULES := $(if $(HOLDFAST_LAB_MODULES),$(shell realpath -ms -- '$(HOLDFAST_LAB_MODULES)'))
+override HOLDFAST_LAB_DRBD_UTILS := $(if $(HOLDFAST_LAB_DRBD_UTILS),$(shell realpath -ms -- '$(HOLDFAST_LAB_DRBD_UTILS)'))
+export HOLDFAST_LAB_MODULES HOLDFAST_LAB_DRBD_UTILS
+LAB_TEST = HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN='$(value RUN)' $(GO) test -tags lab -vet=off -count=1 -timeout 0 -v ./test/lab
 
-lab: packages dist
-	HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN='$(RUN)' go test -tags lab -count=1 -timeout 0 -v ./test/lab
+lab: require-lab packages dist ## run the scenarios on virtual machines with real DRBD (root; HOLDFAST_LAB_MODULES; RUN=REGEXP)
+	$(LAB_TEST)
 
-lab-shell: build
-	go run ./test/lab/labctl shell '$(N)' '$(HOLDFAST_LAB_BIN)'
+lab-smoke: require-lab-smoke build ## run the 20-minute subset of the lab
+	$(LAB_TEST) -args -smoke
+
+# release-check builds and runs in separate steps.
+lab-image:
+	$(GO) run ./test/lab/labctl prepare
+
+lab-run:
+	$(LAB_TEST)
+
+lab-shell: require-lab-shell build
+	$(GO) run ./test/lab/labctl shell '$(N)' '$(HOLDFAST_LAB_BIN)'
 
 lab-clean:
-	go run ./test/lab/labctl clean
+	$(GO) run ./test/lab/labctl clean

@@ -60,7 +60,7 @@ func TestScripts(t *testing.T) {
 // build builds the binaries, with the race detector if the test itself uses it.
 func build(t *testing.T) string {
 	dir := t.TempDir()
-	args := []string{"build", "-o", dir + string(filepath.Separator)}
+	args := []string{"build", "-ldflags=-s -w", "-o", dir + string(filepath.Separator)}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{
 		Key:   "-race",
 		Value: "true",

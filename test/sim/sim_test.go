@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	runs       = flag.Int("runs", 300, "number of runs")
+	runs       = flag.Int("runs", 50, "number of runs; make sim runs more")
 	seed       = flag.Uint64("seed", 0, "seed of the first run; 0 starts at 1")
 	steps      = flag.Int("steps", 0, "number of steps per run; 0 derives it from the seed")
 	repeat     = flag.Int("repeat", 1, "number of times to run each seed")
@@ -37,9 +37,6 @@ func TestSim(t *testing.T) {
 		t.Logf("first seed %d", first)
 	}
 	n := *runs
-	if testing.Short() {
-		n = min(n, 50)
-	}
 	var total counts
 	var next, failed atomic.Int64
 	start := time.Now()

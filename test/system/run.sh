@@ -5,10 +5,6 @@
 # shellcheck disable=SC2016 # the hosts expand the scripts
 set -euo pipefail
 old=$(realpath "$1") new=$(realpath "$2")
-[ "$(id -u)" = 0 ] || { echo 'system-test: run it as root' >&2; exit 2; }
-for tool in systemd-nspawn mmdebstrap ip; do
-  command -v $tool >/dev/null || { echo 'system-test: install systemd-container, mmdebstrap and iproute2' >&2; exit 2; }
-done
 # shellcheck source=test/system/hosts.sh
 . "$(dirname "$0")/hosts.sh"
 controllers=(n1 n2 n3) hosts=(n1 n2 n3 n4)
@@ -18,9 +14,10 @@ token_file=/var/lib/linstor.d/auth.json
 finish() {
   local status=$? n
   if [ $status != 0 ]; then
+    echo "FAIL $step"
     for n in "${hosts[@]}"; do on "$n" 'journalctl -n 15 -u "holdfast-*"' || true; done
     tail -n 40 "$run/log"
-    echo "FAIL $step"
+    echo "The output above belongs to the failed step $step."
   fi >&3 2>&1
   [ -n "${KEEP:-}" ] || destroy_hosts
 }

@@ -4,7 +4,9 @@ import (
 	"flag"
 	"log"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -27,6 +29,9 @@ func TestFilePools(t *testing.T) {
 	if *store != "etcd" && *store != "sqlite" {
 		t.Fatalf("invalid STORE %q: use etcd or sqlite", *store)
 	}
+	// An interrupted run still has to remove its mounts and loop devices.
+	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
+	t.Cleanup(stop)
 	bed, logs := startHost(t, *binaries, *store)
 	file, err := os.Create(filepath.Join(logs, "torture.log"))
 	if err != nil {
@@ -36,9 +41,9 @@ func TestFilePools(t *testing.T) {
 	events := log.New(file, "", log.Ltime|log.Lmicroseconds)
 	options := Options{Seed: *seed, Duration: length, Round: time.Minute, Workers: 6,
 		Reconfigure: 700 * time.Millisecond, Logf: events.Printf}
-	counts, err := Run(t.Context(), bed, options)
+	counts, err := Run(ctx, bed, options)
 	t.Logf("seed %d, %s:\n%s", *seed, *duration, counts)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatal("FAIL:", err)
 	}
 }

@@ -40,8 +40,9 @@ type result struct {
 // build compiles test/sim. The native code is cached between runs.
 func build(ctx context.Context, dir string) (*simModule, error) {
 	file := filepath.Join(dir, "sim.wasm")
-	c := exec.CommandContext(ctx, cmp.Or(os.Getenv("GO"), "go"), "test", "-c", "-trimpath", "-o", file, "../../sim")
-	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0", "GOFLAGS=")
+	c := exec.CommandContext(ctx, cmp.Or(os.Getenv("GO"), "go"), "test", "-c", "-trimpath", "-vet=off", "-o", file,
+		"../../sim")
+	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0", "GOFLAGS=", "GOGC=400")
 	if out, err := c.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("cannot compile the simulation: %w\n%s", err, out)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	runs         = flag.Int("runs", 300, "number of runs")
+	runs         = flag.Int("runs", 60, "number of runs; make sim runs more")
 	seed         = flag.Uint64("seed", 1, "seed of the first run")
 	interleaving = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
 	seedStep     = flag.Uint64("every", 1,
@@ -64,7 +64,7 @@ func TestSeeds(t *testing.T) {
 				r, err := p.runSeed(t, s)
 				if err != nil || len(r.Reports) > 0 {
 					failed.Add(1)
-					t.Errorf("seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
+					t.Errorf("FAIL seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
 						s, err, strings.Join(r.Reports, "\n"), s, *interleaving, *replicated)
 				}
 				mu.Lock()
