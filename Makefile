@@ -20,6 +20,8 @@ override GOFLAGS := $(or $(GOFLAGS),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS 
                     -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 endif
 export GO GOFLAGS
+# An ordinary user's PATH, which sudo may pass on, does not have the storage tools.
+export PATH := $(PATH):/usr/sbin:/sbin
 
 VERSION  ?= $(or $(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' 2>/dev/null)),0.1.0-dev)
 GIT_HASH ?= $(shell git rev-parse HEAD 2>/dev/null)

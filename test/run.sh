@@ -21,7 +21,14 @@ go_test() { "$go" test -json -vet=off -ldflags='-s -w' -timeout 25m "$@"; }
 # Go's result cache does not notice changes to the programs that a test starts.
 uncached() { go_test -count=1 "$@"; }
 with_race_detector() { CGO_ENABLED=1 uncached -race "$@"; }
-tally() { "$go" build -o .cache/tally ./test/tally && .cache/tally "$@"; }
+
+# tally avoids "go run", which would print its own line after the summary of a failed run.
+tally() (
+	dir=$(mktemp -d)
+	trap 'rm -rf "$dir"' EXIT
+	"$go" build -o "$dir/tally" ./test/tally
+	"$dir/tally" "$@"
+)
 
 # select_packages GREP_FLAGS PATTERN prints the packages below the directories in PATTERN that have tests, each
 # followed by its imports.

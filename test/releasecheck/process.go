@@ -17,11 +17,12 @@ const (
 	cleanupTimeout = 2 * time.Minute
 )
 
-// supervisor runs its arguments. On SIGTERM, it marks the log and then stops its process group. It is a process of
-// its own so that this also happens if the runner is killed. The subshell keeps bash from ignoring SIGINT in the
-// background command.
-const supervisor = `trap 'echo "` + interruptedLine + `"; trap "" TERM; kill -TERM 0; exit 143' TERM
-(trap - INT QUIT; exec "$@") & wait $!`
+// supervisor runs its arguments. On SIGTERM, it marks the log, interrupts its process group as Ctrl-C would, and
+// terminates what remains after the command's cleanup. It is a process of its own so that this also happens if the
+// runner is killed. Without env, a background command would ignore SIGINT.
+const supervisor = `stop() { trap '' INT TERM; echo '` + interruptedLine + `'; kill -INT 0; wait; kill 0; exit 1; }
+trap stop TERM
+env --default-signal=INT,QUIT "$@" & wait $!`
 
 // execute runs a command with its output in a new file, and reports whether its exit code was 0.
 func execute(ctx context.Context, command []string, logPath string) (bool, error) {
@@ -38,6 +39,7 @@ func execute(ctx context.Context, command []string, logPath string) (bool, error
 	cmd.Env = append(os.Environ(), "RUN=", "MAKEFLAGS=", "GNUMAKEFLAGS=")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = cleanupTimeout
 	if err := cmd.Start(); err != nil {
 		return false, fmt.Errorf("start %s: %w", command[0], err)
 	}
