@@ -257,6 +257,8 @@ func (n *Node) Start(log *slog.Logger) {
 		StateDir:    "/var/lib",
 		ExtFileDirs: n.cluster.ExtFileDirs,
 	}
+	// A test that sleeps for whole minutes of simulated time must wake up after a periodic scan, not during it.
+	time.Sleep(time.Microsecond)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.newPeer = func() link.Peer { return &inProcessPeer{Peer: satserver.NewService(cfg, ag, nil), ctx: ctx} }

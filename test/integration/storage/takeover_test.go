@@ -166,7 +166,6 @@ func reconnectAll(c *clustertest.Cluster) {
 		c.Must("PUT", "/v1/nodes/"+name+"/reconnect", nil)
 	}
 	time.Sleep(time.Minute) // simulated time, up to the next periodic scan
-	synctest.Wait()
 }
 
 // importResource adds the resource to the controller's state, as the conversion of LINSTOR's database does.
