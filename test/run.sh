@@ -20,7 +20,14 @@ sim_packages='test/sim/replay'
 go_test() { "$go" test -json -vet=off -ldflags='-s -w' -timeout 25m "$@"; }
 # Go's result cache does not notice changes to the programs that a test starts.
 uncached() { go_test -count=1 "$@"; }
-with_race_detector() { CGO_ENABLED=1 uncached -race "$@"; }
+
+# SQLite and Argon2 compute in memory of their own. Instrumenting them would take minutes, and check none of our code.
+with_race_detector() {
+	local plain='-dwarf=false -race=false -d=checkptr=0'
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 \
+		GOFLAGS="$GOFLAGS '-gcflags=modernc.org/sqlite/lib=$plain' '-gcflags=golang.org/x/crypto/argon2=$plain'" \
+		uncached -race "$@"
+}
 
 # tally avoids "go run", which would print its own line after the summary of a failed run.
 tally() (
@@ -73,17 +80,30 @@ stage_kubernetes() {
 	return $status
 }
 
+# run_stage STAGE [WRAPPER...] runs a stage and adds its result to the summary.
+run_stage() {
+	local start=$SECONDS result=passed
+	echo "== make test-$1"
+	"${@:2}" make --no-print-directory "test-$1" || result=FAILED
+	printf '%-7s %5d s  make test-%s\n' $result $((SECONDS - start)) "$1" >>"$results/summary"
+}
+
 all_stages() {
-	local stage start result results=() status=0
+	local stage
+	results=$(mktemp -d)
+	trap 'rm -rf "$results"' EXIT
+	# The linter uses the time in which the first stages wait. Without env, it would ignore Ctrl-C.
+	run_stage lint env --default-signal=INT nice -n 19 >"$results/lint" 2>&1 &
 	for stage in "${full_stages[@]}"; do
-		echo "== make test-$stage"
-		start=$SECONDS result=passed
-		make --no-print-directory "test-$stage" || result=FAILED status=1
-		results+=("$(printf '%-7s %5d s  make test-%s' $result $((SECONDS - start)) "$stage")")
+		if [ "$stage" = lint ]; then
+			wait
+			cat "$results/lint"
+		else
+			run_stage "$stage"
+		fi
 	done
-	printf '\n%s' "${results[@]}"
-	printf '\n%13d s  total\n' $SECONDS
-	return $status
+	printf '\n%s\n%13d s  total, with the linter in the background\n' "$(<"$results/summary")" $SECONDS
+	[ "$(grep -c ^passed "$results/summary")" = ${#full_stages[@]} ]
 }
 
 case $1 in

@@ -7,7 +7,7 @@ minio_dir=$tool_cache/minio
 kubernetes_dir=/var/cache/holdfast-test/kubernetes # the API server runs unprivileged and cannot read root's home
 export PATH=$PATH:/usr/sbin:/sbin:$kubernetes_dir/bin:$kubernetes_dir-clients/bin:$moto_dir/bin:$minio_dir/bin
 
-full_stages=(lint race servers browser kubernetes sim docs torture)
+full_stages=(race servers browser sim lint kubernetes docs torture)
 release_suites=(docs-test sim torture upgrade-test system-test lab k8s-test k8s-lab bench)
 
 # needs TARGET... prints the prerequisites of make targets, apart from Go. A tool is COMMAND=PACKAGE or FILE=PACKAGE;

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,7 @@ func build(ctx context.Context, dir string) (*simModule, error) {
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, p.runtime); err != nil {
 		return nil, fmt.Errorf("cannot instantiate WASI: %w", err)
 	}
+	ctx = experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0))
 	if p.module, err = p.runtime.CompileModule(ctx, code); err != nil {
 		return nil, fmt.Errorf("cannot compile the simulation to native code: %w", err)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-var backupRuns = flag.Uint64("backup-runs", 15, "number of seeds for TestBackupsUnderRandomFaults")
+var backupRuns = flag.Uint64("backup-runs", 5, "number of seeds for TestBackupsUnderRandomFaults; make sim runs more")
 
 // TestBackupsUnderRandomFaults runs backups against an unreliable remote while backups are deleted and
 // satellites and controllers are killed at random. Each backup must either succeed and restore the data from
