@@ -8,7 +8,6 @@ func Smoke() []string {
 		"replicated/quorum-lost-and-regained",
 		"replicated/toggle-and-migrate-under-load",
 		"replicated/grow-under-load",
-		"replicated/daemons-killed-under-load",
 		"replicated/disk-failure",
 		"backups/restore-all",
 		"layers/luks",
