@@ -203,13 +203,24 @@ func IsAbandonedCopy(r *model.Resource) bool {
 	return r.Deleting != nil && slices.ContainsFunc(r.Volumes, model.Volume.IsCopying)
 }
 
+// whyDeletionIsFinal returns the reason why the deletion of r cannot be canceled, or "".
+func whyDeletionIsFinal(r *model.Resource) string {
+	switch {
+	case IsAbandonedCopy(r):
+		// The operation that drives the copy may have ended, and deleted its source.
+		return "it was deleted before its data had been copied, and the copy cannot be resumed"
+	case r.DRBD == nil && slices.Contains(r.Stack, v1.LayerTypeDrbd):
+		return "it is left over from before a rollback, and cannot join the new replicas"
+	}
+	return ""
+}
+
 func withDeletionCanceled(
 	tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource,
 ) (*model.Resource, error) {
-	if IsAbandonedCopy(old) {
-		// The operation that drives the copy may have ended, and deleted its source.
+	if cause := whyDeletionIsFinal(old); cause != "" {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is still being deleted.", d.Name, n.Name).
-			Because("it was deleted before its data had been copied, and the copy cannot be resumed").
+			Because("%s", cause).
 			Fix("Bring the node online so that the deletion completes, then create the replica again.").
 			Ref("RscDfn", d.Name).Ref("Node", n.Name)
 	}

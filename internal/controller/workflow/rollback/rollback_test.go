@@ -149,6 +149,30 @@ func TestRollbackWithOfflineNode(t *testing.T) {
 	})
 }
 
+// TestOldReplicaIsNotRevived requests a replica on a node that still has its replica from before the rollback.
+func TestOldReplicaIsNotRevived(t *testing.T) {
+	for _, node := range []string{"n1", "n3"} { // with and without a disk
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.NewSnapshotFixture(t, nil)
+			defer c.Close()
+			c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+			c.WriteData("n3", "after")
+			time.Sleep(time.Minute) // simulated time
+			c.Node(node).Stop()
+			c.Node(node).Machine.PowerLoss(0)
+			time.Sleep(time.Minute) // simulated time
+			c.Must("POST", rollbackAA+"s1", nil)
+			path := "/v1/resource-definitions/aa/resources/" + node + "/make-available"
+			c.ExpectRejected("POST", path, struct{}{}, "still being deleted", "rollback")
+			c.Node(node).Start(c.Logger())
+			time.Sleep(time.Minute) // simulated time
+			c.Must("POST", path, struct{}{})
+			c.AwaitDisks("aa", healthyDisks)
+			c.ExpectData("aa", "before", "n1", "n2", "n3")
+		})
+	}
+}
+
 // TestRollbackRejected checks that a rollback changes nothing if the resource is in use or its safety
 // snapshot cannot be taken.
 func TestRollbackRejected(t *testing.T) {
