@@ -53,6 +53,7 @@ DURATION ?= 10m
 STORE    ?= etcd
 SIM      ?=
 FOR      ?= test-full
+QUOTED_RUN = '$(subst ','\'',$(value RUN))'
 
 .DEFAULT_GOAL := help
 .PHONY: test-tools test-full test-lint test-race test-servers test-browser test-kubernetes test-sim test-docs test-torture
@@ -104,10 +105,10 @@ test-race test-servers test-browser test-kubernetes test-sim test-docs test-tort
 release-check: require-go ## run or resume all long suites on this commit, and print their results (RUN=REGEXP)
 	@test/prerequisites.sh release-check || echo 'The scenarios that need these will be listed as not run.'
 	@$(GO) build -o .cache/releasecheck ./test/releasecheck
-	@exec .cache/releasecheck -run '$(value RUN)'
+	@exec .cache/releasecheck -run $(QUOTED_RUN)
 
 release-report: require-go ## print the results that release-check has recorded for this commit
-	@$(GO) run ./test/releasecheck -report -run '$(value RUN)'
+	@$(GO) run ./test/releasecheck -report -run $(QUOTED_RUN)
 
 format-check: require-go
 	@test -z "$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go'))" || { echo 'run gofmt -w on:'; gofmt -l $$(git ls-files -co --exclude-standard '*.go'); exit 1; }
@@ -133,9 +134,9 @@ microbench: ## run the benchmarks of individual packages
 
 sim: require-sim ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
-	$(GO) test ./test/sim -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED)
-	$(GO) test ./internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
-	$(GO) test ./internal/controller/operations -run TestFaults -count=1 -timeout 0 -args -every-write
+	$(GO) test -C test/sim -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED)
+	$(GO) test -C internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
+	$(GO) test -C internal/controller/operations -run TestFaults -count=1 -timeout 0 -args -every-write
 
 torture: require-torture build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
 	$(GO) test ./test/torture -run 'TestFilePools|TestIOStatistics' -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)
@@ -159,7 +160,7 @@ demo-down: ## stop the demo cluster and remove its files
 	@test/demo/demo.sh down
 
 docs-test: demo-binaries ## run the commands of the documentation on demo clusters (PAGES=howto-snapshots)
-	$(GO) test -vet=off -count=1 ./test/docs -run 'TestPages/($(or $(PAGES),.))' -parallel 4 -args -bin $(CURDIR)/bin
+	$(GO) test -C test/docs -vet=off -count=1 -run 'TestPages/($(or $(PAGES),.))' -parallel 4 -args -bin $(CURDIR)/bin
 
 upgrade-test: require-upgrade-test ## test compatibility with an older version (FROM=revision; default: the last tag)
 	test/upgrade/run.sh $(FROM)

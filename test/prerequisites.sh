@@ -38,6 +38,12 @@ check_files() {
 	done
 }
 
+check_drbd_modules() {
+	local files=(drbd.ko drbd_transport_tcp.ko)
+	if grep -qsz '^depends=.*handshake' "${HOLDFAST_LAB_MODULES:-}/drbd_transport_tcp.ko"; then files+=(handshake.ko); fi
+	check_files HOLDFAST_LAB_MODULES 'the DRBD 9 kernel modules' "${files[@]}"
+}
+
 check_older_version() {
 	if [ -z "${FROM:-}" ]; then
 		git describe --tags >/dev/null 2>&1 || missing 'a tag to upgrade from. Name an older commit with FROM=REVISION.'
@@ -50,8 +56,8 @@ check_go
 all=$(needs "$target" | tr ' ' '\n' | sort -u)
 while read -r need; do
 	case $need in
-	root) [ "$(id -u)" = 0 ] || missing "root privileges. Run: sudo -E env PATH=\"\$PATH\" HOME=/root make $target" ;;
-	drbd-modules) check_files HOLDFAST_LAB_MODULES 'the DRBD 9 kernel modules' drbd.ko drbd_transport_tcp.ko ;;
+	root) [ "$(id -u)" = 0 ] || missing "root privileges. Repeat the command as root, or with the prefix: sudo -E env PATH=\"\$PATH\" HOME=/root" ;;
+	drbd-modules) check_drbd_modules ;;
 	drbd-utils) [ -z "${HOLDFAST_LAB_DRBD_UTILS:-}" ] || check_files HOLDFAST_LAB_DRBD_UTILS drbd-utils drbdadm drbdsetup drbdmeta ;;
 	older-version) check_older_version ;;
 	kubernetes) have micromamba || [ -x "${BIN:-.cache/k8s}/helm" ] || missing 'micromamba, which provides Kubernetes. Install it from https://mamba.readthedocs.io/.' ;;

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var (
@@ -51,6 +53,7 @@ make() {
 
 // TestPages runs each page that has commands for the demo.
 func TestPages(t *testing.T) {
+	tools.AnnounceFailure(t)
 	if *binaries == "" {
 		t.Skip("run 'make docs-test'")
 	}

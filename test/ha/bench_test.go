@@ -14,12 +14,14 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
 	"github.com/holdfast-storage/holdfast/test/dbfill"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // BenchmarkFailover measures three controllers with the embedded database and default settings. Three simulated
 // satellites follow the leader; the other nodes have none. HOLDFAST_KILLS overrides the number of kills, and
 // HOLDFAST_ROUNDS that of handovers and stalls.
 func BenchmarkFailover(b *testing.B) {
+	tools.AnnounceFailure(b)
 	for _, replicas := range []int{300, 300_000} {
 		b.Run(fmt.Sprint(replicas, "-replicas"), func(b *testing.B) {
 			c := newCluster(b, "127.0.0")

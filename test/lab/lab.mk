@@ -7,7 +7,7 @@ HOLDFAST_LAB_BIN ?= $(CURDIR)/bin
 override HOLDFAST_LAB_MODULES := $(if $(HOLDFAST_LAB_MODULES),$(shell realpath -ms -- '$(HOLDFAST_LAB_MODULES)'))
 override HOLDFAST_LAB_DRBD_UTILS := $(if $(HOLDFAST_LAB_DRBD_UTILS),$(shell realpath -ms -- '$(HOLDFAST_LAB_DRBD_UTILS)'))
 export HOLDFAST_LAB_MODULES HOLDFAST_LAB_DRBD_UTILS
-LAB_TEST = HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN='$(value RUN)' $(GO) test -tags lab -vet=off -count=1 -timeout 0 -v ./test/lab
+LAB_TEST = HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN=$(QUOTED_RUN) $(GO) test -tags lab -vet=off -count=1 -timeout 0 -v ./test/lab
 
 lab: require-lab packages dist ## run the scenarios on virtual machines with real DRBD (root; HOLDFAST_LAB_MODULES; RUN=REGEXP)
 	$(LAB_TEST)

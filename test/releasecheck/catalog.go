@@ -44,7 +44,7 @@ func catalog() ([]*scenario, error) {
 		inputs              []string
 	}{
 		{"k8s-test", "k8s-testbed", "k8s/testbed/test.sh", nil},
-		{"k8s-lab", "k8s-lab-images", "k8s/testbed/test.sh", labInputs([]string{"drbd", "drbd_transport_tcp"})},
+		{"k8s-lab", "k8s-lab-images", "k8s/testbed/test.sh", labInputs()},
 		{"bench", "build", "test/bench/run.sh", nil},
 	} {
 		names, err := output(suite.script, "--list", suite.name)
@@ -66,32 +66,36 @@ func makeCommand(args ...string) []string {
 
 func labScenarios() (all []*scenario) {
 	config := vm.Config{ModulesDir: os.Getenv("HOLDFAST_LAB_MODULES")}
+	inputs := labInputs()
 	for _, s := range lab.All() {
 		all = append(all, &scenario{
 			name:    "lab/" + s.Name,
 			build:   makeCommand(append([]string{"lab-image", "build"}, s.Targets...)...),
 			command: makeCommand("lab-run", "RUN=^"+regexp.QuoteMeta(s.Name)+"$"),
-			inputs:  labInputs(s.Modules),
+			inputs:  inputs,
 			blocker: s.MissingModules(config),
 		})
 	}
 	return all
 }
 
-// labInputs returns the digests of the given kernel modules and of the user's drbd-utils.
-func labInputs(modules []string) (inputs []string) {
-	add := func(variable, name string) {
+// labInputs returns the digests of the user's kernel modules and drbd-utils, all of which every VM gets.
+func labInputs() (inputs []string) {
+	for variable, isUsed := range map[string]func(name string) bool{
+		"HOLDFAST_LAB_MODULES":    func(name string) bool { return strings.HasSuffix(name, ".ko") },
+		"HOLDFAST_LAB_DRBD_UTILS": func(name string) bool { return slices.Contains(vm.DRBDUtils(), name) },
+	} {
 		dir := os.Getenv(variable)
-		if data, err := os.ReadFile(filepath.Join(dir, name)); dir != "" && err == nil {
-			inputs = append(inputs, fmt.Sprintf("%s with SHA-256 %x", name, sha256.Sum256(data)))
+		// The lab does not start with files that it cannot read, so no result is recorded for them.
+		files, _ := os.ReadDir(dir)
+		for _, file := range files {
+			if isUsed(file.Name()) {
+				data, _ := os.ReadFile(filepath.Join(dir, file.Name()))
+				inputs = append(inputs, fmt.Sprintf("%s with SHA-256 %x", file.Name(), sha256.Sum256(data)))
+			}
 		}
 	}
-	for _, name := range modules {
-		add("HOLDFAST_LAB_MODULES", name+".ko")
-	}
-	for _, name := range vm.DRBDUtils() {
-		add("HOLDFAST_LAB_DRBD_UTILS", name)
-	}
+	slices.Sort(inputs)
 	return inputs
 }
 

@@ -22,7 +22,7 @@ func cleanCommit() (string, error) {
 
 // overrides matches the variables with which a suite would test less, or something other than the commit.
 var overrides = regexp.MustCompile(`^(RUNS|SEED|CHANCE|REPLICATED|DURATION|STORE|PAGES|KEEP|BIN|BINDIR|OUT|TAG|ARCH|` +
-	`HOLDFAST_LAB_BIN|HOLDFAST_TORTURE_\w+)=|^GOFLAGS=.*-(short|run|skip|list|exec|overlay)\b`)
+	`MAKEFILES|HOLDFAST_LAB_BIN|HOLDFAST_TORTURE_\w+)=|^GOFLAGS=.*-(short|run|skip|list|exec|overlay)\b`)
 
 func checkEnvironment() error {
 	for _, setting := range os.Environ() {

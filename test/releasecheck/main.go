@@ -67,6 +67,7 @@ func check(ctx context.Context, pattern string, reportOnly bool) error {
 			return err
 		}
 		defer lock.Close()
+		defer context.AfterFunc(ctx, func() { fmt.Println("Stopping; the cleanup can take a few minutes.") })()
 		runErr = r.runAll(ctx, selected)
 	}
 	return errors.Join(runErr, r.report(selected, len(all)))

@@ -14,7 +14,7 @@ const (
 	// commandTimeout fails a command that hangs. The slowest one takes about an hour without KVM.
 	commandTimeout = 4 * time.Hour
 	// cleanupTimeout is how long a command may take to remove its virtual machines, containers and mounts.
-	cleanupTimeout = 2 * time.Minute
+	cleanupTimeout = 5 * time.Minute
 )
 
 // supervisor runs its arguments. On SIGTERM, it marks the log, interrupts its process group as Ctrl-C would, and
@@ -22,7 +22,7 @@ const (
 // runner is killed. Without env, a background command would ignore SIGINT.
 const supervisor = `stop() { trap '' INT TERM; echo '` + interruptedLine + `'; kill -INT 0; wait; kill 0; exit 1; }
 trap stop TERM
-env --default-signal=INT,QUIT "$@" & wait $!`
+env --default-signal=INT,QUIT "$@" & wait $! || { printf '\nFAIL with exit code %d\n' $?; exit 1; }`
 
 // execute runs a command with its output in a new file, and reports whether its exit code was 0.
 func execute(ctx context.Context, command []string, logPath string) (bool, error) {

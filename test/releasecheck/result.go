@@ -26,7 +26,7 @@ const goLogPrefix = `(?m)^[ \t]*(?:\w+\.go:\d+: )?`
 var (
 	failureLine   = regexp.MustCompile(goLogPrefix + `(?:--- )?FAIL\b`)
 	retryableLine = regexp.MustCompile(goLogPrefix + `RETRYABLE: (.*)`)
-	skipLine      = regexp.MustCompile(`(?m)^[ \t]*--- SKIP`)
+	skipLine      = regexp.MustCompile(`(?m)^[ \t]*--- SKIP|no tests to run`)
 	skipReason    = regexp.MustCompile(goLogPrefix + `not run: (.*)`)
 	missLine      = regexp.MustCompile(goLogPrefix + `MISS:? +(.*)`)
 )

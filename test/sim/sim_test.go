@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var (
@@ -31,6 +33,9 @@ var (
 
 // TestSim runs the simulation for a range of seeds and stops early after too many failures.
 func TestSim(t *testing.T) {
+	if !*printResult {
+		tools.AnnounceFailure(t)
+	}
 	first := max(*seed, 1)
 	if *randomSeed {
 		first = rand.Uint64() >> 20

@@ -24,6 +24,7 @@ func TestIOStatistics(t *testing.T) {
 		t.Skip("run it with make torture")
 	}
 	tools.Need(t, "fio", "promtool")
+	interruptible(t)
 	bed, dir := startHost(t, *binaries, "sqlite")
 	h := &host{t: t, dir: dir, address: hostAddress(), api: bed.API}
 	for _, command := range []string{"resource-definition create db", "volume-definition create db 32M",

@@ -117,7 +117,15 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 	var busy sync.WaitGroup
 	start := func(f func() error) {
 		busy.Add(1)
-		all.Go(func() error { defer busy.Done(); return f() })
+		all.Go(func() error {
+			defer busy.Done()
+			err := f()
+			if err != nil && ctx.Err() == nil {
+				// The other workers can take minutes to stop, and an interruption must not hide this.
+				fmt.Println("FAIL", err)
+			}
+			return err
+		})
 	}
 	start(func() error { return r.faults.injectUntil(ctx, end) })
 	for _, w := range r.workers {

@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"context"
 	"flag"
 	"log"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var (
@@ -17,6 +20,20 @@ var (
 	seed     = flag.Uint64("seed", 1, "the seed of the operations and faults")
 	store    = flag.String("store", "etcd", "the controller's database: etcd, which can be stalled, or sqlite")
 )
+
+// interruptible returns a context that Ctrl-C cancels, so that the test still removes its mounts and loop devices.
+// It then ends the process, or the next test would start.
+func interruptible(t *testing.T) context.Context {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	t.Cleanup(func() {
+		if ctx.Err() != nil {
+			os.Exit(1)
+		}
+		stop()
+	})
+	tools.AnnounceFailure(t)
+	return ctx
+}
 
 func TestFilePools(t *testing.T) {
 	if *duration == "" {
@@ -29,9 +46,7 @@ func TestFilePools(t *testing.T) {
 	if *store != "etcd" && *store != "sqlite" {
 		t.Fatalf("invalid STORE %q: use etcd or sqlite", *store)
 	}
-	// An interrupted run still has to remove its mounts and loop devices.
-	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
-	t.Cleanup(stop)
+	ctx := interruptible(t)
 	bed, logs := startHost(t, *binaries, *store)
 	file, err := os.Create(filepath.Join(logs, "torture.log"))
 	if err != nil {
@@ -44,6 +59,6 @@ func TestFilePools(t *testing.T) {
 	counts, err := Run(ctx, bed, options)
 	t.Logf("seed %d, %s:\n%s", *seed, *duration, counts)
 	if err != nil {
-		t.Fatal("FAIL:", err)
+		t.Fatal(err)
 	}
 }

@@ -157,6 +157,7 @@ func readAA(c *clustertest.Cluster) string {
 // TestFaults checks that an accepted operation ends, that it is shown as succeeded exactly if it took effect,
 // and that it leaves nothing behind.
 func TestFaults(t *testing.T) {
+	tools.AnnounceFailure(t)
 	tools.SkipIfShort(t, "injects many faults")
 	for _, s := range append(scenarios(), moreScenarios()...) {
 		for _, f := range faults() {

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 var (
@@ -42,6 +44,7 @@ func (p *simModule) runSeed(t *testing.T, seed uint64) (result, error) {
 
 // TestSeeds runs the simulation for a range of seeds and stops early after too many failures.
 func TestSeeds(t *testing.T) {
+	tools.AnnounceFailure(t)
 	p := loadModule(t)
 	n := *runs
 	if testing.Short() {
@@ -64,7 +67,7 @@ func TestSeeds(t *testing.T) {
 				r, err := p.runSeed(t, s)
 				if err != nil || len(r.Reports) > 0 {
 					failed.Add(1)
-					t.Errorf("FAIL seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
+					t.Errorf("seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
 						s, err, strings.Join(r.Reports, "\n"), s, *interleaving, *replicated)
 				}
 				mu.Lock()

@@ -25,6 +25,7 @@ var backupRuns = flag.Uint64("backup-runs", 5, "number of seeds for TestBackupsU
 // satellites and controllers are killed at random. Each backup must either succeed and restore the data from
 // the time it was taken, or fail with a reason and leave nothing behind.
 func TestBackupsUnderRandomFaults(t *testing.T) {
+	tools.AnnounceFailure(t)
 	tools.SkipIfShort(t, "injects many faults")
 	for seed := range *backupRuns {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
