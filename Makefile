@@ -91,18 +91,18 @@ test-tools: ## install the tools for test-full, or for another target (root; FOR
 test-full: require-test-full ## run the following eight stages (root; needs test-tools)
 	@test/run.sh full
 
-test-lint: lint ## formatting and golangci-lint
-test-race: ## the main module, with real storage tools and the race detector
-test-servers: ## real databases, S3 servers and notification receivers; controller failover
-test-browser: ## the web UI in Chromium
-test-kubernetes: ## the Kubernetes modules and golinstor
-test-sim: ## the first seeds of the deterministic simulation
-test-docs: demo-binaries ## the commands of the README and the tutorials
-test-torture: build ## two minutes of the torture test
+test-lint: lint ##   stage: formatting and golangci-lint
+test-race: ##   stage: the main module, with real storage tools and the race detector (root)
+test-servers: ##   stage: real databases, S3 servers and notification receivers; controller failover (root)
+test-browser: ##   stage: the web UI in Chromium (root)
+test-kubernetes: ##   stage: the Kubernetes modules and golinstor (root)
+test-sim: ##   stage: the first seeds of the deterministic simulation
+test-docs: demo-binaries ##   stage: the commands of the README and the tutorials
+test-torture: build ##   stage: two minutes of the torture test (root)
 test-race test-servers test-browser test-kubernetes test-sim test-docs test-torture: test-%: require-test-%
 	@test/run.sh $*
 
-release-check: require-go ## run or resume all long suites on this commit, and print their results (RUN=REGEXP)
+release-check: require-go ## run or resume all long suites on this commit, and print their results (root; RUN=REGEXP)
 	@test/prerequisites.sh release-check || echo 'The scenarios that need these will be listed as not run.'
 	@$(GO) build -o .cache/releasecheck ./test/releasecheck
 	@exec .cache/releasecheck -run $(QUOTED_RUN)
@@ -221,7 +221,7 @@ $(SITE_ENV)/installed:
 
 # Releases always use the toolchain that go.mod pins, which has the current security fixes.
 release: export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" {print $$2}' go.mod)
-release: ## build packages, archives, images, charts, documentation, SBOMs and checksums for amd64 and arm64 into dist/
+release: ## build packages, archives, images, charts, documentation, SBOMs and checksums for amd64 and arm64 into dist/ (root)
 	@case '$(VERSION)' in *-*) ;; *) grep -qxF '## $(VERSION)' CHANGELOG.md || \
 	  { echo 'CHANGELOG.md has no section "## $(VERSION)"; rename "## Unreleased" before you tag a release.' >&2; exit 1; } ;; esac
 	@# The images and charts are built last; without these checks, a missing tool would show only after all the compiling.

@@ -21,15 +21,15 @@ if [ -z "$packages" ]; then
 	echo "test-tools: the tools for $* are installed"
 	exit
 fi
+[ "$(id -u)" = 0 ] || die "run this as root, to install $packages"
 debian=()
 for package in $packages; do
 	case $package in
-	conda:*) have micromamba || die "${package#*:} needs micromamba; install it from https://mamba.readthedocs.io/" ;;
+	conda:*) have micromamba || die "${package#*:} needs micromamba in PATH; install it from https://mamba.readthedocs.io/" ;;
 	pypi:*) python3 -c 'import ensurepip' 2>/dev/null || debian+=(python3-venv) ;;
 	*) debian+=("$package") ;;
 	esac
 done
-[ "$(id -u)" = 0 ] || die "run this as root, to install $packages"
 echo "test-tools: installing $packages"
 exec </dev/null
 

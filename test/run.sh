@@ -108,7 +108,7 @@ all_stages() {
 
 case $1 in
 short)
-	echo 'Compiling and running the tests. The first run takes several minutes.'
+	echo 'Compiling and running the tests. The first run takes several minutes. Skipped tests run in make test-full.'
 	# A developer's host may lack a file system feature that a test needs; the CI host must have it.
 	short_tests | tally ${CI:+-allowed-skips test/skips.txt}
 	;;

@@ -12,7 +12,7 @@ LAB_TEST = HOLDFAST_LAB_BIN='$(HOLDFAST_LAB_BIN)' HOLDFAST_LAB_RUN=$(QUOTED_RUN)
 lab: require-lab packages dist ## run the scenarios on virtual machines with real DRBD (root; HOLDFAST_LAB_MODULES; RUN=REGEXP)
 	$(LAB_TEST)
 
-lab-smoke: require-lab-smoke build ## run the 20-minute subset of the lab
+lab-smoke: require-lab-smoke build ## run the 20-minute subset of the lab (root; HOLDFAST_LAB_MODULES)
 	$(LAB_TEST) -args -smoke
 
 # release-check builds and runs in separate steps.
@@ -22,8 +22,8 @@ lab-image:
 lab-run:
 	$(LAB_TEST)
 
-lab-shell: require-lab-shell build
+lab-shell: require-lab-shell build ## open a shell in a virtual machine (root; N=1)
 	$(GO) run ./test/lab/labctl shell '$(N)' '$(HOLDFAST_LAB_BIN)'
 
-lab-clean:
+lab-clean: ## remove the lab's image and saved state (root)
 	$(GO) run ./test/lab/labctl clean

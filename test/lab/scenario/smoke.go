@@ -1,7 +1,7 @@
 package scenario
 
 // Smoke returns the names of the scenarios of "make lab-smoke". They cover each area once on real DRBD, need no other
-// external input, and together take at most 20 minutes on two cores without KVM.
+// external input, and together take about 20 minutes on two cores without KVM.
 func Smoke() []string {
 	return []string{
 		"replicated/failover",
