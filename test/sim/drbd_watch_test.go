@@ -50,10 +50,23 @@ func (s *simulation) checkReplicaCount(old, now *model.World) {
 			continue // an operation creates the replicas that its request asked for
 		}
 		before, after := replica.EventualDiskfulCount(old, d.Name), replica.EventualDiskfulCount(now, d.Name)
+		before += recoveredDisks(old, now, d.Name)
 		if after > before && after > replica.DesiredCount(now, d) {
 			s.fail("revision %d: %s has %d diskful replicas, up from %d, "+
 				"although %d are desired and no request asked for more",
 				now.Rev, d.Name, after, before, replica.DesiredCount(now, d))
 		}
 	}
+}
+
+// recoveredDisks returns the number of existing disks that count again because their failure has ended.
+func recoveredDisks(old, now *model.World, definition string) (n int) {
+	for r := range now.Resources.Under(definition) {
+		prev, ok := old.Resources.Get(definition, r.Node)
+		existed := ok && prev.UUID == r.UUID && replica.WillBeDiskful(old, prev)
+		if existed && replica.HasFailedDisk(old, prev) && !replica.HasFailedDisk(now, r) {
+			n++
+		}
+	}
+	return n
 }
