@@ -67,7 +67,9 @@ func TestPages(t *testing.T) {
 		ownPort := port
 		t.Parallel()
 		if out, err := runPage(t, page, steps, ownPort); err != nil {
-			t.Errorf("%s: %v\n%s", page, err, out)
+			// t.Error would keep this until all pages have ended, and an interruption would lose it.
+			fmt.Printf("%s: %v\n%s\n", page, err, out)
+			t.Fail()
 		} else {
 			t.Log(out)
 		}
