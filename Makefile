@@ -12,7 +12,6 @@ MODULES  := . k8s k8s/image k8s/testbed/dns test/golinstor
 PKG      := github.com/holdfast-storage/holdfast
 BINARIES := holdfast holdfast-controller holdfast-satellite
 
-# All targets compile with the same settings, so that the binaries, the tests and the linter share one build cache.
 # The binaries are stripped, so debug information would only cost time, as would frequent garbage collection.
 export CGO_ENABLED := 0
 ifeq ($(findstring -dwarf=false,$(GOFLAGS)),)
@@ -20,6 +19,11 @@ override GOFLAGS := $(or $(GOFLAGS),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS 
                     -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 endif
 export GO GOFLAGS
+# Inlining takes a third of the compiler's time. The demo, the linter and the quick tests do without it, except in the
+# packages where they spend their time, and share one build cache. Releases and the long suites are fully optimized.
+INLINED  := std modernc.org/libc/... github.com/klauspost/... golang.org/x/crypto/... $(PKG)/internal/shared/model/...
+QUICK    := test demo-binaries check lint test-race test-servers test-browser test-kubernetes test-docs
+$(QUICK): override GOFLAGS := $(GOFLAGS) '-gcflags=all=-dwarf=false -l' $(INLINED:%=-gcflags=%=-dwarf=false)
 # An ordinary user's PATH, which sudo may pass on, does not have the storage tools.
 export PATH := $(PATH):/usr/sbin:/sbin
 
