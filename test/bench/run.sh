@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=test/tools.sh
 . test/tools.sh
 go=${GO:-go}
-all=(main failover stores copy rebalance backups diskstats history pages)
+all=(main failover stores copy scrub rebalance backups diskstats history pages)
 
 # measure PACKAGE PATTERN ITERATIONS. Without -v, a skipped benchmark would print nothing.
 measure() { "$go" test -v -vet=off -timeout 0 "$1" -run '^$' -bench "$2" -benchtime "$3x"; }
@@ -19,6 +19,7 @@ for name; do
 	failover) measure ./test/ha Failover 1 ;;
 	stores) measure ./test/bench Stores 1 ;;
 	copy) measure ./test/bench Copy 3 ;;
+	scrub) measure ./internal/satellite/rangedigest ThinVolume 3 ;;
 	rebalance) measure ./internal/controller/workflow/migrating Rebalance 3 ;;
 	backups) measure ./test/s3 'Upload|Restic' 3 ;;
 	diskstats) measure ./internal/satellite/diskstats . 20 ;;
