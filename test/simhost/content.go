@@ -19,6 +19,8 @@ const (
 type Content struct {
 	entries map[string]string
 	writes  int
+	// metadataOffset is where a block copy has put DRBD's metadata, or 0 if it is at the end of the device.
+	metadataOffset int64
 	// redirect receives all accesses if the device is stacked on another device, as an open LUKS container
 	// is. If redirect is set, entries is unused.
 	redirect stackedContent
@@ -45,6 +47,9 @@ func (c *Content) Get(key string) string {
 // Set writes an entry. An empty value removes it.
 func (c *Content) Set(key, value string) {
 	c.writes++
+	if key == keyDRBD {
+		c.metadataOffset = 0
+	}
 	if c.redirect != nil {
 		c.redirect.set(key, value)
 		return
@@ -76,5 +81,5 @@ func (c *Content) all() map[string]string {
 
 // clone returns an independent copy, for example for a snapshot.
 func (c *Content) clone() *Content {
-	return &Content{entries: c.all(), writes: c.writes}
+	return &Content{entries: c.all(), writes: c.writes, metadataOffset: c.metadataOffset}
 }

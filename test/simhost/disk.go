@@ -2,6 +2,7 @@ package simhost
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,16 +15,23 @@ import (
 // maxContentBytes is the maximum size of a device's content entries when they are encoded as JSON.
 const maxContentBytes = 64 << 10
 
+// metadataBytes is the part of a device that DRBD's metadata occupies at least.
+const metadataBytes = 32 << 10
+
 var _ hostio.DiskOpener = (*Process)(nil)
 
 // disk presents the content entries of a device as bytes: a JSON object at the start, followed by zeros.
+// DRBD's metadata differs between replicas, and follows the data as on a real disk.
 type disk struct {
 	p       *Process
 	path    string
 	content *Content
 	size    int64
 	head    []byte
-	written bool
+	// tail is DRBD's metadata, which starts at tailOffset.
+	tail       []byte
+	tailOffset int64
+	written    bool
 }
 
 // OpenDisk opens a device or an image.
@@ -37,7 +45,12 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio
 		} else {
 			return pathErr("open", path, syscall.ENOENT)
 		}
-		if entries := d.content.all(); len(entries) > 0 {
+		entries := d.content.all()
+		if d.size >= maxContentBytes+metadataBytes {
+			d.tail, d.tailOffset = []byte(entries[keyDRBD]), cmp.Or(d.content.metadataOffset, d.size-metadataBytes)
+			delete(entries, keyDRBD)
+		}
+		if len(entries) > 0 {
 			text, err := json.Marshal(entries)
 			if err != nil || len(text) > maxContentBytes {
 				return fmt.Errorf("sim: the content of %s is too large: %w", path, err)
@@ -90,6 +103,9 @@ func (d *disk) ReadAt(b []byte, off int64) (int, error) {
 	if off < maxContentBytes {
 		copy(b[:n], d.head[off:])
 	}
+	if d.coversTail(off, int64(n)) {
+		copy(b[max(d.tailOffset-off, 0):n], d.tail[max(off-d.tailOffset, 0):])
+	}
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -107,11 +123,29 @@ func (d *disk) WriteAt(b []byte, off int64) (int, error) {
 		copy(d.head[off:], b)
 		d.written = true
 	}
+	d.eraseTail(off, int64(len(b)))
+	beyondHead := b[min(max(maxContentBytes-off, 0), int64(len(b))):]
+	if i := bytes.IndexByte(beyondHead, '{'); i >= 0 {
+		text, _, _ := bytes.Cut(beyondHead[i:], []byte{0})
+		d.tail, d.tailOffset, d.written = bytes.Clone(text), off+int64(len(b)-len(beyondHead)+i), true
+	}
 	return len(b), nil
 }
 
+func (d *disk) coversTail(off, length int64) bool {
+	return len(d.tail) > 0 && off < d.tailOffset+int64(len(d.tail)) && d.tailOffset < off+length
+}
+
+func (d *disk) eraseTail(off, length int64) {
+	if d.coversTail(off, length) {
+		d.tail, d.written = nil, true
+	}
+}
+
 func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
-	yield(0, min(d.size, maxContentBytes))
+	if yield(0, min(d.size, maxContentBytes)) && len(d.tail) > 0 {
+		yield(d.tailOffset, metadataBytes)
+	}
 	return nil
 }
 
@@ -120,6 +154,7 @@ func (d *disk) ZeroRange(off, length int64) error {
 		clear(d.head[off:min(off+length, maxContentBytes)])
 		d.written = true
 	}
+	d.eraseTail(off, length)
 	return d.checkAlive()
 }
 
@@ -143,6 +178,10 @@ func (d *disk) Sync() error {
 		d.content.Wipe()
 		for k, v := range entries {
 			d.content.Set(k, v)
+		}
+		if len(d.tail) > 0 {
+			d.content.Set(keyDRBD, string(d.tail))
+			d.content.metadataOffset = d.tailOffset
 		}
 		d.p.m.noteChange()
 		return nil

@@ -352,6 +352,8 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	}
 	l.logf(nr, "Began resync as SyncSource")
 	o.logf(nr, "Began resync as SyncTarget")
+	l.emitReplication(nr, replSyncSource)
+	o.emitReplication(nr, replSyncTarget)
 	w.setDisk(diskInconsistent)
 	w.expose(v.md.Current)
 	l.vols[nr].repl, o.vols[nr].repl = replSyncSource, replSyncTarget

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -65,4 +66,26 @@ func (d *DRBD) SetOutOfSync(resource string, volume, peerID int) {
 // Corrupt changes the user data on the disk of a volume without DRBD's knowledge.
 func (d *DRBD) Corrupt(resource string, volume int, data string) {
 	d.net.change(func() { d.res[resource].vols[volume].lowerContent().Set(KeyUserData, data) })
+}
+
+// emitReplication emits a replication state at once, because it may end before the network has settled.
+func (l *drbdLink) emitReplication(nr int, state string) {
+	d := l.res.d
+	for _, line := range l.res.eventLines() {
+		isPeer := strings.Contains(line.key, fmt.Sprintf("peer-node-id:%d ", l.peerID))
+		key := line.object + " " + line.key
+		if isPeer && strings.HasSuffix(line.key, fmt.Sprint("volume:", nr)) && d.reported[key] != "" {
+			d.reported[key] = strings.Replace(line.String(), "replication:"+l.vols[nr].repl, "replication:"+state, 1)
+			d.emit("change " + d.reported[key])
+		}
+	}
+}
+
+// ResyncFrom copies the user data of a volume from a peer, as DRBD does with the surroundings of the blocks that were
+// written during an outage.
+func (d *DRBD) ResyncFrom(resource string, volume, peerID int) {
+	d.net.change(func() {
+		l := d.res[resource].links[peerID]
+		l.peerEnd().startSync(l, volume, true)
+	})
 }

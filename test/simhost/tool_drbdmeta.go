@@ -68,6 +68,9 @@ func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 		md.UpToDate = false
 	case "invalidate":
 		md.Consistent, md.UpToDate = false, false
+		for peer := range md.Slots {
+			md.NeedsFullSync[peer] = true
+		}
 	case "forget-peer":
 		md.forget(id)
 	default:

@@ -232,6 +232,9 @@ func (v *drbdVol) invalidate(o options) hostio.Result {
 	if v.md == nil || l == nil || l.peer() == nil {
 		return v.res.stateError(-2, "Need access to UpToDate data")
 	}
+	if v.res.role() == rolePrimary && o.values["reset-bitmap"] != "no" {
+		return v.res.stateError(-6, "Refusing to be Outdated while Connected")
+	}
 	l.peerEnd().startSync(l, v.nr, o.values["reset-bitmap"] != "no")
 	v.res.d.m.noteChange()
 	return ok("")
