@@ -41,6 +41,8 @@ type Backup struct {
 	LockedUntil int64 `json:"locked_until,omitempty"`
 	// FailedRestores lists the resources into which the backup could not be restored, with the reasons.
 	FailedRestores []string `json:"failed_restores,omitempty"`
+	// Suspect is set if the backup was read from a replica that may have had wrong data. It is a Holdfast extension.
+	Suspect bool `json:"suspect,omitempty"`
 }
 
 // BackupProgress is the progress of a running backup, restore or verification.

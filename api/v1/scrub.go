@@ -8,6 +8,9 @@ type ScrubRequest struct {
 	NoRepair bool `json:"no_repair,omitempty"`
 	// WithoutSnapshot repairs replicas without saving their data in a snapshot first.
 	WithoutSnapshot bool `json:"without_snapshot,omitempty"`
+	// Online compares with DRBD's online verification instead of snapshots. If the replicas differ and a connection
+	// drops before their repair, DRBD may copy the damaged blocks to an intact replica.
+	Online bool `json:"online,omitempty"`
 }
 
 // ScrubStatus describes the scrubs of a resource.
@@ -27,6 +30,8 @@ const (
 	ScrubClean     ScrubOutcome = "clean"
 	ScrubRepaired  ScrubOutcome = "repaired"
 	ScrubDifferent ScrubOutcome = "different"
+	// ScrubInconclusive means that no differences were found, but that this does not prove the data intact.
+	ScrubInconclusive ScrubOutcome = "inconclusive"
 )
 
 // ScrubResult is what a scrub has found and done.
@@ -45,7 +50,10 @@ type ScrubResult struct {
 	Targets []string `json:"targets,omitempty"`
 	// Snapshots hold the data that the targets had before.
 	Snapshots []string `json:"snapshots,omitempty"`
-	// NeedsChoice means that only ScrubRequest.Keep can repair the differences, even if a majority forms later.
+	// Intact lists the nodes whose data a majority or the user has confirmed. If there are Differences, the snapshots
+	// and backups of all other nodes are suspect.
+	Intact []string `json:"intact,omitempty"`
+	// NeedsChoice means that only ScrubRequest.Keep can repair the differences.
 	NeedsChoice bool `json:"needs_choice,omitempty"`
 	// Cause says why differences remain or have disappeared, and Correction what to do.
 	Cause      string `json:"cause,omitempty"`

@@ -46,7 +46,7 @@ type DRBD struct {
 	RemainingPeers map[int][]int `json:"staying,omitempty"`
 	// MarksDiffer says that a scrub has found differences, so that out-of-sync marks must not be considered stale.
 	MarksDiffer bool `json:"marks_differ,omitempty"`
-	// Scrub is set during a scrub. The satellite then starts no verification or resync of its own.
+	// Scrub is set during a scrub.
 	Scrub *ScrubTask `json:"scrub,omitempty"`
 }
 
@@ -140,6 +140,9 @@ type DRBDVolume struct {
 	Random string `json:"random,omitempty"`
 	// KeepsData reports that the new device already contains data that must be preserved.
 	KeepsData bool `json:"keeps_data,omitempty"`
+	// Initialize is the grant to declare a volume UpToDate that is Inconsistent on all nodes, because it was added to a
+	// running resource: "skip" if all disks read as zeros, or "full" to resync the others from this node.
+	Initialize string `json:"initialize,omitempty"`
 	// Grow is this node's task in growing the volume, after the backing devices have grown on all nodes. It
 	// is nil if there is no such task.
 	Grow *DRBDGrow `json:"grow,omitempty"`
@@ -207,6 +210,8 @@ type DRBDReport struct {
 	Forgotten map[int]int64 `json:"forgotten,omitempty"`
 	// Scrub is set if DRBD.Scrub is, unless the satellite is too old to support it.
 	Scrub *ScrubReport `json:"scrub,omitempty"`
+	// LostMarks is repeated in every report, because the controller may have been unreachable.
+	LostMarks *LostMarks `json:"lost_marks,omitempty"`
 }
 
 // DRBDLink is the connection to one peer.
@@ -240,7 +245,7 @@ const (
 	// MarksVerifying means that the marks may be stale. The replicas are being compared, and the marks are
 	// cleared if the data is equal.
 	MarksVerifying MarkState = "verifying"
-	// MarksUnresolved means that the marks could not be verified or cleared automatically.
+	// MarksUnresolved means that the replicas have not been compared yet.
 	MarksUnresolved MarkState = "unresolved"
 	// MarksDiffer means that the marks are real: an online verification found different data.
 	MarksDiffer MarkState = "differ"

@@ -40,6 +40,10 @@ type Snapshot struct {
 	Group string `json:"group,omitempty"`
 	// OfferPorts, if not empty, requests that other nodes can read the snapshot at one of these ports.
 	OfferPorts []PortRange `json:"offer_ports,omitempty"`
+	// Digest is set while a scrub compares the snapshot.
+	Digest *DigestTask `json:"digest,omitempty"`
+	// Decrypted is set if digests are, or may have been, read through LUKS.
+	Decrypted bool `json:"decrypted,omitempty"`
 	// Delete is the grant to destroy the snapshot.
 	Delete  bool             `json:"delete,omitempty"`
 	Volumes []SnapshotVolume `json:"volumes"`
@@ -180,6 +184,8 @@ type SnapshotReport struct {
 	Deleted bool `json:"gone,omitempty"`
 	// Offer is the result of Snapshot.OfferPorts. Its keys are the UUIDs of the snapshot's devices.
 	Offer *Offer `json:"offer,omitempty"`
+	// Digest is the result of Snapshot.Digest.
+	Digest *DigestReport `json:"digest,omitempty"`
 	// Lost reports that a device of the snapshot existed earlier and can no longer be found.
 	Lost    bool                   `json:"lost,omitempty"`
 	Problem *v1.ApiCallRc          `json:"problem,omitempty"`

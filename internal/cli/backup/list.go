@@ -65,6 +65,8 @@ func show(c *cli.Call, l v1.BackupList) error {
 		switch {
 		case b.Shipping:
 			st = table.Colored("Shipping"+formatProgress(b.Progress), table.Yellow)
+		case b.Restorable && b.Suspect:
+			st = table.Colored("Suspect: "+b.FailMessages, table.Yellow)
 		case b.Restorable && b.FailMessages != "":
 			st = table.Colored("Damaged: "+b.FailMessages, table.Red)
 		case b.Restorable:

@@ -25,6 +25,7 @@ func start() *cli.Command {
 			s.Opt("--keep", "node whose data replaces all blocks that differ, even against a majority")
 			s.Flag("--no-repair", "only report the differences")
 			s.Flag("--without-snapshot", "do not save a replica in a snapshot before repairing it")
+			s.Flag("--online", "use DRBD's online verification instead of snapshots; a reconnect can spread damage")
 			operation.DeclareWait(s)
 			s.Pos("resource", resourceHelp)
 		},
@@ -34,7 +35,8 @@ func start() *cli.Command {
 				return err
 			}
 			reply, err := api.Scrubs.Start(ctx, c.Args.Str("resource"), v1.ScrubRequest{Keep: c.Args.Str("keep"),
-				NoRepair: c.Args.Bool("no-repair"), WithoutSnapshot: c.Args.Bool("without-snapshot")}, c.Opts()...)
+				NoRepair: c.Args.Bool("no-repair"), WithoutSnapshot: c.Args.Bool("without-snapshot"),
+				Online: c.Args.Bool("online")}, c.Opts()...)
 			return operation.ShowStarted(ctx, c, reply, err)
 		},
 	}

@@ -61,7 +61,7 @@ func showFindings(c *cli.Call, r *v1.ScrubResult) error {
 		skipped = cli.FormatSize(r.SkippedKiB) + " that was being written"
 	}
 	for _, row := range [][2]string{{"Skipped", skipped}, {"In use on", strings.Join(r.InUse, ", ")},
-		{"Source", r.Source}, {"Targets", strings.Join(r.Targets, ", ")},
+		{"Intact", strings.Join(r.Intact, ", ")}, {"Source", r.Source}, {"Targets", strings.Join(r.Targets, ", ")},
 		{"Snapshots", strings.Join(r.Snapshots, ", ")}, {"Cause", r.Cause}, {"Correction", r.Correction}} {
 		if row[1] != "" {
 			c.Printf("%-12s%s\n", row[0]+":", row[1])

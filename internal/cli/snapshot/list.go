@@ -65,8 +65,11 @@ func creationDate(s v1.Snapshot) string {
 
 func stateCell(s v1.Snapshot) table.Cell {
 	has := func(f string) bool { return cli.HasFlag(s.Flags, f) }
-	var failedNodes []string
+	var failedNodes, suspectNodes []string
 	for _, n := range s.Snapshots {
+		if cli.HasFlag(n.Flags, "SUSPECT") {
+			suspectNodes = append(suspectNodes, n.NodeName)
+		}
 		if cli.HasFlag(n.Flags, "FAILED_DEPLOYMENT") {
 			failedNodes = append(failedNodes, n.NodeName)
 		}
@@ -84,6 +87,8 @@ func stateCell(s v1.Snapshot) table.Cell {
 		return table.Colored("Restoring", table.Yellow)
 	case has("SUCCESSFUL") && len(failedNodes) > 0:
 		return table.Colored("Lost on "+strings.Join(failedNodes, ", "), table.Yellow)
+	case has("SUCCESSFUL") && len(suspectNodes) > 0:
+		return table.Colored("Suspect on "+strings.Join(suspectNodes, ", "), table.Yellow)
 	case has("SUCCESSFUL"):
 		return table.Colored("Successful", table.Green)
 	}

@@ -111,7 +111,7 @@ func (e *exporter) sizeKiB(definition string, kib int64) int64 {
 			check(r.Node, v.Pool)
 		}
 	}
-	for s := range e.w.Snapshots.Under(definition) {
+	for s := range e.w.UserSnapshots(definition) {
 		for _, n := range s.Nodes {
 			for _, d := range n.Devices {
 				check(n.Node, d.Pool)

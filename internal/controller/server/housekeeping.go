@@ -241,8 +241,8 @@ func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
 // transaction.
 func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
 	const searchInterval = 10 * time.Minute
-	due, isScheduled := scrubbing.Due(h.eng.World(), time.Now())
-	if !isScheduled {
+	due := scrubbing.Due(h.eng.World(), time.Now())
+	if !due.IsScheduled && len(due.Overdue) == 0 {
 		return 0, nil
 	}
 	return searchInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {

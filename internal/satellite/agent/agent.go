@@ -120,6 +120,8 @@ type workItem struct {
 	copies map[string]*volumeCopy
 	// offers holds the snapshots that other nodes can read, by UUID.
 	offers map[string]*snapshotOffer
+	// digest is the current task of a scrub, or nil.
+	digest *digestRun
 	// failure is the text of the current unexpected failure, and errorID identifies its error report.
 	failure, errorID string
 }

@@ -187,7 +187,8 @@ func (a *Agent) forget(name string) {
 	for _, o := range it.offers {
 		o.cancel()
 	}
-	it.copies, it.offers = nil, nil
+	it.digest.stop()
+	it.copies, it.offers, it.digest = nil, nil, nil
 	a.outbox.forgetResource(name)
 	if it.running {
 		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same

@@ -30,6 +30,8 @@ func (a *Agent) reconcile(
 		a.cfg.Log.Warn("cannot clean up after a copy", "res", spec.Name, "err", err)
 	}
 	a.withdrawOffers(it, spec)
+	a.stopDigest(it, spec)
+	a.closeDecryptedSnapshots(ctx, spec)
 	a.mu.Lock()
 	forgetFinisherResults(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
@@ -49,6 +51,7 @@ func (a *Agent) reconcile(
 			p.restrictToAttach()
 		}
 		a.offerSnapshots(it, p)
+		a.runDigest(it, p)
 		if p.err != nil && len(p.steps) == 0 {
 			return p.report(progressFailed, p.err)
 		}

@@ -322,6 +322,8 @@ type Volume struct {
 	// Created is set once the satellite has reported the volume. From then on, the volume must not be created
 	// again automatically.
 	Created bool `json:",omitempty"`
+	// HotAdd is set while the volume is being added to a running DRBD resource.
+	HotAdd HotAddStage `json:",omitempty"`
 	// TakeOver is the grant to put Holdfast's ownership tag on devices that LINSTOR created. Such a volume
 	// counts as created, so Holdfast never creates it. The grant ends once the satellite has reported the
 	// volume.
@@ -341,6 +343,19 @@ type Volume struct {
 	// Parts lists the volume's additional devices.
 	Parts []VolumePart `json:",omitempty"`
 }
+
+// HotAddStage is a node's part in adding a volume to a running resource. The values are part of the database format.
+type HotAddStage string
+
+// The stages, in order. See package initialsync.
+const (
+	// HotAddQueued withholds the volume from the node.
+	HotAddQueued HotAddStage = "queued"
+	// HotAddBlank has the node attach an Inconsistent disk, regardless of Volume.Start.
+	HotAddBlank HotAddStage = "blank"
+	// HotAddInitialize also has one node declare the volume UpToDate.
+	HotAddInitialize HotAddStage = "initialize"
+)
 
 // pools iterates over the storage pools that hold a device of the volume.
 func (v *Volume) pools(yield func(string) bool) {

@@ -88,6 +88,8 @@ type SnapshotDefinition struct {
 	Taken *time.Time `json:",omitempty"`
 	// Consistency is empty if it is unknown.
 	Consistency v1.Consistency `json:",omitempty"`
+	// ForScrub is set on the snapshot that a scrub is comparing. Users do not see it, and it never blocks a request.
+	ForScrub bool `json:",omitempty"`
 	// Safety is set on the snapshot that preserves a resource's data during a rollback.
 	Safety *SafetyInfo `json:",omitempty"`
 }
@@ -128,6 +130,8 @@ type SnapshotNode struct {
 	// TakeOver is the grant to put Holdfast's ownership tag on snapshots that LINSTOR took. Such a snapshot
 	// counts as created. The grant ends once the satellite has reported the snapshot as taken.
 	TakeOver bool `json:",omitempty"`
+	// Suspicion is not empty if the part may contain wrong data; see World.Suspicion.
+	Suspicion string `json:",omitempty"`
 	// Moving is set while the part is waiting to follow its replica off an evacuated node.
 	Moving bool `json:",omitempty"`
 	// Readers lists the resources whose replicas on other nodes are copying this part.

@@ -61,6 +61,8 @@ type Remote struct {
 	Created time.Time
 	// Damage lists the backups in the bucket that are known to be damaged.
 	Damage []Damage `json:",omitempty"`
+	// Suspects selects the backups that were read from a replica in which a scrub later found damage.
+	Suspects []SuspectPeriod `json:",omitempty"`
 }
 
 // CanWrite reports whether the remote accepts new backups.
@@ -86,6 +88,8 @@ const (
 	DamageData DamageKind = "data"
 	// DamageContent means that the objects are intact, but the restored volume differs from the snapshot.
 	DamageContent DamageKind = "content"
+	// DamageSuspected means that the backup was read from a replica that may have had wrong data.
+	DamageSuspected DamageKind = "suspected"
 	// DamageFileSystem means that a restore test found errors in the file system. A restore still works.
 	DamageFileSystem DamageKind = "file-system"
 )

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -17,6 +18,34 @@ type Scrubs struct {
 	Last    *v1.ScrubResult `json:",omitempty"`
 	// LastDisks identifies the disks that Last describes; see Resource.DiskID.
 	LastDisks []string `json:",omitempty"`
+	// Equal is the last comparison that found the replicas equal. Any damage is newer.
+	Equal Comparison `json:",omitzero"`
+	// Unequal is the first comparison since then that found differences.
+	Unequal Comparison `json:",omitzero"`
+	// Unverified lists the nodes that may have missed writes without a record in DRBD, until a scrub has compared them.
+	Unverified []string `json:",omitempty"`
+	// UnverifiedAt is when the last of them was added.
+	UnverifiedAt time.Time `json:",omitzero"`
+	// LostMarks holds, by reporting node, the ID of the last link.LostMarks that was added to Unverified.
+	LostMarks map[string]string `json:",omitempty"`
+	// Overdue says why the scheduled scrub is long overdue, if it is.
+	Overdue string `json:",omitempty"`
+}
+
+// Comparison identifies the moment at which a scrub began to compare the replicas.
+type Comparison struct {
+	ID string
+	At time.Time
+	// ResyncStamps holds link.ScrubReport.ResyncStamp by node.
+	ResyncStamps map[string]string `json:",omitempty"`
+}
+
+// SuspectPeriod is a time in which the backups that a node made of a resource may have copied damaged blocks.
+type SuspectPeriod struct {
+	// Finding is the ID of Scrubs.Unequal.
+	Finding        string
+	Resource, Node string
+	From, Until    time.Time
 }
 
 // Scrub is the state of a running scrub. See package scrubbing.
@@ -32,7 +61,19 @@ type Scrub struct {
 	// Task is the pending task of TaskNode, or the zero value.
 	Task     link.ScrubTask `json:",omitzero"`
 	TaskNode string         `json:",omitempty"`
-	// TaskStarted is when the pending task was issued.
+	// Comparison is the latest comparison, and Comparisons counts them.
+	Comparison  Comparison `json:",omitzero"`
+	Comparisons int        `json:",omitempty"`
+	// Decision is the comparison after which the source of the repair was chosen.
+	Decision Comparison `json:",omitzero"`
+	// Snapshot names the snapshot that is being compared, and Digest is the pending task of all its nodes.
+	Snapshot string           `json:",omitempty"`
+	Digest   *link.DigestTask `json:",omitempty"`
+	// Digested counts the ranges of Digest that all nodes have read.
+	Digested int `json:",omitempty"`
+	// SizesKiB holds the size of the DRBD device in the snapshot, and DataKiB link.DigestReport.DataKiB, by volume.
+	SizesKiB, DataKiB map[int]int64 `json:",omitempty"`
+	// TaskStarted is when the pending task was issued, or last made progress.
 	TaskStarted time.Time `json:",omitzero"`
 	// Lineage is Authority.Lineage at the start. It changes if the database is restored.
 	Lineage int64 `json:",omitempty"`
@@ -58,6 +99,7 @@ const (
 	ScrubRecheck ScrubPhase = "recheck"
 	ScrubRepair  ScrubPhase = "repair"
 	ScrubConfirm ScrubPhase = "confirm"
+	ScrubUnmark  ScrubPhase = "unmark"
 )
 
 // RunningScrub returns the scrub in progress, or nil.
@@ -99,11 +141,44 @@ func (w *World) KnownDifferences(d *Definition) []v1.ScrubDifference {
 	})
 }
 
-// ReplicasMayDiffer reports whether the last or the running scrub has found differences that are not repaired.
-// One UpToDate replica is then no substitute for another.
+// ReplicasMayDiffer reports whether the last or the running scrub has found differences that are not repaired, or
+// a replica may have missed writes. One UpToDate replica is then no substitute for another.
 func (w *World) ReplicasMayDiffer(d *Definition) bool {
 	if s := d.RunningScrub(); s != nil && len(s.Found)+len(s.Result.Differences) > 0 {
 		return true
 	}
-	return len(w.KnownDifferences(d)) > 0
+	return len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
+}
+
+// UnverifiedNodes returns Scrubs.Unverified.
+func (d *Definition) UnverifiedNodes() []string {
+	if d.Scrubs == nil {
+		return nil
+	}
+	return d.Scrubs.Unverified
+}
+
+// Suspicion identifies the finding because of which a node's replica may have wrong data, or returns "".
+func (w *World) Suspicion(d *Definition, node string) string {
+	switch {
+	case len(w.KnownDifferences(d)) > 0 && !slices.Contains(d.Scrubs.Last.Intact, node):
+		return cmp.Or(d.Scrubs.Unequal.ID, SuspicionUnverified)
+	case slices.Contains(d.UnverifiedNodes(), node):
+		return SuspicionUnverified
+	}
+	return ""
+}
+
+// SuspicionUnverified is the Suspicion of a replica that has not been compared.
+const SuspicionUnverified = "unverified"
+
+// UserSnapshots iterates over the snapshots of a definition, except for the one that a scrub is comparing.
+func (w *World) UserSnapshots(definition string) func(yield func(*SnapshotDefinition) bool) {
+	return func(yield func(*SnapshotDefinition) bool) {
+		for s := range w.Snapshots.Under(definition) {
+			if !s.ForScrub && !yield(s) {
+				return
+			}
+		}
+	}
 }

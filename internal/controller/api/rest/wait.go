@@ -27,8 +27,10 @@ import (
 // pendingWork lists the objects on which satellites must act after a change.
 type pendingWork struct {
 	replicas []replicaRef
-	nodes    []string
-	pools    [][2]string // node and pool name
+	// devices lists the replicas that the requester expects to open afterwards.
+	devices []replicaRef
+	nodes   []string
+	pools   [][2]string // node and pool name
 }
 
 type replicaRef struct {
@@ -54,6 +56,9 @@ func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Requ
 		}
 		for res := range now.Resources.Under(name) {
 			old, existed := base.Resources.Get(res.Definition, res.Node)
+			if providesDevice(old, res) {
+				out.devices = append(out.devices, replicaRef{definition: res.Definition, node: res.Node})
+			}
 			unchanged := existed && isSameInstruction(base, now, old, res)
 			if unchanged && !desired.HasWithheldVolume(now, res) && !membership.IsJoining(res) {
 				continue
@@ -66,6 +71,9 @@ func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Requ
 		if ref := (replicaRef{definition: awaited[0], node: awaited[1]}); !slices.Contains(out.replicas, ref) {
 			out.replicas = append(out.replicas, ref)
 		}
+	}
+	if ref := (replicaRef{definition: r.AwaitDevice[0], node: r.AwaitDevice[1]}); ref.node != "" {
+		out.devices = []replicaRef{ref}
 	}
 	sort.Slice(out.replicas, func(i, j int) bool {
 		a, b := out.replicas[i], out.replicas[j]
@@ -96,7 +104,7 @@ func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 // wait waits until the satellites have applied a change and returns the outcome for each of them. If the wait
 // times out, the work continues in the background.
 func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
-	if len(c.replicas)+len(c.nodes)+len(c.pools) == 0 {
+	if len(c.replicas)+len(c.devices)+len(c.nodes)+len(c.pools) == 0 {
 		return nil
 	}
 	out, nodes := s.issueJoinTokens(c.nodes)
@@ -112,7 +120,10 @@ func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	for _, r := range c.replicas {
 		out = append(out, replicaOutcome(w, r, err != nil))
 	}
-	return out
+	if v1.HasError(out) {
+		return out
+	}
+	return append(out, s.awaitUsable(ctx, c.devices)...)
 }
 
 // handshakeTimeout is how long a request waits for new satellites. An unresponsive host is detected only

@@ -149,6 +149,8 @@ type LUKS struct {
 
 // Extensions holds the information that only Holdfast records.
 type Extensions struct {
+	// Suspect is set if the backup was read from a snapshot that may contain wrong data.
+	Suspect bool `json:"suspect,omitempty"`
 	// Sources holds the UUIDs of the source volumes by volume number. An encrypted volume stores this UUID on
 	// its device, so the UUID is part of the backed-up data.
 	Sources map[string]string `json:"sources,omitempty"`

@@ -33,7 +33,7 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 	}
 	out.Name = d.Name
 	for _, v := range r.Volumes {
-		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(w, d, vd, r, v) {
+		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, volumeInstruction(w, d, vd, r, v))
 		}
 	}

@@ -37,13 +37,13 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	local := s.nodeEntry(self, membership.IsDiskless(r))
 	local.VolumeOptions = s.volumeOptions(self)
 	out.Nodes = append(out.Nodes, local)
-	down := membership.IsLeaving(r) || r.Inactive || membership.IsJoining(r)
+	down := IsDown(r)
 	if !down {
 		out.SkipDisk, out.MayKeepDisk = hasSkipDisk(self), membership.MayRetainDisk(r)
 	}
 	out.RemainingPeers = remainingPeers(w, d, r)
 	for _, v := range r.Volumes {
-		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(w, d, vd, r, v) {
+		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, drbdVolume(w, d, vd, r, v))
 		}
 	}
@@ -101,24 +101,22 @@ func peersToForget(d *model.Definition, r *model.Resource) map[int]int64 {
 	return out
 }
 
-// isVolumeWithheld reports whether a newly added volume must be left out of the instruction of a diskless
-// replica for now. DRBD does not let the volume's first disk become UpToDate while it is connected to a
-// diskless Primary that has the volume but has not seen its data. The same applies to a replica whose disk
-// has failed.
-func isVolumeWithheld(
-	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
-) bool {
-	isNew := !v.Created && !vd.Initialized
-	deleting := vd.Deleting != nil || r.Deleting != nil
-	if r.DRBD == nil || !isNew || deleting {
-		return false
+// isVolumeWithheld reports whether a newly added volume must be left out of a replica's instruction for now.
+func isVolumeWithheld(vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+	return v.HotAdd == model.HotAddQueued && vd.Deleting == nil && r.Deleting == nil
+}
+
+// initializeMode returns the value of link.DRBDVolume.Initialize.
+func initializeMode(w *model.World, r *model.Resource, v model.Volume) string {
+	if v.HotAdd != model.HotAddInitialize {
+		return ""
 	}
-	if !slices.ContainsFunc(d.Volumes, func(o model.VolumeDefinition) bool {
-		return o.Initialized && o.Deleting == nil
-	}) {
-		return false
+	for o := range w.Resources.Under(r.Definition) {
+		if other, _ := o.Volume(v.Number); other.Start == string(drbd.StartFull) {
+			return other.Start
+		}
 	}
-	return membership.IsFullyDiskless(r) || hasSkipDisk(newScope(w, d).replica(r))
+	return string(drbd.StartSkip)
 }
 
 // HasWithheldVolume reports whether a newly added volume is still omitted from the instruction of r.
@@ -126,7 +124,7 @@ func HasWithheldVolume(w *model.World, r *model.Resource) bool {
 	d, ok := w.Definitions.Get(r.Definition)
 	return ok && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 		vd, ok := d.Volume(v.Number)
-		return ok && isVolumeWithheld(w, d, vd, r, v)
+		return ok && isVolumeWithheld(vd, r, v)
 	})
 }
 
@@ -168,7 +166,7 @@ func drbdVolume(
 		return out
 	}
 	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
-	out.KeepsData = v.From != nil
+	out.KeepsData, out.Initialize = v.From != nil, initializeMode(w, r, v)
 	// An earlier removal of this disk was canceled, and it is unknown how much it destroyed. The peers have
 	// all the data, so the metadata is created again.
 	out.Reinitialize = r.Toggle == model.ToggleAdding && r.DiskRemovalCount > 0 && out.Start == string(drbd.StartFull)
@@ -270,7 +268,7 @@ func ExactKiB(vd model.VolumeDefinition, r *model.Resource, v model.Volume) int6
 // its own otherwise.
 func startMode(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string {
 	switch {
-	case vd.Initialized && r.Toggle == model.ToggleAdding:
+	case v.HotAdd != "", vd.Initialized && r.Toggle == model.ToggleAdding:
 		return string(drbd.StartFull)
 	case v.Start != string(drbd.StartWinner):
 		return v.Start
@@ -304,4 +302,9 @@ func IsZeroFilled(w *model.World, node, pool string, stack []v1.LayerType) bool 
 	}
 	p, ok := w.Pools.Get(node, pool)
 	return ok && !p.Diskless() && capability.Of(p.Kind).Has(capability.ZeroFilled)
+}
+
+// IsDown reports whether the instruction of a DRBD replica keeps its resource down.
+func IsDown(r *model.Resource) bool {
+	return membership.IsLeaving(r) || r.Inactive || membership.IsJoining(r)
 }

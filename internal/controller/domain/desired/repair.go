@@ -39,3 +39,14 @@ func scrubTask(w *model.World, s *model.Scrub, node string) *link.ScrubTask {
 	}
 	return &link.ScrubTask{}
 }
+
+// digestTask returns the pending task for a part of a scrub's snapshot, or nil.
+func digestTask(d *model.Definition, s *model.SnapshotDefinition, part model.SnapshotNode) *link.DigestTask {
+	if d == nil || part.Deleting != nil {
+		return nil
+	}
+	if scrub := d.RunningScrub(); scrub != nil && scrub.Snapshot == s.Name {
+		return scrub.Digest
+	}
+	return nil
+}

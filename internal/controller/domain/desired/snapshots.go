@@ -2,6 +2,7 @@ package desired
 
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -66,6 +67,10 @@ func snapshotInstructions(w *model.World, d *model.Definition, definition, node 
 			TakeOver: n.TakeOver,
 			Delete:   n.Deleting != nil,
 			Group:    s.Group,
+		}
+		if s.ForScrub {
+			snapshot.Decrypted = model.HasLayer(n.Stack, v1.LayerTypeLuks)
+			snapshot.Digest = digestTask(d, s, n)
 		}
 		if len(n.Readers) > 0 {
 			snapshot.OfferPorts = ListenPorts(w)

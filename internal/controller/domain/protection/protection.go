@@ -41,7 +41,7 @@ func Check(tx *model.Tx) error {
 		if err := checkResource(tx, name); err != nil {
 			return err
 		}
-		for s := range tx.Base().Snapshots.Under(name) {
+		for s := range tx.Base().UserSnapshots(name) {
 			if IsSet(s.Props) && losesSnapshot(tx.World, s) {
 				return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is protected.", s.Name, name).
 					Because("the request would delete its data").Ref("RscDfn", name).Ref("Snapshot", s.Name).

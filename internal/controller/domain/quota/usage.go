@@ -34,7 +34,7 @@ const roundingKiB = 64 << 10
 // usageOf returns what a resource definition consumes. Thin volumes and snapshots count with the size to which
 // they can grow, because no request is needed to fill them.
 func usageOf(w *model.World, d *model.Definition) usage {
-	return usageWith(w, d, slices.Collect(w.Snapshots.Under(d.Name)))
+	return usageWith(w, d, slices.Collect(w.UserSnapshots(d.Name)))
 }
 
 // OfDisks returns what a resource consumes without its snapshots, for model.TrashEntry.

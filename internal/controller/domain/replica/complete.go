@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
@@ -74,10 +76,25 @@ func CompleteVolume(
 	if err != nil {
 		return nil, err
 	}
+	if isAddedWhileRunning(tx, d, r, number) {
+		v.HotAdd = model.HotAddQueued
+	}
 	if err := layersetup.PrepareVolume(tx.World, d, vd, &asDiskful, v); err != nil {
 		return nil, err
 	}
 	return d, volumekey.AssignKeys(tx, d, r)
+}
+
+// isAddedWhileRunning reports whether a transaction adds a volume to a DRBD resource that may have a Primary.
+func isAddedWhileRunning(tx *model.Tx, d *model.Definition, r *model.Resource, number int) bool {
+	old, existed := tx.Base().Resources.Get(r.Definition, r.Node)
+	if !existed || old.DRBD == nil || old.Deleting != nil {
+		return false
+	}
+	_, hadVolume := old.Volume(number)
+	return !hadVolume && slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool {
+		return vd.Initialized && vd.Deleting == nil
+	})
 }
 
 func volumeOf(r *model.Resource, number int) *model.Volume {

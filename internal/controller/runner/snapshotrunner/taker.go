@@ -94,6 +94,9 @@ func (t *Taker) Take(ctx context.Context, group string) (out workflow.EffectResu
 	if err != nil {
 		return out, err
 	}
+	if all := snapshotting.InGroup(w, group); len(all) == 1 && all[0].ForScrub {
+		prepared = phaseResult{} // any instant will do, so no hook runs and no file system is frozen
+	}
 	out.InUse, out.NotAtomic = prepared.inUse, nonAtomicResources(w, group, prepared.unsuspendable)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), groupTimeout+3*hookTimeout(w, group))
 	defer cancel()

@@ -138,7 +138,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated:
 		}
 	}
-	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0
+	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
 	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
 	if stall, ok := w.ControllerStatus().Stalls[d.Name]; ok && len(h.Suspended) == 0 && w.Online(stall.Node) {

@@ -20,12 +20,12 @@ func (f *collector) addOutOfSync(d *model.Definition) {
 			alert.Cause = "a resync can leave stale marks; the replicas are being compared"
 			alert.Correction = "No action is needed: the marks are cleared automatically if the data is equal."
 		case link.MarksUnresolved:
-			alert.Cause = "the marks could not be verified or cleared automatically"
-			alert.Correction = "Compare the replicas with the commands that 'holdfast doctor' prints."
+			alert.Cause = "the replicas have not been compared yet"
+			alert.Correction = "If no scrub starts within a few minutes, run 'holdfast scrub start RESOURCE'."
 		case link.MarksDiffer:
 			alert.Severity, alert.Message = v1.AlertCritical, "The replicas on "+nodes+" have different data."
 			alert.Cause = "an online verification found blocks that are out of sync"
-			alert.Correction = "Choose the replica whose data should be kept; 'holdfast doctor' prints the commands."
+			alert.Correction = "Run 'holdfast scrub start RESOURCE' before the nodes reconnect."
 		}
 		key := "marks " + nodes + " " + string(m.Marks)
 		if old := f.byKey[key]; old == nil || !slices.Contains(old.Resources, d.Name) {

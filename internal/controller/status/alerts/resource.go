@@ -74,7 +74,7 @@ func (f *collector) addNoReplica(d *model.Definition) {
 	}
 	f.add("empty", d.Name, func() v1.Alert {
 		command := replica.PlaceCommand(f.w, d)
-		for range f.w.Snapshots.Under(d.Name) {
+		for range f.w.UserSnapshots(d.Name) {
 			command = "snapshot list -r " + d.Name // new replicas would be empty
 		}
 		return v1.Alert{

@@ -22,6 +22,7 @@ func (f *collector) checkScrub(d *model.Definition) {
 		})
 		return
 	}
+	f.checkUnverified(d)
 	if last == nil || d.RunningScrub() != nil {
 		return
 	}
@@ -35,10 +36,35 @@ func (f *collector) checkScrub(d *model.Definition) {
 		}
 		f.add("scrub "+d.Name+" "+s.Name, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertWarning,
-				Message:    "A scrub found a replica with different data, and saved it in snapshot " + s.Name + ".",
-				Cause:      "the disk or the memory of " + suspect + " may be faulty",
-				Correction: "Check that node and your data. Then delete the snapshot to end this alert.",
-				Command:    "holdfast snapshot list -r " + d.Name}
+				Message: "A scrub found a replica with different data, and saved it in snapshot " + s.Name + ".",
+				Cause:   "the disk or the memory of " + suspect + " may be faulty",
+				Correction: "Check that node and your data, and take a new backup: those from that node are suspect. " +
+					"Then delete the snapshot to end this alert.",
+				Command: "holdfast snapshot list -r " + d.Name}
 		})
 	}
+}
+
+// checkUnverified reports replicas that should have been shown to be equal, but have not.
+func (f *collector) checkUnverified(d *model.Definition) {
+	if d.Scrubs == nil {
+		return
+	}
+	alert := v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertWarning, Command: "holdfast scrub start " + d.Name}
+	switch last := d.LastScrub(); {
+	case len(d.Scrubs.Unverified) > 0:
+		alert.Severity, alert.Since = v1.AlertCritical, d.Scrubs.UnverifiedAt.UnixMilli()
+		alert.Message = "The replica on " + describe.NodeNames(d.Scrubs.Unverified) + " may have missed writes."
+		alert.Cause = "DRBD cleared its out-of-sync marks in a reconnect, without a resync"
+		alert.Correction = "Do not use the resource there until a scrub has compared it. Start one if none is running."
+	case last != nil && last.Outcome == v1.ScrubInconclusive:
+		alert.Message, alert.Since = "The last scrub was inconclusive.", last.Ended
+		alert.Cause, alert.Correction, alert.Command = last.Cause, last.Correction, "holdfast scrub status "+d.Name
+	case d.Scrubs.Overdue != "":
+		alert.Message, alert.Cause = "The scheduled scrub is more than a week overdue.", d.Scrubs.Overdue
+		alert.Correction = "Fix the cause, start the scrub yourself, or set Scrub/IntervalDays to 0."
+	default:
+		return
+	}
+	f.add("scrub "+d.Name, d.Name, func() v1.Alert { return alert })
 }

@@ -31,6 +31,9 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 			part.Flags = append(part.Flags, flagFailed)
 			lost++
 		}
+		if n.Suspicion != "" {
+			part.Flags = append(part.Flags, "SUSPECT")
+		}
 		out.Nodes = append(out.Nodes, n.Node)
 		out.Snapshots = append(out.Snapshots, part)
 		taken = taken && n.Created != nil

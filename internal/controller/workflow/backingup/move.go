@@ -112,7 +112,7 @@ func destination(tx *model.Tx, s *model.SnapshotDefinition, from model.SnapshotN
 			continue
 		}
 		part := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: from.Stack, PeerSlots: from.PeerSlots,
-			Created: from.Created}
+			Created: from.Created, Suspicion: from.Suspicion}
 		for _, dev := range from.Devices {
 			v, has := r.Volume(dev.Number)
 			if !has {

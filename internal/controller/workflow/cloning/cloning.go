@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -51,6 +52,9 @@ func advance(tx *model.Tx, d *model.Definition) {
 		}
 		hasData = hasData || restoring.HasData(r)
 	}
+	if replica.AreConnecting(tx.World, d.Name) {
+		return
+	}
 	next, clone := *d, *d.Clone
 	if s, ok := tx.Snapshots.Get(clone.Source, clone.Snapshot); ok {
 		snapshotting.Abort(tx, s)
@@ -71,12 +75,12 @@ func advance(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// IsComplete reports whether a clone has a replica with all of its data.
+// IsComplete reports whether a clone has a usable replica with all of its data.
 func IsComplete(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
 		if r.Deleting == nil && r.Diskless == model.Diskful &&
 			!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created }) {
-			return true
+			return replica.UnusableReason(w, r) == "" && !replica.AreConnecting(w, d.Name)
 		}
 	}
 	return false

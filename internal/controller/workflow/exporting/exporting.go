@@ -44,7 +44,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 
 // snapshotReason names a snapshot that blocks the deletion of a target, or returns "".
 func snapshotReason(w *model.World, t *model.Target) string {
-	for s := range w.Snapshots.Under(t.Definition) {
+	for s := range w.UserSnapshots(t.Definition) {
 		if t.Deleting != nil && s.Deleting == nil && s.ScheduledAt == nil {
 			return "snapshot '" + s.Name + "' of resource '" + t.Definition + "' must be deleted first"
 		}

@@ -169,3 +169,20 @@ func TestVolumeAddedWhileInactive(t *testing.T) {
 		}
 	})
 }
+
+// TestFailedVolumeDoesNotReachThePrimary fills the pool of the only other disk. On the Primary, the new volume would
+// have no quorum, which suspends all volumes.
+func TestFailedVolumeDoesNotReachThePrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDisklessReplica(t, "n3")
+		defer c.Close()
+		c.HoldOpen("n1")
+		c.Node("n2").Machine.Fill("/pool", 0)
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}, "n2")
+		if got := c.Node("n1").DRBD.Inspect("data", 1); got.Path != "" {
+			t.Errorf("the Primary has the volume: %+v", got)
+		}
+		c.WriteData("n1", "written")
+	})
+}

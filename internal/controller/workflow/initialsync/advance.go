@@ -22,9 +22,10 @@ func advance(tx *model.Tx, d *model.Definition) {
 		case hasData(tx, d.Name, vd.Number):
 			vd.Initialized = true
 			tx.PutVolumeDefinition(d.Name, vd)
-		case vd.Props[drbdalloc.KeyWinner] != "":
+		case vd.Props[drbdalloc.KeyWinner] != "" && hotAddOf(tx.World, d, vd) == nil:
 			electWinner(tx, d.Name, vd)
 		}
+		advanceHotAdd(tx, d, vd)
 	}
 }
 

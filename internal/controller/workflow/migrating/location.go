@@ -39,7 +39,7 @@ func diskAt(w *model.World, resource string, at model.Location) *model.Resource 
 }
 
 func snapshotsAt(w *model.World, resource string, at model.Location) (out []*model.SnapshotDefinition) {
-	for s := range w.Snapshots.Under(resource) {
+	for s := range w.UserSnapshots(resource) {
 		if isSnapshotAt(s, at) {
 			out = append(out, s)
 		}

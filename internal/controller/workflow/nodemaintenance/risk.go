@@ -54,8 +54,9 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 			!replica.IsDisconnected(w, d.Name, r.Node, o.Node)
 	}
 	st, _ := w.ResourceStatus.Get(d.Name, r.Node)
-	mayDiffer := w.ReplicasMayDiffer(d) || replica.HasOutOfSyncMarks(st, link.MarksDiffer, link.MarksVerifying)
-	isScrubbed := d.RunningScrub() != nil && d.RunningScrub().Phase != model.ScrubQueued
+	mayDiffer := w.ReplicasMayDiffer(d) ||
+		replica.HasOutOfSyncMarks(st, link.MarksDiffer, link.MarksVerifying, link.MarksUnresolved)
+	isScrubbed := d.RunningScrub() != nil && d.RunningScrub().Request.Online
 	switch {
 	case r.DRBD == nil && hasDisk:
 		return "is not replicated"

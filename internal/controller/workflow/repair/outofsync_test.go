@@ -63,17 +63,16 @@ func TestStaleOutOfSyncBitsAreCleared(t *testing.T) {
 			}
 			time.Sleep(3 * time.Minute) // simulated time
 			assertInSync(t, c)
-			_, log, _ := strings.Cut(runOn(t, c, primary, "dmesg"), "Online verify")
-			if strings.Contains(log, "SyncTarget") {
-				t.Errorf("the Primary was invalidated:\n%s", log)
+			log := runOn(t, c, primary, "dmesg")
+			if strings.Contains(log, "SyncTarget") || strings.Contains(log, "Online verify") {
+				t.Errorf("the Primary was invalidated or verified:\n%s", log)
 			}
 		})
 	}
 }
 
 // TestDifferencesAreLeftToTheUser checks that differing data is reported and never overwritten automatically,
-// whether a user's online verify found it or the out-of-sync bits looked stale. The command that the doctor
-// advises repairs it.
+// whether a user's online verify found it or the out-of-sync bits looked stale. The user's choice repairs it.
 func TestDifferencesAreLeftToTheUser(t *testing.T) {
 	for _, verified := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -90,19 +89,13 @@ func TestDifferencesAreLeftToTheUser(t *testing.T) {
 			if a.Data != "bad" || b.Data != "good" {
 				t.Fatalf("a replica was overwritten: %+v, %+v", a, b)
 			}
-			if got := c.AlertsOfKind(v1.AlertRedundancy); len(got) != 1 || got[0].Severity != v1.AlertCritical {
+			if got := c.AlertsOfKind(v1.AlertScrub); len(got) != 1 || got[0].Severity != v1.AlertCritical {
 				t.Errorf("alerts: %+v", got)
 			}
 			if status, _ := c.Call("POST", dataSnapshots, v1.Snapshot{Name: "refused"}); status < 400 {
 				t.Error("a snapshot was taken although the replicas differ")
 			}
-			for _, f := range c.Diagnosis("data").Findings {
-				for _, a := range f.Advice {
-					if strings.HasSuffix(a.Text, "run on n2:") {
-						runOn(t, c, "n2", a.Command)
-					}
-				}
-			}
+			c.Must("POST", "/v1/resource-definitions/data/scrub", v1.ScrubRequest{Keep: "n2"})
 			time.Sleep(time.Minute) // simulated time
 			assertInSync(t, c)
 		})

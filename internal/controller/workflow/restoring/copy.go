@@ -68,7 +68,8 @@ func copyFor(
 	if model.HasLayer(stack, v1.LayerTypeBcache) {
 		c.Layer = v1.LayerTypeBcache // its superblock precedes the data
 	}
-	if in.Snapshot.ReplicasIdentical && model.HasLayer(n.Stack, v1.LayerTypeDrbd) && dev.UsableKiB > 0 {
+	isIdentical := in.Snapshot.ReplicasIdentical && n.Suspicion == ""
+	if isIdentical && model.HasLayer(n.Stack, v1.LayerTypeDrbd) && dev.UsableKiB > 0 {
 		// Every replica gets the same data, followed by zeros.
 		v.From.DataID = in.Snapshot.UUID + "/copy"
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -93,7 +94,9 @@ func placeInPool(tx *model.Tx, in Request, from model.SnapshotNode, count int) (
 // destinationOn chooses the source and the pool for a node. index spreads the readers over the sources.
 func destinationOn(tx *model.Tx, in Request, name string, index int) (destination, error) {
 	s := in.Snapshot
-	if _, isLocal := s.OnNode(name); isLocal || !in.MayCopy || replica.UnreplicatedSnapshotNodes(s) != nil {
+	local, isLocal := s.OnNode(name)
+	isLocal = isLocal && !snapshotting.IsAvoided(tx.World, s, local)
+	if isLocal || !in.MayCopy || replica.UnreplicatedSnapshotNodes(s) != nil {
 		parts, _, err := UsableParts(tx.World, s, []string{name})
 		if err != nil {
 			return destination{}, err

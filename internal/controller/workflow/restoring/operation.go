@@ -45,7 +45,9 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 			Because("its replicas were deleted or lost before they had their data").
 			Fix("Repeat the command if you still need the resource.").Ref("RscDfn", name)
 	}
-	workflow.End(tx, op.ID, nil)
+	if !replica.AreConnecting(tx.World, name) {
+		workflow.End(tx, op.ID, nil)
+	}
 	return 0, nil
 }
 

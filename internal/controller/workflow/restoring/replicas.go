@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -195,6 +196,9 @@ func createReplica(
 	if err != nil {
 		return nil, err
 	}
+	if n.Suspicion != "" {
+		rcs = append(rcs, snapshotting.SuspectWarning(in.Snapshot, n.Node))
+	}
 	return rcs, reserveSharedSizes(tx, in, to)
 }
 
@@ -243,7 +247,7 @@ func dataID(s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.Snap
 	if i < 0 || !s.ReplicasIdentical || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
 		return ""
 	}
-	if s.Volumes[i].Resizing || s.Volumes[i].SizeKiB != vd.SizeKiB {
+	if n.Suspicion != "" || s.Volumes[i].Resizing || s.Volumes[i].SizeKiB != vd.SizeKiB {
 		return ""
 	}
 	return fmt.Sprintf("%s/%s/%d/%s", s.UUID, formatStack(n.Stack), n.PeerSlots, p.Kind)
@@ -279,6 +283,11 @@ func UsableParts(
 	var first *apierror.Error
 	for _, n := range s.Nodes {
 		f := checkUsable(w, s, n)
+		if f == nil && snapshotting.IsAvoided(w, s, n) {
+			f = apierror.New(v1.FailSnapshotNotUpToDate, "Snapshot '%s' may contain damaged blocks there.", s.Name).
+				Because("it was taken of a replica that may have had wrong data").
+				Fix("Check the number of replicas with 'resource list'; a new one gets the intact data.")
+		}
 		if f == nil {
 			out = append(out, n)
 			continue

@@ -407,5 +407,5 @@ func isRestored(w *model.World, d *model.Definition) bool {
 			usable = true
 		}
 	}
-	return usable
+	return usable && !replica.AreConnecting(w, d.Name)
 }

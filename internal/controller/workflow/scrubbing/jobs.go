@@ -40,6 +40,10 @@ func pairsOf(s *model.Scrub) (out [][2]string) {
 		for i, node := range s.Nodes {
 			add(node, s.Nodes[i+1:])
 		}
+	case model.ScrubUnmark:
+		for i, node := range s.Nodes { // each end of a connection has marks of its own
+			add(node, slices.Delete(slices.Clone(s.Nodes), i, i+1))
+		}
 	case model.ScrubRepair:
 		// The first resync repairs a target. The others clear its marks toward the other correct replicas.
 		correct := []string{s.Result.Source}

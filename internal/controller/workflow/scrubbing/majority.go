@@ -3,7 +3,10 @@ package scrubbing
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // MajoritySource returns a node that agrees with a majority in every block, or "" if there is none. A resync
@@ -51,26 +54,50 @@ func differingFrom(source string, nodes []string, differences []v1.ScrubDifferen
 	})
 }
 
-// hasShifted reports whether two replicas that differed earlier now agree in a block in which others differ. A write
-// would have made all replicas equal, so DRBD has copied one of the two to the other, and their votes are one vote.
-func hasShifted(earlier, now []v1.ScrubDifference) bool {
-	for _, old := range earlier {
-		var same, all []v1.Extent
-		for _, d := range now {
-			if d.Volume == old.Volume {
-				all = append(all, d.Extents...)
-			}
-			if jobOf(d) == jobOf(old) {
-				same = d.Extents
-			}
-		}
-		if slices.ContainsFunc(old.Extents, func(e v1.Extent) bool { return overlaps(all, e) && !overlaps(same, e) }) {
-			return true
-		}
+// beginComparison records the moment that the results of the next comparison describe.
+func (r *run) beginComparison() {
+	r.Comparison = model.Comparison{ID: r.tx.NewUUID(), At: r.tx.Now, ResyncStamps: map[string]string{}}
+	r.Comparisons++
+	for _, node := range r.Nodes {
+		r.Comparison.ResyncStamps[node] = r.reportOf(node).ResyncStamp
 	}
-	return false
 }
 
-func overlaps(extents []v1.Extent, e v1.Extent) bool {
-	return slices.ContainsFunc(extents, func(o v1.Extent) bool { return o.Offset < end(e) && e.Offset < end(o) })
+// mayBeResynced reports whether a replica may have received blocks of another replica since a comparison.
+func (r *run) mayBeResynced(node string, since model.Comparison) bool {
+	report := r.reportOf(node)
+	if report == nil || report.ResyncStamp == "" {
+		return true
+	}
+	return report.ResyncStamp != link.NeverResynced && report.ResyncStamp != since.ResyncStamps[node]
+}
+
+// vote returns the node whose data is confirmed, or why there is none. Earlier candidates are preferred.
+//
+// A resync copies damage like any other data, so only replicas that have had none since they were last equal vote.
+// Replicas that have missed the same writes agree too, and do not vote either.
+func (r *run) vote(candidates []string) (source, cause string) {
+	differences := r.Result.Differences
+	majority := MajoritySource(candidates, differences)
+	if majority == "" {
+		return "", "no replica agrees with a majority everywhere"
+	}
+	voters := slices.DeleteFunc(slices.Clone(candidates), func(node string) bool {
+		return r.mayBeResynced(node, r.d.Scrubs.Equal) || slices.Contains(r.d.UnverifiedNodes(), node)
+	})
+	source = MajoritySource(voters, slices.DeleteFunc(slices.Clone(differences), func(d v1.ScrubDifference) bool {
+		return !slices.Contains(voters, d.NodeA) || !slices.Contains(voters, d.NodeB)
+	}))
+	if len(voters) < 2 || source == "" || slices.Contains(differingFrom(majority, candidates, differences), source) {
+		return "", "most replicas agree with " + majority + ", but a resync may have copied damage between them"
+	}
+	if !r.Request.Online && hasMarks(r.tx.World, r.d) {
+		return "", "most replicas agree with " + majority + ", but out-of-sync marks suggest missed writes"
+	}
+	return source, ""
+}
+
+// hasMarks reports whether blocks are marked out of sync between connected, UpToDate replicas.
+func hasMarks(w *model.World, d *model.Definition) bool {
+	return len(replica.OutOfSyncPairs(w, d.Name, (*model.World).Online)) > 0
 }

@@ -18,49 +18,79 @@ import (
 // SnapshotPrefix starts the names of the snapshots that hold the data of a replica before its repair.
 const SnapshotPrefix = "before-scrub-"
 
+// maxComparisons limits how often a scrub starts over because DRBD has refused or disturbed its repair.
+const maxComparisons = 4
+
+// enter starts a phase.
+func (r *run) enter(phase model.ScrubPhase) {
+	r.Phase, r.Job, r.OffsetBytes, r.Found, r.Snapshot = phase, 0, 0, nil, ""
+}
+
 // endPhase evaluates a phase whose jobs are complete.
 func (r *run) endPhase() {
-	found := r.Found
-	r.Job, r.OffsetBytes, r.Found = 0, 0, nil
+	if len(r.Found) > 0 {
+		r.Result.Differences = r.Found
+	}
 	switch {
 	case r.Phase == model.ScrubQueued:
-		r.Phase = model.ScrubCompare
+		r.enter(model.ScrubCompare)
 	case r.Phase == model.ScrubRepair:
-		r.Phase = model.ScrubConfirm
-	case len(found) == 0 && len(r.Result.Targets) > 0:
-		r.finish(v1.ScrubRepaired)
-	case len(found) == 0:
-		r.Result = v1.ScrubResult{SkippedKiB: r.Result.SkippedKiB}
-		if r.tx.ReplicasMayDiffer(r.d) {
-			r.Result.Cause = "blocks that differed earlier have been rewritten or resynced"
-			r.Result.Correction = "If the nodes reconnected meanwhile, check your data: DRBD may have kept either side."
-		}
-		r.finish(v1.ScrubClean)
-	case r.Phase == model.ScrubCompare:
-		r.Result.Differences, r.Phase = found, model.ScrubRecheck
-	case r.Phase == model.ScrubRecheck:
-		isTrusted := r.canTrustMajority(found)
-		r.Result.Differences = found
-		r.startRepair(isTrusted)
+		r.enter(model.ScrubConfirm)
+	case r.Phase == model.ScrubUnmark:
+		r.finish(r.Result.Outcome)
+	case len(r.Found) == 0 && r.Result.SkippedKiB == 0 && hasMarks(r.tx.World, r.d):
+		r.Result.Outcome = r.concludeEqual() // before the resyncs that clear the marks
+		r.enter(model.ScrubUnmark)
+	case len(r.Found) == 0:
+		r.finish(r.concludeEqual())
+	case r.Phase == model.ScrubCompare && r.Request.Online:
+		r.enter(model.ScrubRecheck)
+	case r.Phase != model.ScrubConfirm:
+		r.startRepair()
+	case r.isSourceUnchanged() && r.Comparisons < maxComparisons && r.isRepairIncomplete():
+		r.enter(model.ScrubRepair)
 	default:
-		r.Result.Differences = found
 		r.leaveToUser("the replicas still differ after a repair", "Check the disks, and run '%s'.")
 	}
 }
 
-// canTrustMajority reports false if differing data may have been copied between replicas, or to a new replica, since
-// it was first found.
-func (r *run) canTrustMajority(found []v1.ScrubDifference) bool {
-	known := r.tx.KnownDifferences(r.d)
-	if last := r.d.LastScrub(); last != nil && last.Outcome == v1.ScrubDifferent {
-		if last.NeedsChoice || !slices.Equal(r.d.Scrubs.LastDisks, r.Disks) {
-			return false
-		}
-	}
-	return !hasShifted(slices.Concat(known, r.Result.Differences), found)
+// isSourceUnchanged reports whether the source of the repair has received no resync since it was chosen.
+func (r *run) isSourceUnchanged() bool { return !r.mayBeResynced(r.Result.Source, r.Decision) }
+
+// isRepairIncomplete reports whether only replicas differ from the source that have been saved for a repair.
+func (r *run) isRepairIncomplete() bool {
+	return !r.Request.Online && !slices.ContainsFunc(differingFrom(r.Result.Source, r.Nodes, r.Found),
+		func(node string) bool { return !slices.Contains(r.Result.Targets, node) })
 }
 
-func (r *run) startRepair(canTrustMajority bool) {
+// concludeEqual explains and returns the outcome of a scrub whose last comparison has found no differences.
+func (r *run) concludeEqual() v1.ScrubOutcome {
+	since := r.d.Scrubs.Unequal
+	if since.ID == "" && len(r.Result.Differences) > 0 {
+		since = r.Comparison
+	}
+	wasResynced := slices.ContainsFunc(r.Nodes, func(node string) bool { return r.mayBeResynced(node, since) })
+	r.Result.Cause, r.Result.Correction = "", ""
+	if len(r.Result.Targets) > 0 {
+		return v1.ScrubRepaired
+	}
+	r.Result = v1.ScrubResult{SkippedKiB: r.Result.SkippedKiB}
+	switch {
+	case since.ID != "" && wasResynced:
+		r.Result.Cause = "blocks that differed earlier are now equal, and a resync may have kept the damaged side"
+		r.Result.Correction = "Check the data with its file system or application, then run '" + r.command() + "'."
+		return v1.ScrubInconclusive
+	case r.Result.SkippedKiB > 0:
+		r.Result.Cause = "blocks that were being written have not been compared"
+		r.Result.Correction = "Run '" + r.command() + "' when the resource is less busy."
+		return v1.ScrubInconclusive
+	case since.ID != "":
+		r.Result.Cause = "blocks that differed earlier have been rewritten, or their replica has been removed"
+	}
+	return v1.ScrubClean
+}
+
+func (r *run) startRepair() {
 	candidates := slices.Clone(r.Nodes)
 	for o := range r.tx.Resources.Under(r.d.Name) {
 		if !replica.IsInUse(r.tx.World, o) {
@@ -72,32 +102,63 @@ func (r *run) startRepair(canTrustMajority bool) {
 			candidates[0], candidates[i] = candidates[i], candidates[0]
 		}
 	}
-	majority, cause := MajoritySource(candidates, r.Result.Differences), "no replica agrees with a majority everywhere"
-	if majority != "" && !canTrustMajority {
-		majority, cause = "", "the majority may consist of copies of the damaged replica"
-	}
+	majority, cause := r.vote(candidates)
+	r.Result.NeedsChoice = majority == ""
 	source := cmp.Or(r.Request.Keep, majority)
-	if r.Result.NeedsChoice = majority == ""; source == "" {
-		r.leaveToUser(strings.Join(append([]string{cause}, r.diskErrors()...), "; "),
+	if source == "" {
+		r.leaveToUser(strings.Join(append([]string{cause}, r.evidence()...), "; "),
 			"Check the nodes for disk errors, and choose the correct replica with '%s --keep NODE'.")
 		return
 	}
-	targets := differingFrom(source, r.Nodes, r.Result.Differences)
-	if r.Request.NoRepair {
-		r.leaveToUser("no repair was requested; the majority agrees with "+source, "To repair them, run '%s'.")
+	targets := differingFrom(source, candidates, r.Result.Differences)
+	if !r.Request.Online && slices.Contains(r.Result.InUse, candidates[0]) {
+		slices.Reverse(targets) // a Primary cannot choose the source of a full resync, so all others must be intact
+	}
+	r.Result.Intact = slices.DeleteFunc(slices.Clone(r.Nodes),
+		func(n string) bool { return slices.Contains(targets, n) })
+	if cause, fixFormat := r.repairRefusal(source, targets); cause != "" {
+		r.leaveToUser(cause, fixFormat)
 		return
 	}
-	if minimum, _ := r.tx.Prop(r.d, replica.KeyMinimumRedundancy); cmp.Or(minimum, "off") != "off" {
-		r.leaveToUser("a resync could stop I/O, because quorum-minimum-redundancy is set", "Unset it, and run '%s'.")
-		return
+	if !r.Request.WithoutSnapshot {
+		r.saveReplicas(targets)
 	}
-	if r.Request.WithoutSnapshot || r.requestSnapshots(targets) {
-		r.Result.Source, r.Result.Targets, r.Phase = source, targets, model.ScrubRepair
-	}
+	r.Result.Source, r.Result.Targets, r.Decision = source, targets, r.Comparison
+	r.Result.Cause, r.Result.Correction = "the repair is in progress", "Wait for the scrub."
+	r.record(v1.ScrubDifferent)
+	r.enter(model.ScrubRepair)
 }
 
-// diskErrors describes the unhealthy disks below the replicas, as evidence for the user's choice.
-func (r *run) diskErrors() (out []string) {
+// repairRefusal returns the arguments of leaveToUser if the targets must not be repaired.
+func (r *run) repairRefusal(source string, targets []string) (cause, fixFormat string) {
+	if r.Request.NoRepair {
+		return "no repair was requested; the majority agrees with " + source, "To repair them, run '%s'."
+	}
+	command := "%s"
+	if r.Request.Keep != "" {
+		command += " --keep " + r.Request.Keep
+	}
+	if minimum, _ := r.tx.Prop(r.d, replica.KeyMinimumRedundancy); cmp.Or(minimum, "off") != "off" {
+		return "a resync could stop I/O, because quorum-minimum-redundancy is set",
+			"Unset it, and run '" + command + "'."
+	}
+	for _, target := range r.replicasOn(targets) {
+		if reason := unsupportedReason(r.tx.World, target, true); reason != "" && !r.Request.WithoutSnapshot {
+			return "the replica on " + target.Node + " cannot be saved before its repair: " +
+				strings.TrimSuffix(reason, "."), "To repair it anyway, run '" + command + " --without-snapshot'."
+		}
+		if reason := r.repairShortage(target); reason != "" {
+			return "for a repair, " + reason, "Extend the pool, and run '" + command + "'."
+		}
+	}
+	return "", ""
+}
+
+// evidence describes what speaks against individual replicas, for the user's choice.
+func (r *run) evidence() (out []string) {
+	for _, node := range r.d.UnverifiedNodes() {
+		out = append(out, "node '"+node+"' has probably missed writes")
+	}
 	for o := range r.tx.Resources.Under(r.d.Name) {
 		for _, v := range o.Volumes {
 			st, ok := r.tx.PoolStatus.Get(o.Node, v.Pool)
@@ -115,28 +176,21 @@ func (r *run) diskErrors() (out []string) {
 	return slices.Compact(out)
 }
 
-// requestSnapshots requests a snapshot for each target, because their data may differ. If that is not possible, it
-// ends the scrub and returns false.
-func (r *run) requestSnapshots(targets []string) bool {
-	var replicas []*model.Resource
-	for _, node := range targets {
-		target, _ := r.tx.Resources.Get(r.d.Name, node)
-		if reason := snapshotting.UnsupportedReason(r.tx.World, target, false); reason != "" {
-			options := "--without-snapshot"
-			if r.Request.Keep != "" {
-				options += " --keep " + r.Request.Keep
-			}
-			r.leaveToUser("the replica on "+node+" cannot be saved before its repair: "+strings.TrimSuffix(reason, "."),
-				"To repair it anyway, run '%s "+options+"'.")
-			return false
-		}
-		replicas = append(replicas, target)
-	}
+// saveReplicas requests a snapshot for each target, because their data may differ.
+func (r *run) saveReplicas(targets []string) {
+	replicas := r.replicasOn(targets)
 	for i := range replicas {
 		name := snapshotting.FreeName(r.tx.World, r.d.Name, SnapshotPrefix+snapshotting.Timestamp(r.tx.Now))
 		r.Result.Snapshots = append(r.Result.Snapshots, snapshotting.Request(r.tx, r.d, name, replicas[i:i+1]).Name)
 	}
-	return true
+}
+
+// command returns the command that repeats the comparison.
+func (r *run) command() string {
+	if r.Request.Online {
+		return "holdfast scrub start " + r.d.Name + " --online"
+	}
+	return "holdfast scrub start " + r.d.Name
 }
 
 // missingSnapshot describes a snapshot that the repair is waiting for, or returns "".
@@ -158,19 +212,21 @@ func (r *run) missingSnapshot() string {
 
 // leaveToUser ends the scrub with differences. The verb in fixFormat stands for the command that starts a scrub.
 func (r *run) leaveToUser(cause, fixFormat string) {
-	r.Result.Cause, r.Result.Correction = cause, fmt.Sprintf(fixFormat, "holdfast scrub start "+r.d.Name)
+	r.Result.Cause, r.Result.Correction = cause, fmt.Sprintf(fixFormat, r.command())
 	r.finish(v1.ScrubDifferent)
 }
 
 func (r *run) finish(outcome v1.ScrubOutcome) {
-	result := r.Result
-	r.ended, result.Outcome, result.Ended = true, outcome, r.tx.Now.UnixMilli()
-	result.NeedsChoice = result.NeedsChoice && outcome == v1.ScrubDifferent
-	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Running, all.Last, all.LastDisks = nil, &result, r.Disks })
+	result := r.record(outcome)
+	r.ended = true
+	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Running, all.Overdue = nil, "" })
 	details := "'holdfast scrub status " + r.d.Name + "' shows the ranges."
 	workflow.Update(r.tx, r.op.ID, func(op *model.Operation) {
 		switch outcome {
 		case v1.ScrubClean:
+		case v1.ScrubInconclusive:
+			op.Warnings = append(slices.Clip(op.Warnings), v1.ApiCallRc{RetCode: v1.MaskWarn,
+				Message: "The scrub is inconclusive.", Cause: result.Cause, Correction: result.Correction})
 		case v1.ScrubRepaired:
 			op.Warnings = append(slices.Clip(op.Warnings), v1.ApiCallRc{RetCode: v1.MaskWarn, Details: details,
 				Message:    "The data on " + describe.List(result.Targets) + " differed, and has been repaired.",

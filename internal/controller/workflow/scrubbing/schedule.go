@@ -1,6 +1,8 @@
 package scrubbing
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,51 +16,107 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const day = 24 * time.Hour
+const (
+	day = 24 * time.Hour
+	// overdueAfter is how long a scheduled scrub may be late before that raises an alert.
+	overdueAfter = 7 * day
+)
 
-// Due returns the names of the resources whose scheduled scrub can start now, the longest waiting first. Together,
-// they stay within the limits of the nodes. isScheduled reports whether any resource has a schedule.
-func Due(w *model.World, now time.Time) (names []string, isScheduled bool) {
-	var due []*model.Definition
+// Agenda is the pending work of the scheduler.
+type Agenda struct {
+	// Start lists the resources whose automatic scrub can start now, the most urgent first. Together, they stay
+	// within the limits of the nodes.
+	Start []string
+	// Overdue holds the changed values of model.Scrubs.Overdue by resource.
+	Overdue map[string]string
+	// IsScheduled reports whether any resource will need an automatic scrub.
+	IsScheduled bool
+}
+
+// Due finds the resources to scrub: those whose interval has passed, and those whose replicas are in doubt.
+func Due(w *model.World, now time.Time) Agenda {
+	out := Agenda{Overdue: map[string]string{}}
+	var urgent, due []*model.Definition
 	for d := range w.Definitions.All {
-		interval := intervalOf(w, d)
-		isScheduled = isScheduled || interval > 0
-		if interval > 0 && isDue(w, d, interval, now) && isInWindow(w, d, now) {
+		interval, inDoubt := intervalOf(w, d), isInDoubt(w, d)
+		out.IsScheduled = out.IsScheduled || interval > 0 || inDoubt
+		switch {
+		case inDoubt && isDue(w, d, time.Minute, now):
+			urgent = append(urgent, d)
+		case interval > 0 && isDue(w, d, interval, now) && isInWindow(w, d, now):
 			due = append(due, d)
+		}
+		if reason := overdueReason(w, d, interval, now); reason != cmp.Or(d.Scrubs, &model.Scrubs{}).Overdue {
+			out.Overdue[d.Name] = reason
 		}
 	}
 	slices.SortStableFunc(due, func(a, b *model.Definition) int { return lastStart(w, a).Compare(lastStart(w, b)) })
 	load := loadOf(w, now, func(*model.Scrub) bool { return true })
-	for _, d := range due {
-		nodes, _ := disksOf(w, d)
-		if load.fullNode(w, nodes) != "" {
-			continue
-		}
-		if cause, _ := refusal(w, d, &model.Scrub{Nodes: nodes}); cause == "" {
+	for _, d := range slices.Concat(urgent, due) {
+		if nodes, _ := disksOf(w, d); load.fullNode(w, nodes) == "" && automaticRefusal(w, d) == "" {
 			load.add(nodes)
-			names = append(names, d.Name)
+			out.Start = append(out.Start, d.Name)
 		}
 	}
-	return names, isScheduled
+	return out
 }
 
-// StartScheduled starts the scrubs that Due has returned, if that is still possible, and describes what it did.
-func StartScheduled(tx *model.Tx, names []string) (actions []string) {
-	for _, name := range names {
+// isInDoubt reports whether DRBD suggests that the replicas differ, and no scrub has confirmed that yet.
+func isInDoubt(w *model.World, d *model.Definition) bool {
+	return len(w.KnownDifferences(d)) == 0 && (len(d.UnverifiedNodes()) > 0 || hasMarks(w, d))
+}
+
+func automaticRefusal(w *model.World, d *model.Definition) string {
+	nodes, _ := disksOf(w, d)
+	cause, _ := refusal(w, d, &model.Scrub{Nodes: nodes})
+	if cause == "" {
+		cause, _ = snapshotRefusal(w, d, nodes, true)
+	}
+	return cause
+}
+
+// overdueReason returns why a resource has gone without its scheduled scrub for too long, or "".
+func overdueReason(w *model.World, d *model.Definition, interval time.Duration, now time.Time) string {
+	last := createdAt(w, d)
+	if result := d.LastScrub(); result != nil {
+		last = time.UnixMilli(result.Ended)
+	}
+	if interval == 0 || now.Sub(last) < interval+overdueAfter {
+		return ""
+	}
+	switch nodes, _ := disksOf(w, d); {
+	case len(nodes) < 2:
+		return ""
+	case d.RunningScrub() != nil:
+		return d.Scrubs.Overdue
+	case isUnfinished(d):
+		return cmp.Or(automaticRefusal(w, d), "its last scrub did not finish")
+	}
+	return automaticRefusal(w, d)
+}
+
+// StartScheduled carries out an agenda, as far as that is still possible, and describes what it did.
+func StartScheduled(tx *model.Tx, agenda Agenda) (actions []string) {
+	for _, name := range slices.Sorted(maps.Keys(agenda.Overdue)) {
+		if _, ok := tx.Definitions.Get(name); ok {
+			put(tx, name, func(all *model.Scrubs) { all.Overdue = agenda.Overdue[name] })
+		}
+	}
+	for _, name := range agenda.Start {
 		d, ok := tx.Definitions.Get(name)
 		if !ok {
 			continue
 		}
 		if s, err := Start(tx, d, v1.ScrubRequest{}); err == nil {
 			workflow.Update(tx, s.Operation, func(op *model.Operation) { op.Scheduled = true })
-			actions = append(actions, "started the scheduled scrub of resource '"+name+"'")
+			actions = append(actions, "started an automatic scrub of resource '"+name+"'")
 		}
 	}
 	return actions
 }
 
-// intervalOf returns 0 for a resource without scheduled scrubs. The default covers only storage whose unused blocks
-// read as zeros, because they would otherwise be reported as corruption.
+// intervalOf returns 0 for a resource without scheduled scrubs. The default covers only storage with snapshots whose
+// unused blocks read as zeros, because they would otherwise be reported as corruption.
 func intervalOf(w *model.World, d *model.Definition) time.Duration {
 	if _, isSet := w.Prop(d, prop.KeyScrubInterval); isSet || !replica.IsReplicated(d) {
 		return time.Duration(number(w, d, prop.KeyScrubInterval)) * day
@@ -67,7 +125,7 @@ func intervalOf(w *model.World, d *model.Definition) time.Duration {
 		for _, v := range r.Volumes {
 			st, ok := w.PoolStatus.Get(r.Node, v.Pool)
 			readsZeros := ok && !st.Unzeroed && desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack)
-			if r.Diskless == model.Diskful && !readsZeros {
+			if r.Diskless == model.Diskful && (!readsZeros || unsupportedReason(w, r, true) != "") {
 				return 0
 			}
 		}
@@ -76,19 +134,29 @@ func intervalOf(w *model.World, d *model.Definition) time.Duration {
 }
 
 func isDue(w *model.World, d *model.Definition, interval time.Duration, now time.Time) bool {
-	started := lastStart(w, d)
-	isComplete := d.LastScrub() != nil && d.LastScrub().Ended >= started.UnixMilli()
-	if d.Scrubs != nil && !isComplete {
-		interval = day
+	if isUnfinished(d) {
+		interval = min(day, max(interval, 6*time.Hour))
 	}
-	return now.Sub(started).Abs() >= interval // a start in the future was recorded by a wrong clock
+	return now.Sub(lastStart(w, d)).Abs() >= interval // a start in the future was recorded by a wrong clock
+}
+
+// isUnfinished reports whether the latest scrub has no result.
+func isUnfinished(d *model.Definition) bool {
+	if d.Scrubs == nil || d.Scrubs.Started.IsZero() {
+		return false
+	}
+	return d.Scrubs.Last == nil || d.Scrubs.Last.Ended < d.Scrubs.Started.UnixMilli()
 }
 
 // lastStart returns when the last scrub started, or else when the resource was created.
-func lastStart(w *model.World, d *model.Definition) (at time.Time) {
-	if d.Scrubs != nil {
+func lastStart(w *model.World, d *model.Definition) time.Time {
+	if d.Scrubs != nil && !d.Scrubs.Started.IsZero() {
 		return d.Scrubs.Started
 	}
+	return createdAt(w, d)
+}
+
+func createdAt(w *model.World, d *model.Definition) (at time.Time) {
 	for r := range w.Resources.Under(d.Name) {
 		if r.Created != nil && (at.IsZero() || r.Created.Before(at)) {
 			at = *r.Created
@@ -107,11 +175,12 @@ func isInWindow(w *model.World, d *model.Definition, now time.Time) bool {
 	return from <= clock || clock < to // across midnight, or all day
 }
 
-// isOutsideWindow reports whether a scrub has to pause. The short phases after the first do not.
+// isOutsideWindow reports whether a scrub has to pause. Repairs, and scrubs of replicas in doubt, do not.
 func isOutsideWindow(w *model.World, op *model.Operation, now time.Time) bool {
 	d, s := scrubOf(w, op)
 	isEarly := s.Phase == model.ScrubQueued || s.Phase == model.ScrubCompare
-	return op.Scheduled && isEarly && !isInWindow(w, d, now)
+	isRoutine := op.Scheduled && !isInDoubt(w, d)
+	return isRoutine && isEarly && !isInWindow(w, d, now)
 }
 
 // pauseReason returns the setting that keeps the scrub from starting a task, or "".
@@ -129,7 +198,8 @@ func (r *run) pauseReason() string {
 	load := loadOf(w, r.tx.Now, func(s *model.Scrub) bool {
 		// A scrub that has started competes only for its next task, so that two of them cannot wait for each other.
 		isAhead := r.Phase == model.ScrubQueued && s.Phase != model.ScrubQueued
-		return s.Operation != r.Operation && (isAhead || s.TaskNode != "")
+		isReading := s.TaskNode != "" || (s.Digest != nil && !s.Digest.Paused)
+		return s.Operation != r.Operation && (isAhead || isReading)
 	})
 	if node := load.fullNode(w, r.Nodes); node != "" {
 		return "node '" + node + "' has reached " + prop.KeyScrubMaxPerNode

@@ -1,17 +1,21 @@
 package scrubbing_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
-func TestNothingIsScheduledByDefault(t *testing.T) {
+func TestEncryptedResourcesAreScrubbedOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithEncryptedPair(t)
 		defer c.Close()
@@ -20,8 +24,39 @@ func TestNothingIsScheduledByDefault(t *testing.T) {
 		c.Must("POST", "/v1/controller/properties",
 			v1.ControllerPropsModify{OverrideProps: map[string]string{prop.KeyScrubMaxPerNode: "2",
 				"DrbdOptions/Net/verify-alg": "sha256"}})
-		if due, isScheduled := scrubbing.Due(c.World(), time.Now().AddDate(1, 0, 0)); isScheduled {
-			t.Errorf("scrubs are scheduled, and %q are due after a year", due)
+		if due := scrubbing.Due(c.World(), time.Now().AddDate(0, 0, 31)).Start; !slices.Equal(due, []string{"plain"}) {
+			t.Errorf("%q are due after a month", due)
+		}
+		const path = "/v1/resource-definitions/web/scrub"
+		c.WriteData("n1", "good")
+		for _, want := range []v1.ScrubOutcome{v1.ScrubClean, v1.ScrubDifferent} {
+			c.Must("POST", path, nil)
+			time.Sleep(2 * time.Minute)
+			got := cluster.Get[v1.ScrubStatus](c, path).Last
+			if got == nil || got.Outcome != want || c.World().Snapshots.Len() > 0 {
+				t.Fatalf("got %+v, want %s and no snapshot: %+v", got, want, c.AlertsOfKind(v1.AlertOperation))
+			}
+			c.Node("n2").DRBD.Corrupt("web", 0, "bad")
+		}
+	})
+}
+
+func TestScheduledScrubNeedsRoomForItsSnapshot(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		var agenda scrubbing.Agenda
+		_, err := c.Controller().Engine().Do(c.t.Context(), "test", func(tx *model.Tx) error {
+			for _, st := range slices.Collect(tx.PoolStatus.Under("n2")) {
+				full := *st
+				full.FreeKiB = full.TotalKiB / 20
+				tx.SetPoolStatus(&full)
+			}
+			agenda = scrubbing.Due(tx.World, tx.Now.AddDate(0, 0, 38))
+			scrubbing.StartScheduled(tx, agenda)
+			return nil
+		})
+		alert, _ := c.AlertAbout("overdue")
+		if err != nil || len(agenda.Start) > 0 || !strings.Contains(alert.Cause, "more free space") {
+			c.t.Errorf("agenda %+v, alert %+v, error %v", agenda, alert, err)
 		}
 	})
 }

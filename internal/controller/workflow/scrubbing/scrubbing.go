@@ -1,13 +1,12 @@
-// Package scrubbing is the workflow that compares the replicas of a resource with DRBD's online verification, and
-// repairs those that differ from the majority.
+// Package scrubbing is the workflow that compares the replicas of a resource, and repairs those that differ from the
+// majority.
 //
-// A scrub compares one replica with each of the others. It then rechecks the differing ranges between all pairs,
-// snapshots the replicas to repair, resyncs the blocks that DRBD has marked, and confirms the result by comparing
-// again. Each phase consists of jobs, one per volume and pair. DRBD cannot pause a verification, so a job is divided
-// into tasks, between which a scrub can pause, stop or resume.
+// A scrub takes a snapshot on all nodes at the same point in time, and compares digests of its ranges. It then
+// snapshots the replicas to repair, resyncs them in full, and confirms the result by comparing again. On request, it
+// compares with DRBD's online verification instead, and resyncs only the blocks that DRBD has marked.
 //
-// Invariant: data is overwritten only with that of a replica that agrees with a majority everywhere, or that the
-// user has chosen.
+// Invariants: comparing snapshots changes neither the replicas nor DRBD's bitmap. Data is overwritten only with that
+// of a replica that the user has chosen, or that agrees everywhere with a majority that no resync can have formed.
 package scrubbing
 
 import (
@@ -27,7 +26,7 @@ const kindName = "scrub"
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "scrub", Waits: waits, Kinds: []workflow.Kind{Kind()}}
+	return workflow.Workflow{Name: "scrub", Advance: advance, Waits: waits, Kinds: []workflow.Kind{Kind()}}
 }
 
 func waits(_ *model.World, d *model.Definition) []workflow.Wait {
@@ -83,6 +82,9 @@ func refusal(w *model.World, d *model.Definition, s *model.Scrub) (cause, fix st
 	}
 	if cause := obstacle(w, d, s.Nodes); cause != "" {
 		return cause, "Repeat the command when the resource is healthy; see 'explain resource " + d.Name + "'."
+	}
+	if !in.Online {
+		return snapshotRefusal(w, d, s.Nodes, false)
 	}
 	r, _ := w.Resources.Get(d.Name, s.Nodes[0])
 	for _, option := range desired.Resource(w, r).DRBD.Net {
@@ -158,24 +160,22 @@ func put(tx *model.Tx, definition string, change func(*model.Scrubs)) {
 	tx.PutDefinition(&next)
 }
 
-// stop withdraws an unfinished scrub. Its differences are recorded, because DRBD has marked them.
+// stop withdraws an unfinished scrub, and records what it has found. The rule advance deletes its snapshot.
 func stop(tx *model.Tx, op *model.Operation) {
 	d, s := scrubOf(tx.World, op)
 	if s == nil {
 		return
 	}
-	result := s.Result
-	result.Outcome, result.Ended = v1.ScrubDifferent, tx.Now.UnixMilli()
-	result.Cause, result.Correction = "the scrub did not finish", "Run 'holdfast scrub start "+d.Name+"'."
+	r := &run{Scrub: *s, tx: tx, d: d, op: op}
 	for _, o := range s.Found {
-		result.Differences = withDifference(result.Differences, jobOf(o), o.Extents)
+		r.Result.Differences = withDifference(r.Result.Differences, jobOf(o), o.Extents)
 	}
-	isNews := len(result.Differences) > 0 && len(tx.KnownDifferences(d)) == 0
-	put(tx, d.Name, func(all *model.Scrubs) {
-		if all.Running = nil; isNews {
-			all.Last, all.LastDisks = &result, s.Disks
-		}
-	})
+	isNews := len(r.Result.Differences) > 0 && len(tx.KnownDifferences(d)) == 0
+	if isNews || len(r.Result.Targets) > 0 {
+		r.Result.Cause, r.Result.Correction = "the scrub did not finish", "Run '"+r.command()+"'."
+		r.record(v1.ScrubDifferent)
+	}
+	put(tx, d.Name, func(all *model.Scrubs) { all.Running = nil })
 }
 
 func phase(w *model.World, op *model.Operation) string {
@@ -196,6 +196,7 @@ func describePhase(s *model.Scrub) string {
 		model.ScrubRecheck: "rechecking the differences",
 		model.ScrubRepair:  "repairing " + strings.Join(s.Result.Targets, ", "),
 		model.ScrubConfirm: "verifying the repair",
+		model.ScrubUnmark:  "clearing stale out-of-sync marks",
 	}[s.Phase]
 }
 
@@ -204,6 +205,9 @@ func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
 	d, s := scrubOf(w, op)
 	if s == nil || s.Phase != model.ScrubCompare || s.Waiting != "" {
 		return nil
+	}
+	if s.Digest != nil {
+		return &v1.BackupProgress{Percent: min((100*s.Job+100*s.Digested/len(s.Digest.Ranges))/len(d.Volumes), 99)}
 	}
 	doneKiB, totalKiB := s.OffsetBytes>>10, int64(1)
 	for i, j := range jobsOf(d, s) {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const scrubPath = "/v1/resource-definitions/data/scrub"
@@ -80,6 +81,40 @@ func (c fixture) awaitPhase(phase model.ScrubPhase) {
 	c.t.Fatalf("the scrub does not reach phase %s", phase)
 }
 
+// holdComparison starts a scrub that cannot read its snapshot on n1 until release is called. It gives up after 50 s.
+func (c fixture) holdComparison() (release func()) {
+	c.Node("n1").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+		if p.Op == simhost.OpRead && strings.Contains(p.Path, "scrub-") && strings.HasSuffix(p.Path, ".img") {
+			return simhost.Fault{Kind: simhost.Fail}
+		}
+		return simhost.Fault{}
+	}))
+	c.Must("POST", scrubPath, nil)
+	time.Sleep(2 * time.Second)
+	if c.status().Running == nil || c.World().Snapshots.Len() == 0 {
+		c.t.Fatalf("the scrub is not held: %+v", c.status())
+	}
+	return func() { c.Node("n1").Machine.SetFaults(nil) }
+}
+
+func (c fixture) nodeID(node string) int {
+	r, _ := c.World().Resources.Get("data", node)
+	return r.DRBD.NodeID
+}
+
+func (c fixture) resync(target, source string) {
+	c.Node(target).DRBD.ResyncFrom("data", 0, c.nodeID(source))
+	time.Sleep(time.Second)
+}
+
+func (c fixture) expectNoSnapshots() {
+	c.t.Helper()
+	time.Sleep(time.Minute)
+	for s := range c.World().Snapshots.All {
+		c.t.Errorf("snapshot %s is left", s.Name)
+	}
+}
+
 func TestOutcomes(t *testing.T) {
 	const healthy = "good good good"
 	for name, tc := range map[string]struct {
@@ -92,12 +127,13 @@ func TestOutcomes(t *testing.T) {
 		"healthy":     {healthy, healthy, v1.ScrubClean, v1.ScrubRequest{}, "", ""},
 		"secondary":   {"good good bad", healthy, v1.ScrubRepaired, v1.ScrubRequest{}, "bad", "warning"},
 		"primary":     {"bad good good", healthy, v1.ScrubRepaired, v1.ScrubRequest{}, "bad", "warning"},
+		"online":      {"good bad good", healthy, v1.ScrubRepaired, v1.ScrubRequest{Online: true}, "bad", "warning"},
 		"no snapshot": {"good bad good", healthy, v1.ScrubRepaired, v1.ScrubRequest{WithoutSnapshot: true}, "", ""},
 		"no repair":   {"a b a", "a b a", v1.ScrubDifferent, v1.ScrubRequest{NoRepair: true}, "", "critical"},
 		"all differ":  {"a b c", "a b c", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"pair":        {"a b", "a b", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"keep of two": {"a b", "b b", v1.ScrubRepaired, v1.ScrubRequest{Keep: "N2"}, "a", "warning"},
-		"keep of all": {"a b c", "c c c", v1.ScrubRepaired, v1.ScrubRequest{Keep: "n3"}, "a b", "warning"},
+		"keep of all": {"a b c", "c c c", v1.ScrubRepaired, v1.ScrubRequest{Keep: "n3"}, "b a", "warning"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, tc.before, func(c fixture) {
@@ -122,7 +158,7 @@ func TestOutcomes(t *testing.T) {
 func TestTransientDifferenceIsNoAlarm(t *testing.T) {
 	run(t, "good bad", func(c fixture) {
 		c.set("Scrub/MaxRate", "20000")
-		c.Must("POST", scrubPath, nil)
+		c.Must("POST", scrubPath, v1.ScrubRequest{Online: true})
 		c.awaitPhase(model.ScrubRecheck)
 		c.WriteData("n1", "new")
 		if c.expect(v1.ScrubClean, "new new").Cause == "" {
@@ -131,28 +167,12 @@ func TestTransientDifferenceIsNoAlarm(t *testing.T) {
 	})
 }
 
-func TestRestarts(t *testing.T) {
-	for _, phase := range []model.ScrubPhase{model.ScrubCompare, model.ScrubRecheck} {
-		run(t, "bad good good", func(c fixture) {
-			c.set("Scrub/MaxRate", "20000")
-			c.Must("POST", scrubPath, nil)
-			c.awaitPhase(phase)
-			c.StopController()
-			c.Node("n1").Stop()
-			c.StartController()
-			time.Sleep(time.Minute)
-			c.Node("n1").Start(c.Logger())
-			c.expect(v1.ScrubRepaired, "good good good")
-		})
-	}
-}
-
 // TestInterruptions checks that a scrub that cannot finish has no result and changes no data.
 func TestInterruptions(t *testing.T) {
 	for name, interrupt := range map[string]func(fixture){
-		"canceled":      func(c fixture) { c.Must("DELETE", scrubPath, nil) },
-		"node offline":  func(c fixture) { c.Node("n3").Stop() },
-		"no kernel log": func(c fixture) { c.Node("n1").Machine.SetFaults(clustertest.FailCommands("dmesg")) },
+		"canceled":     func(c fixture) { c.Must("DELETE", scrubPath, nil) },
+		"node offline": func(c fixture) { c.Node("n3").Stop() },
+		"unreadable":   func(fixture) { time.Sleep(time.Minute) },
 		"volume added": func(c fixture) {
 			c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
 				map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
@@ -160,10 +180,9 @@ func TestInterruptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, "good good bad", func(c fixture) {
-				c.set("Scrub/MaxRate", "1024")
-				c.Must("POST", scrubPath, nil)
-				c.awaitPhase(model.ScrubCompare)
+				release := c.holdComparison()
 				interrupt(c)
+				release()
 				c.expect("", "good good bad")
 				if alerts := c.AlertsOfKind(v1.AlertOperation); (len(alerts) == 0) != (name == "canceled") {
 					c.t.Errorf("alerts: %+v", alerts)
@@ -175,7 +194,12 @@ func TestInterruptions(t *testing.T) {
 
 func TestNoRepairWithoutTheSnapshot(t *testing.T) {
 	run(t, "good good bad", func(c fixture) {
-		c.Node("n3").Machine.SetFaults(clustertest.FailCommands("lvcreate", "cp"))
+		c.Node("n3").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if strings.Contains(strings.Join(p.Cmd.Argv, " "), scrubbing.SnapshotPrefix) {
+				return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+			}
+			return simhost.Fault{}
+		}))
 		c.Must("POST", scrubPath, nil)
 		c.expect(v1.ScrubDifferent, "good good bad")
 		c.Node("n3").Machine.SetFaults(nil)
@@ -188,8 +212,7 @@ func TestInvalidRequests(t *testing.T) {
 	run(t, "good good", func(c fixture) {
 		c.ExpectRejected("POST", scrubPath, v1.ScrubRequest{Keep: "n9"}, "field 'keep'", "n1, n2")
 		c.ExpectRejected("POST", scrubPath, v1.ScrubRequest{Keep: "n1", NoRepair: true}, "field 'no_repair'")
-		c.set("Scrub/MaxRate", "1024")
-		c.Must("POST", scrubPath, nil)
+		c.holdComparison()
 		c.ExpectRejected("POST", scrubPath, nil, "already being scrubbed")
 		c.Must("DELETE", scrubPath, nil)
 		c.Node("n2").Stop()
@@ -198,28 +221,11 @@ func TestInvalidRequests(t *testing.T) {
 	})
 }
 
-func TestLimitPerNode(t *testing.T) {
-	run(t, "good good", func(c fixture) {
-		c.Spawn("two", "other")
-		c.set("Scrub/MaxRate", "20000")
-		for _, path := range []string{"/v1/resource-definitions/other/scrub", scrubPath} {
-			time.Sleep(5 * time.Second)
-			c.Must("POST", path, nil)
-		}
-		synctest.Wait()
-		if phase := c.status().Running.Phase; !strings.Contains(phase, "Scrub/MaxPerNode") {
-			c.t.Errorf("the second scrub is in phase %q", phase)
-		}
-		c.expect(v1.ScrubClean, "good good")
-	})
-}
-
 func TestSchedule(t *testing.T) {
 	run(t, "good bad good", func(c fixture) { // simulated time starts at midnight
 		c.set("Scrub/Window", "00:15-02:00")
-		c.set("Scrub/IntervalDays", "30")
 		for hours, want := range map[time.Duration]int{29*24 + 1: 0, 30*24 + 1: 1, 30*24 + 3: 0} {
-			if due, _ := scrubbing.Due(c.World(), time.Now().Add(hours*time.Hour)); len(due) != want {
+			if due := scrubbing.Due(c.World(), time.Now().Add(hours*time.Hour)).Start; len(due) != want {
 				c.t.Errorf("after %d hours, %q are due", hours, due)
 			}
 		}
@@ -240,24 +246,11 @@ func TestSchedule(t *testing.T) {
 	})
 }
 
-// TestCopiedDamageIsNoMajority simulates a reconnect in which DRBD resyncs the marks in the wrong direction.
-func TestCopiedDamageIsNoMajority(t *testing.T) {
-	run(t, "bad good good", func(c fixture) {
-		c.set("Scrub/MaxRate", "20000")
-		c.Must("POST", scrubPath, nil)
-		c.awaitPhase(model.ScrubRecheck)
-		c.Node("n2").DRBD.Corrupt("data", 0, "bad")
-		c.expect(v1.ScrubDifferent, "bad bad good")
-		c.Must("POST", scrubPath, nil)
-		c.expect(v1.ScrubDifferent, "bad bad good")
-	})
-}
-
 // TestDifferingReplicasAreKept checks what may happen between a canceled scrub and the user's choice.
 func TestDifferingReplicasAreKept(t *testing.T) {
 	run(t, "bad good", func(c fixture) {
 		c.set("Scrub/MaxRate", "20000") // the last range is equal
-		c.Must("POST", scrubPath, nil)
+		c.Must("POST", scrubPath, v1.ScrubRequest{Online: true})
 		c.awaitPhase(model.ScrubRecheck)
 		c.Must("DELETE", scrubPath, nil)
 		c.expect(v1.ScrubDifferent, "bad good")
@@ -280,11 +273,47 @@ func TestDryRun(t *testing.T) {
 				c.t.Errorf("%s returned %d: %s", method, status, body)
 			}
 		}
-		c.set("Scrub/MaxRate", "20000")
 		dryRun("POST")
 		c.expect("", "good good bad")
-		c.Must("POST", scrubPath, nil)
+		release := c.holdComparison()
 		dryRun("DELETE")
+		release()
 		c.expect(v1.ScrubRepaired, "good good good")
+	})
+}
+
+func TestRestarts(t *testing.T) {
+	for _, duringRepair := range []bool{false, true} {
+		run(t, "bad good good", func(c fixture) {
+			c.Network.HoldResync(true)
+			c.holdComparison()()
+			if duringRepair {
+				c.awaitPhase(model.ScrubRepair)
+				time.Sleep(time.Minute)
+			}
+			c.StopController()
+			c.Node("n1").Stop()
+			c.StartController()
+			time.Sleep(time.Minute)
+			c.Node("n1").Start(c.Logger())
+			c.Network.HoldResync(false)
+			c.expect(v1.ScrubRepaired, "good good good")
+		})
+	}
+}
+
+func TestLimitPerNode(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		const other = "/v1/resource-definitions/other/scrub"
+		c.Spawn("two", "other")
+		release := c.holdComparison()
+		c.Must("POST", other, nil)
+		synctest.Wait()
+		if phase := cluster.Get[v1.ScrubStatus](c, other).Running.Phase; !strings.Contains(phase, "Scrub/MaxPerNode") {
+			c.t.Errorf("the second scrub is in phase %q", phase)
+		}
+		release()
+		c.expect(v1.ScrubClean, "good good")
+		c.expectNoSnapshots()
 	})
 }

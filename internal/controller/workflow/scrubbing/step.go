@@ -10,6 +10,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -44,17 +45,25 @@ type run struct {
 	ended bool
 }
 
-func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Duration, error) {
+func step(tx *model.Tx, op *model.Operation, taken *workflow.EffectResult) (time.Duration, error) {
 	d, s := scrubOf(tx.World, op)
 	if s == nil || d.Deleting != nil {
 		return 0, Kind().RequestCancel(tx, op)
 	}
+	if taken != nil {
+		for _, snapshot := range snapshotting.InGroup(tx.World, op.ID) {
+			snapshotting.MarkComplete(tx, snapshot)
+		}
+	}
 	r := &run{Scrub: *s, tx: tx, d: d, op: op}
 	if _, disks := disksOf(tx.World, d); !slices.Equal(disks, s.Disks) {
-		return 0, r.failure("its replicas or volumes were changed")
+		return 0, r.interrupt("its replicas or volumes were changed")
 	}
 	if s.Lineage != tx.Lineage() {
-		return 0, r.failure("the database was restored, so its findings may be outdated")
+		return 0, r.interrupt("the database was restored, so its findings may be outdated")
+	}
+	if cause := r.snapshotProblem(); cause != "" {
+		return 0, r.interrupt(cause)
 	}
 	again, err := r.advance()
 	if !r.ended && !reflect.DeepEqual(&r.Scrub, s) {
@@ -65,31 +74,74 @@ func step(tx *model.Tx, op *model.Operation, _ *workflow.EffectResult) (time.Dur
 
 func (r *run) failure(cause string) error {
 	return apierror.New(v1.FailInvalidResourceState, "The scrub of resource '%s' did not finish.", r.d.Name).
-		Because("%s", cause).Fix("When the resource is healthy, run 'scrub start %s'.", r.d.Name)
+		Because("%s", cause).Fix("When the resource is healthy, run '%s'.", r.command())
+}
+
+// interrupt ends a scrub that has to give way. An automatic scrub raises no alert, because it is repeated.
+func (r *run) interrupt(cause string) error {
+	if !r.op.Scheduled {
+		return r.failure(cause)
+	}
+	r.ended = true
+	workflow.Update(r.tx, r.op.ID, func(op *model.Operation) { op.NoAlert = true })
+	Kind().Abort(r.tx, r.op.ID, r.failure(cause))
+	return nil
+}
+
+// retry schedules another attempt of a failed task, or fails the scrub.
+func (r *run) retry(node, problem string) error {
+	r.NotBefore = r.tx.Now.Add(retryDelay)
+	r.Failures++
+	if r.Failures >= maxFailures {
+		return r.failure("node '" + node + "': " + problem)
+	}
+	return nil
+}
+
+func (r *run) replicasOn(nodes []string) (out []*model.Resource) {
+	for _, node := range nodes {
+		if o, ok := r.tx.Resources.Get(r.d.Name, node); ok {
+			out = append(out, o)
+		}
+	}
+	return out
 }
 
 func (r *run) advance() (time.Duration, error) {
 	if err := r.collect(); err != nil {
 		return 0, err
 	}
-	if r.Waiting = r.blocker(); r.Waiting != "" {
+	r.Waiting = r.blocker()
+	if r.Waiting != "" {
 		r.BlockedSince = cmp.Or(r.BlockedSince, r.tx.Now)
 		if r.tx.Now.Sub(r.BlockedSince) >= blockedTimeout {
-			return 0, r.failure(r.Waiting)
+			return 0, r.interrupt(r.Waiting)
 		}
 		return pollInterval, nil
 	}
 	r.BlockedSince = time.Time{}
-	if r.TaskNode != "" {
-		if left := taskTimeout - r.tx.Now.Sub(r.TaskStarted); left > 0 {
-			return left, nil
-		}
-		return 0, r.failure("a verification or resync on node '" + r.TaskNode + "' does not end")
+	if r.TaskNode == "" {
+		r.Waiting = r.pauseReason()
 	}
-	if r.Waiting = r.pauseReason(); r.Waiting != "" {
+	if r.Digest != nil {
+		r.throttleDigest()
+	}
+	pause := r.NotBefore.Sub(r.tx.Now)
+	switch {
+	case r.Waiting != "":
 		return pollInterval, nil
+	case r.TaskNode != "" || r.Digest != nil:
+		// A full resync may take days, and has alerts of its own.
+		if !r.Task.Full && r.tx.Now.Sub(r.TaskStarted) >= taskTimeout {
+			return 0, r.failure("a node makes no progress, or its satellite needs an upgrade")
+		}
+		return pollInterval, nil
+	case !r.comparesSnapshots():
+		return r.startTask(), nil
+	case pause > 0 && pause <= retryDelay:
+		return pause, nil
 	}
-	return r.startTask(), nil
+	return 0, r.startDigest()
 }
 
 // blocker returns the fault that keeps the scrub from proceeding, or "".
@@ -120,6 +172,9 @@ func (r *run) reportOf(node string) *link.ScrubReport {
 
 // collect records the result of the pending task, if it has ended.
 func (r *run) collect() error {
+	if r.Digest != nil {
+		return r.collectDigests()
+	}
 	task, node, report := r.Task, r.TaskNode, r.reportOf(r.TaskNode)
 	if report == nil || report.ID != task.ID {
 		return nil
@@ -131,10 +186,7 @@ func (r *run) collect() error {
 	}
 	switch {
 	case problem != "":
-		r.NotBefore = r.tx.Now.Add(retryDelay)
-		if r.Failures++; r.Failures >= maxFailures {
-			return r.failure("node '" + node + "': " + problem)
-		}
+		return r.retry(node, problem)
 	case task.Resync:
 		r.Job, r.Failures = r.Job+1, 0
 	default:
@@ -147,10 +199,22 @@ func (r *run) collect() error {
 
 // startTask starts the next task, or the next phase if there is none. It returns the time until the task is due.
 func (r *run) startTask() time.Duration {
+	if r.Phase == model.ScrubCompare && r.Comparisons == 0 {
+		r.beginComparison()
+	}
 	for jobs := jobsOf(r.d, &r.Scrub); r.Job < len(jobs); r.Job, r.OffsetBytes = r.Job+1, 0 {
 		j := jobs[r.Job]
 		peer, _ := r.tx.Resources.Get(r.d.Name, j.peer)
-		task := link.ScrubTask{PeerID: peer.DRBD.NodeID, Volume: j.volume, Resync: r.Phase == model.ScrubRepair}
+		task := link.ScrubTask{PeerID: peer.DRBD.NodeID, Volume: j.volume, Equal: r.Phase == model.ScrubUnmark}
+		task.Resync = task.Equal || r.Phase == model.ScrubRepair
+		if r.Phase == model.ScrubRepair && r.differsFromSource(j) {
+			if !r.isSourceUnchanged() {
+				r.Result.Intact = nil
+				r.leaveToUser("the replica on "+j.peer+" may have been resynced meanwhile", "Run '%s' again.")
+				return 0
+			}
+			task.Full = !r.Request.Online
+		}
 		if !task.Resync {
 			if task.Range = NextRange(r.scope(j.volume), r.OffsetBytes, r.taskBytes()); task.Range.Length == 0 {
 				continue
@@ -170,6 +234,12 @@ func (r *run) startTask() time.Duration {
 	return 0
 }
 
+// differsFromSource reports whether a job resyncs a damaged volume from the source of the repair.
+func (r *run) differsFromSource(j job) bool {
+	return j.peer == r.Result.Source && slices.ContainsFunc(involving(involving(r.Result.Differences, j.node), j.peer),
+		func(d v1.ScrubDifference) bool { return d.Volume == j.volume })
+}
+
 // scope returns the parts of a volume that the current phase compares.
 func (r *run) scope(volume int) (out []v1.Extent) {
 	if r.Phase == model.ScrubCompare {
@@ -183,7 +253,13 @@ func (r *run) scope(volume int) (out []v1.Extent) {
 	return drbd.MergeExtents(out, drbd.MaxDifferences)
 }
 
-func (r *run) rateKiB() int64 { return number(r.tx.World, r.d, prop.KeyScrubMaxRate) }
+func (r *run) rateKiB() int64 {
+	const automaticRateKiB = 100 << 10 // DRBD's default limit for a resync
+	if _, isSet := r.tx.Prop(r.d, prop.KeyScrubMaxRate); !isSet && r.op.Scheduled {
+		return automaticRateKiB
+	}
+	return number(r.tx.World, r.d, prop.KeyScrubMaxRate)
+}
 
 // taskBytes shrinks after a failure, because the differences of a large range can overflow the kernel log.
 func (r *run) taskBytes() int64 {

@@ -19,8 +19,11 @@ func IsUsedBy(s *model.SnapshotDefinition, t *model.Transfer) bool {
 	return inProgress && (t.SnapshotUUID == s.UUID || isBase)
 }
 
-// IsTemporary reports whether a snapshot exists only until a clone is complete.
+// IsTemporary reports whether a snapshot exists only until a clone or a scrub is complete.
 func IsTemporary(w *model.World, s *model.SnapshotDefinition) bool {
+	if s.ForScrub {
+		return true
+	}
 	for op := range w.Operations.All {
 		if !op.Running() || len(op.Resources) < 2 || op.Resources[0] != s.Definition {
 			continue

@@ -117,7 +117,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		}
 	}
 	for _, r := range replicas {
-		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: r.Stack}
+		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: r.Stack, Suspicion: tx.Suspicion(d, r.Node)}
 		if r.DRBD != nil {
 			n.PeerSlots = r.DRBD.PeerSlots
 		}
@@ -271,11 +271,11 @@ func OnNode(w *model.World, node string, definition ...string) []*model.Snapshot
 	return out
 }
 
-// LiveOnNode returns the snapshots that a node holds and is not deleting.
+// LiveOnNode returns the users' snapshots that a node holds and is not deleting.
 func LiveOnNode(w *model.World, node string) []*model.SnapshotDefinition {
 	return slices.DeleteFunc(OnNode(w, node), func(s *model.SnapshotDefinition) bool {
 		n, _ := s.OnNode(node)
-		return n.Deleting != nil
+		return n.Deleting != nil || s.ForScrub
 	})
 }
 
@@ -323,7 +323,7 @@ func SnapshotBlockingDeletion(w *model.World, r *model.Resource) *model.Snapshot
 		for _, d := range part.Devices {
 			p, ok := w.Pools.Get(r.Node, d.Pool)
 			v, hasVolume := r.Volume(d.Number)
-			isSource := hasVolume && v.UUID == d.Source
+			isSource := hasVolume && v.UUID == d.Source && !s.ForScrub
 			if ok && isSource && capability.Of(p.Kind).Has(capability.SnapshotsBlockDeletion) {
 				return s
 			}

@@ -29,7 +29,11 @@ type Layer struct {
 	restarts       map[string]int64
 	reconnects     reconnectTimes
 	forgetRequests forgetRequests
-	marksHistories map[markedVolume]*marksHistory
+	marks          map[markedVolume]markHistory
+	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.
+	lostMarks    map[string]link.LostMarks
+	resyncStamps map[string]string
+	stampCount   int
 	// scrubRuns holds the current scrub task by resource name.
 	scrubRuns map[string]scrubRun
 	handlers  []string
@@ -48,7 +52,8 @@ var (
 // New returns a DRBD layer, which inspects the node on first use. handlers lists the binaries that DRBD may
 // run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer {
-	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{}}
+	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
+		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{}}
 }
 
 // Kind returns v1.LayerTypeDrbd.

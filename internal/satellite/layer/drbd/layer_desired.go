@@ -176,7 +176,7 @@ func firstNonEmpty(values ...string) string {
 }
 
 func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, error) {
-	m := DesiredMetadata{Layout: drbd.LayoutOf(v), Grow: v.Grow}
+	m := DesiredMetadata{Layout: drbd.LayoutOf(v), Grow: v.Grow, Initialize: drbd.Start(v.Initialize)}
 	if !mayCreate {
 		return m, nil
 	}

@@ -1,10 +1,11 @@
 package drbd
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -32,68 +33,105 @@ func readVerifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume
 	return out
 }
 
-// planOutOfSyncMarks classifies the out-of-sync marks of a resource, which are the bits that are set in DRBD's bitmap.
-// It adds steps to verify or clear them only if the plan has nothing else to do.
-func (l *Layer) planOutOfSyncMarks(w *DesiredState, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
-	if s == nil || w.Preview {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.scrubRuns, s.Name)
-	now := time.Now()
-	idle := len(out.Steps) == 0 && len(out.Waiting) == 0 && !s.Suspended.Any()
-	out.Marks = map[peerVolume]link.MarkState{}
-	for _, at := range markedVolumes(s) {
-		log, readable := logs[at]
-		if !readable {
-			out.Marks[at] = link.MarksUnresolved
-			continue
-		}
-		h := l.marksHistory(s.Name, at)
-		verifying := s.Connections[at.peer].Volumes[at.volume].Replication != drbd.Established
-		grace := marksGrace
-		if s.NodeID > at.peer {
-			grace += marksStagger
-		}
-		h.observe(log, verifying, now)
-		state, action := h.decide(log, verifying, grace, now)
-		if action == marksClear && !mayResync(w, s, at) {
-			state, action = link.MarksUnresolved, marksWait
-		}
-		out.Marks[at] = state
-		if idle && action != marksWait {
-			h.record(action, log, now)
-			out.Steps = append(out.Steps, marksStep(s, at, action))
-		}
-	}
-}
-
-// marksHistory returns the history for a volume and peer, creating it if necessary. The caller must hold mu.
-func (l *Layer) marksHistory(resource string, at peerVolume) *marksHistory {
-	key := markedVolume{resource, at}
-	if l.marksHistories == nil {
-		l.marksHistories = map[markedVolume]*marksHistory{}
-	}
-	if l.marksHistories[key] == nil {
-		l.marksHistories[key] = &marksHistory{}
-	}
-	return l.marksHistories[key]
-}
-
 type markedVolume struct {
 	resource string
 	peerVolume
 }
 
-// forgetMarks drops the history of marks that were cleared or whose connection was lost.
-func (l *Layer) forgetMarks(states map[string]State) {
+// markHistory is what has happened to the marks of one volume and peer that no resync has cleared yet.
+type markHistory struct {
+	since time.Time
+	// lasting is set if the marks are more than the transient marks of a resync.
+	lasting bool
+	// disconnected is set if the connection has dropped since then.
+	disconnected bool
+}
+
+// classifyMarks classifies the out-of-sync marks of a resource, which are the bits that are set in DRBD's bitmap.
+func (l *Layer) classifyMarks(s *State, logs map[peerVolume]verifyLog, isScrubbed bool) map[peerVolume]link.MarkState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.marksHistories, func(key markedVolume, _ *marksHistory) bool {
-		c := states[key.resource].Connections[key.peer]
-		return c.Connection != drbd.Connected || c.Volumes[key.volume].OutOfSyncKiB == 0
-	})
+	out := map[peerVolume]link.MarkState{}
+	for _, at := range markedVolumes(s) {
+		key := markedVolume{s.Name, at}
+		h := l.marks[key]
+		h.since = cmp.Or(h.since, time.Now())
+		switch {
+		case isScrubbed:
+			out[at] = link.MarksVerifying
+		case logs[at].differs:
+			out[at] = link.MarksDiffer
+		case time.Since(h.since) >= marksGrace:
+			out[at] = link.MarksUnresolved
+		}
+		h.lasting = h.lasting || out[at] != ""
+		l.marks[key] = h
+	}
+	return out
+}
+
+// recordStalledMarks remembers the writes that peers have missed during a stalled bitmap exchange. The reconnect
+// that ends the stall makes DRBD clear their marks without a resync if the UUIDs are equal (DRBD 9.3.3).
+func (l *Layer) recordStalledMarks(s *State, stalls []Stall) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, stall := range stalls {
+		peer := s.Connections[stall.Peer].Volumes[stall.Volume]
+		if peer.Replication == "WFBitMapS" && peer.OutOfSyncKiB > 0 && peer.Disk != drbd.DiskInconsistent {
+			key := markedVolume{s.Name, peerVolume{stall.Peer, stall.Volume}}
+			l.marks[key] = markHistory{since: time.Now(), lasting: true, disconnected: true}
+		}
+	}
+}
+
+// observeMarks updates the history of marks from an event. The caller must hold mu.
+func (l *Layer) observeMarks(e Event) {
+	// A peer that is Inconsistent may get its resync from a third node.
+	isResynced := strings.Contains(e.Fields["replication"], "Sync") || e.Fields["peer-disk"] == drbd.DiskInconsistent
+	for key, h := range l.marks {
+		isPeer := e.Fields["name"] == key.resource && e.Fields["peer-node-id"] == strconv.Itoa(key.peer)
+		switch {
+		case !isPeer || e.Fields["volume"] != strconv.Itoa(key.volume):
+			continue
+		case isResynced:
+			delete(l.marks, key)
+		case e.Fields["replication"] == "Off":
+			h.disconnected = true
+			l.marks[key] = h
+		}
+	}
+}
+
+// findLostMarks ends the history of the marks that a scan no longer shows, and records those that a reconnect has
+// cleared without a resync.
+func (l *Layer) findLostMarks(states map[string]State) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, h := range l.marks {
+		peer := states[key.resource].Connections[key.peer].Volumes[key.volume]
+		isCleared := isEstablished(peer) && peer.OutOfSyncKiB == 0
+		if h.lasting && !isCleared {
+			continue
+		}
+		if isCleared || !isEstablished(peer) {
+			delete(l.marks, key)
+		}
+		if h.lasting && h.disconnected && peer.Disk != drbd.DiskDiskless {
+			peers := append(slices.Clip(l.lostMarks[key.resource].PeerIDs), key.peer)
+			slices.Sort(peers)
+			l.lostMarks[key.resource] = link.LostMarks{ID: l.newStamp(), PeerIDs: slices.Compact(peers)}
+		}
+	}
+}
+
+// reportLostMarks returns the lost marks of a resource, or nil.
+func (l *Layer) reportLostMarks(resource string) *link.LostMarks {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if lost, ok := l.lostMarks[resource]; ok {
+		return &lost
+	}
+	return nil
 }
 
 // mayResync reports whether one of the two replicas can be Inconsistent briefly without affecting
@@ -103,29 +141,6 @@ func mayResync(w *DesiredState, s *State, at peerVolume) bool {
 	return !bothPrimary && !slices.ContainsFunc(w.Resource.Options, func(o Option) bool {
 		return o.Name == "quorum-minimum-redundancy" && o.Value != "off"
 	})
-}
-
-// marksStep returns the step that performs an action. If DRBD rejects it, the marks remain and are reported as
-// unresolved.
-func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
-	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
-	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to match the replica on " +
-		peer.Name
-	cmd := hostio.Command("drbdsetup", "invalidate-remote", s.Name, id, volume, "--reset-bitmap=no")
-	switch {
-	case action == marksVerify:
-		why = "verify volume " + volume + " against " + peer.Name + ": blocks are marked out of sync"
-		cmd = hostio.Command("drbdsetup", "verify", s.Name, id, volume, "--start=0")
-	case peer.PeerRole == drbd.RolePrimary:
-		cmd = resyncMarksCommand(s, at)
-	}
-	return refusableStep(why, cmd)
-}
-
-// resyncMarksCommand returns the command that replaces the marked local blocks with those of a peer.
-func resyncMarksCommand(s *State, at peerVolume) hostio.Cmd {
-	return hostio.Command("drbdsetup", "invalidate", strconv.Itoa(s.Devices[at.volume].Minor),
-		"--sync-from-peer-node-id="+strconv.Itoa(at.peer), "--reset-bitmap=no")
 }
 
 // refusableStep returns a step for which the exit codes of a refusal by DRBD count as success, so that the replica

@@ -63,14 +63,9 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
 		out.Waiting = append(out.Waiting, keptDiskMessage(n))
 	}
-	var scrub *link.ScrubReport
-	if task := in.Resource.DRBD.Scrub; task != nil {
-		scrub = l.planScrub(*task, &desired, o.State, probed.scrubLog, &out)
-	} else {
-		l.planOutOfSyncMarks(&desired, o.State, probed.verifyLogs, &out)
-	}
+	scrub := l.planHistory(in.Resource.DRBD.Scrub, &desired, &o, probed, &out)
 	res := report.output(out)
-	res.DRBD.Scrub = scrub
+	res.DRBD.Scrub, res.DRBD.LostMarks = scrub, l.reportLostMarks(in.Resource.Name)
 	res.DRBD.DiskKept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil
 }

@@ -51,7 +51,7 @@ func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 		}
 	}
 	l.recordStalls(tree.Resources)
-	l.forgetMarks(tree.Resources)
+	l.findLostMarks(tree.Resources)
 	return &scanResult{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
 		handlers: l.handlers, scanNumber: scan}, nil
 }

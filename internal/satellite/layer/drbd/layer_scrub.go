@@ -3,7 +3,6 @@ package drbd
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +29,7 @@ type scrubLog struct {
 }
 
 func readScrubLog(ctx context.Context, h hostio.Host, d *link.DRBD, s *State) scrubLog {
-	if d == nil || d.Scrub == nil || d.Scrub.ID == "" {
+	if d == nil || d.Scrub == nil || d.Scrub.Range.Length == 0 {
 		return scrubLog{}
 	}
 	text, err := kernelLog(ctx, h)
@@ -46,29 +45,25 @@ type scrubRun struct {
 	report   link.ScrubReport
 }
 
-// planScrub adds the step of a scrub task if the plan has nothing else to do, and returns the task's report. It
-// replaces planOutOfSyncMarks, whose verifications would be mistaken for those of the scrub, and vice versa.
+// planScrub adds the step of a scrub task if the plan has nothing else to do, and returns the task's report.
 func (l *Layer) planScrub(
-	task link.ScrubTask, w *DesiredState, s *State, log scrubLog, out *Outcome,
+	task *link.ScrubTask, w *DesiredState, s *State, log scrubLog, out *Outcome,
 ) *link.ScrubReport {
-	if s == nil || w.Preview {
-		return &link.ScrubReport{}
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.marksHistories, func(key markedVolume, _ *marksHistory) bool { return key.resource == s.Name })
-	out.Marks = map[peerVolume]link.MarkState{}
-	for _, at := range markedVolumes(s) {
-		out.Marks[at] = link.MarksVerifying
+	if task == nil {
+		delete(l.scrubRuns, s.Name)
+		return nil
 	}
 	run := l.scrubRuns[s.Name]
-	if run.task != task {
-		run = scrubRun{task: task}
+	if run.task != *task {
+		run = scrubRun{task: *task}
 	}
 	if isPending := run.report.ID != task.ID; isPending && len(out.Steps) == 0 && !s.Suspended.Any() {
 		out.Steps = run.advance(w, s, log)
 	}
 	l.scrubRuns[s.Name] = run
+	run.report.ResyncStamp = l.resyncStamp(s.Name)
 	return &run.report
 }
 
@@ -76,7 +71,12 @@ func (l *Layer) planScrub(
 func (r *scrubRun) advance(w *DesiredState, s *State, log scrubLog) []provider.Step {
 	at := peerVolume{r.task.PeerID, r.task.Volume}
 	peer := s.Connections[at.peer].Volumes[at.volume]
+	reattaching := []string{"Detaching", drbd.DiskDiskless, "Attaching", diskNegotiating}
 	switch {
+	case r.task.Resync && s.Devices[at.volume].Disk == drbd.DiskInconsistent:
+		r.issued = true // DRBD continues the resync after a reconnect, or a restart of the satellite
+	case r.task.Full && r.issued && slices.Contains(reattaching, s.Devices[at.volume].Disk):
+		// Wait until the disk of the Primary is attached again.
 	case s.Connections[at.peer].Connection != drbd.Connected:
 		r.end("the replicas are not connected")
 	case peer.Replication != drbd.Established:
@@ -130,16 +130,55 @@ func (r *scrubRun) endVerification(log verifyLog) {
 func (r *scrubRun) advanceResync(w *DesiredState, s *State, at peerVolume) []provider.Step {
 	peer := s.Connections[at.peer]
 	switch {
-	case peer.Volumes[at.volume].OutOfSyncKiB == 0:
+	case r.task.Full && r.issued, !r.task.Full && peer.Volumes[at.volume].OutOfSyncKiB == 0:
 		r.end("")
 	case r.issued:
 		r.end("blocks are still marked out of sync after the resync")
 	case !mayResync(w, s, at):
 		r.end("a resync could stop I/O, because both nodes are Primary or quorum-minimum-redundancy is set")
+	case r.task.Full && s.Role == drbd.RolePrimary:
+		r.issued = true
+		return invalidatePrimarySteps(w, at.volume)
 	default:
 		r.issued = true
-		why := fmt.Sprintf("scrub: replace the blocks of volume %d that differ from %s", at.volume, peer.Name)
-		return []provider.Step{refusableStep(why, resyncMarksCommand(s, at))}
+		return []provider.Step{r.resyncStep(s, at)}
 	}
 	return nil
+}
+
+func (r *scrubRun) resyncStep(s *State, at peerVolume) provider.Step {
+	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
+	why := "scrub: replace the data of volume " + volume + " with that of " + peer.Name
+	argv := []string{"drbdsetup", "invalidate", strconv.Itoa(s.Devices[at.volume].Minor),
+		"--sync-from-peer-node-id=" + id}
+	if r.task.Equal {
+		why = "scrub: clear the stale out-of-sync marks of volume " + volume + " toward " + peer.Name
+		if peer.PeerRole != drbd.RolePrimary {
+			argv = []string{"drbdsetup", "invalidate-remote", s.Name, id, volume}
+		}
+	}
+	if !r.task.Full {
+		argv = append(argv, "--reset-bitmap=no")
+	}
+	return refusableStep(why, hostio.Command(argv...))
+}
+
+// invalidatePrimarySteps marks the disk of a Primary as Inconsistent, which DRBD allows only while it is detached.
+// The next plan attaches it again.
+func invalidatePrimarySteps(w *DesiredState, volume int) []provider.Step {
+	p := &planner{w: w}
+	for _, v := range w.Resource.Volumes {
+		if v.Number != volume {
+			continue
+		}
+		// With EffectDetach, the agent would plan again, and the task would count as issued. DRBD itself refuses the
+		// command unless a peer is UpToDate.
+		p.addCommand(provider.EffectModify, fmt.Sprintf("scrub: detach the damaged disk of volume %d", volume),
+			"drbdsetup", "detach", strconv.Itoa(v.Minor))
+		for _, command := range []string{"apply-al", "invalidate"} {
+			p.addCommand(provider.EffectModify, fmt.Sprintf("scrub: mark volume %d for a full resync", volume),
+				p.metaCommand(v, command)...)
+		}
+	}
+	return p.out.Steps
 }

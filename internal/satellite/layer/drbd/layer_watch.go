@@ -20,10 +20,12 @@ func (l *Layer) Watch(ctx context.Context, h hostio.Host, changed func(resource 
 		return ErrNoStream
 	}
 	initialDumpDone := false
+	defer l.setWatching(false)
 	err := s.Stream(ctx, hostio.Command("drbdsetup", "events2", "--statistics"), func(line string) {
 		if resource, volume, failed := parseDiskFailure(line); failed {
 			l.recordFailedDisk(resource, volume)
 		}
+		l.observeHistory(line)
 		action, names := changedResources(line)
 		switch {
 		case action == "":
@@ -33,6 +35,7 @@ func (l *Layer) Watch(ctx context.Context, h hostio.Host, changed func(resource 
 			}
 		case action == "exists" && len(names) == 0:
 			initialDumpDone = true
+			l.setWatching(true)
 			changed("")
 		}
 	})

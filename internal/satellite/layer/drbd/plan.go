@@ -94,6 +94,8 @@ type DesiredMetadata struct {
 	Create *CreateGrant
 	// Grow is this node's part in growing the volume, or nil if the volume is not being grown.
 	Grow *link.DRBDGrow
+	// Initialize is the grant link.DRBDVolume.Initialize.
+	Initialize drbd.Start
 }
 
 // CreateGrant is the grant to create metadata.
@@ -212,7 +214,7 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 		return p.out, nil
 	}
 	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended,
-		p.recoverFromStall, p.apply, p.grow, p.forgetPeers} {
+		p.recoverFromStall, p.apply, p.initialize, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}

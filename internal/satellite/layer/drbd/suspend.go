@@ -65,16 +65,25 @@ func (l *Layer) CheckQuiesced(
 			return false, nil, nil
 		}
 	}
-	if r.DRBD.MarksDiffer {
-		// The log does not count, because a scrub may have verified an equal range last.
-		return true, nodesInSync(r.DRBD, &s, nil), nil
+	return true, nodesInSync(r.DRBD, &s, differingVolumes(ctx, h, r.DRBD, &s)), nil
+}
+
+// differingVolumes returns the volumes whose out-of-sync marks must not be considered stale. There are none during
+// a scrub, which needs a snapshot to check them, and then marks the snapshots of the damaged nodes as suspect.
+func differingVolumes(ctx context.Context, h hostio.Host, d *link.DRBD, s *State) []peerVolume {
+	switch {
+	case d.Scrub != nil:
+		return nil
+	case d.MarksDiffer:
+		return markedVolumes(s)
 	}
-	return true, nodesInSync(r.DRBD, &s, readVerifyLogs(ctx, h, &s)), nil
+	logs := readVerifyLogs(ctx, h, s)
+	return slices.DeleteFunc(markedVolumes(s), func(at peerVolume) bool { return logs != nil && !logs[at].differs })
 }
 
 // nodesInSync returns the nodes, including the local node, whose disks are known to hold the same data. It
 // returns nil if the local data is not UpToDate.
-func nodesInSync(d *link.DRBD, s *State, logs map[peerVolume]verifyLog) []string {
+func nodesInSync(d *link.DRBD, s *State, differing []peerVolume) []string {
 	for _, v := range d.Volumes {
 		if s.Devices[v.Number].Disk != drbd.DiskUpToDate {
 			return nil
@@ -82,21 +91,19 @@ func nodesInSync(d *link.DRBD, s *State, logs map[peerVolume]verifyLog) []string
 	}
 	var out []string
 	for _, n := range d.Nodes {
-		if n.NodeID == s.NodeID || isPeerInSync(s, n.NodeID, d.Volumes, logs) {
+		if n.NodeID == s.NodeID || isPeerInSync(s, n.NodeID, d.Volumes, differing) {
 			out = append(out, n.Name)
 		}
 	}
 	return out
 }
 
-// isPeerInSync reports whether a peer has all data of all volumes. Out-of-sync marks are considered stale
-// unless a verification has found differences or the kernel log cannot be read.
-func isPeerInSync(s *State, peer int, volumes []link.DRBDVolume, logs map[peerVolume]verifyLog) bool {
+// isPeerInSync reports whether a peer has all data of all volumes.
+func isPeerInSync(s *State, peer int, volumes []link.DRBDVolume, differing []peerVolume) bool {
 	l := s.Connections[peer]
 	return l.Connection == drbd.Connected && !slices.ContainsFunc(volumes, func(v link.DRBDVolume) bool {
 		p := l.Volumes[v.Number]
-		log, readable := logs[peerVolume{peer, v.Number}]
-		mayDiffer := p.OutOfSyncKiB != 0 && (!readable || log.differs)
+		mayDiffer := p.OutOfSyncKiB < 0 || slices.Contains(differing, peerVolume{peer, v.Number})
 		return p.Disk != drbd.DiskUpToDate || !isEstablished(p) || mayDiffer
 	})
 }

@@ -16,8 +16,6 @@ type verifyLog struct {
 	// start is the timestamped log line of the last verification that this node started, and previousStart is
 	// the line of the verification before that.
 	start, previousStart string
-	// equal reports that the verification identified by start compared every block and found no differences.
-	equal bool
 	// differs reports that a verification found differences and that no resync has run since.
 	differs bool
 	// finished reports that the verification identified by start has reached its end. It found the ranges in
@@ -43,28 +41,25 @@ func parseVerifyLog(log string, s *State, at peerVolume) verifyLog {
 	prefix := fmt.Sprintf("drbd %s/%d drbd%d %s: ",
 		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)
 	var out verifyLog
-	fromSectorZero, foundDifference, running := false, false, false
+	foundDifference, running := false, false
 	for line := range strings.Lines(log) {
 		_, text, _ := strings.Cut(strings.TrimSpace(line), prefix)
 		switch {
 		case strings.HasPrefix(text, "Starting Online Verify from sector "):
-			out.start, out.previousStart, out.equal = strings.TrimSpace(line), out.start, false
-			fromSectorZero, foundDifference = strings.HasSuffix(text, " 0"), false
+			out.start, out.previousStart, foundDifference = strings.TrimSpace(line), out.start, false
 			running, out.finished, out.different, out.skippedKiB = true, false, nil, 0
 		case strings.HasPrefix(text, "Skipped verify, too busy: start="):
 			out.skippedKiB += parseRange(text).Length >> 10
 		case strings.HasPrefix(text, "Out of sync: start="):
-			out.differs, out.equal, foundDifference = true, false, true
+			out.differs, foundDifference = true, true
 			out.different = append(out.different, parseRange(text))
 		case strings.HasPrefix(text, "Online verify done"):
 			out.finished = running
-			out.differs, out.equal = foundDifference, fromSectorZero && !foundDifference &&
-				!strings.Contains(text, "skipped")
-			fromSectorZero, foundDifference = false, false
+			out.differs, foundDifference = foundDifference, false
 		case strings.HasPrefix(text, "Began resync"):
-			out.differs, out.equal, fromSectorZero, foundDifference = false, false, false, false
+			out.differs, foundDifference = false, false
 		case strings.Contains(text, "-> Off )"):
-			out.equal, fromSectorZero, running = false, false, false
+			running = false
 		}
 	}
 	return out

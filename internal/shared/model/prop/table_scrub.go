@@ -10,9 +10,8 @@ const (
 	KeyScrubMaxPerNode = "Scrub/MaxPerNode"
 )
 
-// DefaultScrubIntervalDays is the default of KeyScrubInterval. Scheduled scrubs are off, because a connection that
-// drops during a scrub can make DRBD copy damaged blocks to an intact replica.
-const DefaultScrubIntervalDays = 0
+// DefaultScrubIntervalDays is the default of KeyScrubInterval.
+const DefaultScrubIntervalDays = 30
 
 func scrubTable() []Property {
 	const clock = `([01][0-9]|2[0-3]):[0-5][0-9]`
@@ -22,8 +21,9 @@ func scrubTable() []Property {
 			Help: "Interval at which the replicas are compared and repaired; 0 disables scheduled scrubs"},
 		{Key: KeyScrubWindow, Constraint: pattern(clock+"-"+clock, "two times such as 22:00-06:00"),
 			in: ctrl | rscDefOrGroup, Help: "Time of day, in UTC, outside of which scheduled scrubs pause"},
-		{Key: KeyScrubMaxRate, Constraint: between(0, 1<<31-1), Default: "0", Unit: "KiB/s", in: ctrl | rscDefOrGroup,
-			Help: "Limit for the average rate at which a scrub advances; 0 leaves only DRBD's c-max-rate"},
+		{Key: KeyScrubMaxRate, Constraint: between(0, 1<<31-1), Unit: "KiB/s", in: ctrl | rscDefOrGroup,
+			Help: "Limit for the rate at which a scrub reads each replica; 0 means no limit. " +
+				"By default, automatic scrubs read 100 MiB/s, and requested scrubs have no limit"},
 		{Key: KeyScrubMaxPerNode, Constraint: between(1, 64), Default: "1", in: ctrl | node,
 			Help: "Maximum number of scrubs in which a node takes part at the same time"},
 	}

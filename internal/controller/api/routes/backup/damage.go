@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,7 +18,7 @@ import (
 // damageOf returns a damage record of a backup or of one of its bases, or nil.
 func damageOf(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) *model.Damage {
 	r, ok := w.Remotes.Get(remote)
-	if !ok || len(r.Damage) == 0 {
+	if !ok {
 		return nil
 	}
 	chain, _ := c.Chain(b)
@@ -28,7 +29,7 @@ func damageOf(w *model.World, remote string, c *backupmanifest.Catalog, b *backu
 			found = &d
 		}
 	}
-	return found
+	return cmp.Or(found, suspectedDamage(w, r, chain))
 }
 
 // IsIntact reports whether a backup is restorable and has no known damage. Only such a backup may be the base

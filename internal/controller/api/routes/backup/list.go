@@ -102,7 +102,10 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 	out.Restorable = out.FailMessages == ""
 	if out.Restorable && damage != nil {
 		out.FailMessages = "backup '" + damage.Backup + "' is damaged: " + damage.Reason
-		out.Restorable = damage.Kind == model.DamageFileSystem
+		if damage.Kind == model.DamageSuspected {
+			out.Suspect, out.FailMessages = true, damage.Reason
+		}
+		out.Restorable = damage.Kind == model.DamageFileSystem || out.Suspect
 	}
 	out.Success = out.FailMessages == ""
 	return out

@@ -37,6 +37,7 @@ func BuildManifest(
 			DataKeys:    map[string]string{},
 			Digests:     map[string]string{},
 			Consistency: s.Consistency,
+			Suspect:     n.Suspicion != "",
 			Placement:   placementOf(w, t),
 			Sources:     map[string]string{},
 			Parts:       map[string][]backupmanifest.Part{},

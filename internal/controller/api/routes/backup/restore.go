@@ -41,6 +41,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
 		return nil, err
 	}
+	warnAboutDamage(tx, rem.Name, r.Catalog, b)
 	r.Operation = tx.NewUUID()
 	out, err := startRestore(tx, *in, b, &model.Transfer{ID: r.Operation, Remote: rem.Name}, sourceKeys{})
 	if err != nil {

@@ -169,6 +169,7 @@ func (b *batch) choose(name string) (*backupmanifest.Backup, error) {
 			b.note(v1.MaskWarn, "Several clusters have backed up a resource '%s'; using the backup of cluster '%s'.",
 				name, backup.Manifest.Cluster)
 		}
+		warnAboutDamage(b.tx, b.remote, c, backup)
 		return backup, checkSingleDisk(b.remote, backup, all)
 	}
 	return nil, cmp.Or(problem, errors.New("none of its backups before that time can be read"))

@@ -20,6 +20,7 @@ func StartQueued(tx *model.Tx) {
 			next.Node, next.Phase, next.Started = node, model.TransferRunning, &tx.Now
 			setBase(tx.World, &next)
 			tx.PutTransfer(&next)
+			warnIfSuspect(tx, &next)
 			backingup.SetShippingStatus(tx, &next, "Shipping")
 		}
 	}
@@ -57,7 +58,8 @@ func pickNode(w *model.World, t *model.Transfer) (node, reason string) {
 	reason = "no node has its snapshot"
 	for _, n := range s.Nodes {
 		excluded := onlyNode != "" && model.Key(n.Node) != model.Key(onlyNode)
-		if !isAvailable(n) || excluded {
+		isAvoided := t.Kind == model.TransferBackup && snapshotting.IsAvoided(w, s, n)
+		if !isAvailable(n) || excluded || isAvoided {
 			continue
 		}
 		if busyReason := nodeBusyReason(w, n.Node); busyReason != "" {
@@ -102,7 +104,7 @@ func previousBackupNode(w *model.World, t *model.Transfer, s *model.SnapshotDefi
 		return ""
 	}
 	n, onNode := s.OnNode(last.Node)
-	if !onNode || !isAvailable(n) {
+	if !onNode || !isAvailable(n) || snapshotting.IsAvoided(w, s, n) {
 		return ""
 	}
 	if !w.Online(n.Node) || maxTransfersOnNode(w, n.Node) == 0 {
@@ -151,7 +153,7 @@ func setBase(w *model.World, t *model.Transfer) {
 		slices.EqualFunc(n.Devices, current.Devices, func(a, b model.SnapshotDevice) bool {
 			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
 		})
-	available := onNode && isAvailable(n)
+	available := onNode && isAvailable(n) && n.Suspicion == ""
 	if !available || !sameVolumes || w.SnapshotLost(old, n) {
 		return
 	}

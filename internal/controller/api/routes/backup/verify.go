@@ -28,6 +28,7 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if reason := r.Catalog.RestoreProblem(b); reason != "" {
 		return nil, notRestorableError(rem.Name, b, reason)
 	}
+	warnAboutDamage(tx, rem.Name, r.Catalog, b)
 	t, err := startVerification(tx, rem.Name, b, in)
 	if err != nil {
 		return nil, err

@@ -165,7 +165,7 @@ func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	if err != nil {
 		return nil, err
 	}
-	for s := range tx.Snapshots.Under(t.Definition) {
+	for s := range tx.UserSnapshots(t.Definition) {
 		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.",
 			exporting.DisplayName(p.kind, t.ID)).
 			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
@@ -185,7 +185,7 @@ func FinishDelete(tx *model.Tx, t *model.Target) error {
 	if d.Deleting != nil {
 		return nil
 	}
-	if snapshots := slices.Collect(tx.Snapshots.Under(d.Name)); len(snapshots) > 0 {
+	if snapshots := slices.Collect(tx.UserSnapshots(d.Name)); len(snapshots) > 0 {
 		// A user cannot delete a target with snapshots, so these were taken later, or of a target that never started.
 		for _, s := range snapshots {
 			if s.ScheduledAt != nil && s.Deleting == nil {

@@ -43,6 +43,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.AwaitDevice = [2]string{d.Name, n.Name}
 	stack := replica.Stack(tx.World, d, requested)
 	if pool := sharedPool(tx.World, d, n); pool != nil {
 		return activateShared(tx, d, pool)

@@ -37,7 +37,7 @@ func RemoveIfEmpty(tx *model.Tx, r *routes.Request) []v1.ApiCallRc {
 			cause = "it has replicas"
 		}
 	}
-	for s := range tx.Snapshots.Under(d.Name) {
+	for s := range tx.UserSnapshots(d.Name) {
 		if s.Deleting == nil {
 			cause = "it has snapshots"
 		}

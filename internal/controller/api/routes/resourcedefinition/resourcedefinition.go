@@ -243,7 +243,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).
 			Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
 	}
-	for s := range tx.Snapshots.Under(d.Name) {
+	for s := range tx.UserSnapshots(d.Name) {
 		f := apierror.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.",
 			d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 		if s.Deleting != nil {

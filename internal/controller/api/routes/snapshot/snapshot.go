@@ -86,7 +86,7 @@ func listAll(w *model.World, r *routes.Request) (any, error) {
 		onNode := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
 			return nodes.Has(n.Node)
 		})
-		if onNode && names.Has(s.Definition) {
+		if onNode && names.Has(s.Definition) && !s.ForScrub {
 			out = append(out, render.Snapshot(w, s))
 		}
 	}
@@ -99,7 +99,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 		return nil, err
 	}
 	out := []v1.Snapshot{}
-	for s := range w.Snapshots.Under(d.Name) {
+	for s := range w.UserSnapshots(d.Name) {
 		out = append(out, render.Snapshot(w, s))
 	}
 	return routes.Page(r, out), nil

@@ -161,7 +161,7 @@ func activeTransfers(f Facts, text string) []TransferRow {
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
 	row := ProtectedRow{Name: d.Name, Next: next, Tone: ToneHealthy}
-	for s := range w.Snapshots.Under(d.Name) {
+	for s := range w.UserSnapshots(d.Name) {
 		if created := snapshotOf(s).Created; !created.IsZero() {
 			row.Snapshots++
 			if created.After(row.Newest) {

@@ -140,7 +140,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 			out.Syncs = append(out.Syncs, s)
 		}
 	}
-	for s := range w.Snapshots.Under(d.Name) {
+	for s := range w.UserSnapshots(d.Name) {
 		out.Snapshots = append(out.Snapshots, snapshotOf(s))
 	}
 	out.Recent = recentChanges(w, entriesFor(journal, model.Key(d.Name)), maxRecentChanges)
@@ -182,7 +182,11 @@ func replicaState(w *model.World, r *model.Resource, h alerts.Health) Replica {
 func snapshotOf(s *model.SnapshotDefinition) Snapshot {
 	out := Snapshot{Name: s.Name, Consistency: s.Consistency}
 	for _, n := range s.Nodes {
-		out.Nodes = append(out.Nodes, n.Node)
+		label := n.Node
+		if n.Suspicion != "" {
+			label += " (suspect)"
+		}
+		out.Nodes = append(out.Nodes, label)
 		if n.Created != nil && out.Created.IsZero() {
 			out.Created = *n.Created
 		}

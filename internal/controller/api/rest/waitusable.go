@@ -1,0 +1,85 @@
+package rest
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// quorumTimeout is how long a node may take to report quorum after it has connected to its peers.
+const quorumTimeout = 5 * time.Second
+
+// providesDevice reports whether a change gives users a DRBD device that they did not have. old may be nil.
+func providesDevice(old, res *model.Resource) bool {
+	isForUsers := res.DRBD != nil && res.Deleting == nil && res.Diskless != model.Tiebreaker
+	if !isForUsers || res.Inactive {
+		return false
+	}
+	return old == nil || old.Inactive || len(res.Volumes) > len(old.Volumes)
+}
+
+// awaitUsable waits until the devices that a request provides can be opened for writing, and describes those that
+// cannot. A node has applied its instruction before DRBD has connected.
+func (s *Server) awaitUsable(ctx context.Context, devices []replicaRef) (out []v1.ApiCallRc) {
+	if len(devices) == 0 {
+		return nil
+	}
+	awaitNone := func(ctx context.Context, isPending func(*model.World, *model.Resource) bool) {
+		// The state after a timeout is evaluated below.
+		_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
+			return !slices.ContainsFunc(runningReplicas(w, devices),
+				func(r *model.Resource) bool { return isPending(w, r) })
+		})
+	}
+	awaitNone(ctx, replica.IsConnecting)
+	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
+	defer cancel()
+	awaitNone(ctx, func(w *model.World, r *model.Resource) bool {
+		return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0
+	})
+	w := s.cfg.Engine.World()
+	running := runningReplicas(w, devices)
+	for _, r := range running {
+		if reason := replica.UnusableReason(w, r); reason != "" {
+			out = append(out, unusableOutcome(w, r, reason))
+		}
+	}
+	if len(out) < len(running) { // the resource is usable on other nodes
+		for i := range out {
+			out[i].RetCode = v1.WarnNotConnected
+		}
+	}
+	return out
+}
+
+// runningReplicas omits the replicas whose own outcome says that they are not usable, and those that a user has
+// created before any disk.
+func runningReplicas(w *model.World, refs []replicaRef) (out []*model.Resource) {
+	for _, ref := range refs {
+		r, exists := w.Resources.Get(ref.definition, ref.node)
+		st, isKnown := w.ResourceStatus.Get(ref.definition, ref.node)
+		isRunning := isKnown && st.Progress != model.ProgressFailed && w.Online(ref.node)
+		if exists && isRunning && slices.ContainsFunc(replica.Replicas(w, ref.definition), replica.HasActiveDisk) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCallRc {
+	rc := v1.ApiCallRc{RetCode: v1.FailInvalidResourceState, Cause: reason,
+		Message:    "The device of " + describe.ResourceName(r.Definition, r.Node) + " cannot be written yet.",
+		Details:    "The change is saved, and the device becomes usable as soon as the cause is fixed.",
+		Correction: "See 'explain resource " + r.Definition + "', and check that the DRBD ports are reachable.",
+		ObjRefs:    objRefsOf(replicaRef{definition: r.Definition, node: r.Node})}
+	if offline := replica.OfflineDiskfulNodes(w, r.Definition); len(offline) > 0 {
+		// Like LINSTOR, Holdfast accepts changes that wait for an offline node.
+		rc.RetCode, rc.Correction = v1.WarnNotConnected, "Bring "+describe.NodeNames(offline)+" back online."
+	}
+	return rc
+}

@@ -1,0 +1,49 @@
+package backup
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// suspectedDamage describes a backup of a chain that was read from a replica with possibly wrong data, or returns nil.
+func suspectedDamage(w *model.World, r *model.Remote, chain []*backupmanifest.Backup) *model.Damage {
+	for _, b := range chain {
+		m := b.Manifest
+		isInPeriod := slices.ContainsFunc(r.Suspects, func(p model.SuspectPeriod) bool {
+			isSource := m.Cluster == w.Props()["Cluster/LocalID"] && m.Resource == p.Resource && m.Node == p.Node
+			return isSource && m.Finished >= p.From.UnixMilli() && m.Started <= p.Until.UnixMilli()
+		})
+		if isInPeriod || m.Extended().Suspect {
+			return &model.Damage{Backup: b.ID(), Resource: b.Resource, Kind: model.DamageSuspected,
+				Reason: "it was read on node '" + m.Node + "', whose replica may have had wrong data"}
+		}
+	}
+	return nil
+}
+
+// warnIfSuspect adds a warning to the operation of a backup that has to read a suspect snapshot.
+func warnIfSuspect(tx *model.Tx, t *model.Transfer) {
+	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
+	if !ok || t.Kind != model.TransferBackup {
+		return
+	}
+	if part, _ := s.OnNode(t.Node); part.Suspicion != "" {
+		workflow.Update(tx, t.Operation, func(op *model.Operation) {
+			op.Warnings = append(slices.Clip(op.Warnings), snapshotting.SuspectWarning(s, t.Node))
+		})
+	}
+}
+
+// warnAboutDamage warns the requester of a restore or a verification if the backup is suspect or was found damaged.
+func warnAboutDamage(tx *model.Tx, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) {
+	if damage := damageOf(tx.World, remote, c, b); damage != nil {
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Backup '" + b.ID() + "' may contain damaged blocks.",
+			Cause:      damage.Reason,
+			Correction: "Check the restored data, or choose one that 'backup list " + remote + "' shows as intact."})
+	}
+}

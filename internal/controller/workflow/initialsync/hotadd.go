@@ -1,0 +1,173 @@
+package initialsync
+
+// A Primary that has just created a volume announces the generation UUID 0. A peer that is UpToDate at that moment
+// adopts it, and may then stay UpToDate without receiving writes (DRBD 9.3.3). So if a volume is added to a running
+// resource, no disk is UpToDate until all nodes have it:
+//
+//  1. The Secondaries attach Inconsistent disks one after another, because concurrent attaches can stall.
+//  2. The Primary follows last. A volume without quorum would suspend the I/O of all its volumes.
+//  3. One node declares the volume UpToDate. Nodes that return later get a full resync.
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// hotAdd is the progress of one volume on the running replicas.
+type hotAdd struct {
+	w  *model.World
+	d  *model.Definition
+	vd model.VolumeDefinition
+	// queued is in the order of the steps. Like attached, it has only online nodes.
+	queued, attached []*model.Resource
+	// disks counts all diskful replicas, and votes those that have the volume in DRBD.
+	disks, votes int
+	// isBusy is set while a node is working on the volume, and hasSource once one is going to make it UpToDate.
+	isBusy, hasSource bool
+	// failedPrimary names a node that uses the resource and could not add the volume.
+	failedPrimary string
+}
+
+func stageOf(r *model.Resource, number int) model.HotAddStage {
+	v, _ := r.Volume(number)
+	return v.HotAdd
+}
+
+// hotAddOf returns nil if the volume is not being added to a running resource.
+func hotAddOf(w *model.World, d *model.Definition, vd model.VolumeDefinition) *hotAdd {
+	replicas := replica.Replicas(w, d.Name)
+	isAdding := slices.ContainsFunc(replicas, func(r *model.Resource) bool { return stageOf(r, vd.Number) != "" })
+	if !isAdding || vd.Deleting != nil {
+		return nil
+	}
+	h := &hotAdd{w: w, d: d, vd: vd, hasSource: vd.Initialized}
+	for _, r := range replicas {
+		if v, has := r.Volume(vd.Number); has && r.DRBD != nil {
+			h.observe(r, v)
+		}
+	}
+	rank := func(r *model.Resource) int {
+		switch {
+		case replica.IsInUse(w, r):
+			return 2
+		case membership.IsDiskless(r):
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(h.queued, func(a, b *model.Resource) int { return cmp.Compare(rank(a), rank(b)) })
+	return h
+}
+
+func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
+	isDiskful := !membership.IsDiskless(r)
+	startsUpToDate := v.HotAdd == "" && v.Start != string(drbd.StartFull)
+	if isDiskful && (startsUpToDate || v.HotAdd == model.HotAddInitialize) {
+		h.hasSource = true
+	}
+	if desired.IsDown(r) {
+		return
+	}
+	if isDiskful {
+		h.disks++
+	}
+	st, isCurrent := replica.CurrentStatus(h.w, r)
+	vs, _ := st.Volume(v.Number)
+	isInDRBD := vs.DRBD != nil && vs.DiskState != ""
+	isAttached := slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskUpToDate}, vs.DiskState)
+	switch {
+	case !h.w.Online(r.Node):
+		return // it gets its turn when it returns
+	case !isCurrent:
+		h.isBusy = true
+	case v.HotAdd == model.HotAddQueued:
+		h.queued = append(h.queued, r)
+	case isAttached:
+		h.attached = append(h.attached, r)
+	case st.Progress == model.ProgressWorking && (isDiskful || !isInDRBD):
+		h.isBusy = true
+	case !isInDRBD && replica.IsInUse(h.w, r):
+		h.failedPrimary = r.Node
+	}
+	if isDiskful && isInDRBD {
+		h.votes++
+	}
+}
+
+// blocker returns what keeps the online nodes from completing the volume, and a correction.
+func (h *hotAdd) blocker() (reason, fix string) {
+	isPrimaryNext := len(h.queued) > 0 && replica.IsInUse(h.w, h.queued[0])
+	switch {
+	case h.isBusy:
+		return "", ""
+	case isPrimaryNext && h.vd.Initialized:
+		return "node '" + h.queued[0].Node + "' missed the new volume, and cannot add it while it is Primary",
+			"Stop using the resource there for a moment."
+	case h.vd.Initialized:
+		return "", ""
+	case h.failedPrimary != "":
+		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
+			"Fix the problem on that node; the volume is then added automatically."
+	case !h.canReachQuorum():
+		return "too few diskful replicas can add the volume, which would suspend the I/O of the other volumes",
+			"Start, activate or repair the diskful replicas; the volume is then added automatically."
+	}
+	return "", ""
+}
+
+func (h *hotAdd) canReachQuorum() bool {
+	pending := len(slices.DeleteFunc(slices.Clone(h.queued), membership.IsDiskless))
+	quorum, _ := h.w.Prop(h.d, replica.KeyQuorum)
+	needed, _ := strconv.Atoi(quorum)
+	switch quorum {
+	case "majority":
+		needed = h.disks/2 + 1
+	case "all":
+		needed = h.disks
+	}
+	return len(h.attached)+pending > 0 && h.votes+pending >= needed
+}
+
+// advanceHotAdd takes the next step of a volume that is added to a running resource.
+func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition) {
+	h := hotAddOf(tx.World, d, vd)
+	if h == nil {
+		return
+	}
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		switch stage := stageOf(r, vd.Number); {
+		case stage == model.HotAddQueued && desired.IsDown(r):
+			setStage(tx, r, vd.Number, model.HotAddBlank)
+		case stage != model.HotAddQueued && stage != "" && vd.Initialized:
+			setStage(tx, r, vd.Number, "")
+		}
+	}
+	switch reason, _ := h.blocker(); {
+	case h.isBusy || reason != "":
+		return
+	case len(h.queued) > 0:
+		setStage(tx, h.queued[0], vd.Number, model.HotAddBlank)
+	case !h.hasSource:
+		// A Primary is preferred, so that it does not become the target of a resync.
+		i := slices.IndexFunc(h.attached, func(r *model.Resource) bool { return replica.IsInUse(tx.World, r) })
+		setStage(tx, h.attached[max(i, 0)], vd.Number, model.HotAddInitialize)
+	}
+}
+
+func setStage(tx *model.Tx, r *model.Resource, number int, stage model.HotAddStage) {
+	next := *r
+	next.Volumes = slices.Clone(r.Volumes)
+	v := &next.Volumes[slices.IndexFunc(r.Volumes, func(v model.Volume) bool { return v.Number == number })]
+	v.HotAdd = stage
+	if stage == "" && v.Start != "" {
+		v.Start = string(drbd.StartFull) // the disk may not exist yet
+	}
+	tx.PutResource(&next)
+}

@@ -1,0 +1,25 @@
+package snapshotting
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// IsAvoided reports whether a part must not be read because it is suspect, and another node has a part that is not.
+func IsAvoided(w *model.World, s *model.SnapshotDefinition, part model.SnapshotNode) bool {
+	return part.Suspicion != "" && slices.ContainsFunc(s.Nodes, func(o model.SnapshotNode) bool {
+		exists := o.Created != nil && o.Deleting == nil && !w.SnapshotLost(s, o)
+		return exists && o.Suspicion == "" && w.Online(o.Node)
+	})
+}
+
+// SuspectWarning returns the warning for a request that reads a suspect part.
+func SuspectWarning(s *model.SnapshotDefinition, node string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.MaskWarn,
+		Message:    "Snapshot '" + s.Name + "' of resource '" + s.Definition + "' may contain damaged blocks.",
+		Cause:      "it is read on node '" + node + "', where it was taken of a replica that may have had wrong data",
+		Correction: "Check the data with its file system or application, or use another snapshot or backup.",
+		ObjRefs:    map[string]string{"RscDfn": s.Definition, "Snapshot": s.Name, "Node": node}}
+}
