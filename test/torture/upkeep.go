@@ -14,7 +14,7 @@ import (
 func (r *run) exerciseUpkeep(ctx context.Context) error {
 	stages := []func(context.Context) error{r.restartInMaintenance}
 	if r.Replicated {
-		stages = append(stages, r.scrubAll, r.moveAll)
+		stages = append(stages, r.scrubAll, r.scrubCorrupted, r.moveAll)
 	}
 	for _, stage := range stages {
 		if err := stage(ctx); err != nil {

@@ -37,7 +37,7 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 	rotten := backingSum(ctx, t, one, "rotten")
 	c.verifyWith(ctx, t, one, "rotten", "n2")
 	c.verifyWith(ctx, t, one, "rotten", "n3")
-	c.awaitOutput(ctx, t, "n1 and n3 have different data", "status")
+	c.awaitOutput(ctx, t, "A scrub found that the replicas have different data", "status")
 	if out, err := one.Run(ctx, vm.BinaryClient, "snapshot", "create", "rotten", "snap"); err == nil {
 		t.Errorf("a snapshot of different replicas was taken: %s", out)
 	}
@@ -48,14 +48,7 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 		t.Fatal("a real difference was resolved automatically")
 	}
 	t.Logf("%s\n%s", c.outputOf(ctx, "status"), c.outputOf(ctx, "doctor", "rotten"))
-	for _, good := range l.Nodes()[1:] {
-		for _, a := range c.advice(ctx, t, "rotten") {
-			if strings.HasSuffix(a.Text, "on n1 and run on "+good.Name()+":") {
-				mustShell(ctx, t, good, a.Command)
-			}
-		}
-		c.awaitDisks(ctx, t, "rotten", upToDate, upToDate, upToDate)
-	}
+	c.runCLI(ctx, t, "scrub", "start", "rotten", "--keep", "n2", "--wait")
 	c.awaitNoMarks(ctx, t, "rotten")
 	for name, sum := range want {
 		for _, n := range l.Nodes() {

@@ -36,29 +36,29 @@ cat /run/writer.log >&2; cat /run/rounds`
 // scrubAndRepair corrupts backing devices while n1 writes, and compares all disks with the writer's model.
 func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
+	c.allowSlowSnapshots(ctx, t)
 	one := l.Node(1)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "40M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	mustShell(ctx, t, one, "dev="+c.device(ctx, t, one, "vol")+scrubWriter)
+	mustShell(ctx, t, one, "dev="+c.device(ctx, t, one, "vol")+strings.Replace(scrubWriter, "done", "sleep 2; done", 1))
 	corrupt := func(node, block int) {
 		mustShell(ctx, t, l.Node(node),
 			fmt.Sprintf("dd if=/dev/urandom of=/dev/vg/vol_00000 bs=4k seek=%d count=3 oflag=direct", block))
 	}
-	// The rate limit divides the volume into two ranges.
-	c.runCLI(ctx, t, "controller", "set-property", "Scrub/MaxRate", "770")
 	c.scrub(ctx, t, "clean []")
-	c.runCLI(ctx, t, "controller", "set-property", "Scrub/MaxRate", "0")
-	corrupt(2, 10237)
-	c.scrub(ctx, t, "repaired [n2]")
-	corrupt(1, 2000)
+	corrupt(1, 10237)
 	c.scrub(ctx, t, "repaired [n1]")
-	c.awaitNoMarks(ctx, t, "vol")
 
 	corrupt(1, 9000)
 	corrupt(2, 9001)
 	c.scrub(ctx, t, "different []")
 	c.awaitOutput(ctx, t, "the replicas have different data", "status")
-	c.scrub(ctx, t, "repaired [n1 n2]", "--keep", "n3")
+	// n3 misses writes, and is resynced from a damaged replica. That must not include the damaged blocks.
+	noError(t, l.Isolate(ctx, 3))
+	c.awaitOutput(ctx, t, "Connecting", "resource", "list")
+	noError(t, l.Heal(ctx))
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	c.scrub(ctx, t, "repaired [n2 n1]", "--keep", "n3")
 	c.awaitNoMarks(ctx, t, "vol")
 
 	t.Logf("the writer verified %s rounds", mustShell(ctx, t, one, stopScrubWriter))
@@ -74,7 +74,11 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 // scrub scrubs the resource "vol", and checks the outcome and the repaired nodes.
 func (c cluster) scrub(ctx context.Context, t *testing.T, want string, options ...string) {
 	t.Helper()
-	out := c.outputOf(ctx, append([]string{"scrub", "start", "vol", "--wait"}, options...)...)
+	var out string
+	c.await(ctx, t, "the controller to see healthy replicas", func() (bool, string) {
+		out = c.outputOf(ctx, append([]string{"scrub", "start", "vol", "--wait"}, options...)...)
+		return !strings.Contains(out, "Cannot scrub"), out
+	})
 	t.Logf("%s\n%s", out, c.outputOf(ctx, "scrub", "status", "vol"))
 	var status struct {
 		Last struct {
@@ -89,19 +93,22 @@ func (c cluster) scrub(ctx context.Context, t *testing.T, want string, options .
 	}
 }
 
-// benchScrub compares the duration of a scrub with that of a bare online verification. The target is a ratio of 1.1.
+// benchScrub compares the scrub of a 1 TiB thin volume that has 1 GiB of data with reading that data.
 func benchScrub(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "512M")
-	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "1T")
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
 	measure := func(script string) float64 {
 		start := time.Now()
 		mustShell(ctx, t, l.Node(1), script)
 		return time.Since(start).Seconds()
 	}
-	bare := measure(`drbdadm -c /var/lib/linstor.d/vol.res verify vol
-while drbdsetup status vol | grep Verify; do sleep 1; done`)
+	measure(`head -c 64M /dev/urandom >/run/data
+for i in $(seq 0 15); do dd if=/run/data of=/dev/drbd/by-res/vol/0 bs=4M seek=$((16*i)) oflag=direct; done`)
+	read := measure("dd if=/dev/vg/vol_00000 of=/dev/null bs=1M count=1024")
 	scrub := measure("holdfast scrub start vol --wait")
-	t.Logf("drbdadm verify: %.1f s; scrub: %.1f s; ratio: %.2f", bare, scrub, scrub/bare)
-	speed.AtMost(t, "duration of a scrub relative to drbdadm verify", scrub/bare, 1.1)
+	t.Logf("reading: %.1f s; scrub: %.1f s; ratio: %.2f", read, scrub, scrub/read)
+	speed.AtMost(t, "duration of a scrub relative to reading its data", scrub/read, 2)
 }

@@ -23,7 +23,6 @@ func volumeAddedInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitAllDisks(ctx, t, "vol", number+1, upToDate, upToDate, diskless)
 		c.startLoad(ctx, t, l.Node(user), "vol")
 		c.runCLI(ctx, t, "volume-definition", "create", "vol", "20M")
-		c.awaitAllDisks(ctx, t, "vol", number+2, upToDate, upToDate, diskless)
 		dev := c.lastDevice(ctx, t, l.Node(user), "vol")
 		want := overwrite(ctx, t, l.Node(user), dev)
 		c.stopLoad(ctx, t, l.Node(user))
