@@ -117,15 +117,6 @@ func isFile(r io.Reader) bool {
 	return errors.Join(err, seekErr) == nil && info.Mode().IsRegular() && offset == 0
 }
 
-// The signatures of formats that are mistaken for raw images.
-const (
-	magicBytes = 4
-	qcow2Magic = "QFI\xfb"
-	zstdMagic  = "\x28\xb5\x2f\xfd"
-	xzMagic    = "\xfd7zX"
-	gzipMagic  = "\x1f\x8b\x08"
-)
-
 // check rejects an import that is probably a mistake. head is the start of the image.
 func (j Job) check(head []byte, to hostio.Disk) error {
 	switch {
@@ -133,9 +124,9 @@ func (j Job) check(head []byte, to hostio.Disk) error {
 		return errors.New("the image is empty")
 	case j.SizeBytes > to.Size():
 		return tooLargeError(j.SizeBytes, to.Size())
-	case string(head) == qcow2Magic:
-		return errors.New("the image is in qcow2 format; convert it with 'qemu-img convert -O raw'")
-	case string(head) == zstdMagic, string(head) == xzMagic, bytes.HasPrefix(head, []byte(gzipMagic)):
+	case containerFormat(head) != "":
+		return fmt.Errorf("the image is in %s format; convert it with 'qemu-img convert -O raw'", containerFormat(head))
+	case isCompressed(head):
 		return errors.New("the image is compressed; decompress it into a pipe, and use - as the file")
 	case j.Force:
 		return nil
@@ -212,6 +203,9 @@ func openDevice(ctx context.Context, path string, write bool) (hostio.Disk, erro
 		return nil, fmt.Errorf("%w; run the command as root", err)
 	case err != nil:
 		return nil, err
+	}
+	if process := oshost.FindOpener(path); process != "" {
+		return nil, errors.Join(fmt.Errorf("%s is in use by %s; stop it first", path, process), claim.Close())
 	}
 	disk, err := oshost.New().OpenDisk(ctx, path, write)
 	if err != nil {

@@ -71,8 +71,12 @@ func TestRefusedImport(t *testing.T) {
 	for want, tt := range map[string]struct{ device, image []byte }{
 		"--force":    {slices.Concat(make([]byte, 4096), []byte{1}), []byte("data")},
 		"set-size":   {make([]byte, 4096), make([]byte, 4097)},
-		"qcow2":      {make([]byte, 4096), []byte(qcow2Magic + "rest")},
-		"compressed": {make([]byte, 4096), []byte(gzipMagic + "rest")},
+		"qcow2":      {make([]byte, 4096), []byte("QFI\xfbrest")},
+		"compressed": {make([]byte, 4096), []byte("\x1f\x8b\x08rest")},
+		"VMDK":       {make([]byte, 4096), []byte("KDMV\x01")},
+		"VHDX":       {make([]byte, 4096), []byte("vhdxfile")},
+		"VHD format": {make([]byte, 4096), []byte("conectix")},
+		"VDI":        {make([]byte, 4096), append(make([]byte, 64), "\x7f\x10\xda\xbe"...)},
 		"is empty":   {make([]byte, 4096), nil},
 	} {
 		j := newJob(t, tt.device)
