@@ -88,7 +88,13 @@ func TestForcedShipment(t *testing.T) {
 		ship("n2")
 		allowForceRestore(dst, "copy")
 		src.WriteData("n3", "later")
+		dst.WriteData("n2", "only on the target")
 		ship("")
 		dst.ExpectData("copy", "later", "n2")
+		time.Sleep(time.Hour) // simulated time
+		kept := cluster.Get[[]v1.Snapshot](dst, "/v1/resource-definitions/copy/snapshots")
+		if len(kept) != 1 || dst.SnapshotData("n2", "copy", kept[0].Name) != "only on the target" {
+			t.Errorf("no snapshot has the replaced data: %+v", kept)
+		}
 	})
 }

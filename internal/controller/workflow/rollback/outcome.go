@@ -142,6 +142,10 @@ func releaseSafetySnapshot(tx *model.Tx, d *model.Definition) {
 	if !ok {
 		return
 	}
+	if !HasFailed(s) && isShipment(tx.World, d) {
+		keepForUser(tx, d, s)
+		return
+	}
 	if !HasFailed(s) {
 		snapshotting.Abort(tx, s)
 		return
@@ -149,6 +153,29 @@ func releaseSafetySnapshot(tx *model.Tx, d *model.Definition) {
 	next, safety := *s, *s.Safety
 	safety.Restored, next.Safety = !IsReversible(d), &safety
 	tx.PutSnapshot(&next)
+}
+
+// isShipment reports whether a rollback replaces the data of a resource with that of a forced shipment.
+func isShipment(w *model.World, d *model.Definition) bool {
+	for t := range w.Transfers.Under(d.Name) {
+		if t.Rollback == d.Rollback.Operation && t.From != nil {
+			return IsReversible(d)
+		}
+	}
+	return false
+}
+
+// keepForUser turns a safety snapshot into an ordinary snapshot. The sender of a shipment cannot see the data that it
+// replaces, so only a user of the target may discard it.
+func keepForUser(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition) {
+	next := *s
+	next.Safety = nil
+	tx.PutSnapshot(&next)
+	workflow.Update(tx, d.Rollback.Operation, func(op *model.Operation) {
+		op.Warnings = append(slices.Clone(op.Warnings), v1.ApiCallRc{RetCode: v1.MaskWarn,
+			Message:    "A shipment has replaced the data; snapshot '" + s.Name + "' has the previous data.",
+			Correction: "If you do not need it, run 'snapshot delete " + d.Name + " " + s.Name + "'."})
+	})
 }
 
 func failureError(d *model.Definition, cause string) *apierror.Error {

@@ -72,6 +72,12 @@ func Replace(tx *model.Tx, t *model.Transfer) error {
 	if !ok || s.UUID != t.SnapshotUUID {
 		return errors.New("its snapshot was deleted in the meantime")
 	}
+	// The resource may have got its first replicas, or lost the permission, during the download.
+	if d, exists := tx.Definitions.Get(t.Definition); exists {
+		if err := checkReplaceable(tx, d, s); err != nil {
+			return err
+		}
+	}
 	next := *t
 	next.Rollback = tx.NewUUID()
 	tx.PutTransfer(&next)
