@@ -84,7 +84,7 @@ func satelliteTools() []string {
 		"losetup", "ls", "lsblk", "lvchange", "lvconvert", "lvcreate", "lvextend", "lvm", "lvremove", "lvrename",
 		"lvresize", "lvs", "make-bcache", "mkdir", "mkfs.ext4", "mkfs.xfs", "modinfo", "modprobe", "mount", "mv",
 		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee",
-		"env", "fstrim", "smartctl", "test", "timeout", "thin_check",
+		"blkdiscard", "env", "fstrim", "smartctl", "test", "timeout", "thin_check",
 		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgs", "wipefs",
 		"xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}

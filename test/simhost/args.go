@@ -43,6 +43,9 @@ func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 			}
 			value = args[i]
 		}
+		if name == "addtag" && o.has(name) {
+			value = o.values[name] + "," + value
+		}
 		o.values[name] = value
 	}
 	return o, nil

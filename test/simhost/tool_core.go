@@ -106,6 +106,9 @@ func syncFile(m *Machine, c hostio.Cmd) hostio.Result {
 		m.noteChange()
 	}
 	for _, p := range o.args {
+		if m.findDevice(p) != nil {
+			continue
+		}
 		node := m.files.at(p)
 		if node == nil {
 			return fail(1, "sync: error opening '%s': No such file or directory", p)

@@ -99,3 +99,21 @@ func (d *DRBD) onZeroed(dev *Device, fromKiB, toKiB int64) {
 		writeMD(dev, md)
 	}
 }
+
+// blkdiscard models zeroing an entire device.
+func blkdiscard(m *Machine, c hostio.Cmd) hostio.Result {
+	o, bad := parseArgs(c, "zeroout", "verbose", "step:")
+	if bad != nil {
+		return *bad
+	}
+	if !o.has("zeroout") || len(o.args) != 1 {
+		return notModeled(c, "anything but zeroing one device")
+	}
+	d := m.findDevice(o.args[0])
+	if d == nil {
+		return fail(1, "blkdiscard: cannot open %s: No such file or directory", o.args[0])
+	}
+	d.content().Wipe()
+	m.noteChange()
+	return ok("")
+}

@@ -80,6 +80,7 @@ func NewLVM(m *Machine) *LVM {
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result { return t(c) })
 	}
 	m.OnPowerLoss(l.powerLoss)
+	m.Register("blkdiscard", blkdiscard)
 	m.Register("thin_check", func(*Machine, hostio.Cmd) hostio.Result { return ok("0.9.0\n") })
 	return l
 }

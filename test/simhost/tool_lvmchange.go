@@ -54,7 +54,7 @@ func (l *LVM) lvcreate(c hostio.Cmd) hostio.Result {
 
 func tagList(o options) []string {
 	if t := o.values["addtag"]; t != "" {
-		return []string{t}
+		return strings.Split(t, ",")
 	}
 	return nil
 }
@@ -271,7 +271,7 @@ func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
 }
 
 func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
-	o, bad := lvmArgs(c, "activate:", "ignoreactivationskip", "setactivationskip:", "addtag:", "select:")
+	o, bad := lvmArgs(c, "activate:", "ignoreactivationskip", "setactivationskip:", "addtag:", "deltag:", "select:")
 	if bad != nil {
 		return *bad
 	}
@@ -299,6 +299,9 @@ func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
 		l.deactivate(v)
 	case o.values["setactivationskip"] == "y":
 		v.autoActivate = false
+		l.m.noteChange()
+	case o.has("deltag"):
+		v.tags = slices.DeleteFunc(slices.Clone(v.tags), func(tag string) bool { return tag == o.values["deltag"] })
 		l.m.noteChange()
 	case o.has("addtag"):
 		v.tags = append(slices.Clone(v.tags), o.values["addtag"])

@@ -258,7 +258,7 @@ func (e *exporter) formatBool(path, key, value string) string {
 func isHoldfastOnly(key string) bool {
 	return strings.HasPrefix(key, "Holdfast/") || strings.HasPrefix(key, "Scrub/") ||
 		slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor",
-			prop.KeyThinAutoExtend, prop.KeyTrimInterval}, key)
+			prop.KeyThinAutoExtend, prop.KeyTrimInterval, prop.KeyWipeNewVolumes}, key)
 }
 
 // key converts a name to the form that LINSTOR uses in key columns.

@@ -93,6 +93,8 @@ type ObservedDevice struct {
 	UUIDUnknown bool `json:"Doubtful,omitempty"`
 	// Err is set if the tool's description of this device is unusable. Nothing is planned for such a device.
 	Err error `json:"-"`
+	// Fault says why the device cannot hold data although it is listed, for example because a disk is missing.
+	Fault string `json:",omitempty"`
 	// Remnant reports that the device holds no data: it is left over from an interrupted creation or removal
 	// of a volume.
 	Remnant bool `json:",omitempty"`

@@ -88,7 +88,7 @@ func TestContractThin(t *testing.T) {
 	})
 }
 
-// A scan takes two commands and creating a volume takes one, for both kinds of pool.
+// A scan takes two commands and creating a volume takes one, for both kinds of pool, unless it is wiped.
 func TestCommandCount(t *testing.T) {
 	for _, pool := range []provider.Pool{thickPool(), thinPool()} {
 		l := lvmByMachine{}
@@ -101,6 +101,7 @@ func TestCommandCount(t *testing.T) {
 			t.Errorf("%s: a scan ran %v", pool.Kind, c)
 		}
 		m.ForgetCommands()
+		pool.Props = map[string]string{"StorDriver/WipeNewVolumes": "false"}
 		steps, err := lvm.New().Plan(pool, obs.Pools[pool.Name], vol("r_00000", uuidA, 8192), nil)
 		if err != nil || len(steps) != 1 {
 			t.Fatalf("%s: %v, %v", pool.Kind, steps, err)

@@ -9,8 +9,8 @@ import (
 )
 
 // PlanDelete deactivates the volume, which fails while it is in use, and then removes it. If either step is
-// lost in a crash, it is planned again. Neither step wipes the volume, because lvcreate clears signatures
-// when the space is reused.
+// lost in a crash, it is planned again. Neither step wipes the volume, because the space is zeroed when it
+// is reused.
 //
 // lvremove is called with --yes rather than --force. --yes is needed if lvm.conf sets issue_discards. It
 // would also confirm the removal of a volume that has become a snapshot origin since the scan, so --select

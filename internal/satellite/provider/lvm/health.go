@@ -63,3 +63,17 @@ func (*Provider) ListDisks(ctx context.Context, h hostio.Host, pool provider.Poo
 	f, err := readState(ctx, h, []string{b.vg})
 	return f.vgs[b.vg].pvs, err
 }
+
+// faultOf returns why a volume or a thin pool has lost data, or "". A redundant volume is also listed as partial
+// while it works.
+func faultOf(l lvRow) string {
+	isRAID := strings.HasPrefix(l.SegType, "raid") && !strings.HasPrefix(l.SegType, "raid0")
+	isRedundant := isRAID || l.SegType == "mirror"
+	switch {
+	case l.Health == "failed":
+		return "logical volume " + l.Name + " has failed"
+	case l.Health == "partial" && !isRedundant:
+		return "a physical volume of " + l.Name + " is missing"
+	}
+	return ""
+}

@@ -8,6 +8,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Plan creates the volume, or activates and grows it. It never shrinks a volume.
@@ -30,6 +31,9 @@ func (*Provider) Plan(
 	}
 	if err := checkOwnership(b, want, have); err != nil {
 		return nil, err
+	}
+	if have.Notes[unwipedTag] != "" {
+		return resumeWipe(b, want, have)
 	}
 	var steps []provider.Step
 	if have.Path == "" {
@@ -89,10 +93,15 @@ func planCreate(
 	if typ != "" && !opts.Has("--type") {
 		args = append(args, "--type", typ)
 	}
+	var wipe []provider.Step
+	if !prop.IsFalse(pool.Props[prop.KeyWipeNewVolumes]) {
+		args, wipe = append(args, "--addtag", unwipedTag), wipeSteps(b, want)
+	}
 	args = append(append(args, "--size", formatKiB(sizeKiB)), opts.Args()...)
 	args = append(append(args, b.vg), strings.Fields(state.Notes[notePVs])...)
-	return []provider.Step{newStep(provider.EffectCreate,
-		fmt.Sprintf("create volume %s of %d KiB in %s", want.Name, sizeKiB, b.vg), command("lvcreate", args...))}, nil
+	create := newStep(provider.EffectCreate,
+		fmt.Sprintf("create volume %s of %d KiB in %s", want.Name, sizeKiB, b.vg), command("lvcreate", args...))
+	return append([]provider.Step{create}, wipe...), nil
 }
 
 func activateStep(b backing, want provider.Volume) provider.Step {

@@ -176,6 +176,7 @@ func observedDevices(p provider.Pool, b backing, f scanResult) map[string]provid
 			// LVM reports the size of the copy-on-write area, but the device is as large as its origin.
 			o.SizeKiB = f.lvs[b.vg][l.Origin].Size.kib()
 		}
+		o.Fault = cmp.Or(faultOf(l), faultOf(f.lvs[b.vg][l.Pool]))
 		out[name] = o
 	}
 	return out
@@ -202,7 +203,9 @@ func observedDevice(p provider.Pool, b backing, l lvRow) provider.ObservedDevice
 		Pool: p.Name, Name: l.Name, SizeKiB: l.Size.kib(), AllocatedKiB: allocatedKiB(l),
 		Open: l.Open == "open" || attr(l.Attr, 5) == 'o', Notes: map[string]string{},
 	}
-	if l.isActive() {
+	if slices.Contains(l.Tags, unwipedTag) {
+		o.Notes[unwipedTag] = "true"
+	} else if l.isActive() {
 		o.Path = l.Path
 	}
 	if c := attr(l.Attr, 0); c == 'o' || c == 'O' || strings.Contains(l.Role, "thickorigin") {

@@ -39,6 +39,8 @@ func directory() Constraint {
 // driverTable returns the options of the storage providers.
 func driverTable() []Property {
 	return []Property{
+		{Key: KeyWipeNewVolumes, Constraint: trueFalse(), Default: "true", in: ctrl | node | pool,
+			Help: "Whether a new thick LVM volume is zeroed, so that it exposes no data of deleted volumes"},
 		{Key: "StorDriver/StorPoolName", Constraint: backing(), in: pool,
 			Help: "Backing storage of the pool: volume group, volume group/thin pool, dataset or directory"},
 		{Key: "StorDriver/LvmVg", Constraint: backing(), in: pool, Help: "Volume group of the pool"},
@@ -166,3 +168,6 @@ func remoteSpdkTable() []Property {
 		},
 	}
 }
+
+// KeyWipeNewVolumes selects whether new thick LVM volumes are zeroed. Tenants cannot set it.
+const KeyWipeNewVolumes = "StorDriver/WipeNewVolumes"
