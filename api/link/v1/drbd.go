@@ -36,6 +36,9 @@ type DRBD struct {
 	// MarkUpToDate asks the node to mark its disks UpToDate, provided that all diskful nodes are connected,
 	// all their disks are Outdated, and the resource is not in use.
 	MarkUpToDate bool `json:"trust,omitempty"`
+	// UnreliablePeers lists the node IDs of the peers that cannot take the place of the local disk although DRBD may
+	// show them as UpToDate. It is set only while that disk is being removed.
+	UnreliablePeers []int `json:"unreliable_peers,omitempty"`
 	// MayKeepDisk is set if the local node is configured as diskless but may still have its disk attached. It
 	// must not detach that disk before a peer has the data. The disk and peer settings in this instruction
 	// are sufficient to keep using the disk until then.

@@ -353,6 +353,9 @@ type VolumeReport struct {
 	// Identity is the UUID that the volume must have to be adopted from LINSTOR, because a layer's device
 	// already carries that UUID. It is empty if there is no such device.
 	Identity string `json:"identity,omitempty"`
+	// StorageFault says why the volume's storage is missing or dead. DRBD notices that only when it accesses the
+	// disk, so DiskState may still be UpToDate.
+	StorageFault string `json:"storage_fault,omitempty"`
 	// Trashed reports that all storage of the deleted volume exists under its TrashName.
 	Trashed bool `json:"trashed,omitempty"`
 	// Dropped reports that the storage has been destroyed, as Volume.Drop allows.
@@ -382,11 +385,29 @@ type LayerReport struct {
 // PlanRequest asks which steps the satellite would run for the set. It changes nothing.
 type PlanRequest struct {
 	Set Set `json:"set"`
+	// Observe, if set, asks for the state of a resource according to a new scan instead.
+	Observe *ObserveRequest `json:"observe,omitempty"`
+}
+
+// ObserveRequest asks for the present state of a replica, before data is destroyed.
+type ObserveRequest struct {
+	Resource string `json:"resource"`
+	// FindUsers also searches for users that scans do not show. That opens the devices exclusively for a moment.
+	FindUsers bool `json:"find_users,omitempty"`
+}
+
+// Observation is the response to an ObserveRequest.
+type Observation struct {
+	// Use says how the replica is in use. It is empty if no user was found.
+	Use string `json:"use,omitempty"`
+	// StorageProblem says why the replica's storage is not known to work. It is empty if it works.
+	StorageProblem string `json:"storage_problem,omitempty"`
 }
 
 // PlanResponse is the response to a PlanRequest.
 type PlanResponse struct {
-	Steps []PlanStep `json:"steps"`
+	Steps       []PlanStep  `json:"steps"`
+	Observation Observation `json:"observation,omitzero"`
 }
 
 // PlanStep is one step that the satellite would execute.

@@ -112,8 +112,7 @@ func volumesWithData(d *model.Definition, r *model.Resource) []int {
 // last reported.
 func hasAllData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
 	mustConnect := replica.IsUpWithoutPeer(tx.World, r.Definition, r.Node, o.Node) && !cannotComeUp(tx, r)
-	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !mustConnect &&
-		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !mustConnect && mayHaveLatestData(tx, r, o, volumes)
 }
 
 // cannotComeUp reports whether DRBD is down because the storage of a replica is missing or has no valid header, for
@@ -131,7 +130,7 @@ func cannotComeUp(tx *model.Tx, r *model.Resource) bool {
 // mayHaveLatestData reports whether o may have the latest data, as far as the controller knows.
 func mayHaveLatestData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
 	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate, drbd.DiskConsistent) &&
-		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+		replica.Doubt(tx.World, r, o) == "" && !replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
 }
 
 // hasDiskStates reports whether the node of o is online and reports one of the given disk states for each of

@@ -26,6 +26,7 @@ func All() []engine.Rule {
 		forEach("skip failed disks", affectedLiveDRBDDefinitions, skipFailedDisks),
 		forEach("decide membership", affectedDRBDDefinitions, decideMembership),
 	}, workflowRules(), []engine.Rule{
+		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),

@@ -247,6 +247,20 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 	}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
+		if ok && (old.Known != next.Known || !slices.Equal(old.Disks, next.Disks)) {
+			revisitRemovals(tx, pool)
+		}
+	}
+}
+
+// revisitRemovals makes the rules evaluate the pending removals of disks that depend on the health of a pool.
+func revisitRemovals(tx *model.Tx, pool *model.Pool) {
+	for r := range tx.ResourcesIn(pool.Node, pool.Name) {
+		for o := range tx.Resources.Under(r.Definition) {
+			if o.Deleting != nil || o.Toggle != model.ToggleNone {
+				tx.Revisit(r.Definition)
+			}
+		}
 	}
 }
 
@@ -280,6 +294,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 			AllocatedKiB:     v.AllocatedKiB,
 			UsableKiB:        v.UsableKiB,
 			DiskState:        v.DiskState,
+			StorageFault:     v.StorageFault,
 			Deleted:          v.Deleted,
 			StorageDestroyed: v.Dropped,
 			Trashed:          v.Trashed,

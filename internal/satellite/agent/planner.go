@@ -330,6 +330,9 @@ func (w *planner) planVolumeUp(v link.Volume) (layer.Device, bool) {
 			data.Parts, data.Path, data.SizeKiB, data.Present = nil, d.Path, d.SizeKiB, d.Present
 			return data, !w.isAbsent(pd, have)
 		}
+		if fault := w.storageFault(pd, have, err); fault != "" {
+			w.reports[v.Number].StorageFault = fault
+		}
 		w.fail(err)
 		w.add(steps)
 		if pd.suffix == "" {

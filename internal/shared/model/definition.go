@@ -240,6 +240,8 @@ type ReplicaDRBD struct {
 	Client bool `json:",omitempty"`
 	// Membership is the persistent state that determines which peers may connect to the replica.
 	Membership Membership `json:",omitzero"`
+	// UnreliablePeers is that of link.DRBD.
+	UnreliablePeers []int `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the
 	// peers in whose favor the replica discards its own data when it reconnects. A peer is removed from both
 	// lists once it is connected.

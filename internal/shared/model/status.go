@@ -190,6 +190,8 @@ type VolumeStatus struct {
 	AllocatedKiB int64
 	UsableKiB    int64
 	DiskState    string
+	// StorageFault says why the volume's storage is missing or dead, regardless of DiskState.
+	StorageFault string
 	// Deleted is set once the volume has been deleted on the node.
 	Deleted bool
 	// Trashed is set if the node has kept the storage of the deleted volume.

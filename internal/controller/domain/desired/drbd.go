@@ -41,7 +41,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	if !down {
 		out.SkipDisk, out.MayKeepDisk = hasSkipDisk(self), membership.MayRetainDisk(r)
 	}
-	out.RemainingPeers = remainingPeers(w, d, r)
+	out.RemainingPeers, out.UnreliablePeers = remainingPeers(w, d, r), r.DRBD.UnreliablePeers
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, drbdVolume(w, d, vd, r, v))

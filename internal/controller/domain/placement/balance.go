@@ -118,7 +118,7 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 		ready := ok && st.Progress == model.ProgressReady && w.Online(r.Node)
-		if ready && r.Diskless == model.Diskful && allDisksUpToDate(st) {
+		if ready && r.Diskless == model.Diskful && hasAllData(w, r) {
 			upToDate = true
 		}
 	}
@@ -186,8 +186,8 @@ func isResyncing(w *model.World, r *model.Resource) bool {
 	return false
 }
 
-func allDisksUpToDate(st *model.ResourceStatus) bool {
-	return !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskUpToDate })
+func hasAllData(w *model.World, r *model.Resource) bool {
+	return len(r.Volumes) == 0 || replica.IsUpToDate(w, r)
 }
 
 func balanceOne(tx *model.Tx, d *model.Definition, g *model.Group, have int) string {
@@ -213,7 +213,8 @@ func removeOneSurplus(tx *model.Tx, d *model.Definition, g *model.Group) string 
 	for i := range replicas {
 		r := &replicas[i]
 		if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok && tx.Online(r.Node) {
-			r.UpToDate, r.Ready = allDisksUpToDate(st), st.Progress == model.ProgressReady
+			res, _ := tx.Resources.Get(d.Name, r.Node)
+			r.UpToDate, r.Ready = hasAllData(tx.World, res), st.Progress == model.ProgressReady
 			r.InUse = st.InUse != nil && *st.InUse
 		}
 	}
@@ -223,13 +224,10 @@ func removeOneSurplus(tx *model.Tx, d *model.Definition, g *model.Group) string 
 	}
 	for _, v := range decisions {
 		res, ok := tx.Resources.Get(d.Name, v.Node)
-		if !v.Remove || !ok {
+		if !v.Remove || !ok || !replica.HasDataElsewhere(tx.World, res) {
 			continue
 		}
-		next := *res
-		now := tx.Now
-		next.Deleting = &now
-		tx.PutResource(&next)
+		replica.Delete(tx, res)
 		return "Removing the surplus replica on node '" + v.Node + "': " + strings.Join(v.Violations, ", ")
 	}
 	return ""

@@ -8,13 +8,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// HasFailedDisk reports whether the disk of a replica was detached after an I/O error, or is not attached because
-// its storage is missing.
+// HasFailedDisk reports whether the disk of a replica was detached after an I/O error, or its storage is missing
+// or dead.
 func HasFailedDisk(w *model.World, r *model.Resource) bool {
 	if !HasActiveDisk(r) {
 		return false
 	}
-	if prop.IsTrue(r.Props[KeySkipDisk]) {
+	if prop.IsTrue(r.Props[KeySkipDisk]) || storageFault(w, r) != "" {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)

@@ -188,7 +188,7 @@ func IsOpen(w *model.World, r *model.Resource) bool {
 	return refused || IsInUse(w, r)
 }
 
-// IsUpToDate reports whether all disks of r are currently known to be UpToDate.
+// IsUpToDate reports whether all disks of r are currently known to be UpToDate, and their storage is not lost.
 func IsUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	reportIsFinal := ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
@@ -196,7 +196,7 @@ func IsUpToDate(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	for _, v := range r.Volumes {
-		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != drbd.DiskUpToDate {
+		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != drbd.DiskUpToDate || vs.StorageFault != "" {
 			return false
 		}
 	}
@@ -204,15 +204,19 @@ func IsUpToDate(w *model.World, r *model.Resource) bool {
 }
 
 // OtherUpToDate returns an UpToDate replica with an active disk on a node other than the given node, or nil.
-// As long as such a replica exists, the replica on the given node may be removed.
+// As long as such a replica exists, the replica on the given node may be removed; see also Doubt.
 //
 // A peer does not qualify if the node reports being disconnected from it, because the peer may have missed
 // writes regardless of its own disk state. The exception is a node whose own disks are Inconsistent: such a
 // node has no writes of its own, since DRBD writes to an Inconsistent disk only data that a peer also has.
 func OtherUpToDate(w *model.World, definition, node string) *model.Resource {
 	inconsistent := isAllInconsistent(w, definition, node)
+	own, exists := w.Resources.Get(definition, node)
 	for _, r := range Replicas(w, definition) {
 		candidate := model.Key(r.Node) != model.Key(node) && HasActiveDisk(r) && IsUpToDate(w, r)
+		if candidate && exists && Doubt(w, own, r) != "" {
+			continue
+		}
 		if candidate && (inconsistent || !IsDisconnected(w, definition, node, r.Node)) {
 			return r
 		}

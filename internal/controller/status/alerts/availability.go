@@ -26,6 +26,9 @@ func stateWithoutUsableReplica(h Health) State {
 // hasData reports whether a replica's last report shows a device with valid data.
 func (m member) hasData() bool {
 	return slices.ContainsFunc(m.status.Volumes, func(v model.VolumeStatus) bool {
+		if v.StorageFault != "" {
+			return false
+		}
 		if m.DRBD != nil {
 			return v.DiskState == drbd.DiskUpToDate
 		}
@@ -36,7 +39,7 @@ func (m member) hasData() bool {
 
 // hasFailedDisk reports whether a diskful replica runs without one of its disks.
 func (m member) hasFailedDisk() bool {
-	isDetached := func(v model.VolumeStatus) bool { return v.DiskState == drbd.DiskDiskless }
+	isDetached := func(v model.VolumeStatus) bool { return v.DiskState == drbd.DiskDiskless || v.StorageFault != "" }
 	return slices.ContainsFunc(m.status.Volumes, isDetached)
 }
 

@@ -190,7 +190,7 @@ func replicaState(w *model.World, d *model.Definition, m member, replicated bool
 	r, st := m.Resource, m.status
 	switch {
 	case !m.online:
-		if replicated && isSeenUpToDate(w, r) {
+		if replicated && isSeenUpToDate(w, r) && !replica.HasLostStorage(w, r) {
 			// Only the satellite is offline, and DRBD keeps replicating.
 			return ReplicaHealthy
 		}
@@ -224,7 +224,7 @@ func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.Resource
 	upToDate, onlyNew := true, true
 	for i := range r.Volumes {
 		vs, reported := st.Volume(r.Volumes[i].Number)
-		if vs.DiskState == drbd.DiskUpToDate {
+		if vs.DiskState == drbd.DiskUpToDate && vs.StorageFault == "" {
 			continue
 		}
 		// A volume that has never had data cannot have lost any.

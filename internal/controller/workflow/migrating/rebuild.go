@@ -68,8 +68,8 @@ func AbandonStorage(tx *model.Tx, pool *model.Pool) error {
 		case r.Inactive && r.Deleting == nil:
 			return refuse.Because("its replica of resource '%s' is inactive, so its state is unknown", r.Definition).
 				Fix("Activate or delete that replica.")
-		case !replica.HasActiveDisk(r) || replica.HasFailedDisk(tx.World, r):
-		case isReplicated:
+		case !replica.HasActiveDisk(r) || (replica.HasFailedDisk(tx.World, r) && !isAttached(tx.World, r)):
+		case isReplicated || prop.IsTrue(r.Props[replica.KeySkipDisk]):
 			replica.SetProp(tx, r, replica.KeySkipDisk, "True")
 		default:
 			return refuse.Because("its disk of resource '%s' may still work, and no other replica has the data",
@@ -79,6 +79,12 @@ func AbandonStorage(tx *model.Tx, pool *model.Pool) error {
 	trash.ForgetUnreachable(tx, pool.Location())
 	tx.SetPoolStatus(&model.PoolStatus{Node: pool.Node, Pool: pool.Name}) // unknown until the next report
 	return nil
+}
+
+// isAttached reports whether DRBD still uses all disks of a replica.
+func isAttached(w *model.World, r *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	return ok && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return !replica.IsAttached(v) })
 }
 
 // yieldToRepair drops the plan of a resource if it is less urgent than a repair and has not begun.
@@ -142,6 +148,10 @@ func RebuildElsewhere(tx *model.Tx, resources []string) []string {
 		yieldToRepair(tx, name)
 		if k, cause := diskOf(tx.World, r); cause == "" {
 			p.add(k, model.Move{}, to)
+			if isAttached(tx.World, r) {
+				// The node must accept its new peer without waiting for the dead disk.
+				r = replica.SetProp(tx, r, replica.KeySkipDisk, "True")
+			}
 			replica.SetProp(tx, r, keyReplaced, "True")
 		}
 	}

@@ -22,6 +22,8 @@ type Layer struct {
 	mu          sync.Mutex
 	host        hostInfo
 	failedDisks diskFailures
+	// attachedDisks holds the diskID of each disk that is attached according to the running event stream.
+	attachedDisks sync.Map
 	// scanCount is the number of scans that have started.
 	scanCount int
 	stalls    stallTimes

@@ -1,6 +1,7 @@
 package drbd
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,23 +37,65 @@ func (f diskFailures) volumes(resource string) map[int]bool {
 	return out
 }
 
-// parseDiskFailure reports whether a line of the event stream announces a failed disk, and for which volume.
-func parseDiskFailure(line string) (resource string, volume int, ok bool) {
-	if !strings.Contains(line, " disk:"+drbd.DiskFailed) || !strings.Contains(line, " device ") {
-		return "", 0, false
+// diskID identifies the disk of a volume.
+type diskID struct {
+	resource string
+	volume   int
+}
+
+// parseDiskEvent returns the disk state that a line of the event stream announces, or "". A device that was removed
+// counts as Diskless.
+func parseDiskEvent(line string) (id diskID, state string) {
+	if !strings.Contains(line, " device ") {
+		return id, ""
 	}
-	volume = -1
+	id.volume = -1
 	for w := range strings.FieldsSeq(line) {
-		if n, found := strings.CutPrefix(w, "name:"); found {
-			resource = n
-		}
-		if n, found := strings.CutPrefix(w, "volume:"); found {
-			if nr, err := strconv.Atoi(n); err == nil {
-				volume = nr
+		switch key, value, _ := strings.Cut(w, ":"); key {
+		case "name":
+			id.resource = value
+		case "volume":
+			if n, err := strconv.Atoi(value); err == nil {
+				id.volume = n
 			}
+		case "disk":
+			state = cmp.Or(state, value)
+		case "destroy":
+			state = drbd.DiskDiskless
 		}
 	}
-	return resource, volume, resource != "" && volume >= 0
+	if id.resource == "" || id.volume < 0 {
+		return id, ""
+	}
+	return id, state
+}
+
+// recordDiskEvent follows the disk states in the event stream.
+func (l *Layer) recordDiskEvent(line string) {
+	id, state := parseDiskEvent(line)
+	if state == "" {
+		return
+	}
+	if state == drbd.DiskFailed {
+		l.recordFailedDisk(id.resource, id.volume)
+	}
+	if state == drbd.DiskFailed || state == drbd.DiskDiskless {
+		l.attachedDisks.Delete(id)
+	} else {
+		l.attachedDisks.Store(id, true)
+	}
+}
+
+// awaitsDiskEvent reports whether a scan shows a disk as detached that is attached according to the event stream.
+// Only the stream says whether the disk has failed, and a scan can overtake it.
+func (l *Layer) awaitsDiskEvent(resource string, s State) bool {
+	for n, d := range s.Devices {
+		_, isAttached := l.attachedDisks.Load(diskID{resource, n})
+		if isAttached && d.Disk == drbd.DiskDiskless && d.Client != drbd.Yes {
+			return true
+		}
+	}
+	return false
 }
 
 // recordFailedDisk records that the disk of a volume has failed.

@@ -38,10 +38,17 @@ func (o ObservedState) deletionBlocker(r *link.Resource) string {
 	return ""
 }
 
+// peersWithData returns the node IDs of the connected peers that can take the place of the local disk of a volume.
+func (o ObservedState) peersWithData(volume int) []int {
+	return slices.DeleteFunc(o.State.upToDatePeers(volume), func(id int) bool {
+		return slices.Contains(o.UnreliablePeers, id)
+	})
+}
+
 // peersAwaitData reports whether none of the given peers has the data of a volume, but at least one of them
 // may still receive it.
 func (o ObservedState) peersAwaitData(peers []int, volume int) bool {
-	upToDate, mayReceive := o.State.upToDatePeers(volume), false
+	upToDate, mayReceive := o.peersWithData(volume), false
 	for _, id := range peers {
 		if slices.Contains(upToDate, id) {
 			return false

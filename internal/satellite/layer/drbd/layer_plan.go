@@ -35,6 +35,9 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{}, err
 	}
 	report := reportBuilder{in: in, w: &desired, o: &o, failedDisks: probed.failedDisks}
+	if probed.awaitsDiskEvent && !in.Preview {
+		return report.output(Outcome{Waiting: []string{"Waiting for DRBD to report why a disk was detached."}}), nil
+	}
 	failed := report.failedVolumes()
 	desired.SkipDisk, desired.Preview = desired.SkipDisk || len(failed) > 0, in.Preview
 	desired.Restart = desired.Restart && !l.hasRestarted(in.Resource)
@@ -112,6 +115,9 @@ func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) Obs
 		ZeroingRecords: probed.zeroingRecords,
 		Lower:          map[int]BackingDevice{},
 		Others:         scanned.states,
+	}
+	if in.Resource.DRBD != nil {
+		o.UnreliablePeers = in.Resource.DRBD.UnreliablePeers
 	}
 	if s, ok := scanned.states[in.Resource.Name]; ok {
 		// The event stream omits the local node ID. The kernel runs the last applied configuration, so take

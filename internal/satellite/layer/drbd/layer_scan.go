@@ -76,6 +76,8 @@ type probeResult struct {
 	runningConfig RunningConfig
 	// failedDisks contains the volumes with a disk failure that has not been handled yet.
 	failedDisks map[int]bool
+	// awaitsDiskEvent is set while it is unknown why a disk was detached.
+	awaitsDiskEvent bool
 	// stalls lists the DRBD operations that have exceeded their timeout.
 	stalls []Stall
 	// zeroingRecords contains, by volume number, the record of the range that was zeroed for a resize.
@@ -114,6 +116,8 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	}
 	me, member := memberOf(in.Resource, scanned.uname)
 	disksUnused := in.Down || !member || ignoresDisks(in.Resource.DRBD, me)
+	// This comes first, so that an event that arrives in between is not missed.
+	p.awaitsDiskEvent = !disksUnused && l.awaitsDiskEvent(in.Resource.Name, state)
 	p.failedDisks = l.unhandledFailures(in, scanned, disksUnused)
 	p.stalls = l.expiredStalls(in.Resource.Name, state)
 	p.verifyLogs = readVerifyLogs(ctx, h, &state)

@@ -19,12 +19,11 @@ func (l *Layer) Watch(ctx context.Context, h hostio.Host, changed func(resource 
 	if !ok {
 		return ErrNoStream
 	}
+	defer l.attachedDisks.Clear()
 	initialDumpDone := false
 	defer l.setWatching(false)
 	err := s.Stream(ctx, hostio.Command("drbdsetup", "events2", "--statistics"), func(line string) {
-		if resource, volume, failed := parseDiskFailure(line); failed {
-			l.recordFailedDisk(resource, volume)
-		}
+		l.recordDiskEvent(line)
 		l.observeHistory(line)
 		action, names := changedResources(line)
 		switch {

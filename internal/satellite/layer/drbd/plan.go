@@ -120,6 +120,8 @@ type ObservedState struct {
 	File, LastApplied []byte
 	// State is the kernel's state of the resource, or nil if the resource is not running.
 	State *State
+	// UnreliablePeers lists the node IDs of the peers whose disk state does not prove that they have the data.
+	UnreliablePeers []int
 	// Others are the other resources in the kernel, by name.
 	Others map[string]State
 	// RunningSecret is the kernel's shared secret according to drbdsetup show, or empty if it is unknown.

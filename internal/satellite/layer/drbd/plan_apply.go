@@ -92,7 +92,7 @@ func (o *ObservedState) peerHasData(volume int) bool {
 	if d, exists := o.State.Devices[volume]; !exists || d.Disk == drbd.DiskDiskless {
 		bitmapUUIDs = o.Lower[volume].Meta.Bitmap
 	}
-	for _, id := range o.State.upToDatePeers(volume) {
+	for _, id := range o.peersWithData(volume) {
 		if bitmapUUIDs[id] == 0 {
 			return true
 		}

@@ -191,7 +191,7 @@ func removeLost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func wasUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	return ok && len(st.Volumes) > 0 && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		return v.DiskState != drbd.DiskUpToDate
+		return v.DiskState != drbd.DiskUpToDate || v.StorageFault != ""
 	})
 }
 
