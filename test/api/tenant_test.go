@@ -263,3 +263,25 @@ func TestWebSessions(t *testing.T) {
 		expect("after the revocation", first, http.StatusUnauthorized)
 	})
 }
+
+// TestTenantCannotLeaveSafeguards checks that a change of group neither ends the protection nor bypasses the trash.
+func TestTenantCannotLeaveSafeguards(t *testing.T) {
+	for key, value := range map[string]string{"Holdfast/DeleteProtection": "true",
+		"Holdfast/TrashRetentionHours": "720"} {
+		runWithTokenAuth(t, func(e *env, sendAs sendFunc, root string) {
+			const db = "/v1/resource-definitions/db"
+			sendAs(root, "POST", "/v1/resource-groups", `{"name":"test"}`).wantStatus(http.StatusCreated)
+			sendAs(root, "PUT", "/v1/resource-groups/grp", `{"override_props":{"`+key+`":"`+value+`"}}`).
+				wantStatus(http.StatusOK)
+			tenant, _ := createToken(sendAs, root, `{"description":"t","resource_groups":["grp","test"]}`)
+			sendAs(tenant, "POST", "/v1/resource-groups/grp/spawn",
+				`{"resource_definition_name":"db","volume_sizes":[4096]}`).wantStatus(http.StatusCreated)
+			sendAs(tenant, "PUT", db, `{"resource_group":"test"}`).
+				wantError(http.StatusForbidden, v1.FailAccessDeniedCommand, "Permission denied")
+			sendAs(tenant, "DELETE", db, "")
+			if images, _ := e.Node("n1").Machine.Glob(t.Context(), "/pool/*.img"); len(images) != 1 {
+				t.Errorf("despite %s, the pool holds %v", key, images)
+			}
+		})
+	}
+}

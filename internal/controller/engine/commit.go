@@ -149,7 +149,13 @@ func (e *Engine) runRequest(tx *model.Tx, r *request) (err error) {
 	if err := r.fn(tx); err != nil {
 		return err
 	}
-	return Settle(tx, e.cfg.Rules)
+	if err := Settle(tx, e.cfg.Rules); err != nil {
+		return err
+	}
+	if e.cfg.Gate != nil {
+		e.cfg.Gate(tx)
+	}
+	return nil
 }
 
 func (e *Engine) persist(done []evaluatedRequest, changes []store.Change) error {

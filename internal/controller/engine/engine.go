@@ -24,7 +24,9 @@ type Config struct {
 	Store  store.Store
 	Holder string
 	Rules  []Rule
-	Log    *slog.Logger
+	// Gate, if not nil, examines every change after the rules, and may revert parts of it.
+	Gate func(*model.Tx)
+	Log  *slog.Logger
 	// Now, NewUUID and Secret supply the time and random values to transactions, which are pure.
 	Now       func() time.Time
 	NewUUID   func() string

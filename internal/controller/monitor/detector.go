@@ -44,6 +44,8 @@ type detector struct {
 	alerts    []v1.Alert
 	sightings map[problem]sighting
 	found     []v1.ClusterEvent
+	// refused holds the refused destructions that are events already.
+	refused []model.Destruction
 }
 
 func (d *detector) add(e v1.ClusterEvent, format string, args ...any) {
@@ -52,6 +54,7 @@ func (d *detector) add(e v1.ClusterEvent, format string, args ...any) {
 }
 
 func (d *detector) compare(c change) {
+	d.recordDestructions(c.touched.Destructions)
 	for name := range c.touched.Nodes {
 		if n, ok := c.world.Nodes.Get(name); ok {
 			d.compareNode(c.old, c.world, n)

@@ -47,6 +47,7 @@ func (b *backlog) add(c change) {
 	merged := &b.changes[maxQueuedChanges]
 	maps.Copy(merged.touched.Nodes, c.touched.Nodes)
 	maps.Copy(merged.touched.Definitions, c.touched.Definitions)
+	merged.touched.Destructions = append(merged.touched.Destructions, c.touched.Destructions...)
 	merged.world, merged.touched.Operations = c.world, append(merged.touched.Operations, c.touched.Operations...)
 }
 
@@ -108,6 +109,6 @@ func (m *Monitor) publishEvents(d *detector) {
 	remembered := d.clone()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.events = append(m.events, d.found...)
+	m.events = limitDestructions(append(m.events, d.found...))
 	m.events, m.memory, d.found = m.events[max(len(m.events)-maxEvents, 0):], remembered, nil
 }

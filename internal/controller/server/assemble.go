@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
 	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
@@ -235,7 +236,8 @@ func newChangeLog(cfg Config) *pitr.ChangeLog {
 
 func engineConfig(cfg Config, db store.Store, changeLog *pitr.ChangeLog) engine.Config {
 	ecfg := engine.Config{Store: db, Holder: uuid.NewString(), Rules: rules.All(), Log: cfg.Log, Now: time.Now,
-		NewUUID: uuid.NewString, NewSecret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
+		NewUUID: uuid.NewString, NewSecret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL(),
+		Gate: destruction.Enforce}
 	if changeLog != nil {
 		ecfg.OnStored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
 	}

@@ -250,6 +250,9 @@ func (s *Service) Ping(ctx context.Context, f wire.Fence) error { return s.admit
 
 // Plan implements link.Peer.
 func (s *Service) Plan(ctx context.Context, req wire.PlanRequest) (wire.PlanResponse, error) {
+	if req.Observe != nil {
+		return wire.PlanResponse{Observation: s.cfg.Agent.Observe(ctx, *req.Observe)}, nil
+	}
 	return wire.PlanResponse{Steps: s.cfg.Agent.Plan(ctx, req.Set)}, nil
 }
 

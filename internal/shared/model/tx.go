@@ -54,6 +54,8 @@ type Touched struct {
 	DirectNodes []string
 	// Operations lists the IDs of the operations whose record or transfer was written, possibly repeatedly.
 	Operations []string
+	// Destructions lists the data that the change destroys, as the destruction gate has recorded it.
+	Destructions []Destruction
 	// Schedules is set if a schedule or a remote was written.
 	Schedules bool
 	// Files is set if a gateway target, an external file or a node token was written.

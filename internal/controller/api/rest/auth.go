@@ -8,8 +8,8 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -80,21 +80,21 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 		}
 	}
 	if caller(r).IsLimited() {
-		if err := drbdalloc.CheckPortsInRange(tx); err != nil {
+		if err := cmp.Or(drbdalloc.CheckPortsInRange(tx), destruction.CheckTenant(tx)); err != nil {
 			return err
 		}
 	}
 	if strings.HasPrefix(r.URL.Path, "/v1/nodes/") {
 		// Replicas that replace those of a node must not be blocked by the quota of a tenant.
-		return cmp.Or(protection.Check(tx), gateway.CheckChange(tx))
+		return cmp.Or(destruction.Approve(tx), gateway.CheckChange(tx))
 	}
 	return ValidateChange(tx)
 }
 
-// ValidateChange rejects a transaction that deletes protected data, breaks a gateway target or exceeds the quota
-// of a group.
+// ValidateChange rejects a transaction that fails the destruction gate, breaks a gateway target or exceeds the
+// quota of a group.
 func ValidateChange(tx *model.Tx) error {
-	if err := cmp.Or(protection.Check(tx), gateway.CheckChange(tx)); err != nil {
+	if err := cmp.Or(destruction.Approve(tx), gateway.CheckChange(tx)); err != nil {
 		return err
 	}
 	return quota.Check(tx)

@@ -86,10 +86,6 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 		return
 	}
 	s.delay(r.Context(), rt, req)
-	if err := s.checkUnused(r, rt, *req); err != nil {
-		s.failRoute(w, r, rt, err)
-		return
-	}
 	rcs, err := s.commit(r, rt, req)
 	if err != nil {
 		s.failRoute(w, r, rt, err)
@@ -175,17 +171,17 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	// Once a change has run, wait for its result even if the client has disconnected, because it writes to the
 	// variables above.
 	detached := context.WithoutCancel(r.Context())
-	out, err := s.cfg.Engine.Do(detached, actor(r), change)
+	out, err := s.apply(detached, r, change)
 	if err != nil && satellitesConnecting.Load() {
 		s.awaitConnected(ctx)
-		out, err = s.cfg.Engine.Do(detached, actor(r), change)
+		out, err = s.apply(detached, r, change)
 	}
 	if err != nil && s.awaitDeviceClosed(r, err) {
-		out, err = s.cfg.Engine.Do(detached, actor(r), change)
+		out, err = s.apply(detached, r, change)
 	}
 	purged := s.trashInTheWay(r, rt, *req, err)
 	if len(purged) > 0 && s.purge(ctx, r, purged) == nil {
-		out, err = s.cfg.Engine.Do(detached, actor(r), change)
+		out, err = s.apply(detached, r, change)
 		err = withPurgeNotices(err, purged)
 	}
 	if err != nil {

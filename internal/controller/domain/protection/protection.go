@@ -42,7 +42,7 @@ func Check(tx *model.Tx) error {
 			return err
 		}
 		for s := range tx.Base().UserSnapshots(name) {
-			if IsSet(s.Props) && losesSnapshot(tx.World, s) {
+			if IsViolated(tx.World, s) {
 				return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is protected.", s.Name, name).
 					Because("the request would delete its data").Ref("RscDfn", name).Ref("Snapshot", s.Name).
 					Fix("Run 'snapshot set-property %s %s %s false' first.", name, s.Name, prop.KeyDeleteProtection)
@@ -136,7 +136,7 @@ func hasSubstitute(before, after *model.World, d *model.Definition, r *model.Res
 		}
 	}
 	return slices.ContainsFunc(slices.Collect(after.Resources.Under(d.Name)), func(o *model.Resource) bool {
-		isUpToDate := !o.Inactive && replica.IsUpToDate(before, o)
+		isUpToDate := !o.Inactive && replica.IsUpToDate(before, o) && replica.Doubt(before, r, o) == ""
 		isCurrent := o.DRBD == nil || isUpToDate
 		return keepsDisk(o) && isCurrent && replica.HoldSameData(before, r, o)
 	})
@@ -144,6 +144,11 @@ func hasSubstitute(before, after *model.World, d *model.Definition, r *model.Res
 
 func keepsDisk(r *model.Resource) bool {
 	return r.Diskless == model.Diskful && r.Deleting == nil && !replica.IsRemovingDisk(r)
+}
+
+// IsViolated reports whether old is a protected snapshot whose data is being deleted in after.
+func IsViolated(after *model.World, old *model.SnapshotDefinition) bool {
+	return IsSet(old.Props) && losesSnapshot(after, old)
 }
 
 // losesSnapshot reports whether data of a complete snapshot is being deleted in after.
