@@ -48,6 +48,13 @@ func (h *host) faults(nodes []string) []Fault {
 	return faults
 }
 
+// hidePool makes a pool look like the empty mount point of a disk that is gone.
+func (h *host) hidePool(ctx context.Context, node string) (heal, error) {
+	dir := h.nodes[node].pool()
+	return func(ctx context.Context) error { return errorOf(shell(ctx, "umount --lazy $1", nil, dir)) },
+		errorOf(shell(ctx, "mount -t tmpfs gone $1", nil, dir))
+}
+
 // fillFileSystem extends a file in ever smaller steps until its file system has no space left.
 const fillFileSystem = `touch $1
 for step in 64M 4M 256K 4K; do

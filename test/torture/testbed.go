@@ -33,6 +33,10 @@ type Testbed struct {
 	// Leftovers lists the volumes, devices and files in the pools and the objects in the bucket.
 	Leftovers func(ctx context.Context) ([]string, error)
 	Faults    []Fault
+	// DeadDisk makes the storage of Pool disappear below its idle volumes. It returns with its data.
+	DeadDisk Fault
+	// Connect returns a client that uses another token.
+	Connect func(token string) (*client.Client, error)
 	// Timeout bounds the wait for any single effect.
 	Timeout time.Duration
 }

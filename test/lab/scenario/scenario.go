@@ -73,6 +73,7 @@ func All() []Scenario {
 		{Name: "replicated/replacements-while-offline", Nodes: 4, Modules: drbd, Binaries: true,
 			Run: replacementsWhileOffline},
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
+		{Name: "replicated/dead-idle-disk", Modules: drbd, Binaries: true, Run: deadIdleDisk},
 		{Name: "replicated/isolated-primary", Modules: drbd, Binaries: true, Run: isolatedPrimary},
 		{Name: "replicated/grow-under-load", Modules: drbd, Binaries: true, Run: growUnderLoad},
 		{Name: "replicated/twenty-at-once", Modules: drbd, Binaries: true, Run: spawnTwenty},

@@ -103,6 +103,11 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	}
 	return torture.Testbed{API: api, Nodes: names, Replicated: true, Timeout: 5 * time.Minute,
 		Faults: c.tortureFaults(names), Leftovers: c.leftovers,
+		DeadDisk: torture.Fault{Name: "dead disk", Nodes: names[1:], Inject: c.pullDataDisk},
+		Connect: func(token string) (*client.Client, error) {
+			return client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: token,
+				Transport: &http.Transport{DialContext: c.lab.Dial}})
+		},
 		Shell: func(ctx context.Context, node, text string, stdin []byte) ([]byte, error) {
 			out, err := c.nodeByName(node).RunInput(ctx, string(stdin), "/bin/bash", "-euo", "pipefail", "-c", text)
 			return []byte(out), err
