@@ -21,8 +21,16 @@ func resourceReason(w *model.World, d *model.Definition) string {
 		return "it is being rolled back"
 	case isIncomplete(w, d):
 		return "its copy has failed"
+	case isEmptyClone(w, d):
+		return "the clone has lost its volumes or disks before it was complete"
 	}
 	return reasonNone
+}
+
+func isEmptyClone(w *model.World, d *model.Definition) bool {
+	hasVolume := slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Deleting == nil })
+	hasData := hasVolume && slices.ContainsFunc(w.Resources.AppendUnder(nil, d.Name), keepsDisk)
+	return d.Clone != nil && d.Clone.Copying && !hasData
 }
 
 // isIncomplete reports whether a resource is still receiving a block copy, so that it has never been usable.
