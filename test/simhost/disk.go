@@ -36,7 +36,7 @@ type disk struct {
 
 // OpenDisk opens a device or an image.
 func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
-	d := &disk{p: p, path: path, head: make([]byte, maxContentBytes)}
+	d := &disk{p: p, path: path}
 	err := p.operate(ctx, Point{Op: OpRead, Path: path}, func() error {
 		if dev := p.m.findDevice(path); dev != nil {
 			d.content, d.size = dev.content(), dev.size()
@@ -45,24 +45,31 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio
 		} else {
 			return pathErr("open", path, syscall.ENOENT)
 		}
-		entries := d.content.all()
-		if d.size >= maxContentBytes+metadataBytes {
-			d.tail, d.tailOffset = []byte(entries[keyDRBD]), cmp.Or(d.content.metadataOffset, d.size-metadataBytes)
-			delete(entries, keyDRBD)
-		}
-		if len(entries) > 0 {
-			text, err := json.Marshal(entries)
-			if err != nil || len(text) > maxContentBytes {
-				return fmt.Errorf("sim: the content of %s is too large: %w", path, err)
-			}
-			copy(d.head, text)
-		}
-		return nil
+		return d.load()
 	})
 	if err != nil {
 		return nil, err
 	}
 	return d, nil
+}
+
+// load encodes the content entries. The caller must hold the machine's lock.
+func (d *disk) load() error {
+	entries := d.content.all()
+	d.head = make([]byte, maxContentBytes)
+	if d.size >= maxContentBytes+metadataBytes {
+		d.tail, d.tailOffset = []byte(entries[keyDRBD]), cmp.Or(d.content.metadataOffset, d.size-metadataBytes)
+		delete(entries, keyDRBD)
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+	text, err := json.Marshal(entries)
+	if err != nil || len(text) > maxContentBytes {
+		return fmt.Errorf("sim: the content of %s is too large: %w", d.path, err)
+	}
+	copy(d.head, text)
+	return nil
 }
 
 // OpenDisk opens a device or an image as the machine's default process.

@@ -1,7 +1,6 @@
 package simhost
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"strings"
@@ -156,14 +155,16 @@ func (z *ZFS) send(c hostio.Cmd) hostio.Result {
 	if base != nil && maps.Equal(base.content.all(), snap.content.all()) {
 		return hostio.Result{Stdout: zfsstream.Encode(true)}
 	}
-	text, err := json.Marshal(snap.content.all())
-	if err != nil || len(text) > maxContentBytes {
-		return fail(1, "sim: the content of %s is too large", snap.name)
+	d := disk{path: snap.name, content: snap.content, size: snap.size}
+	if err := d.load(); err != nil {
+		return fail(1, "%v", err)
 	}
-	return hostio.Result{
-		Stdout: zfsstream.Encode(base != nil,
-			zfsstream.Change{Data: append(text, make([]byte, maxContentBytes-len(text))...)}),
+	changes := []zfsstream.Change{{Data: d.head}}
+	if len(d.tail) > 0 {
+		padded := append(d.tail, make([]byte, metadataBytes-len(d.tail))...)
+		changes = append(changes, zfsstream.Change{Offset: d.tailOffset, Data: padded})
 	}
+	return hostio.Result{Stdout: zfsstream.Encode(base != nil, changes...)}
 }
 
 // HasDependents reports whether a volume has a snapshot, or a snapshot has a clone.
