@@ -15,12 +15,13 @@ import (
 const quorumTimeout = 5 * time.Second
 
 // providesDevice reports whether a change gives users a DRBD device that they did not have. old may be nil.
+// An activation does not count, because replicas are activated one at a time, and the first has no quorum.
 func providesDevice(old, res *model.Resource) bool {
 	isForUsers := res.DRBD != nil && res.Deleting == nil && res.Diskless != model.Tiebreaker
 	if !isForUsers || res.Inactive {
 		return false
 	}
-	return old == nil || old.Inactive || len(res.Volumes) > len(old.Volumes)
+	return old == nil || len(res.Volumes) > len(old.Volumes)
 }
 
 // awaitUsable waits until the devices that a request provides can be opened for writing, and describes those that
@@ -37,9 +38,9 @@ func (s *Server) awaitUsable(ctx context.Context, devices []replicaRef) (out []v
 		})
 	}
 	awaitNone(ctx, replica.IsConnecting)
-	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
+	briefly, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
-	awaitNone(ctx, func(w *model.World, r *model.Resource) bool {
+	awaitNone(briefly, func(w *model.World, r *model.Resource) bool {
 		return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0
 	})
 	w := s.cfg.Engine.World()
@@ -49,7 +50,8 @@ func (s *Server) awaitUsable(ctx context.Context, devices []replicaRef) (out []v
 			out = append(out, unusableOutcome(w, r, reason))
 		}
 	}
-	if len(out) < len(running) { // the resource is usable on other nodes
+	// It is no failure if the resource is usable on other nodes, or the requester has stopped waiting.
+	if len(out) < len(running) || ctx.Err() != nil {
 		for i := range out {
 			out[i].RetCode = v1.WarnNotConnected
 		}

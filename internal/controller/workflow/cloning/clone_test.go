@@ -55,9 +55,7 @@ func TestCloneInUse(t *testing.T) {
 			t.Errorf("clone response = %+v", started)
 		}
 		c.AwaitDisks("copy", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
-		if got := cloneStatus(c, started.Location); got != "COMPLETE" {
-			t.Errorf("clone status = %s, want COMPLETE", got)
-		}
+		clustertest.Await(t, "a complete clone", func() bool { return cloneStatus(c, started.Location) == "COMPLETE" })
 		c.Network.HoldResync(false)
 		c.ExpectData("copy", "before", "n1", "n2")
 		rd := cluster.Get[v1.ResourceDefinition](c, "/v1/resource-definitions/copy")
