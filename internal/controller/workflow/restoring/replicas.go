@@ -177,7 +177,11 @@ func createReplica(
 				ExternalMetadata: drbdalloc.HadExternalMetadata(dev),
 			},
 		}
-		if k := in.Keys[dev.Number]; k != "" {
+		current, err := CurrentKey(in.Snapshot, d, dev)
+		if err != nil {
+			return nil, err
+		}
+		if k := cmp.Or(in.Keys[dev.Number], current); k != "" {
 			v.Key, v.FormerKey = k, dev.Key
 		}
 		if in.copies {
@@ -200,6 +204,27 @@ func createReplica(
 		rcs = append(rcs, snapshotting.SuspectWarning(in.Snapshot, n.Node))
 	}
 	return rcs, reserveSharedSizes(tx, in, to)
+}
+
+// CurrentKey returns the encrypted passphrase of the volume of d into which a snapshot device is restored, or "" if
+// the device can keep its passphrase. The snapshot contains the LUKS header, and so a passphrase that may have been
+// replaced since. It fails if the passphrase of that header is unknown.
+func CurrentKey(s *model.SnapshotDefinition, d *model.Definition, dev model.SnapshotDevice) (string, error) {
+	vd, _ := d.Volume(dev.Number)
+	key := vd.Props[volumekey.PropPassphrase]
+	isUnchanged := slices.ContainsFunc(s.Volumes, func(v model.SnapshotVolume) bool {
+		return v.Number == dev.Number && v.Props[volumekey.PropPassphrase] == key
+	})
+	if key == "" || dev.Key == "" || isUnchanged {
+		return "", nil
+	}
+	if dev.FormerKey != "" {
+		return "", apierror.New(v1.FailInvalidCryptPassphrase,
+			"Volume %d of resource '%s' cannot keep its passphrase.", dev.Number, d.Name).
+			Because("snapshot '%s' was taken during an earlier change of the passphrase", s.Name).
+			Fix("Restore the snapshot into a new resource, and change the passphrase there.")
+	}
+	return key, nil
 }
 
 // NewKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.

@@ -13,6 +13,11 @@ func checkLayers(w *model.World, d *model.Definition, s *model.SnapshotDefinitio
 	if err != nil {
 		return err
 	}
+	for _, dev := range n.Devices {
+		if _, err := restoring.CurrentKey(s, d, dev); err != nil {
+			return err
+		}
+	}
 	r, ok := w.Resources.Get(d.Name, n.Node)
 	isEncrypted := ok && r.Diskless == model.Diskful && model.HasLayer(r.Stack, v1.LayerTypeLuks)
 	if !isEncrypted || model.HasLayer(stack, v1.LayerTypeLuks) {
