@@ -39,6 +39,21 @@ type Inventory struct {
 	// Tags lists the ownership tags of the devices in the node's pools. If ScanProblem is set, it is incomplete.
 	Tags        []string `json:"tags,omitempty"`
 	ScanProblem string   `json:"scan_problem,omitempty"`
+	// DeviceNames maps each of the Tags to the name of its device.
+	DeviceNames map[string]string `json:"device_names,omitempty"`
+	// Uses lists the replicas that are in use or connected to a Primary, according to a new scan.
+	Uses []Use `json:"uses,omitempty"`
+}
+
+// Use describes a replica on which an application depends.
+type Use struct {
+	Resource string `json:"resource"`
+	// UUID identifies the replica.
+	UUID string `json:"uuid"`
+	// Local is set if the replica itself is open or Primary, or if its state cannot be read.
+	Local bool `json:"local,omitempty"`
+	// Peers lists the connected nodes: all of them if Local is set, and otherwise those that are Primary.
+	Peers []string `json:"peers,omitempty"`
 }
 
 // MaxOrphans is the number of orphans that are reported for one pool.

@@ -16,7 +16,7 @@ func compare() *cli.Command {
 		Name:  "compare",
 		Short: "Shows what the nodes would do to match the controller's database, and ends safe mode on request.",
 		Args: func(s *args.Spec) {
-			s.Flag("--confirm", "end safe mode, so that the controller changes the nodes again")
+			s.Flag("--confirm", "add the changes that the nodes have recorded to the database, and end safe mode")
 			s.Flag("--ignore-unreachable", "with --confirm: proceed even if some nodes cannot be queried")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -48,7 +48,7 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 			c.ShowNodePlan(n)
 		}
 		if len(got.Missing) > 0 {
-			c.Printf("\nThe database may be missing changes. Run '%s recover' before you end safe mode:\n    %s\n",
+			c.Printf("\nA confirmation adds the nodes' records to the database; '%s recover' shows details:\n    %s\n",
 				c.Prog(), strings.Join(got.Missing, "\n    "))
 		}
 		if got.SafeMode != "" {

@@ -14,7 +14,7 @@ import (
 func RecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
-		Short: "Rebuilds a lost database from the records on the nodes. Without --confirm, it only shows the result.",
+		Short: "Rebuilds a lost or old database from the nodes' records. Without --confirm, it only shows the result.",
 		Args: func(s *args.Spec) {
 			s.Flag("--confirm", "store the result and start to manage the nodes")
 			s.Opt("--trust", "accept the records of these nodes even if no majority confirms them").OneOrMore()

@@ -1,6 +1,7 @@
 package satlink
 
 import (
+	"context"
 	"crypto/sha256"
 	"maps"
 	"slices"
@@ -16,7 +17,10 @@ import (
 
 // checkRecovered rejects a session with a node that has the resources of another cluster. This controller's first
 // set would make the node forget them, and stop their gateway targets.
-func (s *session) checkRecovered(w wire.Welcome) error {
+func (s *session) checkRecovered(ctx context.Context, w wire.Welcome) error {
+	if err := s.checkMerged(ctx, w); err != nil {
+		return err
+	}
 	if slices.Contains([]string{"", s.m.cfg.Cluster, s.node.RecoveredFrom}, w.RecordCluster) {
 		return nil
 	}
@@ -25,6 +29,28 @@ func (s *session) checkRecovered(w wire.Welcome) error {
 			Because("it has resources of a former cluster").
 			Fix("Add the other nodes of that cluster and run 'holdfast recover'. To use the node without those "+
 				"resources, run 'holdfast recover --skip-nodes %s --confirm'.", s.node.Name))
+}
+
+// checkMerged rejects a session with a node whose records may be newer than a restored database.
+func (s *session) checkMerged(ctx context.Context, w wire.Welcome) error {
+	if n, ok := s.m.cfg.Engine.World().Nodes.Get(s.node.Name); !ok || !n.AwaitsRecovery {
+		return nil
+	}
+	if w.RecordCluster == s.m.cfg.Cluster {
+		return rejectionError(model.ConnOtherController,
+			apierror.New(v1.FailNotConnected, "The node is waiting for recovery, and nothing is changed on it.").
+				Because("it was unreachable when the database was restored, and its records may be newer").
+				Fix("Run 'holdfast recover', and then 'holdfast recover --confirm'."))
+	}
+	_, err := s.m.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
+		if n, ok := tx.Nodes.Get(s.node.Name); ok {
+			next := *n
+			next.AwaitsRecovery = false // it has nothing to recover
+			tx.PutNode(&next)
+		}
+		return nil
+	})
+	return err
 }
 
 // recordSync tracks which records a node is missing. Records are sent separately from instructions, because a

@@ -126,7 +126,7 @@ func (s *session) needsReconnect(n *model.Node) bool {
 	}
 	readopted := n.HostReplacedAt != nil &&
 		(s.node.HostReplacedAt == nil || !n.HostReplacedAt.Equal(*s.node.HostReplacedAt))
-	if n.RecoveredFrom != s.node.RecoveredFrom {
+	if n.RecoveredFrom != s.node.RecoveredFrom || n.AwaitsRecovery != s.node.AwaitsRecovery {
 		return true
 	}
 	if n.UUID != s.node.UUID || readopted || s.epoch != s.m.cfg.Engine.Epoch() {
@@ -232,7 +232,7 @@ func (s *session) runOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.checkRecovered(welcome); err != nil {
+	if err := s.checkRecovered(ctx, welcome); err != nil {
 		return err
 	}
 	if err := s.m.checkStamp(ctx, s.node.Name, welcome.Stamp); err != nil {

@@ -47,6 +47,11 @@ func (a *Agent) Apply(set link.Set) (link.SetResponse, error) {
 		a.forget(name)
 	}
 	for _, r := range set.Resources {
+		if err := a.checkReplay(r); err != nil {
+			// Reporting a failed copy instead would make the controller delete the volume.
+			a.cfg.Log.Error("ignoring an outdated instruction", "res", r.Name, "err", err)
+			continue
+		}
 		resent := !set.Full && a.hasInstruction(r)
 		a.setDesired(r, set.Full && !isFirstSet)
 		if resent {

@@ -118,6 +118,13 @@ func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 	observed := a.scanOnce(ctx, set.Resources, pools)
 	var out []link.PlanStep
 	for _, spec := range set.Resources {
+		a.mu.Lock()
+		err := a.checkReplay(spec)
+		a.mu.Unlock()
+		if err != nil {
+			out = append(out, link.PlanStep{Resource: spec.Name, Problem: toProblem(err)})
+			continue
+		}
 		out = append(out, a.planResource(ctx, spec, true, observed, nil).toAPI()...)
 	}
 	if set.Full {

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // applyRecords stores the records of a set. The records of another cluster are set aside instead of being replaced.
@@ -53,7 +54,7 @@ func (a *Agent) RecordCluster() string {
 
 // Inventory returns the node's records, its DRBD configuration, and the ownership tags that a new scan finds.
 func (a *Agent) Inventory(ctx context.Context) link.Inventory {
-	out := link.Inventory{DRBD: map[string]*link.DRBD{}}
+	out := link.Inventory{DRBD: map[string]*link.DRBD{}, DeviceNames: map[string]string{}, Uses: a.scanUses(ctx)}
 	var former link.Records
 	out.Records, former = a.Records()
 	if r, ok := former.Items[link.NodeRecord]; ok {
@@ -75,11 +76,42 @@ func (a *Agent) Inventory(ctx context.Context) link.Inventory {
 				}
 				if sc.err = cmp.Or(sc.err, d.Err); d.UUID != "" && !d.Remnant {
 					out.Tags = append(out.Tags, d.UUID)
+					out.DeviceNames[d.UUID] = d.Name
 				}
 			}
 		}
 		if sc.err != nil {
 			out.ScanProblem = sc.err.Error()
+		}
+	}
+	return out
+}
+
+// scanUses returns the replicas on which applications depend now.
+func (a *Agent) scanUses(ctx context.Context) (out []link.Use) {
+	set, pools := a.CurrentSet(), map[string]link.Pool{}
+	for _, p := range set.Pools {
+		pools[p.Name] = p
+	}
+	observed := a.scanOnce(ctx, set.Resources, pools)
+	for _, spec := range set.Resources {
+		if _, isSnapshots := link.ParseInstructionName(spec.Name); isSnapshots || spec.Delete || spec.Inactive {
+			continue
+		}
+		p := a.planResource(ctx, spec, true, observed, nil)
+		use := link.Use{Resource: spec.Name, UUID: spec.UUID, Local: p.err != nil}
+		if p.inUse != nil {
+			use.Local = *p.inUse
+		}
+		state := cmp.Or(p.drbd, &link.DRBDReport{})
+		use.Local = use.Local || state.Role == drbd.RolePrimary
+		for _, l := range state.Links {
+			if l.State == drbd.Connected && (use.Local || l.Role == drbd.RolePrimary) {
+				use.Peers = append(use.Peers, l.Peer)
+			}
+		}
+		if use.Local || len(use.Peers) > 0 {
+			out = append(out, use)
 		}
 	}
 	return out

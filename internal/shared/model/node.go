@@ -49,6 +49,10 @@ type Node struct {
 	HostReplacedAt *time.Time `json:"Adopted,omitempty"`
 	// RecoveredFrom is the ID of the former cluster whose records on this node have been recovered or skipped.
 	RecoveredFrom string `json:",omitempty"`
+	// MergedRecords is, in safe mode, the digest of the node's records that have been recovered or skipped.
+	MergedRecords string `json:",omitempty"`
+	// AwaitsRecovery is set if safe mode has ended without the node's records, which may be newer than the database.
+	AwaitsRecovery bool `json:",omitempty"`
 	// Evacuating is set while replicas are being moved off the node. The node accepts no new replicas.
 	Evacuating bool `json:",omitempty"`
 	// Evicted is set if the node was evicted after being offline for too long.

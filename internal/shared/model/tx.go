@@ -99,6 +99,22 @@ func (tx *Tx) Trial() *Tx {
 // Base returns the World from which the transaction started.
 func (tx *Tx) Base() *World { return tx.base }
 
+// AssumeApplied makes the current state of a definition and its replicas part of Base. The rules then do not react to
+// the differences, which the nodes have already applied.
+func (tx *Tx) AssumeApplied(definition string) {
+	base := tx.base.copy()
+	for r := range tx.base.Resources.Under(definition) {
+		base.deleteResource(r.Definition, r.Node)
+	}
+	if d, ok := tx.Definitions.Get(definition); ok {
+		base.putDefinition(d)
+	}
+	for r := range tx.Resources.Under(definition) {
+		base.putResource(r)
+	}
+	tx.base = base
+}
+
 // Touched returns the objects that the transaction has affected so far.
 func (tx *Tx) Touched() Touched { return tx.touched }
 

@@ -1,8 +1,8 @@
 package rest
 
 import (
-	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -12,26 +12,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// compare returns the steps that each node would perform to reach the desired state in the database.
+// compare returns the steps that each node would perform to reach the desired state. In safe mode, that is the state
+// after a confirmation.
 func (s *Server) compare(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
-	out := v1.Comparison{SafeMode: w.ControllerStatus().SafeModeReason, Nodes: s.comparePlans(r, w)}
-	if out.SafeMode == "" {
-		return out, nil
-	}
-	answers := s.cfg.Inventories(r.Context())
-	_, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
-		for _, rc := range recovery.Merge(tx, answers, v1.RecoveryRequest{}) {
-			if rc.RetCode == v1.Created || rc.RetCode.IsError() {
+	out := v1.Comparison{SafeMode: w.ControllerStatus().SafeModeReason}
+	if out.SafeMode != "" {
+		answers := s.cfg.Inventories(r.Context())
+		plan, err := s.planRecovery(r, confirmation(answers), answers)
+		if err != nil {
+			return nil, err
+		}
+		out.Nodes = plan.Nodes
+		for _, rc := range plan.Messages {
+			if rc.RetCode == v1.Created || rc.RetCode.IsError() || rc.RetCode.IsWarning() {
 				out.Missing = append(out.Missing, rc.Message)
 			}
 		}
-		return errConflicts // only the findings are needed, so the rules do not have to run
-	})
-	if !errors.Is(err, errConflicts) {
-		return nil, err
+	}
+	if out.Nodes == nil {
+		out.Nodes = s.comparePlans(r, w)
 	}
 	return out, nil
+}
+
+func confirmation(answers []recovery.Answer) mergeFunc {
+	return func(tx *model.Tx) []v1.ApiCallRc {
+		if tx.ControllerStatus().SafeModeReason == "" {
+			return nil // another request has confirmed in the meantime
+		}
+		return recovery.Confirm(tx, answers)
+	}
 }
 
 // comparePlans returns the steps that each node would perform to reach the desired state in w.
@@ -47,12 +58,13 @@ func (s *Server) comparePlans(r *http.Request, w *model.World) []v1.NodePlan {
 	return out
 }
 
-// checkAllReachable returns an error if any node cannot report its planned steps.
-func (s *Server) checkAllReachable(r *http.Request) error {
+// checkAllReachable returns an error if any node cannot report its records or its planned steps.
+func checkAllReachable(answers []recovery.Answer, plans []v1.NodePlan) error {
 	var unreachableNodes []string
-	for _, c := range s.cfg.Compare(r.Context(), s.cfg.Engine.World()) {
-		if c.Err != nil {
-			unreachableNodes = append(unreachableNodes, c.Node)
+	for _, a := range answers {
+		hasNoPlan := slices.ContainsFunc(plans, func(p v1.NodePlan) bool { return p.Node == a.Node && !p.Reachable })
+		if a.Err != nil || hasNoPlan {
+			unreachableNodes = append(unreachableNodes, a.Node)
 		}
 	}
 	if len(unreachableNodes) == 0 {
@@ -64,7 +76,7 @@ func (s *Server) checkAllReachable(r *http.Request) error {
 		Fix("Start the satellites and compare again, or confirm without them by using '--ignore-unreachable'.")
 }
 
-// leaveSafeMode makes the controller resume sending instructions to the nodes. It fails if a node cannot
+// leaveSafeMode recovers the nodes' records, and resumes sending instructions. It fails if a node cannot
 // report its planned steps, unless the ignore_unreachable parameter is set.
 func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
@@ -73,20 +85,25 @@ func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 			apicall.Info(v1.WarnNoEffect, "The controller is not in safe mode; nothing was changed."))
 		return
 	}
-	if r.URL.Query().Get("ignore_unreachable") != "true" {
-		if err := s.checkAllReachable(r); err != nil {
-			s.fail(w, r, err, mask)
-			return
-		}
+	answers := s.cfg.Inventories(r.Context())
+	plan, err := s.planRecovery(r, confirmation(answers), answers)
+	if err == nil && r.URL.Query().Get("ignore_unreachable") != "true" {
+		err = checkAllReachable(answers, plan.Nodes)
 	}
-	if isDryRun(r) {
-		s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified, "The controller would leave safe mode."))
-		return
+	if err == nil && !isDryRun(r) && !v1.HasError(plan.Messages) {
+		plan.Messages, err = s.commitRecovery(r.Context(), r, confirmation(answers))
 	}
-	if err := s.cfg.Engine.LeaveSafeMode(r.Context(), actor(r)); err != nil {
-		s.fail(w, r, err, mask)
-		return
+	switch {
+	case err != nil || v1.HasError(plan.Messages):
+		plan.Messages = append(withoutSuccesses(plan.Messages), v1.ApiCallRc{RetCode: v1.FailInvalidResourceState,
+			Message:    "The controller remains in safe mode.",
+			Correction: "Resolve the conflicts above with 'holdfast recover --confirm', and confirm again."})
+	case isDryRun(r):
+		plan.Messages = append(plan.Messages, apicall.Info(v1.Modified, "The controller would leave safe mode."))
+	default:
+		err = s.cfg.Engine.LeaveSafeMode(r.Context(), actor(r))
+		plan.Messages = append(plan.Messages, apicall.Info(v1.Modified,
+			"The controller has left safe mode and is applying the desired state in its database to the nodes."))
 	}
-	s.respondOrPlan(w, r, mask, apicall.Info(v1.Modified,
-		"The controller has left safe mode and is applying the desired state in its database to the nodes."))
+	s.respondRecovery(w, r, plan, err)
 }

@@ -31,29 +31,69 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answers := s.cfg.Inventories(r.Context())
-	var plan v1.Plan
-	merge := func(tx *model.Tx) error {
-		if plan.Messages = recovery.Merge(tx, answers, in); v1.HasError(plan.Messages) {
+	// In safe mode, the result does not reach the nodes before it is confirmed.
+	affected := answers
+	if s.cfg.Engine.World().ControllerStatus().SafeModeReason != "" {
+		affected = nil
+	}
+	merge := func(tx *model.Tx) []v1.ApiCallRc { return recovery.Merge(tx, answers, in) }
+	plan, err := s.planRecovery(r, merge, affected)
+	if err == nil && !isDryRun(r) && !v1.HasError(plan.Messages) {
+		plan.Messages, err = s.commitRecovery(ctx, r, merge)
+	}
+	if v1.HasError(plan.Messages) && !isDryRun(r) {
+		plan.Messages = append(withoutSuccesses(plan.Messages), v1.ApiCallRc{RetCode: v1.FailInvalidResourceState,
+			Message: "Nothing was recovered.", Correction: "Resolve the conflicts above, and run the command again."})
+	}
+	s.respondRecovery(w, r, plan, err)
+}
+
+// mergeFunc merges the nodes' records into the database, and returns its findings.
+type mergeFunc func(*model.Tx) []v1.ApiCallRc
+
+// change returns the function for the engine. It stores the findings, and fails if they contain a conflict.
+func (merge mergeFunc) change(findings *[]v1.ApiCallRc) func(*model.Tx) error {
+	return func(tx *model.Tx) error {
+		*findings = merge(tx)
+		if v1.HasError(*findings) {
 			return errConflicts
 		}
 		return nil
 	}
-	tx, err := s.cfg.Engine.Preview(actor(r), merge)
+}
+
+// planRecovery previews a merge. Its messages contain an error if the records conflict, or if the result would destroy
+// data or interrupt a resource that is in use on the affected nodes.
+func (s *Server) planRecovery(r *http.Request, merge mergeFunc, affected []recovery.Answer) (plan v1.Plan, err error) {
+	before := s.cfg.Engine.World()
+	tx, err := s.cfg.Engine.Preview(actor(r), merge.change(&plan.Messages))
+	if errors.Is(err, errConflicts) {
+		return plan, nil
+	}
 	if err == nil && tx.HasDurableChanges() {
 		plan.Changes, plan.Nodes = planChanges(tx), s.comparePlans(r, tx.World)
-		plan.Messages = slices.Concat(plan.Messages, tx.Notes(), destructiveSteps(tx.Base(), plan.Nodes))
+		plan.Messages = slices.Concat(plan.Messages, tx.Notes(), destructiveSteps(before, plan.Nodes),
+			recovery.Disruptions(before, tx.World, affected))
 	}
-	if err == nil && !isDryRun(r) && !v1.HasError(plan.Messages) {
-		var out engine.Outcome
-		if out, err = s.cfg.Engine.Do(r.Context(), actor(r), merge); err == nil {
-			plan.Messages = slices.Concat(plan.Messages, out.Notes, s.awaitRecovered(ctx, out))
-		}
+	return plan, err
+}
+
+// commitRecovery stores a merge. ctx limits the wait for the nodes that it releases.
+func (s *Server) commitRecovery(ctx context.Context, r *http.Request, merge mergeFunc) ([]v1.ApiCallRc, error) {
+	var findings []v1.ApiCallRc
+	out, err := s.cfg.Engine.Do(r.Context(), actor(r), merge.change(&findings))
+	switch {
+	case errors.Is(err, errConflicts):
+		return findings, nil
+	case err != nil:
+		return nil, err
 	}
-	if v1.HasError(plan.Messages) && !isDryRun(r) {
-		plan.Messages = withoutSuccesses(plan.Messages)
-	}
+	return slices.Concat(findings, out.Notes, s.awaitRecovered(ctx, out)), nil
+}
+
+func (s *Server) respondRecovery(w http.ResponseWriter, r *http.Request, plan v1.Plan, err error) {
 	switch rcs := s.completeRCs(recoveryMask, plan.Messages); {
-	case err != nil && !errors.Is(err, errConflicts):
+	case err != nil:
 		s.fail(w, r, err, recoveryMask)
 	case isDryRun(r):
 		plan.Messages = rcs
@@ -65,9 +105,9 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 
 // withoutSuccesses returns the messages of a recovery that a conflict has prevented.
 func withoutSuccesses(rcs []v1.ApiCallRc) []v1.ApiCallRc {
-	rcs = slices.DeleteFunc(rcs, func(rc v1.ApiCallRc) bool { return !rc.RetCode.IsError() && !rc.RetCode.IsWarning() })
-	return append(rcs, v1.ApiCallRc{RetCode: v1.FailInvalidResourceState, Message: "Nothing was recovered.",
-		Correction: "Resolve the conflicts above, and run the command again."})
+	return slices.DeleteFunc(rcs, func(rc v1.ApiCallRc) bool {
+		return !rc.RetCode.IsError() && !rc.RetCode.IsWarning()
+	})
 }
 
 // destructiveSteps returns a conflict for each step that would destroy data of a recovered resource.
@@ -91,7 +131,8 @@ func (s *Server) awaitRecovered(ctx context.Context, out engine.Outcome) (rcs []
 		return nil
 	}
 	for n := range out.World.Nodes.All {
-		if old, ok := out.Base.Nodes.Get(n.Name); !ok || old.RecoveredFrom == n.RecoveredFrom {
+		old, ok := out.Base.Nodes.Get(n.Name)
+		if !ok || (old.RecoveredFrom == n.RecoveredFrom && old.AwaitsRecovery == n.AwaitsRecovery) {
 			continue
 		}
 		if s.cfg.Engine.Await(ctx, func(w *model.World) bool { return w.Online(n.Name) }) != nil {

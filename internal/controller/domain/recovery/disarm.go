@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -25,13 +26,13 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 		note("it was being cloned")
 		d.Clone = nil
 	}
-	d.Deleting, d.Rollback, d.Scrubs, d.Moves = nil, nil, nil, nil
+	d.Deleting, d.Rollback, d.Scrubs, d.Moves = nil, nil, finishedScrubs(d.Scrubs), nil
 	for i := range d.Volumes {
 		disarmVolume(&d.Volumes[i], note)
 	}
 	var kept []model.Resource
 	for _, res := range r.Replicas {
-		if m.disarmReplica(&res, note) {
+		if (!wasDeleted && m.isAbandoned(&res)) || m.disarmReplica(&res, note) {
 			kept = append(kept, res)
 		} else if res.DRBD != nil {
 			d.DRBD.FormerPeers = append(d.DRBD.FormerPeers,
@@ -53,6 +54,22 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 	return unfinished
 }
 
+// isAbandoned reports whether the database agrees with a record that a replica on an unreachable node is being
+// deleted. Canceling that would add a missing vote to the quorum of its peers.
+func (m *merge) isAbandoned(r *model.Resource) bool {
+	stored, ok := m.before.Resources.Get(r.Definition, r.Node)
+	isAgreed := ok && stored.UUID == r.UUID && stored.Deleting != nil
+	isReplicated := model.HasLayer(r.Stack, v1.LayerTypeDrbd)
+	isUnreachable := !contains(m.answered, r.Node)
+	isDeleted := isAgreed && r.Deleting != nil
+	return isDeleted && isReplicated && isUnreachable
+}
+
+// isRolledBack reports whether a rollback has replaced a replica that its node has not deleted yet.
+func isRolledBack(r *model.Resource) bool {
+	return r.Deleting != nil && r.DRBD == nil && model.HasLayer(r.Stack, v1.LayerTypeDrbd)
+}
+
 func disarmVolume(vd *model.VolumeDefinition, note func(string, ...any)) {
 	if vd.Deleting != nil {
 		note("volume %d was being deleted", vd.Number)
@@ -72,7 +89,7 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 	case slices.ContainsFunc(r.Volumes, model.Volume.IsCopying):
 		note("the replica on node '%s' was receiving a copy, and is left out", r.Node)
 		return false
-	case r.Deleting != nil && isGone:
+	case r.Deleting != nil && isGone, isRolledBack(r):
 		return false
 	case r.Deleting != nil:
 		note("the replica on node '%s' was being deleted", r.Node)

@@ -27,6 +27,8 @@ type witness struct {
 	resources     map[string]*resourceRecord
 	revisions     map[string]uint64
 	drbd          map[string]*link.DRBD
+	// deviceNames is Inventory.DeviceNames.
+	deviceNames map[string]string
 }
 
 // merge is the state of one recovery.
@@ -34,6 +36,12 @@ type merge struct {
 	tx        *model.Tx
 	req       v1.RecoveryRequest
 	witnesses []*witness
+	// before is the database as it was before the recovery.
+	before *model.World
+	// answered lists the nodes that have returned an inventory, with or without records.
+	answered []string
+	// replaced holds the keys of the resources whose state in the database has been discarded.
+	replaced map[string]bool
 	// isFirst is set for the first recovery into an empty cluster. No other recovery replaces existing settings.
 	isFirst bool
 	// tags holds the ownership tags of the nodes that have scanned all their pools, by node key.
@@ -43,11 +51,13 @@ type merge struct {
 	findings []v1.ApiCallRc
 }
 
-// Merge adds the objects in the nodes' records to the database, and describes them. Objects that the database
-// already has take precedence. If the result contains an error, the records conflict, and tx must be discarded.
+// Merge adds the objects in the nodes' records to the database, and describes them. The records replace the objects
+// of a restored database; other objects in the database take precedence. If the result contains an error, the records
+// conflict, and tx must be discarded.
 func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallRc {
 	m := &merge{tx: tx, req: req, tags: map[string]map[string]bool{}, reported: map[string]bool{}}
-	m.isFirst = tx.Definitions.Len() == 0 &&
+	m.before, m.replaced = tx.Base(), map[string]bool{}
+	m.isFirst = tx.Definitions.Len() == 0 && !slices.ContainsFunc(answers, m.hasOwnRecords) &&
 		!slices.ContainsFunc(values(tx.Nodes.All), func(n model.Node) bool { return n.RecoveredFrom != "" })
 	for _, node := range slices.Concat(req.Trust, req.SkipNodes) {
 		if _, ok := tx.Nodes.Get(node); !ok {
@@ -58,7 +68,7 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 	for _, a := range answers {
 		m.addAnswer(a)
 	}
-	if len(answers) > 0 && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Err == nil }) {
+	if len(answers) > 0 && len(m.answered) == 0 {
 		m.conflict("No node has supplied its records.", "all nodes are offline or still belong to the former cluster",
 			"Let the nodes rejoin; see 'explain node NODE'.")
 	}
@@ -66,7 +76,8 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 		m.restoreSettings()
 	}
 	m.restoreResources()
-	if !tx.HasDurableChanges() && !v1.HasError(m.findings) {
+	isUnchanged := !tx.HasDurableChanges() || (m.isStale() && len(m.findings) == 0)
+	if isUnchanged && !v1.HasError(m.findings) {
 		m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "There is nothing to recover.",
 			Details: "No node that responded has records that are missing from the database."})
 	}
@@ -76,6 +87,11 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 func (m *merge) conflict(message, cause, fix string) {
 	m.findings = append(m.findings,
 		v1.ApiCallRc{RetCode: v1.FailInvalidResourceState, Message: message, Cause: cause, Correction: fix})
+}
+
+// found describes a change that the database has missed.
+func (m *merge) found(format string, args ...any) {
+	m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.Created, Message: fmt.Sprintf(format, args...)})
 }
 
 func (m *merge) warn(message, cause, fix string) {
@@ -90,7 +106,7 @@ func pendingRecords(w *model.World, n *model.Node, in link.Inventory) (link.Reco
 		isPending := r.Cluster != n.RecoveredFrom
 		if r.Cluster == own {
 			// The database may be older than the nodes.
-			isPending = w.ControllerStatus().SafeModeReason != ""
+			isPending = (isSafeMode(w) || n.AwaitsRecovery) && !isBeingAdopted(w)
 		}
 		if isPending && len(r.Items) > 0 {
 			return r, true
@@ -100,6 +116,9 @@ func pendingRecords(w *model.World, n *model.Node, in link.Inventory) (link.Reco
 }
 
 func (m *merge) addAnswer(a Answer) {
+	if a.Err == nil {
+		m.answered = append(m.answered, a.Node)
+	}
 	n, ok := m.tx.Nodes.Get(a.Node)
 	if !ok || n.Type.IsSpecial() {
 		return
@@ -113,17 +132,20 @@ func (m *merge) addAnswer(a Answer) {
 	if !isPending {
 		return
 	}
+	next := *n
+	next.AwaitsRecovery = false
 	if records.Cluster != m.tx.Props()[keyClusterID] {
-		next := *n
 		next.RecoveredFrom = records.Cluster
-		m.tx.PutNode(&next)
+	} else if isSafeMode(m.before) {
+		next.MergedRecords = digest(records)
 	}
+	m.tx.PutNode(&next)
 	if contains(m.req.SkipNodes, n.Name) {
 		m.warn(fmt.Sprintf("The records of node '%s' are ignored.", n.Name), "field 'skip_nodes' names it",
 			"Create its storage pools again. 'orphan list' then shows the volumes that no other node knows.")
 		return
 	}
-	w := &witness{name: n.Name, cluster: records.Cluster, drbd: a.Inventory.DRBD,
+	w := &witness{name: n.Name, cluster: records.Cluster, drbd: a.Inventory.DRBD, deviceNames: a.Inventory.DeviceNames,
 		resources: map[string]*resourceRecord{}, revisions: map[string]uint64{}}
 	if m.checkWitness(w, records) {
 		m.witnesses = append(m.witnesses, w)
@@ -192,6 +214,10 @@ func (b ballots[T]) add(key string, v vote[T]) {
 	}
 }
 
+func newest[T any](votes []vote[T]) vote[T] {
+	return slices.MaxFunc(votes, func(a, b vote[T]) int { return cmp.Compare(a.revision, b.revision) })
+}
+
 // elect returns the newest version of an object, and the nodes that have it. A node can claim any revision, so a
 // majority of the nodes must have that version, counting those that it concerns even if they have not voted.
 // Otherwise elect reports a conflict and returns no nodes. The version of a trusted node needs no majority.
@@ -201,7 +227,7 @@ func elect[T any](m *merge, object string, votes []vote[T], concerned func(T) []
 	if !isTrusted {
 		candidates = votes
 	}
-	best := slices.MaxFunc(candidates, func(a, b vote[T]) int { return cmp.Compare(a.revision, b.revision) })
+	best := newest(candidates)
 	want := string(encode(best.value))
 	var voters, versions []string
 	for _, v := range votes {

@@ -6,6 +6,7 @@
 package recovery
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -133,26 +134,31 @@ func Record(w *model.World, node, key string) []byte {
 	if !ok {
 		return nil
 	}
-	r := storedResource(w, d.Name)
-	if !contains(r.members(), node) {
+	if !contains(Members(w, d.Name), node) {
 		return nil
 	}
+	r := recordedResource(w, d)
+	out := resourceRecord{Resource: *r, Keys: keysOf(w, d.Name, node)}
+	if g, ok := w.Groups.Get(d.Group); ok {
+		out.Group = *g
+	}
+	if len(out.Keys) > 0 || (r.Target != nil && r.Target.Username != "") {
+		out.MasterKey = w.WrappedKey()
+	}
+	return encode(out)
+}
+
+// recordedResource returns a resource of the database as its nodes record it. It shares memory with the database.
+func recordedResource(w *model.World, d *model.Definition) *resource {
+	r := storedResource(w, d.Name)
 	r.Definition, r.Connections = *d, values(w.ResourceConns.Under(d.Name))
-	r.Definition.Scrubs, r.Definition.Moves = nil, nil // their frequent changes would make the nodes' records differ
+	// The frequent changes of moves and running scrubs would make the nodes' records differ.
+	r.Definition.Scrubs, r.Definition.Moves = finishedScrubs(d.Scrubs), nil
 	r.Target, _ = w.TargetOf(d.Name)
 	r.Files = slices.DeleteFunc(values(w.Files.All), func(f model.ExternalFile) bool {
 		return !desired.ReferencesFile(d, f.Path)
 	})
-	out := resourceRecord{Resource: r, Keys: map[string][2]string{}}
-	if g, ok := w.Groups.Get(d.Group); ok {
-		out.Group = *g
-	}
-	r.eachKey(func(owner, uuid string, key, former *string) {
-		if *key != "" && model.Key(owner) == model.Key(node) {
-			out.Keys[uuid] = [2]string{*key, *former}
-		}
-		*key, *former = "", ""
-	})
+	r.eachKey(func(_, _ string, key, former *string) { *key, *former = "", "" })
 	for _, replica := range r.Replicas {
 		for i, v := range replica.Volumes {
 			if v.IsCopying() {
@@ -160,10 +166,27 @@ func Record(w *model.World, node, key string) []byte {
 			}
 		}
 	}
-	if len(out.Keys) > 0 || (r.Target != nil && r.Target.Username != "") {
-		out.MasterKey = w.WrappedKey()
+	return &r
+}
+
+func finishedScrubs(s *model.Scrubs) *model.Scrubs {
+	if s == nil {
+		return nil
 	}
-	return encode(out)
+	out := *s
+	out.Running = nil
+	return &out
+}
+
+// keysOf returns resourceRecord.Keys for a node.
+func keysOf(w *model.World, definition, node string) map[string][2]string {
+	r, out := storedResource(w, definition), map[string][2]string{}
+	r.eachKey(func(owner, uuid string, key, former *string) {
+		if *key != "" && model.Key(owner) == model.Key(node) {
+			out[uuid] = [2]string{*key, *former}
+		}
+	})
+	return out
 }
 
 func recordOfNode(w *model.World, n *model.Node) nodeRecord {
@@ -201,6 +224,8 @@ func encode(v any) []byte {
 	data, _ := json.Marshal(v) // marshaling plain data cannot fail
 	return data
 }
+
+func isEqual(a, b any) bool { return bytes.Equal(encode(a), encode(b)) }
 
 // contains reports whether names contains name, ignoring case.
 func contains(names []string, name string) bool {

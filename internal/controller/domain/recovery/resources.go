@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -32,22 +33,30 @@ func (m *merge) restoreResources() {
 				"Correct the name, or omit it.")
 		}
 	}
+	elected := m.removeOutdated(all)
 	for _, name := range m.req.SkipResources {
 		delete(all, model.Key(name))
 	}
 	m.restoreDependencies(func(key string) bool { return all[key] != nil })
+	for _, r := range elected {
+		m.putNewer(r)
+	}
 	// If two resources claim the same minor number or port, the resource with fewer records is reported.
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b string) int {
 		return cmp.Or(len(all[b])-len(all[a]), strings.Compare(a, b))
 	}) {
 		name := all[key][0].value.Definition.Name
-		if d, exists := m.tx.Definitions.Get(key); exists {
-			m.catchUp(d, all[key])
-		} else {
+		if _, existed := m.before.Definitions.Get(key); !existed {
 			m.restoreResource(name, all[key])
 		}
 		m.completeResource(name)
 	}
+	for _, name := range m.req.SkipResources {
+		if m.hasOwnWitnesses() {
+			m.completeResource(name) // the nodes would otherwise lose their keys
+		}
+	}
+	m.finishCatchUp()
 }
 
 // restoreResource creates a resource from the elected record, including the replicas on nodes that have not
@@ -57,19 +66,9 @@ func (m *merge) restoreResource(name string, votes []vote[*resource]) {
 	if holders == nil || !m.checkMembers(r) || !m.confirm("resource '"+name+"'", holders, privilegedSettings(r)) {
 		return
 	}
-	if unfinished := m.disarm(r); len(unfinished) > 0 {
-		m.warn(fmt.Sprintf("Unfinished changes of resource '%s' are not resumed.", name),
-			strings.Join(unfinished, "; "), "Check the resource, and repeat the commands that are still needed.")
-	}
-	if len(r.members()) == 0 {
+	if !m.putDisarmed(r) {
 		return
 	}
-	if taken := takenBy(m.tx.World, r); taken != "" {
-		m.conflict(fmt.Sprintf("Resource '%s' cannot be recovered.", name), "another resource has its "+taken,
-			"Delete the other resource, or leave out one of them with '--skip-resources'.")
-		return
-	}
-	m.put(r)
 	m.restoreUnames(name, holders)
 	m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.Created, ObjRefs: map[string]string{"RscDfn": name},
 		Message: fmt.Sprintf("Found resource '%s' on %s (volumes: %d, snapshots: %d).", name,
@@ -79,6 +78,25 @@ func (m *merge) restoreResource(name string, votes []vote[*resource]) {
 			m.checkEndpoints(replica, w.drbd[name])
 		}
 	}
+}
+
+// putDisarmed stores a resource without its unfinished changes, and reports whether anything was stored.
+func (m *merge) putDisarmed(r *resource) bool {
+	name := r.Definition.Name
+	if unfinished := m.disarm(r); len(unfinished) > 0 {
+		m.warn(fmt.Sprintf("Unfinished changes of resource '%s' are not resumed.", name),
+			strings.Join(unfinished, "; "), "Check the resource, and repeat the commands that are still needed.")
+	}
+	if len(r.members()) == 0 {
+		return false
+	}
+	if taken := takenBy(m.tx.World, r); taken != "" {
+		m.conflict(fmt.Sprintf("Resource '%s' cannot be recovered.", name), "another resource has its "+taken,
+			"Delete the other resource, or leave out one of them with '--skip-resources'.")
+		return false
+	}
+	m.put(r)
+	return true
 }
 
 // checkMembers reports whether all nodes of a resource exist. Nodes are never created from records, because the
@@ -220,13 +238,15 @@ func (m *merge) completeResource(name string) {
 		if !ok {
 			continue
 		}
-		if _, existed := m.tx.Base().Definitions.Get(name); existed && record.Resource.Definition.UUID != d.UUID {
+		_, existed := m.before.Definitions.Get(name)
+		isDecided := !existed || m.replaced[model.Key(name)] || contains(m.req.SkipResources, name)
+		if !isDecided && record.Resource.Definition.UUID != d.UUID {
 			m.conflict(fmt.Sprintf("Resource '%s' on node '%s' cannot be recovered.", name, w.name),
 				"the cluster has another resource with that name",
 				"Delete the other resource, or use '--skip-resources "+name+"'.")
 			continue
 		}
-		keys[w.name] = record.Keys
+		keys[w.name] = currentKeys(record, d)
 		m.checkDevices(w.name, &record.Resource, &stored)
 	}
 	changed := false
@@ -238,6 +258,23 @@ func (m *merge) completeResource(name string) {
 	if changed {
 		m.putMembers(&stored)
 	}
+}
+
+// currentKeys returns the keys in a record, with the passphrase changes of d that its node has missed.
+func currentKeys(record *resourceRecord, d *model.Definition) map[string][2]string {
+	keys := maps.Clone(record.Keys)
+	for _, replica := range record.Resource.Replicas {
+		for _, v := range replica.Volumes {
+			recorded, _ := record.Resource.Definition.Volume(v.Number)
+			accepted, _ := d.Volume(v.Number)
+			passphrase := accepted.Props[volumekey.PropPassphrase]
+			isMissed := passphrase != "" && passphrase != recorded.Props[volumekey.PropPassphrase]
+			if k, ok := keys[v.UUID]; ok && isMissed && k[1] == "" {
+				keys[v.UUID] = [2]string{passphrase, k[0]}
+			}
+		}
+	}
+	return keys
 }
 
 // checkDevices warns about the devices of a node that only the database or only the node has.

@@ -25,6 +25,10 @@ func withDefaults(props, defaults map[string]string) map[string]string {
 
 // restoreNode adds the interfaces, properties and storage pools of a node.
 func (m *merge) restoreNode(w *witness) {
+	if m.isStale() {
+		m.catchUpNode(w)
+		return
+	}
 	n, _ := m.tx.Nodes.Get(w.name)
 	if prop.IsTrue(w.node.Props[prop.KeyNodeToken]) && !contains(m.req.Trust, w.name) {
 		delete(w.node.Props, prop.KeyNodeToken)
@@ -63,26 +67,44 @@ func (m *merge) restoreSettings() {
 		revision := w.revisions[link.NodeRecord]
 		props = append(props, vote[map[string]string]{w.name, revision, w.node.ControllerProps})
 		for _, d := range w.node.PoolDefinitions {
-			if _, ok := m.tx.PoolDefinitions.Get(d.Name); m.isFirst || !ok {
+			if _, ok := m.tx.PoolDefinitions.Get(d.Name); m.isFirst || m.isStale() || !ok {
 				pools.add(model.Key(d.Name), vote[model.PoolDefinition]{w.name, revision, d})
 			}
 		}
 		for _, c := range w.node.Connections {
 			_, hasA := m.tx.Nodes.Get(c.A)
 			_, hasB := m.tx.Nodes.Get(c.B)
-			if _, ok := m.tx.NodeConns.Get(c.A, c.B); !ok && hasA && hasB {
+			_, exists := m.tx.NodeConns.Get(c.A, c.B)
+			if isWanted := !exists || m.isStale(); isWanted && hasA && hasB {
 				connections.add(model.Key(c.A, c.B), vote[model.NodeConnection]{w.name, revision, c})
 			}
 		}
 	}
 	if m.isFirst {
 		m.restoreControllerProps(props)
+	} else if m.isStale() {
+		m.catchUpControllerProps(props)
 	}
+	keepChanged(m, "storage pool definition", pools, func(d model.PoolDefinition) any {
+		if old, ok := m.tx.PoolDefinitions.Get(d.Name); ok {
+			return model.PoolDefinition{Name: old.Name, UUID: old.UUID, Props: recordedProps(old.Props)}
+		}
+		return nil
+	})
+	keepChanged(m, "node connection", connections, func(c model.NodeConnection) any {
+		old, _ := m.tx.NodeConns.Get(c.A, c.B)
+		return old
+	})
 	electAll(m, "storage pool definition", pools, nil,
 		func(d model.PoolDefinition) []string {
 			return describeProps(d.Props, func(string) bool { return true })
 		},
-		func(d model.PoolDefinition) { m.tx.PutPoolDefinition(&d) })
+		func(d model.PoolDefinition) {
+			if old, ok := m.tx.PoolDefinitions.Get(d.Name); ok && m.isStale() {
+				d.Props = newerProps(old.Props, d.Props)
+			}
+			m.tx.PutPoolDefinition(&d)
+		})
 	electAll(m, "node connection", connections, func(c model.NodeConnection) []string { return []string{c.A, c.B} },
 		func(model.NodeConnection) []string { return nil }, // both of its nodes must agree
 		func(c model.NodeConnection) { m.tx.PutNodeConn(&c) })
@@ -127,7 +149,7 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 			if !isWanted(key) {
 				continue
 			}
-			if _, exists := m.tx.Groups.Get(r.Group.Name); m.isFirst || !exists {
+			if _, exists := m.tx.Groups.Get(r.Group.Name); m.isFirst || m.isStale() || !exists {
 				groups.add(model.Key(r.Group.Name), vote[model.Group]{w.name, w.revisions[key], r.Group})
 			}
 			if r.MasterKey != nil {
@@ -135,6 +157,10 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 			}
 		}
 	}
+	keepChanged(m, "resource group", groups, func(g model.Group) any {
+		old, _ := m.tx.Groups.Get(g.Name)
+		return old
+	})
 	electAll(m, "resource group", groups, nil, m.groupSettings, func(g model.Group) { m.tx.PutGroup(&g) })
 	if len(keys) > 0 {
 		m.restoreMasterKey(keys[""])
@@ -142,7 +168,11 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 }
 
 func (m *merge) restoreMasterKey(votes []vote[masterkey.Record]) {
-	w, cluster := m.tx.Base(), m.witnesses[0].cluster
+	w, cluster := m.before, m.witnesses[0].cluster
+	if w.WrappedKey() != nil && m.isStale() {
+		m.catchUpMasterKey(votes)
+		return
+	}
 	if w.WrappedKey() != nil && contains([]string{w.Controller().KeyRecoveredFrom, w.Props()[keyClusterID]}, cluster) {
 		return
 	}

@@ -41,6 +41,9 @@ func describeProps(props map[string]string, include func(key string) bool) (out 
 // isPrivileged reports whether a property makes the nodes of a resource run commands or install files, or sends
 // its data elsewhere.
 func isPrivileged(key string) bool {
+	if parts := strings.Split(key, "/"); len(parts) == 4 && parts[0] == "Schedule" {
+		return !strings.HasPrefix(parts[3], "Last") // the time and the kind of the last run
+	}
 	return slices.ContainsFunc([]string{"DrbdOptions/Handlers/", "StorDriver/", "files/", "SnapshotShipping/",
 		"Schedule/"}, func(namespace string) bool { return strings.HasPrefix(key, namespace) })
 }
@@ -55,6 +58,23 @@ func privilegedSettings(r *resource) []string {
 	}
 	if r.Target != nil {
 		out = append(out, fmt.Sprintf("the gateway target %q", r.Target.ID))
+	}
+	return out
+}
+
+// changedSettings returns the privileged settings of a record that the database does not confirm.
+func changedSettings(stored, r *resource) []string {
+	confirmed := *stored
+	if !isEqual(stored.Files, r.Files) {
+		confirmed.Files = nil
+	}
+	if !isEqual(stored.Target, r.Target) {
+		confirmed.Target = nil
+	}
+	known := privilegedSettings(&confirmed)
+	out := slices.DeleteFunc(privilegedSettings(r), func(s string) bool { return slices.Contains(known, s) })
+	if d := r.Definition; d.UUID == stored.Definition.UUID && d.Group != stored.Definition.Group {
+		out = append(out, fmt.Sprintf("a move to resource group %q", d.Group))
 	}
 	return out
 }

@@ -123,7 +123,8 @@ func (c *checker) resource(r *resource, g *model.Group) {
 func (c *checker) replica(d *model.Definition, r *model.Resource) {
 	c.require(r.Definition == d.Name, "a replica belongs to another resource")
 	c.stack(r.Stack)
-	c.require((r.DRBD != nil) == model.HasLayer(r.Stack, v1.LayerTypeDrbd), "the DRBD settings do not match the layers")
+	c.require((r.DRBD != nil) == model.HasLayer(r.Stack, v1.LayerTypeDrbd) || isRolledBack(r),
+		"the DRBD settings do not match the layers")
 	if r.DRBD != nil {
 		c.valid(name.CheckNodeID(r.DRBD.NodeID))
 		for _, port := range r.DRBD.Ports {
