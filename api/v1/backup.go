@@ -30,6 +30,10 @@ type Backup struct {
 	// AgeMS is the age of the backup in milliseconds. If the resource were lost now, the changes of this
 	// period would be lost. It is set only for this cluster's newest valid backup of each resource.
 	AgeMS int64 `json:"age_ms,omitempty"`
+	// OriginUUID and OriginGroup are the UUID and the resource group of the resource that was backed up. They
+	// distinguish resources with the same name, and are empty if the backup has not recorded them.
+	OriginUUID  string `json:"origin_uuid,omitempty"`
+	OriginGroup string `json:"origin_group,omitempty"`
 	// Unreplicated is set if the resource had no DRBD layer. The backup then contains only the data of
 	// OriginNode.
 	Unreplicated bool `json:"unreplicated,omitempty"`

@@ -25,7 +25,8 @@ func list() *cli.Command {
 			s.Opt("-s,--snapshot", "only backups of this snapshot")
 			s.Flag("-o,--others", "list the files on the remote that are not backups")
 			s.Flag("-i,--show-id", "add a column with the backup ID")
-			s.Flag("--details", "add columns with the consistency, the encryption key and the lock")
+			s.Flag("--details",
+				"add columns with the consistency, the key, the lock, and the resource's UUID and group")
 			cli.DeclarePastable(s)
 			s.Pos("remote_name", "name of the remote")
 		},
@@ -57,7 +58,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 		t.Columns("Backup_Name(ID)")
 	}
 	if c.Args.Bool("details") {
-		t.Columns("Consistency", "Key", "Locked_until")
+		t.Columns("Consistency", "Key", "Locked_until", "Resource_UUID", "Resource_group")
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.Linstor)) {
 		b := l.Linstor[key]
@@ -82,7 +83,8 @@ func show(c *cli.Call, l v1.BackupList) error {
 		}
 		if c.Args.Bool("details") {
 			cells = append(cells, table.Text(cmp.Or(string(b.Consistency), "unknown")),
-				table.Text(fmt.Sprintf("%.12s", b.KeyID)), table.Text(cli.FormatDate(b.LockedUntil)))
+				table.Text(fmt.Sprintf("%.12s", b.KeyID)), table.Text(cli.FormatDate(b.LockedUntil)),
+				table.Text(b.OriginUUID), table.Text(b.OriginGroup))
 		}
 		t.Row(cells...)
 	}

@@ -28,6 +28,8 @@ type Definition struct {
 	// Rollback is the snapshot rollback in progress; nil if there is none. The definition counts as being
 	// deleted until the rollback has removed the old replicas.
 	Rollback *Rollback `json:",omitempty"`
+	// RestoredFrom is the Sources of the last backup that was restored into the resource; see SnapshotDefinition.
+	RestoredFrom []string `json:",omitempty"`
 	// BackupOverdue is set while the newest intact backup is older than the resource's RPO.
 	BackupOverdue bool `json:",omitempty"`
 	// AutoSnapshotFailure is set while automatic snapshots are failing; nil otherwise.

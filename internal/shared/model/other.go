@@ -86,6 +86,9 @@ type SnapshotDefinition struct {
 	ReplicasIdentical bool `json:"Same,omitempty"`
 	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
 	Taken *time.Time `json:",omitempty"`
+	// Sources is set for a snapshot that was fetched from a backup. It holds the identity of the resource that was
+	// backed up, followed by those of the resources from which that resource had been restored.
+	Sources []string `json:",omitempty"`
 	// Consistency is empty if it is unknown.
 	Consistency v1.Consistency `json:",omitempty"`
 	// ForScrub is set on the snapshot that a scrub is comparing. Users do not see it, and it never blocks a request.

@@ -19,7 +19,7 @@ type Catalog struct {
 	Backups []Backup
 	// OtherKeys lists the keys of the objects that belong to no backup.
 	OtherKeys []string
-	// Unreadable holds, by backup ID, why a manifest cannot be decrypted or trusted.
+	// Unreadable holds, by backup ID, why a manifest cannot be read, decrypted or trusted.
 	Unreadable map[string]string
 	// Progress holds the progress of running transfers by backup ID.
 	Progress map[string]v1.BackupProgress

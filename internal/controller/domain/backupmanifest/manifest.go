@@ -151,6 +151,10 @@ type LUKS struct {
 type Extensions struct {
 	// Suspect is set if the backup was read from a snapshot that may contain wrong data.
 	Suspect bool `json:"suspect,omitempty"`
+	// ResourceUUID is the UUID of the resource definition. RestoredFrom holds the identities of the resources from
+	// whose backups it was restored; see Manifest.Identity.
+	ResourceUUID string   `json:"resource_uuid,omitempty"`
+	RestoredFrom []string `json:"restored_from,omitempty"`
 	// Sources holds the UUIDs of the source volumes by volume number. An encrypted volume stores this UUID on
 	// its device, so the UUID is part of the backed-up data.
 	Sources map[string]string `json:"sources,omitempty"`

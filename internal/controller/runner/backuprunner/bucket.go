@@ -61,10 +61,10 @@ func (b bucket) discard(ctx context.Context, key string) error {
 }
 
 // storedManifest is the content of an object with the key of a manifest. If both fields are empty, the object is
-// missing or belongs to another application.
+// missing.
 type storedManifest struct {
 	*backupmanifest.Manifest
-	// problem says why the manifest cannot be decrypted or trusted.
+	// problem says why the manifest cannot be read, decrypted or trusted.
 	problem string
 }
 
@@ -99,7 +99,7 @@ func (b bucket) decode(key string, data []byte) storedManifest {
 	}
 	m, err := backupmanifest.Parse(data)
 	if err != nil {
-		return storedManifest{}
+		return storedManifest{problem: err.Error()}
 	}
 	m.KeyID = keyID
 	return storedManifest{Manifest: &m}

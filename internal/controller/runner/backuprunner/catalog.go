@@ -2,6 +2,7 @@ package backuprunner
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"strings"
 	"sync"
@@ -77,27 +78,8 @@ func (s *Runner) readCatalog(
 		return nil, err
 	}
 	s.manifests.evictDeleted(name, prefix, objects)
-	manifests, missing := s.manifests.lookup(name, store.remote, manifestObjects)
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxParallelReads)
-	for _, o := range missing {
-		g.Go(func() error {
-			if err := s.manifests.reading.Acquire(gctx, o.Bytes); err != nil {
-				return err
-			}
-			defer s.manifests.reading.Release(o.Bytes)
-			m, err := store.readManifest(gctx, o.Key, o.Bytes)
-			if err != nil || m == (storedManifest{}) {
-				return err
-			}
-			s.manifests.mu.Lock()
-			defer s.manifests.mu.Unlock()
-			s.manifests.entries[name+"/"+o.Key] = cachedManifest{o.Modified, o.Bytes, m, store.remote}
-			manifests[o.Key] = m
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
+	manifests, err := s.readManifests(ctx, name, store, manifestObjects)
+	if err != nil {
 		return nil, err
 	}
 	c := newCatalog(objects, manifests)
@@ -107,6 +89,43 @@ func (s *Runner) readCatalog(
 		return nil
 	})
 	return &c, nil
+}
+
+// readManifests returns the content of manifests by key. A failure of single objects, such as an archived manifest,
+// makes only their backups unreadable, and is not cached. An outage of the remote is an error.
+func (s *Runner) readManifests(
+	ctx context.Context, name string, store bucket, objects []shipping.Object,
+) (map[string]storedManifest, error) {
+	manifests, missing := s.manifests.lookup(name, store.remote, objects)
+	transientFailures := 0
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(maxParallelReads)
+	for _, o := range missing {
+		g.Go(func() error {
+			if err := s.manifests.reading.Acquire(gctx, o.Bytes); err != nil {
+				return err
+			}
+			defer s.manifests.reading.Release(o.Bytes)
+			m, err := store.readManifest(gctx, o.Key, o.Bytes)
+			s.manifests.mu.Lock()
+			defer s.manifests.mu.Unlock()
+			if err != nil && !errors.Is(err, shipping.ErrPermanent) {
+				transientFailures++
+				if gctx.Err() != nil || transientFailures >= min(len(objects), maxParallelReads) {
+					return err
+				}
+			}
+			switch {
+			case err != nil:
+				manifests[o.Key] = storedManifest{problem: errorText(err)}
+			case m != storedManifest{}:
+				s.manifests.entries[name+"/"+o.Key] = cachedManifest{o.Modified, o.Bytes, m, store.remote}
+				manifests[o.Key] = m
+			}
+			return nil
+		})
+	}
+	return manifests, g.Wait()
 }
 
 func newCatalog(objects map[string]int64, stored map[string]storedManifest) backupmanifest.Catalog {

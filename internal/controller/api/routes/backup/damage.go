@@ -71,7 +71,7 @@ func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalo
 		finishedBeforeListing := b.Manifest.Finished < c.ListedAt.UnixMilli()
 		// The listing covers all objects of a backup only if the prefix is that of its resource.
 		covered := strings.HasPrefix(b.Resource+"_", prefix)
-		if !finishedBeforeListing || !covered || b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
+		if !finishedBeforeListing || !covered || !isOfCluster(tx.World, b) {
 			continue
 		}
 		if reason := c.Defect(b); reason != "" {

@@ -180,6 +180,7 @@ func FinishRestores(tx *model.Tx) {
 			if isBeingRestored(tx.World, s) || rollback.IsSnapshotNeeded(tx.World, s) {
 				continue
 			}
+			recordLineage(tx, s)
 			if s.Deleting == nil {
 				snapshotting.Abort(tx, s)
 			}

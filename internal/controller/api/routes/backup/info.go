@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -73,13 +74,18 @@ func selectForRestore(r *routes.Request, id, resource, snapshot string) (*backup
 	if err != nil || id != "" {
 		return b, err
 	}
-	return b, checkSingleDisk(r.Param("remote"), b, r.Catalog.ForResource(b.Resource, snapshot))
+	rem, candidates := r.Param("remote"), r.Catalog.ForResource(b.Resource, snapshot)
+	return b, cmp.Or(checkSingleResource(rem, candidates), checkSingleDisk(rem, b, candidates))
 }
 
 func checkSingleDisk(rem string, b *backupmanifest.Backup, candidates []*backupmanifest.Backup) error {
+	isPredecessor := func(o *backupmanifest.Backup) bool {
+		id := o.Manifest.Identity()
+		return id != b.Manifest.Identity() && slices.Contains(b.Manifest.Lineage(), id)
+	}
 	newest := map[string]string{}
 	for _, o := range candidates {
-		if disk := unreplicatedNodeKey(o); disk != "" {
+		if disk := unreplicatedNodeKey(o); disk != "" && !isPredecessor(o) {
 			newest[disk] = "'" + o.ID() + "' of node '" + o.Manifest.Node + "'"
 		}
 	}

@@ -97,6 +97,7 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 	}
 	out.Consistency, out.KeyID = b.Manifest.Extended().Consistency, b.Manifest.KeyID
 	out.LockedUntil = max(b.Manifest.Extended().LockedUntil.UnixMilli(), 0)
+	out.OriginUUID, out.OriginGroup = b.Manifest.Extended().ResourceUUID, b.Manifest.Extended().Placement.Group
 	out.Unreplicated = unreplicatedNodeKey(b) != ""
 	out.FailMessages = c.RestoreProblem(b)
 	out.Restorable = out.FailMessages == ""
@@ -177,7 +178,9 @@ func setAges(w *model.World, r *routes.Request, rows map[string]v1.Backup) {
 		failedVerification := row.Verification != nil && row.Verification.Problem != ""
 		bad := ok && (!row.Success || failedVerification)
 		source := model.Key(b.Resource, unreplicatedNodeKey(&b))
-		if bad || seen[source] || b.Manifest.Cluster != w.Props()["Cluster/LocalID"] {
+		_, isNameInUse := w.Definitions.Get(b.Resource)
+		isOwn := isOfCurrentResource(w, &b) || (!isNameInUse && isOfCluster(w, &b))
+		if bad || seen[source] || !isOwn {
 			continue
 		}
 		seen[source] = true

@@ -167,11 +167,12 @@ func volumeKind(k v1.ProviderKind) string {
 	return first + strings.ToUpper(rest[:1]) + rest[1:]
 }
 
-// addDefinitions adds the properties of the resource definition and the snapshot's volumes to a manifest.
+// addDefinitions adds the identity and properties of the definition and the snapshot's volumes to a manifest.
 func addDefinitions(m *backupmanifest.Manifest, w *model.World, definition string, s *model.SnapshotDefinition) {
 	props := map[string]string{}
 	if d, ok := w.Definitions.Get(definition); ok {
 		props = render.Props(d.Props)
+		m.Holdfast.ResourceUUID, m.Holdfast.RestoredFrom = d.UUID, d.RestoredFrom
 	}
 	m.Definition = backupmanifest.Definition{
 		SnapshotProps: nonNil(s.Props),

@@ -3,10 +3,11 @@ package backup
 import (
 	"cmp"
 	"fmt"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
@@ -38,6 +39,11 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		if until := b.Manifest.Extended().LockedUntil; until.After(tx.Now) {
 			return nil, apierror.New(v1.FailInUse, "Cannot delete backup '%s'.", b.ID()).
 				Because("it is locked until %s", until.Format(time.RFC3339)).Fix("Repeat the command after that time.")
+		}
+		if id := r.Catalog.UnreadableDependent(b); id != "" && !r.Bool("cascading", false) {
+			return nil, apierror.New(v1.FailDependentBackup, "Cannot delete backup '%s'.", b.ID()).
+				Because("backup '%s' cannot be read, and may be an incremental of it", id).
+				Fix("Make that backup readable, or add --cascade if it is not needed.")
 		}
 		if t := transferUsing(tx.World, r.Catalog, rem.Name, b.ID()); t != nil {
 			return nil, apierror.New(v1.FailInUse, "Cannot delete backup '%s'.", b.ID()).
@@ -129,7 +135,10 @@ func selectForDelete(w *model.World, r *routes.Request) (picked []*backupmanifes
 		}
 		picked = append(picked, b)
 	}
-	return picked, nil, nil
+	if q("resource_name") != "" && id+prefix+key == "" {
+		err = checkSingleResource(r.Param("remote"), picked)
+	}
+	return picked, nil, err
 }
 
 func parseTime(field, s string) (time.Time, error) {

@@ -43,20 +43,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	warnAboutDamage(tx, rem.Name, r.Catalog, b)
 	r.Operation = tx.NewUUID()
-	out, err := startRestore(tx, *in, b, &model.Transfer{ID: r.Operation, Remote: rem.Name}, sourceKeys{})
-	if err != nil {
-		return nil, err
-	}
-	if in.LastBackup == "" && slices.ContainsFunc(r.Catalog.ForResource(b.Resource, ""),
-		func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
-		out = append(out, v1.ApiCallRc{
-			RetCode:    v1.MaskWarn,
-			Message:    "The newest backup is from cluster '" + b.Manifest.Cluster + "'.",
-			Cause:      "Several clusters back up a resource named '" + b.Resource + "' to this bucket.",
-			Correction: "To restore a backup from a different cluster, select it with --id.",
-		})
-	}
-	return out, nil
+	return startRestore(tx, *in, b, &model.Transfer{ID: r.Operation, Remote: rem.Name}, sourceKeys{})
 }
 
 // startDownload creates a resource definition with an incoming snapshot for a backup and makes a node
@@ -230,7 +217,7 @@ func populateSnapshot(
 			Props:          restorableProps(prop.VolumeDefinition, props),
 			BitmapBlockKiB: blockKiB,
 		})
-		dev := deviceOf(tx.World, &b.Manifest, nr)
+		dev := deviceOf(tx.World, b, nr)
 		dev.UUID, dev.Pool = tx.NewUUID(), pool.Name
 		if dev.Key, err = keys.reencrypt(tx, b.Manifest.Password(nr)); err != nil {
 			return err
@@ -238,18 +225,20 @@ func populateSnapshot(
 		n.Devices = append(n.Devices, dev)
 	}
 	s.Nodes, s.Consistency = []model.SnapshotNode{n}, b.Manifest.Extended().Consistency
+	s.Sources = b.Manifest.Lineage()
 	return checkSpace(tx.World, node.Name, neededKiB)
 }
 
 // deviceOf returns what a manifest says about the snapshot device of a volume.
-func deviceOf(w *model.World, m *backupmanifest.Manifest, number int) model.SnapshotDevice {
+func deviceOf(w *model.World, b *backupmanifest.Backup, number int) model.SnapshotDevice {
+	m := &b.Manifest
 	layout := m.Layout(number)
 	storage, _ := m.StorageVolume(number)
 	exactSize := cmp.Or(m.Definition.Props[desired.KeyExactSize], m.Definition.LegacyProps[desired.KeyExactSize])
 	dev := model.SnapshotDevice{Number: number, UsableKiB: layout.UsableKiB, HeaderKiB: layout.HeaderKiB}
 	dev.Backup = &model.BackupDevice{
 		StorageKiB: storage.Usable, ExternalMetadata: layout.ExternalMetadata, ExactSize: prop.IsTrue(exactSize)}
-	if source, ok := w.Definitions.Get(m.Resource); ok && m.Cluster == w.Props()["Cluster/LocalID"] {
+	if source, ok := w.Definitions.Get(m.Resource); ok && isOfCurrentResource(w, b) {
 		// The manifest does not have the properties of the resource group.
 		dev.Backup.ExactSize = dev.Backup.ExactSize || desired.HasExactSize(w, source)
 	}

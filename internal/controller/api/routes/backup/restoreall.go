@@ -108,15 +108,29 @@ func (b *batch) isTooNew(backup *backupmanifest.Backup) bool {
 	return !b.before.IsZero() && backup.Manifest.DataTime() > b.before.UnixMilli()
 }
 
+func (b *batch) isSelectedGroup(group string) bool {
+	return len(b.in.ResourceGroups) == 0 || slices.ContainsFunc(b.in.ResourceGroups, func(pattern string) bool {
+		ok, _ := glob.Match(model.Key(pattern), model.Key(group))
+		return ok
+	})
+}
+
 // selectResources applies the filters. A filter that matches nothing is an error, because it is probably misspelled.
 func (b *batch) selectResources() ([]string, error) {
 	groups := map[string]string{}
 	for id := range b.r.Catalog.Unreadable {
 		groups[nameOf(id).Resource] = ""
 	}
-	for _, backup := range b.r.Catalog.Backups {
-		if !b.isTooNew(&backup) {
-			groups[backup.Resource] = backup.Manifest.Extended().Placement.Group
+	seen := map[string]bool{}
+	for _, backup := range slices.Backward(b.r.Catalog.Backups) {
+		id := model.Key(backup.Resource, backup.Manifest.Identity())
+		if b.isTooNew(&backup) || seen[id] {
+			continue
+		}
+		seen[id] = true
+		group := backup.Manifest.Extended().Placement.Group
+		if groups[backup.Resource] == "" || b.isSelectedGroup(group) {
+			groups[backup.Resource] = group
 		}
 	}
 	unused := slices.Concat(b.in.Resources, b.in.ResourceGroups)
@@ -153,6 +167,17 @@ func (b *batch) selectResources() ([]string, error) {
 func (b *batch) choose(name string) (*backupmanifest.Backup, error) {
 	c := b.r.Catalog
 	all := slices.DeleteFunc(c.ForResource(name, ""), b.isTooNew)
+	// The filter for groups selects among the resources that have had the name.
+	groups := map[string]string{}
+	for _, backup := range all {
+		groups[backup.Manifest.Identity()] = backup.Manifest.Extended().Placement.Group
+	}
+	all = slices.DeleteFunc(all, func(o *backupmanifest.Backup) bool {
+		return !b.isSelectedGroup(groups[o.Manifest.Identity()])
+	})
+	if err := checkSingleResource(b.remote, all); err != nil {
+		return nil, err
+	}
 	problem := unreadableError(b.r, "", name)
 	for _, backup := range slices.Backward(all) {
 		if shown := renderBackup(c, backup, damageOf(b.tx.World, b.remote, c, backup)); !shown.Restorable {
@@ -162,12 +187,6 @@ func (b *batch) choose(name string) (*backupmanifest.Backup, error) {
 		}
 		if problem != nil {
 			b.note(v1.MaskWarn, "Resource '%s' is restored from an older backup. %v", name, problem)
-		}
-		if slices.ContainsFunc(all, func(o *backupmanifest.Backup) bool {
-			return o.Manifest.Cluster != backup.Manifest.Cluster
-		}) {
-			b.note(v1.MaskWarn, "Several clusters have backed up a resource '%s'; using the backup of cluster '%s'.",
-				name, backup.Manifest.Cluster)
 		}
 		warnAboutDamage(b.tx, b.remote, c, backup)
 		return backup, checkSingleDisk(b.remote, backup, all)

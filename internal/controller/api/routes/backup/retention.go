@@ -25,14 +25,13 @@ func (k keepReasons) add(reason string, backups ...*backupmanifest.Backup) {
 	}
 }
 
-// evaluateRetention returns the backups that a schedule of this cluster has created for the resource and the remote of
+// evaluateRetention returns the backups that a schedule has created for the resource and the remote of
 // t, oldest first, and decides which to keep.
 func evaluateRetention(
 	w *model.World, t *model.Transfer, s *model.Schedule, c *backupmanifest.Catalog,
 ) ([]*backupmanifest.Backup, keepReasons) {
 	all := slices.DeleteFunc(c.ForResource(t.Definition, ""), func(b *backupmanifest.Backup) bool {
-		return !strings.EqualFold(b.Manifest.Extended().Schedule, s.Name) ||
-			b.Manifest.Cluster != w.Props()["Cluster/LocalID"]
+		return !strings.EqualFold(b.Manifest.Extended().Schedule, s.Name) || !isOfCurrentResource(w, b)
 	})
 	kept := keepReasons{}
 	switch rem, ok := w.Remotes.Get(t.Remote); {
@@ -58,6 +57,8 @@ func evaluateRetention(
 			kept.add("new", b)
 		case transferUsing(w, c, t.Remote, b.ID()) != nil:
 			kept.add("in use", b)
+		case kept[b] == nil && c.UnreadableDependent(b) != "":
+			kept.add("possibly the base of "+c.UnreadableDependent(b), b)
 		case kept[b] == nil:
 			expired = append(expired, b)
 		}
@@ -112,10 +113,13 @@ func previewRetention(w *model.World, r *routes.Request) (any, error) {
 	for _, resource := range slices.Sorted(maps.Keys(resources)) {
 		next := &model.Transfer{Remote: r.Param("remote"), Definition: resource}
 		all, kept := evaluateRetention(w, next, s, r.Catalog)
-		if _, exists := w.Definitions.Get(resource); !exists {
-			kept.add("its resource was deleted", all...)
-		}
-		for _, b := range all {
+		for _, b := range r.Catalog.ForResource(resource, "") {
+			if !strings.EqualFold(b.Manifest.Extended().Schedule, s.Name) || !isOfCluster(w, b) {
+				continue
+			}
+			if !slices.Contains(all, b) {
+				kept.add("its resource was deleted", b)
+			}
 			out = append(out, v1.RetentionDecision{Backup: b.ID(), Timestamp: b.Manifest.DataTime(), KeptFor: kept[b]})
 		}
 	}

@@ -112,7 +112,11 @@ func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 // shipping, where every snapshot counts.
 func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int) []*model.SnapshotDefinition {
 	var scheduled []*model.SnapshotDefinition
+	latest, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	for s := range w.Snapshots.Under(t.Definition) {
+		if sourceOf(s) != sourceOf(latest) {
+			continue // it was received from another resource with the same name
+		}
 		if s.Deleting == nil && t.Schedule != "" && s.Props[prefix+backingup.KeySchedule] == t.Schedule {
 			scheduled = append(scheduled, s)
 		}

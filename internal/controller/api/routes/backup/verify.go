@@ -25,6 +25,11 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	if in.LastBackup == "" && !isOfCurrentResource(tx.World, b) {
+		if err := checkSingleResource(rem.Name, r.Catalog.ForResource(b.Resource, "")); err != nil {
+			return nil, err
+		}
+	}
 	if reason := r.Catalog.RestoreProblem(b); reason != "" {
 		return nil, notRestorableError(rem.Name, b, reason)
 	}
@@ -62,10 +67,13 @@ func startVerification(
 	}
 	if in.Restore {
 		t.Kind = model.TransferRestoreTest
-		if _, ok := tx.Definitions.Get(b.Resource); !ok {
+		// The data becomes a snapshot of the definition, which that definition's owner can read.
+		d, ok := tx.Definitions.Get(b.Resource)
+		wasRestored := ok && slices.Contains(d.RestoredFrom, b.Manifest.Identity())
+		if !wasRestored && !isOfCurrentResource(tx.World, b) {
 			return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Cannot run a restore test of backup '%s'.",
 				b.ID()).
-				Because("resource definition '%s' does not exist in this cluster", b.Resource).
+				Because("resource definition '%s' does not exist in this cluster, or is another resource", b.Resource).
 				Fix("Restore it with 'backup restore', or omit --restore.")
 		}
 	}
@@ -130,7 +138,7 @@ func addScratchSnapshot(tx *model.Tx, t *model.Transfer, b *backupmanifest.Backu
 func StartRestoreTest(tx *model.Tx, run schedule.Run, c *backupmanifest.Catalog) error {
 	schedule.RecordRestoreTest(tx, run)
 	for _, b := range slices.Backward(c.ForResource(run.Definition, "")) {
-		if b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
+		if !isOfCurrentResource(tx.World, b) {
 			continue
 		}
 		if reason := c.RestoreProblem(b); reason != "" {

@@ -51,7 +51,8 @@ func restoreBackupAction() Action {
 				}),
 			}
 			return []Field{remoteField(f), source, {Name: "name", Label: "Name of the new volume", Kind: "text"}, node,
-				{Name: "id", Label: "Backup ID", Kind: "text", Help: "Leave empty for the newest backup"}}
+				{Name: "id", Label: "Backup ID", Kind: "text",
+					Help: "Leave empty for the newest backup, unless several volumes have had that name"}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			source, n := strings.TrimSpace(v.Get("source")), strings.TrimSpace(v.Get("name"))
