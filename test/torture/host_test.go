@@ -71,11 +71,11 @@ func startHost(t *testing.T, binaries, store string) (bed Testbed, logs string) 
 	}
 	t.Cleanup(h.showCluster)
 	return Testbed{API: h.api, Nodes: names, Leftovers: h.leftovers, Faults: h.faults(names), Timeout: 2 * time.Minute,
-		LockedRemote: "locked",
-		DeadDisk:     Fault{Name: "dead disk", Nodes: names, Inject: h.hidePool},
+		DeadDisk: Fault{Name: "dead disk", Nodes: names, Inject: h.hidePool},
 		Connect: func(token string) (*client.Client, error) {
 			return client.New(client.Config{Controllers: []string{fmt.Sprint(h.address, ":", apiPort)}, Token: token})
 		},
+		LockedRemote: "locked", ExportDatabase: h.exportDatabase, ImportDatabase: h.importDatabase,
 		Shell: func(ctx context.Context, _, script string, stdin []byte) ([]byte, error) {
 			return shell(ctx, script, stdin)
 		},

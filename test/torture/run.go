@@ -71,9 +71,15 @@ func Run(ctx context.Context, bed Testbed, opts Options) (Counts, error) {
 		if err := r.checkpoint(ctx); err != nil {
 			return r.counts, fmt.Errorf("checkpoint: %w", err)
 		}
+		if err := r.restoreDatabase(ctx); err != nil {
+			return r.counts, fmt.Errorf("restore an old database: %w", err)
+		}
 		if err := r.replaceReplicas(ctx); err != nil {
 			return r.counts, fmt.Errorf("replace the replicas of an offline node: %w", err)
 		}
+	}
+	if err := r.workers[0].reuseName(ctx); err != nil {
+		return r.counts, fmt.Errorf("reuse a name under retention: %w", err)
 	}
 	if err := r.exerciseUpkeep(ctx); err != nil {
 		return r.counts, fmt.Errorf("maintenance, scrubs and moves: %w", err)
@@ -128,6 +134,7 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 		})
 	}
 	start(func() error { return r.faults.injectUntil(ctx, end) })
+	start(func() error { return r.backUpDatabase(ctx, end) })
 	for _, w := range r.workers {
 		start(func() error { return w.work(ctx, end) })
 	}

@@ -30,6 +30,9 @@ type Testbed struct {
 	Shell func(ctx context.Context, node, script string, stdin []byte) ([]byte, error)
 	// CLI runs the holdfast command against the cluster.
 	CLI func(ctx context.Context, stdin string, args ...string) error
+	// ExportDatabase backs up the database of the running controller. ImportDatabase restarts the controller with the
+	// last backup.
+	ExportDatabase, ImportDatabase func(ctx context.Context) error
 	// Leftovers lists the volumes, devices and files in the pools and the objects in the bucket.
 	Leftovers func(ctx context.Context) ([]string, error)
 	Faults    []Fault

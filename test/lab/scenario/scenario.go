@@ -85,6 +85,7 @@ func All() []Scenario {
 		{Name: "replicated/disk-replaced", Modules: drbd, Binaries: true, Run: diskReplaced},
 		{Name: "replicated/rolling-restart", Modules: drbd, Binaries: true, Run: rollingRestart},
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
+		{Name: "replicated/old-database", Nodes: 4, Modules: drbd, Binaries: true, Run: oldDatabase},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
 	}, featureScenarios(drbd), snapshotScenarios(drbd), gatewayScenarios(drbd))
 }

@@ -108,6 +108,7 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 			return client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: token,
 				Transport: &http.Transport{DialContext: c.lab.Dial}})
 		},
+		ExportDatabase: c.exportDatabase, ImportDatabase: c.importDatabase,
 		Shell: func(ctx context.Context, node, text string, stdin []byte) ([]byte, error) {
 			out, err := c.nodeByName(node).RunInput(ctx, string(stdin), "/bin/bash", "-euo", "pipefail", "-c", text)
 			return []byte(out), err
