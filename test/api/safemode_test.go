@@ -23,11 +23,11 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		if got.SafeMode == "" || len(got.Nodes) != 3 {
 			t.Fatalf("got %+v", got)
 		}
+		if !strings.Contains(strings.Join(got.Missing, " "), "resource 'data': replicas (now on n1, n2, n3)") {
+			t.Errorf("the lost replica is not listed: %q", got.Missing)
+		}
 		for _, n := range got.Nodes {
-			missingFromDatabase := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
-				return s.Resource == "data" && strings.Contains(s.Reason, "the controller's database does not")
-			})
-			if !n.Reachable || missingFromDatabase != (n.Node == "n1") {
+			if !n.Reachable || len(n.Steps) > 0 {
 				t.Errorf("node %s: %+v", n.Node, n)
 			}
 		}
@@ -43,6 +43,9 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		e.send("PUT", "/v1/controller/comparison", "").wantStatus(500)
 		e.Node("n2").AllowConnections()
 		e.mustSend("PUT", "/v1/controller/comparison", "")
+		if _, ok := e.World().Resources.Get("data", "n1"); !ok {
+			t.Error("the lost replica was not recovered")
+		}
 		time.Sleep(time.Second) // simulated time, less than the backoff that the connections have reached
 		if nodes := cluster.Get[v1.ClusterStatus](e.Cluster, "/v1/status").Nodes; nodes.Online != 3 {
 			t.Errorf("nodes after the confirmation: %+v", nodes)

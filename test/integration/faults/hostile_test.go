@@ -346,6 +346,7 @@ func testControllerBehindItsNodes(t *testing.T, epoch uint64) {
 		t.Fatal("a current database caused safe mode")
 	}
 	c.Spawn("three", "late")
+	time.Sleep(time.Minute) // simulated time; a record that only one node has received would need --trust
 	for _, node := range []string{"n1", "n2", "n3"} {
 		c.Node(node).Disconnect()
 	}
