@@ -171,7 +171,7 @@ func (a *Agent) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { <-ctx.Done(); a.expireAll() })
 	for range max(1, a.cfg.Workers) {
-		wg.Go(func() { a.runWorker(ctx) })
+		wg.Go(func() { a.runWorker(ctx, ctx) })
 	}
 	wg.Go(func() { a.rescanLoop(ctx) })
 	wg.Go(func() { a.pollHealth(ctx) })
@@ -288,12 +288,13 @@ func (a *Agent) dequeue() (name string, it *workItem, spec link.Resource, genera
 	return "", nil, link.Resource{}, 0
 }
 
-func (a *Agent) runWorker(ctx context.Context) {
-	for {
+// runWorker takes resources from the queue until shift is done. Only ctx interrupts the work on one of them.
+func (a *Agent) runWorker(ctx, shift context.Context) {
+	for shift.Err() == nil {
 		name, it, spec, generation := a.dequeue()
 		if it == nil {
 			select {
-			case <-ctx.Done():
+			case <-shift.Done():
 				return
 			case <-a.wake:
 				continue

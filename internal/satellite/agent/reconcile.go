@@ -271,6 +271,13 @@ func (a *Agent) execute(ctx context.Context, name string, p *resourcePlan, outda
 
 func (a *Agent) runStep(ctx context.Context, name string, st plannedStep) error {
 	a.cfg.Log.Info("step", "res", name, "vol", st.volume, "layer", st.layer, "reason", st.Why, "op", st.String())
+	if st.Lengthy {
+		shift, end := context.WithCancel(ctx)
+		defer end()
+		if err := a.lifecycle.start(func() { a.runWorker(ctx, shift); a.signal() }); err != nil {
+			return err
+		}
+	}
 	return provider.Execute(ctx, a.cfg.Host, st.Step)
 }
 

@@ -199,6 +199,8 @@ type Step struct {
 	// ContinuesAfterTimeout reports that the operation keeps running on the node if its command is aborted
 	// for making no progress. Such a timeout is not a failure, and the caller should scan again.
 	ContinuesAfterTimeout bool
+	// Lengthy reports that the step may take hours, during which other resources must not wait for it.
+	Lengthy bool `json:"-"`
 	// CopySource is the device that the step copies in full, which may take hours. It is empty for other
 	// steps. The copy is consistent only if nothing writes to the device in the meantime.
 	CopySource string

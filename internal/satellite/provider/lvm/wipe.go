@@ -14,9 +14,11 @@ const unwipedTag = "holdfast.unwiped"
 // wipeSteps zeroes an active volume that has unwipedTag. The output of blkdiscard shows that it makes progress.
 func wipeSteps(b backing, want provider.Volume) []provider.Step {
 	name := b.qualifiedName(want.Name)
+	zero := newStep(provider.EffectModify, "zero the new volume "+name,
+		hostio.Command("blkdiscard", "--zeroout", "--verbose", "--step", "64M", "/dev/"+name))
+	zero.Lengthy = true
 	return []provider.Step{
-		newStep(provider.EffectModify, "zero the new volume "+name,
-			hostio.Command("blkdiscard", "--zeroout", "--verbose", "--step", "64M", "/dev/"+name)),
+		zero,
 		newStep(provider.EffectModify, "flush the new volume "+name, hostio.Command("sync", "/dev/"+name)),
 		untagStep(b, want),
 	}
