@@ -93,7 +93,7 @@ var misdocumentedBodies = []string{"GET /v1/encryption/passphrase", "GET /v1/rem
 var extensionFields = []string{"cluster", "connection_reason", "connection_since", "warnings", "role",
 	"resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
 	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent", "consistency",
-	"content_matches", "origin_uuid", "origin_group",
+	"content_matches", "origin_uuid", "origin_group", "suspect",
 	"holdfast_version", "address_only"}
 
 // checkResponse validates a response against Holdfast's OpenAPI document, LINSTOR's specification and the

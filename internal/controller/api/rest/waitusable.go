@@ -11,8 +11,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// quorumTimeout is how long a node may take to report quorum after it has connected to its peers.
-const quorumTimeout = 5 * time.Second
+const (
+	// peerTimeout is how long a node may take to connect to its peers. DRBD retries every 10 seconds.
+	peerTimeout = 15 * time.Second
+	// quorumTimeout is how long it may then take to report quorum.
+	quorumTimeout = 5 * time.Second
+)
 
 // providesDevice reports whether a change gives users a DRBD device that they did not have. old may be nil.
 // An activation does not count, because replicas are activated one at a time, and the first has no quorum.
@@ -30,17 +34,17 @@ func (s *Server) awaitUsable(ctx context.Context, devices []replicaRef) (out []v
 	if len(devices) == 0 {
 		return nil
 	}
-	awaitNone := func(ctx context.Context, isPending func(*model.World, *model.Resource) bool) {
+	awaitNone := func(timeout time.Duration, isPending func(*model.World, *model.Resource) bool) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
 		// The state after a timeout is evaluated below.
 		_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
 			return !slices.ContainsFunc(runningReplicas(w, devices),
 				func(r *model.Resource) bool { return isPending(w, r) })
 		})
 	}
-	awaitNone(ctx, replica.IsConnecting)
-	briefly, cancel := context.WithTimeout(ctx, quorumTimeout)
-	defer cancel()
-	awaitNone(briefly, func(w *model.World, r *model.Resource) bool {
+	awaitNone(peerTimeout, replica.IsConnecting)
+	awaitNone(quorumTimeout, func(w *model.World, r *model.Resource) bool {
 		return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0
 	})
 	w := s.cfg.Engine.World()
