@@ -33,19 +33,34 @@ func (s *session) checkRecovered(ctx context.Context, w wire.Welcome) error {
 
 // checkMerged rejects a session with a node whose records may be newer than a restored database.
 func (s *session) checkMerged(ctx context.Context, w wire.Welcome) error {
-	if n, ok := s.m.cfg.Engine.World().Nodes.Get(s.node.Name); !ok || !n.AwaitsRecovery {
+	world := s.m.cfg.Engine.World()
+	n, ok := world.Nodes.Get(s.node.Name)
+	if !ok {
 		return nil
 	}
-	if w.RecordCluster == s.m.cfg.Cluster {
-		return rejectionError(model.ConnOtherController,
-			apierror.New(v1.FailNotConnected, "The node is waiting for recovery, and nothing is changed on it.").
-				Because("it was unreachable when the database was restored, and its records may be newer").
-				Fix("Run 'holdfast recover', and then 'holdfast recover --confirm'."))
+	seen, isSigned := parseStamp(world.ClusterCA(), w.Stamp)
+	isNew := n.Props[KeyUname] == "" && n.RecoveredFrom == ""
+	joinedAfterBackup := isNew && isSigned && seen.lineage < world.Lineage()
+	awaits := (n.AwaitsRecovery || joinedAfterBackup) && w.RecordCluster == s.m.cfg.Cluster
+	if awaits != n.AwaitsRecovery {
+		if err := s.setAwaitsRecovery(ctx, awaits); err != nil {
+			return err
+		}
 	}
+	if !awaits {
+		return nil
+	}
+	return rejectionError(model.ConnOtherController,
+		apierror.New(v1.FailNotConnected, "The node is waiting for recovery, and nothing is changed on it.").
+			Because("it was unreachable or unknown when the database was restored, and its records may be newer").
+			Fix("Run 'holdfast recover', and then 'holdfast recover --confirm'."))
+}
+
+func (s *session) setAwaitsRecovery(ctx context.Context, awaits bool) error {
 	_, err := s.m.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
 		if n, ok := tx.Nodes.Get(s.node.Name); ok {
 			next := *n
-			next.AwaitsRecovery = false // it has nothing to recover
+			next.AwaitsRecovery = awaits
 			tx.PutNode(&next)
 		}
 		return nil

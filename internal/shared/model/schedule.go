@@ -20,6 +20,9 @@ type Schedule struct {
 	// RetryOnFail retries a failed backup up to MaxRetries times, or until it succeeds if MaxRetries is nil.
 	RetryOnFail bool `json:",omitempty"`
 	MaxRetries  *int `json:",omitempty"`
+	// Unconfirmed is set from a database restore until the next change. The retention may have been extended since the
+	// database was backed up, so no backup expires meanwhile.
+	Unconfirmed bool `json:",omitempty"`
 }
 
 func (w *World) putSchedule(s *Schedule) { w.Schedules.m.set(Key(s.Name), s) }

@@ -50,7 +50,26 @@ func Confirm(tx *model.Tx, answers []Answer) (findings []v1.ApiCallRc) {
 				Correction: "Run 'holdfast recover' when it has returned. Until then, nothing is changed on it."})
 		}
 	}
+	if !isAdoption {
+		findings = append(findings, suspendRetention(tx)...)
+	}
 	return findings
+}
+
+// suspendRetention keeps an outdated schedule, of which no node has a record, from deleting backups.
+func suspendRetention(tx *model.Tx) (warnings []v1.ApiCallRc) {
+	for _, s := range values(tx.Schedules.All) {
+		if s.KeepRemote == nil && s.KeepByAge == (v1.RetentionByAge{}) {
+			continue
+		}
+		s.Unconfirmed = true
+		tx.PutSchedule(&s)
+		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn,
+			Message:    "Schedule '" + s.Name + "' deletes no backups until you confirm its retention.",
+			Cause:      "that may have been extended since the database was backed up",
+			Correction: "Check 'schedule list', and set the retention again with 'schedule modify " + s.Name + "'."})
+	}
+	return warnings
 }
 
 func digest(r link.Records) string { return fmt.Sprintf("%x", sha256.Sum256(encode(r))) }

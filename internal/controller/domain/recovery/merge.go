@@ -134,6 +134,9 @@ func (m *merge) addAnswer(a Answer) {
 	}
 	next := *n
 	next.AwaitsRecovery = false
+	if n.Props[keyUname] == "" { // it has joined after the database was backed up
+		next.RecoveredFrom = cmp.Or(n.RecoveredFrom, records.Cluster)
+	}
 	if records.Cluster != m.tx.Props()[keyClusterID] {
 		next.RecoveredFrom = records.Cluster
 	} else if isSafeMode(m.before) {

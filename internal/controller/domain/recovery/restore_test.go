@@ -333,3 +333,36 @@ func TestRestoreKeepsTheMasterPassphrase(t *testing.T) {
 		c.awaitWeb()
 	})
 }
+
+func TestNodeAddedAfterTheConfirmationKeepsItsResources(t *testing.T) {
+	run(t, func(c fixture) {
+		restore := c.BackUpDatabase()
+		c.addNode()
+		c.DefineResource("lone", nil)
+		c.Must("POST", definitions+"lone/resources/n4", clustertest.ReplicaRequest("n4", "pool"))
+		c.write("lone", "n4", "only here")
+		settle()
+		restore()
+		c.unlock()
+		c.Must("PUT", confirmPath, nil)
+		c.CreateNode("n4")
+		settle()
+		c.Must("POST", recoveryPath, v1.RecoveryRequest{})
+		settle()
+		c.ExpectData("lone", "only here", "n4")
+	})
+}
+
+func TestRestoredRetentionNeedsAConfirmation(t *testing.T) {
+	run(t, func(c fixture) {
+		c.Must("POST", "/v1/schedules", map[string]any{"schedule_name": "short", "full_cron": "0 0 * * *",
+			"keep_remote": 1})
+		c.BackUpDatabase()()
+		clustertest.ExpectWarning(c.t, c.Must("PUT", confirmPath, nil), "deletes no backups")
+		_, before := c.AlertAbout("deletes no backups")
+		c.Must("PUT", "/v1/schedules/short", map[string]any{"keep_remote": 30})
+		if _, after := c.AlertAbout("deletes no backups"); !before || after {
+			c.t.Errorf("alert before the confirmation: %t, after it: %t", before, after)
+		}
+	})
+}

@@ -67,6 +67,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.checkDatabaseBackup()
 	f.checkStalledTransfers()
 	f.checkDamagedBackups()
+	f.checkUnconfirmedSchedules()
 	f.out.Alerts = make([]v1.Alert, 0, len(f.byKey))
 	for _, n := range f.byKey {
 		n.Runbook = v1.RunbookURL(n.Kind)

@@ -28,3 +28,17 @@ func (f *collector) checkDamagedBackups() {
 		}
 	}
 }
+
+func (f *collector) checkUnconfirmedSchedules() {
+	for s := range f.w.Schedules.All {
+		if !s.Unconfirmed {
+			continue
+		}
+		f.add("unconfirmed "+s.Name, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Command: "holdfast schedule list",
+				Message:    "Schedule " + s.Name + " deletes no backups until you confirm its retention.",
+				Cause:      "it is from a restored database",
+				Correction: "Set the retention again with 'schedule modify " + s.Name + "'."}
+		})
+	}
+}

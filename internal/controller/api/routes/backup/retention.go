@@ -38,6 +38,9 @@ func evaluateRetention(
 	case s.KeepRemote == nil && s.KeepByAge == v1.RetentionByAge{}:
 		kept.add("no retention is set", all...)
 		return all, kept
+	case s.Unconfirmed:
+		kept.add("the schedule is from a restored database", all...)
+		return all, kept
 	case !ok || !rem.CanDelete():
 		kept.add("the remote cannot delete", all...)
 		return all, kept

@@ -15,7 +15,7 @@ func suspectedDamage(w *model.World, r *model.Remote, chain []*backupmanifest.Ba
 	for _, b := range chain {
 		m := b.Manifest
 		isInPeriod := slices.ContainsFunc(r.Suspects, func(p model.SuspectPeriod) bool {
-			isSource := m.Cluster == w.Props()["Cluster/LocalID"] && m.Resource == p.Resource && m.Node == p.Node
+			isSource := isOfCluster(w, b) && m.Resource == p.Resource && m.Node == p.Node
 			return isSource && m.Finished >= p.From.UnixMilli() && m.Started <= p.Until.UnixMilli()
 		})
 		if isInPeriod || m.Extended().Suspect {

@@ -197,6 +197,7 @@ func Modified(w *model.World, n string, in v1.ScheduleModify) (*model.Schedule, 
 		return nil, err
 	}
 	next := *old
+	next.Unconfirmed = false
 	return &next, applyChanges(&next, in)
 }
 
