@@ -19,8 +19,11 @@ const metaSuffix = ".meta"
 // Layer is the DRBD layer of a node. It observes the node with the DRBD tools and plans with the Plan
 // function of this package.
 type Layer struct {
+	// hostMu guards host. It is held while commands run, which must not delay the event stream.
+	hostMu sync.Mutex
+	host   hostInfo
+
 	mu          sync.Mutex
-	host        hostInfo
 	failedDisks diskFailures
 	// attachedDisks holds the diskID of each disk that is attached according to the running event stream.
 	attachedDisks sync.Map
