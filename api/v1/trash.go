@@ -5,6 +5,8 @@ type TrashEntry struct {
 	ID            string `json:"id"`
 	ResourceName  string `json:"resource_name"`
 	ResourceGroup string `json:"resource_group"`
+	// ResourceUUID is the UUID of the deleted resource definition.
+	ResourceUUID string `json:"resource_uuid"`
 	// Deleted and Expires are Unix times in milliseconds. An entry is purged earlier if its space is needed.
 	Deleted int64 `json:"deleted"`
 	Expires int64 `json:"expires"`

@@ -63,7 +63,7 @@ func destructiveUse(n ast.Node) string {
 		}
 		isInstruction := strings.HasPrefix(name, "link.") || strings.HasPrefix(name, "wire.")
 		isSet := func(field string) bool { return fieldOf(n, field) != "" }
-		if isInstruction && slices.ContainsFunc([]string{"Delete", "Drop", "Discard"}, isSet) {
+		if isInstruction && slices.ContainsFunc([]string{"Delete", "Drop", "Discard", "Purge"}, isSet) {
 			return "a grant"
 		}
 		if name == "engine.Config" {

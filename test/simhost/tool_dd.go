@@ -22,6 +22,10 @@ func dd(m *Machine, c hostio.Cmd) hostio.Result {
 	switch {
 	case d == nil:
 		return fail(1, "dd: failed to open '%s': No such file or directory", p)
+	case o["seek"] == "1" && o["bs"] == "4096" && o["of"] == p: // the superblock of bcache
+		d.content().Set(keyBcache, "")
+		m.noteChange()
+		return ok("")
 	case o["seek"] != "" && o["of"] == p:
 		return zeroRange(m, d, c, o)
 	case o["bs"] != "4096" || o["count"] != "1":

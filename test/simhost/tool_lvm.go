@@ -208,6 +208,11 @@ func (l *LVM) GrowThinVolume(vg, name string, bytes int64) {
 	})
 }
 
+// AllocateThinVolume sets how much of a thin volume is allocated. Unlike GrowThinVolume, it can fill the pool.
+func (l *LVM) AllocateThinVolume(vg, name string, bytes int64) {
+	l.m.withLock(func() { l.vgs[vg].lvs[name].grownBytes = bytes })
+}
+
 // SetPVMissing sets whether a physical volume of the volume group is missing.
 func (l *LVM) SetPVMissing(vg string, missing bool) {
 	l.m.withLock(func() { l.vgs[vg].pvMissing = missing })

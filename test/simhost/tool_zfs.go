@@ -152,7 +152,7 @@ func (z *ZFS) addVolume(v *dataset) {
 	z.datasets[v.name] = v
 }
 
-// setProperty models zfs set for a user property and for refreservation=none.
+// setProperty models zfs set for a user property and for refreservation=none or auto.
 func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 	key, value, _ := strings.Cut(c.Argv[1], "=")
 	s := z.datasets[c.Argv[2]]
@@ -161,6 +161,11 @@ func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 		return fail(1, "cannot open '%s': dataset does not exist", c.Argv[2])
 	case c.Argv[1] == "refreservation=none":
 		s.thin = true
+	case c.Argv[1] == "refreservation=auto":
+		if reservation(s.size, s.blockBytes)-s.usedBytes() > z.available(s.name) {
+			return fail(1, "cannot set property for '%s': size is greater than available space", s.name)
+		}
+		s.thin = false
 	case strings.Contains(key, ":"):
 		s.props = maps.Clone(s.props)
 		if s.props == nil {

@@ -15,6 +15,8 @@ func (z *ZFS) zpool(c hostio.Cmd) hostio.Result {
 	switch c.Argv[1] {
 	case "list":
 		return z.listPools(sub)
+	case "wait": // space is freed at once
+		return ok("")
 	case "create":
 		return z.createPool(sub)
 	}

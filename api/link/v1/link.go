@@ -147,6 +147,8 @@ type Pool struct {
 	// Remote is the service that hosts the pool's volumes. It is nil for local storage, and until the
 	// cluster's master passphrase has been entered. It is never written to disk.
 	Remote *Remote `json:"remote,omitempty"`
+	// Trash lists the deleted replicas that have storage in the pool, oldest first.
+	Trash []TrashDisk `json:"trash,omitempty"`
 }
 
 // Resource is the instruction for a replica that the node should have or, if Delete is set, should delete.
@@ -157,6 +159,9 @@ type Resource struct {
 	Fingerprint string         `json:"fingerprint"`
 	Stack       []v1.LayerType `json:"stack"`
 	Diskless    bool           `json:"diskless,omitempty"`
+	// Group is the resource group, whose own trash is purged first if the replica needs space. It is not part of the
+	// fingerprint.
+	Group string `json:"group,omitempty"`
 	// Inactive replicas keep their storage but have no usable device.
 	Inactive bool `json:"inactive,omitempty"`
 	// Delete is the grant to destroy the replica's volumes.
@@ -309,6 +314,8 @@ type PoolReport struct {
 	// FullCopyReason explains why a snapshot in this pool requires a slow copy of all data. It is empty if
 	// snapshots share blocks with their volume.
 	FullCopyReason string `json:"copies_whole,omitempty"`
+	// Trash describes the disks of Pool.Trash. FreeKiB and DataPercent count their space as free.
+	Trash []TrashReport `json:"trash,omitempty"`
 	// Orphans lists at most MaxOrphans volumes in the pool for which the node has no instruction.
 	Orphans []Orphan `json:"orphans,omitempty"`
 	// Unzeroed is set for a thin pool in which blocks that were never written may hold old data.

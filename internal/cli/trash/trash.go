@@ -32,12 +32,12 @@ func list() *cli.Command {
 }
 
 func showTable(c *cli.Call, all []v1.TrashEntry) error {
-	t := c.Table().Columns("ID", "Resource", "Size", "Used", "Nodes", "Deleted", "Expires")
+	t := c.Table().Columns("ID", "Resource", "ResourceGroup", "Size", "Used", "Nodes", "Deleted", "Expires")
 	for _, e := range all {
 		for _, node := range e.PendingNodes {
 			e.Nodes = append(e.Nodes, node+" (pending)")
 		}
-		t.TextRow(e.ID, e.ResourceName, cli.FormatSize(e.SizeKiB), cli.FormatSize(e.UsedKiB),
+		t.TextRow(e.ID, e.ResourceName, e.ResourceGroup, cli.FormatSize(e.SizeKiB), cli.FormatSize(e.UsedKiB),
 			strings.Join(e.Nodes, ", "), cli.FormatDate(e.Deleted), cli.FormatDate(e.Expires))
 	}
 	return t.Render(c.Env.Out)

@@ -317,7 +317,8 @@ func pendingChange(w *model.World, r *model.Resource) string {
 func (e *exporter) checkOperations() {
 	for entry := range e.w.Trash.All {
 		e.findings = append(e.findings, Finding{Object: "deleted resource " + entry.Definition.Name, Blocking: true,
-			Reason: "LINSTOR has no trash", Remedy: "Use 'holdfast trash restore' or 'holdfast trash purge' first."})
+			Reason: "LINSTOR has no trash",
+			Remedy: "Use 'holdfast trash restore' or 'holdfast trash purge' first, with all nodes online."})
 	}
 	for op := range e.w.Operations.All {
 		if op.Running() {

@@ -37,15 +37,26 @@ func encryptTargetPasswords(tx *model.Tx) {
 	if !unlocked || (wasUnlocked && !tx.Touched().Files) {
 		return
 	}
-	for _, t := range slices.Collect(tx.Targets.All) {
-		if t.Password == "" {
-			continue
+	encrypt := func(t *model.Target) (*model.Target, bool) {
+		if t == nil || t.Password == "" {
+			return nil, false
 		}
 		// Only an invalid key causes an error. The target then keeps working with its password.
-		if encrypted, err := key.Encrypt(t.Password, tx.Random); err == nil {
-			next := *t
-			next.Password, next.EncryptedPassword = "", encrypted
-			tx.PutTarget(&next)
+		encrypted, err := key.Encrypt(t.Password, tx.Random)
+		next := *t
+		next.Password, next.EncryptedPassword = "", encrypted
+		return &next, err == nil
+	}
+	for _, t := range slices.Collect(tx.Targets.All) {
+		if next, ok := encrypt(t); ok {
+			tx.PutTarget(next)
+		}
+	}
+	for _, e := range slices.Collect(tx.Trash.All) {
+		if t, ok := encrypt(e.Target); ok {
+			next := *e
+			next.Target = t
+			tx.PutTrash(&next)
 		}
 	}
 }

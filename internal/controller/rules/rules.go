@@ -5,6 +5,7 @@
 package rules
 
 import (
+	"maps"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -239,9 +240,10 @@ func hasSnapshots(tx *model.Tx, definition string) bool {
 
 // reapNodes removes the nodes that are being deleted and have no replicas or snapshots left.
 func reapNodes(tx *model.Tx) {
-	for _, name := range tx.Touched().Nodes {
+	withTrash := trash.NodesOf(tx.Base(), tx.Touched().Trash...)
+	for _, name := range slices.AppendSeq(withTrash, maps.Values(tx.Touched().Nodes)) {
 		n, ok := tx.Nodes.Get(name)
-		if !ok || n.Deleting == nil {
+		if !ok || n.Deleting == nil || trash.IsPurgingOn(tx.World, name) {
 			continue
 		}
 		empty := true

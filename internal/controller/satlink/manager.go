@@ -9,10 +9,12 @@ package satlink
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -81,6 +83,7 @@ func (m *Manager) fence() wire.Fence {
 func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.markTrash(old, now, t)
 	for _, name := range t.Definitions {
 		for _, w := range []*model.World{old, now} {
 			for r := range w.Resources.Under(name) {
@@ -232,3 +235,15 @@ func (m *Manager) Peer(node string) (link.Peer, bool) {
 
 // Fence returns the fencing token that requests on a Peer must carry.
 func (m *Manager) Fence() wire.Fence { return m.fence() }
+
+// markTrash marks the pools and records of the changed entries of the trash. The caller must hold mu.
+func (m *Manager) markTrash(old, now *model.World, t model.Touched) {
+	for _, id := range t.Trash {
+		for _, node := range slices.Concat(trash.NodesOf(old, id), trash.NodesOf(now, id)) {
+			if s, ok := m.sessions[model.Key(node)]; ok {
+				s.records.mark(wire.TrashRecordPrefix + id)
+				s.markPools()
+			}
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -227,6 +228,7 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		next.Props[model.KeyPoolIdentity] = p.Identity
 		tx.PutPool(&next)
 	}
+	trash.ApplyReports(tx, pool.Location(), p.Trash)
 	next := model.PoolStatus{
 		Node:           node,
 		Pool:           p.Name,

@@ -3,6 +3,7 @@ package satlink
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
@@ -76,14 +77,15 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 		}
 	}
 	set := wire.Set{Fence: fence, Base: s.setNumber, Number: s.setNumber + 1}
-	if pools {
-		s.addPoolChanges(w, &set)
-	}
 	if files {
 		s.addFileChanges(w, &set)
 	}
 	for key, resend := range marked {
 		s.addResourceChange(w, key, resend, &set)
+	}
+	// The World can be ahead of the marks, and a node must not rename a disk that its trash does not list.
+	if pools || slices.ContainsFunc(set.Resources, func(r wire.Resource) bool { return r.Delete }) {
+		s.addPoolChanges(w, &set)
 	}
 	set.Records = s.records.changes(w, s.node, records, all)
 	changes := len(set.Pools) + len(set.Resources) + len(set.ForgetPools) + len(set.ForgetResources) + len(set.Records)

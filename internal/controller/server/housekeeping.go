@@ -113,7 +113,7 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 	h.queue.AddAfter(taskSpace, checkInterval)
 	h.wakeMoves(w, t)
 	if w.Trash.Len() > 0 {
-		h.queue.AddAfter(taskTrash, time.Second)
+		h.queue.AddAfter(taskTrash, retryInterval)
 	}
 	for target := range w.Targets.All {
 		if target.Deleting != nil || !exporting.IsReady(target) {
@@ -250,7 +250,7 @@ func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
 	})
 }
 
-// purgeTrash purges the entries that have expired or fill a thin pool.
+// purgeTrash purges the entries that have expired.
 func (h *housekeeping) purgeTrash(ctx context.Context) (time.Duration, error) {
 	if h.eng.World().Trash.Len() == 0 {
 		return 0, nil
@@ -258,6 +258,6 @@ func (h *housekeeping) purgeTrash(ctx context.Context) (time.Duration, error) {
 	// A step of the wall clock must not shorten the retention.
 	now := slices.MinFunc([]time.Time{time.Now(), h.started.Round(0).Add(time.Since(h.started))}, time.Time.Compare)
 	return retryInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
-		return append(trash.PurgeExpired(tx, now), trash.PurgeUnderPressure(tx)...)
+		return trash.PurgeExpired(tx, now)
 	})
 }

@@ -124,6 +124,8 @@ type workItem struct {
 	digest *digestRun
 	// failure is the text of the current unexpected failure, and errorID identifies its error report.
 	failure, errorID string
+	// shortage is the lack of space that has ended the current pass, or nil. Only the worker of that pass uses it.
+	shortage error
 }
 
 func (it *workItem) stopTimer() {
@@ -152,8 +154,9 @@ func New(cfg Config) *Agent {
 	}
 	for _, p := range cfg.Providers {
 		s := newScanner(providerScanFunc(p, cfg.Host), a.lifecycle)
-		s.provider, s.report = p, a.reportPools
-		s.sweep = func(sc *scan, pools []provider.Pool) { a.sweep(s, sc, pools) }
+		s.provider, s.trash = p, newTrashState()
+		s.report = func(sc *scan) { a.reportPools(s, sc) }
+		s.sweep = func(sc *scan) { a.sweep(s, sc) }
 		a.scanners = append(a.scanners, s)
 		for _, k := range p.Kinds() {
 			a.scannerByKind[k.Kind] = s
@@ -177,6 +180,11 @@ func (a *Agent) Run(ctx context.Context) {
 	wg.Go(func() { a.pollHealth(ctx) })
 	wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.checkDisks) })
 	wg.Go(func() { a.trimLoop(ctx) })
+	for _, s := range a.scanners {
+		if r, ok := s.provider.(provider.Renamer); ok {
+			wg.Go(func() { a.superviseTrash(ctx, s, r) })
+		}
+	}
 	for _, l := range a.layers {
 		if w, ok := l.layer.(layer.Watcher); ok {
 			wg.Go(func() { a.watch(ctx, l, w) })
@@ -303,7 +311,7 @@ func (a *Agent) runWorker(ctx, shift context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		rep := a.reconcile(ctx, it, spec, generation)
+		rep := a.reconcileWithRoom(ctx, it, spec, generation)
 		if ctx.Err() != nil {
 			return // an interrupted step is not a failure
 		}
@@ -412,6 +420,7 @@ func providerPools(pools map[string]link.Pool) []provider.Pool {
 			Backing: p.Backing,
 			Props:   p.Props,
 			Remote:  p.Remote,
+			Trash:   p.Trash,
 		})
 	}
 	slices.SortFunc(out, func(x, y provider.Pool) int {

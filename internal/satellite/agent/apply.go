@@ -118,12 +118,23 @@ func (a *Agent) applyPools(set link.Set) bool {
 		}
 	}
 	for _, p := range set.Pools {
-		if old, ok := a.pools[p.Name]; !ok || !reflect.DeepEqual(old, p) {
-			a.pools[p.Name] = p
-			changed = true
+		old, existed := a.pools[p.Name]
+		a.pools[p.Name] = p
+		if existed && !reflect.DeepEqual(old.Trash, p.Trash) {
+			a.assignTrash(p)
 		}
+		old.Trash = p.Trash
+		changed = changed || !reflect.DeepEqual(old, p)
 	}
 	return changed
+}
+
+// assignTrash passes the trash of a pool to its scanner. Unlike other changes of a pool, it concerns no resource.
+func (a *Agent) assignTrash(p link.Pool) {
+	if s, ok := a.scannerByKind[p.Kind]; ok {
+		s.setPools(slices.DeleteFunc(a.poolList(), func(o provider.Pool) bool { return a.scannerByKind[o.Kind] != s }))
+		a.refresh(s)
+	}
 }
 
 // assignPools assigns the pools to their scanners and scans them.

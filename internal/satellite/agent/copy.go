@@ -70,10 +70,10 @@ func (w *planner) planCopies(kept []link.Volume, devices map[int]layer.Device) {
 			continue
 		}
 		w.plan.waiting = append(w.plan.waiting, describeCopy(v.Copy))
-		pool, _, obs, err := w.poolOf(poolDevice{volume: v.Number, pool: v.Pool})
+		pool, _, _, err := w.poolOf(poolDevice{volume: v.Number, pool: v.Pool})
 		d := devices[v.Number]
 		if exists := d.Present || d.Planned; err == nil && v.Create && exists {
-			w.plan.copies = append(w.plan.copies, copyTask{volume: v, target: d, pool: obs.Pools[pool.Name]})
+			w.plan.copies = append(w.plan.copies, copyTask{volume: v, target: d, pool: w.withTrashAsFree(pool)})
 		}
 	}
 	w.plan.inUse = nil // only the copy can have the devices open

@@ -115,11 +115,15 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		spec.Snapshots = slices.DeleteFunc(slices.Clone(spec.Snapshots), func(s link.Snapshot) bool {
 			return s.Group != c.Group
 		})
-		v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
-		w := &planner{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
-		if p := w.planSnapshots(resource); p.err != nil {
-			return link.SnapshotResponse{}, p.err
+		var w *planner
+		if err := a.withRoom(ctx, resource, func() error {
+			v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
+			w = &planner{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
+			return w.planSnapshots(resource).err
+		}); err != nil {
+			return link.SnapshotResponse{}, err
 		}
+		a.makeRoomForSnapshots(ctx, resource, spec, w.view)
 		fullCopies, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
 		if len(fullCopies) == 0 {

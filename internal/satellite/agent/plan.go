@@ -17,6 +17,8 @@ type plannedStep struct {
 	provider.Step
 	volume int
 	layer  v1.LayerType
+	// pool is the storage pool of a step of the storage layer.
+	pool string
 	// snapshot is the UUID of the snapshot device that the step operates on.
 	snapshot string
 	// explain translates a tool's error output into an error for the user. It may be nil.
@@ -168,6 +170,7 @@ func (a *Agent) scanOnce(ctx context.Context, resources []link.Resource, pools m
 			}
 			sc := &scan{}
 			s.scanInto(ctx, sc, byScanner[s])
+			sc.obs = s.trashOf(sc).AsFree()
 			out.storage[s] = sc
 			for kind, l := range a.layers {
 				if l.scanner == s {

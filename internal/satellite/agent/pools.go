@@ -13,8 +13,10 @@ import (
 )
 
 // reportPools reports the result of a pool scan.
-func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err error) {
-	for _, p := range pools {
+func (a *Agent) reportPools(s *scanner, sc *scan) {
+	trash := s.trashOf(sc)
+	obs, err := trash.AsFree(), sc.err
+	for _, p := range sc.pools {
 		st := obs.Pools[p.Name]
 		rep := poolReport(p, st, err)
 		cause := err
@@ -23,7 +25,8 @@ func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err
 		}
 		a.recordPoolError(&rep, cause)
 		rep.LeftoverResources = a.leftoverResources(obs.Devices[p.Name])
-		rep.Orphans = a.orphans(obs.Devices[p.Name])
+		rep.Orphans = a.orphans(a.withoutKnownTrash(p, obs))
+		rep.Trash = s.trashReports(trash, p.Name)
 		if disks := a.disks.Load(); disks != nil {
 			rep.Disks = (*disks)[p.Backing]
 		}

@@ -53,6 +53,7 @@ func (a *Agent) reconcile(
 		a.offerSnapshots(it, p)
 		a.runDigest(it, p)
 		if p.err != nil && len(p.steps) == 0 {
+			it.noteShortage(p.err)
 			return p.report(progressFailed, p.err)
 		}
 		completed = a.recordCompleted(it, p)
@@ -77,6 +78,7 @@ func (a *Agent) reconcile(
 		required, fresh = a.freshnessAfter(p, required, fresh, spec, pools)
 		a.raiseFreshness(it, required)
 		if err != nil {
+			it.noteShortage(err)
 			return p.report(progressFailed, err)
 		}
 	}
@@ -298,6 +300,10 @@ func (a *Agent) rollBack(ctx context.Context, name string, p *resourcePlan, kind
 var errOutdated = errors.New("superseded by a newer instruction")
 
 func stepError(name string, st plannedStep, err error) error {
+	return withShortage(explainStep(name, st, err), st.pool)
+}
+
+func explainStep(name string, st plannedStep, err error) error {
 	if apiErr, ok := apierror.As(err); ok {
 		return apiErr
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -45,7 +46,7 @@ func (a *Agent) RecordCluster() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key := range a.records.Items {
-		if key != link.NodeRecord {
+		if key != link.NodeRecord && !strings.HasPrefix(key, link.TrashRecordPrefix) {
 			return a.records.Cluster
 		}
 	}

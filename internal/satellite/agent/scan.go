@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -22,9 +23,11 @@ type scanner struct {
 	// provider is nil for the scanner of a layer.
 	provider provider.Provider
 	scanFunc scanFunc
-	report   func(obs provider.Observation, pools []provider.Pool, err error)
+	report   func(sc *scan)
+	// trash is nil for the scanner of a layer.
+	trash *trashState
 	// sweep is called after every scan to remove devices whose deferred deletion can now complete.
-	sweep func(sc *scan, pools []provider.Pool)
+	sweep func(sc *scan)
 	// lifecycle cancels running scans when the agent stops.
 	lifecycle *lifecycle
 
@@ -45,6 +48,7 @@ type scan struct {
 	// generation.
 	generation uint64
 	done       chan struct{}
+	pools      []provider.Pool
 	obs        provider.Observation
 	layerState any
 	err        error
@@ -95,6 +99,13 @@ func (s *scanner) pools() []provider.Pool {
 	return s.poolSet
 }
 
+// latest returns the last completed scan, which is empty before the first.
+func (s *scanner) latest() *scan {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.last, &scan{})
+}
+
 // observe returns a scan whose generation is at least atLeast.
 func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 	for {
@@ -131,21 +142,25 @@ func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 // it too. Every command is limited by the host's stall timeout.
 func (s *scanner) run(sc *scan, pools []provider.Pool) {
 	s.scanInto(s.lifecycle.ctx, sc, pools)
+	if s.trash != nil {
+		s.trash.measure(sc)
+	}
 	s.mu.Lock()
 	s.last, s.inProgress = sc, nil
 	s.mu.Unlock()
 	if s.report != nil {
 		// Report before waking the waiters, so that the pool report is sent together with their reports.
-		s.report(sc.obs, pools, sc.err)
+		s.report(sc)
 	}
 	if s.sweep != nil {
-		s.sweep(sc, pools)
+		s.sweep(sc)
 	}
 	close(sc.done)
 }
 
 // scanInto scans the node and stores the result in sc.
 func (s *scanner) scanInto(ctx context.Context, sc *scan, pools []provider.Pool) {
+	sc.pools = pools
 	sc.obs, sc.layerState, sc.err = s.scanFunc(ctx, pools)
 	if err := sc.err; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {
 		// A scan can fail because the state changed while it ran, so retry once.

@@ -223,11 +223,15 @@ func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot
 
 // download restores one volume of a snapshot from its objects.
 func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	d, err := t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
-	if err != nil {
-		return rep, err
-	}
-	access, err := t.planTarget(ctx, v, d)
+	var d shipDevice
+	var access provider.Access
+	err = t.a.withRoom(ctx, t.job.Resource, func() (err error) {
+		d, err = t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
+		if err == nil {
+			access, err = t.planTarget(ctx, v, d)
+		}
+		return err
+	})
 	if err != nil {
 		return rep, err
 	}

@@ -139,7 +139,7 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 		return layer.Device{}, have, nil, state.Err
 	}
 	if !pd.remove && have == nil && state.Err != nil {
-		return layer.Device{}, have, nil, state.Err
+		return layer.Device{}, have, nil, withShortage(state.Err, pool.Name)
 	}
 	if have != nil && have.Err != nil {
 		return layer.Device{}, have, nil, have.Err
@@ -173,7 +173,8 @@ func (w *planner) annotateStorageSteps(pd poolDevice, prov provider.Provider, st
 	}
 	out := make([]plannedStep, 0, len(steps))
 	for _, st := range steps {
-		out = append(out, plannedStep{Step: st, volume: pd.volume, layer: v1.LayerTypeStorage, explain: explain})
+		out = append(out,
+			plannedStep{Step: st, volume: pd.volume, layer: v1.LayerTypeStorage, pool: pd.pool, explain: explain})
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -17,12 +18,17 @@ type sweepState struct {
 
 // sweep runs the steps of a provider.Sweeper in the background. For a deferred deletion, the tags on the device serve
 // as the grant, because its resource may have been deleted long ago.
-func (a *Agent) sweep(s *scanner, sc *scan, pools []provider.Pool) {
+func (a *Agent) sweep(s *scanner, sc *scan) {
+	select {
+	case s.trash.scanned <- struct{}{}:
+	default:
+	}
 	sweeper, ok := s.provider.(provider.Sweeper)
 	if !ok || sc.err != nil {
 		return
 	}
-	plans := sweeper.PlanSweep(pools, sc.obs)
+	// An extension is permanent, so the trash goes first.
+	plans := sweeper.PlanSweep(slices.DeleteFunc(slices.Clone(sc.pools), s.trashOf(sc).IsShort), sc.obs)
 	if len(plans) == 0 || a.isAttachOnly() {
 		return
 	}

@@ -37,13 +37,22 @@ func (w *planner) trashSteps(
 		steps, err = w.removeSteps(pd, pool, prov, inTrash, kept)
 	case from.Open && !w.previewsRelease():
 		err = w.inUseError(pd, from)
+	case pd.trash && from.Pinned && w.awaitsSnapshots():
+		// They would move with the volume, where their own deletion would not find them.
+		err = apierror.New(v1.FailInUse, "Resource '%s' cannot be moved to the trash yet.", w.spec.Name).
+			Because("its temporary snapshots are still being removed").
+			Fix("No action is required. The deletion continues automatically.")
 	case occupant != nil && !isInterruptedRename(from, occupant):
 		err = apierror.New(v1.FailUUIDVolume, "Cannot rename '%s' in storage pool '%s'.", from.Name, pool.Name).
 			Because("'%s' already exists", to.Name).Fix("Nothing was changed. Rename or remove that device.")
 	default:
 		unused := *from
 		unused.Open = false
-		steps, err = renamer.PlanRename(pool, to, &unused)
+		plan := renamer.PlanRename
+		if p, ok := prov.(provider.RenamePreviewer); ok && w.preview {
+			plan = p.PreviewRename
+		}
+		steps, err = plan(pool, to, &unused)
 	}
 	return steps, true, err
 }
@@ -61,4 +70,18 @@ func (w *planner) isTrashed(v link.Volume) bool {
 		kept := findDevice(obs, pool.Name, w.trashName(pd))
 		return kept == nil || kept.UUID != pd.uuid || kept.Remnant
 	})
+}
+
+// withTrashAsFree returns the state of a scanned pool as it would be without the trash.
+func (w *planner) withTrashAsFree(pool provider.Pool) provider.PoolState {
+	s := w.a.scannerByKind[pool.Kind]
+	return s.trashOf(w.view.storage[s]).AsFree().Pools[pool.Name]
+}
+
+// awaitsSnapshots reports whether the node still manages snapshots of the resource, such as those of a scrub.
+func (w *planner) awaitsSnapshots() bool {
+	w.a.mu.Lock()
+	defer w.a.mu.Unlock()
+	it, ok := w.a.items[link.SnapshotsOf(w.spec.Name)]
+	return ok && !it.forgotten && !w.preview
 }

@@ -49,6 +49,8 @@ type Pool struct {
 	// Remote is the service that stores the pool's volumes, including its credentials. It is nil for local
 	// storage, and while the credentials are unavailable.
 	Remote *link.Remote
+	// Trash lists the deleted replicas that may be purged. Providers do not use it.
+	Trash []link.TrashDisk `json:"-"`
 }
 
 // KeyIdentity is the property that records the identity that a pool had when it was first scanned.
@@ -102,6 +104,8 @@ type ObservedDevice struct {
 	SizeKiB int64
 	// AllocatedKiB is the space that the device occupies in its pool.
 	AllocatedKiB int64
+	// Pinned reports that snapshots would keep that space occupied if the device were deleted.
+	Pinned bool `json:"-"`
 	// Path is the device path. It is empty while the device is inactive.
 	Path string
 	// Open reports whether the device is in use, as far as the tool can determine.
@@ -147,6 +151,8 @@ type PoolState struct {
 	Notes map[string]string
 	// ExtendableKiB is the unused space into which a thin pool can be extended.
 	ExtendableKiB int64 `json:"-"`
+	// TrashKiB is the part of Space.FreeKiB that the trash occupies. It is 0 in the result of a scan.
+	TrashKiB int64 `json:"-"`
 	// UnzeroedChunkKiB is the chunk size of a thin pool that does not zero new chunks. It is 0 for other
 	// pools.
 	UnzeroedChunkKiB int64 `json:",omitempty"`
@@ -218,6 +224,11 @@ type DeletePreviewer interface {
 	PreviewDelete(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
 }
 
+// RenamePreviewer is to PlanRename what DeletePreviewer is to PlanDelete.
+type RenamePreviewer interface {
+	PreviewRename(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
+}
+
 // Releaser is implemented by providers whose pools can be shared by several nodes.
 type Releaser interface {
 	// PlanRelease returns the steps that deactivate a Holdfast volume on this node, or no steps if the volume
@@ -225,11 +236,16 @@ type Releaser interface {
 	PlanRelease(pool Pool, have *ObservedDevice) ([]Step, error)
 }
 
-// Renamer is implemented by providers whose kinds are capability.Renamable.
+// Renamer is implemented by providers whose kinds are capability.Renamable, and can therefore have a trash.
 type Renamer interface {
 	// PlanRename returns the next steps that give an unused device the name of want. The device carries want.UUID,
 	// and no other volume has the new name. PlanRename is called until the old name is absent, and has no side effects.
 	PlanRename(pool Pool, want Volume, have *ObservedDevice) ([]Step, error)
+	// SharesSpace reports whether space that is freed in another pool becomes available to a pool.
+	SharesSpace(pool, other Pool, obs Observation) bool
+	// PollUsage returns a string that changes whenever the usage of a thin pool changes by a percent. It is much
+	// cheaper than a scan.
+	PollUsage(ctx context.Context, h hostio.Host, pools []Pool) (string, error)
 }
 
 // DiskLister is implemented by providers whose pools are on local disks.

@@ -106,7 +106,8 @@ type HostInfo struct {
 type PoolStatus struct {
 	Node, Pool string
 	// Known is set if the satellite could read the pool, so that the sizes are valid.
-	Known    bool
+	Known bool
+	// FreeKiB includes the space of the trash, which the node purges when that space is needed.
 	FreeKiB  int64
 	TotalKiB int64
 	// DataPercent and MetaPercent are the used shares of a thin pool's data and metadata space.

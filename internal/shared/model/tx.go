@@ -56,6 +56,8 @@ type Touched struct {
 	Operations []string
 	// Destructions lists the data that the change destroys, as the destruction gate has recorded it.
 	Destructions []Destruction
+	// Trash lists the IDs of the entries of the trash that were written, possibly repeatedly.
+	Trash []string
 	// Schedules is set if a schedule or a remote was written.
 	Schedules bool
 	// Files is set if a gateway target, an external file or a node token was written.

@@ -78,7 +78,8 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		return err
 	}
 	// Check first that the node can be deleted: the satellite must not be released if the node remains.
-	if _, err := s.cfg.Engine.Preview(actor(r), remove); err != nil {
+	notices, err := s.checkVacating(r, remove)
+	if err != nil {
 		s.fail(w, r, err, mask)
 		return
 	}
@@ -102,7 +103,7 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.respondRCs(w, http.StatusOK, mask, rcs)
+	s.respondRCs(w, http.StatusOK, mask, append(rcs, notices...))
 }
 
 // rotateAuthority replaces the CA of the link between the controller and the satellites.

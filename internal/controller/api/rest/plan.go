@@ -20,7 +20,7 @@ import (
 func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route, req *routes.Request) {
 	var rcs []v1.ApiCallRc
 	var snapshots []*model.SnapshotDefinition
-	var purged []*model.TrashEntry
+	var purged []model.Location
 	change := func(tx *model.Tx) error {
 		trash.AssumePurged(tx, purged)
 		req.Placements = nil
@@ -35,10 +35,10 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 		return authorizeChange(r, tx)
 	}
 	tx, err := s.cfg.Engine.Preview(actor(r), change)
-	if purged = s.trashInTheWay(r, rt, *req, err); len(purged) > 0 {
+	if purged = occupiedPools(err); len(purged) > 0 {
 		tx, err = s.cfg.Engine.Preview(actor(r), change)
 	}
-	rcs = slices.Concat(rcs, tx.Notes(), purgeNotices(purged))
+	rcs = slices.Concat(rcs, tx.Notes())
 	for i := range rcs {
 		rcs[i].RetCode = applyMask(rcs[i].RetCode, rt.Mask)
 	}

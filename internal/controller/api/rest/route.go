@@ -171,7 +171,7 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	// Once a change has run, wait for its result even if the client has disconnected, because it writes to the
 	// variables above.
 	detached := context.WithoutCancel(r.Context())
-	out, err := s.apply(detached, r, change)
+	out, err := s.commitVacating(r, change)
 	if err != nil && satellitesConnecting.Load() {
 		s.awaitConnected(ctx)
 		out, err = s.apply(detached, r, change)
@@ -179,15 +179,10 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	if err != nil && s.awaitDeviceClosed(r, err) {
 		out, err = s.apply(detached, r, change)
 	}
-	purged := s.trashInTheWay(r, rt, *req, err)
-	if len(purged) > 0 && s.purge(ctx, r, purged) == nil {
-		out, err = s.apply(detached, r, change)
-		err = withPurgeNotices(err, purged)
-	}
 	if err != nil {
 		return nil, err
 	}
-	rcs = slices.Concat(withOperationRef(rcs, applied.Operation), out.Notes, purgeNotices(purged))
+	rcs = slices.Concat(withOperationRef(rcs, applied.Operation), out.Notes)
 	awaitNodes := func(out engine.Outcome) []v1.ApiCallRc {
 		if rt.NoWait {
 			return nil
@@ -202,5 +197,5 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 	if rt.ChangesFiles {
 		rcs = append(rcs, s.awaitFile(ctx, out, filePath(r))...)
 	}
-	return append(rcs, awaitNodes(out)...), nil
+	return s.withTrashOutcome(ctx, out, append(rcs, awaitNodes(out)...)), nil
 }

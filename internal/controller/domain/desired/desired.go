@@ -31,7 +31,7 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 		out.Fingerprint = fingerprint(out, r)
 		return out
 	}
-	out.Name = d.Name
+	out.Name, out.Group = d.Name, d.Group
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
 			out.Volumes = append(out.Volumes, volumeInstruction(w, d, vd, r, v))
@@ -176,6 +176,7 @@ func Pool(w *model.World, p *model.Pool) link.Pool {
 		Backing: p.Props[model.KeyPoolBacking],
 		Remote:  remoteOf(w, p),
 		Props:   props,
+		Trash:   Trash(w, p.Location()),
 	}
 }
 
@@ -193,7 +194,7 @@ func mergeNamespaces(prefixes []string, levels ...prop.Level) map[string]string 
 // fingerprint identifies an instruction. An instruction that is canceled and then issued again gets a new
 // fingerprint.
 func fingerprint(r link.Resource, source *model.Resource) string {
-	r.Fingerprint = ""
+	r.Fingerprint, r.Group = "", ""
 	// Grants are not part of the fingerprint: once a satellite has created a volume, withdrawing the grant
 	// changes nothing for it.
 	r.Volumes = slices.Clone(r.Volumes)

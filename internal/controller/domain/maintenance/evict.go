@@ -12,7 +12,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -154,16 +153,12 @@ func placeReplacements(tx *model.Tx, d *model.Definition, free slots) {
 	}
 	// Place one replica at a time, because some replacements are better than none if there is not enough
 	// space for all.
-	placeAnywhere := func(tx *model.Tx) error { return placeOne(tx, d, nil) }
 	for range missing {
 		idle := idleCandidates(tx.World, d, free)
 		if len(idle) == 0 {
 			return
 		}
 		if placeOne(tx, d, idle) != nil {
-			if placeAnywhere(tx.Trial()) != nil { // otherwise, a busy node has room
-				trash.MakeRoom(tx, placeAnywhere)
-			}
 			return
 		}
 		for _, node := range idle {

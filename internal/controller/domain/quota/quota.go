@@ -45,11 +45,6 @@ func Check(tx *model.Tx) error {
 		}
 	}
 	for g, grown := range growth {
-		for e := range tx.Base().Trash.All {
-			if _, remains := tx.Trash.Get(e.ID); !remains && e.Definition.Group == g.Name {
-				grown = grown.add(e.QuotaUsage, -1)
-			}
-		}
 		if err := checkGroup(tx.World, g, grown); err != nil {
 			return err
 		}
@@ -84,11 +79,6 @@ func checkGroup(w *model.World, g *model.Group, growth usage) error {
 	var total usage
 	for d := range w.DefinitionsOf(g.Name) {
 		total = total.add(usageOf(w, d), 1)
-	}
-	for e := range w.Trash.All {
-		if model.Key(e.Definition.Group) == model.Key(g.Name) {
-			total = total.add(e.QuotaUsage, 1)
-		}
 	}
 	for i, limit := range limitsOf(g) {
 		if growth[i] <= 0 || total[i] <= limit {

@@ -33,14 +33,8 @@ const roundingKiB = 64 << 10
 
 // usageOf returns what a resource definition consumes. Thin volumes and snapshots count with the size to which
 // they can grow, because no request is needed to fill them.
-func usageOf(w *model.World, d *model.Definition) usage {
-	return usageWith(w, d, slices.Collect(w.UserSnapshots(d.Name)))
-}
-
-// OfDisks returns what a resource consumes without its snapshots, for model.TrashEntry.
-func OfDisks(w *model.World, d *model.Definition) [4]int64 { return usageWith(w, d, nil) }
-
-func usageWith(w *model.World, d *model.Definition, snapshots []*model.SnapshotDefinition) (u usage) {
+func usageOf(w *model.World, d *model.Definition) (u usage) {
+	snapshots := slices.Collect(w.UserSnapshots(d.Name))
 	if d.Deleting != nil && d.Rollback == nil {
 		return u
 	}

@@ -290,7 +290,7 @@ func (m *merge) removeOutdatedTrash() {
 		}
 		e.Disks = slices.DeleteFunc(slices.Clone(e.Disks), isOutdated)
 		m.tx.PutTrash(&e)
-		if len(e.Disks) == 0 {
+		if len(e.Disks)+len(e.Purging) == 0 {
 			m.tx.DeleteTrash(e.ID)
 		}
 		m.found("The trash entry of resource '%s' is outdated.", e.Definition.Name)

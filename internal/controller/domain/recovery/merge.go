@@ -29,6 +29,8 @@ type witness struct {
 	drbd          map[string]*link.DRBD
 	// deviceNames is Inventory.DeviceNames.
 	deviceNames map[string]string
+	// trash holds the undecoded records of the trash, by key.
+	trash map[string][]byte
 }
 
 // merge is the state of one recovery.
@@ -76,6 +78,7 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 		m.restoreSettings()
 	}
 	m.restoreResources()
+	m.restoreTrash()
 	isUnchanged := !tx.HasDurableChanges() || (m.isStale() && len(m.findings) == 0)
 	if isUnchanged && !v1.HasError(m.findings) {
 		m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "There is nothing to recover.",

@@ -113,7 +113,7 @@ func Members(w *model.World, definition string) []string {
 
 // RecordKeys returns the keys of a node's records, possibly with duplicates.
 func RecordKeys(w *model.World, node string) []string {
-	out := []string{link.NodeRecord}
+	out := append(trashRecordKeys(w, node), link.NodeRecord)
 	for r := range w.ResourcesOn(node) {
 		out = append(out, model.Key(r.Definition))
 	}
@@ -129,6 +129,9 @@ func RecordKeys(w *model.World, node string) []string {
 func Record(w *model.World, node, key string) []byte {
 	if n, ok := w.Nodes.Get(node); ok && key == link.NodeRecord {
 		return encode(recordOfNode(w, n))
+	}
+	if id, ok := strings.CutPrefix(key, link.TrashRecordPrefix); ok {
+		return recordOfTrash(w, node, id)
 	}
 	d, ok := w.Definitions.Get(key)
 	if !ok {

@@ -193,6 +193,7 @@ func (m *merge) restoreMasterKey(votes []vote[masterkey.Record]) {
 func hasSecrets(w *model.World) bool {
 	found := w.Remotes.Len() > 0 ||
 		slices.ContainsFunc(values(w.Targets.All), func(t model.Target) bool { return t.Username != "" })
+	found = found || slices.ContainsFunc(slices.Collect(w.Trash.All), isEncrypted)
 	for d := range w.Definitions.All {
 		r := storedResource(w, d.Name)
 		r.eachKey(func(_, _ string, key, _ *string) { found = found || *key != "" })

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -40,8 +41,13 @@ func (c *checker) stack(stack []v1.LayerType) {
 // decode reads a node's records. It ensures that they name no objects other than their own, and have the structure
 // on which the rules rely.
 func (w *witness) decode(records link.Records) error {
+	w.trash = map[string][]byte{}
 	for key, r := range records.Items {
 		w.revisions[key] = r.Revision
+		if strings.HasPrefix(key, link.TrashRecordPrefix) {
+			w.trash[key] = r.Data
+			continue
+		}
 		var c checker
 		if key == link.NodeRecord {
 			c.err = json.Unmarshal(r.Data, &w.node)

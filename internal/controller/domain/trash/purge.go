@@ -1,40 +1,61 @@
 package trash
 
 import (
-	"fmt"
+	"cmp"
+	"maps"
 	"slices"
-	"sort"
+	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// pressurePercent is the usage of a thin pool's data or metadata space at which its trash is purged.
-const pressurePercent = 85
-
 const reasonExpired = "expired"
 
-// Purge destroys the disks that e lists, if they are still in the trash. They may be a part of the stored entry.
-// If no user has asked for that, reason says why, and is recorded as a finished operation.
+// Purge has the nodes destroy the disks that e lists, if they are still in the trash. They may be a part of the stored
+// entry. If no user has asked for that, reason says why, and is recorded as a finished operation.
 func Purge(tx *model.Tx, e *model.TrashEntry, reason string) {
 	current, ok := tx.Trash.Get(e.ID)
 	if !ok {
 		return
 	}
-	if name := e.Definition.Name; reason != "" {
-		tx.PutOperation(&model.Operation{ID: tx.NewUUID(), Kind: "trash-purge", Subject: name + " (" + reason + ")",
-			Resources: []string{name}, Requester: tx.Actor, Scheduled: reason == reasonExpired, Rev: tx.Rev,
-			Started: tx.Now, Ended: &tx.Now})
-	}
+	next := *current
+	next.Disks, next.Purging = nil, slices.Clone(current.Purging)
 	for _, k := range current.Disks {
-		if isListed(e, k) {
-			destroy(tx, current, k)
+		switch {
+		case !isListed(e, k):
+			next.Disks = append(next.Disks, k)
+		case k.Stored:
+			next.Purging = append(next.Purging, k)
+		default:
+			setEntry(tx, &k.Resource, "") // its deletion destroys it under either name
 		}
 	}
-	forget(tx, e)
+	if len(next.Disks) == len(current.Disks) {
+		return
+	}
+	put(tx, &next)
+	if reason != "" {
+		recordPurge(tx, e, reason)
+	}
+}
+
+func recordPurge(tx *model.Tx, e *model.TrashEntry, reason string) {
+	name := e.Definition.Name
+	tx.PutOperation(&model.Operation{ID: tx.NewUUID(), Kind: "trash-purge", Subject: name + " (" + reason + ")",
+		Resources: []string{name}, Requester: tx.Actor, Scheduled: reason == reasonExpired, Rev: tx.Rev,
+		Started: tx.Now, Ended: &tx.Now})
+}
+
+// onNode returns an entry reduced to its disk on a node.
+func onNode(e *model.TrashEntry, node string) *model.TrashEntry {
+	part := *e
+	part.Disks = slices.DeleteFunc(slices.Clone(e.Disks), func(k model.TrashDisk) bool {
+		return !strings.EqualFold(k.Node, node)
+	})
+	return &part
 }
 
 // forget removes the records of the disks that e lists.
@@ -48,25 +69,74 @@ func isListed(e *model.TrashEntry, k model.TrashDisk) bool {
 	return slices.ContainsFunc(e.Disks, func(o model.TrashDisk) bool { return o.UUID == k.UUID })
 }
 
-// In returns the entries that have a disk in a pool, each reduced to that disk.
-func In(w *model.World, at model.Location) (out []*model.TrashEntry) {
-	for e, k := range w.TrashIn(at) {
-		part := *e
-		part.Disks = []model.TrashDisk{*k}
-		out = append(out, &part)
+// entriesIn returns the entries that have storage in a pool, each reduced to the disk on that node.
+func entriesIn(w *model.World, at model.Location) (out []*model.TrashEntry) {
+	for e := range w.TrashIn(at) {
+		out = append(out, onNode(e, at.Node))
 	}
 	return out
+}
+
+// PurgeIn purges the disks in a pool that is being given up. Their entries keep their other disks.
+func PurgeIn(tx *model.Tx, at model.Location) {
+	for _, e := range entriesIn(tx.World, at) {
+		if len(e.Disks) > 0 {
+			Purge(tx, e, at.String()+" was removed")
+			tx.Note(v1.ApiCallRc{RetCode: v1.MaskInfo, ObjRefs: map[string]string{v1.RefPlanDetail: "purge"},
+				Message: "Resource '" + e.Definition.Name + "' is purged from the trash on node '" + at.Node + "'."})
+		}
+	}
+}
+
+// PurgeOn purges the disks on a node that is being deleted.
+func PurgeOn(tx *model.Tx, node string) {
+	for _, p := range slices.Collect(tx.Pools.Under(node)) {
+		PurgeIn(tx, p.Location())
+	}
+}
+
+// AssumePurged simulates the completion of PurgeIn. The transaction must not be committed.
+func AssumePurged(tx *model.Tx, pools []model.Location) {
+	for _, at := range pools {
+		PurgeIn(tx, at)
+		for _, e := range entriesIn(tx.World, at) {
+			leavePool(tx, e.ID, at)
+		}
+	}
+}
+
+// OccupiedError is wrapped by the error of a change that gives up pools whose trash must be purged first.
+type OccupiedError struct{ Pools []model.Location }
+
+// Error describes the obstacle.
+func (*OccupiedError) Error() string { return "the trash has not been purged" }
+
+// Vacate prepares for pools to be given up. It fails with an OccupiedError while their node can still purge something.
+func Vacate(tx *model.Tx, pools ...model.Location) error {
+	for _, at := range pools {
+		ForgetUnreachable(tx, at)
+		for e := range tx.TrashIn(at) {
+			return apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' is in use.", at.Pool, at.Node).
+				Because("the node has not purged resource '%s' from the trash yet", e.Definition.Name).
+				Fix("Repeat the command.").Wrap(&OccupiedError{pools})
+		}
+	}
+	return nil
 }
 
 // ForgetUnreachable removes the records of the disks in a pool that is being given up, if the node cannot destroy
 // them. Their storage would be listed as orphans if it returned.
 func ForgetUnreachable(tx *model.Tx, at model.Location) {
-	if isReachable(tx.World, at) {
-		return
+	causes := map[string]string{}
+	for e, k := range tx.TrashIn(at) {
+		causes[e.ID] = purgeObstacle(tx.World, k, at.Pool)
 	}
-	for _, e := range In(tx.World, at) {
-		forget(tx, e)
-		noteLoss(tx, e, "storage pool "+at.String()+" is offline or unusable")
+	for _, e := range entriesIn(tx.World, at) {
+		if cause := causes[e.ID]; cause != "" {
+			Purge(tx, e, "") // the parts in other pools are of no use alone
+			leavePool(tx, e.ID, at)
+			noteLoss(tx, e, cause)
+		}
 	}
 }
 
@@ -81,158 +151,45 @@ func isReachable(w *model.World, at model.Location) bool {
 	return w.Online(at.Node) && !isBroken
 }
 
-// MakeRoom purges the entries that keep an automatic repair from succeeding. It does nothing until earlier purges have
-// taken effect. The caller retries later.
-func MakeRoom(tx *model.Tx, repair func(*model.Tx) error) {
-	needed := InTheWay(tx, repair)
-	if len(needed) == 0 {
-		return
+// purgeObstacle returns why a node cannot destroy the storage of a disk in a pool now, or "".
+func purgeObstacle(w *model.World, k *model.TrashDisk, pool string) string {
+	p, exists := w.Pools.Get(k.Node, pool)
+	switch {
+	case !exists:
+		return "its storage pool no longer exists"
+	case !isReachable(w, p.Location()):
+		return "storage pool " + p.Location().String() + " is offline or unusable"
 	}
-	for r := range tx.Resources.All {
-		if link.IsTrashName(r.Definition) && isDestroying(tx.World, r) {
-			return
+	return k.Problems[model.Key(pool)]
+}
+
+// PurgeObstacle returns why a node cannot destroy a disk now, or "".
+func PurgeObstacle(w *model.World, k *model.TrashDisk) (cause string) {
+	for _, pool := range slices.Sorted(maps.Keys(k.UsedKiB)) {
+		cause = cmp.Or(cause, purgeObstacle(w, k, pool))
+	}
+	return cause
+}
+
+// IsPurgingOn reports whether a node is working on the destruction of a disk.
+func IsPurgingOn(w *model.World, node string) bool {
+	for e := range w.Trash.All {
+		for i := range e.Purging {
+			if k := &e.Purging[i]; strings.EqualFold(k.Node, node) && PurgeObstacle(w, k) == "" {
+				return true
+			}
 		}
 	}
-	for _, e := range needed {
-		Purge(tx, e, "a repair needed its space")
-	}
-}
-
-// PurgeOn destroys the disks on a node that is being deleted. Their entries keep their other disks.
-func PurgeOn(tx *model.Tx, node string) {
-	isOnNode := func(k model.TrashDisk) bool { return k.Node == node }
-	for _, e := range slices.Collect(tx.Trash.All) {
-		if i := slices.IndexFunc(e.Disks, isOnNode); i >= 0 {
-			destroy(tx, e, e.Disks[i])
-			dropDisks(tx, e, isOnNode)
-			tx.Note(v1.ApiCallRc{RetCode: v1.MaskInfo,
-				Message: "The node's replica of resource '" + e.Definition.Name + "' is purged from the trash."})
-		}
-	}
-}
-
-// destroy turns a stored disk into a resource that is being deleted, so that the usual grants, ownership checks,
-// retries and alerts apply.
-func destroy(tx *model.Tx, e *model.TrashEntry, k model.TrashDisk) {
-	if !k.Stored {
-		setEntry(tx, &k.Resource, "")
-		return
-	}
-	name, stack := link.TrashName(k.UUID), []v1.LayerType{v1.LayerTypeStorage}
-	definition.EnsureDefaultGroup(tx)
-	d := &model.Definition{Name: name, UUID: tx.NewUUID(), Group: model.DefaultGroup, Stack: stack, Deleting: &tx.Now}
-	r := &model.Resource{Definition: name, Node: k.Node, UUID: tx.NewUUID(), Stack: stack, Deleting: &tx.Now}
-	for _, v := range k.Volumes {
-		vd, _ := e.Definition.Volume(v.Number)
-		d.Volumes = append(d.Volumes,
-			model.VolumeDefinition{Number: v.Number, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB, Minor: -1})
-		r.Volumes = append(r.Volumes, model.Volume{Number: v.Number, UUID: v.UUID, Pool: v.Pool, Parts: v.Parts})
-	}
-	if _, isImported := tx.Definitions.Get(name); !isImported {
-		tx.PutDefinition(d)
-		tx.PutResource(r)
-	}
-}
-
-// IsBeingPurged reports whether an online node is still destroying the storage of a purged entry.
-func IsBeingPurged(w *model.World, e *model.TrashEntry) bool {
-	return slices.ContainsFunc(e.Disks, func(k model.TrashDisk) bool {
-		r, exists := w.Resources.Get(link.TrashName(k.UUID), k.Node)
-		return exists && isDestroying(w, r)
-	})
-}
-
-func isDestroying(w *model.World, r *model.Resource) bool {
-	st, reported := w.ResourceStatus.Get(r.Definition, r.Node)
-	hasFailed := reported && st.Progress == model.ProgressFailed
-	return r.Deleting != nil && w.Online(r.Node) && !hasFailed
+	return false
 }
 
 // PurgeExpired purges the entries that have expired at the given time, and returns log messages.
 func PurgeExpired(tx *model.Tx, now time.Time) (log []string) {
 	for _, e := range slices.Collect(tx.Trash.All) {
-		if !now.Before(e.Expires) {
+		if len(e.Disks) > 0 && !now.Before(e.Expires) {
 			Purge(tx, e, reasonExpired)
 			log = append(log, "purged resource '"+e.Definition.Name+"' from the trash: its retention has ended")
 		}
 	}
 	return log
-}
-
-// PurgeUnderPressure purges the oldest entry in each thin pool that is nearly full, and returns log messages. It
-// waits for the effect of earlier purges, because blocks may be shared with snapshots and clones.
-func PurgeUnderPressure(tx *model.Tx) (log []string) {
-	for _, p := range slices.Collect(tx.Pools.All) {
-		if !isNearlyFull(tx.World, p) {
-			continue
-		}
-		var oldest *model.TrashEntry
-		for e, k := range tx.TrashIn(p.Location()) {
-			if isOlder := oldest == nil || e.Deleted.Before(oldest.Deleted); isOlder && k.Stored {
-				oldest = e
-			}
-		}
-		isPurge := func(r *model.Resource) bool { return link.IsTrashName(r.Definition) && isDestroying(tx.World, r) }
-		if oldest != nil && !slices.ContainsFunc(slices.Collect(tx.ResourcesIn(p.Node, p.Name)), isPurge) {
-			Purge(tx, oldest, p.Location().String()+" was nearly full")
-			log = append(log, fmt.Sprintf("purged resource '%s' from the trash: storage pool %s is nearly full",
-				oldest.Definition.Name, p.Location()))
-		}
-	}
-	return log
-}
-
-func isNearlyFull(w *model.World, p *model.Pool) bool {
-	st, ok := w.PoolStatus.Get(p.Node, p.Name)
-	if !ok || !p.Thin() || !w.Online(p.Node) {
-		return false
-	}
-	if !st.Known || st.TotalKiB <= 0 {
-		return st.IsFull()
-	}
-	return max(100-100*float64(st.FreeKiB)/float64(st.TotalKiB), st.MetaPercent) >= pressurePercent
-}
-
-// maxMinimized bounds the search of InTheWay. A change that needs more entries gets all older entries.
-const maxMinimized = 64
-
-// InTheWay returns the entries that must be purged for a change to succeed: as old as possible, and none that it
-// can do without. The result is empty if the change succeeds anyway, or if no purge helps. tx is not changed.
-func InTheWay(tx *model.Tx, change func(*model.Tx) error) (needed []*model.TrashEntry) {
-	succeedsWithout := func(more []*model.TrashEntry) bool {
-		purged := tx.Trial()
-		AssumePurged(purged, slices.Concat(needed, more))
-		return change(purged.Trial()) == nil
-	}
-	candidates := OldestFirst(tx.World)
-	if len(candidates) == 0 || !succeedsWithout(candidates) {
-		return nil
-	}
-	for {
-		// The last entry of the shortest sufficient prefix is indispensable.
-		n := sort.Search(len(candidates), func(n int) bool { return succeedsWithout(candidates[:n]) })
-		if n == 0 || len(needed) == maxMinimized {
-			return append(needed, candidates[:n]...)
-		}
-		needed, candidates = append(needed, candidates[n-1]), candidates[:n-1]
-	}
-}
-
-// AssumePurged simulates the state after a purge. The transaction must not be committed.
-func AssumePurged(tx *model.Tx, entries []*model.TrashEntry) {
-	for _, e := range entries {
-		forget(tx, e)
-		for _, k := range e.Disks {
-			for pool, kib := range k.UsedKiB {
-				p, exists := tx.Pools.Get(k.Node, pool)
-				freesNothing := exists && p.Thin() && e.SharesBlocks
-				isFreed := k.Stored && tx.Online(k.Node) && !freesNothing
-				if st, ok := tx.PoolStatus.Get(k.Node, pool); ok && isFreed {
-					freed := *st
-					freed.FreeKiB = min(st.FreeKiB+kib, st.TotalKiB)
-					tx.SetPoolStatus(&freed)
-				}
-			}
-		}
-	}
 }

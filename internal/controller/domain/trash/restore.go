@@ -22,6 +22,9 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 	if err != nil {
 		return nil, err
 	}
+	if err := checkReservations(tx.World, e); err != nil {
+		return nil, err
+	}
 	empty, err := emptyDefinition(tx, e, in)
 	if err != nil {
 		return nil, err
@@ -44,11 +47,6 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 		}
 	}
 	forget(tx, e)
-	if rest, ok := tx.Trash.Get(e.ID); ok {
-		uncharged := *rest
-		uncharged.QuotaUsage = [4]int64{}
-		tx.PutTrash(&uncharged)
-	}
 	if !slices.ContainsFunc(e.Disks, func(k model.TrashDisk) bool { return k.UpToDate }) {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The restored data may be outdated or incomplete.",
 			Cause:      "None of the remaining replicas was known to be UpToDate when the resource was deleted.",
@@ -90,6 +88,38 @@ func availablePart(tx *model.Tx, e *model.TrashEntry) (*model.TrashEntry, error)
 	return &part, nil
 }
 
+// checkReservations rejects a restore if a thick ZFS pool has given away the space that the volumes had reserved.
+func checkReservations(w *model.World, e *model.TrashEntry) error {
+	for _, k := range e.Disks {
+		needKiB := map[string]int64{}
+		for _, v := range k.Volumes {
+			p, exists := w.Pools.Get(k.Node, v.Pool)
+			st, isReported := w.PoolStatus.Get(k.Node, v.Pool)
+			if !exists || !isReported || p.Kind != v1.ProviderKindZfs {
+				continue
+			}
+			vd, _ := e.Definition.Volume(v.Number)
+			needKiB[p.Name] += model.StorageKiB(&vd, &k.Resource, &v)
+			if needKiB[p.Name] > st.FreeKiB {
+				return refusal(e, v1.FailNotEnoughFreeSpace).
+					Because("storage pool %s has %d KiB free, but %d KiB must be reserved",
+						p.Location(), st.FreeKiB, needKiB[p.Name]).
+					Fix("Extend the pool, or move or delete other volumes.")
+			}
+		}
+	}
+	return nil
+}
+
+// isOwner reports whether a resource group is the one from which an entry was deleted.
+func isOwner(w *model.World, e *model.TrashEntry, group string) bool {
+	g, exists := w.Groups.Get(group)
+	if !exists || e.GroupUUID == "" || strings.EqualFold(group, model.DefaultGroup) {
+		return strings.EqualFold(group, e.Definition.Group)
+	}
+	return g.UUID == e.GroupUUID
+}
+
 func refusal(e *model.TrashEntry, code v1.Code) *apierror.Error {
 	return apierror.New(code, "Cannot restore resource '%s' from the trash.", e.Definition.Name)
 }
@@ -109,6 +139,11 @@ func emptyDefinition(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*mo
 	if _, exists := tx.Groups.Get(spec.Group); !exists && !strings.EqualFold(spec.Group, model.DefaultGroup) {
 		return nil, refusal(e, v1.FailNotFoundResourceGroup).Because("resource group '%s' does not exist", spec.Group).
 			Fix("Create it, or choose another group with --resource-group.")
+	}
+	if in.ResourceGroup == "" && !isOwner(tx.World, e, spec.Group) {
+		return nil, refusal(e, v1.FailNotFoundResourceGroup).
+			Because("its resource group was deleted, and the new group '%s' may have another owner", spec.Group).
+			Fix("Name the group that gets the data with --resource-group.")
 	}
 	if spec.Name == old.Name {
 		spec.ExternalName = old.ExternalName
@@ -135,9 +170,16 @@ func restoredDefinition(tx *model.Tx, e *model.TrashEntry, d model.Definition) *
 		for i := range d.Volumes {
 			d.Volumes[i].UUID, d.Volumes[i].Minor = tx.NewUUID(), -1
 		}
+		// Backups belong to the UUID.
+		isTaken := slices.ContainsFunc(slices.Collect(tx.Definitions.All),
+			func(o *model.Definition) bool { return o.UUID == old.UUID })
+		if !isTaken && isOwner(tx.World, e, d.Group) {
+			d.UUID = old.UUID
+		}
 	}
 	if old.Scrubs != nil {
-		d.Scrubs = &model.Scrubs{Started: old.Scrubs.Started, Last: old.Scrubs.Last, LastDisks: old.Scrubs.LastDisks}
+		d.Scrubs = new(*old.Scrubs)
+		d.Scrubs.Running, d.Scrubs.Overdue = nil, ""
 	}
 	d.DRBD = model.DRBDDefinition{PeerSlots: old.DRBD.PeerSlots, Transport: old.DRBD.Transport}
 	for _, peer := range e.Peers {

@@ -1,18 +1,20 @@
 // Package trash keeps the storage of deleted resources for a while. The deletion itself proceeds as usual, except
-// that the nodes rename the storage instead of destroying it.
+// that the nodes rename the storage instead of destroying it. The nodes report that space as free and purge it when it
+// is needed (see satellite/reclaim), so placement and quotas do not know the trash.
 //
 // Invariant: a disk counts as stored only after its node has reported that all of its volumes were kept.
 package trash
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -37,19 +39,51 @@ func Keep(tx *model.Tx, resource string) {
 		return
 	}
 	if cause := obstacle(before, disks); cause != "" {
-		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: cause,
-			Message: "The data of resource '" + d.Name + "' is not kept in the trash."})
+		tx.Note(notKeptNotice(d.Name, cause))
 		return
 	}
 	e := newEntry(before, d, disks)
 	e.ID, e.Deleted, e.Expires = tx.NewUUID(), tx.Now, tx.Now.Add(time.Duration(hours)*time.Hour)
+	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting != nil {
+		e.Target = t
+	}
 	tx.PutTrash(e)
 	for _, r := range disks {
 		setEntry(tx, r, e.ID)
 	}
-	tx.Note(v1.ApiCallRc{RetCode: v1.MaskInfo, Details: "See 'holdfast trash list'.",
-		Message: fmt.Sprintf("The data of resource '%s' goes to the trash for %d h, unless its space is needed.",
-			d.Name, hours)})
+	tx.Note(keptNotice(e))
+}
+
+func keptNotice(e *model.TrashEntry) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.MaskInfo, Details: "See 'holdfast trash list'.",
+		Message: fmt.Sprintf("The data of resource '%s' goes to the trash for %.0f h, unless its space is needed.",
+			e.Definition.Name, e.Expires.Sub(e.Deleted).Hours())}
+}
+
+func notKeptNotice(resource, cause string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: cause,
+		Message: "The data of resource '" + resource + "' is not kept in the trash."}
+}
+
+// CorrectNotice replaces the notice of Keep in a response if the nodes have not kept all data of the new entry e.
+func CorrectNotice(w *model.World, e *model.TrashEntry, rcs []v1.ApiCallRc) {
+	i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.Message == keptNotice(e).Message })
+	now, ok := w.Trash.Get(e.ID)
+	if !ok {
+		now = &model.TrashEntry{}
+	}
+	var lost []string
+	for _, k := range e.Disks {
+		hasSameData := func(o model.TrashDisk) bool { return o.UpToDate || !k.UpToDate }
+		isReplicated := k.DRBD != nil && slices.ContainsFunc(now.Disks, hasSameData)
+		if !isListed(now, k) && !isReplicated {
+			lost = append(lost, k.Node)
+		}
+	}
+	if i >= 0 && len(lost) > 0 {
+		rcs[i] = notKeptNotice(e.Definition.Name, "on "+describe.NodeNames(lost)+
+			", the storage pool is nearly full, the data exceeds the budget of the trash, or a volume was missing")
+	}
 }
 
 // RetentionHours returns how long a resource is kept after its deletion, or 0.
@@ -83,7 +117,7 @@ func obstacle(w *model.World, disks []*model.Resource) string {
 		if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.TakeOver }) {
 			return "its adoption is not complete"
 		}
-		hasSnapshots := slices.ContainsFunc(slices.Collect(w.Snapshots.Under(r.Definition)),
+		hasSnapshots := slices.ContainsFunc(slices.Collect(w.UserSnapshots(r.Definition)),
 			func(s *model.SnapshotDefinition) bool { _, ok := s.OnNode(r.Node); return ok })
 		for pool := range usedKiB(w, r) {
 			p, ok := w.Pools.Get(r.Node, pool)
@@ -95,15 +129,21 @@ func obstacle(w *model.World, disks []*model.Resource) string {
 			}
 		}
 	}
+	if !slices.ContainsFunc(disks, func(r *model.Resource) bool { return !isOversized(w, r) }) {
+		return "it occupies more of its storage pool than " + prop.KeyTrashMaxPercent + " allows"
+	}
 	return ""
 }
 
 func newEntry(w *model.World, d *model.Definition, disks []*model.Resource) *model.TrashEntry {
-	e := &model.TrashEntry{Definition: *d, Peers: slices.Clone(d.DRBD.FormerPeers), QuotaUsage: quota.OfDisks(w, d)}
+	e := &model.TrashEntry{Definition: *d, Peers: slices.Clone(d.DRBD.FormerPeers)}
+	if g, ok := w.Groups.Get(d.Group); ok {
+		e.GroupUUID = g.UUID
+	}
 	e.Definition.Volumes = slices.DeleteFunc(slices.Clone(d.Volumes), func(vd model.VolumeDefinition) bool {
 		return vd.Deleting != nil
 	})
-	e.SharesBlocks = d.Clone != nil || len(slices.Collect(w.Snapshots.Under(d.Name))) > 0
+	e.SharesBlocks = d.Clone != nil || len(slices.Collect(w.UserSnapshots(d.Name))) > 0
 	for c := range w.ResourceConns.Under(d.Name) {
 		e.Connections = append(e.Connections, *c)
 	}
@@ -120,6 +160,8 @@ func newEntry(w *model.World, d *model.Definition, disks []*model.Resource) *mod
 			return !isKept
 		})
 		e.Disks = append(e.Disks, k)
+		isRestored := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
+		e.SharesBlocks = e.SharesBlocks || isRestored
 	}
 	return e
 }
@@ -158,25 +200,42 @@ func Confirm(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 	if !ok {
 		return
 	}
+	i := slices.IndexFunc(e.Disks, func(k model.TrashDisk) bool { return k.UUID == r.UUID })
+	if i < 0 {
+		return
+	}
 	next := *e
 	next.Disks = slices.Clone(e.Disks)
-	for i, k := range next.Disks {
-		if k.UUID != r.UUID {
-			continue
+	k := &next.Disks[i]
+	isComplete, hasStorage := true, false
+	for _, v := range k.Volumes {
+		vs, _ := st.Volume(v.Number)
+		hasStorage = hasStorage || vs.Trashed || len(v.Parts) > 0
+		switch {
+		case vs.Trashed:
+		case v.Created || k.Deleting != nil:
+			isComplete = false
+		default:
+			k.Absent = append(k.Absent, v.Number)
 		}
-		// A volume whose creation had not finished has no data to lose.
-		k.Stored = !slices.ContainsFunc(k.Volumes, func(v model.Volume) bool {
-			vs, _ := st.Volume(v.Number)
-			return !vs.Trashed && (v.Created || k.Deleting != nil)
-		})
-		// The count keeps a late report about this deletion from being taken for a deletion after a restore.
-		k.DeletionCount = r.DeletionCount
-		next.Definition.Scrubs = renumbered(e.Definition.Scrubs, &e.Disks[i].Resource, &k.Resource)
-		next.Disks[i] = k
 	}
+	// The count keeps a late report about this deletion from being taken for a deletion after a restore.
+	k.Stored, k.DeletionCount = true, r.DeletionCount
+	next.Definition.Scrubs = renumbered(e.Definition.Scrubs, &e.Disks[i].Resource, &k.Resource)
 	tx.PutTrash(&next)
-	// If a volume is missing, the other volumes become orphans, which a user can still import.
-	dropDisks(tx, &next, func(k model.TrashDisk) bool { return k.UUID == r.UUID && !k.Stored })
+	reason := "node " + r.Node + " could not keep it"
+	switch {
+	case !hasStorage:
+		forget(tx, onNode(&next, r.Node))
+		recordPurge(tx, e, reason)
+	case !isComplete:
+		Purge(tx, onNode(&next, r.Node), reason)
+	}
+	for _, pool := range slices.Sorted(maps.Keys(k.UsedKiB)) {
+		if p, ok := tx.Pools.Get(r.Node, pool); ok {
+			enforceBudget(tx, p)
+		}
+	}
 }
 
 // renumbered makes the result of the last scrub apply to a disk whose ID has changed although its data has not.
@@ -200,6 +259,7 @@ func Reconcile(tx *model.Tx) {
 		return
 	}
 	for _, name := range tx.Touched().Definitions {
+		warnOfBlankDisk(tx, name)
 		for old := range tx.Base().Resources.Under(name) {
 			e, isKept := tx.Trash.Get(old.Trash)
 			r, exists := tx.Resources.Get(name, old.Node)
@@ -212,8 +272,8 @@ func Reconcile(tx *model.Tx) {
 	if slices.ContainsFunc(tx.Touched().DirectNodes, isRemoved) {
 		for _, e := range slices.Collect(tx.Trash.All) {
 			isLost := func(k model.TrashDisk) bool { return isRemoved(k.Node) }
+			dropDisks(tx, e, isLost)
 			if slices.ContainsFunc(e.Disks, isLost) {
-				dropDisks(tx, e, isLost)
 				noteLoss(tx, e, "its node was removed")
 			}
 		}
@@ -224,25 +284,31 @@ func Reconcile(tx *model.Tx) {
 func dropDisks(tx *model.Tx, e *model.TrashEntry, isDropped func(model.TrashDisk) bool) {
 	next := *e
 	next.Disks = slices.DeleteFunc(slices.Clone(e.Disks), isDropped)
-	switch len(next.Disks) {
-	case len(e.Disks):
-	case 0:
-		tx.DeleteTrash(e.ID)
-	default:
-		tx.PutTrash(&next)
+	next.Purging = slices.DeleteFunc(slices.Clone(e.Purging), isDropped)
+	if len(next.Disks) < len(e.Disks) || len(next.Purging) < len(e.Purging) {
+		put(tx, &next)
 	}
 }
 
-// OldestFirst returns all entries.
+// put stores an entry, or deletes it if it has no storage left.
+func put(tx *model.Tx, e *model.TrashEntry) {
+	if len(e.Disks)+len(e.Purging) == 0 {
+		tx.DeleteTrash(e.ID)
+		return
+	}
+	tx.PutTrash(e)
+}
+
+// OldestFirst returns the entries that have disks to restore.
 func OldestFirst(w *model.World) []*model.TrashEntry {
-	return slices.SortedStableFunc(w.Trash.All, func(a, b *model.TrashEntry) int {
-		return a.Deleted.Compare(b.Deleted)
-	})
+	all := slices.SortedStableFunc(w.Trash.All,
+		func(a, b *model.TrashEntry) int { return a.Deleted.Compare(b.Deleted) })
+	return slices.DeleteFunc(all, func(e *model.TrashEntry) bool { return len(e.Disks) == 0 })
 }
 
 // Find returns the entry with an ID, or the only entry of a resource.
 func Find(w *model.World, idOrName string) (*model.TrashEntry, error) {
-	if e, ok := w.Trash.Get(idOrName); ok {
+	if e, ok := w.Trash.Get(idOrName); ok && len(e.Disks) > 0 {
 		return e, nil
 	}
 	found := slices.DeleteFunc(OldestFirst(w), func(e *model.TrashEntry) bool {
@@ -256,6 +322,25 @@ func Find(w *model.World, idOrName string) (*model.TrashEntry, error) {
 	case 1:
 		return found[0], nil
 	}
+	const maxListed = 20
+	var candidates []string
+	for _, e := range slices.Backward(found[max(len(found)-maxListed, 0):]) {
+		candidates = append(candidates, fmt.Sprintf("%s: deleted %s, resource group '%s', resource UUID %s",
+			e.ID, e.Deleted.UTC().Format(time.RFC3339), e.Definition.Group, e.Definition.UUID))
+	}
 	return nil, apierror.New(v1.FailInvalidRequest, "'%s' is ambiguous.", idOrName).
-		Because("the trash has %d resources with that name", len(found)).Fix("Use an ID from 'trash list'.")
+		Because("the trash has %d resources with that name", len(found)).
+		Detail("%s", strings.Join(candidates, "\n")).Fix("Use the ID of an entry. 'trash list' shows all of them.")
+}
+
+// NodesOf returns the nodes on which entries have storage, possibly with duplicates.
+func NodesOf(w *model.World, ids ...string) (nodes []string) {
+	for _, id := range ids {
+		if e, ok := w.Trash.Get(id); ok {
+			for k := range e.AllDisks {
+				nodes = append(nodes, k.Node)
+			}
+		}
+	}
+	return nodes
 }

@@ -2,12 +2,12 @@ package trash_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
@@ -19,7 +19,7 @@ const (
 	restorePath = "/v1/trash/data/restore"
 )
 
-// fixture is a cluster of three nodes with a retention of one hour. All sleeps are in simulated time.
+// fixture is a cluster of three nodes with the default settings. All sleeps are in simulated time.
 type fixture struct {
 	*clustertest.Cluster
 	t *testing.T
@@ -31,8 +31,7 @@ func run(t *testing.T, test func(fixture)) {
 		c := fixture{clustertest.New(t), t}
 		c.StartWithDRBD(3)
 		defer c.Close()
-		c.Must("POST", "/v1/controller/properties",
-			v1.ControllerPropsModify{OverrideProps: map[string]string{prop.KeyTrashRetention: "1"}})
+		c.set(prop.KeyTrashRetention, "24")
 		test(c)
 	})
 }
@@ -168,51 +167,21 @@ func TestCanceledDeletion(t *testing.T) {
 	})
 }
 
-func TestExpiryAndPressure(t *testing.T) {
+func TestExpiry(t *testing.T) {
 	run(t, func(c fixture) {
+		c.set(prop.KeyTrashRetention, "1")
 		c.discard("three", "data", "data")
-		c.ExpectRejected("DELETE", "/v1/trash/data", nil, "ambiguous")
+		all := c.entries()
+		c.ExpectRejected("POST", restorePath, nil, "ambiguous", all[0].ID, all[1].ID, all[1].ResourceUUID)
 		time.Sleep(55 * time.Minute)
 		c.expectTrash("data", "data")
 		c.discard("three", "late")
 		time.Sleep(5 * time.Minute)
 		c.expectTrash("late")
 		c.ExpectAlerts()
-		c.Must("POST", "/v1/resource-groups/three/spawn",
-			v1.ResourceGroupSpawn{ResourceDefinitionName: "big", VolumeSizes: []int64{60 << 20}})
-		m := c.Node("n1").Machine
-		if err := m.WriteAndAllocate(m.LoopsOf("/pool/big_00000.img")[0], 56<<30, "x"); err != nil {
-			c.t.Fatal(err)
-		}
-		c.expectTrash()
+		time.Sleep(time.Hour)
 		c.expectNoFiles("n2")
-		if op := cluster.Get[[]v1.Operation](c, "/v1/operations")[0]; op.Subject != "late (n1/pool was nearly full)" {
-			c.t.Errorf("the last operation is %+v", op)
-		}
 	})
-}
-
-func TestCreationPurgesOnlyWhatItNeeds(t *testing.T) {
-	for _, limit := range []v1.ResourceGroupModify{
-		{OverrideProps: map[string]string{prop.KeyQuotaSize: "2"}},
-		{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"thick"}}},
-	} {
-		run(t, func(c fixture) {
-			c.discard("three", "unrelated")
-			c.Node("n1").Machine.MakeDir("/thick")
-			c.Node("n1").Machine.MountFS("/thick", simhost.FileSystem{Type: "xfs", CapacityBytes: 5 << 29})
-			c.Must("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: "thick",
-				ProviderKind: v1.ProviderKindFile, Props: map[string]string{model.KeyPoolBacking: "/thick"}})
-			c.CreateSingleReplicaGroup("n1")
-			c.Must("PUT", "/v1/resource-groups/one", limit)
-			c.discard("one", "first", "second")
-			c.ExpectRejected("POST", "/v1/resource-groups/one/spawn",
-				v1.ResourceGroupSpawn{ResourceDefinitionName: "huge", VolumeSizes: []int64{4 << 20}})
-			c.expectTrash("unrelated", "first", "second")
-			c.Spawn("one", "data")
-			c.expectTrash("unrelated", "second")
-		})
-	}
 }
 
 func TestUnreachablePoolIsDeleted(t *testing.T) {
@@ -238,5 +207,131 @@ func TestDifferencesSurviveRestore(t *testing.T) {
 		c.Must("DELETE", dataPath, nil)
 		c.Must("POST", restorePath, nil)
 		c.ExpectRejected("POST", dataPath+"/resources/n2/move", nil, "replicas differ")
+	})
+}
+
+func (c fixture) entries() []v1.TrashEntry { return cluster.Get[[]v1.TrashEntry](c, "/v1/trash") }
+
+func (c fixture) set(key, value string) {
+	c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{key: value}})
+}
+
+func TestEveryStackOnEveryKindOfPool(t *testing.T) {
+	for kind := range backings() {
+		t.Run(string(kind), func(t *testing.T) {
+			run(t, func(c fixture) {
+				c.addPool(kind)
+				c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+				for _, stack := range []string{"storage", "luks,storage", "drbd,storage", "drbd,luks,storage",
+					"drbd,writecache,storage", "drbd,cache,storage", "drbd,bcache,storage"} {
+					c.deleteAndRestore(stack)
+				}
+			})
+		})
+	}
+}
+
+// deleteAndRestore uses external DRBD metadata, and one part in another pool.
+func (c fixture) deleteAndRestore(stack string) {
+	c.t.Log(stack)
+	before := c.storage()
+	c.Must("PUT", "/v1/resource-groups/bank", v1.ResourceGroupModify{
+		SelectFilter: &v1.AutoSelectFilter{LayerStack: strings.Split(stack, ",")},
+		OverrideProps: map[string]string{"StorPoolNameDrbdMeta": "small", "Writecache/PoolName": "small",
+			"Writecache/Size": "20%", "Cache/CachePool": "small", "Cache/MetaPool": "pool",
+			"BCache/PoolName": "small"}})
+	c.spawn("bank", "data", 1)
+	c.write("data", 0)
+	c.Must("DELETE", dataPath, nil)
+	c.expectTrash("data")
+	c.Must("POST", restorePath, v1.TrashRestore{ResourceName: "old"})
+	c.ExpectData("old", "data", "n1")
+	c.Must("DELETE", "/v1/resource-definitions/old", nil)
+	c.Must("DELETE", "/v1/trash/old", nil)
+	if after := c.storage(); after != before || c.World().Trash.Len() > 0 {
+		c.t.Errorf("the node has %s, want %s", after, before)
+	}
+}
+
+func TestNoBlankDiskInPlaceOfTheData(t *testing.T) {
+	run(t, func(c fixture) {
+		c.CreateSingleReplicaGroup()
+		c.fill("one", "precious")
+		const attach = dataPath + "/resources/n1/make-available"
+		c.Must("DELETE", dataPath+"/resources/n1", nil)
+		c.ExpectRejected("POST", attach, struct{}{}, "trash restore")
+		c.Must("POST", restorePath, nil)
+		c.Must("POST", attach, struct{}{})
+		c.ExpectData("data", "precious", "n1")
+
+		c.Must("DELETE", dataPath+"/resources/n1", nil)
+		reply := c.Must("POST", dataPath+"/resources/n1", clustertest.ReplicaRequest("n1", "pool"))
+		clustertest.ExpectWarning(c.t, reply, "are empty")
+		c.Must("DELETE", dataPath+"/resources/n1", nil)
+		for _, e := range c.entries() {
+			c.Must("DELETE", "/v1/trash/"+e.ID, nil)
+		}
+		c.ExpectRejected("POST", attach, struct{}{}, "would be empty")
+	})
+}
+
+func TestReusedGroupNameIsAnotherOwner(t *testing.T) {
+	run(t, func(c fixture) {
+		c.fill("two", "precious")
+		c.Must("DELETE", dataPath, nil)
+		c.Must("DELETE", "/v1/resource-groups/two", nil)
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "two"})
+		c.ExpectRejected("POST", restorePath, nil, "another owner")
+		c.Must("POST", restorePath, v1.TrashRestore{ResourceGroup: "three"})
+		c.ExpectData("data", "precious", "n1")
+	})
+}
+
+func TestIncompletePurgeIsReportedWithoutInternalResources(t *testing.T) {
+	run(t, func(c fixture) {
+		c.addPool(v1.ProviderKindLvm)
+		c.discard("bank", "data")
+		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("lvremove"))
+		clustertest.ExpectWarning(c.t, c.Must("DELETE", "/v1/trash/data", nil), "not destroyed yet")
+		c.expectTrash()
+		if _, found := c.AlertAbout("cannot be purged"); !found || c.World().Definitions.Len() > 0 {
+			c.t.Error("want an alert, and no resource definition")
+		}
+		c.Node("n1").Machine.SetFaults(nil)
+		time.Sleep(3 * time.Minute)
+		c.ExpectAlerts()
+		if left := c.storage(); strings.Contains(left, "trash") {
+			c.t.Errorf("the node still has %s", left)
+		}
+	})
+}
+
+func TestDeletionDuringScrubOnZFS(t *testing.T) {
+	run(t, func(c fixture) {
+		c.CreatePair(v1.ProviderKindZfsThin, map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"})
+		c.WriteData("n1", "precious")
+		m := c.Node("n1").Machine
+		m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if !p.After && slices.Contains(p.Cmd.Argv, "destroy") {
+				return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+			}
+			return simhost.Fault{}
+		}))
+		c.Must("POST", dataPath+"/scrub", nil)
+		time.Sleep(30 * time.Second)
+		snapshots := func() string {
+			return c.command("zfs", "list", "-H", "-d", "2", "-t", "snapshot", "-o", "name", "tank")
+		}
+		if snapshots() == "" {
+			c.t.Fatal("the scrub has no snapshot")
+		}
+		c.Call("DELETE", dataPath, nil)
+		m.SetFaults(nil)
+		time.Sleep(10 * time.Minute)
+		c.Must("POST", restorePath, nil)
+		c.ExpectData("data", "precious", "n1", "n2")
+		if left := snapshots(); left != "" {
+			c.t.Errorf("n1 still has %s", left)
+		}
 	})
 }

@@ -62,6 +62,7 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.checkControllers()
 	f.checkNodes()
 	f.checkPools()
+	f.checkTrash()
 	f.checkLockedVolumes()
 	f.checkFailedBackups()
 	f.checkDatabaseBackup()

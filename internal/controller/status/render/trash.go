@@ -11,7 +11,7 @@ func Trash(w *model.World) []v1.TrashEntry {
 	all := []v1.TrashEntry{}
 	for _, e := range trash.OldestFirst(w) {
 		out := v1.TrashEntry{ID: e.ID, ResourceName: e.Definition.Name, ResourceGroup: e.Definition.Group,
-			Deleted: e.Deleted.UnixMilli(), Expires: e.Expires.UnixMilli()}
+			ResourceUUID: e.Definition.UUID, Deleted: e.Deleted.UnixMilli(), Expires: e.Expires.UnixMilli()}
 		for _, vd := range e.Definition.Volumes {
 			out.SizeKiB += vd.SizeKiB
 		}

@@ -142,7 +142,6 @@ func RebuildElsewhere(tx *model.Tx, resources []string) []string {
 		k, _ := diskOf(tx.World, r)
 		to, err := p.findTarget(k)
 		if err != nil {
-			trash.MakeRoom(tx, func(trial *model.Tx) error { _, err := newPlanner(trial).findTarget(k); return err })
 			continue
 		}
 		yieldToRepair(tx, name)

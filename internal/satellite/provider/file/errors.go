@@ -140,7 +140,8 @@ func poolFullError(p provider.Pool, want provider.Volume, needKiB, freeKiB int64
 	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' does not have enough free space for volume '%s'.",
 		p.Name, want.Name).
 		Because("the volume needs another %d KiB, but only %d KiB are free", needKiB, freeKiB).
-		Fix("Free or add space in %s, or place the volume in another pool.", p.Backing)
+		Fix("Free or add space in %s, or place the volume in another pool.", p.Backing).
+		Wrap(&provider.ShortageError{Pool: p.Name, MissingKiB: needKiB - freeKiB})
 }
 
 func noFallocateError(p provider.Pool, fsType string) error {

@@ -116,6 +116,7 @@ func checkSpaceForCopy(pool provider.Pool, state provider.PoolState, source *pro
 		source.Name, pool.Name).
 		Because("it needs %d MiB, but only %d MiB are free; %s",
 			source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
+		Wrap(&provider.ShortageError{Pool: source.Pool, MissingKiB: source.AllocatedKiB - state.Space.FreeKiB}).
 		Fix("Free or add space in the pool's directory.").Ref("StorPool", pool.Name)
 }
 

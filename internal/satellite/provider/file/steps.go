@@ -22,7 +22,7 @@ const noteFree = "free_kib"
 // freeKiB returns the free space of the file system.
 func freeKiB(state provider.PoolState) int64 {
 	if n, err := strconv.ParseInt(state.Notes[noteFree], 10, 64); err == nil {
-		return n
+		return n + state.TrashKiB
 	}
 	return state.Space.FreeKiB
 }

@@ -73,6 +73,8 @@ func knownErrors() []knownError {
 		{"insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
 		{"Insufficient free space", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
 		{"Insufficient suitable", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixNoSpace},
+		{"exceeds maximum metadata size", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixMetadataFull},
+		{"too large for circular buffer", ErrNoSpace, v1.FailNotEnoughFreeSpace, fixMetadataFull},
 		{"reached threshold", ErrPoolFull, v1.FailNotEnoughFreeSpace, fixPoolFull},
 		{"out of data space", ErrPoolFull, v1.FailNotEnoughFreeSpace, fixPoolFull},
 		{"needs_check", ErrPoolFull, v1.FailStoragePoolConfigurationError, fixByRepair},
@@ -116,3 +118,5 @@ func (*Provider) Explain(c hostio.Cmd, r hostio.Result) error {
 func isLVMTool(name string) bool {
 	return len(name) > 2 && slices.Contains([]string{"lv", "vg", "pv"}, name[:2])
 }
+
+const fixMetadataFull = "The metadata area of the volume group is full. Delete volumes or snapshots."

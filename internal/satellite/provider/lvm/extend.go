@@ -2,6 +2,7 @@ package lvm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -9,7 +10,7 @@ import (
 
 const (
 	// extendAtPercent is the usage at which the data or the metadata of a thin pool is extended.
-	extendAtPercent = 80
+	extendAtPercent = provider.ThinLimitPercent
 	minExtensionKiB = 64 << 10
 	// maxMetadataExtensionKiB keeps a step well below LVM's limit of 16 GiB of metadata.
 	maxMetadataExtensionKiB = 1 << 20
@@ -31,6 +32,25 @@ func (*Provider) PlanSweep(pools []provider.Pool, obs provider.Observation) (out
 			out = append(out, []provider.Step{newStep(provider.EffectModify,
 				"extend thin pool "+name+", which is filling up", command("lvextend", append(args, name)...))})
 			extended[b.vg] = true
+		}
+	}
+	return out
+}
+
+var _ provider.Extender = (*Provider)(nil)
+
+// ExtensionShortages names the thick pools in the volume group of a thin pool that has no room for its extension.
+func (*Provider) ExtensionShortages(pools []provider.Pool, obs provider.Observation) (out []provider.ShortageError) {
+	for _, p := range pools {
+		s := obs.Pools[p.Name]
+		b, err := parseBacking(p)
+		isDue := max(s.Space.DataPercent, s.Space.MetaPercent) >= extendAtPercent && s.DeleteErr() == nil
+		if err != nil || !isDue || prop.IsFalse(p.Props[prop.KeyThinAutoExtend]) {
+			continue
+		}
+		i := slices.IndexFunc(pools, func(o provider.Pool) bool { return o.Backing == b.vg })
+		if i >= 0 && extension(s) == nil {
+			out = append(out, provider.ShortageError{Pool: pools[i].Name})
 		}
 	}
 	return out

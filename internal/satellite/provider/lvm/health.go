@@ -20,12 +20,12 @@ func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider
 	if !slices.ContainsFunc(pools, func(p provider.Pool) bool { return p.Kind == v1.ProviderKindLvmThin }) {
 		return "", nil
 	}
-	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "status", "--noflush", "--target", "thin-pool"))
+	status, err := thinPoolStatus(ctx, h)
 	if err != nil {
-		return "", fmt.Errorf("cannot poll thin pools: %w", err)
+		return "", err
 	}
 	var out []string
-	for line := range strings.Lines(string(r.Stdout)) {
+	for line := range strings.Lines(status) {
 		fields := strings.Fields(line)
 		if percent := fillPercent(fields); percent >= extendAtPercent {
 			out = append(out, fields[0]+strconv.Itoa(percent-percent%fillStepPercent))
@@ -38,6 +38,24 @@ func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider
 	}
 	slices.Sort(out)
 	return strings.Join(out, " "), nil
+}
+
+// PollUsage implements provider.Renamer.
+func (*Provider) PollUsage(ctx context.Context, h hostio.Host, _ []provider.Pool) (string, error) {
+	status, err := thinPoolStatus(ctx, h)
+	var percents []int
+	for line := range strings.Lines(status) {
+		percents = append(percents, fillPercent(strings.Fields(line)))
+	}
+	return fmt.Sprint(percents), err
+}
+
+func thinPoolStatus(ctx context.Context, h hostio.Host) (string, error) {
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "status", "--noflush", "--target", "thin-pool"))
+	if err != nil {
+		return "", fmt.Errorf("cannot poll thin pools: %w", err)
+	}
+	return string(r.Stdout), nil
 }
 
 // fillStepPercent is the change in the usage of a nearly full pool that is worth a scan.

@@ -138,7 +138,8 @@ func checkSpace(pool provider.Pool, b backing, state provider.PoolState, want pr
 		pool.Name, want.Name).
 		Because("volume group %s has %d KiB free, but %d KiB are needed", b.vg, state.Space.FreeKiB, needKiB).
 		Fix("Add a physical volume with vgextend, delete volumes from this pool, or use another pool.").
-		Ref("StorPool", pool.Name)
+		Ref("StorPool", pool.Name).
+		Wrap(&provider.ShortageError{Pool: pool.Name, MissingKiB: needKiB - state.Space.FreeKiB})
 }
 
 // checkNotSuspended rejects changing a volume whose I/O is suspended, because LVM would resume it in the

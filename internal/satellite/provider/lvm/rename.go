@@ -16,6 +16,7 @@ func (*Provider) PlanRename(
 	if err != nil {
 		return nil, err
 	}
+	want.SizeKiB = 1 // the size of a part is unknown during a deletion, and a rename needs none
 	if err := cmp.Or(validateVolume(pool, b, want), checkNotSuspended(b, have)); err != nil {
 		return nil, err
 	}
@@ -23,6 +24,11 @@ func (*Provider) PlanRename(
 	return []provider.Step{
 		newStep(provider.EffectDetach, "deactivate volume "+from,
 			command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(want.UUID), from)),
-		newStep(provider.EffectModify, "rename volume "+from+" to "+want.Name, command("lvrename", from, to)),
+		newStep(provider.EffectModify, "rename volume "+from, command("lvrename", from, to)),
 	}, nil
+}
+
+// SharesSpace implements provider.Renamer.
+func (*Provider) SharesSpace(pool, other provider.Pool, _ provider.Observation) bool {
+	return pool.Backing == other.Backing
 }

@@ -123,7 +123,8 @@ func checkSpace(pool provider.Pool, state provider.PoolState, want provider.Volu
 		pool.Name, want.Name).
 		Because("dataset %s has %d KiB available, but %d KiB are needed", pool.Backing, state.Space.FreeKiB, needKiB).
 		Fix("Add disks with zpool add, delete volumes or snapshots from this pool, or use another pool.").
-		Ref("StorPool", pool.Name)
+		Ref("StorPool", pool.Name).
+		Wrap(&provider.ShortageError{Pool: pool.Name, MissingKiB: needKiB - state.Space.FreeKiB})
 }
 
 // PlanDelete destroys the zvol, but never the snapshots and clones that depend on it, because they hold user

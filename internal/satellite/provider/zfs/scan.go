@@ -212,7 +212,7 @@ func observedDevice(p provider.Pool, name string, r datasetRow, f scanResult) pr
 	}
 	if deps := slices.Concat(f.snapshots[r.name], f.clonesByVolume[r.name]); len(deps) > 0 {
 		slices.Sort(deps)
-		o.Notes[noteDependents] = strings.Join(deps, ", ")
+		o.Notes[noteDependents], o.Pinned = strings.Join(deps, ", "), true
 	}
 	switch {
 	case r.kind != "volume":

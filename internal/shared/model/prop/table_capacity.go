@@ -1,5 +1,7 @@
 package prop
 
+import "strconv"
+
 // Properties that control the moving of replicas and the reclaiming of space.
 const (
 	KeyMoveMaxPerNode     = "Holdfast/Move/MaxPerNode"
@@ -8,8 +10,16 @@ const (
 	KeyRebalanceAuto      = "Holdfast/Rebalance/Automatic"
 	KeyRebalanceThreshold = "Holdfast/Rebalance/ThresholdPercent"
 	KeyTrashRetention     = "Holdfast/TrashRetentionHours"
+	KeyTrashMaxPercent    = "Holdfast/TrashMaxPercent"
+	KeyTrashMaxVolumes    = "Holdfast/TrashMaxVolumes"
 	KeyThinAutoExtend     = "StorDriver/ThinAutoExtend"
 	KeyTrimInterval       = "FileSystem/TrimIntervalDays"
+)
+
+// The default budget of the trash in each storage pool. LVM's default metadata area holds about 1,350 volumes.
+const (
+	DefaultTrashMaxPercent = 50
+	DefaultTrashMaxVolumes = 100
 )
 
 func capacityTable() []Property {
@@ -26,6 +36,11 @@ func capacityTable() []Property {
 			Help: "Difference in usage between storage pools, in percentage points, that rebalancing tolerates"},
 		{Key: KeyTrashRetention, Constraint: between(0, 24*366), Default: "0", Unit: "hours", in: ctrl | rscDefOrGroup,
 			Help: "Time for which a deleted resource can be restored; 0 disables the trash"},
+		{Key: KeyTrashMaxPercent, Constraint: between(1, 100), Default: strconv.Itoa(DefaultTrashMaxPercent),
+			in: ctrl | node | pool, Help: "Share of the capacity of a storage pool that the trash may occupy"},
+		{Key: KeyTrashMaxVolumes, Constraint: between(1, 1000), Default: strconv.Itoa(DefaultTrashMaxVolumes),
+			in:   ctrl | node | pool,
+			Help: "Number of volumes, including caches and external metadata, that the trash keeps in a storage pool"},
 		{Key: KeyThinAutoExtend, Constraint: trueFalse(), Default: "true", in: ctrl | node | pool,
 			Help: "Whether an LVM thin pool is extended into the free space of its volume group when it is 80 % full"},
 		{Key: KeyTrimInterval, Constraint: between(0, 366), Default: "7", Unit: "days", in: ctrl | rscDefOrGroup,

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/controller"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/encryption"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/keyvalue"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/monitoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
@@ -48,7 +49,7 @@ func Routes() []routes.Route {
 		operation.Routes(),
 		scrub.Routes(),
 		monitoring.Routes(),
-		resourcedefinition.TrashRoutes(),
+		resourcedefinition.TrashRoutes(gateway.Restore),
 		storagepool.MoveRoutes(),
 		token.Routes(),
 		view.Routes(),

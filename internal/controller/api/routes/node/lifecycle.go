@@ -35,7 +35,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if tx.Online(n.Name) {
 		trash.PurgeOn(tx, n.Name)
 	}
-	if len(slices.Collect(tx.ResourcesOn(n.Name))) == 0 {
+	if len(slices.Collect(tx.ResourcesOn(n.Name))) == 0 && !trash.IsPurgingOn(tx.World, n.Name) {
 		tx.DeleteNode(n.Name)
 		return []v1.ApiCallRc{deleted}, nil
 	}
@@ -73,6 +73,13 @@ func Leave(tx *model.Tx, name string) ([]v1.ApiCallRc, error) {
 			Fix("Delete or move them first ('node evacuate %s').", n.Name).Ref("Node", n.Name)
 	}
 	if err := checkSnapshots(tx.World, n); err != nil {
+		return nil, err
+	}
+	var pools []model.Location
+	for p := range tx.Pools.Under(n.Name) {
+		pools = append(pools, p.Location())
+	}
+	if err := trash.Vacate(tx, pools...); err != nil {
 		return nil, err
 	}
 	tx.DeleteNode(n.Name)

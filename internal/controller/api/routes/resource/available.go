@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -71,7 +72,11 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			DRBD:       drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)},
 		})
 	}
-	if !model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful {
+	if !hasDiskful(tx, d.Name) {
+		if err := trash.CheckAttachable(tx.World, d, n.Name); err != nil {
+			return nil, err
+		}
+	} else if !model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful {
 		if f := checkDataReachable(tx, d, n.Name); f != nil {
 			return nil, f
 		}

@@ -8,13 +8,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
+// TargetRestorer recreates the gateway target of a resource that has been restored from the trash.
+type TargetRestorer func(tx *model.Tx, deleted *model.Target, d *model.Definition) error
+
 // TrashRoutes returns the endpoints of the trash.
-func TrashRoutes() []routes.Route {
+func TrashRoutes(targets TargetRestorer) []routes.Route {
 	const mask = v1.MaskResourceDefinition
 	return []routes.Route{
 		{Method: "GET", Path: "/trash", Read: listTrash},
 		{Method: "POST", Path: "/trash/{entry}/restore", Success: 201, Mask: mask | v1.MaskCreate,
-			Body: routes.New[v1.TrashRestore], BodyOptional: true, Write: restoreTrash},
+			Body: routes.New[v1.TrashRestore], BodyOptional: true, Write: targets.restoreTrash},
 		{Method: "DELETE", Path: "/trash/{entry}", Mask: mask | v1.MaskDelete, Write: purgeTrash},
 	}
 }
@@ -23,12 +26,15 @@ func listTrash(w *model.World, r *routes.Request) (any, error) {
 	return routes.Page(r, render.Trash(w)), nil
 }
 
-func restoreTrash(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func (restoreTarget TargetRestorer) restoreTrash(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	e, err := trash.Find(tx.World, r.Param("entry"))
 	if err != nil {
 		return nil, err
 	}
 	d, err := trash.Restore(tx, e, *r.Body.(*v1.TrashRestore))
+	if err == nil && e.Target != nil {
+		err = restoreTarget(tx, e.Target, d)
+	}
 	if err != nil {
 		return nil, err
 	}

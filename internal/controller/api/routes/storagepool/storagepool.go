@@ -251,7 +251,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if props[model.KeyPoolBacking] != p.Props[model.KeyPoolBacking] {
-		if err := checkNoTrash(tx.World, p); err != nil {
+		if err := trash.Vacate(tx, p.Location()); err != nil {
 			return nil, err
 		}
 		delete(props, model.KeyPoolIdentity) // it identifies the previous storage
@@ -292,8 +292,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("number of snapshots in it: %d", snapshots).
 			Fix("Delete them first; 'snapshot list -n %s' shows them.", p.Node)
 	}
-	trash.ForgetUnreachable(tx, p.Location())
-	if err := checkNoTrash(tx.World, p); err != nil {
+	if err := trash.Vacate(tx, p.Location()); err != nil {
 		return nil, err
 	}
 	tx.DeletePool(p.Node, p.Name)
@@ -319,14 +318,4 @@ func deleteUnusedDefinition(tx *model.Tx, p string) {
 
 func isDefault(p string) bool {
 	return model.Key(p) == model.Key(model.DefaultPool) || model.Key(p) == model.Key(model.DefaultDisklessPool)
-}
-
-// checkNoTrash returns an error for a pool that holds trash. A request to delete the pool then purges it and retries.
-func checkNoTrash(w *model.World, p *model.Pool) error {
-	for e := range w.TrashIn(p.Location()) {
-		return apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' is in use.", p.Name, p.Node).
-			Because("it holds resource '%s', which is in the trash", e.Definition.Name).
-			Fix("Run 'trash purge %s'.", e.ID)
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -30,7 +31,7 @@ const maxListedOrphans = 100
 
 // BuildStorage builds the storage pool list. Pools that need attention come first.
 func BuildStorage(f Facts, filter Filter) Storage {
-	out := Storage{Filter: filter, Trash: trashRows(f.World), TrashCount: f.World.Trash.Len()}
+	out := Storage{Filter: filter, Trash: trashRows(f.World), TrashCount: len(trash.OldestFirst(f.World))}
 	var all []PoolRow
 	for p := range f.World.Pools.All {
 		if p.Diskless() {
