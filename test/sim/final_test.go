@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"testing/synctest"
 
@@ -43,7 +44,7 @@ func (s *simulation) pendingWork() (out []string) {
 			}
 		}
 	}
-	return append(out, s.pendingOperations(w)...)
+	return slices.Concat(out, s.pendingOperations(w), pendingPurges(w))
 }
 
 // replicaWaitReason returns why a replica has not reached its final state, or "" if it has.
@@ -179,6 +180,7 @@ func (s *simulation) checkMachine(m *machine) {
 	snapshots := snapshotDevices(w, m.Name)
 	for _, p := range m.pools {
 		devices := m.devices(p)
+		s.checkTrash(m, p, devices)
 		for _, name := range sortedKeys(devices) {
 			if snapshots[devices[name].UUID] == nil {
 				s.checkDevice(m, p, name, devices[name], want)

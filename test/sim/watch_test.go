@@ -97,6 +97,7 @@ func (w *watcher) beginRequest() (responded func()) {
 // checkTransition checks the difference between two Worlds. They are consecutive unless mayHaveGap is set.
 func (w *watcher) checkTransition(old, now *model.World, mayHaveGap bool) {
 	w.checkOperations(old, now, mayHaveGap)
+	w.noteLostTrash(old, now)
 	for r := range old.Resources.All {
 		node, exists := now.Nodes.Get(r.Node)
 		oldNode, _ := old.Nodes.Get(r.Node)
@@ -185,6 +186,7 @@ func dumpDurable(w *model.World) string {
 	dump(enc, w.KeyValueStores)
 	dump(enc, w.Snapshots)
 	dump(enc, w.Operations)
+	dump(enc, w.Trash)
 	return b.String()
 }
 
