@@ -354,6 +354,11 @@ func TestPlanReportsConsequences(t *testing.T) {
 		}
 		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
 			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		p = e.dryRun("DELETE", "/v1/resource-definitions/data", "")
+		if len(p.Redundancy) != 1 || !strings.Contains(p.Redundancy[0].Warning, "would go to the trash") {
+			t.Errorf("deleting with the default retention: %+v", p.Redundancy)
+		}
+		e.mustSend("PUT", "/v1/resource-definitions/data", `{"override_props":{"Holdfast/TrashRetentionHours":"0"}}`)
 		p = e.dryRun("DELETE", "/v1/resource-definitions/data/resources/n1", "")
 		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" ||
 			!strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {

@@ -165,6 +165,9 @@ func (r *run) finish(ctx context.Context) error {
 	if _, err := r.API.Backups.Delete(ctx, Remote, client.Query("all", "true")); err != nil {
 		return fmt.Errorf("delete all backups: %s", detailedMessage(err))
 	}
+	if err := r.emptyTrash(ctx); err != nil {
+		return err
+	}
 	return r.await(ctx, "an empty cluster", func(ctx context.Context) error {
 		left, err := r.Leftovers(ctx)
 		if err == nil && len(left) > 0 {

@@ -58,12 +58,12 @@ func (w *worker) keepRestored(ctx context.Context, res *resource) error {
 	return err
 }
 
-// checkProtection tries to delete a resource while it is protected, and leaves it unprotected with a retention.
+// checkProtection tries to delete a resource while it is protected, and leaves it unprotected.
 func (w *worker) checkProtection(ctx context.Context, name string) error {
 	return w.do(ctx, "protect", name, func(request requester) error {
 		return request(func(ctx context.Context, wait client.Option) error {
 			protect := func(value string) error {
-				props := map[string]string{"Holdfast/DeleteProtection": value, "Holdfast/TrashRetentionHours": "24"}
+				props := map[string]string{"Holdfast/DeleteProtection": value}
 				change := v1.ResourceDefinitionModify{OverrideProps: props}
 				return errorOf(w.API.ResourceDefinitions.Modify(ctx, name, change, wait))
 			}

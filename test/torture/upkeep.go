@@ -12,7 +12,7 @@ import (
 // exerciseUpkeep scrubs all resources, moves a disk of each and restarts a node in maintenance mode, each with a
 // fault. Faults may make these operations fail, but must not change any data or leave the cluster unhealthy.
 func (r *run) exerciseUpkeep(ctx context.Context) error {
-	stages := []func(context.Context) error{r.restartInMaintenance, r.killIdleDisk, r.runTenant}
+	stages := []func(context.Context) error{r.restartInMaintenance, r.writeOverFullTrash, r.killIdleDisk, r.runTenant}
 	if r.Replicated {
 		stages = append(stages, r.scrubAll, r.scrubCorrupted, r.moveAll)
 	}

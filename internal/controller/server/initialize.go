@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // The UUIDs of the default objects are the same in every cluster, and clients know them.
@@ -40,6 +41,7 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 		}
 		props := map[string]string{
 			keyClusterID:                             cluster,
+			prop.KeyTrashRetention:                   "24",
 			"DrbdOptions/auto-quorum":                "io-error",
 			"DrbdOptions/auto-add-quorum-tiebreaker": "True",
 			"DrbdOptions/auto-diskful-allow-cleanup": "True",

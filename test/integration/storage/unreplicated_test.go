@@ -25,6 +25,11 @@ func TestUnreplicatedDisksAreNotReportedAsReplicas(t *testing.T) {
 			t.Errorf("diagnosis = %+v, want unhealthy", d)
 		}
 		const path = "/v1/resource-definitions/data/resources/n2"
+		if _, plan := c.Call("DELETE", path+"?dry_run=true", nil); !strings.Contains(string(plan), "go to the trash") {
+			t.Errorf("dry run with the default retention returned %s", plan)
+		}
+		c.Must("PUT", "/v1/resource-definitions/data",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Holdfast/TrashRetentionHours": "0"}})
 		if _, plan := c.Call("DELETE", path+"?dry_run=true", nil); !strings.Contains(string(plan),
 			"would be destroyed") {
 			t.Errorf("dry run returned %s", plan)

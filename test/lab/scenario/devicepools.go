@@ -67,6 +67,7 @@ done`
 	for _, p := range []string{"thin", "thick", "files"} {
 		c.runCLI(ctx, t, "resource-definition", "delete", "on-"+p)
 	}
+	c.emptyTrash(ctx, t)
 	if left := mustShell(ctx, t, n,
 		"lvs --noheadings -o lv_name; losetup -l -n; ls /var/lib/images"); strings.Contains(left, "_00000") {
 		t.Errorf("volumes were not removed:\n%s", left)

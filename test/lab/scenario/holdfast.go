@@ -116,7 +116,7 @@ func (c cluster) volumes(ctx context.Context, t *testing.T, n *vm.Node) []string
 }
 
 // awaitVolumes waits until every node has exactly the given volumes. The map holds sizes in MiB by resource
-// name.
+// name. It purges the trash.
 func (c cluster) awaitVolumes(ctx context.Context, t *testing.T, want map[string]int) {
 	t.Helper()
 	lines := []string{}
@@ -127,6 +127,9 @@ func (c cluster) awaitVolumes(ctx context.Context, t *testing.T, want map[string
 	for _, n := range c.lab.Nodes() {
 		c.await(ctx, t, fmt.Sprintf("volumes %q on %s", lines, n.Name()), func() (bool, string) {
 			got := c.volumes(ctx, t, n)
+			if strings.Contains(fmt.Sprint(got), "trash-") {
+				c.emptyTrash(ctx, t)
+			}
 			return slices.Equal(got, lines) || len(got)+len(lines) == 0, fmt.Sprintf("%q", got)
 		})
 	}

@@ -86,6 +86,7 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for _, name := range []string{"clear", "secret", "single", "restored"} {
 		c.runCLI(ctx, t, "resource-definition", "delete", name)
 	}
+	c.emptyTrash(ctx, t)
 	for i, left := range c.onEach(ctx, t, "lvs --noheadings -o lv_name; dmsetup ls; find /dev/mapper /dev/vg || true") {
 		if strings.Contains(left, "_00000") {
 			t.Errorf("%s still has:\n%s", l.Node(i+1).Name(), left)

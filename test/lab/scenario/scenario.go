@@ -81,6 +81,7 @@ func All() []Scenario {
 		{Name: "replicated/disk-failure", Modules: drbd, Binaries: true, Run: diskFailure},
 		{Name: "bench/scrub", Nodes: 2, Modules: drbd, Binaries: true, Run: benchScrub},
 		{Name: "replicated/trash", Modules: drbd, Binaries: true, Run: trashAndExtension},
+		{Name: "replicated/trash-pressure", Modules: drbd, Binaries: true, Run: trashUnderPressure},
 		{Name: "replicated/drain-and-rebalance", Nodes: 4, Modules: drbd, Binaries: true, Run: drainAndRebalance},
 		{Name: "replicated/disk-replaced", Modules: drbd, Binaries: true, Run: diskReplaced},
 		{Name: "replicated/rolling-restart", Modules: drbd, Binaries: true, Run: rollingRestart},

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,7 +13,6 @@ import (
 func trashAndExtension(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	one := l.Node(1)
-	c.runCLI(ctx, t, "controller", "set-property", "Holdfast/TrashRetentionHours", "1")
 	sums := map[string]string{"vol": c.spawnFilled(ctx, t, threeReplicaGroup, "vol"),
 		"pair": c.spawnFilled(ctx, t, twoReplicaGroup, "pair")}
 	for name := range sums {
@@ -48,4 +48,47 @@ func trashAndExtension(ctx context.Context, t *testing.T, l *vm.Lab) {
 		out := mustRun(ctx, t, one, "lvs", "-o", "lv_size", "vg/small")
 		return strings.Contains(out, "84.00m"), out
 	})
+}
+
+// emptyTrash purges all deleted resources, so that a scenario can check that nothing remains of them.
+func (c cluster) emptyTrash(ctx context.Context, t *testing.T) {
+	t.Helper()
+	// A controller that is still starting lists nothing; the caller's check then fails or repeats this.
+	out, _ := c.lab.Node(1).Run(ctx, vm.BinaryClient, "-m", "trash", "list")
+	for _, id := range regexp.MustCompile(`"id": *"([^"]+)"`).FindAllStringSubmatch(out, -1) {
+		c.runCLI(ctx, t, "trash", "purge", id[1])
+	}
+}
+
+// trashUnderPressure deletes a resource with external metadata, and then needs its space on one node while the
+// controller is stopped. That pool must neither fill nor grow, and the other nodes must keep their replicas.
+func trashUnderPressure(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := smallPools(ctx, t, l, "-L 96M")
+	shellOnAll(ctx, t, l, releaseFreeSpace)
+	c.runCLI(ctx, t, "resource-group", "set-property", threeReplicaGroup, "StorPoolNameDrbdMeta", pool)
+	sums := map[string]string{"vol": c.spawnFilled(ctx, t, threeReplicaGroup, "vol")}
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
+	c.runCLI(ctx, t, "resource-definition", "create", "live")
+	c.runCLI(ctx, t, "volume-definition", "create", "live", "72M")
+	c.runCLI(ctx, t, "resource", "create", "n3", "live", "--storage-pool", pool, "--layer-list", "storage")
+
+	three := l.Node(3)
+	mustShell(ctx, t, l.Node(1), "kill -STOP $(pidof holdfast-controller)")
+	mustShell(ctx, t, three, `for i in $(seq 0 17); do
+dd of=/dev/vg/live_00000 bs=4M seek=$i count=1 iflag=fullblock oflag=direct status=none < <(yes); sleep 1; done`)
+	c.await(ctx, t, "the purge on n3", func() (bool, string) {
+		left := strings.Join(c.volumes(ctx, t, three), ", ")
+		return !strings.Contains(left, "trash-"), left
+	})
+	mustShell(ctx, t, l.Node(1), "kill -CONT $(pidof holdfast-controller)")
+	mustShell(ctx, t, three, "cmp -n 72M /dev/vg/live_00000 - < <(yes); lvs -o lv_size vg/pool | grep 96.00m")
+
+	c.await(ctx, t, "the report of the purge", func() (bool, string) {
+		out, err := l.Node(1).Run(ctx, vm.BinaryClient, "trash", "list")
+		return err == nil && !strings.Contains(out, "n3"), out
+	})
+	c.awaitOnline(ctx, t)
+	c.runCLI(ctx, t, "trash", "restore", "vol")
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
+	c.checkBackingDevices(ctx, t, sums, 2)
 }

@@ -114,6 +114,7 @@ lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/
 	// The failed resource can be deleted without affecting the foreign volume.
 	c.runCLI(ctx, t, "resource-definition", "delete", "taken")
 	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
+	c.emptyTrash(ctx, t)
 	c.await(ctx, t, "the removal of volume vol", func() (bool, string) {
 		got := c.volumes(ctx, t, l.Node(2))
 		return len(got) == 2, fmt.Sprint(got)

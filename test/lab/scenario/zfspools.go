@@ -62,8 +62,9 @@ umount /mnt`)
 	c.checkDeferredDestroy(ctx, t, setups)
 	for _, p := range setups {
 		c.runCLI(ctx, t, "resource-definition", "delete", "on-"+p.storage)
+		c.emptyTrash(ctx, t)
 		left := mustRun(ctx, t, p.node, "zfs", "list", "-H", "-r", "-o", "name", p.zpool)
-		if strings.Contains(left, "/on-") || strings.Contains(left, "/brief") {
+		if strings.Contains(left, "/on-") || strings.Contains(left, "/brief") || strings.Contains(left, "/trash-") {
 			t.Errorf("volumes were not removed:\n%s", left)
 		}
 	}
@@ -248,8 +249,9 @@ dd if=/dev/urandom of=/dev/zvol/`+kept+` bs=1M count=16 oflag=direct conv=fsync 
 zfs snapshot `+kept+`@mine
 head -c 16M /dev/zvol/`+kept+` | sha256sum`)
 		c.runCLI(ctx, t, "resource-definition", "delete", "kept")
+		c.emptyTrash(ctx, t)
 		snapshot := mustShell(ctx, t, p.node,
-			"zfs list -H -t snapshot -o name -r "+p.zpool+" | grep /_deleted_kept_00000_")
+			"zfs list -H -t snapshot -o name -r "+p.zpool+" | grep '/_deleted_.*@mine'")
 		got := mustShell(ctx, t, p.node, "zfs clone "+snapshot+" "+p.zpool+"/look\n"+awaitLink(p.zpool+"/look")+`
 head -c 16M /dev/zvol/`+p.zpool+`/look | sha256sum
 zfs destroy `+p.zpool+`/look`)

@@ -50,6 +50,7 @@ func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 		"resource-definition delete copy", "resource-definition delete back", "resource-definition delete data"} {
 		c.runCLI(ctx, t, strings.Fields(command)...)
 	}
+	c.emptyTrash(ctx, t)
 	for _, p := range setups {
 		c.await(ctx, t, "the removal of all datasets from pool "+p.zpool, func() (bool, string) {
 			out := mustRun(ctx, t, p.node, "zfs", "list", "-H", "-r", "-t", "volume,snapshot", "-o", "name", p.zpool)

@@ -31,7 +31,6 @@ func run(t *testing.T, test func(fixture)) {
 		c := fixture{clustertest.New(t), t}
 		c.StartWithDRBD(3)
 		defer c.Close()
-		c.set(prop.KeyTrashRetention, "24")
 		test(c)
 	})
 }

@@ -337,6 +337,10 @@ func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 
 func expectEmptyZpool(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
+	for e := range c.World().Trash.All {
+		c.Must("DELETE", "/v1/trash/"+e.ID, nil)
+	}
+	time.Sleep(5 * time.Minute) // simulated time
 	left, err := c.Node("n3").Machine.Run(t.Context(),
 		hostio.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 	if err != nil || len(left.Stdout) > 0 {

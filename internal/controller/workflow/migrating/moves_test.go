@@ -272,7 +272,7 @@ func TestRebalance(t *testing.T) {
 func TestRebuildPurgesTrash(t *testing.T) {
 	run(t, 4, func(c *fixture) {
 		c.set(prop.KeyRebuildAfter, "1")
-		c.set(prop.KeyTrashRetention, "24")
+		c.set(prop.KeyTrashMaxPercent, "100")
 		c.addPool("new", v1.ProviderKindFile, "n4")
 		c.Must("DELETE", "/v1/nodes/n4/storage-pools/pool", nil)
 		c.CreateSingleReplicaGroup("n4")

@@ -406,8 +406,9 @@ func TestForeignSnapshotsDoNotBlockDeletion(t *testing.T) {
 		if k.World().Definitions.Len() > 0 {
 			t.Fatal("the definition was not deleted")
 		}
+		k.Must("DELETE", "/v1/trash/data", nil)
 		renamed, _, _ := strings.Cut(list(), "\n")
-		if !strings.HasPrefix(renamed, "tank/_deleted_data_00000_") ||
+		if !strings.HasPrefix(renamed, "tank/_deleted_") ||
 			list() != renamed+"\n"+renamed+"@autosnap_daily\n" {
 			t.Fatalf("n1 has %s", list())
 		}

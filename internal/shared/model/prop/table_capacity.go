@@ -35,7 +35,7 @@ func capacityTable() []Property {
 		{Key: KeyRebalanceThreshold, Constraint: between(1, 100), Default: "10", in: ctrl,
 			Help: "Difference in usage between storage pools, in percentage points, that rebalancing tolerates"},
 		{Key: KeyTrashRetention, Constraint: between(0, 24*366), Default: "0", Unit: "hours", in: ctrl | rscDefOrGroup,
-			Help: "Time for which a deleted resource can be restored; 0 disables the trash"},
+			Help: "Time for which a deleted resource can be restored; 0 disables the trash. New clusters set it to 24"},
 		{Key: KeyTrashMaxPercent, Constraint: between(1, 100), Default: strconv.Itoa(DefaultTrashMaxPercent),
 			in: ctrl | node | pool, Help: "Share of the capacity of a storage pool that the trash may occupy"},
 		{Key: KeyTrashMaxVolumes, Constraint: between(1, 1000), Default: strconv.Itoa(DefaultTrashMaxVolumes),

@@ -26,7 +26,7 @@ func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 		if c.SnapshotData("n1", "aa", "only") != "before" {
 			t.Error("the snapshot did not remain on the evacuated node")
 		}
-		c.ExpectAlerts("The data is lost", "still has snapshots")
+		c.ExpectAlerts("No node has a diskful replica", "still has snapshots")
 
 		c.Node("n1").Stop()
 		time.Sleep(time.Minute) // simulated time

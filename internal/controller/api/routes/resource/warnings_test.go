@@ -31,7 +31,7 @@ func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 		c.CreateSingleReplicaGroup("n1")
 		c.Spawn("one", "single")
 		if got := c.Must("DELETE", "/v1/resource-definitions/single/resources/n1", nil); !hasMessage(got,
-			"The last replica of resource") {
+			"goes to the trash") {
 			t.Errorf("response = %+v", got)
 		}
 		time.Sleep(time.Minute) // simulated time
