@@ -155,7 +155,8 @@ func (z *ZFS) send(c hostio.Cmd) hostio.Result {
 	if base != nil && maps.Equal(base.content.all(), snap.content.all()) {
 		return hostio.Result{Stdout: zfsstream.Encode(true)}
 	}
-	d := disk{path: snap.name, content: snap.content, size: snap.size}
+	volume, _, _ := strings.Cut(snap.name, "@")
+	d := disk{path: snap.name, content: snap.content, size: z.datasets[volume].size}
 	if err := d.load(); err != nil {
 		return fail(1, "%v", err)
 	}

@@ -55,7 +55,8 @@ func (s *Server) awaitUsable(ctx context.Context, devices []replicaRef) (out []v
 		}
 	}
 	// It is no failure if the resource is usable on other nodes, or the requester has stopped waiting.
-	if len(out) < len(running) || ctx.Err() != nil {
+	deadline, isLimited := ctx.Deadline()
+	if len(out) < len(running) || (isLimited && time.Until(deadline) <= 0) {
 		for i := range out {
 			out[i].RetCode = v1.WarnNotConnected
 		}

@@ -229,7 +229,8 @@ func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.Resource
 		}
 		// A volume that has never had data cannot have lost any.
 		vd, _ := d.Volume(r.Volumes[i].Number)
-		isNew := !vd.Initialized || (!reported && !r.Volumes[i].Created)
+		isBlank := !vd.Initialized || r.Volumes[i].HotAdd == model.HotAddBlank
+		isNew := isBlank || (!reported && !r.Volumes[i].Created)
 		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}
 	switch {

@@ -214,7 +214,7 @@ func scenarios() []scenario {
 func withNewVolume(_ *model.Tx, d *model.Definition, a, b *model.Resource) {
 	d.Volumes = append(d.Volumes, model.VolumeDefinition{Number: 1, SizeKiB: 1024, Minor: 1001})
 	a.Diskless = model.DRBDDiskless
-	a.Volumes = append(a.Volumes, model.Volume{Number: 1})
+	a.Volumes = append(a.Volumes, model.Volume{Number: 1, HotAdd: model.HotAddQueued})
 	b.Volumes = append(b.Volumes, model.Volume{Number: 1})
 }
 

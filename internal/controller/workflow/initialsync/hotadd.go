@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -28,7 +29,7 @@ type hotAdd struct {
 	// queued is in the order of the steps. Like attached, it has only online nodes.
 	queued, attached []*model.Resource
 	// disks counts all diskful replicas, and votes those that have the volume in DRBD.
-	disks, votes int
+	disks, onlineDisks, votes int
 	// isBusy is set while a node is working on the volume, and hasSource once one is going to make it UpToDate.
 	isBusy, hasSource bool
 	// failedPrimary names a node that uses the resource and could not add the volume.
@@ -96,6 +97,9 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 	case !isInDRBD && replica.IsInUse(h.w, r):
 		h.failedPrimary = r.Node
 	}
+	if isDiskful {
+		h.onlineDisks++
+	}
 	if isDiskful && isInDRBD {
 		h.votes++
 	}
@@ -105,7 +109,7 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 func (h *hotAdd) blocker() (reason, fix string) {
 	isPrimaryNext := len(h.queued) > 0 && replica.IsInUse(h.w, h.queued[0])
 	switch {
-	case h.isBusy:
+	case h.isBusy && h.onlineDisks > 0:
 		return "", ""
 	case isPrimaryNext && h.vd.Initialized:
 		return "node '" + h.queued[0].Node + "' missed the new volume, and cannot add it while it is Primary",
@@ -145,7 +149,9 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 		switch stage := stageOf(r, vd.Number); {
 		case stage == model.HotAddQueued && desired.IsDown(r):
 			setStage(tx, r, vd.Number, model.HotAddBlank)
-		case stage != model.HotAddQueued && stage != "" && vd.Initialized:
+		case stage == model.HotAddQueued || stage == "":
+			continue
+		case vd.Initialized && !isStillBlank(tx.World, r, vd.Number):
 			setStage(tx, r, vd.Number, "")
 		}
 	}
@@ -155,10 +161,26 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 	case len(h.queued) > 0:
 		setStage(tx, h.queued[0], vd.Number, model.HotAddBlank)
 	case !h.hasSource:
-		// A Primary is preferred, so that it does not become the target of a resync.
-		i := slices.IndexFunc(h.attached, func(r *model.Resource) bool { return replica.IsInUse(tx.World, r) })
-		setStage(tx, h.attached[max(i, 0)], vd.Number, model.HotAddInitialize)
+		setStage(tx, sourceAmong(tx.World, h.attached), vd.Number, model.HotAddInitialize)
 	}
+}
+
+// sourceAmong prefers a Primary, so that it does not become the target of a resync.
+func sourceAmong(w *model.World, disks []*model.Resource) *model.Resource {
+	return disks[max(0, slices.IndexFunc(disks, func(r *model.Resource) bool { return replica.IsInUse(w, r) }))]
+}
+
+// isStillBlank reports whether a node's last report is from before the volume was initialized.
+func isStillBlank(w *model.World, r *model.Resource, number int) bool {
+	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+	if vs, _ := st.Volume(number); vs.DiskState != drbd.DiskInconsistent || st.DRBD == nil || !w.Online(r.Node) {
+		return false
+	}
+	return !slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+		return slices.ContainsFunc(l.Volumes, func(v link.DRBDPeerVolume) bool {
+			return v.Number == number && v.Disk != drbd.DiskInconsistent && v.Disk != drbd.DiskDiskless
+		})
+	})
 }
 
 func setStage(tx *model.Tx, r *model.Resource, number int, stage model.HotAddStage) {

@@ -34,7 +34,7 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	return out
 }
 
-// simulate gives the queued volumes to their nodes.
+// simulate gives the queued volumes to their nodes, and has them initialized.
 func simulate(tx *model.Tx, d *model.Definition) (advanced bool) {
 	for _, vd := range d.Volumes {
 		for _, r := range replica.Replicas(tx.World, d.Name) {
@@ -42,6 +42,11 @@ func simulate(tx *model.Tx, d *model.Definition) (advanced bool) {
 				setStage(tx, r, vd.Number, model.HotAddBlank)
 				advanced = true
 			}
+		}
+		disks := replica.ActiveDisks(tx.World, d.Name, vd.Number)
+		if h := hotAddOf(tx.World, d, vd); h != nil && !h.hasSource && len(disks) > 0 {
+			setStage(tx, sourceAmong(tx.World, disks), vd.Number, model.HotAddInitialize)
+			advanced = true
 		}
 	}
 	return advanced

@@ -12,10 +12,12 @@ import (
 func (p *planner) initialize() error {
 	for _, v := range p.w.Resource.volumes() {
 		mode := p.w.Meta[v.Number].Initialize
-		if d, _ := p.device(v.Number); mode == "" || d.Disk != drbd.DiskInconsistent {
+		d, exists := p.device(v.Number)
+		isPlanned := p.w.Preview && !exists
+		if mode == "" || (d.Disk != drbd.DiskInconsistent && !isPlanned) {
 			continue
 		}
-		if !p.arePeersBlank(v.Number) {
+		if !isPlanned && !p.arePeersBlank(v.Number) {
 			p.wait("Volume %d becomes UpToDate once the connected nodes have added it.", v.Number)
 			continue
 		}
