@@ -28,21 +28,24 @@ exit 1`
 }
 
 // oldDatabase restores, under load, a database that knows neither the diskless Primary of one resource nor the
-// rollback and the passphrase of another.
+// rollback and a new LUKS key of another.
 func oldDatabase(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const passphrase = "correct horse battery"
 	c, writer := bringUpReplicated(ctx, t, l), l.Node(4)
 	c.allowSlowSnapshots(ctx, t)
 	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", passphrase)
+	// Argon2 takes minutes in an emulated VM, which also rules out a change of the passphrase.
+	c.runCLI(ctx, t, "controller", "set-property", "--", "StorDriver/LuksFormatOptions",
+		"--pbkdf=pbkdf2 --pbkdf-force-iterations=1000")
 	for name, layers := range map[string]string{"vol": "drbd,storage", "secret": "drbd,luks,storage"} {
 		c.defineResource(ctx, t, name, "64M", layers)
 		c.runCLI(ctx, t, "resource", "create", "n1", "n2", "n3", name, "--storage-pool", pool)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
 	}
-	c.runCLI(ctx, t, "snapshot", "create", "secret", "before")
+	c.awaitListed(ctx, t, "secret", 3)
+	c.runCLI(ctx, t, "snapshot", "create", "n1", "n2", "secret", "before") // the rollback formats n3 with a new key
 	noError(t, c.exportDatabase(ctx))
 
-	c.runCLI(ctx, t, "volume-definition", "modify-passphrase", "secret", "0", "fresh")
 	c.runCLI(ctx, t, "snapshot", "rollback", "secret", "before")
 	c.awaitListed(ctx, t, "secret", 3)
 	sum := createTestFile(ctx, t, l.Node(2), c.device(ctx, t, l.Node(2), "secret"), "/run/fill", 8)
