@@ -143,7 +143,12 @@ func releaseSafetySnapshot(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	if !HasFailed(s) && isShipment(tx.World, d) {
-		keepForUser(tx, d, s)
+		// The sender cannot see the data that it replaces.
+		keepForUser(tx, d, s, "A shipment has replaced the data")
+		return
+	}
+	if !HasFailed(s) && IsReversible(d) && maySpreadDamage(tx.World, d) {
+		keepForUser(tx, d, s, "The restored data may contain damaged blocks")
 		return
 	}
 	if !HasFailed(s) {
@@ -165,15 +170,23 @@ func isShipment(w *model.World, d *model.Definition) bool {
 	return false
 }
 
-// keepForUser turns a safety snapshot into an ordinary snapshot. The sender of a shipment cannot see the data that it
-// replaces, so only a user of the target may discard it.
-func keepForUser(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition) {
+// maySpreadDamage reports whether a rollback has to read its snapshot on a node where it is suspect.
+func maySpreadDamage(w *model.World, d *model.Definition) bool {
+	s, ok := w.Snapshots.Get(d.Name, d.Rollback.Snapshot)
+	return ok && slices.ContainsFunc(s.Nodes, func(part model.SnapshotNode) bool {
+		r, exists := w.Resources.Get(d.Name, part.Node)
+		return exists && part.Suspicion != "" && slices.Contains(d.Rollback.RestoredUUIDs, r.UUID)
+	})
+}
+
+// keepForUser turns a safety snapshot into an ordinary snapshot, which only a user may discard.
+func keepForUser(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition, why string) {
 	next := *s
 	next.Safety = nil
 	tx.PutSnapshot(&next)
 	workflow.Update(tx, d.Rollback.Operation, func(op *model.Operation) {
 		op.Warnings = append(slices.Clone(op.Warnings), v1.ApiCallRc{RetCode: v1.MaskWarn,
-			Message:    "A shipment has replaced the data; snapshot '" + s.Name + "' has the previous data.",
+			Message:    why + "; snapshot '" + s.Name + "' has the previous data.",
 			Correction: "If you do not need it, run 'snapshot delete " + d.Name + " " + s.Name + "'."})
 	})
 }

@@ -187,3 +187,17 @@ func TestSplitCoversItsScope(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackToSuspectDataKeepsTheIntactData(t *testing.T) {
+	run(t, "good bad good", func(c fixture) {
+		c.Must("POST", scrubPath, nil)
+		damaged := c.expect(v1.ScrubRepaired, "good good good").Snapshots[0]
+		c.Must("POST", "/v1/resource-definitions/data/snapshot-rollback/"+damaged, nil)
+		time.Sleep(time.Minute)
+		if !slices.ContainsFunc(cluster.Get[[]v1.Snapshot](c, snapshotsPath), func(s v1.Snapshot) bool {
+			return c.SnapshotData("n1", "data", s.Name) == "good"
+		}) {
+			c.t.Error("no snapshot has the intact data")
+		}
+	})
+}
