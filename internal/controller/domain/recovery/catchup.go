@@ -293,7 +293,8 @@ func (m *merge) removeOutdatedTrash() {
 		if len(e.Disks)+len(e.Purging) == 0 {
 			m.tx.DeleteTrash(e.ID)
 		}
-		m.found("The trash entry of resource '%s' is outdated.", e.Definition.Name)
+		m.found("The trash entry of resource '%s' loses the disks that were restored or purged since.",
+			e.Definition.Name)
 	}
 }
 

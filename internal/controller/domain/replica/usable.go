@@ -26,7 +26,7 @@ func UnusableReason(w *model.World, r *model.Resource) string {
 			continue
 		}
 		peerHasData := slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
-			return peerVolume(l, vs.Number).Disk == drbd.DiskUpToDate
+			return PeerVolume(l, vs.Number).Disk == drbd.DiskUpToDate
 		})
 		switch {
 		case vs.DiskState != drbd.DiskUpToDate && !peerHasData:
@@ -73,7 +73,8 @@ func mayConnect(w *model.World, r *model.Resource) bool {
 	return isActive && !hasFailed && w.Online(r.Node)
 }
 
-func peerVolume(l link.DRBDLink, number int) link.DRBDPeerVolume {
+// PeerVolume returns the state of a volume on a peer, or the zero value.
+func PeerVolume(l link.DRBDLink, number int) link.DRBDPeerVolume {
 	if i := slices.IndexFunc(l.Volumes, func(v link.DRBDPeerVolume) bool { return v.Number == number }); i >= 0 {
 		return l.Volumes[i]
 	}

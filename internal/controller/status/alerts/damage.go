@@ -38,7 +38,7 @@ func (f *collector) checkUnconfirmedSchedules() {
 			return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Command: "holdfast schedule list",
 				Message:    "Schedule " + s.Name + " deletes no backups until you confirm its retention.",
 				Cause:      "it is from a restored database",
-				Correction: "Set the retention again with 'schedule modify " + s.Name + "'."}
+				Correction: "Set the retention again with 'schedule modify " + s.Name + " --keep-remote N'."}
 		})
 	}
 }

@@ -229,7 +229,7 @@ func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.Resource
 		}
 		// A volume that has never had data cannot have lost any.
 		vd, _ := d.Volume(r.Volumes[i].Number)
-		isBlank := !vd.Initialized || r.Volumes[i].HotAdd == model.HotAddBlank
+		isBlank := !vd.Initialized || r.Volumes[i].HotAdd != ""
 		isNew := isBlank || (!reported && !r.Volumes[i].Created)
 		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}

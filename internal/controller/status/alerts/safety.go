@@ -14,8 +14,8 @@ func (f *collector) checkSafety() {
 				Severity: v1.AlertCritical,
 				Message:  "The controller is in safe mode and changes nothing on the nodes.",
 				Cause:    g.SafeModeReason,
-				Correction: "Review what would change on the nodes, and add what the database has missed with " +
-					"'holdfast recover'. Then confirm the changes, or restore a more recent database backup.",
+				Correction: "Review the differences, and confirm them with 'holdfast controller compare --confirm'. " +
+					"That adds what the database has missed.",
 				Command: "holdfast controller compare",
 			}
 		})

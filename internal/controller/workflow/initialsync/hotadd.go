@@ -176,11 +176,12 @@ func isStillBlank(w *model.World, r *model.Resource, number int) bool {
 	if vs, _ := st.Volume(number); vs.DiskState != drbd.DiskInconsistent || st.DRBD == nil || !w.Online(r.Node) {
 		return false
 	}
-	return !slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
-		return slices.ContainsFunc(l.Volumes, func(v link.DRBDPeerVolume) bool {
-			return v.Number == number && v.Disk != drbd.DiskInconsistent && v.Disk != drbd.DiskDiskless
+	seesPeer := func(disk string) bool {
+		return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+			return replica.PeerVolume(l, number).Disk == disk
 		})
-	})
+	}
+	return seesPeer(drbd.DiskInconsistent) && !seesPeer(drbd.DiskUpToDate)
 }
 
 func setStage(tx *model.Tx, r *model.Resource, number int, stage model.HotAddStage) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -89,7 +90,10 @@ func (r *run) vote(candidates []string) (source, cause string) {
 		return !slices.Contains(voters, d.NodeA) || !slices.Contains(voters, d.NodeB)
 	}))
 	if len(voters) < 2 || source == "" || slices.Contains(differingFrom(majority, candidates, differences), source) {
-		return "", "most replicas agree with " + majority + ", but a resync may have copied damage between them"
+		excluded := slices.DeleteFunc(slices.Clone(candidates),
+			func(n string) bool { return slices.Contains(voters, n) })
+		return "", "most replicas agree with " + majority + ", but " + describe.List(excluded) +
+			" cannot vote: a resync since the last clean scrub may have copied damage there"
 	}
 	if !r.Request.Online && hasMarks(r.tx.World, r.d) {
 		return "", "most replicas agree with " + majority + ", but out-of-sync marks suggest missed writes"

@@ -88,6 +88,7 @@ func enqueue(
 		t.Objects = []string{ClaimKey(t)}
 	}
 	backingup.Start(tx, t)
+	warnIfAllSuspect(tx, s)
 	r.Operation = t.ID
 	started := v1.ApiCallRc{
 		RetCode: v1.Created,

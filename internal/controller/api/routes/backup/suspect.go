@@ -39,6 +39,15 @@ func warnIfSuspect(tx *model.Tx, t *model.Transfer) {
 	}
 }
 
+// warnIfAllSuspect warns the requester of a backup if no node has an intact part of its snapshot.
+func warnIfAllSuspect(tx *model.Tx, s *model.SnapshotDefinition) {
+	if !slices.ContainsFunc(s.Nodes, func(part model.SnapshotNode) bool { return part.Suspicion == "" }) {
+		rc := snapshotting.SuspectWarning(s, s.Nodes[0].Node)
+		rc.Cause = "it is suspect on all nodes; see 'scrub status " + s.Definition + "'"
+		tx.Note(rc)
+	}
+}
+
 // warnAboutDamage warns the requester of a restore or a verification if the backup is suspect or was found damaged.
 func warnAboutDamage(tx *model.Tx, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) {
 	if damage := damageOf(tx.World, remote, c, b); damage != nil {

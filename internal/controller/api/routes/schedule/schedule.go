@@ -197,7 +197,7 @@ func Modified(w *model.World, n string, in v1.ScheduleModify) (*model.Schedule, 
 		return nil, err
 	}
 	next := *old
-	next.Unconfirmed = false
+	next.Unconfirmed = old.Unconfirmed && in.KeepRemote == nil && in.RetentionByAge == v1.RetentionByAge{}
 	return &next, applyChanges(&next, in)
 }
 
