@@ -58,10 +58,11 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOutput(ctx, t, "Connecting", "resource", "list")
 	noError(t, l.Heal(ctx))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	c.scrub(ctx, t, "repaired [n2 n1]", "--keep", "n3")
-	c.awaitNoMarks(ctx, t, "vol")
+	c.scrub(ctx, t, "different []", "--keep", "n3") // n2 would be resynced from the damaged Primary
 
 	t.Logf("the writer verified %s rounds", mustShell(ctx, t, one, stopScrubWriter))
+	c.scrub(ctx, t, "repaired [n1 n2]", "--keep", "n3")
+	c.awaitNoMarks(ctx, t, "vol")
 	want := mustShell(ctx, t, one, "sha256sum </run/model")
 	for _, n := range l.Nodes() {
 		if got := backingSum(ctx, t, n, "vol"); got != want {

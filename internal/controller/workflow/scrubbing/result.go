@@ -111,9 +111,6 @@ func (r *run) startRepair() {
 		return
 	}
 	targets := differingFrom(source, candidates, r.Result.Differences)
-	if !r.Request.Online && slices.Contains(r.Result.InUse, candidates[0]) {
-		slices.Reverse(targets) // a Primary cannot choose the source of a full resync, so all others must be intact
-	}
 	r.Result.Intact = slices.DeleteFunc(slices.Clone(r.Nodes),
 		func(n string) bool { return slices.Contains(targets, n) })
 	if cause, fixFormat := r.repairRefusal(source, targets); cause != "" {
@@ -143,6 +140,11 @@ func (r *run) repairRefusal(source string, targets []string) (cause, fixFormat s
 			"Unset it, and run '" + command + "'."
 	}
 	for _, target := range r.replicasOn(targets) {
+		// A full resync of a Secondary also reads from the Primary, and that of a Primary reads from any peer.
+		if !r.Request.Online && len(targets) > 1 && slices.Contains(r.Result.InUse, target.Node) {
+			return "several replicas differ from that on " + source + ", and the one on " + target.Node + " is in use",
+				"Stop using the resource there, or move its application to " + source + ". Then run '" + command + "'."
+		}
 		if reason := unsupportedReason(r.tx.World, target, true); reason != "" && !r.Request.WithoutSnapshot {
 			return "the replica on " + target.Node + " cannot be saved before its repair: " +
 				strings.TrimSuffix(reason, "."), "To repair it anyway, run '" + command + " --without-snapshot'."
