@@ -100,7 +100,8 @@ func TestSanity(t *testing.T) {
 	cfg.TargetPath, cfg.StagingPath, cfg.Address = filepath.Join(dir, "mount"), filepath.Join(dir, "stage"),
 		startDriver(t, c)
 	cfg.TestVolumeSize, cfg.TestVolumeExpandSize = gib<<10, 2*gib<<10
-	cfg.TestVolumeParameters = map[string]string{"storagePool": "pool", "layerList": "storage"}
+	// The suite has a single node service, and does not request its topology for every volume.
+	cfg.TestVolumeParameters = map[string]string{"storagePool": "pool", "layerList": "storage", "nodeList": "n1"}
 	cfg.TestVolumeMutableParameters = map[string]string{"property.linstor.csi.linbit.com/Aux/tier": "gold"}
 	cfg.IdempotentCount = 2
 	sanity.Test(t, cfg)
