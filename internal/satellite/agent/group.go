@@ -84,7 +84,7 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 		canSuspend := ok && len(a.suspendTargets(it.spec)) > 0
 		pools := maps.Clone(a.pools)
 		a.mu.Unlock()
-		inUse, devices := a.usage(ctx, resource, pools)
+		inUse, devices := a.usage(ctx, resource, pools, false)
 		if !inUse {
 			continue
 		}

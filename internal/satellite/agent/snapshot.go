@@ -39,7 +39,7 @@ func (w *planner) planSnapshots(resource string) *resourcePlan {
 			w.add(steps)
 		}
 		if rep.Created && s.Create {
-			rep.InUse, _ = w.a.usage(w.ctx, resource, w.view.pools)
+			rep.InUse, _ = w.a.usage(w.ctx, resource, w.view.pools, s.FindUsers)
 		}
 		w.plan.snapshots = append(w.plan.snapshots, rep)
 	}
@@ -47,7 +47,9 @@ func (w *planner) planSnapshots(resource string) *resourcePlan {
 }
 
 // usage reports whether a resource is or may be in use, and returns its device paths.
-func (a *Agent) usage(ctx context.Context, resource string, pools map[string]link.Pool) (inUse bool, devices []string) {
+func (a *Agent) usage(
+	ctx context.Context, resource string, pools map[string]link.Pool, findUsers bool,
+) (inUse bool, devices []string) {
 	a.mu.Lock()
 	it, ok := a.items[resource]
 	if !ok || it.forgotten {
@@ -61,6 +63,9 @@ func (a *Agent) usage(ctx context.Context, resource string, pools map[string]lin
 		if v.DevicePath != "" {
 			devices = append(devices, v.DevicePath)
 		}
+	}
+	if findUsers && a.findUser(p) != "" {
+		return true, devices
 	}
 	if p.inUse == nil {
 		return p.err != nil, devices

@@ -68,6 +68,7 @@ func snapshotInstructions(w *model.World, d *model.Definition, definition, node 
 			Delete:   n.Deleting != nil,
 			Group:    s.Group,
 		}
+		snapshot.FindUsers = snapshot.Create && s.Safety != nil
 		if s.ForScrub {
 			snapshot.Decrypted = model.HasLayer(n.Stack, v1.LayerTypeLuks)
 			snapshot.Digest = digestTask(d, s, n)
