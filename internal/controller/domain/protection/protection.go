@@ -153,19 +153,25 @@ func IsViolated(after *model.World, old *model.SnapshotDefinition) bool {
 
 // losesSnapshot reports whether data of a complete snapshot is being deleted in after.
 func losesSnapshot(after *model.World, old *model.SnapshotDefinition) bool {
-	had, has := liveParts(old), 0
+	had, hadIntact := liveParts(old)
+	var has, hasIntact int
 	if s, ok := after.Snapshots.Get(old.Definition, old.Name); ok {
-		has = liveParts(s)
+		has, hasIntact = liveParts(s)
 	}
-	isIrreplaceable := has == 0 || replica.UnreplicatedSnapshotNodes(old) != nil
+	onlySuspectRemain := hadIntact > 0 && hasIntact == 0
+	isIrreplaceable := has == 0 || onlySuspectRemain || replica.UnreplicatedSnapshotNodes(old) != nil
 	return old.Group == "" && has < had && isIrreplaceable
 }
 
-func liveParts(s *model.SnapshotDefinition) (n int) {
+func liveParts(s *model.SnapshotDefinition) (all, intact int) {
 	for _, part := range s.Nodes {
-		if part.Created != nil && part.Deleting == nil && !part.Incoming {
-			n++
+		if part.Created == nil || part.Deleting != nil || part.Incoming {
+			continue
+		}
+		all++
+		if part.Suspicion == "" {
+			intact++
 		}
 	}
-	return n
+	return all, intact
 }

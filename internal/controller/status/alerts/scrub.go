@@ -8,11 +8,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // checkScrub reports the differences that a scrub has left. It also reports a repair, which suggests faulty
 // hardware, until the user has deleted its snapshot.
 func (f *collector) checkScrub(d *model.Definition) {
+	f.checkSuspectData(d)
 	last := d.LastScrub()
 	if len(f.w.KnownDifferences(d)) > 0 {
 		f.add("scrub "+d.Name, d.Name, func() v1.Alert {
@@ -67,4 +69,16 @@ func (f *collector) checkUnverified(d *model.Definition) {
 		return
 	}
 	f.add("scrub "+d.Name, d.Name, func() v1.Alert { return alert })
+}
+
+func (f *collector) checkSuspectData(d *model.Definition) {
+	if cause := d.Props[prop.KeySuspectData]; cause != "" {
+		f.add("suspect data "+d.Name, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertWarning, Cause: cause,
+				Message: "All replicas may have the same damaged blocks.",
+				Correction: "Check the data with its file system or application; the trash or a backup may have an " +
+					"intact copy. Then delete the property to end this alert.",
+				Command: "holdfast resource-definition set-property " + d.Name + " " + prop.KeySuspectData}
+		})
+	}
 }

@@ -202,6 +202,7 @@ func createReplica(
 	}
 	if n.Suspicion != "" {
 		rcs = append(rcs, snapshotting.SuspectWarning(in.Snapshot, n.Node))
+		snapshotting.MarkDataSuspect(tx, d.Name, "it was restored or cloned from a suspect snapshot or backup")
 	}
 	return rcs, reserveSharedSizes(tx, in, to)
 }

@@ -3,6 +3,7 @@ package scrubbing
 import (
 	"slices"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -19,6 +20,10 @@ func advance(tx *model.Tx, d *model.Definition) {
 	for r := range tx.Resources.Under(d.Name) {
 		recordLostMarks(tx, d, r)
 	}
+	if hasOnlySuspects(tx.World, d) {
+		put(tx, d.Name, func(all *model.Scrubs) { all.LastDisks = nil })
+		snapshotting.MarkDataSuspect(tx, d.Name, "its replicas differed, and one side was removed without a repair")
+	}
 	if len(d.UnverifiedNodes()) == 0 {
 		return
 	}
@@ -31,6 +36,28 @@ func advance(tx *model.Tx, d *model.Definition) {
 			all.Unverified = slices.DeleteFunc(slices.Clone(all.Unverified), hasNoDisk)
 		})
 	}
+}
+
+// hasOnlySuspects reports whether differences have ended because disks are gone, and a disk that may be the damaged
+// one remains.
+func hasOnlySuspects(w *model.World, d *model.Definition) bool {
+	last := d.LastScrub()
+	if last == nil || last.Outcome != v1.ScrubDifferent {
+		return false
+	}
+	if d.Deleting != nil || d.Rollback != nil || len(w.KnownDifferences(d)) > 0 {
+		return false
+	}
+	for r := range w.Resources.Under(d.Name) {
+		for _, difference := range involving(last.Differences, r.Node) {
+			v, _ := r.Volume(difference.Volume)
+			remains := r.Deleting == nil && slices.Contains(d.Scrubs.LastDisks, r.DiskID(v))
+			if vd, _ := d.Volume(v.Number); remains && vd.Deleting == nil && !slices.Contains(last.Intact, r.Node) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func recordLostMarks(tx *model.Tx, d *model.Definition, r *model.Resource) {

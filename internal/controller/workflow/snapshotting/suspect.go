@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // IsAvoided reports whether a part must not be read because it is suspect, and another node has a part that is not.
@@ -22,4 +24,14 @@ func SuspectWarning(s *model.SnapshotDefinition, node string) v1.ApiCallRc {
 		Cause:      "it is read on node '" + node + "', where it was taken of a replica that may have had wrong data",
 		Correction: "Check the data with its file system or application, or use another snapshot or backup.",
 		ObjRefs:    map[string]string{"RscDfn": s.Definition, "Snapshot": s.Name, "Node": node}}
+}
+
+// MarkDataSuspect records why all replicas of a resource may have the same damage. No scrub could find that, so only
+// a user removes the mark. It is a property, so that clones and backups carry it along.
+func MarkDataSuspect(tx *model.Tx, resource, cause string) {
+	if d, ok := tx.Definitions.Get(resource); ok {
+		next := *d
+		next.Props = replica.WithProp(d.Props, prop.KeySuspectData, cause)
+		tx.PutDefinition(&next)
+	}
 }

@@ -43,7 +43,12 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	warnAboutDamage(tx, rem.Name, r.Catalog, b)
 	r.Operation = tx.NewUUID()
-	return startRestore(tx, *in, b, &model.Transfer{ID: r.Operation, Remote: rem.Name}, sourceKeys{})
+	t := &model.Transfer{ID: r.Operation, Remote: rem.Name}
+	rcs, err := startRestore(tx, *in, b, t, sourceKeys{})
+	if chain, _ := r.Catalog.Chain(b); err == nil && suspectedDamage(tx.World, rem, chain) != nil {
+		markDownloadSuspect(tx, t)
+	}
+	return rcs, err
 }
 
 // startDownload creates a resource definition with an incoming snapshot for a backup and makes a node
@@ -187,6 +192,9 @@ func populateSnapshot(
 		return err
 	}
 	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Manifest.Stack(), Incoming: true}
+	if b.Manifest.Extended().Suspect {
+		n.Suspicion = model.SuspicionUnverified
+	}
 	if l := b.Manifest.FindLayer(v1.LayerTypeDrbd); l != nil {
 		n.PeerSlots = l.PeerSlots
 	}

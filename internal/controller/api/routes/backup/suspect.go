@@ -56,3 +56,13 @@ func warnAboutDamage(tx *model.Tx, remote string, c *backupmanifest.Catalog, b *
 			Correction: "Check the restored data, or choose one that 'backup list " + remote + "' shows as intact."})
 	}
 }
+
+// markDownloadSuspect passes a suspicion that the manifest does not record on to the snapshot of a restore.
+func markDownloadSuspect(tx *model.Tx, t *model.Transfer) {
+	if s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot); ok {
+		next := *s
+		next.Nodes = slices.Clone(s.Nodes)
+		next.Nodes[0].Suspicion = model.SuspicionUnverified
+		tx.PutSnapshot(&next)
+	}
+}
