@@ -50,7 +50,9 @@ func TestGroupsAcceptDefinitionProperties(t *testing.T) {
 	for _, pair := range [][2]Class{{ResourceDefinition, ResourceGroup}, {VolumeDefinition, VolumeGroup}} {
 		// Quotas apply only to the group itself.
 		isQuota := func(key string) bool { return strings.HasPrefix(key, "Quota/") }
-		if a, b := Keys(pair[0]), slices.DeleteFunc(Keys(pair[1]), isQuota); !slices.Equal(a, b) {
+		// A finding about the data of one resource is not a setting.
+		settings := slices.DeleteFunc(Keys(pair[0]), func(key string) bool { return key == KeySuspectData })
+		if !slices.Equal(settings, slices.DeleteFunc(Keys(pair[1]), isQuota)) {
 			t.Errorf("%s and %s accept different keys", pair[0], pair[1])
 		}
 	}
