@@ -229,6 +229,10 @@ func (n *Node) Start(log *slog.Logger) {
 	if n.cluster.WrapHost != nil {
 		host = n.cluster.WrapHost(n, process)
 	}
+	disks, wrapsDisks := host.(hostio.DiskOpener)
+	if !wrapsDisks {
+		disks = process
+	}
 	ag := agent.New(agent.Config{
 		Host:       host,
 		Providers:  all.Providers(),
@@ -237,7 +241,7 @@ func (n *Node) Start(log *slog.Logger) {
 		Log:        log,
 		Workers:    config.DefaultSatellite().Workers,
 		Freezer:    n.cluster.Freezer,
-		Disks:      process,
+		Disks:      disks,
 		OpenRemote: n.cluster.openRemote,
 		Offer:      n.cluster.Offers.Offer,
 		Deliver:    n.cluster.Offers.Deliver,

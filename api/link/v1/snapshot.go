@@ -33,7 +33,7 @@ type Snapshot struct {
 	// Create is the grant to take the snapshot. It ends once the snapshot has been reported as created, so a
 	// snapshot that disappears later is reported and never replaced with a newer snapshot.
 	Create bool `json:"create,omitempty"`
-	// FindUsers applies ObserveRequest.FindUsers to SnapshotReport.InUse, because the volumes are deleted next.
+	// FindUsers applies ObserveRequest.FindUsers to the checks for use, because the volumes are deleted next.
 	FindUsers bool `json:"find_users,omitempty"`
 	// TakeOver is the grant to adopt a snapshot that LINSTOR took. See Volume.TakeOver.
 	TakeOver bool `json:"take_over,omitempty"`

@@ -82,9 +82,12 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 		a.mu.Lock()
 		it, ok := a.items[resource]
 		canSuspend := ok && len(a.suspendTargets(it.spec)) > 0
+		snapshots, ok := a.items[link.SnapshotsOf(resource)]
+		findUsers := ok && slices.ContainsFunc(snapshots.spec.Snapshots,
+			func(s link.Snapshot) bool { return s.FindUsers })
 		pools := maps.Clone(a.pools)
 		a.mu.Unlock()
-		inUse, devices := a.usage(ctx, resource, pools, false)
+		inUse, devices := a.usage(ctx, resource, pools, findUsers)
 		if !inUse {
 			continue
 		}

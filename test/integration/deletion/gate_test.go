@@ -2,6 +2,7 @@ package deletion_test
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,8 +11,10 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -38,6 +41,26 @@ func TestDeletionOfJustMountedVolume(t *testing.T) {
 			}
 		})
 	}
+}
+
+// hypervisorHost has a process that holds all devices open, which no scan shows.
+type hypervisorHost struct{ *simhost.Process }
+
+func (hypervisorHost) DeviceUse(path string) string { return path + " is open in qemu" }
+
+func TestRollbackOfOpenDevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithoutDRBD(t)
+		defer c.Close()
+		c.Spawn("grp", "data")
+		c.Must("DELETE", idlePath+"/resources/n2", nil)
+		c.Must("POST", idlePath+"/snapshots", map[string]string{"name": "s1"})
+		c.WrapHost = func(n *cluster.Node, _ hostio.Host) hostio.Host { return hypervisorHost{n.Machine.Process()} }
+		c.Node("n1").Stop()
+		c.Node("n1").Start(slog.New(slog.DiscardHandler))
+		time.Sleep(time.Minute) // simulated time
+		c.ExpectRejected("POST", idlePath+"/snapshot-rollback/s1", nil, "in use")
+	})
 }
 
 func expectEvent(t *testing.T, c *clustertest.Cluster, text string, want bool) {
