@@ -60,19 +60,25 @@ func (s *Server) comparePlans(r *http.Request, w *model.World) []v1.NodePlan {
 
 // checkAllReachable returns an error if any node cannot report its records or its planned steps.
 func checkAllReachable(answers []recovery.Answer, plans []v1.NodePlan) error {
-	var unreachableNodes []string
+	var unreachableNodes, causes []string
 	for _, a := range answers {
-		hasNoPlan := slices.ContainsFunc(plans, func(p v1.NodePlan) bool { return p.Node == a.Node && !p.Reachable })
-		if a.Err != nil || hasNoPlan {
-			unreachableNodes = append(unreachableNodes, a.Node)
+		i := slices.IndexFunc(plans, func(p v1.NodePlan) bool { return p.Node == a.Node && !p.Reachable })
+		switch {
+		case a.Err != nil:
+			causes = append(causes, a.Node+": "+a.Err.Error())
+		case i >= 0:
+			causes = append(causes, a.Node+": "+plans[i].Reason)
+		default:
+			continue
 		}
+		unreachableNodes = append(unreachableNodes, a.Node)
 	}
 	if len(unreachableNodes) == 0 {
 		return nil
 	}
 	return apierror.New(v1.FailNotConnected, "The controller remains in safe mode.").
 		Because("the satellites of %s cannot be reached, so it is unknown what would change on those nodes",
-			strings.Join(unreachableNodes, ", ")).
+			strings.Join(unreachableNodes, ", ")).Detail("%s", strings.Join(causes, "\n")).
 		Fix("Start the satellites and compare again, or confirm without them by using '--ignore-unreachable'.")
 }
 
