@@ -226,7 +226,8 @@ func (v *drbdVol) newCurrentUUID(clearBitmap, forceResync bool) hostio.Result {
 // invalidate discards the local data and resyncs it from a peer.
 func (v *drbdVol) invalidate(o options) hostio.Result {
 	l := v.upToDatePeer()
-	if id, err := strconv.Atoi(o.values["sync-from-peer-node-id"]); err == nil {
+	// In a full resync, DRBD 9.3 pauses the named peer in favor of another that is UpToDate.
+	if id, err := strconv.Atoi(o.values["sync-from-peer-node-id"]); err == nil && o.values["reset-bitmap"] == "no" {
 		l = v.res.links[id]
 	}
 	if v.md == nil || l == nil || l.peer() == nil {

@@ -15,7 +15,7 @@ func IsTrashName(name string) bool {
 	return strings.HasPrefix(name, trashPrefix) && len(name) == len(trashPrefix)+uuidLength
 }
 
-// TrashRecordPrefix, followed by the ID of an entry of the trash, is the key of that entry's Record.
+// TrashRecordPrefix precedes the ID of an entry of the trash in the key of that entry's Record.
 const TrashRecordPrefix = "/trash/"
 
 // TrashDisk is the storage that a deleted replica has in one pool. It is the grant to destroy that storage, under its

@@ -58,11 +58,14 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOutput(ctx, t, "Connecting", "resource", "list")
 	noError(t, l.Heal(ctx))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	c.scrub(ctx, t, "different []", "--keep", "n3") // n2 would be resynced from the damaged Primary
+	c.scrub(ctx, t, "different []", "--keep", "n3") // DRBD would resync n1 and n2 from each other
+	c.runCLI(ctx, t, "resource", "delete", "n2", "vol")
+	c.scrub(ctx, t, "repaired [n1]", "--keep", "n3")
+	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	c.awaitNoMarks(ctx, t, "vol")
 
 	t.Logf("the writer verified %s rounds", mustShell(ctx, t, one, stopScrubWriter))
-	c.scrub(ctx, t, "repaired [n1 n2]", "--keep", "n3")
-	c.awaitNoMarks(ctx, t, "vol")
 	want := mustShell(ctx, t, one, "sha256sum </run/model")
 	for _, n := range l.Nodes() {
 		if got := backingSum(ctx, t, n, "vol"); got != want {

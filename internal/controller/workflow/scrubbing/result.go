@@ -139,12 +139,14 @@ func (r *run) repairRefusal(source string, targets []string) (cause, fixFormat s
 		return "a resync could stop I/O, because quorum-minimum-redundancy is set",
 			"Unset it, and run '" + command + "'."
 	}
+	// DRBD 9.3 reads a full resync from any UpToDate peer, even if the command names one.
+	if !r.Request.Online && len(targets) > 1 {
+		return "the replicas on " + describe.List(targets) + " differ from that on " + source +
+				", and DRBD could resync them from each other",
+			"Take a snapshot, and delete all but one of them with 'holdfast resource delete NODE " + r.d.Name +
+				"'. Run '%s --keep " + source + "', and then create them again."
+	}
 	for _, target := range r.replicasOn(targets) {
-		// A full resync of a Secondary also reads from the Primary, and that of a Primary reads from any peer.
-		if !r.Request.Online && len(targets) > 1 && slices.Contains(r.Result.InUse, target.Node) {
-			return "several replicas differ from that on " + source + ", and the one on " + target.Node + " is in use",
-				"Stop using the resource there, or move its application to " + source + ". Then run '" + command + "'."
-		}
 		if reason := unsupportedReason(r.tx.World, target, true); reason != "" && !r.Request.WithoutSnapshot {
 			return "the replica on " + target.Node + " cannot be saved before its repair: " +
 				strings.TrimSuffix(reason, "."), "To repair it anyway, run '" + command + " --without-snapshot'."

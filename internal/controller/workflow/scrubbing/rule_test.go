@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
 func TestDamageInAllReplicasKeepsAnAlert(t *testing.T) {
@@ -50,5 +51,21 @@ func TestProtectedSnapshotKeepsAnIntactPart(t *testing.T) {
 		c.expect(v1.ScrubRepaired, "good good good")
 		c.Must("DELETE", snapshotsPath+"/s1?nodes=n2", nil)
 		c.ExpectRejected("DELETE", snapshotsPath+"/s1?nodes=n3", nil, "is protected")
+	})
+}
+
+func TestSeveralDamagedReplicasAreRepairedAsAdvised(t *testing.T) {
+	run(t, "a b good", func(c fixture) {
+		const second = "/v1/resource-definitions/data/resources/n2"
+		c.Must("POST", scrubPath, v1.ScrubRequest{Keep: "n3"})
+		c.expect(v1.ScrubDifferent, "a b good")
+		c.Must("POST", snapshotsPath, v1.Snapshot{Name: "s1"})
+		c.Must("DELETE", second, nil)
+		time.Sleep(time.Minute)
+		c.Must("POST", scrubPath, v1.ScrubRequest{Keep: "n3"})
+		c.expect(v1.ScrubRepaired, "good  good")
+		c.Must("POST", second, clustertest.ReplicaRequest("n2", "pool"))
+		time.Sleep(time.Minute)
+		c.expect(v1.ScrubRepaired, "good good good")
 	})
 }

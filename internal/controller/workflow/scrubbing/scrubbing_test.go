@@ -133,8 +133,8 @@ func TestOutcomes(t *testing.T) {
 		"all differ":  {"a b c", "a b c", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"pair":        {"a b", "a b", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"keep of two": {"a b", "b b", v1.ScrubRepaired, v1.ScrubRequest{Keep: "N2"}, "a", "warning"},
-		"keep of all": {"a b c", "a a a", v1.ScrubRepaired, v1.ScrubRequest{Keep: "n1"}, "b c", "warning"},
-		"two, in use": {"a b c", "a b c", v1.ScrubDifferent, v1.ScrubRequest{Keep: "n3"}, "", "critical"},
+		"keep of all": {"a b c", "c c c", v1.ScrubRepaired, v1.ScrubRequest{Keep: "n3", Online: true}, "a b",
+			"warning"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, tc.before, func(c fixture) {
