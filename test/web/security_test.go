@@ -57,6 +57,10 @@ func TestDataLossRequiresConfirmation(t *testing.T) {
 		submitConfirmed(t, s, c.path, c.form)
 		s.Await(c.path+" has completed", c.isDeleted)
 	}
+	if page := visit(s, "GET", "/", nil).Body.String(); !strings.Contains(page, "is in the trash") {
+		t.Errorf("the overview does not point to the trash: %s", page)
+	}
+	s.Must("DELETE", "/v1/trash/web", nil)
 	page := visit(s, "GET", "/", nil).Body.String()
 	for _, want := range []string{"1 of 1 volume is unavailable.", "The data is lost",
 		"volume <b>web</b> created", "snapshot <b>kept of web</b> deleted", "replica <b>web on n1</b> deleted"} {
