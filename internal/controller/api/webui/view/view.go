@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -24,40 +25,36 @@ var files embed.FS
 // Files returns the embedded templates and static files, in the directories html and static.
 func Files() fs.FS { return files }
 
-// Templates holds the parsed page templates by name.
+// Templates holds the page templates by name.
 type Templates struct {
-	pages map[string]*template.Template
+	pages map[string]func() (*template.Template, error)
 }
 
-// New parses the templates in files. The version is appended to the URLs of static files.
+// New returns the templates in files. Each is parsed on first use, because it needs its own copy of the shared
+// templates. The version is appended to the URLs of static files.
 func New(files fs.FS, version string) (*Templates, error) {
-	base, err := template.New("").Funcs(funcs(version)).ParseFS(files, "html/_*.html")
-	if err != nil {
-		return nil, fmt.Errorf("cannot parse the shared templates: %w", err)
-	}
 	names, err := fs.Glob(files, "html/[a-z]*.html")
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the templates: %w", err)
 	}
-	t := &Templates{pages: map[string]*template.Template{}}
+	t := &Templates{pages: map[string]func() (*template.Template, error){}}
 	for _, n := range names {
-		tmpl, err := base.Clone()
-		if err == nil {
-			tmpl, err = tmpl.ParseFS(files, n)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot parse template %s: %w", n, err)
-		}
-		t.pages[strings.TrimSuffix(path.Base(n), ".html")] = tmpl
+		t.pages[strings.TrimSuffix(path.Base(n), ".html")] = sync.OnceValues(func() (*template.Template, error) {
+			return template.New("").Funcs(funcs(version)).ParseFS(files, "html/_*.html", n)
+		})
 	}
 	return t, nil
 }
 
 // Render renders the named page.
 func (t *Templates) Render(name string, f page.Frame) ([]byte, error) {
-	tmpl, ok := t.pages[name]
+	parse, ok := t.pages[name]
 	if !ok {
 		return nil, fmt.Errorf("unknown page %q", name)
+	}
+	tmpl, err := parse()
+	if err != nil {
+		return nil, fmt.Errorf("cannot parse template %q: %w", name, err)
 	}
 	var out bytes.Buffer
 	if err := tmpl.ExecuteTemplate(&out, "frame", f); err != nil {
