@@ -14,10 +14,7 @@ import (
 )
 
 const (
-	// fastestWriteKiB is the allocation per second that the polling of a thin pool with trash allows for.
-	fastestWriteKiB  = 4 << 20
-	minUsageInterval = time.Second
-	purgeRetryDelay  = time.Minute
+	purgeRetryDelay = time.Minute
 	// freeingDelay is the time that a file system gets to free the blocks of a removed file.
 	freeingDelay = 300 * time.Millisecond
 )
@@ -45,7 +42,7 @@ func (a *Agent) superviseTrash(ctx context.Context, s *scanner, renamer provider
 		var poll <-chan time.Time
 		pools := t.AtRisk()
 		if len(pools) > 0 {
-			poll = time.After(usageInterval(pools, t.Observed))
+			poll = time.After(t.PollInterval(rescanInterval))
 		}
 		select {
 		case <-ctx.Done():
@@ -68,14 +65,6 @@ func (a *Agent) superviseTrash(ctx context.Context, s *scanner, renamer provider
 			}
 		}
 	}
-}
-
-func usageInterval(pools []provider.Pool, obs provider.Observation) time.Duration {
-	interval := rescanInterval
-	for _, p := range pools {
-		interval = min(interval, time.Duration(obs.Pools[p.Name].Space.FreeKiB/fastestWriteKiB)*time.Second)
-	}
-	return max(interval, minUsageInterval)
 }
 
 // fastestGrowingGroup returns the resource group of the volume that has allocated most between two scans, or "".

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -96,7 +97,7 @@ func (t Trash) reclaimableKiB(p provider.Pool) int64 {
 	return kib
 }
 
-type usage struct{ allocatedKiB, largestKiB, unallocatedKiB int64 }
+type usage struct{ allocatedKiB, largestKiB, unallocatedKiB, writableKiB int64 }
 
 func (t Trash) liveUsage(p provider.Pool) (u usage) {
 	inTrash := map[string]bool{}
@@ -112,6 +113,7 @@ func (t Trash) liveUsage(p provider.Pool) (u usage) {
 		u.allocatedKiB += device.AllocatedKiB
 		u.largestKiB = max(u.largestKiB, device.AllocatedKiB)
 		if device.Path != "" {
+			u.writableKiB += device.SizeKiB
 			u.unallocatedKiB += max(device.SizeKiB-device.AllocatedKiB, 0)
 		}
 	}
@@ -125,6 +127,22 @@ func (t Trash) AtRisk() []provider.Pool {
 	return slices.DeleteFunc(slices.Clone(t.Pools), func(p provider.Pool) bool {
 		return !isThin(p) || len(t.candidates(p)) == 0
 	})
+}
+
+// PollInterval returns the time, at most longest, after which the usage of the pools at risk must be read again.
+func (t Trash) PollInterval(longest time.Duration) time.Duration {
+	// Writers of 4 GiB/s then leave half of the free space for the time that the purge takes.
+	const kibPerMillisecond = 8 << 10
+	interval := longest
+	for _, p := range t.AtRisk() {
+		freeKiB, shortest := t.Observed.Pools[p.Name].Space.FreeKiB, time.Second
+		// A full LVM thin pool holds writes for a minute. Other pools fail them at once.
+		if p.Kind != v1.ProviderKindLvmThin && t.liveUsage(p).writableKiB > freeKiB {
+			shortest = 50 * time.Millisecond
+		}
+		interval = min(interval, max(time.Duration(freeKiB/kibPerMillisecond)*time.Millisecond, shortest))
+	}
+	return interval
 }
 
 // burstKiB is what fast writers can allocate until the satellite has noticed them and has purged.

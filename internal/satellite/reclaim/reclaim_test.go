@@ -3,6 +3,7 @@ package reclaim_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -50,6 +51,29 @@ func TestThickTrashYieldsToAnExtension(t *testing.T) {
 	for percent, want := range map[int64]int{79: 0, 80: 1} {
 		if got := trashWith(percent, link.TrashDisk{UsedKiB: 10}).Due(""); len(got) != want {
 			t.Errorf("at %d%%, %d disks are purged, want %d", percent, len(got), want)
+		}
+	}
+}
+
+func TestPollOutrunsAFastWriter(t *testing.T) {
+	for _, tc := range []struct {
+		kind             v1.ProviderKind
+		freeMiB, liveMiB int64
+		want             time.Duration
+	}{
+		{v1.ProviderKindFileThin, 800, 900, 100 * time.Millisecond},
+		{v1.ProviderKindFileThin, 800, 700, time.Second},
+		{v1.ProviderKindLvmThin, 800, 900, time.Second},
+		{v1.ProviderKindFileThin, 1 << 20, 2 << 20, time.Minute},
+	} {
+		trash := trashWith(0, link.TrashDisk{UsedKiB: 10})
+		trash.Pools[1].Kind = tc.kind
+		trash.Disks[0].Pool = trash.Pools[1]
+		trash.Observed.Pools["thin"] = provider.PoolState{Space: provider.Space{FreeKiB: tc.freeMiB << 10}}
+		trash.Observed.Devices = map[string]map[string]provider.ObservedDevice{
+			"thin": {"live": {UUID: "live", Path: "/dev/live", SizeKiB: tc.liveMiB << 10}}}
+		if got := trash.PollInterval(time.Minute); got != tc.want {
+			t.Errorf("%+v: got %s", tc, got)
 		}
 	}
 }
