@@ -16,7 +16,7 @@ BINARIES := holdfast holdfast-controller holdfast-satellite
 export CGO_ENABLED := 0
 ifeq ($(findstring -dwarf=false,$(GOFLAGS)),)
 override GOFLAGS := $(or $(GOFLAGS),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS 2>/dev/null)) \
-                    -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+                    -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
 endif
 export GO GOFLAGS
 # Inlining takes a third of the compiler's time. The demo, the linter and the quick tests do without it, except in the

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const (
@@ -111,6 +113,7 @@ func goText(f *ast.File) string {
 
 // TestRetiredTerms checks the code, the web UI, scripts, manifests and the documentation.
 func TestRetiredTerms(t *testing.T) {
+	tools.SkipIfShort(t, "it searches all files, and checks no behavior")
 	texts := map[string]string{}
 	for _, s := range sources(t) {
 		texts[s.path] = goText(s.file)

@@ -7,11 +7,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // TestTexts searches all files of the project for content that must not be published: paths of a developer's
 // machine, private keys and unfinished work. HOLDFAST_BANNED_WORDS adds a comma-separated list of words.
 func TestTexts(t *testing.T) {
+	tools.SkipIfShort(t, "it searches all files, and checks no behavior")
 	// The patterns are concatenated so that this file does not match itself.
 	patterns := map[string]*regexp.Regexp{
 		"a path on a developer's machine": regexp.MustCompile(`(^|[^A-Za-z0-9._/<-])/(wor` + `k|tmp/brie` + `f|Use` +

@@ -40,7 +40,13 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:           "testdata",
 		UpdateScripts: *update, ContinueOnError: *update,
-		Setup: func(e *testscript.Env) error { return setup(e, bin) },
+		Setup: func(e *testscript.Env) error {
+			isBasic := slices.Contains([]string{"script-first-steps", "script-restart"}, filepath.Base(e.WorkDir))
+			if testing.Short() && !isBasic {
+				e.T().Skip("runs in make test-full: make test runs the binaries only with the basic scripts")
+			}
+			return setup(e, bin)
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"controller": controllerCmd,
 			"satellite":  satelliteCmd,

@@ -71,7 +71,7 @@ func load(in io.Reader, name string) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, err
 	}
-	return parse(data)
+	return Parse(data)
 }
 
 func showDifference(c *cli.Call, d difference) {

@@ -143,8 +143,8 @@ func (s Size) MarshalJSON() ([]byte, error) {
 // parser would silently ignore the second document.
 var secondDocument = regexp.MustCompile(`(?ms)^ *[\w{"'].*^(---|\.\.\.)( +|\s.*^ *|\s)[\w{"']`)
 
-// parse parses a document and rejects unknown fields.
-func parse(data []byte) (Cluster, error) {
+// Parse parses a document and rejects unknown fields.
+func Parse(data []byte) (Cluster, error) {
 	var c Cluster
 	if secondDocument.Match(data) {
 		return c, errors.New("the file has a second document after '---'; write all objects into one document")

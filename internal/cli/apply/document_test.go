@@ -1,6 +1,10 @@
-package apply
+package apply_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/cli/apply"
+)
 
 // A file is either accepted completely or rejected before the first change. No part of it is silently
 // ignored.
@@ -14,7 +18,7 @@ func TestParseIgnoresNothing(t *testing.T) {
 		"resource_groups: [{name: g, volume_groups: [{flags: [ENCRYPTED]}]}]":   false,
 		"resource_groups: [{name: dup}, {name: DUP}]":                           false,
 	} {
-		if _, err := parse([]byte(text)); (err == nil) != valid {
+		if _, err := apply.Parse([]byte(text)); (err == nil) != valid {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

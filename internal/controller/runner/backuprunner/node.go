@@ -54,7 +54,7 @@ func (s *Runner) nodePollTask(name string, transfers []*model.Transfer) func(con
 		if err == nil {
 			n.lastSeen, n.jobIDs = time.Now(), append(sent, resp.CleaningUp...)
 			for _, r := range resp.Jobs {
-				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].add(n.lastSeen, r)
+				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].Add(n.lastSeen, r)
 			}
 		}
 		s.mu.Unlock()

@@ -16,10 +16,11 @@ type sample struct {
 	totalKiB, readKiB, transferredKiB int64
 }
 
-// history holds the samples of one transfer from the last rateWindow.
-type history []sample
+// History holds the samples of one transfer from the last rateWindow.
+type History []sample
 
-func (h history) add(at time.Time, r link.ShipReport) history {
+// Add returns the history with a new report, and without the samples that are too old.
+func (h History) Add(at time.Time, r link.ShipReport) History {
 	if len(h) > 0 && r.ReadKiB < h[len(h)-1].readKiB {
 		h = nil // the satellite restarted and reset its counters
 	}
@@ -29,7 +30,8 @@ func (h history) add(at time.Time, r link.ShipReport) history {
 	return append(h, sample{at, r.TotalKiB, r.ReadKiB, r.TransferredKiB})
 }
 
-func (h history) progress() (p v1.BackupProgress) {
+// Progress returns the percentage, the rate and the remaining time. The history must not be empty.
+func (h History) Progress() (p v1.BackupProgress) {
 	first, last := h[0], h[len(h)-1]
 	if last.totalKiB > 0 {
 		p.Percent = int(min(100*last.readKiB/last.totalKiB, 99))
@@ -50,7 +52,7 @@ func (s *Runner) Progress() map[string]v1.BackupProgress {
 	defer s.mu.Unlock()
 	out := map[string]v1.BackupProgress{}
 	for id, h := range s.histories {
-		out[id] = h.progress()
+		out[id] = h.Progress()
 	}
 	return out
 }

@@ -62,7 +62,7 @@ type Runner struct {
 	// jobs caches the job of each transfer; reports holds the latest report from its node.
 	jobs      map[string]wire.ShipJob
 	reports   map[string]wire.ShipReport
-	histories map[string]history
+	histories map[string]History
 	// lastPolled is when the other cluster of each transfer was last polled.
 	lastPolled map[string]time.Time
 	manifests  manifestCache
@@ -85,7 +85,7 @@ func New(cfg Config) *Runner {
 		busy:       map[string]bool{},
 		jobs:       map[string]wire.ShipJob{},
 		reports:    map[string]wire.ShipReport{},
-		histories:  map[string]history{},
+		histories:  map[string]History{},
 		lastPolled: map[string]time.Time{},
 		manifests: manifestCache{
 			entries: map[string]cachedManifest{}, reading: semaphore.NewWeighted(maxManifestBytes)},
@@ -198,7 +198,7 @@ func (s *Runner) forgetEnded(active []*model.Transfer) {
 	}
 	maps.DeleteFunc(s.jobs, func(id string, _ wire.ShipJob) bool { return finished(id) })
 	maps.DeleteFunc(s.reports, func(id string, _ wire.ShipReport) bool { return finished(id) })
-	maps.DeleteFunc(s.histories, func(id string, _ history) bool { return finished(id) })
+	maps.DeleteFunc(s.histories, func(id string, _ History) bool { return finished(id) })
 	maps.DeleteFunc(s.lastPolled, func(id string, _ time.Time) bool { return finished(id) })
 }
 

@@ -1,9 +1,10 @@
-package resource
+package resource_test
 
 import (
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resource"
 )
 
 func TestDisklessFlagsNeedTheirLayer(t *testing.T) {
@@ -13,7 +14,7 @@ func TestDisklessFlagsNeedTheirLayer(t *testing.T) {
 		"NVME_INITIATOR": v1.LayerTypeNvme,
 	} {
 		for _, top := range []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeNvme, v1.LayerTypeLuks} {
-			_, err := parseDisklessFlags([]string{flag}, []v1.LayerType{top, v1.LayerTypeStorage})
+			_, err := resource.ParseDisklessFlags([]string{flag}, []v1.LayerType{top, v1.LayerTypeStorage})
 			if (err == nil) != (top == needed) {
 				t.Errorf("%s with the layer %s: error = %v", flag, top, err)
 			}

@@ -164,7 +164,7 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 	if in.Resource != nil {
 		spec.Inactive = spec.Inactive || definition.HasFlag(in.Resource.Flags, "INACTIVE")
 		spec.EBSInitiator = definition.HasFlag(in.Resource.Flags, "EBS_INITIATOR")
-		if spec.Diskless, err = parseDisklessFlags(in.Resource.Flags, spec.Stack); err != nil {
+		if spec.Diskless, err = ParseDisklessFlags(in.Resource.Flags, spec.Stack); err != nil {
 			return nil, err
 		}
 		if spec.Props, _, err = apicall.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
@@ -214,8 +214,8 @@ func unusedPoolWarning(w *model.World, spec replica.Spec) []v1.ApiCallRc {
 	}}
 }
 
-// parseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.
-func parseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
+// ParseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.
+func ParseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
 	out := model.Diskful
 	for _, f := range flags {
 		switch strings.ToUpper(f) {
