@@ -8,8 +8,7 @@ type ScrubRequest struct {
 	NoRepair bool `json:"no_repair,omitempty"`
 	// WithoutSnapshot repairs replicas without saving their data in a snapshot first.
 	WithoutSnapshot bool `json:"without_snapshot,omitempty"`
-	// Online compares with DRBD's online verification instead of snapshots. If the replicas differ and a connection
-	// drops before their repair, DRBD may copy the damaged blocks to an intact replica.
+	// Online compares the disks in use instead of snapshots. It reads all blocks, and skips those that keep changing.
 	Online bool `json:"online,omitempty"`
 }
 
@@ -39,7 +38,7 @@ type ScrubResult struct {
 	Outcome ScrubOutcome `json:"outcome"`
 	// Ended is a Unix time in milliseconds.
 	Ended int64 `json:"ended"`
-	// SkippedKiB is the data that was not compared because it was being written, summed over the pairs of replicas.
+	// SkippedKiB is the data that was not compared because it was being written.
 	SkippedKiB int64 `json:"skipped_kib,omitempty"`
 	// Differences lists the differences that were repaired, or else those that remain.
 	Differences []ScrubDifference `json:"differences,omitempty"`

@@ -74,7 +74,10 @@ func (l *drbdLink) emitReplication(nr int, state string) {
 	for _, line := range l.res.eventLines() {
 		isPeer := strings.Contains(line.key, fmt.Sprintf("peer-node-id:%d ", l.peerID))
 		key := line.object + " " + line.key
-		if isPeer && strings.HasSuffix(line.key, fmt.Sprint("volume:", nr)) && d.reported[key] != "" {
+		if isPeer && strings.HasSuffix(line.key, fmt.Sprint("volume:", nr)) {
+			if d.reported[key] == "" {
+				d.emit("create " + line.String())
+			}
 			d.reported[key] = strings.Replace(line.String(), "replication:"+l.vols[nr].repl, "replication:"+state, 1)
 			d.emit("change " + d.reported[key])
 		}

@@ -9,30 +9,28 @@ type ScrubTask struct {
 	// PeerID is the DRBD node ID of the other replica.
 	PeerID int `json:"peer_id,omitempty"`
 	Volume int `json:"volume,omitempty"`
-	// Range is the part of the volume to compare with the peer.
-	Range v1.Extent `json:"range,omitzero"`
-	// Resync replaces the local blocks that are marked out of sync with those of the peer, instead of comparing.
+	// Resync replaces the local blocks that are marked out of sync with those of the peer.
 	Resync bool `json:"resync,omitempty"`
 	// Full extends Resync to the entire volume. That needs no marks, which a reconnect could resync the other way.
 	Full bool `json:"full,omitempty"`
 	// Equal says that the replicas have the same data, so that Resync only clears marks, in either direction.
 	Equal bool `json:"equal,omitempty"`
+	// Digest reads the disk below DRBD while it is in use. It excludes the other fields.
+	Digest *DigestTask `json:"digest,omitempty"`
 }
 
 // NeverResynced is the ScrubReport.ResyncStamp of a replica that was created empty and has only received writes.
 const NeverResynced = "never"
 
-// ScrubReport is the result of a ScrubTask. Only ResyncStamp is set until the task has ended.
+// ScrubReport is the result of a ScrubTask. ID and Problem are set once the task has ended.
 type ScrubReport struct {
 	// ResyncStamp changes whenever the replica may have been the target of a resync. It is empty if that is unknown.
 	ResyncStamp string `json:"resync_stamp,omitempty"`
 	ID          string `json:"id,omitempty"`
 	// Problem says why the task has failed.
 	Problem string `json:"problem,omitempty"`
-	// Different lists the ranges that differ. They may extend beyond the task's range.
-	Different []v1.Extent `json:"different,omitempty"`
-	// SkippedKiB is the data that was not compared because it was being written.
-	SkippedKiB int64 `json:"skipped_kib,omitempty"`
+	// Digest is the progress of ScrubTask.Digest.
+	Digest *DigestReport `json:"digest,omitempty"`
 }
 
 // LostMarks reports that out-of-sync marks have vanished in a reconnect without a resync, so that peers may have
@@ -44,7 +42,7 @@ type LostMarks struct {
 	PeerIDs []int `json:"peer_ids"`
 }
 
-// DigestTask asks for digests of one volume of a snapshot, as DRBD would read it.
+// DigestTask asks for digests of one volume of a snapshot or a replica, as DRBD would read it.
 type DigestTask struct {
 	// ID is unique for each attempt.
 	ID     string `json:"id"`

@@ -25,7 +25,7 @@ func start() *cli.Command {
 			s.Opt("--keep", "node whose data replaces all blocks that differ, even against a majority")
 			s.Flag("--no-repair", "only report the differences")
 			s.Flag("--without-snapshot", "do not save a replica in a snapshot before repairing it")
-			s.Flag("--online", "use DRBD's online verification instead of snapshots; a reconnect can spread damage")
+			s.Flag("--online", "compare the disks in use, where no snapshot is possible; reads all blocks")
 			operation.DeclareWait(s)
 			s.Pos("resource", resourceHelp)
 		},

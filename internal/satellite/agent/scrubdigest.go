@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,15 +10,17 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/rangedigest"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// digestRun reads a snapshot for a scrub in the background.
+// digestRun reads a snapshot or a disk for a scrub in the background.
 type digestRun struct {
 	limiter bandwidthLimiter
 	// report and cancel are guarded by Agent.mu. cancel is nil while the run is paused.
 	report link.DigestReport
 	cancel context.CancelFunc
-	// done is closed when the snapshot has been closed.
+	// done is closed when the device has been closed.
 	done chan struct{}
 }
 
@@ -29,37 +32,56 @@ func (a *Agent) runDigest(it *workItem, p *resourcePlan) {
 		return
 	}
 	for i, s := range p.spec.Snapshots {
-		if s.Digest == nil || !p.snapshots[i].Created {
-			continue
+		if s.Digest != nil && p.snapshots[i].Created {
+			p.snapshots[i].Digest = a.advanceDigest(p.spec.Name, it, s.Digest, a.snapshotOpener(p.spec.Name, s))
 		}
-		if it.digest == nil {
-			it.digest = &digestRun{limiter: newBandwidthLimiter(), report: link.DigestReport{ID: s.Digest.ID}}
-		}
-		it.digest.limiter.setLimit(s.Digest.RateKiB)
-		if it.digest.cancel == nil && !s.Digest.Paused {
-			a.startDigest(p.spec.Name, it, s)
-		}
-		p.snapshots[i].Digest = new(it.digest.report)
+	}
+	if task := digestTaskOf(p.spec); task != nil && p.drbd != nil && p.drbd.Scrub != nil {
+		p.drbd.Scrub.Digest = a.advanceDigest(p.spec.Name, it, task, a.diskOpener(p.backingPath(task.Volume)))
 	}
 }
 
+// digestTaskOf returns the digest task of an instruction, or nil.
+func digestTaskOf(spec link.Resource) *link.DigestTask {
+	for _, s := range spec.Snapshots {
+		if s.Digest != nil {
+			return s.Digest
+		}
+	}
+	if spec.Delete || spec.DRBD == nil || spec.DRBD.Scrub == nil {
+		return nil
+	}
+	return spec.DRBD.Scrub.Digest
+}
+
+// advanceDigest makes sure that a task runs unless it is paused, and returns its progress. The caller must hold mu.
+func (a *Agent) advanceDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) *link.DigestReport {
+	if it.digest == nil {
+		it.digest = &digestRun{limiter: newBandwidthLimiter(), report: link.DigestReport{ID: task.ID}}
+	}
+	it.digest.limiter.setLimit(task.RateKiB)
+	if it.digest.cancel == nil && !task.Paused {
+		a.startDigest(name, it, task, open)
+	}
+	return new(it.digest.report)
+}
+
 // startDigest starts to read at the first range without a digest. The caller must hold mu.
-func (a *Agent) startDigest(name string, it *workItem, s link.Snapshot) {
+func (a *Agent) startDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) {
 	ctx, cancel := context.WithCancel(a.lifecycle.ctx)
 	run, done := it.digest, make(chan struct{})
 	run.cancel, run.done = cancel, done
-	remaining := s.Digest.Ranges[len(run.report.Digests):]
-	resource, _ := link.ParseInstructionName(name)
+	remaining := task.Ranges[len(run.report.Digests):]
 	err := a.lifecycle.start(func() {
 		defer close(done)
-		err := a.readDigests(ctx, resource, s, remaining, run)
+		err := a.readDigests(ctx, open, remaining, run)
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
-			run.report.Problem = err.Error()
+			run.report.Problem = fmt.Sprintf("volume %d: %v", task.Volume, err)
 		}
 		a.enqueue(name, it)
 	})
@@ -68,20 +90,11 @@ func (a *Agent) startDigest(name string, it *workItem, s link.Snapshot) {
 	}
 }
 
-func (a *Agent) readDigests(
-	ctx context.Context, resource string, s link.Snapshot, ranges []v1.Extent, run *digestRun,
-) (err error) {
+func (a *Agent) readDigests(ctx context.Context, open digestOpener, ranges []v1.Extent, run *digestRun) (err error) {
 	if len(ranges) == 0 {
 		return nil
 	}
-	source, ok := a.digestSource(resource, s, s.Digest.Volume)
-	if !ok {
-		return fmt.Errorf("volume %d is missing from the replica or the snapshot", s.Digest.Volume)
-	}
-	last := ranges[len(ranges)-1]
-	source.Copy.SizeKiB = (last.Offset + last.Length) >> 10
-	t := &transfer{a: a, job: link.ShipJob{Resource: resource}}
-	disk, extents, done, err := t.openCopySource(ctx, link.ShipVolume{Number: source.Number, Pool: source.Pool}, source)
+	disk, extents, done, err := open(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +110,7 @@ func (a *Agent) readDigests(
 	for _, at := range ranges {
 		digest, dataKiB, err := reader.Digest(at)
 		if err != nil {
-			return fmt.Errorf("volume %d: %w", source.Number, err)
+			return err
 		}
 		a.mu.Lock()
 		run.report.Digests = append(run.report.Digests, digest)
@@ -105,6 +118,56 @@ func (a *Agent) readDigests(
 		a.mu.Unlock()
 	}
 	return nil
+}
+
+// digestOpener opens the device of a digest task, and returns the ranges that may have data.
+type digestOpener func(context.Context) (disk hostio.Disk, extents []shipping.Extent, done func() error, err error)
+
+// diskOpener opens the disk that DRBD is using.
+func (a *Agent) diskOpener(path string) digestOpener {
+	return func(ctx context.Context) (disk hostio.Disk, extents []shipping.Extent, done func() error, err error) {
+		if path == "" || a.cfg.Disks == nil {
+			return nil, nil, nil, errors.New("its disk is not available")
+		}
+		if disk, err = a.cfg.Disks.OpenDisk(ctx, path, false); err != nil {
+			return nil, nil, nil, err
+		}
+		err = disk.DataRanges(func(offset, length int64) bool {
+			extents = append(extents, shipping.Extent{Offset: offset, Length: length})
+			return true
+		})
+		// DRBD's writes bypass the page cache of its disk, so the pages of earlier reads are stale.
+		if err = cmp.Or(err, disk.Sync()); err != nil {
+			return nil, nil, nil, errors.Join(err, disk.Close())
+		}
+		return disk, extents, disk.Close, nil
+	}
+}
+
+// backingPath returns the device below a DRBD volume, or "".
+func (p *resourcePlan) backingPath(volume int) string {
+	for _, v := range p.volumes {
+		for _, l := range v.Layers {
+			if v.Number == volume && l.Layer == v1.LayerTypeDrbd {
+				return l.BackingPath
+			}
+		}
+	}
+	return ""
+}
+
+func (a *Agent) snapshotOpener(instruction string, s link.Snapshot) digestOpener {
+	return func(ctx context.Context) (hostio.Disk, []shipping.Extent, func() error, error) {
+		resource, _ := link.ParseInstructionName(instruction)
+		source, ok := a.digestSource(resource, s, s.Digest.Volume)
+		if !ok {
+			return nil, nil, nil, errors.New("it is missing from the replica or the snapshot")
+		}
+		last := s.Digest.Ranges[len(s.Digest.Ranges)-1]
+		source.Copy.SizeKiB = (last.Offset + last.Length) >> 10
+		t := &transfer{a: a, job: link.ShipJob{Resource: resource}}
+		return t.openCopySource(ctx, link.ShipVolume{Number: source.Number, Pool: source.Pool}, source)
+	}
 }
 
 // digestSource describes a snapshot volume for openCopySource. Each replica has its own LUKS volume key, so only
@@ -126,22 +189,22 @@ func (a *Agent) digestSource(resource string, s link.Snapshot, number int) (link
 		Copy: &link.Copy{Origin: link.Origin{Snapshot: s.Name, UUID: device.UUID}, Decrypt: s.Decrypted}}, true
 }
 
-// stopDigest stops a digest that an instruction has paused or no longer requests, and waits until its snapshot is
+// stopDigest stops a digest that an instruction has paused or no longer requests, and waits until its device is
 // closed.
 func (a *Agent) stopDigest(it *workItem, spec link.Resource) {
 	a.mu.Lock()
-	run := it.digest
-	i := slices.IndexFunc(spec.Snapshots, func(s link.Snapshot) bool {
-		return run != nil && s.Digest != nil && s.Digest.ID == run.report.ID
-	})
-	if i < 0 {
+	run, task := it.digest, digestTaskOf(spec)
+	isRequested := run != nil && task != nil && task.ID == run.report.ID
+	if !isRequested {
 		it.digest = nil
 	}
-	isWanted := i >= 0 && !spec.Snapshots[i].Digest.Paused
+	isWanted := isRequested && !task.Paused
 	wasStarted := !isWanted && run.stop()
 	a.mu.Unlock()
 	if wasStarted {
 		<-run.done
+	}
+	if wasStarted && spec.DRBD == nil { // closing a snapshot deactivates it
 		a.raiseFreshness(it, a.requireAllFreshScans())
 	}
 }

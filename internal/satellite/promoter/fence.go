@@ -79,8 +79,7 @@ func (w worker) fence(ctx context.Context) {
 		return
 	}
 	if err := w.renewConnections(ctx); err != nil {
-		w.log.Error("replicas may differ in unacknowledged writes; run 'drbdadm verify' when they are connected", "err",
-			err)
+		w.log.Error("replicas may differ in unacknowledged writes; scrub them when they are connected", "err", err)
 	}
 	if !slices.ContainsFunc(w.cfg.Start, isNFSServer) {
 		return

@@ -55,9 +55,10 @@ type Scrub struct {
 	// Nodes lists the nodes with a disk, and Disks identifies their volumes. The findings apply only to these disks.
 	Nodes, Disks []string
 	Phase        ScrubPhase
-	// Job counts the completed jobs of the phase, and OffsetBytes is the position in the current job.
-	Job         int   `json:",omitempty"`
-	OffsetBytes int64 `json:",omitempty"`
+	// Job counts the completed jobs of the phase.
+	Job int `json:",omitempty"`
+	// Segment is the part of the current volume that an online scrub is comparing.
+	Segment ScrubSegment `json:",omitzero"`
 	// Task is the pending task of TaskNode, or the zero value.
 	Task     link.ScrubTask `json:",omitzero"`
 	TaskNode string         `json:",omitempty"`
@@ -66,7 +67,7 @@ type Scrub struct {
 	Comparisons int        `json:",omitempty"`
 	// Decision is the comparison after which the source of the repair was chosen.
 	Decision Comparison `json:",omitzero"`
-	// Snapshot names the snapshot that is being compared, and Digest is the pending task of all its nodes.
+	// Snapshot names the snapshot that is being compared, if any, and Digest is the pending task of all nodes.
 	Snapshot string           `json:",omitempty"`
 	Digest   *link.DigestTask `json:",omitempty"`
 	// Digested counts the ranges of Digest that all nodes have read.
@@ -89,6 +90,17 @@ type Scrub struct {
 	Result v1.ScrubResult       `json:",omitzero"`
 }
 
+// ScrubSegment is a part of a volume that is read repeatedly, to tell damage from writes in progress.
+type ScrubSegment struct {
+	// EndBytes is the offset at which the next segment starts.
+	EndBytes int64
+	// Pending lists the ranges that no read has found equal yet, and Reads counts those reads.
+	Pending []v1.Extent `json:",omitempty"`
+	Reads   int         `json:",omitempty"`
+	// Repeats counts the consecutive reads that had the same result, by a hash of a range and its digests.
+	Repeats map[string]int `json:",omitempty"`
+}
+
 // ScrubPhase is a phase of a scrub. The values are part of the database format.
 type ScrubPhase string
 
@@ -96,7 +108,6 @@ type ScrubPhase string
 const (
 	ScrubQueued  ScrubPhase = "queued"
 	ScrubCompare ScrubPhase = "compare"
-	ScrubRecheck ScrubPhase = "recheck"
 	ScrubRepair  ScrubPhase = "repair"
 	ScrubConfirm ScrubPhase = "confirm"
 	ScrubUnmark  ScrubPhase = "unmark"

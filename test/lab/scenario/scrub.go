@@ -48,6 +48,8 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.scrub(ctx, t, "clean []")
 	corrupt(1, 10237)
 	c.scrub(ctx, t, "repaired [n1]")
+	corrupt(2, 513) // next to the blocks that are being written
+	c.scrub(ctx, t, "repaired [n2]", "--online")
 
 	corrupt(1, 9000)
 	corrupt(2, 9001)
@@ -63,6 +65,9 @@ func scrubAndRepair(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.scrub(ctx, t, "repaired [n1]", "--keep", "n3")
 	c.runCLI(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	corrupt(3, 9002)
+	c.scrub(ctx, t, "different []") // n2 is a copy, and does not vote
+	c.scrub(ctx, t, "repaired [n3]", "--keep", "n1")
 	c.awaitNoMarks(ctx, t, "vol")
 
 	t.Logf("the writer verified %s rounds", mustShell(ctx, t, one, stopScrubWriter))

@@ -36,6 +36,8 @@ func scrubTask(w *model.World, s *model.Scrub, node string) *link.ScrubTask {
 		return nil
 	case s.TaskNode == node && s.Lineage == w.Lineage():
 		return new(s.Task)
+	case s.Request.Online:
+		return &link.ScrubTask{Digest: s.Digest}
 	}
 	return &link.ScrubTask{}
 }

@@ -56,7 +56,6 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 	st, _ := w.ResourceStatus.Get(d.Name, r.Node)
 	mayDiffer := w.ReplicasMayDiffer(d) ||
 		replica.HasOutOfSyncMarks(st, link.MarksDiffer, link.MarksVerifying, link.MarksUnresolved)
-	isScrubbed := d.RunningScrub() != nil && d.RunningScrub().Request.Online
 	switch {
 	case r.DRBD == nil && hasDisk:
 		return "is not replicated"
@@ -68,8 +67,6 @@ func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
 	case mayDiffer:
 		return "may have different data on its replicas, which DRBD could resync in the wrong direction (see " +
 			"'scrub status " + d.Name + "')"
-	case isScrubbed:
-		return "is being scrubbed (wait, or run 'scrub cancel " + d.Name + "')"
 	}
 	quorum, _ := w.Prop(d, replica.KeyQuorum)
 	redundancy, _ := w.Prop(d, replica.KeyMinimumRedundancy)

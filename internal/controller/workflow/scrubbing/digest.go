@@ -1,6 +1,7 @@
 package scrubbing
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -19,13 +20,17 @@ const (
 	blockBytes = 4 << 10
 )
 
-// comparesSnapshots reports whether the current phase has one digest job per volume.
-func (r *run) comparesSnapshots() bool {
-	return !r.Request.Online && (r.Phase == model.ScrubCompare || r.Phase == model.ScrubConfirm)
+// isComparing reports whether the current phase has one digest job per volume.
+func (r *run) isComparing() bool {
+	return r.Phase == model.ScrubCompare || r.Phase == model.ScrubConfirm
 }
 
 // startDigest requests the snapshot, or the digests of the next volume, or starts the next phase.
 func (r *run) startDigest() error {
+	if r.Request.Online {
+		r.readSegment()
+		return nil
+	}
 	if r.Snapshot == "" {
 		return r.requestSnapshot()
 	}
@@ -97,52 +102,80 @@ func (r *run) throttleDigest() {
 
 // collectDigests records the progress of the pending digest task, and its result once all nodes have reported.
 func (r *run) collectDigests() error {
-	s, _ := r.tx.Snapshots.Get(r.d.Name, r.Snapshot)
 	digested := len(r.Digest.Ranges)
 	var reports []*link.DigestReport
 	for _, node := range r.Nodes {
-		part, _ := s.OnNode(node)
-		st, _ := r.tx.SnapshotStatus.Get(r.d.Name, node)
-		rep, _ := st.Snapshot(part.UUID)
-		if rep.Digest == nil || rep.Digest.ID != r.Digest.ID {
+		report := r.digestsOf(node)
+		if report == nil || report.ID != r.Digest.ID {
 			return nil
 		}
-		if rep.Digest.Problem != "" {
-			r.Digest = nil // the volume is read again
-			return r.retry(node, rep.Digest.Problem)
+		if report.Problem != "" {
+			r.Digest = nil // the volume or the segment is read again
+			return r.retry(node, report.Problem)
 		}
-		digested = min(digested, len(rep.Digest.Digests))
-		reports = append(reports, rep.Digest)
+		digested = min(digested, len(report.Digests))
+		reports = append(reports, report)
 	}
 	if digested != r.Digested {
 		r.Digested, r.TaskStarted = digested, r.tx.Now
 	}
-	if digested == len(r.Digest.Ranges) {
-		r.compareDigests(reports)
+	if digested < len(r.Digest.Ranges) {
+		return nil
+	}
+	if r.Request.Online {
+		r.compareSegment(reports)
+	} else {
+		r.compareSnapshots(reports)
 	}
 	return nil
 }
 
-// compareDigests records the differing ranges, and has them divided further while that is possible.
-func (r *run) compareDigests(reports []*link.DigestReport) {
-	task := r.Digest
-	found := slices.DeleteFunc(slices.Clone(r.Found),
-		func(d v1.ScrubDifference) bool { return d.Volume == task.Volume })
-	r.DataKiB = maps.Collect(maps.All(r.DataKiB))
-	var scope []v1.Extent
+// digestsOf returns a node's latest report about a digest task, or nil.
+func (r *run) digestsOf(node string) *link.DigestReport {
+	if r.Request.Online {
+		return cmp.Or(r.reportOf(node), &link.ScrubReport{}).Digest
+	}
+	s, _ := r.tx.Snapshots.Get(r.d.Name, r.Snapshot)
+	part, _ := s.OnNode(node)
+	st, _ := r.tx.SnapshotStatus.Get(r.d.Name, node)
+	report, _ := st.Snapshot(part.UUID)
+	return report.Digest
+}
+
+// withDifferences adds the selected ranges of the pending task that differ to a copy of found, and also returns them.
+func (r *run) withDifferences(
+	found []v1.ScrubDifference, reports []*link.DigestReport, isSelected func(v1.Extent) bool,
+) (_ []v1.ScrubDifference, ranges []v1.Extent) {
 	for a := range reports {
-		r.DataKiB[task.Volume] = max(r.DataKiB[task.Volume], reports[a].DataKiB)
 		for b := a + 1; b < len(reports); b++ {
 			var different []v1.Extent
-			for i, at := range task.Ranges {
-				if reports[a].Digests[i] != reports[b].Digests[i] {
+			for i, at := range r.Digest.Ranges {
+				if reports[a].Digests[i] != reports[b].Digests[i] && isSelected(at) {
 					different = append(different, at)
 				}
 			}
-			found = withDifference(found, job{task.Volume, r.Nodes[a], r.Nodes[b]}, different)
-			scope = append(scope, different...)
+			found = withDifference(found, job{r.Digest.Volume, r.Nodes[a], r.Nodes[b]}, different)
+			ranges = append(ranges, different...)
 		}
 	}
+	return found, ranges
+}
+
+func mostDataKiB(reports []*link.DigestReport) (kib int64) {
+	for _, report := range reports {
+		kib = max(kib, report.DataKiB)
+	}
+	return kib
+}
+
+// compareSnapshots records the differing ranges, and has them divided further while that is possible.
+func (r *run) compareSnapshots(reports []*link.DigestReport) {
+	task := r.Digest
+	r.DataKiB = maps.Collect(maps.All(r.DataKiB))
+	r.DataKiB[task.Volume] = max(r.DataKiB[task.Volume], mostDataKiB(reports))
+	others := slices.DeleteFunc(slices.Clone(r.Found),
+		func(d v1.ScrubDifference) bool { return d.Volume == task.Volume })
+	found, scope := r.withDifferences(others, reports, func(v1.Extent) bool { return true })
 	// A snapshot does not change, so a difference that a second read does not show is a fault too, and is kept.
 	if len(scope) > 0 {
 		r.Found = found

@@ -201,3 +201,16 @@ func TestRollbackToSuspectDataKeepsTheIntactData(t *testing.T) {
 		}
 	})
 }
+
+func TestNewReplicaDoesNotVote(t *testing.T) {
+	for _, disks := range []string{"bad good", "good bad"} { // DRBD chooses the source of the new replica
+		run(t, disks, func(c fixture) {
+			c.AddNode("n3", 64<<20)
+			c.Register("n3")
+			c.Must("POST", "/v1/resource-definitions/data/resources/n3", clustertest.ReplicaRequest("n3", "pool"))
+			time.Sleep(time.Minute)
+			c.Must("POST", scrubPath, nil)
+			c.expect(v1.ScrubDifferent, disks)
+		})
+	}
+}

@@ -16,7 +16,7 @@ type job struct {
 
 func jobOf(d v1.ScrubDifference) job { return job{d.Volume, d.NodeA, d.NodeB} }
 
-// jobsOf returns the jobs of the current phase, in order.
+// jobsOf returns the resyncs of the current phase, in order.
 func jobsOf(d *model.Definition, s *model.Scrub) (out []job) {
 	for _, vd := range d.Volumes {
 		for _, pair := range pairsOf(s) {
@@ -33,13 +33,7 @@ func pairsOf(s *model.Scrub) (out [][2]string) {
 		}
 	}
 	switch s.Phase {
-	case model.ScrubQueued:
-	case model.ScrubCompare:
-		add(s.Nodes[0], s.Nodes[1:])
-	case model.ScrubRecheck, model.ScrubConfirm:
-		for i, node := range s.Nodes {
-			add(node, s.Nodes[i+1:])
-		}
+	case model.ScrubQueued, model.ScrubCompare, model.ScrubConfirm: // these phases resync nothing
 	case model.ScrubUnmark:
 		for i, node := range s.Nodes { // each end of a connection has marks of its own
 			add(node, slices.Delete(slices.Clone(s.Nodes), i, i+1))
@@ -61,28 +55,6 @@ func pairsOf(s *model.Scrub) (out [][2]string) {
 }
 
 func end(e v1.Extent) int64 { return e.Offset + e.Length }
-
-func isInvalid(e v1.Extent) bool {
-	const maxVolumeBytes = 1 << 50
-	return e.Offset < 0 || e.Length <= 0 || max(e.Offset, e.Length) > maxVolumeBytes
-}
-
-// NextRange returns a range of at most limit bytes that covers the first parts of scope at or after offset. Its
-// length is 0 if there are none. The extents of scope are sorted and disjoint.
-func NextRange(scope []v1.Extent, offset, limit int64) (out v1.Extent) {
-	for _, e := range scope {
-		if end(e) <= offset {
-			continue
-		}
-		if out.Length == 0 {
-			out.Offset = max(e.Offset, offset)
-		}
-		if e.Offset < out.Offset+limit {
-			out.Length = min(end(e)-out.Offset, limit)
-		}
-	}
-	return out
-}
 
 // withDifference returns a copy of all that includes the extents that a job has found.
 func withDifference(all []v1.ScrubDifference, j job, extents []v1.Extent) []v1.ScrubDifference {

@@ -70,7 +70,10 @@ func (r *run) mayBeResynced(node string, since model.Comparison) bool {
 	if report == nil || report.ResyncStamp == "" {
 		return true
 	}
-	return report.ResyncStamp != link.NeverResynced && report.ResyncStamp != since.ResyncStamps[node]
+	if since.ID == "" {
+		return report.ResyncStamp != link.NeverResynced
+	}
+	return report.ResyncStamp != since.ResyncStamps[node] // a replica that was added later has no stamp
 }
 
 // vote returns the node whose data is confirmed, or why there is none. Earlier candidates are preferred.
@@ -95,7 +98,7 @@ func (r *run) vote(candidates []string) (source, cause string) {
 		return "", "most replicas agree with " + majority + ", but " + describe.List(excluded) +
 			" cannot vote: a resync since the last clean scrub may have copied damage there"
 	}
-	if !r.Request.Online && hasMarks(r.tx.World, r.d) {
+	if hasMarks(r.tx.World, r.d) {
 		return "", "most replicas agree with " + majority + ", but out-of-sync marks suggest missed writes"
 	}
 	return source, ""

@@ -50,16 +50,3 @@ func differingBlocks(a, b []int) (extents []v1.Extent) {
 	}
 	return drbd.MergeExtents(extents, drbd.MaxDifferences)
 }
-
-func TestNextRange(t *testing.T) {
-	scope := []v1.Extent{{Offset: 5, Length: 1}, {Offset: 8, Length: 2}, {Offset: 100, Length: 25}}
-	want := []v1.Extent{{Offset: 5, Length: 5}, {Offset: 100, Length: 10}, {Offset: 110, Length: 10},
-		{Offset: 120, Length: 5}}
-	var got []v1.Extent
-	for r := scrubbing.NextRange(scope, 0, 10); r.Length > 0; r = scrubbing.NextRange(scope, r.Offset+r.Length, 10) {
-		got = append(got, r)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}

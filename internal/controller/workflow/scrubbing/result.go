@@ -23,7 +23,7 @@ const maxComparisons = 4
 
 // enter starts a phase.
 func (r *run) enter(phase model.ScrubPhase) {
-	r.Phase, r.Job, r.OffsetBytes, r.Found, r.Snapshot = phase, 0, 0, nil, ""
+	r.Phase, r.Job, r.Segment, r.Found, r.Snapshot = phase, 0, model.ScrubSegment{}, nil, ""
 }
 
 // endPhase evaluates a phase whose jobs are complete.
@@ -43,8 +43,6 @@ func (r *run) endPhase() {
 		r.enter(model.ScrubUnmark)
 	case len(r.Found) == 0:
 		r.finish(r.concludeEqual())
-	case r.Phase == model.ScrubCompare && r.Request.Online:
-		r.enter(model.ScrubRecheck)
 	case r.Phase != model.ScrubConfirm:
 		r.startRepair()
 	case r.isSourceUnchanged() && r.Comparisons < maxComparisons && r.isRepairIncomplete():
@@ -59,7 +57,7 @@ func (r *run) isSourceUnchanged() bool { return !r.mayBeResynced(r.Result.Source
 
 // isRepairIncomplete reports whether only replicas differ from the source that have been saved for a repair.
 func (r *run) isRepairIncomplete() bool {
-	return !r.Request.Online && !slices.ContainsFunc(differingFrom(r.Result.Source, r.Nodes, r.Found),
+	return !slices.ContainsFunc(differingFrom(r.Result.Source, r.Nodes, r.Found),
 		func(node string) bool { return !slices.Contains(r.Result.Targets, node) })
 }
 
@@ -140,7 +138,7 @@ func (r *run) repairRefusal(source string, targets []string) (cause, fixFormat s
 			"Unset it, and run '" + command + "'."
 	}
 	// DRBD 9.3 reads a full resync from any UpToDate peer, even if the command names one.
-	if !r.Request.Online && len(targets) > 1 {
+	if len(targets) > 1 {
 		return "the replicas on " + describe.List(targets) + " differ from that on " + source +
 				", and DRBD could resync them from each other",
 			"Take a snapshot, and delete all but one of them with 'holdfast resource delete NODE " + r.d.Name +

@@ -19,7 +19,9 @@ import (
 const (
 	day = 24 * time.Hour
 	// overdueAfter is how long a scheduled scrub may be late before that raises an alert.
-	overdueAfter = 7 * day
+	overdueAfter  = 7 * day
+	tooLittleTime = "it has not had enough time yet; see " + prop.KeyScrubWindow + ", " + prop.KeyScrubMaxPerNode +
+		" and " + prop.KeyScrubMaxRate
 )
 
 // Agenda is the pending work of the scheduler.
@@ -88,11 +90,11 @@ func overdueReason(w *model.World, d *model.Definition, interval time.Duration, 
 	case len(nodes) < 2:
 		return ""
 	case d.RunningScrub() != nil:
-		return d.Scrubs.Overdue
+		return cmp.Or(d.Scrubs.Overdue, tooLittleTime)
 	case isUnfinished(d):
 		return cmp.Or(automaticRefusal(w, d), "its last scrub did not finish")
 	}
-	return automaticRefusal(w, d)
+	return cmp.Or(automaticRefusal(w, d), tooLittleTime)
 }
 
 // StartScheduled carries out an agenda, as far as that is still possible, and describes what it did.

@@ -60,3 +60,15 @@ func TestScheduledScrubNeedsRoomForItsSnapshot(t *testing.T) {
 		}
 	})
 }
+
+func TestScrubThatMissesItsWindowIsOverdue(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		c.set(prop.KeyScrubWindow, "03:00-03:15")
+		for days, want := range map[int]bool{36: false, 38: true} {
+			reason := scrubbing.Due(c.World(), time.Now().AddDate(0, 0, days)).Overdue["data"]
+			if strings.Contains(reason, prop.KeyScrubWindow) != want {
+				c.t.Errorf("after %d days, the reason is %q", days, reason)
+			}
+		}
+	})
+}

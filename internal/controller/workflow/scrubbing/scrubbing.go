@@ -3,10 +3,11 @@
 //
 // A scrub takes a snapshot on all nodes at the same point in time, and compares digests of its ranges. It then
 // snapshots the replicas to repair, resyncs them in full, and confirms the result by comparing again. On request, it
-// compares with DRBD's online verification instead, and resyncs only the blocks that DRBD has marked.
+// reads the disks in use instead of snapshots. It never uses DRBD's online verification, which marks the blocks that
+// differ, so that a reconnect resyncs them without knowing the correct side.
 //
-// Invariants: comparing snapshots changes neither the replicas nor DRBD's bitmap. Data is overwritten only with that
-// of a replica that the user has chosen, or that agrees everywhere with a majority that no resync can have formed.
+// Invariants: comparing changes neither the replicas nor DRBD's bitmap. Data is overwritten only with that of a
+// replica that the user has chosen, or that agrees everywhere with a majority that no resync can have formed.
 package scrubbing
 
 import (
@@ -15,7 +16,6 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -86,14 +86,7 @@ func refusal(w *model.World, d *model.Definition, s *model.Scrub) (cause, fix st
 	if !in.Online {
 		return snapshotRefusal(w, d, s.Nodes, false)
 	}
-	r, _ := w.Resources.Get(d.Name, s.Nodes[0])
-	for _, option := range desired.Resource(w, r).DRBD.Net {
-		if option.Name == "verify-alg" {
-			return "", ""
-		}
-	}
-	return "it has no hash algorithm for DRBD's online verification",
-		"Run 'resource-definition set-property " + d.Name + " DrbdOptions/Net/verify-alg sha256'."
+	return "", ""
 }
 
 // disksOf returns the values of Scrub.Nodes and Scrub.Disks for the current replicas.
@@ -193,7 +186,6 @@ func describePhase(s *model.Scrub) string {
 	return map[model.ScrubPhase]string{
 		model.ScrubQueued:  "queued",
 		model.ScrubCompare: "comparing the replicas",
-		model.ScrubRecheck: "rechecking the differences",
 		model.ScrubRepair:  "repairing " + strings.Join(s.Result.Targets, ", "),
 		model.ScrubConfirm: "verifying the repair",
 		model.ScrubUnmark:  "clearing stale out-of-sync marks",
@@ -206,15 +198,12 @@ func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
 	if s == nil || s.Phase != model.ScrubCompare || s.Waiting != "" {
 		return nil
 	}
-	if s.Digest != nil {
-		return &v1.BackupProgress{Percent: min((100*s.Job+100*s.Digested/len(s.Digest.Ranges))/len(d.Volumes), 99)}
+	percent := 100 * s.Job
+	if s.Request.Online && s.Job < len(d.Volumes) {
+		startKiB := max(s.Segment.EndBytes-segmentBytes, 0) >> 10
+		percent += int(100 * startKiB / max(d.Volumes[s.Job].SizeKiB, 1))
+	} else if s.Digest != nil {
+		percent += 100 * s.Digested / len(s.Digest.Ranges)
 	}
-	doneKiB, totalKiB := s.OffsetBytes>>10, int64(1)
-	for i, j := range jobsOf(d, s) {
-		vd, _ := d.Volume(j.volume)
-		if totalKiB += vd.SizeKiB; i < s.Job {
-			doneKiB += vd.SizeKiB
-		}
-	}
-	return &v1.BackupProgress{Percent: int(min(100*doneKiB/totalKiB, 99))}
+	return &v1.BackupProgress{Percent: min(percent/max(len(d.Volumes), 1), 99)}
 }

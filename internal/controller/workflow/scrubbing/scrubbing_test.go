@@ -31,7 +31,6 @@ func run(t *testing.T, disks string, test func(fixture)) {
 		words := strings.Fields(disks)
 		c := fixture{clustertest.WithDRBD(t, len(words)), t, []string{"n1", "n2", "n3"}[:len(words)]}
 		defer c.Close()
-		c.set("DrbdOptions/Net/verify-alg", "sha256")
 		c.Spawn(map[int]string{2: "two", 3: "three"}[len(words)], "data")
 		time.Sleep(10 * time.Second)
 		c.WriteData("n1", "good")
@@ -133,8 +132,6 @@ func TestOutcomes(t *testing.T) {
 		"all differ":  {"a b c", "a b c", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"pair":        {"a b", "a b", v1.ScrubDifferent, v1.ScrubRequest{}, "", "critical"},
 		"keep of two": {"a b", "b b", v1.ScrubRepaired, v1.ScrubRequest{Keep: "N2"}, "a", "warning"},
-		"keep of all": {"a b c", "c c c", v1.ScrubRepaired, v1.ScrubRequest{Keep: "n3", Online: true}, "a b",
-			"warning"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, tc.before, func(c fixture) {
@@ -154,18 +151,6 @@ func TestOutcomes(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestTransientDifferenceIsNoAlarm(t *testing.T) {
-	run(t, "good bad", func(c fixture) {
-		c.set("Scrub/MaxRate", "20000")
-		c.Must("POST", scrubPath, v1.ScrubRequest{Online: true})
-		c.awaitPhase(model.ScrubRecheck)
-		c.WriteData("n1", "new")
-		if c.expect(v1.ScrubClean, "new new").Cause == "" {
-			c.t.Error("the result does not mention the earlier difference")
-		}
-	})
 }
 
 // TestInterruptions checks that a scrub that cannot finish has no result and changes no data.
@@ -250,13 +235,15 @@ func TestSchedule(t *testing.T) {
 // TestDifferingReplicasAreKept checks what may happen between a canceled scrub and the user's choice.
 func TestDifferingReplicasAreKept(t *testing.T) {
 	run(t, "bad good", func(c fixture) {
-		c.set("Scrub/MaxRate", "20000") // the last range is equal
+		c.Must("PUT", "/v1/resource-definitions/data/volume-definitions/0", map[string]any{"size_kib": 2 << 20})
 		c.Must("POST", scrubPath, v1.ScrubRequest{Online: true})
-		c.awaitPhase(model.ScrubRecheck)
+		time.Sleep(15 * time.Second)
+		c.failReadsAfter(1) // the scrub confirms the difference, and cannot read the second GiB
+		time.Sleep(15 * time.Second)
+		c.Node("n1").Machine.SetFaults(nil)
 		c.Must("DELETE", scrubPath, nil)
 		c.expect(v1.ScrubDifferent, "bad good")
 		c.ExpectRejected("POST", "/v1/nodes/n2/maintenance/enter", nil, "different data")
-		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "snap"})
 
 		c.AddNode("n3", 64<<20)
 		c.Register("n3")

@@ -19,12 +19,12 @@ const reservePercent = 10
 // snapshotRefusal returns why the replicas cannot be compared by snapshots. An automatic scrub must be harmless
 // even if the controller fails meanwhile, so it needs room for the case that all data is rewritten.
 func snapshotRefusal(w *model.World, d *model.Definition, nodes []string, isAutomatic bool) (cause, fix string) {
-	online := "'scrub start " + d.Name + " --online', which can spread existing damage if a connection drops."
+	online := "'scrub start " + d.Name + " --online', which needs no snapshot."
 	for _, node := range nodes {
 		r, _ := w.Resources.Get(d.Name, node)
 		if reason := unsupportedReason(w, r, isAutomatic); reason != "" {
 			return "the replica on node '" + node + "' cannot be snapshotted: " + strings.TrimSuffix(reason, "."),
-				"Back up the data, then run " + online
+				"Run " + online
 		}
 		if _, isUnlocked := w.MasterKey(); !isUnlocked && model.HasLayer(r.Stack, v1.LayerTypeLuks) {
 			return "the master passphrase has not been entered", "Enter it with 'encryption enter-passphrase'."
@@ -83,9 +83,6 @@ func (r *run) repairShortage(target *model.Resource) string {
 		return cmp.Or(vd.Props[keyResyncDiscard], granularity, "0") != "0"
 	}
 	return shortage(w, target, func(volume int) int64 {
-		if r.Request.Online {
-			return 0 // only the marked blocks are written
-		}
 		growthKiB := replica.NetKiB(w, r.d.Name, volume)
 		if discardsZeros(volume) && !model.HasLayer(target.Stack, v1.LayerTypeLuks) {
 			growthKiB = min(growthKiB, max(r.DataKiB[volume], allocatedKiB(w, target, volume)))

@@ -12,25 +12,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const (
-	// maxTaskBytes takes a little more than a minute at DRBD's default rate.
-	maxTaskBytes = 8 << 30
-	minTaskBytes = 1 << 20
-	// rateInterval is the period over which the rate limit is averaged.
-	rateInterval = 30 * time.Second
-	// maxPause is the longest pause that the rate limit can require. A longer one means that the clock was set back.
-	maxPause = (minTaskBytes >> 10) * time.Second
 	// maxFailures limits the attempts of a task, and retryDelay is the pause between them.
 	maxFailures = 6
 	retryDelay  = 10 * time.Second
 	// blockedTimeout is how long a scrub waits for a node or a replica. It outlasts a reboot.
 	blockedTimeout = 30 * time.Minute
-	// taskTimeout is enough for maxTaskBytes at DRBD's default c-min-rate, to which a busy disk slows a task.
+	// taskTimeout is how long a task may go without progress.
 	taskTimeout = 12 * time.Hour
 	// pollInterval is how often a waiting scrub checks the conditions whose change does not wake it.
 	pollInterval = 5 * time.Second
@@ -113,6 +105,7 @@ func (r *run) advance() (time.Duration, error) {
 	}
 	r.Waiting = r.blocker()
 	if r.Waiting != "" {
+		r.Segment.Repeats = nil // a replica that misses writes differs without being damaged
 		r.BlockedSince = cmp.Or(r.BlockedSince, r.tx.Now)
 		if r.tx.Now.Sub(r.BlockedSince) >= blockedTimeout {
 			return 0, r.interrupt(r.Waiting)
@@ -136,20 +129,19 @@ func (r *run) advance() (time.Duration, error) {
 			return 0, r.failure("a node makes no progress, or its satellite needs an upgrade")
 		}
 		return pollInterval, nil
-	case !r.comparesSnapshots():
-		return r.startTask(), nil
 	case pause > 0 && pause <= retryDelay:
 		return pause, nil
+	case r.isComparing():
+		return 0, r.startDigest()
 	}
-	return 0, r.startDigest()
+	r.startResync()
+	return 0, nil
 }
 
 // blocker returns the fault that keeps the scrub from proceeding, or "".
 func (r *run) blocker() string {
 	w := r.tx.World
-	st, _ := w.ResourceStatus.Get(r.d.Name, r.TaskNode)
-	isStarting := st != nil && st.Progress == model.ProgressWorking
-	if isBusy := isStarting || r.Task.Resync; isBusy && len(replica.OfflineDiskfulNodes(w, r.d.Name)) == 0 {
+	if r.Task.Resync && len(replica.OfflineDiskfulNodes(w, r.d.Name)) == 0 {
 		return "" // the task's replica does not count as UpToDate meanwhile
 	}
 	if cause := obstacle(w, r.d, r.Nodes); cause != "" || r.Phase == model.ScrubQueued {
@@ -180,58 +172,31 @@ func (r *run) collect() error {
 		return nil
 	}
 	r.Task, r.TaskNode = link.ScrubTask{}, ""
-	problem := report.Problem
-	if slices.ContainsFunc(report.Different, isInvalid) {
-		problem = "it reported an invalid range"
+	if report.Problem != "" {
+		return r.retry(node, report.Problem)
 	}
-	switch {
-	case problem != "":
-		return r.retry(node, problem)
-	case task.Resync:
-		r.Job, r.Failures = r.Job+1, 0
-	default:
-		r.Found = withDifference(r.Found, jobsOf(r.d, &r.Scrub)[r.Job], report.Different)
-		r.OffsetBytes, r.Failures = end(task.Range), 0
-		r.Result.SkippedKiB += max(report.SkippedKiB, 0)
-	}
+	r.Job, r.Failures = r.Job+1, 0
 	return nil
 }
 
-// startTask starts the next task, or the next phase if there is none. It returns the time until the task is due.
-func (r *run) startTask() time.Duration {
-	if r.Phase == model.ScrubCompare && r.Comparisons == 0 {
-		r.beginComparison()
+// startResync starts the next resync, or the next phase if there is none.
+func (r *run) startResync() {
+	jobs := jobsOf(r.d, &r.Scrub)
+	if r.Job >= len(jobs) {
+		r.endPhase()
+		return
 	}
-	for jobs := jobsOf(r.d, &r.Scrub); r.Job < len(jobs); r.Job, r.OffsetBytes = r.Job+1, 0 {
-		j := jobs[r.Job]
-		peer, _ := r.tx.Resources.Get(r.d.Name, j.peer)
-		task := link.ScrubTask{PeerID: peer.DRBD.NodeID, Volume: j.volume, Equal: r.Phase == model.ScrubUnmark}
-		task.Resync = task.Equal || r.Phase == model.ScrubRepair
-		if r.Phase == model.ScrubRepair && r.differsFromSource(j) {
-			if !r.isSourceUnchanged() {
-				r.Result.Intact = nil
-				r.leaveToUser("the replica on "+j.peer+" may have been resynced meanwhile", "Run '%s' again.")
-				return 0
-			}
-			task.Full = !r.Request.Online
-		}
-		if !task.Resync {
-			if task.Range = NextRange(r.scope(j.volume), r.OffsetBytes, r.taskBytes()); task.Range.Length == 0 {
-				continue
-			}
-		}
-		if pause := r.NotBefore.Sub(r.tx.Now); pause > 0 && pause <= maxPause {
-			return pause
-		}
-		task.ID, r.TaskStarted = r.tx.NewUUID(), r.tx.Now
-		r.Task, r.TaskNode, r.NotBefore = task, j.node, time.Time{}
-		if rate := r.rateKiB(); rate > 0 {
-			r.NotBefore = r.tx.Now.Add(time.Duration(task.Range.Length>>10) * time.Second / time.Duration(rate))
-		}
-		return 0
+	j := jobs[r.Job]
+	isRepair := r.Phase == model.ScrubRepair && r.differsFromSource(j)
+	if isRepair && !r.isSourceUnchanged() {
+		r.Result.Intact = nil
+		r.leaveToUser("the replica on "+j.peer+" may have been resynced meanwhile", "Run '%s' again.")
+		return
 	}
-	r.endPhase()
-	return 0
+	peer, _ := r.tx.Resources.Get(r.d.Name, j.peer)
+	r.Task = link.ScrubTask{ID: r.tx.NewUUID(), PeerID: peer.DRBD.NodeID, Volume: j.volume, Resync: true,
+		Full: isRepair, Equal: r.Phase == model.ScrubUnmark}
+	r.TaskNode, r.TaskStarted, r.NotBefore = j.node, r.tx.Now, time.Time{}
 }
 
 // differsFromSource reports whether a job resyncs a damaged volume from the source of the repair.
@@ -240,32 +205,10 @@ func (r *run) differsFromSource(j job) bool {
 		func(d v1.ScrubDifference) bool { return d.Volume == j.volume })
 }
 
-// scope returns the parts of a volume that the current phase compares.
-func (r *run) scope(volume int) (out []v1.Extent) {
-	if r.Phase == model.ScrubCompare {
-		return []v1.Extent{{Length: replica.NetKiB(r.tx.World, r.d.Name, volume) << 10}}
-	}
-	for _, d := range r.Result.Differences {
-		if d.Volume == volume {
-			out = append(out, d.Extents...)
-		}
-	}
-	return drbd.MergeExtents(out, drbd.MaxDifferences)
-}
-
 func (r *run) rateKiB() int64 {
 	const automaticRateKiB = 100 << 10 // DRBD's default limit for a resync
 	if _, isSet := r.tx.Prop(r.d, prop.KeyScrubMaxRate); !isSet && r.op.Scheduled {
 		return automaticRateKiB
 	}
 	return number(r.tx.World, r.d, prop.KeyScrubMaxRate)
-}
-
-// taskBytes shrinks after a failure, because the differences of a large range can overflow the kernel log.
-func (r *run) taskBytes() int64 {
-	size := int64(maxTaskBytes)
-	if rate := r.rateKiB(); rate > 0 {
-		size = min(size, rate<<10*int64(rateInterval.Seconds()))
-	}
-	return max(size>>(3*r.Failures), minTaskBytes)
 }

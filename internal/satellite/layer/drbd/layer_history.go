@@ -82,5 +82,5 @@ func (l *Layer) planHistory(
 	}
 	l.recordStalledMarks(o.State, o.Stalls)
 	out.Marks = l.classifyMarks(o.State, probed.verifyLogs, task != nil)
-	return l.planScrub(task, w, o.State, probed.scrubLog, out)
+	return l.planScrub(task, w, o.State, out)
 }

@@ -84,7 +84,6 @@ type probeResult struct {
 	zeroingRecords map[int][]byte
 	// verifyLogs contains the kernel log's verification results for volumes with out-of-sync marks.
 	verifyLogs map[peerVolume]verifyLog
-	scrubLog   scrubLog
 }
 
 // Probe reads the resource's files, and the metadata of the devices that are about to be attached.
@@ -121,7 +120,6 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 	p.failedDisks = l.unhandledFailures(in, scanned, disksUnused)
 	p.stalls = l.expiredStalls(in.Resource.Name, state)
 	p.verifyLogs = readVerifyLogs(ctx, h, &state)
-	p.scrubLog = readScrubLog(ctx, h, in.Resource.DRBD, &state)
 	nothingToAttach := disksUnused || len(p.failedDisks) > 0 || me.Diskless
 	if len(in.Goals) == 0 && nothingToAttach {
 		return p, nil

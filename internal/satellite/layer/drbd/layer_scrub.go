@@ -1,54 +1,26 @@
 package drbd
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-const (
-	// verifyOverlapBytes extends each verification. DRBD ends it when the last block has been compared, even if
-	// earlier blocks are still in flight.
-	verifyOverlapBytes = 16 << 20
-	// verifyAlignBytes is a multiple of every bitmap block size, so that DRBD logs the requested start sector.
-	verifyAlignBytes = 1 << 20
-)
-
-// scrubLog is the kernel log's record of the volume and peer of a scrub task.
-type scrubLog struct {
-	verifyLog
-	err error
-}
-
-func readScrubLog(ctx context.Context, h hostio.Host, d *link.DRBD, s *State) scrubLog {
-	if d == nil || d.Scrub == nil || d.Scrub.Range.Length == 0 {
-		return scrubLog{}
-	}
-	text, err := kernelLog(ctx, h)
-	return scrubLog{parseVerifyLog(text, s, peerVolume{d.Scrub.PeerID, d.Scrub.Volume}), err}
-}
-
 // scrubRun is the execution of a scrub task.
 type scrubRun struct {
 	task link.ScrubTask
-	// issued is set once the command has been planned. logStart is the value of verifyLog.start at that time.
-	issued   bool
-	logStart string
-	report   link.ScrubReport
+	// issued is set once the command has been planned.
+	issued bool
+	report link.ScrubReport
 }
 
 // planScrub adds the step of a scrub task if the plan has nothing else to do, and returns the task's report.
-func (l *Layer) planScrub(
-	task *link.ScrubTask, w *DesiredState, s *State, log scrubLog, out *Outcome,
-) *link.ScrubReport {
+func (l *Layer) planScrub(task *link.ScrubTask, w *DesiredState, s *State, out *Outcome) *link.ScrubReport {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if task == nil {
@@ -56,11 +28,11 @@ func (l *Layer) planScrub(
 		return nil
 	}
 	run := l.scrubRuns[s.Name]
-	if run.task != *task {
+	if run.task.ID != task.ID {
 		run = scrubRun{task: *task}
 	}
 	if isPending := run.report.ID != task.ID; isPending && len(out.Steps) == 0 && !s.Suspended.Any() {
-		out.Steps = run.advance(w, s, log)
+		out.Steps = run.advance(w, s)
 	}
 	l.scrubRuns[s.Name] = run
 	run.report.ResyncStamp = l.resyncStamp(s.Name)
@@ -68,7 +40,7 @@ func (l *Layer) planScrub(
 }
 
 // advance returns the command that starts the task, or records its result once it has ended.
-func (r *scrubRun) advance(w *DesiredState, s *State, log scrubLog) []provider.Step {
+func (r *scrubRun) advance(w *DesiredState, s *State) []provider.Step {
 	at := peerVolume{r.task.PeerID, r.task.Volume}
 	peer := s.Connections[at.peer].Volumes[at.volume]
 	reattaching := []string{"Detaching", drbd.DiskDiskless, "Attaching", diskNegotiating}
@@ -85,47 +57,13 @@ func (r *scrubRun) advance(w *DesiredState, s *State, log scrubLog) []provider.S
 		r.end("a replica is not UpToDate")
 	case r.task.Resync:
 		return r.advanceResync(w, s, at)
-	case log.err != nil:
-		r.end(log.err.Error())
-	case !r.issued:
-		r.issued, r.logStart = true, log.start
-		return []provider.Step{r.verifyStep(s)}
 	default:
-		r.endVerification(log.verifyLog)
+		r.end("the task is not supported; upgrade the controller")
 	}
 	return nil
 }
 
 func (r *scrubRun) end(problem string) { r.report = link.ScrubReport{ID: r.task.ID, Problem: problem} }
-
-func (r *scrubRun) startSector() int64 {
-	return (r.task.Range.Offset &^ (verifyAlignBytes - 1)) / sectorBytes
-}
-
-func (r *scrubRun) verifyStep(s *State) provider.Step {
-	t := r.task
-	stopSector := (t.Range.Offset + t.Range.Length + verifyOverlapBytes) / sectorBytes
-	return refusableStep(fmt.Sprintf("scrub: compare volume %d with %s", t.Volume, s.Connections[t.PeerID].Name),
-		hostio.Command("drbdsetup", "verify", s.Name, strconv.Itoa(t.PeerID), strconv.Itoa(t.Volume),
-			fmt.Sprint("--start=", r.startSector()), fmt.Sprint("--stop=", stopSector)))
-}
-
-// endVerification accepts the log only if it contains both the start and the end of this task's verification.
-func (r *scrubRun) endVerification(log verifyLog) {
-	isNext := log.previousStart == r.logStart || log.previousStart == ""
-	isOurs := log.start != r.logStart && isNext && strings.HasSuffix(log.start, fmt.Sprint(" ", r.startSector()))
-	switch {
-	case !isOurs:
-		r.end("DRBD refused the verification, or the kernel log has overflowed")
-	case !log.finished:
-		r.end("the verification was interrupted")
-	case slices.ContainsFunc(log.different, func(e v1.Extent) bool { return e.Length <= 0 }):
-		r.end("the kernel log describes the differences in an unknown format")
-	default:
-		r.report = link.ScrubReport{ID: r.task.ID, SkippedKiB: log.skippedKiB,
-			Different: drbd.MergeExtents(log.different, drbd.MaxDifferences)}
-	}
-}
 
 func (r *scrubRun) advanceResync(w *DesiredState, s *State, at peerVolume) []provider.Step {
 	peer := s.Connections[at.peer]

@@ -62,12 +62,7 @@ func start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	default:
 		rc.Details = "Blocks that differ from the majority are overwritten."
 	}
-	if !s.Request.Online {
-		return []v1.ApiCallRc{rc}, nil
-	}
-	return []v1.ApiCallRc{rc, {RetCode: v1.MaskWarn, Message: "An online verification can spread existing damage.",
-		Cause:      "DRBD marks the blocks that differ, and a reconnect resyncs them without knowing the correct side",
-		Correction: "Do not disconnect or reboot the nodes until any differences are repaired."}}, nil
+	return []v1.ApiCallRc{rc}, nil
 }
 
 func cancel(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -81,6 +76,6 @@ func cancel(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	op, _ := tx.Operations.Get(running.ID)
 	rc := apicall.Info(v1.Modified, "The scrub of resource '"+d.Name+"' is canceled.")
-	rc.Details = "DRBD finishes a resync or a range of an online verification that has already started."
+	rc.Details = "DRBD finishes a resync that has already started."
 	return []v1.ApiCallRc{rc}, scrubbing.Kind().RequestCancel(tx, op)
 }
