@@ -1,6 +1,7 @@
 package lifecycle_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -9,6 +10,9 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -95,5 +99,38 @@ func TestCreationWaitsForQuorum(t *testing.T) {
 		c.Network.Isolate("n4")
 		time.Sleep(time.Second) // simulated time
 		c.ExpectRejected("POST", makeAvailable, nil, "cannot be written yet")
+	})
+}
+
+type slowZeroing struct{ *simhost.Process }
+
+func (h slowZeroing) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if c.Argv[0] == "blkdiscard" {
+		time.Sleep(3 * time.Minute) // simulated time
+	}
+	return h.Process.Run(ctx, c)
+}
+
+func TestCreationWaitsForZeroing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 2)
+		defer c.Close()
+		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowZeroing{h.(*simhost.Process)} }
+		for _, name := range []string{"n1", "n2"} {
+			n := c.Node(name)
+			n.Stop()
+			n.Machine.AddDisk("/dev/vdb", "b", 100<<30)
+			if err := simhost.NewLVM(n.Machine).AddVG("vg", "/dev/vdb"); err != nil {
+				t.Fatal(err)
+			}
+			n.Start(c.Logger())
+			time.Sleep(time.Minute)
+			c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "thick",
+				ProviderKind: v1.ProviderKindLvm, Props: map[string]string{model.KeyPoolBacking: "vg"}})
+		}
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "thick",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), StoragePool: "thick"}})
+		c.Spawn("thick", "data")
+		c.WriteData("n1", "first")
 	})
 }

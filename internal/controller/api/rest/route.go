@@ -188,7 +188,7 @@ func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) (
 			return nil
 		}
 		// Wait for the changes that rules added as well as for the requested changes.
-		return s.wait(ctx, pendingWorkOf(out.Base, out.World, out.Touched, &applied))
+		return s.waitFor(ctx, r, pendingWorkOf(out.Base, out.World, out.Touched, &applied))
 	}
 	if applied.Operation != "" {
 		more, err := s.awaitOperation(ctx, r, follower, applied.Operation, out.World, awaitNodes)

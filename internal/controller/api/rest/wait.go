@@ -29,8 +29,10 @@ type pendingWork struct {
 	replicas []replicaRef
 	// devices lists the replicas that the requester expects to open afterwards.
 	devices []replicaRef
-	nodes   []string
-	pools   [][2]string // node and pool name
+	// newDisks lists the diskful replicas that get volumes.
+	newDisks []replicaRef
+	nodes    []string
+	pools    [][2]string // node and pool name
 }
 
 type replicaRef struct {
@@ -58,6 +60,9 @@ func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Requ
 			old, existed := base.Resources.Get(res.Definition, res.Node)
 			if providesDevice(old, res) {
 				out.devices = append(out.devices, replicaRef{definition: res.Definition, node: res.Node})
+			}
+			if replica.HasActiveDisk(res) && (!existed || len(res.Volumes) > len(old.Volumes)) {
+				out.newDisks = append(out.newDisks, replicaRef{definition: res.Definition, node: res.Node})
 			}
 			unchanged := existed && isSameInstruction(base, now, old, res)
 			if unchanged && !desired.HasWithheldVolume(now, res) && !membership.IsJoining(res) {

@@ -2,7 +2,9 @@ package rest
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -89,4 +91,45 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 		rc.RetCode, rc.Correction = v1.WarnNotConnected, "Bring "+describe.NodeNames(offline)+" back online."
 	}
 	return rc
+}
+
+// isZeroing reports whether a node is creating a volume in a thick LVM pool, which takes as long as writing it.
+func (c pendingWork) isZeroing(w *model.World) bool {
+	return slices.ContainsFunc(c.newDisks, func(ref replicaRef) bool {
+		r, exists := w.Resources.Get(ref.definition, ref.node)
+		st, isKnown := w.ResourceStatus.Get(ref.definition, ref.node)
+		if !exists || !isKnown || !isWorking(w, ref) {
+			return false
+		}
+		return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+			pool, hasPool := w.Pools.Get(r.Node, v.Pool)
+			vs, isPlanned := st.Volume(v.Number)
+			hasDevice := slices.ContainsFunc(vs.Layers, func(l model.LayerStatus) bool {
+				return l.Layer == v1.LayerTypeStorage && l.DevicePath != ""
+			})
+			isPending := isPlanned && !v.Created && !hasDevice
+			return isPending && hasPool && pool.Kind == v1.ProviderKindLvm
+		})
+	})
+}
+
+// waitFor is like wait, but the default limit starts again when new volumes have been zeroed. Drivers that know no
+// such limit would otherwise be told of success while there is no device.
+func (s *Server) waitFor(ctx context.Context, r *http.Request, c pendingWork) []v1.ApiCallRc {
+	limit := r.URL.Query().Get("wait")
+	if isDefault := limit == "" || strings.EqualFold(limit, "true"); !isDefault || len(c.newDisks) == 0 {
+		return s.wait(ctx, c)
+	}
+	isZeroing := false
+	// wait describes the state after a timeout or a disconnect.
+	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
+		isZeroing = c.isZeroing(w)
+		return isZeroing || c.isDone(w)
+	})
+	if !isZeroing || s.cfg.Engine.Await(r.Context(), func(w *model.World) bool { return !c.isZeroing(w) }) != nil {
+		return s.wait(ctx, c)
+	}
+	renewed, cancel := context.WithTimeout(r.Context(), s.cfg.DefaultWait)
+	defer cancel()
+	return s.waitFor(renewed, r, c) // nodes add a volume one after another
 }
