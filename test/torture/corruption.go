@@ -25,14 +25,8 @@ dd if=/dev/urandom of=$dev bs=4k count=1 oflag=direct; sleep 1; done" >/dev/null
 // scrubCorrupted damages the Primary's disk, and interrupts the replication to another node during a scrub and
 // after it. The other disks must stay intact, and a repair must reach the Primary.
 func (r *run) scrubCorrupted(ctx context.Context) error {
-	primary, intact := r.Nodes[0], r.Nodes[1:]
-	err := r.runCommands(ctx, "resource-definition create "+corrupted, "volume-definition create "+corrupted+" 16M",
-		"resource create "+strings.Join(r.Nodes, " ")+" "+corrupted+" --storage-pool "+Pool)
-	if err != nil {
-		return err
-	}
-	want, err := r.Shell(ctx, primary, corruptedDevices+"dd if=/dev/urandom of=$dev bs=1M count=16 oflag=direct\n"+
-		readLastMiB+"\n"+damageLastMiB+"\n"+startWriter, nil)
+	intact := r.Nodes[1:]
+	want, err := r.createCorrupted(ctx, r.Nodes, startWriter)
 	if err != nil {
 		return err
 	}
@@ -49,16 +43,49 @@ func (r *run) scrubCorrupted(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, node := range r.Nodes {
+	r.count("check: corruption repaired", 1)
+	return r.verifyCorrupted(ctx, r.Nodes, want)
+}
+
+// scrubCopiedDamage adds a third replica to two that differ. It is a copy of one, and must not outvote the other.
+func (r *run) scrubCopiedDamage(ctx context.Context) error {
+	want, err := r.createCorrupted(ctx, r.Nodes[:2], "")
+	if err != nil {
+		return err
+	}
+	if err := r.runCommands(ctx, "resource create "+r.Nodes[2]+" "+corrupted+" --storage-pool "+Pool); err != nil {
+		return err
+	}
+	if err := r.scrubUntil(ctx, v1.ScrubDifferent, v1.ScrubRequest{}); err != nil {
+		return err
+	}
+	r.count("check: copied data does not vote", 1)
+	return r.verifyCorrupted(ctx, r.Nodes[1:2], want)
+}
+
+// createCorrupted creates a resource, damages its disk on the first node, and then runs a script there. It returns the
+// checksum of the intact data.
+func (r *run) createCorrupted(ctx context.Context, nodes []string, script string) ([]byte, error) {
+	err := r.runCommands(ctx, "resource-definition create "+corrupted, "volume-definition create "+corrupted+" 16M",
+		"resource create "+strings.Join(nodes, " ")+" "+corrupted+" --storage-pool "+Pool)
+	if err != nil {
+		return nil, err
+	}
+	return r.Shell(ctx, nodes[0], corruptedDevices+"dd if=/dev/urandom of=$dev bs=1M count=16 oflag=direct\n"+
+		readLastMiB+"\n"+damageLastMiB+"\n"+script, nil)
+}
+
+// verifyCorrupted reads the disks of some nodes, and then deletes the resource.
+func (r *run) verifyCorrupted(ctx context.Context, nodes []string, want []byte) error {
+	for _, node := range nodes {
 		got, err := r.Shell(ctx, node, corruptedDevices+"rm -f /run/corrupted\n"+readLastMiB, nil)
 		if err != nil {
 			return err
 		}
 		if string(got) != string(want) {
-			return newViolation("after a repair, the disk of %s on %s has wrong data", corrupted, node)
+			return newViolation("after a scrub, the disk of %s on %s has wrong data", corrupted, node)
 		}
 	}
-	r.count("check: corruption repaired", 1)
 	return r.await(ctx, "delete "+corrupted, r.deleteCorrupted)
 }
 
@@ -82,6 +109,8 @@ func (r *run) scrubUntil(ctx context.Context, want v1.ScrubOutcome, in v1.ScrubR
 			return fmt.Errorf("the scrub is %s", status.Running.Phase)
 		case status.Last != nil && status.Last.Outcome == want:
 			return nil
+		case status.Last != nil && status.Last.Outcome != v1.ScrubDifferent:
+			return newViolation("the result of the scrub is not %s: %+v", want, status.Last)
 		}
 		return errors.Join(fmt.Errorf("the last result is %+v", status.Last),
 			errorOf(r.API.Scrubs.Start(ctx, corrupted, in)))

@@ -26,6 +26,8 @@ type Options struct {
 	Workers int
 	// Reconfigure is the time between two changes of a setting of all storage pools.
 	Reconfigure time.Duration
+	// Stages names the stages that follow the rounds, to repeat one that has failed. By default, all of them run.
+	Stages []string
 	// Logf receives every operation and fault.
 	Logf func(format string, args ...any)
 }
@@ -78,11 +80,8 @@ func Run(ctx context.Context, bed Testbed, opts Options) (Counts, error) {
 			return r.counts, fmt.Errorf("replace the replicas of an offline node: %w", err)
 		}
 	}
-	if err := r.workers[0].reuseName(ctx); err != nil {
-		return r.counts, fmt.Errorf("reuse a name under retention: %w", err)
-	}
 	if err := r.exerciseUpkeep(ctx); err != nil {
-		return r.counts, fmt.Errorf("maintenance, scrubs and moves: %w", err)
+		return r.counts, err
 	}
 	if err := r.finish(ctx); err != nil {
 		return r.counts, fmt.Errorf("final verification: %w", err)

@@ -9,20 +9,40 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// exerciseUpkeep scrubs all resources, moves a disk of each and restarts a node in maintenance mode, each with a
-// fault. Faults may make these operations fail, but must not change any data or leave the cluster unhealthy.
+// exerciseUpkeep runs the stages that follow the random operations. Their faults may make operations fail, but must
+// not change any data or leave the cluster unhealthy.
 func (r *run) exerciseUpkeep(ctx context.Context) error {
-	stages := []func(context.Context) error{r.restartInMaintenance, r.writeOverFullTrash, r.killIdleDisk, r.runTenant}
-	if r.Replicated {
-		stages = append(stages, r.scrubAll, r.scrubCorrupted, r.moveAll)
-	}
-	for _, stage := range stages {
-		if err := stage(ctx); err != nil {
-			return err
+	completed := 0
+	for _, stage := range []struct {
+		name      string
+		needsDRBD bool
+		run       func(context.Context) error
+	}{
+		{"reused-name", false, r.workers[0].reuseName},
+		{"maintenance", false, r.restartInMaintenance},
+		{"full-trash", false, r.writeOverFullTrash},
+		{"dead-disk", false, r.killIdleDisk},
+		{"tenant", false, r.runTenant},
+		{"scrub", true, r.scrubAll},
+		{"corruption", true, r.scrubCorrupted},
+		{"copied-damage", true, r.scrubCopiedDamage},
+		{"move", true, r.moveAll},
+	} {
+		isSelected := len(r.opts.Stages) == 0 || slices.Contains(r.opts.Stages, stage.name)
+		if !isSelected || (stage.needsDRBD && !r.Replicated) {
+			continue
 		}
+		r.logf("STAGE %s", stage.name)
+		if err := stage.run(ctx); err != nil {
+			return fmt.Errorf("stage %s: %w", stage.name, err)
+		}
+		completed++
 		if err := r.checkpoint(ctx); err != nil {
-			return err
+			return fmt.Errorf("checkpoint after stage %s: %w", stage.name, err)
 		}
+	}
+	if completed < len(r.opts.Stages) {
+		return fmt.Errorf("one of the stages %q does not exist", r.opts.Stages)
 	}
 	return nil
 }

@@ -48,8 +48,8 @@ lvreduce -qqf -L -16M vg/reserve
 lvextend -qq -L +16M vg/pool
 for i in $(seq 30); do lvremove -qqy vg/filler && exec ` + releaseFreeSpace + `; sleep 1; done; exit 1`
 
-// tortureCluster runs package torture on DRBD with LVM thin pools. HOLDFAST_TORTURE_DURATION and
-// HOLDFAST_TORTURE_SEED override the duration and the seed.
+// tortureCluster runs package torture on DRBD with LVM thin pools. HOLDFAST_TORTURE_DURATION,
+// HOLDFAST_TORTURE_SEED and HOLDFAST_TORTURE_STAGES override its options.
 func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	duration, badDuration := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_TORTURE_DURATION"), "10m"))
 	seed, badSeed := strconv.ParseUint(cmp.Or(os.Getenv("HOLDFAST_TORTURE_SEED"), "1"), 10, 64)
@@ -76,7 +76,7 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.createRemote(ctx, t, torture.Remote)
 
 	options := torture.Options{Seed: seed, Duration: duration, Round: 5 * time.Minute, Workers: 3,
-		Reconfigure: 30 * time.Second, Logf: t.Logf}
+		Reconfigure: 30 * time.Second, Stages: strings.Fields(os.Getenv("HOLDFAST_TORTURE_STAGES")), Logf: t.Logf}
 	counts, err := torture.Run(ctx, c.testbed(ctx, t), options)
 	t.Logf("seed %d:\n%s", seed, counts)
 	if err != nil {
