@@ -28,6 +28,8 @@ type Scrubs struct {
 	UnverifiedAt time.Time `json:",omitzero"`
 	// LostMarks holds, by reporting node, the ID of the last link.LostMarks that was added to Unverified.
 	LostMarks map[string]string `json:",omitempty"`
+	// Suspects selects the suspect backups. The nodes record it, so it survives a restore of the database.
+	Suspects []SuspectPeriod `json:",omitempty"`
 	// Overdue says why the scheduled scrub is long overdue, if it is.
 	Overdue string `json:",omitempty"`
 }
@@ -46,6 +48,9 @@ type SuspectPeriod struct {
 	Finding        string
 	Resource, Node string
 	From, Until    time.Time
+	// A period without Node covers the former replicas of the resource ResourceUUID: all nodes but those in Compared.
+	ResourceUUID string   `json:",omitempty"`
+	Compared     []string `json:",omitempty"`
 }
 
 // Scrub is the state of a running scrub. See package scrubbing.
@@ -183,6 +188,9 @@ func (w *World) Suspicion(d *Definition, node string) string {
 // SuspicionUnverified is the Suspicion of a replica that has not been compared.
 const SuspicionUnverified = "unverified"
 
+// SuspicionInherited is the Suspicion of a snapshot of a resource whose replicas may all have the same damage.
+const SuspicionInherited = "inherited"
+
 // UserSnapshots iterates over the snapshots of a definition, except for the one that a scrub is comparing.
 func (w *World) UserSnapshots(definition string) func(yield func(*SnapshotDefinition) bool) {
 	return func(yield func(*SnapshotDefinition) bool) {
@@ -191,5 +199,20 @@ func (w *World) UserSnapshots(definition string) func(yield func(*SnapshotDefini
 				return
 			}
 		}
+	}
+}
+
+// PublishSuspects copies the suspect periods of a resource to each remote, where they outlive it. They replace those
+// of the same findings.
+func (tx *Tx) PublishSuspects(periods []SuspectPeriod) {
+	for _, remote := range slices.Collect(tx.Remotes.All) {
+		next := *remote
+		next.Suspects = slices.DeleteFunc(slices.Clone(remote.Suspects), func(old SuspectPeriod) bool {
+			return slices.ContainsFunc(periods, func(p SuspectPeriod) bool {
+				return p.Finding == old.Finding && p.Resource == old.Resource
+			})
+		})
+		next.Suspects = append(next.Suspects, periods...)
+		tx.PutRemote(&next)
 	}
 }

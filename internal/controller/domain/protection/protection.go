@@ -42,7 +42,7 @@ func Check(tx *model.Tx) error {
 			return err
 		}
 		for s := range tx.Base().UserSnapshots(name) {
-			if IsViolated(tx.World, s) {
+			if IsViolated(tx.World, s) || (IsSet(s.Props) && losesCandidate(tx.World, s)) {
 				return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is protected.", s.Name, name).
 					Because("the request would delete its data").Ref("RscDfn", name).Ref("Snapshot", s.Name).
 					Fix("Run 'snapshot set-property %s %s %s false' first.", name, s.Name, prop.KeyDeleteProtection)
@@ -161,6 +161,17 @@ func losesSnapshot(after *model.World, old *model.SnapshotDefinition) bool {
 	onlySuspectRemain := hadIntact > 0 && hasIntact == 0
 	isIrreplaceable := has == 0 || onlySuspectRemain || replica.UnreplicatedSnapshotNodes(old) != nil
 	return old.Group == "" && has < had && isIrreplaceable
+}
+
+// losesCandidate reports whether a snapshot whose parts are all suspect loses one, which may be the intact one.
+func losesCandidate(after *model.World, old *model.SnapshotDefinition) bool {
+	s, ok := after.Snapshots.Get(old.Definition, old.Name)
+	if !ok || old.Group != "" {
+		return false
+	}
+	had, hadIntact := liveParts(old)
+	has, _ := liveParts(s)
+	return hadIntact == 0 && has < had
 }
 
 func liveParts(s *model.SnapshotDefinition) (all, intact int) {

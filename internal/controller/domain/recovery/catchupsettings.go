@@ -126,3 +126,22 @@ func (m *merge) catchUpMasterKey(votes []vote[masterkey.Record]) {
 		m.found("The master passphrase has been changed. Enter the newer one with 'encryption enter-passphrase'.")
 	}
 }
+
+// catchUpSuspects gives the remotes of a restored database the findings of later scrubs.
+func (m *merge) catchUpSuspects() {
+	if !m.isStale() {
+		return
+	}
+	definitions := values(m.tx.Definitions.All)
+	for e := range m.tx.Trash.All {
+		definitions = append(definitions, e.Definition)
+	}
+	for _, d := range definitions {
+		if d.Scrubs == nil || len(d.Scrubs.Suspects) == 0 {
+			continue
+		}
+		m.tx.PublishSuspects(slices.DeleteFunc(slices.Clone(d.Scrubs.Suspects), func(p model.SuspectPeriod) bool {
+			return p.Resource != d.Name // a record says nothing about other resources
+		}))
+	}
+}

@@ -51,6 +51,8 @@ type merge struct {
 	// reported holds the problems of nodes that have been reported, so that they are not repeated for each resource.
 	reported map[string]bool
 	findings []v1.ApiCallRc
+	// hasLiveKeys is set if the record of a live resource has the master key.
+	hasLiveKeys bool
 }
 
 // Merge adds the objects in the nodes' records to the database, and describes them. The records replace the objects
@@ -79,6 +81,7 @@ func Merge(tx *model.Tx, answers []Answer, req v1.RecoveryRequest) []v1.ApiCallR
 	}
 	m.restoreResources()
 	m.restoreTrash()
+	m.catchUpSuspects()
 	isUnchanged := !tx.HasDurableChanges() || (m.isStale() && len(m.findings) == 0)
 	if isUnchanged && !v1.HasError(m.findings) {
 		m.findings = append(m.findings, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "There is nothing to recover.",

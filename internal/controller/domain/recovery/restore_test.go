@@ -366,3 +366,17 @@ func TestRestoredRetentionNeedsAConfirmation(t *testing.T) {
 		}
 	})
 }
+
+func TestTrashKeepsTheMasterPassphrase(t *testing.T) {
+	run(t, func(c fixture) {
+		c.Must("DELETE", webPath+"/snapshots/snap", nil)
+		c.Must("DELETE", webPath, nil)
+		settle()
+		restore := c.BackUpDatabase()
+		c.Must("PUT", "/v1/encryption/passphrase", v1.PassPhraseCreate{OldPassphrase: "hush", NewPassphrase: "fresh"})
+		settle()
+		restore()
+		c.Must("PUT", confirmPath, nil)
+		c.Must("PATCH", "/v1/encryption/passphrase", "fresh")
+	})
+}

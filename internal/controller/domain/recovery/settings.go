@@ -162,7 +162,8 @@ func (m *merge) restoreDependencies(isWanted func(key string) bool) {
 		return old
 	})
 	electAll(m, "resource group", groups, nil, m.groupSettings, func(g model.Group) { m.tx.PutGroup(&g) })
-	if len(keys) > 0 {
+	m.hasLiveKeys = len(keys) > 0
+	if m.hasLiveKeys {
 		m.restoreMasterKey(keys[""])
 	}
 }

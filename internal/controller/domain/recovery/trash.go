@@ -92,18 +92,20 @@ func (m *merge) restoreTrash() {
 					"'orphan list' shows its volumes.")
 				continue
 			}
-			if !m.claimTrashDisk(r) {
-				continue
+			isMissing := m.claimTrashDisk(r)
+			if isMissing {
+				version := commonPart(r.Entry)
+				versions[version] = append(versions[version], r)
 			}
-			version := commonPart(r.Entry)
-			versions[version] = append(versions[version], r)
-			if r.MasterKey != nil {
+			if r.MasterKey != nil && (isMissing || m.isStale()) {
 				keys.add("", vote[masterkey.Record]{w.name, w.revisions[key], *r.MasterKey})
 			}
 		}
 	}
 	// The key of recovered live volumes, or a key that is in use, takes precedence.
-	if isReplaceable := m.tx.WrappedKey() == nil || !hasSecrets(m.tx.World); isReplaceable && len(keys) > 0 {
+	mayBeNewer := m.isStale() && !m.hasLiveKeys
+	isReplaceable := m.tx.WrappedKey() == nil || !hasSecrets(m.tx.World) || mayBeNewer
+	if isReplaceable && len(keys) > 0 {
 		m.restoreMasterKey(keys[""])
 	}
 	for _, version := range slices.Sorted(maps.Keys(versions)) {

@@ -48,8 +48,10 @@ func (r *run) markSnapshots(finding model.Comparison) {
 		next := *s
 		next.Nodes = slices.Clone(s.Nodes)
 		for i, part := range s.Nodes {
+			isRecent := part.Created != nil && !part.Created.Before(r.d.Scrubs.Equal.At)
+			isOfSource := isRecent && !slices.Contains(r.Nodes, part.Node) && r.mayHaveInheritedDamage()
 			switch {
-			case part.Suspicion == "" && r.isSuspect(part.Node):
+			case part.Suspicion == "" && (r.isSuspect(part.Node) || isOfSource):
 				next.Nodes[i].Suspicion = finding.ID
 			case part.Suspicion == finding.ID && r.isCleared(part.Node, finding):
 				next.Nodes[i].Suspicion = ""
@@ -59,27 +61,37 @@ func (r *run) markSnapshots(finding model.Comparison) {
 	}
 }
 
-// markBackups records the suspect period with each remote, where it outlives the resource. The manifest of a later
-// backup says itself whether its snapshot was suspect.
+// markBackups records the suspect periods. The manifest of a later backup says itself whether its snapshot was suspect.
 func (r *run) markBackups(finding model.Comparison) {
-	for _, remote := range slices.Collect(r.tx.Remotes.All) {
-		next := *remote
-		next.Suspects = slices.DeleteFunc(slices.Clone(remote.Suspects), func(p model.SuspectPeriod) bool {
-			return p.Finding == finding.ID && (r.isCleared(p.Node, finding) || r.isSuspect(p.Node))
-		})
-		for _, o := range r.replicasOn(r.Nodes) {
-			if !r.isSuspect(o.Node) {
-				continue
-			}
-			from := r.d.Scrubs.Equal.At
-			if from.IsZero() && o.Created != nil {
-				from = *o.Created
-			}
-			next.Suspects = append(next.Suspects, model.SuspectPeriod{Finding: finding.ID, Resource: r.d.Name,
-				Node: o.Node, From: from, Until: r.tx.Now})
+	periods := slices.DeleteFunc(slices.Clone(r.d.Scrubs.Suspects), func(p model.SuspectPeriod) bool {
+		return p.Finding == finding.ID && (r.isCleared(p.Node, finding) || r.isSuspect(p.Node))
+	})
+	sinceEqual := model.SuspectPeriod{Finding: finding.ID, Resource: r.d.Name, From: r.d.Scrubs.Equal.At,
+		Until: r.tx.Now}
+	for _, o := range r.replicasOn(r.Nodes) {
+		p := sinceEqual
+		p.Node = o.Node
+		if p.From.IsZero() && o.Created != nil {
+			p.From = *o.Created
 		}
-		r.tx.PutRemote(&next)
+		if r.isSuspect(o.Node) {
+			periods = append(periods, p)
+		}
 	}
+	isNew := r.d.Scrubs.Unequal.ID == ""
+	if isNew && r.mayHaveInheritedDamage() {
+		sinceEqual.ResourceUUID, sinceEqual.Compared = r.d.UUID, r.Nodes
+		periods = append(periods, sinceEqual)
+	}
+	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Suspects = periods })
+	r.tx.PublishSuspects(periods)
+}
+
+// mayHaveInheritedDamage reports whether a resync may have brought the damage from a replica that no longer exists.
+func (r *run) mayHaveInheritedDamage() bool {
+	return slices.ContainsFunc(r.Nodes, func(node string) bool {
+		return r.isSuspect(node) && r.mayBeResynced(node, r.d.Scrubs.Equal)
+	})
 }
 
 func (r *run) isSuspect(node string) bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // KeySequence is the property that orders the snapshots of a definition.
@@ -118,6 +119,9 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	}
 	for _, r := range replicas {
 		n := model.SnapshotNode{Node: r.Node, UUID: tx.NewUUID(), Stack: r.Stack, Suspicion: tx.Suspicion(d, r.Node)}
+		if d.Props[prop.KeySuspectData] != "" {
+			n.Suspicion = model.SuspicionInherited
+		}
 		if r.DRBD != nil {
 			n.PeerSlots = r.DRBD.PeerSlots
 		}

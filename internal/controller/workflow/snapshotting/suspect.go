@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -27,11 +28,35 @@ func SuspectWarning(s *model.SnapshotDefinition, node string) v1.ApiCallRc {
 }
 
 // MarkDataSuspect records why all replicas of a resource may have the same damage. No scrub could find that, so only
-// a user removes the mark. It is a property, so that clones and backups carry it along.
+// a user removes the mark. Until then, its new snapshots and backups are suspect.
 func MarkDataSuspect(tx *model.Tx, resource, cause string) {
 	if d, ok := tx.Definitions.Get(resource); ok {
 		next := *d
 		next.Props = replica.WithProp(d.Props, prop.KeySuspectData, cause)
 		tx.PutDefinition(&next)
 	}
+}
+
+// OutlastsRetention reports whether an expired snapshot must be kept, because it is protected, or because all newer
+// snapshots are more likely to be damaged. The latter applies to at most two snapshots of a resource.
+func OutlastsRetention(w *model.World, s *model.SnapshotDefinition) bool {
+	for o := range w.UserSnapshots(s.Definition) {
+		if o.Deleting == nil && Sequence(o) > Sequence(s) && trust(o) >= trust(s) {
+			return protection.IsSet(s.Props)
+		}
+	}
+	return true
+}
+
+// trust ranks a snapshot by its best part: intact, of a replica in doubt, or of data that was suspect already.
+func trust(s *model.SnapshotDefinition) (best int) {
+	for _, part := range s.Nodes {
+		if part.Suspicion == "" {
+			return 2
+		}
+		if part.Suspicion != model.SuspicionInherited {
+			best = 1
+		}
+	}
+	return best
 }

@@ -27,7 +27,7 @@ func scrubTable() []Property {
 				"By default, automatic scrubs read 100 MiB/s, and requested scrubs have no limit"},
 		{Key: KeyScrubMaxPerNode, Constraint: between(1, 64), Default: "1", in: ctrl | node,
 			Help: "Maximum number of scrubs in which a node takes part at the same time"},
-		{Key: KeySuspectData, in: rscDef,
+		{Key: KeySuspectData, Constraint: text(), in: rscDef,
 			Help: "Why all replicas may have the same damaged blocks; delete it once you have checked the data"},
 	}
 }

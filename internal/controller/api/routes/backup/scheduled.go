@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -101,7 +100,7 @@ func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) 
 
 func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	for _, snap := range old {
-		if !isSnapshotInUse(tx.World, snap) && !protection.IsSet(snap.Props) {
+		if !isSnapshotInUse(tx.World, snap) && !snapshotting.OutlastsRetention(tx.World, snap) {
 			snapshotting.Abort(tx, snap)
 		}
 	}

@@ -14,9 +14,18 @@ import (
 func suspectedDamage(w *model.World, r *model.Remote, chain []*backupmanifest.Backup) *model.Damage {
 	for _, b := range chain {
 		m := b.Manifest
-		isInPeriod := slices.ContainsFunc(r.Suspects, func(p model.SuspectPeriod) bool {
-			isSource := isOfCluster(w, b) && m.Resource == p.Resource && m.Node == p.Node
-			return isSource && m.Finished >= p.From.UnixMilli() && m.Started <= p.Until.UnixMilli()
+		periods := r.Suspects
+		if d, ok := w.Definitions.Get(m.Resource); ok && d.Scrubs != nil {
+			periods = slices.Concat(periods, d.Scrubs.Suspects) // the remote may be newer than the scrub
+		}
+		isInPeriod := slices.ContainsFunc(periods, func(p model.SuspectPeriod) bool {
+			isOurs := isOfCluster(w, b) || isOfCurrentResource(w, b)
+			isSource := isOurs && m.Node == p.Node
+			if p.Node == "" {
+				isSource = m.Extended().ResourceUUID == p.ResourceUUID && !slices.Contains(p.Compared, m.Node)
+			}
+			overlaps := m.Finished >= p.From.UnixMilli() && m.Started <= p.Until.UnixMilli()
+			return m.Resource == p.Resource && isSource && overlaps
 		})
 		if isInPeriod || m.Extended().Suspect {
 			return &model.Damage{Backup: b.ID(), Resource: b.Resource, Kind: model.DamageSuspected,

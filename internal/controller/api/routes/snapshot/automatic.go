@@ -9,7 +9,6 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/retention"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -179,7 +178,7 @@ func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)
 		}
-		if !protection.IsSet(s.Props) && checkDeletable(tx.World, s, nodes) == nil {
+		if !snapshotting.OutlastsRetention(tx.World, s) && checkDeletable(tx.World, s, nodes) == nil {
 			snapshotting.Delete(tx, s, nodes...)
 			deleted = append(deleted, s.Name)
 		}
