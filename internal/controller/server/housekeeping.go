@@ -240,8 +240,10 @@ func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
 // startScrubs starts the scheduled scrubs that are due. The search reads all resources, so it runs outside of a
 // transaction.
 func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
-	const searchInterval = 10 * time.Minute
-	due := scrubbing.Due(h.eng.World(), time.Now())
+	due, searchInterval := scrubbing.Due(h.eng.World(), time.Now()), 10*time.Minute
+	if due.IsUrgent {
+		searchInterval = time.Minute
+	}
 	if !due.IsScheduled && len(due.Overdue) == 0 {
 		return 0, nil
 	}

@@ -31,8 +31,8 @@ type Agenda struct {
 	Start []string
 	// Overdue holds the changed values of model.Scrubs.Overdue by resource.
 	Overdue map[string]string
-	// IsScheduled reports whether any resource will need an automatic scrub.
-	IsScheduled bool
+	// IsScheduled reports whether any resource will need an automatic scrub, and IsUrgent whether one is in doubt.
+	IsScheduled, IsUrgent bool
 }
 
 // Due finds the resources to scrub: those whose interval has passed, and those whose replicas are in doubt.
@@ -42,8 +42,9 @@ func Due(w *model.World, now time.Time) Agenda {
 	for d := range w.Definitions.All {
 		interval, inDoubt := intervalOf(w, d), isInDoubt(w, d)
 		out.IsScheduled = out.IsScheduled || interval > 0 || inDoubt
+		out.IsUrgent = out.IsUrgent || inDoubt
 		switch {
-		case inDoubt && isDue(w, d, time.Minute, now):
+		case inDoubt && now.Sub(lastStart(w, d)).Abs() >= urgentDelay(w, d):
 			urgent = append(urgent, d)
 		case interval > 0 && isDue(w, d, interval, now) && isInWindow(w, d, now):
 			due = append(due, d)
@@ -137,9 +138,30 @@ func intervalOf(w *model.World, d *model.Definition) time.Duration {
 
 func isDue(w *model.World, d *model.Definition, interval time.Duration, now time.Time) bool {
 	if isUnfinished(d) {
-		interval = min(day, max(interval, 6*time.Hour))
+		interval = day
 	}
 	return now.Sub(lastStart(w, d)).Abs() >= interval // a start in the future was recorded by a wrong clock
+}
+
+// urgentDelay returns the time between two scrubs of a resource in doubt. The fault that raised the doubt often
+// interrupts the first, so the delay starts short, and doubles with each failure.
+func urgentDelay(w *model.World, d *model.Definition) time.Duration {
+	const longest = 6 * time.Hour
+	if !isUnfinished(d) {
+		return time.Minute
+	}
+	var delay time.Duration
+	for op := range w.Operations.All {
+		isSinceResult := d.LastScrub() == nil || op.Started.UnixMilli() > d.LastScrub().Ended
+		if op.Kind != kindName || op.Resources[0] != d.Name || !isSinceResult {
+			continue
+		}
+		if op.Canceled && op.Started.Equal(d.Scrubs.Started) {
+			return longest
+		}
+		delay = min(max(2*delay, time.Minute), longest)
+	}
+	return cmp.Or(delay, longest) // the operations have been pruned
 }
 
 // isUnfinished reports whether the latest scrub has no result.

@@ -72,3 +72,15 @@ func TestScrubThatMissesItsWindowIsOverdue(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedScrubOfMarksIsRepeatedSoon(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		release := c.holdComparison()
+		c.Node("n1").DRBD.SetOutOfSync("data", 0, c.nodeID("n2"))
+		c.expect("", "good good")
+		release()
+		time.Sleep(4 * time.Minute)
+		c.expect(v1.ScrubClean, "good good")
+		c.ExpectAlerts()
+	})
+}
