@@ -141,8 +141,8 @@ func (r *run) repairRefusal(source string, targets []string) (cause, fixFormat s
 	if len(targets) > 1 {
 		return "the replicas on " + describe.List(targets) + " differ from that on " + source +
 				", and DRBD could resync them from each other",
-			"Take a snapshot, and delete all but one of them with 'holdfast resource delete NODE " + r.d.Name +
-				"'. Run '%s --keep " + source + "', and then create them again."
+			"Take a snapshot, and delete all but one of the damaged replicas with 'holdfast resource delete NODE " +
+				r.d.Name + "'. Run '%s --keep " + source + "', and then create them again."
 	}
 	for _, target := range r.replicasOn(targets) {
 		if reason := unsupportedReason(r.tx.World, target, true); reason != "" && !r.Request.WithoutSnapshot {

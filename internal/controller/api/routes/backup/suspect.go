@@ -52,7 +52,7 @@ func warnIfSuspect(tx *model.Tx, t *model.Transfer) {
 func warnIfAllSuspect(tx *model.Tx, s *model.SnapshotDefinition) {
 	if !slices.ContainsFunc(s.Nodes, func(part model.SnapshotNode) bool { return part.Suspicion == "" }) {
 		rc := snapshotting.SuspectWarning(s, s.Nodes[0].Node)
-		rc.Cause = "it is suspect on all nodes; see 'scrub status " + s.Definition + "'"
+		rc.Cause = "it is suspect on all nodes; see the alerts of the resource in 'status'"
 		tx.Note(rc)
 	}
 }
@@ -62,7 +62,7 @@ func warnAboutDamage(tx *model.Tx, remote string, c *backupmanifest.Catalog, b *
 	if damage := damageOf(tx.World, remote, c, b); damage != nil {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Backup '" + b.ID() + "' may contain damaged blocks.",
 			Cause:      damage.Reason,
-			Correction: "Check the restored data, or choose one that 'backup list " + remote + "' shows as intact."})
+			Correction: "Check the restored data, or choose one that 'backup list " + remote + "' shows as Success."})
 	}
 }
 
