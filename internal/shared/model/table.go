@@ -41,9 +41,12 @@ func appendKey(k []byte, parts []string) (key []byte, ok bool) {
 
 // Table is a sorted copy-on-write map of one kind of object. Copies share their storage until they are
 // modified, so copying is cheap.
-type Table[T any] struct {
-	// m holds values of type *T. The methods of Table are compiled in every package that uses World, so they
-	// leave the work to m.
+type Table[T any] = TableOf[*T]
+
+// TableOf implements Table. Its methods are compiled in every package that uses World. All pointer types share one
+// instantiation, whereas each struct type would get its own, which doubles the time to compile such a package.
+type TableOf[P any] struct {
+	// m holds values of type P, and does the work.
 	m sortedMap
 }
 
@@ -52,38 +55,38 @@ func newTable[T any]() Table[T] { return Table[T]{m: newMap()} }
 func copyTable[T any](t Table[T]) Table[T] { return Table[T]{m: t.m.copy()} }
 
 // Get returns the object with the given name parts.
-func (t Table[T]) Get(parts ...string) (*T, bool) {
-	o, ok := t.m.lookup(parts...).(*T)
+func (t TableOf[P]) Get(parts ...string) (P, bool) {
+	o, ok := t.m.lookup(parts...).(P)
 	return o, ok
 }
 
 // Len returns the number of objects.
-func (t Table[T]) Len() int { return t.m.len() }
+func (t TableOf[P]) Len() int { return t.m.len() }
 
 // All iterates over all objects in key order.
-func (t Table[T]) All(yield func(*T) bool) {
-	t.m.scan(func(_ string, v any) bool { return yield(v.(*T)) })
+func (t TableOf[P]) All(yield func(P) bool) {
+	t.m.scan(func(_ string, v any) bool { return yield(v.(P)) })
 }
 
 // From iterates over the objects in key order, starting at the given position. Finding the position costs no
 // more than a lookup by name.
-func (t Table[T]) From(index int) func(yield func(*T) bool) {
-	return func(yield func(*T) bool) {
-		t.m.scanFrom(index, func(_ string, v any) bool { return yield(v.(*T)) })
+func (t TableOf[P]) From(index int) func(yield func(P) bool) {
+	return func(yield func(P) bool) {
+		t.m.scanFrom(index, func(_ string, v any) bool { return yield(v.(P)) })
 	}
 }
 
 // Under iterates over the objects whose key consists of the given parts followed by more parts, such as all
 // replicas of a definition or all pools of a node.
-func (t Table[T]) Under(parts ...string) func(yield func(*T) bool) {
-	return func(yield func(*T) bool) {
-		t.m.scanUnder(parts, func(_ string, v any) bool { return yield(v.(*T)) })
+func (t TableOf[P]) Under(parts ...string) func(yield func(P) bool) {
+	return func(yield func(P) bool) {
+		t.m.scanUnder(parts, func(_ string, v any) bool { return yield(v.(P)) })
 	}
 }
 
 // AppendUnder appends the objects that Under(part) yields to list. It does not allocate if list has enough
 // capacity. This matters because every rule looks up the replicas of a definition.
-func (t Table[T]) AppendUnder(list []*T, part string) []*T {
-	t.m.scanUnder([]string{part}, func(_ string, v any) bool { list = append(list, v.(*T)); return true })
+func (t TableOf[P]) AppendUnder(list []P, part string) []P {
+	t.m.scanUnder([]string{part}, func(_ string, v any) bool { list = append(list, v.(P)); return true })
 	return list
 }
