@@ -16,6 +16,7 @@ var harmlessKeys = map[string]string{
 	"NetCom/x":                              "not used",
 	"DrbdOptions/Net/shared-secret":         "quoted in the DRBD configuration; see quote.go",
 	"Encryption/Passphrase":                 "passed to cryptsetup on standard input",
+	"Scrub/SuspectData":                     "only shown in an alert",
 	"StorDriver/Identity":                   "only compared",
 	"StorDriver/RemoteSpdk/ApiHost":         "passed to the SPDK client as JSON on standard input",
 	"StorDriver/RemoteSpdk/UserName":        "passed to the SPDK client as JSON on standard input",
