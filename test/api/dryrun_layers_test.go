@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // runWithLayers runs a test on three hosts with DRBD, LUKS, caches and cgroups.
@@ -46,6 +47,7 @@ type plannedCall struct {
 // TestLayeredPlansMatchExecution checks, over the life cycle of each layer stack, that every mutating command
 // was in the plan and that every planned command is run.
 func TestLayeredPlansMatchExecution(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	stacks := map[string][2]string{
 		"replicated": {
 			`["DRBD","STORAGE"]`, `{"FileSystem/Type":"ext4","FileSystem/MkfsParams":"-L data","FileSystem/User":"7"}`,

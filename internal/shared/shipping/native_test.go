@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/zfsstream"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // nativeSource returns a native source that yields stream and then the error end. io.EOF is a regular end.
@@ -35,6 +36,7 @@ func (v volume) zfsStream() []byte {
 
 // TestNativeResume checks that a native stream resumes after its last part, unless its beginning has changed.
 func TestNativeResume(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	v := mixedVolume(6)[:24<<20]
 	changed := slices.Clone(v)
 	changed[0]++

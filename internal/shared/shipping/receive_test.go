@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // randomVolume returns a volume with incompressible data.
@@ -62,6 +63,7 @@ func (w watchedVolume) WriteAt(b []byte, at int64) (int, error) {
 
 // TestHugePart checks that a very large part is verified without being buffered entirely in memory.
 func TestHugePart(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	b, want := shippingtest.New(), randomVolume(34<<20)
 	sent := send(t, b, "k", want.source())
 	sum := sha256.Sum256(b.Object("k"))

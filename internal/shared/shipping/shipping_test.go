@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -167,6 +168,7 @@ func TestResume(t *testing.T) {
 
 // TestDamage checks that all damage is detected, with and without the checksums of the parts.
 func TestDamage(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	b := shippingtest.New()
 	sent := send(t, b, "good", mixedVolume(3).source())
 	intact := b.Object("good")

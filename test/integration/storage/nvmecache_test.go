@@ -249,6 +249,7 @@ func TestRemoteCacheAfterReboot(t *testing.T) {
 // TestRemoteCacheDeletedWhileDown deletes an initiator while its host is powered off. The dirty data in its
 // cache must reach the target before the initiator is removed.
 func TestRemoteCacheDeletedWhileDown(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.writeToCache("n2", "precious")
 		n := c.Node("n2")
@@ -302,6 +303,7 @@ func TestRemoteCacheGrows(t *testing.T) {
 // TestRemoteCacheDeletionCanceled checks that no data is lost when a deletion is canceled, or when the
 // replica is deactivated and reactivated.
 func TestRemoteCacheDeletionCanceled(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.writeToCache("n2", "precious")
 		n := c.Node("n2")
@@ -349,6 +351,7 @@ func TestRemoteCacheDeletionCanceledAfterCrash(t *testing.T) {
 // TestRemoteCacheVolumes checks that an added volume gets its own cache, which is removed together with the
 // volume.
 func TestRemoteCacheVolumes(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.writeToCache("n2", "precious")
 		c.Must("POST", "/v1/resource-definitions/vol/volume-definitions",

@@ -8,9 +8,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 func TestStore(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	storetest.Run(t, func(t *testing.T) (store.Store, func() store.Store) {
 		st := mem.New()
 		return st, func() store.Store {

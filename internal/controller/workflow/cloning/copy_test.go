@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // withSource returns a cluster whose resource "data" holds "payload" in a pool of the given kind. The nodes also
@@ -135,6 +136,7 @@ func startSlowCopy(t *testing.T, c *clustertest.Cluster) v1.Operation {
 }
 
 func TestInterruptedCopy(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	cancel := func(c *clustertest.Cluster, id string) { c.Must("POST", "/v1/operations/"+id+"/cancel", nil) }
 	tests := map[string]struct {
 		interrupt func(c *clustertest.Cluster, id string)
