@@ -59,7 +59,9 @@ test_packages() {
 
 short_tests() {
 	local status=0
-	go_test -short ./api/... ./client/... ./cmd/... ./internal/... ./test/api ./test/integration/... ./test/sim || status=1
+	# The additional job uses the time in which others wait.
+	go_test -short -p $(($(nproc) + 1)) ./api/... ./client/... ./cmd/... ./internal/... \
+		./test/api ./test/integration/... ./test/sim || status=1
 	uncached -short ./test/arch ./test/script || status=1
 	return $status
 }

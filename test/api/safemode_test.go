@@ -8,12 +8,14 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // TestSafeModeWaitsForConfirmation starts a controller whose database has lost a replica. The controller must
 // send no instructions and evict no node until the user has reviewed and confirmed the changes, however long
 // that takes.
 func TestSafeModeWaitsForConfirmation(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	run(t, 3, func(e *env) {
 		spawnOnAllNodes(e)
 		e.StopController()

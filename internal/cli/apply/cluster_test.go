@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // runApply runs 'apply' or 'export' against a cluster.
@@ -148,6 +149,7 @@ func ignoreAllocatedFields() []cmp.Option {
 }
 
 func TestExportThenApplyReproducesCluster(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

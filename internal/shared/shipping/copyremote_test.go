@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // blockOffer is another node that offers the source of a Copier. edit changes the bytes in transit.
@@ -28,6 +30,7 @@ func (o *blockOffer) Open(ctx context.Context, _ string, from int64) (io.ReadClo
 }
 
 func TestRemoteCopy(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	// The offsets are at the start, within data, within a hole, and at the end.
 	offsets := []int64{0, 2<<20 + 3*blockBytes, 4 << 20, 7 << 20}
 	for zeros, old := range map[Zeros]byte{SkipZeros: 0, ClearZeros: 7, WriteZeros: 7} {

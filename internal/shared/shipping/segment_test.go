@@ -9,11 +9,13 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // TestSegments crashes the sender of an encrypted object whenever it has saved new progress, and the receiver at each
 // checkpoint.
 func TestSegments(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	b, want, crash := shippingtest.New(), randomVolume(26<<20), errors.New("crash")
 	var saved shipping.Progress
 	var sent shipping.SentObject

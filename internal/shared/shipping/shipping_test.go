@@ -204,6 +204,7 @@ func TestTooSmall(t *testing.T) {
 
 // TestZstdCompatibility checks that objects are compatible with the zstd command, which LINSTOR uses.
 func TestZstdCompatibility(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	if _, err := exec.LookPath("zstd"); err != nil {
 		t.Skip("zstd is not installed")
 	}

@@ -11,11 +11,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // TestCreateGrantIsRevoked checks, for every layer stack, that the grant to create a volume is revoked once
 // the satellite has reported the volume. Otherwise an empty volume could silently replace a lost volume.
 func TestCreateGrantIsRevoked(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for i, stack := range [][]string{{"storage"}, {"cache", "storage"}, {"writecache", "storage"},
 		{"bcache", "storage"}, {"luks", "storage"},
 		{"drbd", "storage"}, {"drbd", "luks", "storage"}, {"drbd", "writecache", "storage"}} {

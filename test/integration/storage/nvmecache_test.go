@@ -228,6 +228,7 @@ func TestRemoteCache(t *testing.T) {
 // TestRemoteCacheAfterReboot checks that a rebooted initiator first connects to the target and then restarts
 // the existing cache with its dirty data. Rebooting the target must change nothing.
 func TestRemoteCacheAfterReboot(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.writeToCache("n2", "precious")
 		c.Node("n2").Machine.ForgetCommands()
@@ -286,6 +287,7 @@ func TestRemoteCacheCrashes(t *testing.T) {
 
 // TestRemoteCacheGrows checks that the cached device grows together with the target.
 func TestRemoteCacheGrows(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.writeToCache("n2", "precious")
 		size := int64(131072)

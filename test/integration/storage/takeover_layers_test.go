@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const linstorSubsystem = "/sys/kernel/config/nvmet/subsystems/LS-NVMe_vol"
@@ -132,6 +133,7 @@ func (c layeredCluster) adopt() (differences string) {
 // TestTakeOverLayers checks that dirty caches and an NVMe connection are taken over while they are in use, and that
 // they can be restarted, grown and deleted afterwards.
 func TestTakeOverLayers(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		c := newLayeredCluster(t, "none")
 		const top = "/dev/mapper/linstor_writecache_vol_00000"

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // fakeHosts simulates three nodes, the first of which hosts the controller. A running controller acknowledges
@@ -177,6 +178,7 @@ func (h *fakeHosts) assertManagedBy(s *Switchover, product Stage) {
 // TestInterruptedAtEveryStep kills a switch or revert at every step and checks that both commands then lead
 // to a healthy cluster with every acknowledged change.
 func TestInterruptedAtEveryStep(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for product, finish := range map[Stage]func(*Switchover, context.Context) error{
 		Holdfast: (*Switchover).Switch,
 		Linstor:  (*Switchover).Revert,

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/speed"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // largeCluster returns a cluster of 100 nodes and 10,000 volumes with three replicas each.
@@ -104,6 +105,7 @@ func getGzipped(h http.Handler, path string) *httptest.ResponseRecorder {
 // TestFirstLoadSize checks that the first page load of a large cluster, including static files, is smaller
 // than 60 kB.
 func TestFirstLoadSize(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	h := newSite(t, largeCluster(), "")
 	for _, path := range []string{"/", "/volumes"} {
 		sum := 0

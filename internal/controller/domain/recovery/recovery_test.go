@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const recoveryPath = "/v1/controller/recovery"
@@ -328,6 +329,7 @@ func TestOlderRecords(t *testing.T) {
 }
 
 func TestDeletionsAreNotResumed(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for name, request := range map[string][2]string{
 		"definition": {"DELETE", "/v1/resource-definitions/data"},
 		"replica":    {"DELETE", "/v1/resource-definitions/data/resources/n2"},

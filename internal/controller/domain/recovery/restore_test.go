@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const (
@@ -149,6 +150,7 @@ func TestRestoreAfterTheTrashHasChanged(t *testing.T) {
 
 // A backup may be taken at any moment, and the copy or rollback has long completed when it is restored.
 func TestRestoreRepeatsNoOperation(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for _, tc := range []struct {
 		name, resource, path string
 		body                 any

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const (
@@ -216,6 +217,7 @@ func (c fixture) set(key, value string) {
 }
 
 func TestEveryStackOnEveryKindOfPool(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for kind := range backings() {
 		t.Run(string(kind), func(t *testing.T) {
 			run(t, func(c fixture) {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // TestBackupAndRestore restores a full and an incremental backup on another node and checks that each
@@ -138,6 +139,7 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 
 // TestTwentyBackupsAtOnce checks that backups that are requested at the same time all complete.
 func TestTwentyBackupsAtOnce(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
@@ -274,6 +276,7 @@ func TestBackupOfLVM(t *testing.T) {
 // TestBackupOfZFS takes full and incremental backups of ZFS volumes and restores them on a node that has no
 // replica. Deleting the restored resources must leave the pool empty.
 func TestBackupOfZFS(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		c := zfsClusterWithRemote(t)
 		defer c.Close()

@@ -9,6 +9,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // corrupt flips a bit in the data of a backup and returns a function that repairs it.
@@ -22,6 +23,7 @@ func corrupt(c *clustertest.Cluster, b v1.Backup) (repair func()) {
 }
 
 func TestDetectedDamageMarksChain(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for name, detect := range map[string]func(c *clustertest.Cluster, full v1.Backup){
 		"restore": func(c *clustertest.Cluster, full v1.Backup) {
 			corrupt(c, full)

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const restorePath = clustertest.BackupsPath + "/restore"
@@ -122,6 +123,7 @@ func TestRetentionContinuesAfterRecovery(t *testing.T) {
 }
 
 func TestUnreadableManifestAffectsOnlyItsBackup(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for _, failure := range []error{shipping.ErrPermanent, shippingtest.ErrConnectionLost} {
 		synctest.Test(t, func(t *testing.T) {
 			c := clusterWithSchedule(t, v1.Schedule{KeepRemote: new(int32(1))})

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 func withBackups(t *testing.T, test func(*testing.T, *clustertest.Cluster)) {
@@ -147,6 +148,7 @@ func TestRPO(t *testing.T) {
 }
 
 func TestRetentionByAge(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	withBackups(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "often", FullCron: "10,30 * * * *",
 			IncCron: "50 * * * *", RetentionByAge: v1.RetentionByAge{KeepHourly: new(int32(1))}})

@@ -40,6 +40,7 @@ func backupsOf(c *clustertest.Cluster, resource string) []v1.Backup {
 // TestScheduledBackups checks that backups are taken when they are due, that old full backups are deleted
 // together with their incrementals, and that the setting closest to the resource takes precedence.
 func TestScheduledBackups(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		two := int32(2)
 		c := clusterWithSchedule(t, v1.Schedule{KeepRemote: &two, KeepLocal: &two})
@@ -157,6 +158,7 @@ func TestScheduledRetry(t *testing.T) {
 }
 
 func TestSchedulesRetryIndependently(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewBackupFixture(t)
 		defer c.Close()

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // twoClusters returns a source cluster with data, and a destination cluster that the source knows as the
@@ -135,6 +136,7 @@ func TestShipEncrypted(t *testing.T) {
 // shipments, and that the destination keeps as many as configured. If the destination has lost the latest
 // snapshot, the next shipment is full.
 func TestShipBySchedule(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		src, dst := twoClusters(t)
 		defer src.Close()
@@ -191,6 +193,7 @@ func TestShipBySchedule(t *testing.T) {
 // TestShipWithLinstorProtocol checks that a cluster that uses LINSTOR's shipping protocol receives a resource
 // with its data, and accepts shipments only from a known cluster at its known address.
 func TestShipWithLinstorProtocol(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	synctest.Test(t, func(t *testing.T) {
 		src, dst := twoClusters(t)
 		defer src.Close()

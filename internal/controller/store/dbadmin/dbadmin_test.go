@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 func open(t *testing.T, path string) *sqlite.DB {
@@ -212,6 +213,7 @@ func backUpAndAddRecord(t *testing.T, path string) {
 }
 
 func TestCheckExportAndRepairDamagedFile(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	if err := openFilled(t, path, 500).Close(); err != nil {
 		t.Fatal(err)

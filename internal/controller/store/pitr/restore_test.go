@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 // recordHistory writes the backups and change log of a database whose only record changes every minute for
@@ -55,6 +56,7 @@ func recordHistory(t *testing.T, dir string) (start time.Time) {
 // TestRestore checks that the state at any time since the oldest backup can be restored, and that other times
 // are reported as errors.
 func TestRestore(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		start := recordHistory(t, dir)

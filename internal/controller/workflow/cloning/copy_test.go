@@ -286,6 +286,7 @@ func TestCopyThatLosesAReplicaWarns(t *testing.T) {
 // TestCopySurvivesDeletionOfEitherReplica copies ciphertext, so that one of the new replicas must sync from the
 // other.
 func TestCopySurvivesDeletionOfEitherReplica(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for deleted, kept := range map[string]string{"n1": "n2", "n2": "n1"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := withSource(t, v1.ProviderKindLvm)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const drainPath = "/v1/nodes/n1/storage-pools/pool/drain"
@@ -124,6 +125,7 @@ func TestDrainToOtherNode(t *testing.T) {
 
 // TestDrainWithinNode restarts the controller and a satellite at different points.
 func TestDrainWithinNode(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for delay := 100 * time.Millisecond; delay < 2*time.Second; delay += 400 * time.Millisecond {
 		run(t, 4, func(c *fixture) {
 			c.addPool("new", v1.ProviderKindFileThin, "n1")

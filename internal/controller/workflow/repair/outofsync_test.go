@@ -10,6 +10,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const dataSnapshots = "/v1/resource-definitions/data/snapshots"
@@ -74,6 +75,7 @@ func TestStaleOutOfSyncBitsAreCleared(t *testing.T) {
 // TestDifferencesAreLeftToTheUser checks that differing data is reported and never overwritten automatically,
 // whether a user's online verify found it or the out-of-sync bits looked stale. The user's choice repairs it.
 func TestDifferencesAreLeftToTheUser(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	for _, verified := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			c, peer := pairWithData(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
 const scrubPath = "/v1/resource-definitions/data/scrub"
@@ -115,6 +116,7 @@ func (c fixture) expectNoSnapshots() {
 }
 
 func TestOutcomes(t *testing.T) {
+	tools.SkipIfShort(t, "it takes seconds")
 	const healthy = "good good good"
 	for name, tc := range map[string]struct {
 		before, after string
