@@ -84,7 +84,8 @@ func overdueReason(w *model.World, d *model.Definition, interval time.Duration, 
 	if result := d.LastScrub(); result != nil {
 		last = time.UnixMilli(result.Ended)
 	}
-	if interval == 0 || now.Sub(last) < interval+overdueAfter {
+	isBeingCreated := last.IsZero()
+	if interval == 0 || isBeingCreated || now.Sub(last) < interval+overdueAfter {
 		return ""
 	}
 	switch nodes, _ := disksOf(w, d); {

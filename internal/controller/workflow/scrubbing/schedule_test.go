@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func TestEncryptedResourcesAreScrubbedOnlyOnRequest(t *testing.T) {
@@ -82,5 +83,23 @@ func TestFailedScrubOfMarksIsRepeatedSoon(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		c.expect(v1.ScrubClean, "good good")
 		c.ExpectAlerts()
+	})
+}
+
+func TestResourceThatIsBeingCreatedIsNotOverdue(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		for _, node := range c.nodes {
+			c.Node(node).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+				if strings.Contains(strings.Join(p.Cmd.Argv, " "), "fresh") {
+					return simhost.Fault{Kind: simhost.Fail, Exit: 1}
+				}
+				return simhost.Fault{}
+			}))
+		}
+		c.Must("POST", "/v1/resource-groups/two/spawn?wait=false",
+			v1.ResourceGroupSpawn{ResourceDefinitionName: "fresh", VolumeSizes: []int64{1 << 20}})
+		if overdue := scrubbing.Due(c.World(), time.Now()).Overdue; len(overdue) > 0 {
+			c.t.Errorf("overdue: %v", overdue)
+		}
 	})
 }
