@@ -96,8 +96,11 @@ func TestResourceThatIsBeingCreatedIsNotOverdue(t *testing.T) {
 				return simhost.Fault{}
 			}))
 		}
-		c.Must("POST", "/v1/resource-groups/two/spawn?wait=false",
+		c.Call("POST", "/v1/resource-groups/two/spawn",
 			v1.ResourceGroupSpawn{ResourceDefinitionName: "fresh", VolumeSizes: []int64{1 << 20}})
+		if r, ok := c.World().Resources.Get("fresh", "n1"); !ok || r.Created != nil {
+			c.t.Fatalf("the replica is not waiting for its creation: %+v", r)
+		}
 		if overdue := scrubbing.Due(c.World(), time.Now()).Overdue; len(overdue) > 0 {
 			c.t.Errorf("overdue: %v", overdue)
 		}
