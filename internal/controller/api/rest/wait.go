@@ -31,8 +31,10 @@ type pendingWork struct {
 	devices []replicaRef
 	// newDisks lists the diskful replicas that get volumes.
 	newDisks []replicaRef
-	nodes    []string
-	pools    [][2]string // node and pool name
+	// offline lists the nodes that were offline when the change was accepted, which is no error, as in LINSTOR.
+	offline []string
+	nodes   []string
+	pools   [][2]string // node and pool name
 }
 
 type replicaRef struct {
@@ -58,6 +60,9 @@ func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Requ
 		}
 		for res := range now.Resources.Under(name) {
 			old, existed := base.Resources.Get(res.Definition, res.Node)
+			if !now.Online(res.Node) {
+				out.offline = append(out.offline, res.Node)
+			}
 			if providesDevice(old, res) {
 				out.devices = append(out.devices, replicaRef{definition: res.Definition, node: res.Node})
 			}

@@ -18,6 +18,8 @@ const (
 	peerTimeout = 15 * time.Second
 	// quorumTimeout is how long it may then take to report quorum.
 	quorumTimeout = 5 * time.Second
+	// creationWaitFactor extends the default limit for a creation. LINSTOR's client gives up after five minutes.
+	creationWaitFactor = 8
 )
 
 // providesDevice reports whether a change gives users a DRBD device that they did not have. old may be nil.
@@ -113,23 +115,59 @@ func (c pendingWork) isZeroing(w *model.World) bool {
 	})
 }
 
-// waitFor is like wait, but the default limit starts again when new volumes have been zeroed. Drivers that know no
-// such limit would otherwise be told of success while there is no device.
+// isCreating reports whether the nodes are still working on a creation that has no usable device yet. A node that has
+// since lost its connection counts as working, because an overloaded one returns within seconds.
+func (c pendingWork) isCreating(w *model.World) (isCreating bool) {
+	for _, ref := range slices.Concat(c.devices, c.newDisks) {
+		r, exists := w.Resources.Get(ref.definition, ref.node)
+		switch {
+		case !exists, slices.Contains(c.offline, ref.node):
+			continue
+		case !w.Online(ref.node), isWorking(w, ref), progressOf(w, ref) == model.ProgressWorking:
+			isCreating = true
+		case r.DRBD == nil || replica.UnusableReason(w, r) == "":
+			return false
+		}
+	}
+	return isCreating
+}
+
+// waitFor is like wait, but by default a creation does not succeed without a device. Drivers know no time limit, and
+// ignore the warning that a change is still in progress.
 func (s *Server) waitFor(ctx context.Context, r *http.Request, c pendingWork) []v1.ApiCallRc {
 	limit := r.URL.Query().Get("wait")
-	if isDefault := limit == "" || strings.EqualFold(limit, "true"); !isDefault || len(c.newDisks) == 0 {
+	isDefault := limit == "" || strings.EqualFold(limit, "true")
+	created := slices.Concat(c.devices, c.newDisks)
+	if !isDefault || len(created) == 0 {
 		return s.wait(ctx, c)
 	}
-	isZeroing := false
-	// wait describes the state after a timeout or a disconnect.
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
-		isZeroing = c.isZeroing(w)
-		return isZeroing || c.isDone(w)
-	})
-	if !isZeroing || s.cfg.Engine.Await(r.Context(), func(w *model.World) bool { return !c.isZeroing(w) }) != nil {
-		return s.wait(ctx, c)
+	if err := s.awaitCreation(r.Context(), c); err != nil {
+		name := created[0].definition
+		return append(s.wait(ctx, c), v1.ApiCallRc{RetCode: v1.FailInvalidResourceState,
+			Message:    "The new device of resource '" + name + "' cannot be written yet.",
+			Cause:      "the nodes have not created it within " + (creationWaitFactor * s.cfg.DefaultWait).String(),
+			Details:    "The change is saved, and continues in the background.",
+			Correction: "See 'explain resource " + name + "'.", ObjRefs: map[string]string{"RscDfn": name}})
 	}
 	renewed, cancel := context.WithTimeout(r.Context(), s.cfg.DefaultWait)
 	defer cancel()
-	return s.waitFor(renewed, r, c) // nodes add a volume one after another
+	return s.wait(renewed, c)
+}
+
+// awaitCreation waits for the first usable device. Zeroing has no time limit.
+func (s *Server) awaitCreation(ctx context.Context, c pendingWork) error {
+	limited, cancel := context.WithTimeout(ctx, creationWaitFactor*s.cfg.DefaultWait)
+	defer cancel()
+	isZeroing := false
+	err := s.cfg.Engine.Await(limited, func(w *model.World) bool {
+		isZeroing = c.isZeroing(w)
+		return isZeroing || !c.isCreating(w)
+	})
+	if err != nil || !isZeroing {
+		return err
+	}
+	if err := s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !c.isZeroing(w) }); err != nil {
+		return err
+	}
+	return s.awaitCreation(ctx, c) // nodes add a volume one after another
 }
