@@ -95,6 +95,19 @@ type Scrub struct {
 	Result v1.ScrubResult       `json:",omitzero"`
 }
 
+// HasFindings reports whether a scrub has seen a difference, even if it is still confirming it. s may be nil.
+func (s *Scrub) HasFindings() bool {
+	if s == nil {
+		return false
+	}
+	for _, reads := range s.Segment.Repeats {
+		if reads > 1 {
+			return true
+		}
+	}
+	return len(s.Found)+len(s.Result.Differences) > 0
+}
+
 // ScrubSegment is a part of a volume that is read repeatedly, to tell damage from writes in progress.
 type ScrubSegment struct {
 	// EndBytes is the offset at which the next segment starts.
@@ -160,10 +173,7 @@ func (w *World) KnownDifferences(d *Definition) []v1.ScrubDifference {
 // ReplicasMayDiffer reports whether the last or the running scrub has found differences that are not repaired, or
 // a replica may have missed writes. One UpToDate replica is then no substitute for another.
 func (w *World) ReplicasMayDiffer(d *Definition) bool {
-	if s := d.RunningScrub(); s != nil && len(s.Found)+len(s.Result.Differences) > 0 {
-		return true
-	}
-	return len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
+	return d.RunningScrub().HasFindings() || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
 }
 
 // UnverifiedNodes returns Scrubs.Unverified.

@@ -98,8 +98,13 @@ func Doubt(w *model.World, r, peer *model.Resource) string {
 		return cause
 	}
 	// Deactivating a replica is the user's way to give up its side of a difference without a repair.
-	if d, ok := w.Definitions.Get(r.Definition); ok && !r.Inactive && w.Suspicion(d, peer.Node) != "" {
+	if d, ok := w.Definitions.Get(r.Definition); ok && !r.Inactive && mayBeDamaged(w, d, peer.Node) {
 		return "may have wrong data until a scrub has confirmed or repaired it"
 	}
 	return ""
+}
+
+func mayBeDamaged(w *model.World, d *model.Definition, node string) bool {
+	s := d.RunningScrub()
+	return w.Suspicion(d, node) != "" || (s.HasFindings() && !slices.Contains(s.Result.Intact, node))
 }

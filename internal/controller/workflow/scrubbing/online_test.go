@@ -62,3 +62,15 @@ func TestUnreadableDiskIsNotClean(t *testing.T) {
 		c.expect("", "good good")
 	})
 }
+
+func TestReplicaIsKeptWhileADifferenceIsConfirmed(t *testing.T) {
+	run(t, "bad good", func(c fixture) {
+		c.Must("POST", scrubPath, v1.ScrubRequest{Online: true})
+		time.Sleep(5 * time.Second)
+		if c.status().Running == nil {
+			c.t.Fatal("the scrub has already ended")
+		}
+		c.ExpectRejected("DELETE", dataPath+"/resources/n2", nil, "may be its last good replica")
+		c.expect(v1.ScrubDifferent, "bad good")
+	})
+}
