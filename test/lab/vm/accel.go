@@ -29,8 +29,8 @@ const probeTimeout = 15 * time.Second
 type accel struct{ Accel, CPU string }
 
 // emulation disables fast string instructions, AVX and five-level page tables. Guests prefer them, but they
-// are slow to emulate.
-var emulation = accel{"tcg,thread=multi,tb-size=512", "max,-erms,-avx,-avx2,-la57,-smap,-pku"}
+// are slow to emulate. Linux does not boot if it finds FSRM, which newer QEMU versions have, without ERMS.
+var emulation = accel{"tcg,thread=multi,tb-size=512", "max,-erms,-fsrm,-avx,-avx2,-la57,-smap,-pku"}
 
 // tuning returns extra kernel arguments for an emulated VM. Without address randomization, QEMU translates a
 // binary once instead of on every start.
