@@ -91,14 +91,35 @@ func (sums diskChecksums) of(ctx context.Context, n *vm.Node, p replicaPair) str
 	if _, known := sums[key]; known || p.sizeKiB == 0 {
 		return sums[key]
 	}
-	sum, err := n.Shell(ctx, fmt.Sprintf(`disk=$(drbdsetup show %s --json |
-	jq -er '.[0]._this_host.volumes[] | select(.volume_nr == %d)."backing-disk"')
-dd if="$disk" bs=4M count=%dK iflag=direct,count_bytes status=none | md5sum`, p.resource, p.volume, p.sizeKiB))
+	sum, err := n.Shell(ctx, fmt.Sprintf(`dd if=%q bs=4M count=%dK iflag=direct,count_bytes status=none | md5sum`,
+		backingDisk(ctx, n, p), p.sizeKiB))
 	if err != nil {
 		sum = ""
 	}
 	sums[key] = sum
 	return sum
+}
+
+// backingDisk returns the path of the device below a volume, or "".
+func backingDisk(ctx context.Context, n *vm.Node, p replicaPair) string {
+	var resources []struct {
+		Host struct {
+			Volumes []struct {
+				Number int    `json:"volume_nr"`
+				Disk   string `json:"backing-disk"`
+			}
+		} `json:"_this_host"`
+	}
+	out, err := n.Run(ctx, "drbdsetup", "show", p.resource, "--json")
+	if err != nil || json.Unmarshal([]byte(out), &resources) != nil || len(resources) == 0 {
+		return ""
+	}
+	for _, v := range resources[0].Host.Volumes {
+		if v.Number == p.volume {
+			return v.Disk
+		}
+	}
+	return ""
 }
 
 // compare runs an online verification of two replicas. A paused resync can leave identical blocks marked as

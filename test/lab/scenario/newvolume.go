@@ -5,28 +5,65 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
 // writtenAtOnce returns one of five scenarios that together add 100 volumes under a writer and create 100 resources.
-// Each volume is written as soon as its command has returned.
+// Each volume is written as soon as its command has returned. Four clients do that concurrently.
 func writtenAtOnce(part int) Scenario {
 	const resources, volumes = 4, 5
 	run := func(ctx context.Context, t *testing.T, l *vm.Lab) {
-		c := bringUpReplicated(ctx, t, l)
+		c := bringUpForNewVolumes(ctx, t, l, part%2 == 1)
+		var clients sync.WaitGroup
 		for i := range resources {
-			c.addUnderWriter(ctx, t, part*resources+i, volumes)
+			clients.Go(func() {
+				t.Run(fmt.Sprint("client", i), func(t *testing.T) {
+					c.addUnderWriter(ctx, t, part*resources+i, volumes)
+					for minor := 2000 + i*volumes; minor < 2000+(i+1)*volumes; minor++ {
+						name := "new" + strconv.Itoa(minor)
+						c.createOnLastNodes(ctx, t, name, minor)
+						c.writeAndCompare(ctx, t, l.Node(2+minor%2), minor, name+"_00000")
+					}
+				})
+			})
 		}
-		for i := range resources * volumes {
-			name := "new" + strconv.Itoa(i)
-			c.createOnLastNodes(ctx, t, name, 2000+i)
-			writeAndCompare(ctx, t, l, l.Node(2+i%2), 2000+i, name+"_00000")
-		}
+		clients.Wait()
 	}
 	return Scenario{Name: fmt.Sprint("replicated/written-at-once-", part), Binaries: true, Run: run,
 		Modules: []string{"drbd", "drbd_transport_tcp"}}
+}
+
+// newVolumes is a cluster whose backing disks can be read.
+type newVolumes struct {
+	cluster
+	// diskFormat turns the name of a volume into the path of its backing disk.
+	diskFormat string
+}
+
+// longTimeSlices saves two thirds of the context switches, each of which empties the caches of an emulated CPU.
+const longTimeSlices = `cd /sys/kernel/debug/sched
+echo NO_WAKEUP_PREEMPTION >features; echo 12000000 >min_granularity_ns; echo 48000000 >latency_ns`
+
+// bringUpForNewVolumes creates LVM or file pools, which differ in the timing of their steps.
+func bringUpForNewVolumes(ctx context.Context, t *testing.T, l *vm.Lab, usesLVM bool) newVolumes {
+	if l.Emulated() {
+		shellOnAll(ctx, t, l, longTimeSlices)
+	}
+	if usesLVM {
+		return newVolumes{bringUp(ctx, t, l), "/dev/vg/%s"}
+	}
+	c := cluster{lab: l}
+	shellOnAll(ctx, t, l, "mkfs.ext4 -q /dev/vdb; mkdir /srv/pool; mount /dev/vdb /srv/pool")
+	c.startDaemons(ctx, t)
+	for _, n := range l.Nodes() {
+		c.runCLI(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+		c.runCLI(ctx, t, "storage-pool", "create", "filethin", n.Name(), pool, "/srv/pool")
+	}
+	c.awaitOnline(ctx, t)
+	return newVolumes{c, "/srv/pool/%s.img"}
 }
 
 // createOnLastNodes leaves n1, which runs the controller, without a disk.
@@ -39,36 +76,40 @@ func (c cluster) createOnLastNodes(ctx context.Context, t *testing.T, name strin
 
 // addUnderWriter adds volumes to a resource in use. variant selects the Primary, and whether there is an initial sync,
 // as for thick and encrypted volumes.
-func (c cluster) addUnderWriter(ctx context.Context, t *testing.T, variant, volumes int) {
+func (c newVolumes) addUnderWriter(ctx context.Context, t *testing.T, variant, volumes int) {
 	name, user, minor := "vol"+strconv.Itoa(variant), c.lab.Node(1+variant%3), 3000+10*variant
 	c.createOnLastNodes(ctx, t, name, minor)
 	c.runCLI(ctx, t, "resource", "make-available", "n1", name)
 	c.runCLI(ctx, t, "resource-definition", "set-property", name, "DrbdOptions/ForceInitialSync",
 		strconv.FormatBool(variant%2 == 1))
-	mustShell(ctx, t, user, fmt.Sprint("export dev=/dev/drbd", minor, startSlowWriter))
+	writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer%[1]d", minor)
+	mustShell(ctx, t, user, writer+startSlowWriter)
 	for number := 1; number <= volumes; number++ {
 		c.runCLI(ctx, t, "volume-definition", "create", name, "8M", "--minor", strconv.Itoa(minor+number))
-		writeAndCompare(ctx, t, c.lab, user, minor+number, fmt.Sprintf("%s_%05d", name, number))
+		c.writeAndCompare(ctx, t, user, minor+number, fmt.Sprintf("%s_%05d", name, number))
 	}
-	mustShell(ctx, t, user, stopScrubWriter)
+	mustShell(ctx, t, user, writer+stopSlowWriter)
 }
 
 const startSlowWriter = `
-touch /run/writing; rm -f /run/rounds; exec 3<>$dev
-setsid bash -ec 'while [ -e /run/writing ]; do
+touch $state; exec 3<>$dev
+setsid bash -ec 'while [ -e $state ]; do
 	dd if=/dev/urandom of=$dev bs=4k count=4 oflag=direct status=none; sleep 1
-done; echo done >/run/rounds' >/run/writer.log 2>&1 </dev/null &
-echo $! >/run/writer.pid`
+done; touch $state.done' >$state.log 2>&1 </dev/null &
+echo $! >$state.pid`
 
-// writeAndCompare writes to a device on user, and reads the data from the logical volumes of n2 and n3.
-func writeAndCompare(ctx context.Context, t *testing.T, l *vm.Lab, user *vm.Node, minor int, volume string) {
+const stopSlowWriter = `
+rm $state; timeout 60 tail --pid=$(<$state.pid) -f /dev/null
+cat $state.log >&2; test -e $state.done`
+
+// writeAndCompare writes to a device on user, and reads the data from the backing disks of n2 and n3.
+func (c newVolumes) writeAndCompare(ctx context.Context, t *testing.T, user *vm.Node, minor int, volume string) {
 	t.Helper()
-	device := fmt.Sprint("/dev/drbd", minor)
-	want := mustShell(ctx, t, user, "exec 3<>"+device+"; head -c 1M /dev/urandom >/run/data\n"+
-		"dd if=/run/data of="+device+" bs=1M oflag=direct conv=nocreat status=none; md5sum </run/data")
-	for _, n := range l.Nodes()[1:] {
-		got := mustShell(ctx, t, n, fmt.Sprintf("dd if=/dev/vg/%s bs=1M count=1 iflag=direct status=none | md5sum\n"+
-			"dmesg | grep -E 'new current UUID: 0{16}|unexpected repl_state' || true", volume))
+	want := mustShell(ctx, t, user, fmt.Sprintf(`exec 3<>/dev/drbd%d; head -c 1M /dev/urandom >/run/data%[1]d
+dd if=/run/data%[1]d of=/dev/drbd%[1]d bs=1M oflag=direct conv=nocreat status=none; md5sum </run/data%[1]d`, minor))
+	for _, n := range c.lab.Nodes()[1:] {
+		got := mustShell(ctx, t, n, fmt.Sprintf("dd if=%s bs=1M count=1 iflag=direct status=none | md5sum\n"+
+			"dmesg | grep -E 'new current UUID: 0{16}|unexpected repl_state' || true", fmt.Sprintf(c.diskFormat, volume)))
 		if got != want {
 			t.Fatalf("%s has %s in %s, but %s wrote %s", n.Name(), got, volume, user.Name(), want)
 		}
