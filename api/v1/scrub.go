@@ -19,6 +19,10 @@ type ScrubStatus struct {
 	Running *Operation `json:"running,omitempty"`
 	// Last is the result of the last complete scrub, if there was one.
 	Last *ScrubResult `json:"last,omitempty"`
+	// ReplicasDiffer is set while differences that the last scrub has found still exist.
+	ReplicasDiffer bool `json:"replicas_differ,omitempty"`
+	// SuspectData says why all replicas may have the same damage, which no scrub can detect.
+	SuspectData string `json:"suspect_data,omitempty"`
 }
 
 // ScrubOutcome summarizes a complete scrub.

@@ -170,6 +170,8 @@ var verbs = map[string]func(h *host, args []string) (string, error){
 	},
 	// faildisk fails the backing disk of a replicated volume.
 	"faildisk": func(h *host, a []string) (string, error) { h.drbd.FailDisk(a[0], 0); return "", nil },
+	// corrupt changes the data below a replicated volume.
+	"corrupt": func(h *host, a []string) (string, error) { h.drbd.Corrupt(a[0], 0, "damaged"); return "", nil },
 	// powerloss simulates a power failure, which keeps only synced data.
 	"powerloss": func(h *host, _ []string) (string, error) { h.stop(); h.machine.PowerLoss(0); return "", nil },
 	// disturbed lists the foreign objects that were modified.

@@ -160,7 +160,10 @@ func waitSync() *cli.Command {
 			name := c.Args.Str("resource_name")
 			done, err := poll(c, func() (bool, error) {
 				st, err := api.ResourceDefinitions.SyncStatus(ctx, name)
-				return st.SyncedOnAll, err
+				if err != nil || st.SyncedOnAll {
+					return st.SyncedOnAll, err
+				}
+				return false, checkNoDifferences(ctx, api, name)
 			})
 			if err != nil {
 				return err
@@ -181,6 +184,16 @@ func waitSync() *cli.Command {
 			return err
 		},
 	}
+}
+
+// checkNoDifferences returns an error if waiting is pointless because the replicas need a repair.
+func checkNoDifferences(ctx context.Context, api *client.Client, name string) error {
+	// A controller that knows no scrubs responds with an error, and the next poll reports any other.
+	if s, err := api.Scrubs.Get(ctx, name); err == nil && s.ReplicasDiffer && s.Running == nil {
+		return cli.Exitf(cli.ExitIllegalState, "Error: The replicas of resource '%s' differ, and no resync will "+
+			"change that. See 'holdfast scrub status %[1]s'.", name)
+	}
+	return nil
 }
 
 func hasActiveDisk(r v1.Resource) bool {

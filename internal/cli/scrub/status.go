@@ -45,6 +45,9 @@ func showTable(c *cli.Call, all ...v1.ScrubStatus) error {
 		if s.Last != nil {
 			ended, outcome = cli.FormatDate(s.Last.Ended), string(s.Last.Outcome)
 		}
+		if s.SuspectData != "" {
+			outcome = strings.TrimSpace(outcome + " (suspect data: " + s.SuspectData + ")")
+		}
 		if op := s.Running; op != nil {
 			if running = op.Phase; op.Progress != nil {
 				running += fmt.Sprintf(", %d%%", op.Progress.Percent)

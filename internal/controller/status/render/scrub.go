@@ -3,11 +3,13 @@ package render
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Scrub returns the running and the last scrub of a resource.
 func Scrub(w *model.World, d *model.Definition) v1.ScrubStatus {
-	out := v1.ScrubStatus{Resource: d.Name, Last: d.LastScrub()}
+	out := v1.ScrubStatus{Resource: d.Name, Last: d.LastScrub(), ReplicasDiffer: len(w.KnownDifferences(d)) > 0,
+		SuspectData: d.Props[prop.KeySuspectData]}
 	if s := d.RunningScrub(); s != nil {
 		if op, ok := w.Operations.Get(s.Operation); ok {
 			out.Running = new(Operation(w, op, nil))
