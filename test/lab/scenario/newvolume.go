@@ -107,9 +107,10 @@ func (c newVolumes) writeAndCompare(ctx context.Context, t *testing.T, user *vm.
 	t.Helper()
 	want := mustShell(ctx, t, user, fmt.Sprintf(`exec 3<>/dev/drbd%d; head -c 1M /dev/urandom >/run/data%[1]d
 dd if=/run/data%[1]d of=/dev/drbd%[1]d bs=1M oflag=direct conv=nocreat status=none; md5sum </run/data%[1]d`, minor))
+	disk := fmt.Sprintf(c.diskFormat, volume)
 	for _, n := range c.lab.Nodes()[1:] {
 		got := mustShell(ctx, t, n, fmt.Sprintf("dd if=%s bs=1M count=1 iflag=direct status=none | md5sum\n"+
-			"dmesg | grep -E 'new current UUID: 0{16}|unexpected repl_state' || true", fmt.Sprintf(c.diskFormat, volume)))
+			"dmesg | grep -E 'new current UUID: 0{16}|unexpected repl_state' || true", disk))
 		if got != want {
 			t.Fatalf("%s has %s in %s, but %s wrote %s", n.Name(), got, volume, user.Name(), want)
 		}
