@@ -98,7 +98,7 @@ func accelKey(ctx context.Context, img image, forced string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return keyOf(string(boot), version, img.key, forced), nil
+	return keyOf(string(boot), version, img.key, forced, fmt.Sprint(emulation, candidates)), nil
 }
 
 func probeAll(ctx context.Context, c Config, img image, initrd string) (accel, error) {
