@@ -85,6 +85,9 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 	for key := range t.Definitions {
 		h.queue.AddAfter(taskResource+"/"+key, checkInterval)
 		h.queue.AddAfter(taskRules+"/"+key, retryInterval)
+		if old != nil && scrubbing.IsRunning(old, key) && !scrubbing.IsRunning(w, key) {
+			h.queue.AddAfter(taskScrubs, time.Second) // other resources may be waiting for its nodes
+		}
 	}
 	if t.All || len(t.Definitions) > 0 {
 		h.queue.AddAfter(taskScrubs, retryInterval)

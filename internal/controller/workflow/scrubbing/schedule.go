@@ -64,6 +64,12 @@ func Due(w *model.World, now time.Time) Agenda {
 	return out
 }
 
+// IsRunning reports whether a resource exists and is being scrubbed.
+func IsRunning(w *model.World, resource string) bool {
+	d, ok := w.Definitions.Get(resource)
+	return ok && d.RunningScrub() != nil
+}
+
 // isInDoubt reports whether DRBD suggests that the replicas differ, and no scrub has confirmed that yet.
 func isInDoubt(w *model.World, d *model.Definition) bool {
 	return len(w.KnownDifferences(d)) == 0 && (len(d.UnverifiedNodes()) > 0 || hasMarks(w, d))

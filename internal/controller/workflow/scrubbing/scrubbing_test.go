@@ -209,6 +209,43 @@ func TestInvalidRequests(t *testing.T) {
 	})
 }
 
+func (c fixture) makeDue(resource string) {
+	_, err := c.Controller().Engine().Do(c.t.Context(), "test", func(tx *model.Tx) error {
+		d, _ := tx.Definitions.Get(resource)
+		next := *d
+		next.Scrubs = &model.Scrubs{Started: tx.Now.AddDate(0, -2, 0)}
+		tx.PutDefinition(&next)
+		return nil
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func TestNextScrubFollowsAtOnce(t *testing.T) {
+	run(t, "good good", func(c fixture) {
+		c.Spawn("two", "other")
+		c.makeDue("data")
+		c.makeDue("other")
+		c.awaitResult("data")
+		start := time.Now()
+		c.awaitResult("other")
+		if gap := time.Since(start); gap > 20*time.Second {
+			c.t.Errorf("the second scrub ended %s after the first", gap)
+		}
+	})
+}
+
+func (c fixture) awaitResult(resource string) {
+	for range 600 {
+		if d, _ := c.World().Definitions.Get(resource); d.LastScrub() != nil {
+			return
+		}
+		time.Sleep(time.Second)
+	}
+	c.t.Fatalf("%s is not scrubbed", resource)
+}
+
 func TestSchedule(t *testing.T) {
 	run(t, "good bad good", func(c fixture) { // simulated time starts at midnight
 		c.set("Scrub/Window", "00:15-02:00")
@@ -217,16 +254,7 @@ func TestSchedule(t *testing.T) {
 				c.t.Errorf("after %d hours, %q are due", hours, due)
 			}
 		}
-		_, err := c.Controller().Engine().Do(c.t.Context(), "test", func(tx *model.Tx) error {
-			d, _ := tx.Definitions.Get("data")
-			next := *d
-			next.Scrubs = &model.Scrubs{Started: tx.Now.AddDate(0, -2, 0)}
-			tx.PutDefinition(&next)
-			return nil
-		})
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		c.makeDue("data")
 		time.Sleep(13 * time.Minute)
 		c.expect("", "good bad good")
 		time.Sleep(13 * time.Minute)
