@@ -37,7 +37,7 @@ func (w *worker) undelete(ctx context.Context, res *resource) error {
 		}
 		switch err := errorOf(w.API.ResourceDefinitions.Get(ctx, res.name)); {
 		case err == nil:
-			return w.keepRestored(ctx, res)
+			return w.keepRestored(ctx, res, start)
 		case !client.IsNotFound(err):
 			return err
 		case w.faults.hadFullPoolSince(start):
@@ -47,7 +47,17 @@ func (w *worker) undelete(ctx context.Context, res *resource) error {
 	})
 }
 
-func (w *worker) keepRestored(ctx context.Context, res *resource) error {
+func (w *worker) keepRestored(ctx context.Context, res *resource, deleted time.Time) error {
+	// A full pool purges only its own disk, which may be the one of two unrelated disks that was written to.
+	if res.home != "" && w.faults.hadFullPoolSince(deleted) {
+		disks, err := w.API.Resources.View(ctx, client.Filter("resources", res.name), client.Filter("nodes", res.home))
+		if err != nil {
+			return err
+		}
+		if len(disks) == 0 {
+			return cmp.Or(w.remove(ctx, res.name), errNotApplicable)
+		}
+	}
 	if err := w.complete(ctx, res); err != nil {
 		return err
 	}

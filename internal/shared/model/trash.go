@@ -19,6 +19,8 @@ type TrashEntry struct {
 	Target *Target `json:",omitempty"`
 	// Disks can be restored. An entry without them is hidden from users.
 	Disks []TrashDisk
+	// Unreplicated lists the nodes whose disks had data of their own at the deletion, even if those are gone now.
+	Unreplicated []string `json:",omitempty"`
 	// Purging lists the disks whose nodes have yet to confirm their destruction.
 	Purging []TrashDisk `json:",omitempty"`
 	// Peers lists all DRBD nodes that the metadata of the disks may know.

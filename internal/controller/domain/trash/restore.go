@@ -47,12 +47,24 @@ func Restore(tx *model.Tx, e *model.TrashEntry, in v1.TrashRestore) (*model.Defi
 		}
 	}
 	forget(tx, e)
+	warnAboutLostDisks(tx, e, nodes)
 	if !slices.ContainsFunc(e.Disks, func(k model.TrashDisk) bool { return k.UpToDate }) {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The restored data may be outdated or incomplete.",
 			Cause:      "None of the remaining replicas was known to be UpToDate when the resource was deleted.",
 			Correction: "Run 'holdfast doctor " + d.Name + "', and check the data."})
 	}
 	return d, nil
+}
+
+// warnAboutLostDisks names the disks that are gone, and whose data none of the restored disks has.
+func warnAboutLostDisks(tx *model.Tx, e *model.TrashEntry, restored []string) {
+	for _, node := range e.Unreplicated {
+		if !slices.Contains(restored, node) {
+			tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The data of node '" + node + "' was not restored.",
+				Cause:      "Its disk is no longer in the trash. Without DRBD, the other nodes have different data.",
+				Correction: "Restore a backup of that node if you need its data."})
+		}
+	}
 }
 
 // availablePart reduces an entry to the disks that can be restored now. They must include all of the data.

@@ -263,3 +263,18 @@ func TestDeletionInFullPoolSaysThatNothingIsKept(t *testing.T) {
 		})
 	}
 }
+
+func TestRestoreNamesAPurgedUnreplicatedDisk(t *testing.T) {
+	run(t, func(c fixture) {
+		request := spawnRequest("data", 1)
+		request.SelectFilter = &v1.AutoSelectFilter{LayerStack: []string{"storage"}}
+		c.Must("POST", "/v1/resource-groups/three/spawn", request)
+		c.remove("data")
+		c.spawn("three", "big", 60)
+		m := c.Node("n1").Machine
+		c.check(m.WriteAndAllocate(m.LoopsOf("/pool/big_00000.img")[0], 56<<30, "x"))
+		c.expectTrash("data")
+		c.expectNoFiles("n1")
+		clustertest.ExpectWarning(c.t, c.Must("POST", restorePath, nil), "data of node 'n1' was not restored")
+	})
+}

@@ -160,6 +160,9 @@ func newEntry(w *model.World, d *model.Definition, disks []*model.Resource) *mod
 			return !isKept
 		})
 		e.Disks = append(e.Disks, k)
+		if k.DRBD == nil {
+			e.Unreplicated = append(e.Unreplicated, k.Node)
+		}
 		isRestored := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
 		e.SharesBlocks = e.SharesBlocks || isRestored
 	}
