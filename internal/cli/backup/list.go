@@ -117,7 +117,7 @@ func successCell(b v1.Backup) table.Cell {
 		text += ", " + verificationText(p)
 	}
 	if b.AgeMS > 0 {
-		text += ", newest intact, age " + formatDuration(b.AgeMS)
+		text += ", newest, age " + formatDuration(b.AgeMS)
 	}
 	if b.Progress != nil {
 		text += ", " + b.Progress.Kind + formatProgress(b.Progress)
