@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -153,7 +154,8 @@ func (s *simulation) pendingOperations(w *model.World) (out []string) {
 		}
 	}
 	for snapshot := range w.Snapshots.All {
-		if snapshot.Group != "" || snapshot.Deleting != nil {
+		losesPart := slices.ContainsFunc(snapshot.Nodes, func(n model.SnapshotNode) bool { return n.Deleting != nil })
+		if snapshot.Group != "" || snapshot.Deleting != nil || losesPart {
 			out = append(out, fmt.Sprintf("snapshot %s of %s is being taken or deleted: %+v",
 				snapshot.Name, snapshot.Definition, snapshot.Nodes))
 		}
