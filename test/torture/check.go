@@ -2,6 +2,7 @@ package torture
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func (r *run) allResources() []*resource {
 // modelled objects, and have the modelled bytes on every replica.
 func (r *run) checkpoint(ctx context.Context) error {
 	r.logf("CHECKPOINT")
-	if err := r.await(ctx, "a settled, healthy cluster", r.checkSettled); err != nil {
+	if err := r.awaitSettled(ctx); err != nil {
 		return err
 	}
 	r.count("check: healthy at a checkpoint", 1)
@@ -36,6 +37,52 @@ func (r *run) checkpoint(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// awaitSettled allows one timeout for each resource that is scrubbed meanwhile, because a node runs one scrub at a
+// time. Failed and repeated scrubs gain no time.
+func (r *run) awaitSettled(ctx context.Context) error {
+	var earlier map[string]string
+	scrubbed := map[string]bool{}
+	for isSettled := false; !isSettled; {
+		err := r.await(ctx, "a settled, healthy cluster", func(ctx context.Context) error {
+			unsettled := r.checkSettled(ctx)
+			if isSettled = unsettled == nil; isSettled {
+				return nil
+			}
+			scrubs, err := r.succeededScrubs(ctx)
+			if err != nil {
+				return errors.Join(unsettled, err)
+			}
+			if earlier == nil {
+				earlier = scrubs
+			}
+			for id, resource := range scrubs {
+				if earlier[id] == "" && !scrubbed[resource] {
+					r.logf("the scrub of %s has succeeded", resource)
+					scrubbed[resource] = true
+					return nil
+				}
+			}
+			return unsettled
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// succeededScrubs maps operation IDs to resources.
+func (r *run) succeededScrubs(ctx context.Context) (map[string]string, error) {
+	operations, err := r.API.Operations.List(ctx)
+	out := map[string]string{}
+	for _, op := range operations {
+		if op.Kind == "scrub" && op.State == v1.OperationSucceeded {
+			out[op.ID] = op.Subject
+		}
+	}
+	return out, err
 }
 
 func (r *run) eachWorker(ctx context.Context, f func(context.Context, *worker) error) error {
