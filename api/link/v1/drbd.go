@@ -143,6 +143,9 @@ type DRBDVolume struct {
 	Random string `json:"random,omitempty"`
 	// KeepsData reports that the new device already contains data that must be preserved.
 	KeepsData bool `json:"keeps_data,omitempty"`
+	// Adding is set while the volume is being added to a running resource. It allows the node to withdraw the volume
+	// from DRBD as long as it has no data; see DRBDReport.Withdrawn.
+	Adding bool `json:"adding,omitempty"`
 	// Initialize is the grant to declare a volume UpToDate that is Inconsistent on all nodes, because it was added to a
 	// running resource: "skip" if all disks read as zeros, or "full" to resync the others from this node.
 	Initialize string `json:"initialize,omitempty"`
@@ -209,6 +212,9 @@ type DRBDReport struct {
 	Adjusting bool `json:"adjusting,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.
 	Stalled bool `json:"stalled,omitempty"`
+	// Withdrawn lists the numbers of the blank volumes that the node has removed from DRBD, because they blocked the
+	// promotion of the others. The node adds one again only after it has applied an instruction without it.
+	Withdrawn []int `json:"withdrawn,omitempty"`
 	// Forgotten lists the requests from DRBD.Forget that have been completed.
 	Forgotten map[int]int64 `json:"forgotten,omitempty"`
 	// Scrub is set if DRBD.Scrub is, unless the satellite is too old to support it.

@@ -102,20 +102,19 @@ func TestCreationWaitsForQuorum(t *testing.T) {
 	})
 }
 
-type slowZeroing struct{ *simhost.Process }
-
-func (h slowZeroing) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+func zeroSlowly(_ context.Context, c hostio.Cmd) {
 	if c.Argv[0] == "blkdiscard" {
 		time.Sleep(3 * time.Minute) // simulated time
 	}
-	return h.Process.Run(ctx, c)
 }
 
 func TestCreationWaitsForZeroing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
-		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowZeroing{h.(*simhost.Process)} }
+		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+			return hookedHost{h.(*simhost.Process), zeroSlowly}
+		}
 		for _, name := range []string{"n1", "n2"} {
 			n := c.Node(name)
 			n.Stop()
@@ -132,5 +131,103 @@ func TestCreationWaitsForZeroing(t *testing.T) {
 			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), StoragePool: "thick"}})
 		c.Spawn("thick", "data")
 		c.WriteData("n1", "first")
+		// The first node withdraws this volume while the second is zeroing.
+		c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+			map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
+		if err := c.Node("n1").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
+			t.Fatal(err)
+		}
 	})
+}
+
+// hookedHost calls a function before each command.
+type hookedHost struct {
+	*simhost.Process
+	before func(context.Context, hostio.Cmd)
+}
+
+func (h hookedHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if h.before(ctx, c); ctx.Err() != nil {
+		return hostio.Result{}, ctx.Err()
+	}
+	return h.Process.Run(ctx, c)
+}
+
+// addVolumeUntil adds a volume while n1 is Primary. n1 hangs at the first command that contains a word.
+func addVolumeUntil(c *clustertest.Cluster, word string) {
+	reached := make(chan struct{})
+	hang := func(ctx context.Context, cmd hostio.Cmd) {
+		if slices.Contains(cmd.Argv, word) {
+			close(reached)
+			<-ctx.Done()
+		}
+	}
+	c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host { return hookedHost{h.(*simhost.Process), hang} }
+	c.Reboot("n1")
+	c.WrapHost = nil
+	c.HoldOpen("n1")
+	c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=false",
+		map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
+	<-reached
+}
+
+func TestUnfinishedVolumeDoesNotBlockFailover(t *testing.T) {
+	for name, tt := range map[string]struct {
+		group, word, successor string
+		losesController        bool
+	}{
+		"with the controller":        {"three", "create-md", "n2", true},
+		"to a diskless node":         {"two", "create-md", "n3", true},
+		"too few disks remain":       {"two", "create-md", "n2", false},
+		"source was chosen":          {"three", "new-current-uuid", "n2", false},
+		"source with the controller": {"two", "new-current-uuid", "n2", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.WithDRBD(t, 3)
+				defer c.Close()
+				c.Must("POST", "/v1/resource-groups/"+tt.group+"/spawn", map[string]any{
+					"resource_definition_name": "data", "volume_sizes": []int{8192}, "definitions_only": true})
+				placeOnFirstNodes(c, tt.group == "three")
+				addVolumeUntil(c, tt.word)
+				if tt.losesController {
+					c.StopController()
+				}
+				c.Node("n1").Stop()
+				c.Node("n1").Machine.PowerLoss(0)
+				time.Sleep(40 * time.Second) // simulated time
+				c.HoldOpen(tt.successor)
+
+				successor := c.Node(tt.successor)
+				successor.Stop()
+				successor.Start(c.Logger())
+				time.Sleep(time.Minute)
+				c.WriteData(tt.successor, "after the failover")
+
+				c.Reboot("n1")
+				if tt.losesController {
+					c.StartController()
+				}
+				time.Sleep(2 * time.Minute)
+				if err := successor.Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
+					t.Fatal(err)
+				}
+				for _, node := range []string{"n1", "n2"} {
+					for number, want := range []string{"after the failover", "new"} {
+						if got := c.Node(node).DRBD.Inspect("data", number).Data; got != want {
+							t.Errorf("volume %d on %s has %q, want %q", number, node, got, want)
+						}
+					}
+				}
+				c.ExpectAlerts()
+			})
+		})
+	}
+}
+
+func placeOnFirstNodes(c *clustertest.Cluster, hasThirdDisk bool) {
+	for _, node := range []string{"n1", "n2", "n3"} {
+		c.Must("POST", "/v1/resource-definitions/data/resources/"+node+"/make-available",
+			map[string]any{"diskful": node != "n3" || hasThirdDisk})
+	}
 }

@@ -44,7 +44,9 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	out.RemainingPeers, out.UnreliablePeers = remainingPeers(w, d, r), r.DRBD.UnreliablePeers
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(vd, r, v) {
-			out.Volumes = append(out.Volumes, drbdVolume(w, d, vd, r, v))
+			volume := drbdVolume(w, d, vd, r, v)
+			volume.Adding = v.HotAdd != ""
+			out.Volumes = append(out.Volumes, volume)
 		}
 	}
 	if down {

@@ -7,6 +7,9 @@ package initialsync
 //  1. The Secondaries attach Inconsistent disks one after another, because concurrent attaches can stall.
 //  2. The Primary follows last. A volume without quorum would suspend the I/O of all its volumes.
 //  3. One node declares the volume UpToDate. Nodes that return later get a full resync.
+//
+// Until step 3, no node that has the volume can be promoted. If the steps stall while there is no Primary, the nodes
+// withdraw the volume on their own, and are queued again.
 
 import (
 	"cmp"
@@ -34,6 +37,8 @@ type hotAdd struct {
 	isBusy, hasSource bool
 	// failedPrimary names a node that uses the resource and could not add the volume.
 	failedPrimary string
+	// offlineSource names a node that may have made the volume UpToDate before it went offline.
+	offlineSource string
 }
 
 func stageOf(r *model.Resource, number int) model.HotAddStage {
@@ -85,6 +90,9 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 	isAttached := slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskUpToDate}, vs.DiskState)
 	switch {
 	case !h.w.Online(r.Node):
+		if v.HotAdd == model.HotAddInitialize {
+			h.offlineSource = r.Node
+		}
 		return // it gets its turn when it returns
 	case !isCurrent:
 		h.isBusy = true
@@ -116,6 +124,9 @@ func (h *hotAdd) blocker() (reason, fix string) {
 			"Stop using the resource there for a moment."
 	case h.vd.Initialized:
 		return "", ""
+	case h.offlineSource != "":
+		return "node '" + h.offlineSource + "' went offline while it was initializing the volume",
+			"Start that node, or delete the volume definition."
 	case h.failedPrimary != "":
 		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
 			"Fix the problem on that node; the volume is then added automatically."
@@ -141,6 +152,7 @@ func (h *hotAdd) canReachQuorum() bool {
 
 // advanceHotAdd takes the next step of a volume that is added to a running resource.
 func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition) {
+	requeueWithdrawn(tx, d, vd.Number)
 	h := hotAddOf(tx.World, d, vd)
 	if h == nil {
 		return
@@ -162,6 +174,18 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 		setStage(tx, h.queued[0], vd.Number, model.HotAddBlank)
 	case !h.hasSource:
 		setStage(tx, sourceAmong(tx.World, h.attached), vd.Number, model.HotAddInitialize)
+	}
+}
+
+func requeueWithdrawn(tx *model.Tx, d *model.Definition, number int) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		st, ok := tx.ResourceStatus.Get(d.Name, r.Node)
+		if !ok || st.DRBD == nil || !slices.Contains(st.DRBD.Withdrawn, number) {
+			continue
+		}
+		if _, isCurrent := replica.CurrentStatus(tx.World, r); isCurrent {
+			setStage(tx, r, number, model.HotAddQueued)
+		}
 	}
 }
 

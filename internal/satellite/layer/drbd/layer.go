@@ -41,7 +41,9 @@ type Layer struct {
 	stampCount   int
 	// scrubRuns holds the current scrub task by resource name.
 	scrubRuns map[string]scrubRun
-	handlers  []string
+	// blankVolumes is keyed by resource name and volume number.
+	blankVolumes map[string]map[int]blankVolume
+	handlers     []string
 }
 
 var (
@@ -58,7 +60,8 @@ var (
 // run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
-		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{}}
+		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
+		blankVolumes: map[string]map[int]blankVolume{}}
 }
 
 // Kind returns v1.LayerTypeDrbd.

@@ -43,10 +43,15 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	desired.Restart = desired.Restart && !l.hasRestarted(in.Resource)
 	desired.RecentReconnects = l.recentReconnects(in.Resource.Name)
 	desired.Forget = l.peersToForget(in.Resource, &o, probed, scanned.tools.Kernel)
+	var waiting []string
+	if !in.Preview {
+		waiting = l.withdrawBlankVolumes(in.Resource, &desired, &o)
+	}
 	out, err := Plan(desired, o)
 	if err != nil {
 		return layer.Output{}, err
 	}
+	out.Waiting = append(out.Waiting, waiting...)
 	if out.Restarts && !in.Preview {
 		l.recordRestart(in.Resource)
 	}

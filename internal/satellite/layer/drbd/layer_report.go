@@ -150,6 +150,9 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 		Stalled:       plan.Stalled,
 		Forgotten:     completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
+	if plan.ConfigApplied {
+		rep.Withdrawn = v.w.Withdrawn
+	}
 	s := v.o.State
 	if s == nil {
 		return rep

@@ -67,6 +67,8 @@ type DesiredState struct {
 	Forget []int
 	// PendingVolumes lists the volumes that are omitted until their disks have been created.
 	PendingVolumes []int
+	// Withdrawn lists the blank volumes that are omitted so that the others can be promoted.
+	Withdrawn []int
 	// Reconnect and Discard list the node IDs of peers whose StandAlone connection should be reestablished.
 	// Discard does so by discarding the local data.
 	Reconnect, Discard []int
@@ -271,6 +273,9 @@ func (p *planner) renderConfig() error {
 	}
 	file, err := RenderConfig(&r, p.w.Tools, p.w.Header)
 	p.configText = file.Text
+	for _, n := range p.w.Withdrawn {
+		p.configText = append(p.configText, withdrawalRecord(n)...)
+	}
 	p.out.Warnings = append(append(p.out.Warnings, p.w.HandlerWarnings...), file.Warnings...)
 	return err
 }

@@ -37,7 +37,7 @@ func (p *planner) arePeersBlank(volume int) bool {
 	hasWitness := len(p.diskfulPeers()) == 0
 	for _, l := range p.o.State.Connections {
 		switch peer := l.Volumes[volume]; {
-		case peer.Disk == drbd.DiskInconsistent || peer.Disk == drbd.DiskDiskless:
+		case hasNoData(peer.Disk):
 			hasWitness = true
 		case l.PeerRole == drbd.RolePrimary || peer.Replication != "Off":
 			return false
