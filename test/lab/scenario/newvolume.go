@@ -3,16 +3,19 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
 // writtenAtOnce returns one of five scenarios that together add 100 volumes under a writer and create 100 resources.
-// Each volume is written as soon as its command has returned. Four clients do that concurrently.
+// Each volume is written as soon as its request has returned. Four clients do that concurrently.
 func writtenAtOnce(part int) Scenario {
 	const resources, volumes = 4, 5
 	run := func(ctx context.Context, t *testing.T, l *vm.Lab) {
@@ -31,6 +34,7 @@ func writtenAtOnce(part int) Scenario {
 			})
 		}
 		clients.Wait()
+		c.expectNoStall(ctx, t)
 	}
 	return Scenario{Name: fmt.Sprint("replicated/written-at-once-", part), Binaries: true, Run: run,
 		Modules: []string{"drbd", "drbd_transport_tcp"}}
@@ -41,6 +45,8 @@ type newVolumes struct {
 	cluster
 	// diskFormat turns the name of a volume into the path of its backing disk.
 	diskFormat string
+	// api saves starting the CLI, which takes seconds under emulation.
+	api *client.Client
 }
 
 // longTimeSlices saves two thirds of the context switches, each of which empties the caches of an emulated CPU.
@@ -52,8 +58,10 @@ func bringUpForNewVolumes(ctx context.Context, t *testing.T, l *vm.Lab, usesLVM 
 	if l.Emulated() {
 		shellOnAll(ctx, t, l, longTimeSlices)
 	}
+	shellOnAll(ctx, t, l, "setsid dmesg --follow >/run/dmesg 2>&1 </dev/null &") // the kernel's buffer wraps around
 	if usesLVM {
-		return newVolumes{bringUp(ctx, t, l), "/dev/vg/%s"}
+		c := bringUp(ctx, t, l)
+		return newVolumes{c, "/dev/vg/%s", c.hostClient(ctx, t)}
 	}
 	c := cluster{lab: l}
 	shellOnAll(ctx, t, l, "mkfs.ext4 -q /dev/vdb; mkdir /srv/pool; mount /dev/vdb /srv/pool")
@@ -63,15 +71,29 @@ func bringUpForNewVolumes(ctx context.Context, t *testing.T, l *vm.Lab, usesLVM 
 		c.runCLI(ctx, t, "storage-pool", "create", "filethin", n.Name(), pool, "/srv/pool")
 	}
 	c.awaitOnline(ctx, t)
-	return newVolumes{c, "/srv/pool/%s.img"}
+	return newVolumes{c, "/srv/pool/%s.img", c.hostClient(ctx, t)}
 }
 
 // createOnLastNodes leaves n1, which runs the controller, without a disk.
-func (c cluster) createOnLastNodes(ctx context.Context, t *testing.T, name string, minor int) {
+func (c newVolumes) createOnLastNodes(ctx context.Context, t *testing.T, name string, minor int) {
 	t.Helper()
-	c.runCLI(ctx, t, "resource-definition", "create", name)
-	c.runCLI(ctx, t, "volume-definition", "create", name, "8M", "--minor", strconv.Itoa(minor))
-	c.runCLI(ctx, t, "resource", "create", "n2", "n3", name, "--storage-pool", pool)
+	definition := v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}
+	_, err := c.api.ResourceDefinitions.Create(ctx, definition)
+	noError(t, err)
+	c.addVolume(ctx, t, name, minor)
+	props := map[string]string{"StorPoolName": pool}
+	_, err = c.api.Resources.Create(ctx, name, []v1.ResourceCreate{
+		{Resource: &v1.Resource{NodeName: "n2", Props: props}},
+		{Resource: &v1.Resource{NodeName: "n3", Props: props}},
+	})
+	noError(t, err)
+}
+
+func (c newVolumes) addVolume(ctx context.Context, t *testing.T, name string, minor int, opts ...client.Option) {
+	t.Helper()
+	_, err := c.api.VolumeDefinitions.Create(ctx, name, v1.VolumeDefinitionCreate{
+		VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8 << 10}, DRBDMinorNumber: new(int32(minor))}, opts...)
+	noError(t, err)
 }
 
 // addUnderWriter adds volumes to a resource in use. variant selects the Primary, and whether there is an initial sync,
@@ -85,16 +107,18 @@ func (c newVolumes) addUnderWriter(ctx context.Context, t *testing.T, variant, v
 	writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer%[1]d", minor)
 	mustShell(ctx, t, user, writer+startSlowWriter)
 	for number := 1; number <= volumes; number++ {
-		c.runCLI(ctx, t, "volume-definition", "create", name, "8M", "--minor", strconv.Itoa(minor+number))
+		c.addVolume(ctx, t, name, minor+number)
 		c.writeAndCompare(ctx, t, user, minor+number, fmt.Sprintf("%s_%05d", name, number))
 	}
 	mustShell(ctx, t, user, writer+stopSlowWriter)
 }
 
+// startSlowWriter writes 16 KiB per second. It starts no process per write, which is expensive under emulation.
 const startSlowWriter = `
-touch $state; exec 3<>$dev
-setsid bash -ec 'while [ -e $state ]; do
-	dd if=/dev/urandom of=$dev bs=4k count=4 oflag=direct status=none; sleep 1
+touch $state; mkfifo $state.idle; exec 3<>$dev 4<>$state.idle
+setsid bash -eo pipefail -c 'while [ -e $state ]; do
+	for i in {1..100}; do [ -e $state ] || break; printf %16384d $RANDOM; read -t 1 -u 4 || true; done |
+		dd of=$dev bs=4k iflag=fullblock oflag=direct status=none
 done; touch $state.done' >$state.log 2>&1 </dev/null &
 echo $! >$state.pid`
 
@@ -109,14 +133,46 @@ func (c newVolumes) writeAndCompare(ctx context.Context, t *testing.T, user *vm.
 dd if=/run/data%[1]d of=/dev/drbd%[1]d bs=1M oflag=direct conv=nocreat status=none; md5sum </run/data%[1]d`, minor))
 	disk := fmt.Sprintf(c.diskFormat, volume)
 	for _, n := range c.lab.Nodes()[1:] {
-		got := mustShell(ctx, t, n, fmt.Sprintf("dd if=%s bs=1M count=1 iflag=direct status=none | md5sum\n"+
-			"dmesg | grep -E 'new current UUID: 0{16}|unexpected repl_state' || true", disk))
+		got := mustShell(ctx, t, n, fmt.Sprintf("dd if=%s bs=1M count=1 iflag=direct status=none | md5sum", disk))
 		if got != want {
 			t.Fatalf("%s has %s in %s, but %s wrote %s", n.Name(), got, volume, user.Name(), want)
 		}
-		if log := n.DaemonLog(ctx, vm.BinarySatellite, 100); strings.Contains(log, "reconnect to") {
-			t.Fatalf("DRBD has stalled on %s:\n%s", n.Name(), log)
-		}
 	}
 	t.Logf("both disks have what %s wrote to %s", user.Name(), volume)
+}
+
+func (c newVolumes) expectNoStall(ctx context.Context, t *testing.T) {
+	t.Helper()
+	for _, n := range c.lab.Nodes()[1:] {
+		mustShell(ctx, t, n, "pgrep -x dmesg; ! grep -E 'new current UUID: 0{16}|unexpected repl_state' /run/dmesg >&2")
+		if log := n.DaemonLog(ctx, vm.BinarySatellite, math.MaxInt); strings.Contains(log, "reconnect to") {
+			t.Errorf("DRBD has stalled on %s:\n%s", n.Name(), log)
+		}
+	}
+}
+
+// unfinishedVolume loses the Primary and the controller when only the other nodes have a new volume.
+func unfinishedVolume(ctx context.Context, t *testing.T, l *vm.Lab) {
+	const minor = 2000
+	c, first, successor := bringUpForNewVolumes(ctx, t, l, true), l.Node(1), l.Node(2)
+	c.createOnLastNodes(ctx, t, "vol", minor)
+	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
+	writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer", minor)
+	mustShell(ctx, t, first, writer+startSlowWriter+"\nsync")
+	noError(t, first.KillDaemon(ctx, vm.BinarySatellite))
+	c.addVolume(ctx, t, "vol", minor+1, client.Wait(false))
+	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup status vol | grep peer-disk:Inconsistent
+do sleep 1; done"`)
+	first.PowerOff()
+	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup primary vol; do sleep 2; done"`)
+	c.writeAndCompare(ctx, t, successor, minor, "vol_00000")
+
+	mustShell(ctx, t, successor, writer+startSlowWriter)
+	noError(t, first.PowerOn(ctx))
+	noError(t, first.StartSatellite(ctx))
+	noError(t, first.StartController(ctx))
+	c.awaitAllDisks(ctx, t, "vol", 2, diskless, upToDate, upToDate)
+	c.writeAndCompare(ctx, t, successor, minor+1, "vol_00001")
+	mustShell(ctx, t, successor, writer+stopSlowWriter)
+	c.expectNoStall(ctx, t)
 }

@@ -90,13 +90,19 @@ func (c cluster) nodeByName(name string) *vm.Node {
 	return nodes[slices.IndexFunc(nodes, func(n *vm.Node) bool { return n.Name() == name })]
 }
 
-func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
+// hostClient returns an API client that runs outside the VMs.
+func (c cluster) hostClient(ctx context.Context, t *testing.T) *client.Client {
 	first := c.lab.Node(1)
 	token, err := first.Get(ctx, "/var/lib/holdfast-controller/auth.json")
 	noError(t, err)
 	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.ParseToken(token),
 		Transport: &http.Transport{DialContext: c.lab.Dial}})
 	noError(t, err)
+	return api
+}
+
+func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
+	first, api := c.lab.Node(1), c.hostClient(ctx, t)
 	var names []string
 	for _, n := range c.lab.Nodes() {
 		names = append(names, n.Name())
