@@ -159,12 +159,13 @@ func unfinishedVolume(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
 	writer := fmt.Sprintf("export dev=/dev/drbd%d state=/run/writer", minor)
 	mustShell(ctx, t, first, writer+startSlowWriter+"\nsync")
-	noError(t, first.KillDaemon(ctx, vm.BinarySatellite))
+	mustShell(ctx, t, first, "mount --bind /bin/false $(command -v drbdadm)")
 	c.addVolume(ctx, t, "vol", minor+1, client.Wait(false))
 	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup status vol | grep peer-disk:Inconsistent
 do sleep 1; done"`)
 	first.PowerOff()
-	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup primary vol; do sleep 2; done"`)
+	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup primary vol; do sleep 2; done"
+test ! -e /sys/block/drbd2001`)
 	c.writeAndCompare(ctx, t, successor, minor, "vol_00000")
 
 	mustShell(ctx, t, successor, writer+startSlowWriter)
