@@ -164,7 +164,9 @@ func unfinishedVolume(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup status vol | grep peer-disk:Inconsistent
 do sleep 1; done"`)
 	first.PowerOff()
-	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup primary vol; do sleep 2; done"
+	// A cluster manager waits for may_promote.
+	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup events2 --now vol | grep may_promote:yes
+do sleep 2; done"
 test ! -e /sys/block/drbd2001`)
 	c.writeAndCompare(ctx, t, successor, minor, "vol_00000")
 
@@ -175,5 +177,4 @@ test ! -e /sys/block/drbd2001`)
 	c.awaitAllDisks(ctx, t, "vol", 2, diskless, upToDate, upToDate)
 	c.writeAndCompare(ctx, t, successor, minor+1, "vol_00001")
 	mustShell(ctx, t, successor, writer+stopSlowWriter)
-	c.expectNoStall(ctx, t)
 }

@@ -40,6 +40,8 @@ type Stall struct {
 	// RemainingKiB is the amount of data that a stalled resync still has to receive, unchanged for the
 	// duration of the stall. It is 0 for other stalls.
 	RemainingKiB int64
+	// IsReconciliation is set if both disks stay Consistent after the loss of a Primary.
+	IsReconciliation bool
 }
 
 // stallTimes records, by resource, when each potential stall was first seen by a scan.
@@ -52,6 +54,7 @@ func (s stallTimes) update(states map[string]State, now time.Time) stallTimes {
 	for name, state := range states {
 		seen := transientStates(state)
 		maps.Copy(seen, incomingResyncs(state))
+		maps.Copy(seen, pendingReconciliations(state))
 		for stall := range seen {
 			since, known := s[name][stall]
 			if !known {
@@ -141,7 +144,7 @@ func (stall Stall) timeout(sizeKiB int64) time.Duration {
 		return maxStallTimeout
 	case stall.RemainingKiB > 0:
 		return resyncStallTimeout
-	case stall.Peer == localDisk:
+	case stall.Peer == localDisk, stall.IsReconciliation:
 		return negotiationTimeout
 	}
 	bitmapMiB := sizeKiB / drbd.DefaultBitmapBlockKiB / 8 >> 20

@@ -10,7 +10,6 @@ package drbd
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -98,8 +97,7 @@ func hasNoData(disk string) bool { return disk == drbd.DiskInconsistent || disk 
 
 // awaitsPromotion reports whether no node is Primary, although a volume has data and quorum.
 func (s State) awaitsPromotion() bool {
-	isPrimary := func(l Link) bool { return l.PeerRole == drbd.RolePrimary }
-	if s.Role == drbd.RolePrimary || slices.ContainsFunc(slices.Collect(maps.Values(s.Connections)), isPrimary) {
+	if s.hasPrimary() {
 		return false
 	}
 	for n, d := range s.Devices {

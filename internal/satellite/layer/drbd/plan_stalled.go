@@ -24,7 +24,7 @@ func (p *planner) recoverFromStall() error {
 	}
 	for _, stall := range p.o.Stalls {
 		switch {
-		case stall == suspendedStall:
+		case stall == suspendedStall, stall.IsReconciliation && p.usesFencing():
 		case p.shouldTolerate(stall):
 			p.out.Stalled = true
 			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+
@@ -52,6 +52,8 @@ func (p *planner) reconnectStalled(stall Stall) {
 	switch {
 	case stall.RemainingKiB > 0:
 		reason, p.out.RestartedResync = fmt.Sprintf("the resync of volume %d has stalled", stall.Volume), &stall
+	case stall.IsReconciliation:
+		reason = fmt.Sprintf("volume %d has not been reconciled after the loss of the Primary", stall.Volume)
 	case stall.Peer == localDisk:
 		id, reason = p.leastNeededPeer(), fmt.Sprintf("the disk of volume %d is waiting for a reply that was lost",
 			stall.Volume)
@@ -132,6 +134,9 @@ func (p *planner) reconnectSuspended() error {
 // untouched.
 func (p *planner) waitForTransientStates() {
 	s := p.o.State
+	if len(pendingReconciliations(*s)) > 0 && !p.usesFencing() {
+		p.wait("The replicas are comparing the last writes of the lost Primary.")
+	}
 	for _, n := range slices.Sorted(maps.Keys(s.Devices)) {
 		switch s.Devices[n].Disk {
 		case "Attaching":

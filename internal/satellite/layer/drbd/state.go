@@ -103,6 +103,16 @@ func (s State) Clone() State {
 // InUse reports whether the resource is Primary or open on this node.
 func (s State) InUse() bool { return s.Role == drbd.RolePrimary || s.isOpen() }
 
+// hasPrimary reports whether this node or a connected peer is Primary.
+func (s State) hasPrimary() bool {
+	for _, l := range s.Connections {
+		if l.PeerRole == drbd.RolePrimary {
+			return true
+		}
+	}
+	return s.Role == drbd.RolePrimary
+}
+
 // isOpen reports whether any device of the resource is open.
 func (s State) isOpen() bool {
 	for _, d := range s.Devices {
