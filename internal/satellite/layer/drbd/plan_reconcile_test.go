@@ -1,0 +1,58 @@
+package drbd
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
+
+// heldState is what DRBD 9.3.3 reports after it has lost Primary 2 while volume 1 was being added.
+func heldState() State {
+	return State{
+		Devices: map[int]Device{0: {Disk: drbd.DiskConsistent}, 1: {Disk: drbd.DiskInconsistent}},
+		Connections: map[int]Link{
+			1: {Connection: drbd.Connected, Volumes: map[int]PeerDevice{
+				0: {Replication: "Established", Disk: drbd.DiskConsistent},
+				1: {Replication: "Established", Disk: drbd.DiskInconsistent}}},
+			2: {Connection: "Connecting"}},
+	}
+}
+
+func TestSkippedReconciliationIsRestarted(t *testing.T) {
+	for name, change := range map[string]func(*DesiredState, *State){
+		"held": func(*DesiredState, *State) {},
+		"fencing": func(w *DesiredState, _ *State) {
+			w.Resource.Net = []Option{{Name: "fencing", Value: "resource-only"}}
+		},
+		"Primary":    func(_ *DesiredState, s *State) { s.Role = drbd.RolePrimary },
+		"one volume": func(_ *DesiredState, s *State) { delete(s.Devices, 1) },
+		"none lost":  func(_ *DesiredState, s *State) { delete(s.Connections, 2) },
+		"no quorum": func(_ *DesiredState, s *State) {
+			s.Devices[0] = Device{Disk: drbd.DiskConsistent, Quorum: drbd.No}
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, w, s := New(), DesiredState{Resource: Resource{Name: "vol"}}, heldState()
+			change(&w, &s)
+			l.recordStalls(map[string]State{"vol": s})
+			time.Sleep(negotiationTimeout) // simulated time
+			p := planner{w: &w, o: &ObservedState{State: &s, Stalls: l.expiredStalls("vol", s)}}
+			if err := p.recoverFromStall(); err != nil {
+				t.Fatal(err)
+			}
+			got, want := "", ""
+			for _, step := range p.out.Steps {
+				got += strings.Join(step.Cmd.Argv, " ")
+			}
+			if name == "held" {
+				want = "drbdsetup disconnect vol 1 --force"
+			}
+			if got != want {
+				t.Errorf("%s: the steps are %q, want %q", name, got, want)
+			}
+		})
+	}
+}
