@@ -89,8 +89,7 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 		Correction: "See 'explain resource " + r.Definition + "', and check that the DRBD ports are reachable.",
 		ObjRefs:    objRefsOf(replicaRef{definition: r.Definition, node: r.Node})}
 	if offline := replica.OfflineDiskfulNodes(w, r.Definition); len(offline) > 0 {
-		// Like LINSTOR, Holdfast accepts changes that wait for an offline node.
-		rc.RetCode, rc.Correction = v1.WarnNotConnected, "Bring "+describe.NodeNames(offline)+" back online."
+		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."
 	}
 	return rc
 }

@@ -21,11 +21,9 @@ func TestVolumeAddedInUse(t *testing.T) {
 		if err := n3.Machine.HoldOpen(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
-		addVolume := func(wait string) {
-			c.Must("POST", "/v1/resource-definitions/data/volume-definitions"+wait, v1.VolumeDefinitionCreate{
-				VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
-		}
-		addVolume("")
+		const volumes = "/v1/resource-definitions/data/volume-definitions"
+		volume := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}
+		c.Must("POST", volumes, volume)
 		if got := n3.DRBD.Inspect("data", 1).Disk; got != "Diskless" {
 			t.Errorf("disk state of the new volume on n3 after the request = %q, want Diskless", got)
 		}
@@ -33,7 +31,7 @@ func TestVolumeAddedInUse(t *testing.T) {
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Stop()
 		}
-		addVolume("?wait=1s")
+		c.ExpectRejected("POST", volumes, volume, "cannot be written yet")
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Start(c.Logger())
 		}
@@ -96,8 +94,8 @@ func TestVolumeAddedWithFailedDisk(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		// Stop the other satellite so that the Primary learns of the new volume first.
 		n2.Stop()
-		c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=1s", v1.VolumeDefinitionCreate{
-			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{
+			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}, "cannot be written yet")
 		n2.Start(c.Logger())
 		time.Sleep(time.Minute) // simulated time
 		if got := n2.DRBD.Inspect("data", 1).Disk; got != "UpToDate" {
