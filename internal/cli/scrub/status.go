@@ -63,7 +63,7 @@ func showFindings(c *cli.Call, r *v1.ScrubResult) error {
 	if r.SkippedKiB > 0 {
 		skipped = cli.FormatSize(r.SkippedKiB) + " that was being written"
 	}
-	for _, row := range [][2]string{{"Skipped", skipped}, {"In use on", strings.Join(r.InUse, ", ")},
+	for _, row := range [][2]string{{"Skipped", skipped}, {"Was in use", strings.Join(r.InUse, ", ")},
 		{"Intact", strings.Join(r.Intact, ", ")}, {"Source", r.Source}, {"Targets", strings.Join(r.Targets, ", ")},
 		{"Snapshots", strings.Join(r.Snapshots, ", ")}, {"Cause", r.Cause}, {"Correction", r.Correction}} {
 		if row[1] != "" {

@@ -109,6 +109,7 @@ func checkSubstitute(w *model.World, a act, answers Answers) error {
 	}
 	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' may be its last good replica.",
 		r.Definition, r.Node).Because("%s", strings.Join(causes, "; ")).Ref("RscDfn", r.Definition).
-		Fix("Repair or replace the other replicas first; see 'explain resource %[1]s' and 'scrub status %[1]s'. "+
+		Fix("Repair or replace the other replicas first; see 'explain resource %[1]s'. If a scrub has found "+
+			"differences, choose the correct replica with 'scrub start %[1]s --keep NODE'. "+
 			"To discard the data, delete the resource definition.", r.Definition)
 }

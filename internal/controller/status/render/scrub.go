@@ -10,6 +10,10 @@ import (
 func Scrub(w *model.World, d *model.Definition) v1.ScrubStatus {
 	out := v1.ScrubStatus{Resource: d.Name, Last: d.LastScrub(), ReplicasDiffer: len(w.KnownDifferences(d)) > 0,
 		SuspectData: d.Props[prop.KeySuspectData]}
+	if out.Last != nil && out.Last.Outcome == v1.ScrubDifferent && !out.ReplicasDiffer {
+		out.Last = new(*out.Last)
+		out.Last.Correction = "" // one side has been removed since
+	}
 	if s := d.RunningScrub(); s != nil {
 		if op, ok := w.Operations.Get(s.Operation); ok {
 			out.Running = new(Operation(w, op, nil))

@@ -7,6 +7,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // outOfSyncFindings reports blocks that are marked out of sync between connected, UpToDate replicas.
@@ -19,6 +20,12 @@ func outOfSyncFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	scrub := []v1.DoctorAdvice{{Text: "To compare and repair the replicas, run:",
 		Command: "holdfast scrub start " + d.Name + " --wait"}}
 	var out []v1.DoctorFinding
+	if cause := d.Props[prop.KeySuspectData]; cause != "" {
+		out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{},
+			Message: "All replicas may have the same damaged blocks: " + cause + ".",
+			Advice: []v1.DoctorAdvice{{Text: "Once you have checked or restored the data, run:",
+				Command: "holdfast resource-definition set-property " + d.Name + " " + prop.KeySuspectData}}})
+	}
 	for _, node := range d.UnverifiedNodes() {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorOutOfSync, Nodes: []string{node}, Advice: scrub,
 			Message: "The replica on " + node + " may have missed writes: DRBD cleared their marks without a resync."})

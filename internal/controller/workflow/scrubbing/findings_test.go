@@ -26,6 +26,9 @@ func TestSuspectDataReplacesNoIntactCopy(t *testing.T) {
 		set(map[string]string{"AutoSnapshot/RunEvery": "1", "AutoSnapshot/Keep": "1"})
 		time.Sleep(150 * time.Second)
 		set(map[string]string{prop.KeySuspectData: "its replicas differed"})
+		if found := c.Diagnosis("data").Findings; len(found) != 1 {
+			c.t.Errorf("the doctor's findings are %+v", found)
+		}
 		if got := c.status().SuspectData; got != "its replicas differed" {
 			c.t.Errorf("the scrub status has the suspicion %q", got)
 		}

@@ -33,9 +33,9 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 			return apierror.New(v1.FailInUse,
 				"The only UpToDate replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
 				vd.Number, d.Name, res.Node).
-				Because("the replica on node %s is not up to date yet", strings.Join(peers.missingData, ", ")).
-				Fix("Wait until 'resource list -r %s' shows it as UpToDate. To discard the data, "+
-					"delete the resource definition, or delete that replica first.", d.Name).
+				Because("the replica on node %s is not up to date", strings.Join(peers.missingData, ", ")).
+				Fix("Wait until 'resource list -r %s' shows it as UpToDate; if it is not syncing, run 'doctor %[1]s'. "+
+					"To discard the data, delete the resource definition, or delete that replica first.", d.Name).
 				Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		case len(peers.unknown) > 0:
 			tx.Note(v1.ApiCallRc{

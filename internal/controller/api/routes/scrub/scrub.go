@@ -56,11 +56,11 @@ func start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		Message: "The replicas of resource '" + d.Name + "' on " + describe.List(s.Nodes) + " will be compared."}
 	switch {
 	case s.Request.Keep != "":
-		rc.Details = "Blocks that differ are overwritten with the data on " + s.Request.Keep + "."
+		rc.Details = "A replica that differs is resynced from " + s.Request.Keep + "."
 	case s.Request.NoRepair || len(s.Nodes) == 2:
 		rc.Details = "Differences are reported, but not repaired."
 	default:
-		rc.Details = "Blocks that differ from the majority are overwritten."
+		rc.Details = "A replica that differs from the majority is resynced."
 	}
 	return []v1.ApiCallRc{rc}, nil
 }

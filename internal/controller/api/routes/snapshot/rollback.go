@@ -82,7 +82,7 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([
 		RetCode: v1.Modified,
 		Message: "Resource '" + d.Name + "' is being rolled back to snapshot '" + s.Name + "'.",
 		Details: "All data written since then will be lost; snapshot '" + safety +
-			"' preserves it until all replicas have been recreated.",
+			"' preserves it at least until all replicas have been recreated.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name},
 	}
 	return slices.Concat([]v1.ApiCallRc{rc}, rollback.VolumeWarnings(d, s), notes), nil
