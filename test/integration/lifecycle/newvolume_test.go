@@ -186,9 +186,7 @@ func TestUnfinishedVolumeDoesNotBlockFailover(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.WithDRBD(t, 3)
 				defer c.Close()
-				c.Must("POST", "/v1/resource-groups/"+tt.group+"/spawn", map[string]any{
-					"resource_definition_name": "data", "volume_sizes": []int{8192}, "definitions_only": true})
-				placeOnFirstNodes(c, tt.group == "three")
+				placeOnFirstNodes(c, tt.group)
 				addVolumeUntil(c, tt.word)
 				if tt.losesController {
 					c.StopController()
@@ -225,9 +223,62 @@ func TestUnfinishedVolumeDoesNotBlockFailover(t *testing.T) {
 	}
 }
 
-func placeOnFirstNodes(c *clustertest.Cluster, hasThirdDisk bool) {
+func placeOnFirstNodes(c *clustertest.Cluster, group string) {
+	c.Must("POST", "/v1/resource-groups/"+group+"/spawn", map[string]any{
+		"resource_definition_name": "data", "volume_sizes": []int{8192}, "definitions_only": true})
 	for _, node := range []string{"n1", "n2", "n3"} {
 		c.Must("POST", "/v1/resource-definitions/data/resources/"+node+"/make-available",
-			map[string]any{"diskful": node != "n3" || hasThirdDisk})
+			map[string]any{"diskful": node != "n3" || group == "three"})
+	}
+}
+
+func TestUnfinishedVolumeDoesNotHideTheData(t *testing.T) {
+	const path = "/v1/resource-definitions/data"
+	for name, use := range map[string]func(*testing.T, *clustertest.Cluster){
+		"snapshot": func(_ *testing.T, c *clustertest.Cluster) {
+			c.Must("POST", path+"/snapshots", v1.Snapshot{Name: "snap"})
+			c.Must("POST", path+"/snapshot-restore-resource/snap", c.NewRestoreTarget("copy"))
+			c.ExpectData("copy", "latest", "n2")
+		},
+		"clone": func(_ *testing.T, c *clustertest.Cluster) {
+			c.Call("POST", path+"/clone", map[string]any{"name": "copy"})
+			time.Sleep(time.Minute)
+			c.ExpectData("copy", "latest", "n2")
+		},
+		"backup": func(_ *testing.T, c *clustertest.Cluster) {
+			c.CreateS3Remote()
+			c.BackUp(v1.BackupCreate{RscName: "data"})
+		},
+		"trash": func(_ *testing.T, c *clustertest.Cluster) {
+			c.Must("DELETE", path, nil)
+			c.Must("POST", "/v1/trash/data/restore", v1.TrashRestore{ResourceName: "copy"})
+			c.ExpectData("copy", "latest", "n2")
+		},
+		"deferred deletion": func(_ *testing.T, c *clustertest.Cluster) {
+			c.Must("DELETE", path+"/resources/n2", nil)
+			c.Reboot("n1")
+			c.ExpectReads("latest", "n1")
+		},
+		"health": func(t *testing.T, c *clustertest.Cluster) {
+			if alert, found := c.AlertAbout("No replica"); found {
+				t.Errorf("false alert: %+v", alert)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := clustertest.WithDRBD(t, 3)
+				defer c.Close()
+				placeOnFirstNodes(c, "two")
+				c.Node("n1").Stop()
+				c.Node("n1").Machine.PowerLoss(0)
+				time.Sleep(time.Minute) // simulated time
+				c.ExpectRejected("POST", path+"/volume-definitions",
+					map[string]any{"volume_definition": map[string]any{"size_kib": 8192}}, "cannot be written yet")
+				c.WriteData("n2", "latest")
+				time.Sleep(time.Minute)
+				use(t, c)
+			})
+		})
 	}
 }

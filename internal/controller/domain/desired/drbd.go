@@ -105,7 +105,7 @@ func peersToForget(d *model.Definition, r *model.Resource) map[int]int64 {
 
 // isVolumeWithheld reports whether a newly added volume must be left out of a replica's instruction for now.
 func isVolumeWithheld(vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
-	return v.HotAdd == model.HotAddQueued && vd.Deleting == nil && r.Deleting == nil
+	return v.HotAdd == model.HotAddQueued && vd.Deleting == nil && !membership.IsLeaving(r)
 }
 
 // initializeMode returns the value of link.DRBDVolume.Initialize.

@@ -19,7 +19,7 @@ const (
 	storageLost reliability = iota
 	// storageUnknown may work, but its pool has a problem or cannot be scanned.
 	storageUnknown
-	// storageFailing works, but SMART predicts the failure of a disk.
+	// storageFailing has the data, but its pool is full, or SMART predicts the failure of a disk.
 	storageFailing
 	storageSound
 )
@@ -56,6 +56,9 @@ func reliabilityOf(w *model.World, r *model.Resource) (rank reliability, cause s
 		if st.Problem != nil && !st.IsFull() {
 			return storageUnknown, "is in the unusable storage pool '" + pool + "'"
 		}
+		if st.IsFull() {
+			rank, cause = storageFailing, "is in the full storage pool '"+pool+"'"
+		}
 		if slices.ContainsFunc(st.Disks, func(k v1.DiskHealth) bool { return k.State == v1.DiskFailing }) {
 			rank, cause = storageFailing, "is in storage pool '"+pool+"', which has a failing disk"
 		}
@@ -77,6 +80,34 @@ func poolsOf(r *model.Resource) (pools []string) {
 func HasLostStorage(w *model.World, r *model.Resource) bool {
 	rank, _ := reliabilityOf(w, r)
 	return rank == storageLost
+}
+
+// HasContent reports whether a volume is part of a resource's data: it is neither being deleted, nor being added to
+// the running resource and not yet usable. Both can last as long as a node is offline.
+func HasContent(w *model.World, definition string, number int) bool {
+	d, exists := w.Definitions.Get(definition)
+	if !exists {
+		return true
+	}
+	vd, _ := d.Volume(number)
+	return vd.Deleting == nil && !isUnfinished(w, d, vd)
+}
+
+// HasUnfinishedVolume reports whether a volume that is added to a running resource is not usable yet.
+func HasUnfinishedVolume(w *model.World, d *model.Definition) bool {
+	return slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return isUnfinished(w, d, vd) })
+}
+
+func isUnfinished(w *model.World, d *model.Definition, vd model.VolumeDefinition) bool {
+	if vd.Initialized || vd.Deleting != nil {
+		return false
+	}
+	for r := range w.Resources.Under(d.Name) {
+		if v, _ := r.Volume(vd.Number); v.HotAdd != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // MayHaveData reports whether the disk of a replica can be a good copy, so that its removal needs a substitute.

@@ -17,7 +17,8 @@ func TestDoubt(t *testing.T) {
 		want      bool
 	}{
 		"sound":            {},
-		"full":             {peer: full},
+		"full":             {peer: full, want: true},
+		"both full":        {own: full, peer: full},
 		"peer failing":     {peer: failing, want: true},
 		"both failing":     {own: failing, peer: failing},
 		"both unusable":    {own: broken, peer: broken, want: true},

@@ -189,18 +189,27 @@ func IsOpen(w *model.World, r *model.Resource) bool {
 }
 
 // IsUpToDate reports whether all disks of r are currently known to be UpToDate, and their storage is not lost.
+// Volumes without content do not count.
 func IsUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	reportIsFinal := ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
 	if !reportIsFinal || r.Diskless != model.Diskful || len(r.Volumes) == 0 {
 		return false
 	}
+	return WasUpToDate(w, r)
+}
+
+// WasUpToDate is like IsUpToDate, but accepts the last report of a node that is offline or busy.
+func WasUpToDate(w *model.World, r *model.Resource) (hasData bool) {
+	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 	for _, v := range r.Volumes {
-		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != drbd.DiskUpToDate || vs.StorageFault != "" {
+		if vs, _ := st.Volume(v.Number); vs.DiskState == drbd.DiskUpToDate && vs.StorageFault == "" {
+			hasData = true
+		} else if HasContent(w, r.Definition, v.Number) {
 			return false
 		}
 	}
-	return true
+	return hasData
 }
 
 // OtherUpToDate returns an UpToDate replica with an active disk on a node other than the given node, or nil.

@@ -148,6 +148,9 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	if h.State == StateUnavailable {
 		h.State = stateWithoutUsableReplica(h)
 	}
+	if h.State == StateHealthy && replica.HasUnfinishedVolume(w, d) {
+		h.State = StateCreating
+	}
 	h.adjustForUnreplicated()
 	if d.DataLost != nil && d.Rollback == nil && !d.Truncated {
 		h.State = StateUnavailable
@@ -203,7 +206,7 @@ func replicaState(w *model.World, d *model.Definition, m member, replicated bool
 	case st.Progress == model.ProgressFailed:
 		return ReplicaFailed
 	case replicated:
-		return drbdReplicaState(d, r, st)
+		return drbdReplicaState(w, d, r, st)
 	case len(st.Volumes) < len(r.Volumes), slices.ContainsFunc(r.Volumes, isRestoring):
 		return ReplicaCreating
 	}
@@ -220,7 +223,7 @@ func IsNodePending(w *model.World, node string) bool {
 }
 
 // drbdReplicaState derives the state of a replica from the disk states that DRBD reports.
-func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.ResourceStatus) ReplicaState {
+func drbdReplicaState(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) ReplicaState {
 	upToDate, onlyNew := true, true
 	for i := range r.Volumes {
 		vs, reported := st.Volume(r.Volumes[i].Number)
@@ -234,7 +237,7 @@ func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.Resource
 		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}
 	switch {
-	case upToDate:
+	case upToDate, replica.WasUpToDate(w, r):
 		return ReplicaHealthy
 	case r.Created == nil, onlyNew:
 		return ReplicaCreating

@@ -94,6 +94,8 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 			h.offlineSource = r.Node
 		}
 		return // it gets its turn when it returns
+	case r.Deleting != nil && v.HotAdd == model.HotAddQueued:
+		return // a deferred deletion creates no storage
 	case !isCurrent:
 		h.isBusy = true
 	case v.HotAdd == model.HotAddQueued:
@@ -126,7 +128,7 @@ func (h *hotAdd) blocker() (reason, fix string) {
 		return "", ""
 	case h.offlineSource != "":
 		return "node '" + h.offlineSource + "' went offline while it was initializing the volume",
-			"Start that node, or delete the volume definition."
+			"Start that node. If it will never return, run 'node lost " + h.offlineSource + "'."
 	case h.failedPrimary != "":
 		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
 			"Fix the problem on that node; the volume is then added automatically."
@@ -159,7 +161,7 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 	}
 	for _, r := range replica.Replicas(tx.World, d.Name) {
 		switch stage := stageOf(r, vd.Number); {
-		case stage == model.HotAddQueued && desired.IsDown(r):
+		case stage == model.HotAddQueued && desired.IsDown(r) && r.Deleting == nil:
 			setStage(tx, r, vd.Number, model.HotAddBlank)
 		case stage == model.HotAddQueued || stage == "":
 			continue

@@ -25,7 +25,7 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 		}
 		reason, fix := h.blocker()
 		for _, r := range replica.Replicas(w, d.Name) {
-			if stageOf(r, vd.Number) != "" {
+			if stageOf(r, vd.Number) != "" && r.Deleting == nil {
 				out = append(out, workflow.Wait{Node: r.Node, Missing: "a new volume", EndsSoon: reason == "",
 					Reason: cmp.Or(reason, "the nodes add the volume one after another"), Correction: fix})
 			}

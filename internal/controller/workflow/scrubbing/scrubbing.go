@@ -117,7 +117,7 @@ func obstacle(w *model.World, d *model.Definition, nodes []string) string {
 		if w.InMaintenance(node) {
 			return "node '" + node + "' is in maintenance mode"
 		}
-		if r, _ := w.Resources.Get(d.Name, node); !replica.IsUpToDate(w, r) {
+		if r, _ := w.Resources.Get(d.Name, node); !replica.IsUpToDate(w, r) || replica.HasUnfinishedVolume(w, d) {
 			return "the replica on node '" + node + "' is not UpToDate"
 		}
 		for _, peer := range nodes[:i] {

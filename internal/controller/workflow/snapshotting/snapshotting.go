@@ -103,7 +103,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 	s := &model.SnapshotDefinition{Definition: d.Name, Name: name, UUID: tx.NewUUID(),
 		Props: map[string]string{KeySequence: strconv.Itoa(nextSequence(tx.World, d.Name))}}
 	for _, vd := range d.Volumes {
-		if vd.Deleting == nil {
+		if replica.HasContent(tx.World, d.Name, vd.Number) {
 			s.Volumes = append(s.Volumes, model.SnapshotVolume{
 				Number:         vd.Number,
 				UUID:           tx.NewUUID(),
@@ -126,7 +126,7 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 			n.PeerSlots = r.DRBD.PeerSlots
 		}
 		for _, v := range r.Volumes {
-			if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil {
+			if vd, ok := d.Volume(v.Number); ok && replica.HasContent(tx.World, d.Name, v.Number) {
 				usableKiB, headerKiB := sizes(tx.World, r, vd)
 				n.Devices = append(n.Devices, model.SnapshotDevice{
 					Number:    v.Number,

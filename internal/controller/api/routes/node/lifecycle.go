@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -194,14 +193,6 @@ func removeLost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append([]v1.ApiCallRc{rc}, warnDataLoss(tx.Base(), lostReplicas)...), nil
 }
 
-// wasUpToDate reports whether a replica was UpToDate in the last report of its node.
-func wasUpToDate(w *model.World, r *model.Resource) bool {
-	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && len(st.Volumes) > 0 && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		return v.DiskState != drbd.DiskUpToDate || v.StorageFault != ""
-	})
-}
-
 // warnDataLoss returns a warning for the resources whose last UpToDate replica was on a lost node.
 func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc {
 	var names []string
@@ -209,7 +200,7 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc
 		survives := res.Diskless != model.Diskful || res.EBSInitiator
 		for o := range w.Resources.Under(res.Definition) {
 			remains := o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil
-			upToDate := o.DRBD == nil || wasUpToDate(w, o)
+			upToDate := o.DRBD == nil || replica.WasUpToDate(w, o)
 			if remains && upToDate {
 				survives = survives || replica.HoldSameData(w, res, o)
 			}
