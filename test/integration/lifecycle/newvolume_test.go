@@ -240,6 +240,12 @@ func TestUnfinishedVolumeDoesNotHideTheData(t *testing.T) {
 			c.Must("POST", path+"/snapshot-restore-resource/snap", c.NewRestoreTarget("copy"))
 			c.ExpectData("copy", "latest", "n2")
 		},
+		"snapshot during its deletion": func(_ *testing.T, c *clustertest.Cluster) {
+			c.Must("DELETE", path+"/volume-definitions/1", nil)
+			c.Must("POST", path+"/snapshots", v1.Snapshot{Name: "snap"})
+			c.Must("POST", path+"/snapshot-restore-resource/snap", c.NewRestoreTarget("copy"))
+			c.ExpectData("copy", "latest", "n2")
+		},
 		"clone": func(_ *testing.T, c *clustertest.Cluster) {
 			c.Call("POST", path+"/clone", map[string]any{"name": "copy"})
 			time.Sleep(time.Minute)

@@ -55,7 +55,7 @@ func VolumeWarnings(d *model.Definition, s *model.SnapshotDefinition) (out []v1.
 		if _, existed := volumeOf(s, vd.Number); !existed && vd.Deleting == nil {
 			out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn,
 				Message: fmt.Sprintf("The rollback deletes volume %d of resource '%s'.", vd.Number, d.Name),
-				Cause:   "It was added after snapshot '" + s.Name + "' was taken."})
+				Cause:   "Snapshot '" + s.Name + "' does not contain it."})
 		}
 	}
 	return out

@@ -14,11 +14,12 @@ import (
 // Suspend returns the commands that suspend and resume I/O on a resource. DRBD suspends the entire resource,
 // no matter which of its minors is named.
 func (l *Layer) Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool) {
-	hasVolumes := r.DRBD != nil && len(r.DRBD.Volumes) > 0
-	if !hasVolumes || r.Inactive || r.Delete {
+	volumes := remainingVolumes(r)
+	if len(volumes) == 0 || r.Inactive || r.Delete {
 		return hostio.Cmd{}, hostio.Cmd{}, false
 	}
-	minor := strconv.Itoa(r.DRBD.Volumes[0].Minor)
+	running := slices.IndexFunc(volumes, func(v link.DRBDVolume) bool { return !v.Adding })
+	minor := strconv.Itoa(volumes[max(0, running)].Minor)
 	return hostio.Command("drbdsetup", "suspend-io", minor), hostio.Command("drbdsetup", "resume-io", minor), true
 }
 
@@ -65,7 +66,7 @@ func (l *Layer) CheckQuiesced(
 			return false, nil, nil
 		}
 	}
-	return true, nodesInSync(r.DRBD, &s, differingVolumes(ctx, h, r.DRBD, &s)), nil
+	return true, nodesInSync(r, &s, differingVolumes(ctx, h, r.DRBD, &s)), nil
 }
 
 // differingVolumes returns the volumes whose out-of-sync marks must not be considered stale. There are none during
@@ -82,16 +83,20 @@ func differingVolumes(ctx context.Context, h hostio.Host, d *link.DRBD, s *State
 }
 
 // nodesInSync returns the nodes, including the local node, whose disks are known to hold the same data. It
-// returns nil if the local data is not UpToDate.
-func nodesInSync(d *link.DRBD, s *State, differing []peerVolume) []string {
-	for _, v := range d.Volumes {
+// returns nil if the local data is not UpToDate. Snapshots omit deleted and unfinished volumes.
+func nodesInSync(r *link.Resource, s *State, differing []peerVolume) []string {
+	volumes := slices.DeleteFunc(remainingVolumes(r), func(v link.DRBDVolume) bool {
+		_, isBlank := s.blankPeers(v.Number)
+		return v.Adding && isBlank
+	})
+	for _, v := range volumes {
 		if s.Devices[v.Number].Disk != drbd.DiskUpToDate {
 			return nil
 		}
 	}
 	var out []string
-	for _, n := range d.Nodes {
-		if n.NodeID == s.NodeID || isPeerInSync(s, n.NodeID, d.Volumes, differing) {
+	for _, n := range r.DRBD.Nodes {
+		if n.NodeID == s.NodeID || isPeerInSync(s, n.NodeID, volumes, differing) {
 			out = append(out, n.Name)
 		}
 	}

@@ -78,6 +78,11 @@ func request(
 	if err != nil {
 		return created, nil, err
 	}
+	if replica.HasUnfinishedVolume(tx.World, d) {
+		notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn,
+			Message: "The new volume of resource '" + d.Name + "' is not included.",
+			Cause:   "It is still being added, and has no data yet."})
+	}
 	s := snapshotting.Request(tx, d, in.Name, replicas)
 	next := *s
 	next.Group, next.Props = group, maps.Clone(s.Props)
