@@ -176,3 +176,9 @@ type Step struct {
 	provider.Step
 	Volume int
 }
+
+// Lister is a layer whose resources occupy names and numbers on the node.
+type Lister interface {
+	// Running returns Support.Running without the other checks of Support, or nil if it is unknown.
+	Running(ctx context.Context, h hostio.Host) []link.DRBDRunning
+}

@@ -18,6 +18,8 @@ const probeTimeout = time.Minute
 // capabilityCache caches the host's capabilities and probes them again on every request.
 type capabilityCache struct {
 	probe func(context.Context) wire.Welcome
+	// listRunning returns the value of Welcome.Running.
+	listRunning func(context.Context) []wire.DRBDRunning
 
 	mu      sync.Mutex
 	cached  *wire.Welcome
@@ -40,8 +42,23 @@ func (c *capabilityCache) get(ctx context.Context) wire.Welcome {
 	select {
 	case <-done:
 	case <-timeout:
+		return c.withFreshResources(ctx)
 	case <-ctx.Done():
 	}
+	return c.last()
+}
+
+// withFreshResources returns the cached result, except for the running resources. The controller would take those that
+// have been deleted since for leftovers, and place no replica of them on this node again.
+func (c *capabilityCache) withFreshResources(ctx context.Context) wire.Welcome {
+	ctx, cancel := context.WithTimeout(ctx, probeWait)
+	defer cancel()
+	w := c.last()
+	w.Running = c.listRunning(ctx)
+	return w
+}
+
+func (c *capabilityCache) last() wire.Welcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.cached == nil {

@@ -19,6 +19,7 @@ func TestSlowProbeDoesNotDelayHandshake(t *testing.T) {
 			time.Sleep(delay)
 			return wire.Welcome{OS: seen}
 		}}
+		c.listRunning = func(context.Context) []wire.DRBDRunning { return nil }
 		if got := c.get(t.Context()).OS; got != "first" {
 			t.Fatalf("the first handshake returned %q, want the result of a probe", got)
 		}

@@ -219,9 +219,10 @@ func newService(
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
-	capabilities := &capabilityCache{probe: func(ctx context.Context) wire.Welcome {
-		return probeCapabilities(ctx, cfg)
-	}}
+	capabilities := &capabilityCache{
+		probe:       func(ctx context.Context) wire.Welcome { return probeCapabilities(ctx, cfg) },
+		listRunning: func(ctx context.Context) []wire.DRBDRunning { return runningResources(ctx, cfg) },
+	}
 	return ctrllink.New(ctrllink.Config{
 		InitialFence:     fence.read(),
 		SaveFence:        fence.write,

@@ -107,6 +107,15 @@ func probeLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
 	}
 }
 
+func runningResources(ctx context.Context, cfg Config) (out []wire.DRBDRunning) {
+	for _, l := range cfg.Layers {
+		if lister, ok := l.(layer.Lister); ok {
+			out = append(out, lister.Running(ctx, cfg.Host)...)
+		}
+	}
+	return out
+}
+
 // uname returns the host name that DRBD's tools use: the configured node name, or else the kernel's host
 // name.
 func uname(ctx context.Context, cfg Config) string {

@@ -53,6 +53,7 @@ var (
 	_ layer.Recoverer = (*Layer)(nil)
 	_ layer.Suspender = (*Layer)(nil)
 	_ layer.Network   = (*Layer)(nil)
+	_ layer.Lister    = (*Layer)(nil)
 	_ layer.Adopter   = (*Layer)(nil)
 )
 

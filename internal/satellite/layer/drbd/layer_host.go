@@ -79,8 +79,8 @@ func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	if l.host.includeWarning != "" {
 		out.Warnings = append(out.Warnings, l.host.includeWarning)
 	}
-	if tree, err := readKernelState(ctx, h); len(out.Reasons) == 0 && err == nil && len(tree.Unreadable) == 0 {
-		out.Running = runningResources(tree.Resources)
+	if len(out.Reasons) == 0 {
+		out.Running = l.Running(ctx, h)
 	}
 	return out
 }

@@ -1,13 +1,24 @@
 package drbd
 
 import (
+	"context"
 	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
+
+// Running implements layer.Lister.
+func (l *Layer) Running(ctx context.Context, h hostio.Host) []link.DRBDRunning {
+	tree, err := readKernelState(ctx, h)
+	if err != nil || len(tree.Unreadable) > 0 {
+		return nil
+	}
+	return runningResources(tree.Resources)
+}
 
 // runningResources returns the minor numbers and TCP ports that the resources in the kernel occupy.
 func runningResources(states map[string]State) []link.DRBDRunning {
