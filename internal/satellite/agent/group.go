@@ -24,6 +24,8 @@ import (
 type snapshotGroup struct {
 	// steps holds the steps that take the snapshots, by resource. They are planned before I/O is suspended.
 	steps map[string][]plannedStep
+	// volumes holds the numbers of the volumes in this node's snapshots, by resource.
+	volumes map[string][]int
 	// copySources lists the devices of which the prepare phase has made full copies.
 	copySources []copySource
 	// openDevices holds the device paths of the resources that are in use, by resource.
@@ -101,7 +103,11 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 
 // prepareGroup plans the steps in advance, so that no scan is needed while I/O is suspended.
 func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
-	g := &snapshotGroup{steps: map[string][]plannedStep{}, openDevices: map[string][]string{}}
+	g := &snapshotGroup{
+		steps:       map[string][]plannedStep{},
+		volumes:     map[string][]int{},
+		openDevices: map[string][]string{},
+	}
 	for _, resource := range c.Resources {
 		a.mu.Lock()
 		it, ok := a.items[link.SnapshotsOf(resource)]
@@ -118,6 +124,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		spec.Snapshots = slices.DeleteFunc(slices.Clone(spec.Snapshots), func(s link.Snapshot) bool {
 			return s.Group != c.Group
 		})
+		g.volumes[resource] = volumeNumbers(spec.Snapshots)
 		var w *planner
 		if err := a.withRoom(ctx, resource, func() error {
 			v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
@@ -153,6 +160,15 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 	})
 	a.groups[c.Group] = g
 	return used, nil
+}
+
+func volumeNumbers(snapshots []link.Snapshot) (out []int) {
+	for _, s := range snapshots {
+		for _, v := range s.Volumes {
+			out = append(out, v.Number)
+		}
+	}
+	return out
 }
 
 // groupSteps returns the steps that take the snapshots of a group.
@@ -211,10 +227,13 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 	out := link.SnapshotResponse{InSync: map[string][]string{}}
 	for _, target := range targets {
 		eg.Go(func() error {
-			inSync, err := a.suspendIO(ctx, target)
+			volumes := g.volumes[target.spec.Name]
+			inSync, err := a.suspendIO(ctx, target, volumes)
 			mu.Lock()
 			defer mu.Unlock()
-			out.InSync[target.spec.Name] = inSync
+			if len(volumes) > 0 {
+				out.InSync[target.spec.Name] = inSync
+			}
 			return err
 		})
 	}
@@ -301,13 +320,13 @@ func (a *Agent) suspendTargets(spec link.Resource) []suspendTarget {
 }
 
 // suspendIO suspends I/O on a resource, waits for in-flight writes, and returns the nodes that then have the
-// same data.
-func (a *Agent) suspendIO(ctx context.Context, target suspendTarget) ([]string, error) {
+// same data in the given volumes.
+func (a *Agent) suspendIO(ctx context.Context, target suspendTarget, volumes []int) ([]string, error) {
 	if _, err := hostio.RunChecked(ctx, a.cfg.Host, target.suspend); err != nil {
 		return nil, err
 	}
 	for {
-		quiesced, inSync, err := target.layer.CheckQuiesced(ctx, a.cfg.Host, &target.spec)
+		quiesced, inSync, err := target.layer.CheckQuiesced(ctx, a.cfg.Host, &target.spec, volumes)
 		if err != nil || quiesced {
 			return inSync, err
 		}

@@ -60,8 +60,10 @@ type Suspender interface {
 	// FreezesOnSuspend reports whether the suspend command also freezes a mounted file system.
 	FreezesOnSuspend(ctx context.Context, h hostio.Host) bool
 	// CheckQuiesced reports whether all writes that started before the suspension have completed. It also
-	// returns the nodes, including this node, that then hold identical data.
-	CheckQuiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, inSync []string, err error)
+	// returns the nodes, including this node, that then hold identical data in the volumes with the given numbers.
+	CheckQuiesced(
+		ctx context.Context, h hostio.Host, r *link.Resource, volumes []int,
+	) (quiesced bool, inSync []string, err error)
 }
 
 // Explainer converts the error output of a layer's tool into an error for the user. Explain returns nil if it

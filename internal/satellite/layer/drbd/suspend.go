@@ -38,9 +38,9 @@ func (l *Layer) FreezesOnSuspend(ctx context.Context, h hostio.Host) bool {
 // CheckQuiesced reports whether a suspended resource has no more writes in flight, either to the local disk
 // or to a peer. Writes that started before the suspension still complete.
 //
-// identical lists the nodes whose disks then hold the same data, according to their kernels.
+// identical lists the nodes whose disks then hold the same data in the given volumes, according to their kernels.
 func (l *Layer) CheckQuiesced(
-	ctx context.Context, h hostio.Host, r *link.Resource,
+	ctx context.Context, h hostio.Host, r *link.Resource, volumes []int,
 ) (quiesced bool, identical []string, err error) {
 	res, err := hostio.RunChecked(ctx, h,
 		hostio.Command("drbdsetup", "status", r.Name, "--json", "--verbose", "--statistics"))
@@ -66,7 +66,7 @@ func (l *Layer) CheckQuiesced(
 			return false, nil, nil
 		}
 	}
-	return true, nodesInSync(r, &s, differingVolumes(ctx, h, r.DRBD, &s)), nil
+	return true, nodesInSync(r, &s, volumes, differingVolumes(ctx, h, r.DRBD, &s)), nil
 }
 
 // differingVolumes returns the volumes whose out-of-sync marks must not be considered stale. There are none during
@@ -83,14 +83,10 @@ func differingVolumes(ctx context.Context, h hostio.Host, d *link.DRBD, s *State
 }
 
 // nodesInSync returns the nodes, including the local node, whose disks are known to hold the same data. It
-// returns nil if the local data is not UpToDate. Snapshots omit deleted and unfinished volumes.
-func nodesInSync(r *link.Resource, s *State, differing []peerVolume) []string {
-	volumes := slices.DeleteFunc(remainingVolumes(r), func(v link.DRBDVolume) bool {
-		_, isBlank := s.blankPeers(v.Number)
-		return v.Adding && isBlank
-	})
-	for _, v := range volumes {
-		if s.Devices[v.Number].Disk != drbd.DiskUpToDate {
+// returns nil if the local data is not UpToDate.
+func nodesInSync(r *link.Resource, s *State, volumes []int, differing []peerVolume) []string {
+	for _, number := range volumes {
+		if s.Devices[number].Disk != drbd.DiskUpToDate {
 			return nil
 		}
 	}
@@ -103,12 +99,12 @@ func nodesInSync(r *link.Resource, s *State, differing []peerVolume) []string {
 	return out
 }
 
-// isPeerInSync reports whether a peer has all data of all volumes.
-func isPeerInSync(s *State, peer int, volumes []link.DRBDVolume, differing []peerVolume) bool {
+// isPeerInSync reports whether a peer has all data of the volumes.
+func isPeerInSync(s *State, peer int, volumes []int, differing []peerVolume) bool {
 	l := s.Connections[peer]
-	return l.Connection == drbd.Connected && !slices.ContainsFunc(volumes, func(v link.DRBDVolume) bool {
-		p := l.Volumes[v.Number]
-		mayDiffer := p.OutOfSyncKiB < 0 || slices.Contains(differing, peerVolume{peer, v.Number})
+	return l.Connection == drbd.Connected && !slices.ContainsFunc(volumes, func(number int) bool {
+		p := l.Volumes[number]
+		mayDiffer := p.OutOfSyncKiB < 0 || slices.Contains(differing, peerVolume{peer, number})
 		return p.Disk != drbd.DiskUpToDate || !isEstablished(p) || mayDiffer
 	})
 }
