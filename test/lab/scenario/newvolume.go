@@ -164,9 +164,9 @@ func unfinishedVolume(ctx context.Context, t *testing.T, l *vm.Lab) {
 	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup status vol | grep peer-disk:Inconsistent
 do sleep 1; done"`)
 	first.PowerOff()
-	// A cluster manager waits for may_promote.
-	mustShell(ctx, t, successor, `timeout 90 bash -c "until drbdsetup events2 --now vol | grep may_promote:yes
-do sleep 2; done"
+	// An early promotion must fail, instead of making the blank volume UpToDate.
+	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup primary vol; do sleep 1; done"
+drbdsetup secondary vol
 test ! -e /sys/block/drbd2001`)
 	c.writeAndCompare(ctx, t, successor, minor, "vol_00000")
 

@@ -97,6 +97,7 @@ func buildDesiredState(in layer.Input, scanned *scanResult, found *probeResult, 
 		}
 		w.Meta[v.Number] = meta
 	}
+	w.Resource.extendPromotionTimeout()
 	return w, nil
 }
 

@@ -1,6 +1,7 @@
 package drbd
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,5 +55,24 @@ func TestSkippedReconciliationIsRestarted(t *testing.T) {
 				t.Errorf("%s: the steps are %q, want %q", name, got, want)
 			}
 		})
+	}
+}
+
+func TestPromotionOutlastsSkippedReconciliation(t *testing.T) {
+	two := make([]Volume, 2)
+	timeout := func(value string) []Option { return []Option{{Name: "auto-promote-timeout", Value: value}} }
+	for name, tt := range map[string]struct {
+		resource Resource
+		want     []Option
+	}{
+		"several volumes": {Resource{Volumes: two}, timeout("100")},
+		"one volume":      {Resource{Volumes: two[:1]}, nil},
+		"set by the user": {Resource{Volumes: two, Options: timeout("300")}, timeout("300")},
+		"fencing":         {Resource{Volumes: two, Net: []Option{{Name: "fencing", Value: "resource-only"}}}, nil},
+	} {
+		tt.resource.extendPromotionTimeout()
+		if got := tt.resource.Options; !reflect.DeepEqual(got, tt.want) {
+			t.Errorf("%s: the options are %v, want %v", name, got, tt.want)
+		}
 	}
 }

@@ -24,7 +24,7 @@ func (p *planner) recoverFromStall() error {
 	}
 	for _, stall := range p.o.Stalls {
 		switch {
-		case stall == suspendedStall, stall.IsReconciliation && p.usesFencing():
+		case stall == suspendedStall, stall.IsReconciliation && p.w.Resource.usesFencing():
 		case p.shouldTolerate(stall):
 			p.out.Stalled = true
 			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+
@@ -134,7 +134,7 @@ func (p *planner) reconnectSuspended() error {
 // untouched.
 func (p *planner) waitForTransientStates() {
 	s := p.o.State
-	if len(pendingReconciliations(*s)) > 0 && !p.usesFencing() {
+	if len(pendingReconciliations(*s)) > 0 && !p.w.Resource.usesFencing() {
 		p.wait("The replicas are comparing the last writes of the lost Primary.")
 	}
 	for _, n := range slices.Sorted(maps.Keys(s.Devices)) {
