@@ -115,20 +115,7 @@ func TestCreationWaitsForZeroing(t *testing.T) {
 		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 			return hookedHost{h.(*simhost.Process), zeroSlowly}
 		}
-		for _, name := range []string{"n1", "n2"} {
-			n := c.Node(name)
-			n.Stop()
-			n.Machine.AddDisk("/dev/vdb", "b", 100<<30)
-			if err := simhost.NewLVM(n.Machine).AddVG("vg", "/dev/vdb"); err != nil {
-				t.Fatal(err)
-			}
-			n.Start(c.Logger())
-			time.Sleep(time.Minute)
-			c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "thick",
-				ProviderKind: v1.ProviderKindLvm, Props: map[string]string{model.KeyPoolBacking: "vg"}})
-		}
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "thick",
-			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), StoragePool: "thick"}})
+		createThickGroup(t, c)
 		c.Spawn("thick", "data")
 		c.WriteData("n1", "first")
 		// The first node withdraws this volume while the second is zeroing.
@@ -138,6 +125,44 @@ func TestCreationWaitsForZeroing(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+}
+
+func createThickGroup(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	for _, name := range []string{"n1", "n2"} {
+		n := c.Node(name)
+		n.Stop()
+		n.Machine.AddDisk("/dev/vdb", "b", 100<<30)
+		if err := simhost.NewLVM(n.Machine).AddVG("vg", "/dev/vdb"); err != nil {
+			t.Fatal(err)
+		}
+		n.Start(c.Logger())
+		time.Sleep(time.Minute)
+		c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "thick",
+			ProviderKind: v1.ProviderKindLvm, Props: map[string]string{model.KeyPoolBacking: "vg"}})
+	}
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "thick",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), StoragePool: "thick"}})
+}
+
+func TestAddedThickVolumeIsSyncedOnlyIfNotZeroed(t *testing.T) {
+	for wipe, want := range map[string]string{"true": "n1:--clear-bitmap", "false": "n1:--force-resync"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.WithDRBD(t, 3)
+			defer c.Close()
+			createThickGroup(t, c)
+			c.Must("PUT", "/v1/nodes/n2",
+				v1.NodeModify{OverrideProps: map[string]string{"StorDriver/WipeNewVolumes": wipe}})
+			c.Spawn("thick", "data")
+			time.Sleep(time.Minute) // simulated time
+			steps := recordSteps(c, "--clear-bitmap", "--force-resync")
+			c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+				map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
+			if got := steps(); got != want {
+				t.Errorf("the steps are %q, want %q", got, want)
+			}
+		})
+	}
 }
 
 // hookedHost calls a function before each command.
@@ -254,6 +279,10 @@ func TestUnfinishedVolumeDoesNotHideTheData(t *testing.T) {
 		"backup": func(_ *testing.T, c *clustertest.Cluster) {
 			c.CreateS3Remote()
 			c.BackUp(v1.BackupCreate{RscName: "data"})
+			c.Must("POST", clustertest.BackupsPath+"/restore",
+				v1.BackupRestore{SrcRscName: "data", TargetRscName: "copy", NodeName: "n2"})
+			time.Sleep(time.Minute)
+			c.ExpectData("copy", "latest", "n2")
 		},
 		"trash": func(_ *testing.T, c *clustertest.Cluster) {
 			c.Must("DELETE", path, nil)

@@ -297,13 +297,31 @@ func winnerGI(uuid string, deletions int) string {
 // IsZeroFilled reports whether newly allocated storage in a pool reads as zeros through the layers below
 // DRBD.
 func IsZeroFilled(w *model.World, node, pool string, stack []v1.LayerType) bool {
-	for _, l := range stack {
-		if l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage {
-			return false
-		}
-	}
 	p, ok := w.Pools.Get(node, pool)
-	return ok && !p.Diskless() && capability.Of(p.Kind).Has(capability.ZeroFilled)
+	isZeroFilled := ok && !p.Diskless() && capability.Of(p.Kind).Has(capability.ZeroFilled)
+	return isZeroFilled && isPlain(stack)
+}
+
+// StartsZeroed is like IsZeroFilled, but only for the initial size of a new volume.
+func StartsZeroed(w *model.World, node, pool string, stack []v1.LayerType) bool {
+	return IsZeroFilled(w, node, pool, stack) || (isPlain(stack) && WipesNewVolumes(w, node, pool))
+}
+
+// WipesNewVolumes reports whether a node overwrites the new volumes of a pool with zeros.
+func WipesNewVolumes(w *model.World, node, pool string) bool {
+	p, ok := w.Pools.Get(node, pool)
+	if !ok || p.Kind != v1.ProviderKindLvm {
+		return false
+	}
+	value, _ := prop.Get(prop.KeyWipeNewVolumes, w.PoolScope(p).PoolOptions()...)
+	return !prop.IsFalse(value)
+}
+
+// isPlain reports whether there is no layer between DRBD and the storage.
+func isPlain(stack []v1.LayerType) bool {
+	return !slices.ContainsFunc(stack, func(l v1.LayerType) bool {
+		return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage
+	})
 }
 
 // IsDown reports whether the instruction of a DRBD replica keeps its resource down.

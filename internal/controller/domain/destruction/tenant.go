@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/protection"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -51,19 +52,10 @@ func growsUnwiped(w *model.World, old, now *model.Definition) bool {
 		for _, v := range r.Volumes {
 			before, existed := old.Volume(v.Number)
 			after, _ := now.Volume(v.Number)
-			if existed && after.SizeKiB > before.SizeKiB && needsWipe(w, r.Node, v.Pool) {
+			if existed && after.SizeKiB > before.SizeKiB && desired.WipesNewVolumes(w, r.Node, v.Pool) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-func needsWipe(w *model.World, node, pool string) bool {
-	p, ok := w.Pools.Get(node, pool)
-	if !ok || p.Kind != v1.ProviderKindLvm {
-		return false
-	}
-	value, _ := prop.Get(prop.KeyWipeNewVolumes, w.PoolScope(p).PoolOptions()...)
-	return !prop.IsFalse(value)
 }

@@ -104,8 +104,12 @@ func chooseStartMode(
 	if !ok || winnerReplica.DeletionCount > 0 {
 		return string(drbd.StartFull)
 	}
-	if !desired.IsZeroFilled(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
-		!desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
+	readsZeros := desired.IsZeroFilled
+	if v.HotAdd != "" {
+		readsZeros = desired.StartsZeroed // a resource cannot fail over during the initial sync of any of its volumes
+	}
+	if !readsZeros(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
+		!readsZeros(w, r.Node, v.Pool, r.Stack) {
 		return string(drbd.StartFull)
 	}
 	return string(drbd.StartSkip)

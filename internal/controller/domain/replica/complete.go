@@ -67,6 +67,9 @@ func CompleteVolume(
 	if err := sharedpool.Check(tx.World, r); err != nil {
 		return nil, err
 	}
+	if isAddedWhileRunning(tx, d, r, number) {
+		v.HotAdd = model.HotAddQueued
+	}
 	// Prepare the volume as for a diskful replica, even if the peers do not know about the disk yet.
 	asDiskful := *r
 	if asDiskful.Toggle == model.ToggleAddRequested {
@@ -75,9 +78,6 @@ func CompleteVolume(
 	d, err := drbdalloc.PrepareVolume(tx, d, &asDiskful, v, addedNodes)
 	if err != nil {
 		return nil, err
-	}
-	if isAddedWhileRunning(tx, d, r, number) {
-		v.HotAdd = model.HotAddQueued
 	}
 	if err := layersetup.PrepareVolume(tx.World, d, vd, &asDiskful, v); err != nil {
 		return nil, err
