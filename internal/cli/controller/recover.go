@@ -16,7 +16,7 @@ func RecoverCommand() *cli.Command {
 		Name:  "recover",
 		Short: "Rebuilds a lost or old database from the nodes' records. Without --confirm, it only shows the result.",
 		Args: func(s *args.Spec) {
-			s.Flag("--confirm", "store the result and start to manage the nodes")
+			s.Flag("--confirm", "store the result and start to manage the nodes, unless in safe mode")
 			s.Opt("--trust", "accept the records of these nodes even if no majority confirms them").OneOrMore()
 			s.Opt("--skip-nodes", "ignore the records of these nodes").OneOrMore()
 			s.Opt("--skip-resources", "do not recover these resources; their volumes become orphans").OneOrMore()

@@ -33,7 +33,8 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 	answers := s.cfg.Inventories(r.Context())
 	// In safe mode, the result does not reach the nodes before it is confirmed.
 	affected := answers
-	if s.cfg.Engine.World().ControllerStatus().SafeModeReason != "" {
+	isSafeMode := s.cfg.Engine.World().ControllerStatus().SafeModeReason != ""
+	if isSafeMode {
 		affected = nil
 	}
 	merge := func(tx *model.Tx) []v1.ApiCallRc { return recovery.Merge(tx, answers, in) }
@@ -44,6 +45,11 @@ func (s *Server) recoverDatabase(w http.ResponseWriter, r *http.Request) {
 	if v1.HasError(plan.Messages) && !isDryRun(r) {
 		plan.Messages = append(withoutSuccesses(plan.Messages), v1.ApiCallRc{RetCode: v1.FailInvalidResourceState,
 			Message: "Nothing was recovered.", Correction: "Resolve the conflicts above, and run the command again."})
+	}
+	if isSafeMode && !isDryRun(r) && !v1.HasError(plan.Messages) {
+		plan.Messages = append(plan.Messages, v1.ApiCallRc{RetCode: v1.WarnNotConnected,
+			Message:    "The controller is still in safe mode, and does not manage the nodes.",
+			Correction: "Review the result with 'holdfast controller compare', then repeat that with --confirm."})
 	}
 	s.respondRecovery(w, r, plan, err)
 }

@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -247,7 +248,10 @@ func TestConfirmationDoesNotDisconnectAPrimary(t *testing.T) {
 			settle()
 			c.HoldOpen(user)
 			restore()
-			c.Must("POST", recoveryPath, v1.RecoveryRequest{SkipResources: []string{"web"}})
+			rcs := c.Must("POST", recoveryPath, v1.RecoveryRequest{SkipResources: []string{"web"}})
+			if !strings.Contains(rcs[len(rcs)-1].Message, "still in safe mode") {
+				t.Errorf("the response does not name the next step: %+v", rcs)
+			}
 			c.ExpectRejected("PUT", confirmPath, nil, "would be interrupted")
 			c.Node(user).Disconnect()
 			c.ExpectRejected("PUT", confirmPath+"?ignore_unreachable=true", nil, "would be interrupted")
