@@ -27,6 +27,7 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 		d.Clone = nil
 	}
 	d.Deleting, d.Rollback, d.Scrubs, d.Moves = nil, nil, finishedScrubs(d.Scrubs), nil
+	m.omitDestroyedVolumes(r, note)
 	for i := range d.Volumes {
 		disarmVolume(&d.Volumes[i], note)
 	}
@@ -70,6 +71,27 @@ func isRolledBack(r *model.Resource) bool {
 	return r.Deleting != nil && r.DRBD == nil && model.HasLayer(r.Stack, v1.LayerTypeDrbd)
 }
 
+// omitDestroyedVolumes leaves out the deleted volumes that a node has already destroyed. With such a volume, that
+// node could not start the resource's other volumes. The remaining disks become orphans.
+func (m *merge) omitDestroyedVolumes(r *resource, note func(string, ...any)) {
+	var kept []model.VolumeDefinition
+	for _, vd := range r.Definition.Volumes {
+		isDestroyed := vd.Deleting != nil && slices.ContainsFunc(r.Replicas, func(res model.Resource) bool {
+			return m.isStorageMissing(&res, func(v model.Volume) bool { return v.Number == vd.Number })
+		})
+		if !isDestroyed {
+			kept = append(kept, vd)
+			continue
+		}
+		note("volume %d was deleted on some nodes, and is left out", vd.Number)
+		for i, res := range r.Replicas {
+			r.Replicas[i].Volumes = slices.DeleteFunc(slices.Clone(res.Volumes),
+				func(v model.Volume) bool { return v.Number == vd.Number })
+		}
+	}
+	r.Definition.Volumes = kept
+}
+
 func disarmVolume(vd *model.VolumeDefinition, note func(string, ...any)) {
 	if vd.Deleting != nil {
 		note("volume %d was being deleted", vd.Number)
@@ -84,7 +106,7 @@ func disarmVolume(vd *model.VolumeDefinition, note func(string, ...any)) {
 
 // disarmReplica reports whether the replica is recovered.
 func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool {
-	isGone := m.isStorageMissing(r, false)
+	isGone := m.isStorageMissing(r, func(model.Volume) bool { return true })
 	switch {
 	case slices.ContainsFunc(r.Volumes, model.Volume.IsCopying):
 		note("the replica on node '%s' was receiving a copy, and is left out", r.Node)
@@ -126,16 +148,14 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 	return true
 }
 
-// isStorageMissing reports whether a device of a replica is known not to exist. With onlyCreated, it considers only
-// the devices that have existed.
-func (m *merge) isStorageMissing(r *model.Resource, onlyCreated bool) bool {
+// isStorageMissing reports whether one of the selected volumes of a replica is known to have no device.
+func (m *merge) isStorageMissing(r *model.Resource, isSelected func(model.Volume) bool) bool {
 	hasStorage := r.Diskless == model.Diskful || r.Toggle != model.ToggleNone
 	if !hasStorage || r.BorrowedSharedSpace != "" || r.EBSInitiator {
 		return false
 	}
 	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
-		isExpected := !v.TakeOver && (v.Created || !onlyCreated)
-		return isExpected && m.isAbsent(r.Node, v.UUID)
+		return !v.TakeOver && isSelected(v) && m.isAbsent(r.Node, v.UUID)
 	})
 }
 

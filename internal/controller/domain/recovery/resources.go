@@ -292,7 +292,11 @@ func (m *merge) checkDevices(node string, recorded, stored *resource) {
 			"the accepted record of the resource does not contain them",
 			"They remain on the node unchanged. 'orphan list' shows the volumes once the node is online.")
 	}
-	if r, ok := m.tx.Resources.Get(name, node); ok && m.isStorageMissing(r, true) {
+	isExpected := func(v model.Volume) bool {
+		vd, _ := stored.Definition.Volume(v.Number)
+		return v.Created && vd.Deleting == nil
+	}
+	if r, ok := m.tx.Resources.Get(name, node); ok && m.isStorageMissing(r, isExpected) {
 		m.warn(fmt.Sprintf("The storage of resource '%s' on node '%s' is missing.", name, node),
 			"no device has its ownership tag",
 			"Make the storage available again, or delete the replica after the recovery.")

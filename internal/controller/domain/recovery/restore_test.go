@@ -386,3 +386,27 @@ func TestTrashKeepsTheMasterPassphrase(t *testing.T) {
 		c.Must("PATCH", "/v1/encryption/passphrase", "fresh")
 	})
 }
+
+func TestRestoreDoesNotReviveAPartlyDeletedVolume(t *testing.T) {
+	run(t, func(c fixture) {
+		c.Must("POST", webPath+"/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		settle()
+		c.Node("n1").Stop()
+		settle()
+		restore := c.BackUpDatabase()
+		c.Must("DELETE", webPath+"/volume-definitions/1", nil)
+		settle()
+		restore()
+		c.Reboot("n1")
+		c.unlock()
+		c.Must("PUT", confirmPath, nil)
+		settle()
+		c.Reboot("n2")
+		c.awaitWeb()
+		c.ExpectReads("precious", "n1", "n2")
+		if orphans := cluster.Get[[]v1.Orphan](c, "/v1/view/orphans"); len(orphans) != 1 {
+			t.Errorf("orphans = %+v, want the disk on n1", orphans)
+		}
+	})
+}
