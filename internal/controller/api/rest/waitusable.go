@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -88,6 +89,10 @@ func unusableOutcome(w *model.World, r *model.Resource, reason string) v1.ApiCal
 		Details:    "The change is saved, and the device becomes usable as soon as the cause is fixed.",
 		Correction: "See 'explain resource " + r.Definition + "', and check that the DRBD ports are reachable.",
 		ObjRefs:    objRefsOf(replicaRef{definition: r.Definition, node: r.Node})}
+	if desired.HasWithheldVolume(w, r) {
+		rc.Message = "The new volume of " + describe.ResourceName(r.Definition, r.Node) + " cannot be written yet."
+		rc.Details += " Do not repeat the command."
+	}
 	if offline := replica.OfflineDiskfulNodes(w, r.Definition); len(offline) > 0 {
 		rc.Correction = "Bring " + describe.NodeNames(offline) + " back online."
 	}
