@@ -82,6 +82,15 @@ func HasLostStorage(w *model.World, r *model.Resource) bool {
 	return rank == storageLost
 }
 
+// MayHaveMissedWrites reports whether other nodes may have written to a resource without a replica. DRBD keeps the
+// disk of such a replica UpToDate until it reconnects.
+func MayHaveMissedWrites(w *model.World, r *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	return ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+		return isVolumeWithoutQuorum(v) && HasContent(w, r.Definition, v.Number)
+	})
+}
+
 // HasContent reports whether a volume is part of a resource's data: it is neither being deleted, nor being added to
 // the running resource and not yet usable. Both can last as long as a node is offline.
 func HasContent(w *model.World, definition string, number int) bool {

@@ -51,7 +51,7 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.PutDefinition(&next)
 	_, notes, err := request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
-		r.Operation, true)
+		r.Operation, sourceOptions{isTemporary: true})
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func startSnapshots(tx *model.Tx, r *routes.Request, snapshots ...v1.Snapshot) (
 	r.Operation = tx.NewUUID()
 	var out []v1.ApiCallRc
 	for _, s := range snapshots {
-		created, notes, err := Request(tx, s, r.Operation)
+		created, notes, err := request(tx, s, r.Operation, sourceOptions{acceptsStale: len(s.Nodes) > 0})
 		if err != nil {
 			return nil, err
 		}
@@ -55,12 +55,20 @@ func startSnapshots(tx *model.Tx, r *routes.Request, snapshots ...v1.Snapshot) (
 // Request records a snapshot that is to be taken. It fails if any required replica cannot be snapshotted. The
 // notes are warnings about skipped nodes.
 func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
-	return request(tx, in, group, false)
+	return request(tx, in, group, sourceOptions{})
 }
 
-// request implements Request. A temporary snapshot exists only while a clone is being created.
+// sourceOptions widens the choice of replicas for a snapshot.
+type sourceOptions struct {
+	// isTemporary is set if the snapshot exists only while a clone is being created.
+	isTemporary bool
+	// acceptsStale is set if the snapshot preserves what the disks have, rather than the resource's latest data.
+	acceptsStale bool
+}
+
+// request implements Request.
 func request(
-	tx *model.Tx, in v1.Snapshot, group string, temporary bool,
+	tx *model.Tx, in v1.Snapshot, group string, opts sourceOptions,
 ) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
 	d, err := resourcedefinition.Find(tx.World, in.ResourceName)
 	if err != nil {
@@ -74,7 +82,7 @@ func request(
 			describe.SnapshotName(d.Name, in.Name)).
 			Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
-	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes, temporary)
+	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes, opts)
 	if err != nil {
 		return created, nil, err
 	}
@@ -88,6 +96,12 @@ func request(
 	next.Group, next.Props = group, maps.Clone(s.Props)
 	maps.Copy(next.Props, in.SnapshotDefinitionProps)
 	next.Props[snapshotting.KeySequence] = s.Props[snapshotting.KeySequence]
+	for _, r := range replicas {
+		if replica.MayHaveMissedWrites(tx.World, r) {
+			notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: causeNoQuorum,
+				Message: "The snapshot on node '" + r.Node + "' may lack the latest writes."})
+		}
+	}
 	tx.PutSnapshot(&next)
 	return apicall.Created(describe.SnapshotName(d.Name, s.Name, nodesOf(replicas)...), s.UUID, "RscDfn", d.Name,
 		"Snapshot", s.Name), notes, nil
@@ -104,7 +118,7 @@ func nodesOf(replicas []*model.Resource) []string {
 // sourceReplicas returns the replicas to snapshot. If nodes are specified, all of their replicas must be
 // usable. Otherwise it returns all usable replicas and a warning for each skipped replica.
 func sourceReplicas(
-	w *model.World, d *model.Definition, nodes []string, temporary bool,
+	w *model.World, d *model.Definition, nodes []string, opts sourceOptions,
 ) ([]*model.Resource, []v1.ApiCallRc, error) {
 	var out []*model.Resource
 	var notes []v1.ApiCallRc
@@ -121,7 +135,7 @@ func sourceReplicas(
 				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
 					d.Name, "Node", n)
 			}
-			if f := checkSource(w, r, temporary); f != nil {
+			if f := checkSource(w, r, opts); f != nil {
 				return nil, nil, f
 			}
 			out = append(out, r)
@@ -133,7 +147,7 @@ func sourceReplicas(
 		if r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
 		}
-		f := checkSource(w, r, temporary)
+		f := checkSource(w, r, opts)
 		if f == nil {
 			out = append(out, r)
 			continue
@@ -142,7 +156,8 @@ func sourceReplicas(
 			// No other disk has this data, so a snapshot without it would not protect the resource.
 			return nil, nil, f
 		}
-		if firstErr == nil {
+		// An online node has the more specific cause.
+		if firstErr == nil || (w.Online(r.Node) && !w.Online(firstErr.Refs["Node"])) {
 			firstErr = f
 		}
 		rc := f.RC()
@@ -174,8 +189,10 @@ func usedPercent(st *model.PoolStatus) float64 {
 	return out
 }
 
+const causeNoQuorum = "the replica has no quorum, so other nodes may have newer data"
+
 // checkSource returns the reason why a replica cannot be snapshotted now, or nil if it can.
-func checkSource(w *model.World, r *model.Resource, temporary bool) *apierror.Error {
+func checkSource(w *model.World, r *model.Resource, opts sourceOptions) *apierror.Error {
 	reject := func(code v1.Code, reason, fix string) *apierror.Error {
 		return apierror.New(code, "Cannot take a snapshot of %s.", describe.ResourceName(r.Definition, r.Node)).
 			Because("%s", reason).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
@@ -184,7 +201,7 @@ func checkSource(w *model.World, r *model.Resource, temporary bool) *apierror.Er
 		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node),
 			"Bring its satellite online, or specify other nodes.")
 	}
-	if reason := snapshotting.UnsupportedReason(w, r, temporary); reason != "" {
+	if reason := snapshotting.UnsupportedReason(w, r, opts.isTemporary); reason != "" {
 		return reject(v1.FailSnapshotsNotSupported, reason,
 			"Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
 	}
@@ -195,6 +212,10 @@ func checkSource(w *model.World, r *model.Resource, temporary bool) *apierror.Er
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
 		return reject(v1.FailSnapshotNotUpToDate, "its data is not up to date",
 			"Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
+	}
+	if !opts.acceptsStale && replica.MayHaveMissedWrites(w, r) {
+		return reject(v1.FailSnapshotNotUpToDate, causeNoQuorum, "Reconnect its peers. To save this disk as it is, "+
+			"run 'snapshot create "+r.Node+" "+r.Definition+" NAME'.")
 	}
 	if reason := snapshotting.FullCopyReason(w, r); reason != "" {
 		if node := nodeUsing(w, r); node != "" {

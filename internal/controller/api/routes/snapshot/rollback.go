@@ -69,7 +69,7 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, id, transfer string) ([
 		return nil, err
 	}
 	safety := snapshotting.FreeName(tx.World, d.Name, safetyPrefix+strings.ReplaceAll(tx.NewUUID(), "-", "")[:10])
-	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, id)
+	_, notes, err := request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, id, sourceOptions{acceptsStale: true})
 	if err != nil {
 		return nil, err
 	}
