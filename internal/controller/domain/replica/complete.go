@@ -3,11 +3,14 @@ package replica
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -68,6 +71,9 @@ func CompleteVolume(
 		return nil, err
 	}
 	if isAddedWhileRunning(tx, d, r, number) {
+		if err := checkNoOrphan(tx.World, r, *v); err != nil {
+			return nil, err
+		}
 		v.HotAdd = model.HotAddQueued
 	}
 	// Prepare the volume as for a diskful replica, even if the peers do not know about the disk yet.
@@ -83,6 +89,18 @@ func CompleteVolume(
 		return nil, err
 	}
 	return d, volumekey.AssignKeys(tx, d, r)
+}
+
+// checkNoOrphan rejects a new volume whose name is taken on its node, where it would fail the whole replica.
+func checkNoOrphan(w *model.World, r *model.Resource, v model.Volume) error {
+	hasName := func(o link.Orphan) bool { return o.Resource == r.Definition && o.Volume == v.Number }
+	if st, ok := w.PoolStatus.Get(r.Node, v.Pool); !ok || !slices.ContainsFunc(st.Orphans, hasName) {
+		return nil
+	}
+	return apierror.New(v1.FailExistsVolume, "Cannot add volume %d to resource '%s'.", v.Number, r.Definition).
+		Because("storage pool '%s' on node '%s' has an orphan with that name", v.Pool, r.Node).
+		Fix("Choose another number with --vlmnr, or remove the orphan and wait until 'orphan list' omits it.").
+		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 }
 
 // isAddedWhileRunning reports whether a transaction adds a volume to a DRBD resource that may have a Primary.
