@@ -292,8 +292,9 @@ func (m *merge) checkDevices(node string, recorded, stored *resource) {
 			"the accepted record of the resource does not contain them",
 			"They remain on the node unchanged. 'orphan list' shows the volumes once the node is online.")
 	}
+	d, _ := m.tx.Definitions.Get(name)
 	isExpected := func(v model.Volume) bool {
-		vd, _ := stored.Definition.Volume(v.Number)
+		vd, _ := d.Volume(v.Number)
 		return v.Created && vd.Deleting == nil
 	}
 	if r, ok := m.tx.Resources.Get(name, node); ok && m.isStorageMissing(r, isExpected) {

@@ -387,26 +387,46 @@ func TestTrashKeepsTheMasterPassphrase(t *testing.T) {
 	})
 }
 
+// deleteVolumeWithoutN1 returns the restores of backups from before and after the deletion of a second volume.
+func (c fixture) deleteVolumeWithoutN1() (before, after func()) {
+	c.Must("POST", webPath+"/volume-definitions", newVolume())
+	settle()
+	c.Node("n1").Stop()
+	settle()
+	before = c.BackUpDatabase()
+	c.Must("DELETE", webPath+"/volume-definitions/1", nil)
+	settle()
+	return before, c.BackUpDatabase()
+}
+
+func newVolume() v1.VolumeDefinitionCreate {
+	return v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}
+}
+
 func TestRestoreDoesNotReviveAPartlyDeletedVolume(t *testing.T) {
 	run(t, func(c fixture) {
-		c.Must("POST", webPath+"/volume-definitions",
-			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
-		settle()
-		c.Node("n1").Stop()
-		settle()
-		restore := c.BackUpDatabase()
-		c.Must("DELETE", webPath+"/volume-definitions/1", nil)
-		settle()
+		restore, _ := c.deleteVolumeWithoutN1()
 		restore()
 		c.Reboot("n1")
 		c.unlock()
 		c.Must("PUT", confirmPath, nil)
 		settle()
+		c.ExpectRejected("POST", webPath+"/volume-definitions", newVolume(), "'n1' has an orphan")
 		c.Reboot("n2")
 		c.awaitWeb()
 		c.ExpectReads("precious", "n1", "n2")
-		if orphans := cluster.Get[[]v1.Orphan](c, "/v1/view/orphans"); len(orphans) != 1 {
-			t.Errorf("orphans = %+v, want the disk on n1", orphans)
+	})
+}
+
+func TestDeletedVolumeIsNotReportedAsMissing(t *testing.T) {
+	run(t, func(c fixture) {
+		_, restore := c.deleteVolumeWithoutN1()
+		restore()
+		c.Reboot("n1")
+		for _, rc := range c.Must("POST", recoveryPath, nil) {
+			if strings.Contains(rc.Message, "is missing") {
+				t.Errorf("false warning: %+v", rc)
+			}
 		}
 	})
 }
