@@ -27,9 +27,10 @@ func (r *Resource) extendPromotionTimeout() {
 	}
 }
 
-// pendingReconciliations returns the volumes and peers for which DRBD may be waiting in vain.
+// pendingReconciliations returns the volumes and peers for which DRBD may be waiting in vain. A device may be
+// open meanwhile, because DRBD also counts the processes that wait for its data.
 func pendingReconciliations(s State) map[Stall]bool {
-	if len(s.Devices) < 2 || s.hasPrimary() || s.isOpen() {
+	if len(s.Devices) < 2 || s.hasPrimary() {
 		return nil
 	}
 	out, hasLostPeer := map[Stall]bool{}, false

@@ -25,6 +25,9 @@ func heldState() State {
 func TestSkippedReconciliationIsRestarted(t *testing.T) {
 	for name, change := range map[string]func(*DesiredState, *State){
 		"held": func(*DesiredState, *State) {},
+		"held and open": func(_ *DesiredState, s *State) {
+			s.Devices[1] = Device{Disk: drbd.DiskInconsistent, Open: drbd.Yes}
+		},
 		"fencing": func(w *DesiredState, _ *State) {
 			w.Resource.Net = []Option{{Name: "fencing", Value: "resource-only"}}
 		},
@@ -48,7 +51,7 @@ func TestSkippedReconciliationIsRestarted(t *testing.T) {
 			for _, step := range p.out.Steps {
 				got += strings.Join(step.Cmd.Argv, " ")
 			}
-			if name == "held" {
+			if strings.HasPrefix(name, "held") {
 				want = "drbdsetup disconnect vol 1 --force"
 			}
 			if got != want {

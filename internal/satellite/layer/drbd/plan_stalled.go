@@ -63,7 +63,8 @@ func (p *planner) reconnectStalled(stall Stall) {
 		p.waitForTransientStates()
 		return
 	}
-	if p.o.State.InUse() && !p.hasDataWithout(id) {
+	isInUse := p.o.State.InUse() && !stall.IsReconciliation // Consistent disks serve no I/O
+	if isInUse && !p.hasDataWithout(id) {
 		p.reconnectInUse(id, l.Name, reason)
 		return
 	}
@@ -72,7 +73,7 @@ func (p *planner) reconnectStalled(stall Stall) {
 	// A normal disconnect is a cluster-wide state change. A stalled node cannot respond to one, so a
 	// concurrent promotion, demotion or disconnect blocks it indefinitely (DRBD 9.3.3). It is still used if
 	// either side is Primary, because DRBD rejects it if the Primary would lose data or quorum.
-	if !p.o.State.InUse() && l.PeerRole != drbd.RolePrimary {
+	if !isInUse && l.PeerRole != drbd.RolePrimary {
 		argv = append(argv, "--force")
 	}
 	p.addCommand(provider.EffectModify, fmt.Sprintf("reconnect to %s: %s", l.Name, reason), argv...)
