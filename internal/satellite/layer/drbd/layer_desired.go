@@ -177,7 +177,8 @@ func firstNonEmpty(values ...string) string {
 }
 
 func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, error) {
-	m := DesiredMetadata{Layout: drbd.LayoutOf(v), Grow: v.Grow, Initialize: drbd.Start(v.Initialize)}
+	m := DesiredMetadata{Layout: drbd.LayoutOf(v), Grow: v.Grow, Initialize: drbd.Start(v.Initialize),
+		IsAdding: v.Adding}
 	if !mayCreate {
 		return m, nil
 	}

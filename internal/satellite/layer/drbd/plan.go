@@ -98,6 +98,8 @@ type DesiredMetadata struct {
 	Grow *link.DRBDGrow
 	// Initialize is the grant link.DRBDVolume.Initialize.
 	Initialize drbd.Start
+	// IsAdding is set while the volume is being added to the running resource.
+	IsAdding bool
 }
 
 // CreateGrant is the grant to create metadata.

@@ -79,3 +79,17 @@ func TestPromotionOutlastsSkippedReconciliation(t *testing.T) {
 		}
 	}
 }
+
+func TestAbortedAttachOfANewVolumeDoesNotWaitForPeers(t *testing.T) {
+	for _, isAdding := range []bool{false, true} {
+		s := State{Role: drbd.RolePrimary, Suspended: SuspendReasons{Quorum: true},
+			Devices: map[int]Device{1: {Disk: drbd.DiskDiskless, Quorum: drbd.No}}}
+		w := DesiredState{Meta: map[int]DesiredMetadata{1: {IsAdding: isAdding}},
+			Resource: Resource{Local: "n1", Nodes: []Node{{Name: "n1"}}, Volumes: []Volume{{Number: 1}}}}
+		config := []byte(`resource "vol" {}`)
+		p := planner{w: &w, o: &ObservedState{State: &s, File: config}, configText: config}
+		if err := p.reconnectSuspended(); err != nil || p.stop == isAdding {
+			t.Errorf("adding: %t, waits: %t, error: %v", isAdding, p.stop, err)
+		}
+	}
+}

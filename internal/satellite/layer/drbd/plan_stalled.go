@@ -12,7 +12,7 @@ import (
 )
 
 // attachTimeout is how long attaching a disk may make no progress while peers are connected; see Stall.
-// Aborting the command is harmless, because DRBD continues the attach.
+// Aborting the command is harmless, because DRBD continues the attach, or the next plan repeats it.
 const attachTimeout = 15 * time.Second
 
 // recoverFromStall waits for DRBD to finish negotiating a disk or exchanging a bitmap. If such an operation
@@ -101,8 +101,8 @@ func (p *planner) suspendInsteadOfFailing(why string) {
 
 // reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped, and whose
 // configuration has yet to be applied again. Applying the configuration would fail the suspended I/O, so the
-// peers are reconnected first. The configuration is applied without waiting in two cases: if no I/O is
-// suspended, for example after an interrupted first adjust, and if I/O has stayed suspended for
+// peers are reconnected first. The configuration is applied without waiting if no I/O is suspended, for example
+// after an interrupted first adjust, if a new volume lacks its disk, and if I/O has stayed suspended for
 // maxStallTimeout.
 func (p *planner) reconnectSuspended() error {
 	s, linked := p.o.State, p.w.Resource.linkedPeers()
@@ -114,6 +114,9 @@ func (p *planner) reconnectSuspended() error {
 		!bytes.Equal(Body(p.o.LastApplied), Body(p.configText))
 	if !suspended || !adjustPending || slices.Contains(p.o.Stalls, suspendedStall) {
 		return nil
+	}
+	if slices.ContainsFunc(p.volumesToAttachInUse(), func(n int) bool { return p.w.Meta[n].IsAdding }) {
+		return nil // the missing vote may be that of the local disk
 	}
 	for _, n := range linked {
 		if _, exists := s.Connections[n.NodeID]; !exists {
