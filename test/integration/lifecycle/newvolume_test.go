@@ -317,3 +317,38 @@ func TestUnfinishedVolumeDoesNotHideTheData(t *testing.T) {
 		})
 	}
 }
+
+func TestAdditionStartsOverIfThePrimaryLosesAPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDisklessReplica(t, "n3")
+		defer c.Close()
+		cutLink := func(_ context.Context, cmd hostio.Cmd) {
+			if slices.Contains(cmd.Argv, "create-md") {
+				c.Network.Isolate("n3")
+				time.Sleep(time.Second) // simulated time
+			}
+		}
+		c.WrapHost = func(_ *cluster.Node, h hostio.Host) hostio.Host {
+			return hookedHost{h.(*simhost.Process), cutLink}
+		}
+		c.Reboot("n2")
+		c.HoldOpen("n1")
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}, "cannot be written yet")
+		time.Sleep(time.Minute) // simulated time
+		for _, node := range []string{"n1", "n2", "n3"} {
+			if got := c.Node(node).DRBD.Inspect("data", 1); got.Path != "" {
+				t.Errorf("%s has the volume: %+v", node, got)
+			}
+		}
+		c.WriteData("n1", "written")
+		c.Network.HealAll()
+		time.Sleep(time.Minute)
+		if err := c.Node("n1").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Node("n2").DRBD.Inspect("data", 1).Data; got != "new" {
+			t.Errorf("the disk of n2 has %q", got)
+		}
+	})
+}

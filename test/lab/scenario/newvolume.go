@@ -163,6 +163,10 @@ func unfinishedVolume(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.addVolume(ctx, t, "vol", minor+1, client.Wait(false))
 	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup status vol | grep peer-disk:Inconsistent
 do sleep 1; done"`)
+	// The Primary will return with a volume that its peers no longer have.
+	mustShell(ctx, t, first, `timeout 60 bash -c 'until grep -rq \"adding\" /var/lib/holdfast-satellite
+do sleep 1; done'
+sync`)
 	first.PowerOff()
 	// An early promotion must fail, instead of making the blank volume UpToDate.
 	mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup primary vol; do sleep 1; done"

@@ -46,8 +46,8 @@ func IsConnecting(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
-		peer, exists := w.Resources.Get(r.Definition, l.Peer)
-		if !exists || !mayConnect(w, peer) || membership.IsolationReason(r, peer) != membership.Connected {
+		peer, isExpected := expectedPeer(w, r, l.Peer)
+		if !isExpected {
 			return false
 		}
 		if l.State != drbd.Connected {
@@ -55,8 +55,8 @@ func IsConnecting(w *model.World, r *model.Resource) bool {
 		}
 		return slices.ContainsFunc(l.Volumes, func(v link.DRBDPeerVolume) bool {
 			other, has := peer.Volume(v.Number)
-			isExpected := has && other.HotAdd != model.HotAddQueued
-			return (isExpected && v.Replication == "Off") || drbd.IsStartingSync(v.Replication)
+			isAdded := has && other.HotAdd != model.HotAddQueued
+			return (isAdded && v.Replication == "Off") || drbd.IsStartingSync(v.Replication)
 		})
 	})
 }
@@ -79,4 +79,24 @@ func PeerVolume(l link.DRBDLink, number int) link.DRBDPeerVolume {
 		return l.Volumes[i]
 	}
 	return link.DRBDPeerVolume{}
+}
+
+// UnreachedPeer returns an online node to which a replica should be connected but is not, or "".
+func UnreachedPeer(w *model.World, r *model.Resource) string {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || st.DRBD == nil {
+		return ""
+	}
+	for _, l := range st.DRBD.Links {
+		if peer, isExpected := expectedPeer(w, r, l.Peer); isExpected && l.State != drbd.Connected {
+			return peer.Node
+		}
+	}
+	return ""
+}
+
+// expectedPeer returns the replica on a node, and whether r should be connected to it.
+func expectedPeer(w *model.World, r *model.Resource, node string) (*model.Resource, bool) {
+	peer, exists := w.Resources.Get(r.Definition, node)
+	return peer, exists && mayConnect(w, peer) && membership.IsolationReason(r, peer) == membership.Connected
 }

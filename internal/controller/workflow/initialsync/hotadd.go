@@ -10,6 +10,9 @@ package initialsync
 //
 // Until step 3, no node that has the volume can be promoted. If the steps stall while there is no Primary, the nodes
 // withdraw the volume on their own, and are queued again.
+//
+// Nodes with different volumes cannot connect, and each attempt blocks an attach for 30 seconds. So if the Primary has
+// lost a peer before its turn, all nodes give up the volume until that connection is back.
 
 import (
 	"cmp"
@@ -39,6 +42,8 @@ type hotAdd struct {
 	failedPrimary string
 	// offlineSource names a node that may have made the volume UpToDate before it went offline.
 	offlineSource string
+	// unreachedPeer names a node to which a queued Primary is not connected.
+	unreachedPeer string
 }
 
 func stageOf(r *model.Resource, number int) model.HotAddStage {
@@ -100,6 +105,9 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 		h.isBusy = true
 	case v.HotAdd == model.HotAddQueued:
 		h.queued = append(h.queued, r)
+		if replica.IsInUse(h.w, r) {
+			h.unreachedPeer = cmp.Or(h.unreachedPeer, replica.UnreachedPeer(h.w, r))
+		}
 	case isAttached:
 		h.attached = append(h.attached, r)
 	case st.Progress == model.ProgressWorking && (isDiskful || !isInDRBD):
@@ -132,12 +140,18 @@ func (h *hotAdd) blocker() (reason, fix string) {
 	case h.failedPrimary != "":
 		return "node '" + h.failedPrimary + "' uses the resource, and could not add the volume",
 			"Fix the problem on that node; the volume is then added automatically."
+	case h.awaitsConnection():
+		return "the node that uses the resource is not connected to node '" + h.unreachedPeer + "'",
+			"Repair the connection with the help of 'holdfast doctor'; the volume is then added automatically."
 	case !h.canReachQuorum():
 		return "too few diskful replicas can add the volume, which would suspend the I/O of the other volumes",
 			"Start, activate or repair the diskful replicas; the volume is then added automatically."
 	}
 	return "", ""
 }
+
+// awaitsConnection reports whether the steps start over. They cannot once the volume may have data.
+func (h *hotAdd) awaitsConnection() bool { return h.unreachedPeer != "" && !h.hasSource }
 
 func (h *hotAdd) canReachQuorum() bool {
 	pending := len(slices.DeleteFunc(slices.Clone(h.queued), membership.IsDiskless))
@@ -165,6 +179,8 @@ func advanceHotAdd(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 			setStage(tx, r, vd.Number, model.HotAddBlank)
 		case stage == model.HotAddQueued || stage == "":
 			continue
+		case h.awaitsConnection() && !desired.IsDown(r):
+			setStage(tx, r, vd.Number, model.HotAddQueued)
 		case vd.Initialized && !isStillBlank(tx.World, r, vd.Number):
 			setStage(tx, r, vd.Number, "")
 		}
