@@ -80,7 +80,7 @@ func TestPromotionOutlastsSkippedReconciliation(t *testing.T) {
 	}
 }
 
-func TestAbortedAttachOfANewVolumeDoesNotWaitForPeers(t *testing.T) {
+func TestAbortedAttachOfAddedVolumeDoesNotWaitForPeers(t *testing.T) {
 	for _, isAdding := range []bool{false, true} {
 		s := State{Role: drbd.RolePrimary, Suspended: SuspendReasons{Quorum: true},
 			Devices: map[int]Device{1: {Disk: drbd.DiskDiskless, Quorum: drbd.No}}}

@@ -102,7 +102,7 @@ func (p *planner) suspendInsteadOfFailing(why string) {
 // reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped, and whose
 // configuration has yet to be applied again. Applying the configuration would fail the suspended I/O, so the
 // peers are reconnected first. The configuration is applied without waiting if no I/O is suspended, for example
-// after an interrupted first adjust, if a new volume lacks its disk, and if I/O has stayed suspended for
+// after an interrupted first adjust, if a new volume has no disk yet, and if I/O has stayed suspended for
 // maxStallTimeout.
 func (p *planner) reconnectSuspended() error {
 	s, linked := p.o.State, p.w.Resource.linkedPeers()
