@@ -31,6 +31,8 @@ func TestReplicaWithoutQuorumIsCopiedOnlyIfNamed(t *testing.T) {
 		c.ExpectRejected("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "data"}, "no quorum")
 		rcs = c.Must("POST", path+"/snapshots", v1.Snapshot{Name: "rescue", Nodes: []string{"n3"}})
 		clustertest.ExpectWarning(t, rcs, "may lack the latest writes")
+		rcs = c.Must("POST", path+"/snapshot-restore-resource/rescue", c.NewRestoreTarget("rescued"))
+		clustertest.ExpectWarning(t, rcs, "may contain damaged blocks")
 		for _, want := range [][3]string{{"n1", "majority", "latest"}, {"n3", "rescue", "old"}} {
 			if got := c.SnapshotData(want[0], "data", want[1]); got != want[2] {
 				t.Errorf("the snapshot has %q, want %q", got, want)

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -96,8 +97,10 @@ func request(
 	next.Group, next.Props = group, maps.Clone(s.Props)
 	maps.Copy(next.Props, in.SnapshotDefinitionProps)
 	next.Props[snapshotting.KeySequence] = s.Props[snapshotting.KeySequence]
-	for _, r := range replicas {
-		if replica.MayHaveMissedWrites(tx.World, r) {
+	next.Nodes = slices.Clone(s.Nodes)
+	for i, part := range next.Nodes {
+		if r, _ := tx.Resources.Get(d.Name, part.Node); replica.MayHaveMissedWrites(tx.World, r) {
+			next.Nodes[i].Suspicion = cmp.Or(part.Suspicion, model.SuspicionUnverified)
 			notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: causeNoQuorum,
 				Message: "The snapshot on node '" + r.Node + "' may lack the latest writes."})
 		}
