@@ -52,11 +52,12 @@ func TestNewVolumeIsUpToDateOnlyAfterAllNodesHaveIt(t *testing.T) {
 	}
 }
 
-// recordSteps records, for each command of n1 to n3, the first of the words that it contains.
+// recordSteps records, for each command of the nodes, the first of the words that it contains.
 func recordSteps(c *clustertest.Cluster, words ...string) func() string {
 	var mu sync.Mutex
 	var steps []string
-	for _, node := range []string{"n1", "n2", "n3"} {
+	for n := range c.World().Nodes.All {
+		node := n.Name
 		c.Node(node).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 			mu.Lock()
 			defer mu.Unlock()
@@ -145,21 +146,21 @@ func createThickGroup(t *testing.T, c *clustertest.Cluster) {
 		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), StoragePool: "thick"}})
 }
 
-func TestAddedThickVolumeIsSyncedOnlyIfNotZeroed(t *testing.T) {
-	for wipe, want := range map[string]string{"true": "n1:--clear-bitmap", "false": "n1:--force-resync"} {
+func TestAddedEncryptedVolumeIsSyncedOnlyOnRequest(t *testing.T) {
+	for force, want := range map[string]string{"false": "n1:--clear-bitmap", "true": "n1:--force-resync"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.WithDRBD(t, 3)
+			c := clustertest.WithEncryptedPair(t)
 			defer c.Close()
-			createThickGroup(t, c)
-			c.Must("PUT", "/v1/nodes/n2",
-				v1.NodeModify{OverrideProps: map[string]string{"StorDriver/WipeNewVolumes": wipe}})
-			c.Spawn("thick", "data")
-			time.Sleep(time.Minute) // simulated time
+			c.Must("PUT", "/v1/resource-definitions/web",
+				v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/ForceInitialSync": force}})
 			steps := recordSteps(c, "--clear-bitmap", "--force-resync")
-			c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+			rcs := c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
 				map[string]any{"volume_definition": map[string]any{"size_kib": 8192}})
 			if got := steps(); got != want {
 				t.Errorf("the steps are %q, want %q", got, want)
+			}
+			if force == "true" {
+				clustertest.ExpectWarning(t, rcs, "cannot fail over")
 			}
 		})
 	}
@@ -349,6 +350,35 @@ func TestAdditionStartsOverIfThePrimaryLosesAPeer(t *testing.T) {
 		}
 		if got := c.Node("n2").DRBD.Inspect("data", 1).Data; got != "new" {
 			t.Errorf("the disk of n2 has %q", got)
+		}
+	})
+}
+
+func TestAdditionStartsOverIfItsSourceReturnsUnconnected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		placeOnFirstNodes(c, "three")
+		addVolumeUntil(c, "new-current-uuid")
+		c.Node("n1").Stop()
+		c.Node("n1").Machine.PowerLoss(0)
+		time.Sleep(40 * time.Second) // simulated time
+		c.HoldOpen("n2")
+		c.Network.Isolate("n1") // real DRBD refuses the connection, because the volumes differ
+		c.Reboot("n1")
+		time.Sleep(time.Minute)
+		for _, node := range []string{"n1", "n2", "n3"} {
+			if got := c.Node(node).DRBD.Inspect("data", 1); got.Path != "" {
+				t.Errorf("%s has the volume: %+v", node, got)
+			}
+		}
+		c.Network.HealAll()
+		time.Sleep(time.Minute)
+		if err := c.Node("n2").Machine.WriteContent("/dev/drbd1001", simhost.KeyUserData, "new"); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Node("n1").DRBD.Inspect("data", 1).Data; got != "new" {
+			t.Errorf("the disk of n1 has %q", got)
 		}
 	})
 }

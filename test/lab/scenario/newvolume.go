@@ -96,8 +96,7 @@ func (c newVolumes) addVolume(ctx context.Context, t *testing.T, name string, mi
 	noError(t, err)
 }
 
-// addUnderWriter adds volumes to a resource in use. variant selects the Primary, and whether there is an initial sync,
-// as for thick and encrypted volumes.
+// addUnderWriter adds volumes to a resource in use. variant selects the Primary, and whether there is an initial sync.
 func (c newVolumes) addUnderWriter(ctx context.Context, t *testing.T, variant, volumes int) {
 	name, user, minor := "vol"+strconv.Itoa(variant), c.lab.Node(1+variant%3), 3000+10*variant
 	c.createOnLastNodes(ctx, t, name, minor)
@@ -181,4 +180,24 @@ test ! -e /sys/block/drbd2001`)
 	c.awaitAllDisks(ctx, t, "vol", 2, diskless, upToDate, upToDate)
 	c.writeAndCompare(ctx, t, successor, minor+1, "vol_00001")
 	mustShell(ctx, t, successor, writer+stopSlowWriter)
+}
+
+// encryptedVolumeAdded loses the Primary right after it got a volume whose initial sync would take many minutes.
+func encryptedVolumeAdded(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, first, successor := bringUpForNewVolumes(ctx, t, l, true), l.Node(2), l.Node(3)
+	c.runCLI(ctx, t, "encryption", "create-passphrase", "--passphrase", "correct horse battery")
+	c.runCLI(ctx, t, "resource-definition", "create", "vol", "--layer-list", "drbd,luks,storage")
+	c.addVolume(ctx, t, "vol", 2000)
+	c.runCLI(ctx, t, "resource", "create", "n2", "n3", "vol", "--storage-pool", pool)
+	c.awaitAllDisks(ctx, t, "vol", 1, diskless, upToDate, upToDate)
+	mustShell(ctx, t, first, "export dev=/dev/drbd2000 state=/run/writer"+startSlowWriter)
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "2G", "--minor", "2001")
+	want := mustShell(ctx, t, first, `head -c 1M /dev/urandom >/run/data
+dd if=/run/data of=/dev/drbd2001 bs=1M oflag=direct conv=nocreat status=none; md5sum </run/data`)
+	first.PowerOff()
+	got := mustShell(ctx, t, successor, `timeout 120 bash -c "until drbdsetup primary vol; do sleep 1; done"
+dd if=/dev/drbd2001 bs=1M count=1 iflag=direct status=none | md5sum`)
+	if got != want {
+		t.Errorf("the successor reads %s, want %s", got, want)
+	}
 }

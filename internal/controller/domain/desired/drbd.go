@@ -113,12 +113,20 @@ func initializeMode(w *model.World, r *model.Resource, v model.Volume) string {
 	if v.HotAdd != model.HotAddInitialize {
 		return ""
 	}
-	for o := range w.Resources.Under(r.Definition) {
-		if other, _ := o.Volume(v.Number); other.Start == string(drbd.StartFull) {
-			return other.Start
-		}
+	if SyncsAddedVolume(w, r.Definition, v.Number) {
+		return string(drbd.StartFull)
 	}
 	return string(drbd.StartSkip)
+}
+
+// SyncsAddedVolume reports whether a volume that is being added to a running resource gets an initial sync.
+func SyncsAddedVolume(w *model.World, definition string, number int) bool {
+	for r := range w.Resources.Under(definition) {
+		if v, _ := r.Volume(number); v.HotAdd != "" && v.Start == string(drbd.StartFull) {
+			return true
+		}
+	}
+	return false
 }
 
 // HasWithheldVolume reports whether a newly added volume is still omitted from the instruction of r.
@@ -300,11 +308,6 @@ func IsZeroFilled(w *model.World, node, pool string, stack []v1.LayerType) bool 
 	p, ok := w.Pools.Get(node, pool)
 	isZeroFilled := ok && !p.Diskless() && capability.Of(p.Kind).Has(capability.ZeroFilled)
 	return isZeroFilled && isPlain(stack)
-}
-
-// StartsZeroed is like IsZeroFilled, but only for the initial size of a new volume.
-func StartsZeroed(w *model.World, node, pool string, stack []v1.LayerType) bool {
-	return IsZeroFilled(w, node, pool, stack) || (isPlain(stack) && WipesNewVolumes(w, node, pool))
 }
 
 // WipesNewVolumes reports whether a node overwrites the new volumes of a pool with zeros.

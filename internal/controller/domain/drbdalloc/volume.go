@@ -96,6 +96,11 @@ func chooseStartMode(
 		}
 		return string(drbd.StartFull)
 	}
+	if v.HotAdd != "" {
+		// A resource cannot fail over during the initial sync of any of its volumes. That is worse than a difference in
+		// blocks that nobody has written.
+		return string(drbd.StartSkip)
+	}
 	if !ok && winnerReplica.Deleting == nil && len(winnerReplica.Volumes) > 0 {
 		// The winner gets the new volume in this same transaction, but after this replica.
 		winnerVolume, ok = winnerReplica.Volumes[0], true
@@ -104,12 +109,8 @@ func chooseStartMode(
 	if !ok || winnerReplica.DeletionCount > 0 {
 		return string(drbd.StartFull)
 	}
-	readsZeros := desired.IsZeroFilled
-	if v.HotAdd != "" {
-		readsZeros = desired.StartsZeroed // a resource cannot fail over during the initial sync of any of its volumes
-	}
-	if !readsZeros(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
-		!readsZeros(w, r.Node, v.Pool, r.Stack) {
+	if !desired.IsZeroFilled(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
+		!desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
 		return string(drbd.StartFull)
 	}
 	return string(drbd.StartSkip)

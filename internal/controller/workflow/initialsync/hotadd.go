@@ -38,6 +38,8 @@ type hotAdd struct {
 	disks, onlineDisks, votes int
 	// isBusy is set while a node is working on the volume, and hasSource once one is going to make it UpToDate.
 	isBusy, hasSource bool
+	// isSourceBlank is set if that node has tried in vain.
+	isSourceBlank bool
 	// failedPrimary names a node that uses the resource and could not add the volume.
 	failedPrimary string
 	// offlineSource names a node that may have made the volume UpToDate before it went offline.
@@ -110,6 +112,9 @@ func (h *hotAdd) observe(r *model.Resource, v model.Volume) {
 		}
 	case isAttached:
 		h.attached = append(h.attached, r)
+		if v.HotAdd == model.HotAddInitialize {
+			h.isSourceBlank = !h.vd.Initialized && vs.DiskState == drbd.DiskInconsistent
+		}
 	case st.Progress == model.ProgressWorking && (isDiskful || !isInDRBD):
 		h.isBusy = true
 	case !isInDRBD && replica.IsInUse(h.w, r):
@@ -151,7 +156,9 @@ func (h *hotAdd) blocker() (reason, fix string) {
 }
 
 // awaitsConnection reports whether the steps start over. They cannot once the volume may have data.
-func (h *hotAdd) awaitsConnection() bool { return h.unreachedPeer != "" && !h.hasSource }
+func (h *hotAdd) awaitsConnection() bool {
+	return h.unreachedPeer != "" && (!h.hasSource || h.isSourceBlank)
+}
 
 func (h *hotAdd) canReachQuorum() bool {
 	pending := len(slices.DeleteFunc(slices.Clone(h.queued), membership.IsDiskless))

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
@@ -128,10 +129,16 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d, _ := tx.Definitions.Get(r.Param("resource"))
-	return []v1.ApiCallRc{
+	rcs := []v1.ApiCallRc{
 		apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr",
 			strconv.Itoa(v.Number)),
-	}, nil
+	}
+	if desired.SyncsAddedVolume(tx.World, d.Name, v.Number) {
+		rcs = append(rcs, v1.ApiCallRc{RetCode: v1.MaskWarn,
+			Message: "Resource '" + d.Name + "' cannot fail over until the initial sync of the new volume has ended.",
+			Cause:   "'DrbdOptions/ForceInitialSync' is set, or was set when the resource was created."})
+	}
+	return rcs, nil
 }
 
 // ModifyVolume changes the properties, flags or size of a volume definition.
