@@ -24,6 +24,7 @@ func purePackages() []string {
 		controller + "adopt", controller + "api/authz", controller + "api/routes/...",
 		controller + "api/webui/page", controller + "domain/...", controller + "rules",
 		controller + "status/...", controller + "store", controller + "workflow/...",
+		controller + "feature/...",
 		satellite + "layer", satellite + "provider", satellite + "reclaim",
 	}
 }
@@ -277,7 +278,7 @@ func TestBinaryDependencies(t *testing.T) {
 			module + "/internal/controller/store/...", module + "/test/simhost",
 			module + "/internal/controller/api/routes/...", module + "/internal/controller/domain/...",
 			module + "/internal/controller/workflow/...", module + "/internal/controller/status/...", "modernc.org/...",
-			"database/sql", "github.com/prometheus/...", "testing"},
+			module + "/internal/controller/feature/...", "database/sql", "github.com/prometheus/...", "testing"},
 		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost",
 			module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",
 			module + "/test/simhost", "testing"},

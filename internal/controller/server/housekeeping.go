@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -160,8 +160,8 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 	case taskRebuild:
 		again, err = h.rebuild(ctx)
 	case taskRebalance:
-		if migrating.IsRebalanceAutomatic(h.eng.World()) {
-			again, err = rebalanceInterval, h.commit(ctx, "housekeeping", migrating.RebalanceAutomatically)
+		if redundancy.IsRebalanceAutomatic(h.eng.World()) {
+			again, err = rebalanceInterval, h.commit(ctx, "housekeeping", redundancy.RebalanceAutomatically)
 		}
 	case taskDatabase:
 		again, err = h.backUpDatabase(ctx)

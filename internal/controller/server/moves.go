@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -34,11 +34,11 @@ func (h *housekeeping) wakeMoves(w *model.World, t model.Touched) {
 }
 
 func (h *housekeeping) scheduleMoves(ctx context.Context) (time.Duration, error) {
-	if !migrating.IsActive(h.eng.World()) {
+	if !redundancy.IsActive(h.eng.World()) {
 		return 0, nil
 	}
 	return checkInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
-		migrating.Schedule(tx)
+		redundancy.Schedule(tx)
 		return nil
 	})
 }
@@ -49,7 +49,7 @@ func (h *housekeeping) rebuild(ctx context.Context) (time.Duration, error) {
 	w, failedSince := h.eng.World(), map[string]time.Time{}
 	var due []string
 	for d := range w.Definitions.All {
-		delay, isNeeded := migrating.RebuildDelay(w, d)
+		delay, isNeeded := redundancy.RebuildDelay(w, d)
 		if !isNeeded {
 			continue
 		}
@@ -62,7 +62,7 @@ func (h *housekeeping) rebuild(ctx context.Context) (time.Duration, error) {
 		return 0, nil
 	}
 	err := h.commit(ctx, "automatic rebuild", func(tx *model.Tx) []string {
-		return migrating.RebuildElsewhere(tx, due)
+		return redundancy.RebuildElsewhere(tx, due)
 	})
 	for _, name := range due {
 		if d, ok := h.eng.World().Definitions.Get(name); ok && d.Moves != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -134,7 +134,7 @@ func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
 		Desired:  diskfulReplicas(want),
 		Observed: diskfulReplicas(have),
 	}
-	if delay, isNeeded := migrating.RebuildDelay(w, d); isNeeded {
+	if delay, isNeeded := redundancy.RebuildDelay(w, d); isNeeded {
 		e.Missing = "a replacement for the failed disk"
 		e.Reason = "it is built on another node " + delay.String() + " after the failure, if a node has room"
 		e.Correction = "Property " + prop.KeyRebuildAfter + " sets that time. After you have replaced the disk, run " +

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
@@ -13,7 +14,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/handover"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/nodemaintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/resizing"
@@ -32,7 +32,7 @@ var workflows = sync.OnceValue(func() []workflow.Workflow {
 	return []workflow.Workflow{
 		joining.Workflow(),
 		toggling.Workflow(),
-		migrating.Workflow(),
+		redundancy.Workflow(),
 		initialsync.Workflow(),
 		resizing.Workflow(),
 		formatting.Workflow(),

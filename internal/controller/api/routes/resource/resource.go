@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -286,7 +286,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	msgs = append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
 		res.Node))
 	if pool := props[model.KeyPool]; pool != "" && pool != res.Props[model.KeyPool] {
-		msgs = append(msgs, migrating.Follow(tx, d.Name, res.Node, pool)...)
+		msgs = append(msgs, redundancy.Follow(tx, d.Name, res.Node, pool)...)
 	}
 	return msgs, nil
 }

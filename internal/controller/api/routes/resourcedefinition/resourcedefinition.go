@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -154,9 +154,9 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	out = append(out, adjustToNewGroup(tx, r, d, &next)...)
 	switch pool := next.Props[model.KeyPool]; {
 	case pool != "" && pool != d.Props[model.KeyPool]:
-		out = append(out, migrating.Follow(tx, d.Name, "", pool)...)
+		out = append(out, redundancy.Follow(tx, d.Name, "", pool)...)
 	case next.Group != d.Group:
-		out = append(out, migrating.Follow(tx, d.Name, "", "")...)
+		out = append(out, redundancy.Follow(tx, d.Name, "", "")...)
 	}
 	return out, nil
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -33,7 +33,7 @@ func drain(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return migrating.Drain(tx, p, *r.Body.(*v1.MoveRequest))
+	return redundancy.Drain(tx, p, *r.Body.(*v1.MoveRequest))
 }
 
 func rebuild(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -46,7 +46,7 @@ func rebuild(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	return migrating.Rebuild(tx, p)
+	return redundancy.Rebuild(tx, p)
 }
 
 func replaceBacking(tx *model.Tx, p *model.Pool, backing string) error {
@@ -66,11 +66,11 @@ func replaceBacking(tx *model.Tx, p *model.Pool, backing string) error {
 	next.Props = replica.WithProp(p.Props, model.KeyPoolIdentity, "")
 	next.Props[model.KeyPoolBacking] = backing
 	tx.PutPool(&next)
-	return migrating.AbandonStorage(tx, p)
+	return redundancy.AbandonStorage(tx, p)
 }
 
 func rebalance(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return migrating.Rebalance(tx, r.Body.(*v1.RebalanceRequest).StoragePool)
+	return redundancy.Rebalance(tx, r.Body.(*v1.RebalanceRequest).StoragePool)
 }
 
 func move(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -78,5 +78,5 @@ func move(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return migrating.Move(tx, d, r.Param("node"), *r.Body.(*v1.MoveRequest))
+	return redundancy.Move(tx, d, r.Param("node"), *r.Body.(*v1.MoveRequest))
 }

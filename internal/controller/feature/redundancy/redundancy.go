@@ -1,4 +1,4 @@
-// Package migrating is the workflow that moves a replica to another node. A new replica syncs from its peers,
+// Package redundancy is the workflow that moves a replica to another node. A new replica syncs from its peers,
 // and the source is deleted once the new replica is UpToDate and the source is not in use. Evacuation uses it
 // to empty a node.
 //
@@ -8,7 +8,7 @@
 //
 // Invariant: a working disk is removed only while its replacement and all other working disks are UpToDate. A move
 // has no replacement only if the user has allowed that.
-package migrating
+package redundancy
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"

@@ -1,4 +1,4 @@
-package migrating_test
+package redundancy_test
 
 import (
 	"bytes"

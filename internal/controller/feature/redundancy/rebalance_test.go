@@ -1,4 +1,4 @@
-package migrating_test
+package redundancy_test
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/migrating"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/speed"
@@ -64,7 +64,7 @@ func (l layout) world(nodes int) *model.Tx {
 // rebalance applies a plan to the layout, and returns the number of moves.
 func (l layout) rebalance(tb testing.TB, nodes int) (moves int) {
 	tx := l.world(nodes)
-	reply, err := migrating.Rebalance(tx, "")
+	reply, err := redundancy.Rebalance(tx, "")
 	if err != nil || slices.ContainsFunc(reply, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() }) {
 		tb.Fatalf("got %+v, %v", reply, err)
 	}
@@ -99,7 +99,7 @@ func BenchmarkRebalance(b *testing.B) {
 	l := grownCluster(nodes, 10000)
 	tx := l.world(nodes)
 	for b.Loop() {
-		if _, err := migrating.Rebalance(tx.Trial(), ""); err != nil {
+		if _, err := redundancy.Rebalance(tx.Trial(), ""); err != nil {
 			b.Fatal(err)
 		}
 	}
