@@ -20,7 +20,7 @@ for name; do
 	stores) measure ./test/bench Stores 1 ;;
 	copy) measure ./test/bench Copy 3 ;;
 	scrub) measure ./internal/satellite/rangedigest ThinVolume 3 ;;
-	rebalance) measure ./internal/controller/workflow/migrating Rebalance 3 ;;
+	rebalance) measure ./internal/controller/feature/redundancy Rebalance 3 ;;
 	backups) measure ./test/s3 'Upload|Restic' 3 ;;
 	diskstats) measure ./internal/satellite/diskstats . 20 ;;
 	history) measure ./internal/controller/monitor . 20 ;;
