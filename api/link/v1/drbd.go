@@ -143,6 +143,9 @@ type DRBDVolume struct {
 	Random string `json:"random,omitempty"`
 	// KeepsData reports that the new device already contains data that must be preserved.
 	KeepsData bool `json:"keeps_data,omitempty"`
+	// OldMetadata is the range of such a device that held DRBD's metadata when the volume was smaller. It is zeroed
+	// before the new metadata is created, as far as it is now part of the volume.
+	OldMetadata Range `json:"old_metadata,omitzero"`
 	// Adding is set while the volume is being added to a running resource. It allows the node to withdraw the volume
 	// from DRBD as long as it has no data; see DRBDReport.Withdrawn.
 	Adding bool `json:"adding,omitempty"`
@@ -272,4 +275,10 @@ type DRBDVolumeReport struct {
 	CurrentUUID string `json:"current,omitempty"`
 	// Grown is the requested grow step, once this node has completed its part of that step.
 	Grown GrowStep `json:"grown,omitempty"`
+}
+
+// Range is a part of a device. ToKiB is exclusive.
+type Range struct {
+	FromKiB int64 `json:"from_kib"`
+	ToKiB   int64 `json:"to_kib"`
 }

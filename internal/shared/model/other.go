@@ -190,6 +190,8 @@ type Origin struct {
 	DataID string `json:"Same,omitempty"`
 	// ExternalMetadata is set if DRBD's metadata was not on the same device as the data.
 	ExternalMetadata bool `json:"MetaApart,omitempty"`
+	// OldMetadata is that of link.DRBDVolume.
+	OldMetadata link.Range `json:",omitzero"`
 	// Copy is set while the data must be copied, because the volume cannot share the snapshot's blocks. Copied
 	// is set once all replicas have completed their copies.
 	Copy   *Copy `json:",omitempty"`

@@ -197,6 +197,22 @@ func restoreWithInternalMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
+// rollbackAfterGrowth rolls a grown volume back. The old data must be complete, and followed only by zeros.
+func rollbackAfterGrowth(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, n := bringUpReplicated(ctx, t, l), l.Node(1)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "7M")
+	device := c.device(ctx, t, n, "vol")
+	mustShell(ctx, t, n, "head -c $(blockdev --getsize64 "+device+") /dev/urandom >/run/model; "+
+		"dd if=/run/model bs=1M oflag=direct status=none of="+device+"; truncate -s 16M /run/model")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "small")
+	c.runCLI(ctx, t, "volume-definition", "set-size", "vol", "0", "16M")
+	c.awaitSize(ctx, t, n, device, 16)
+	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "small")
+	c.awaitListed(ctx, t, "vol", 3)
+	c.checkBackingDevices(ctx, t, map[string]string{"vol": mustShell(ctx, t, n, "sha256sum </run/model")}, 3)
+}
+
 // controllerKilledInSnapshot kills the controller while I/O is suspended for a snapshot. I/O must resume
 // within the limit, and the restarted controller must remove the incomplete snapshot.
 func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {

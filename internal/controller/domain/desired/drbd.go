@@ -177,6 +177,9 @@ func drbdVolume(
 	}
 	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.DeletionCount)
 	out.KeepsData, out.Initialize = v.From != nil, initializeMode(w, r, v)
+	if v.From != nil {
+		out.OldMetadata = v.From.OldMetadata
+	}
 	// An earlier removal of this disk was canceled, and it is unknown how much it destroyed. The peers have
 	// all the data, so the metadata is created again.
 	out.Reinitialize = r.Toggle == model.ToggleAdding && r.DiskRemovalCount > 0 && out.Start == string(drbd.StartFull)

@@ -175,6 +175,7 @@ func createReplica(
 				Source:           dev.Source,
 				DataID:           dataID(in.Snapshot, vd, n, pool),
 				ExternalMetadata: drbdalloc.HadExternalMetadata(dev),
+				OldMetadata:      oldMetadata(in.Snapshot, vd, n, dev),
 			},
 		}
 		current, err := CurrentKey(in.Snapshot, d, dev)

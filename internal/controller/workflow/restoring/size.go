@@ -1,11 +1,15 @@
 package restoring
 
 import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -27,6 +31,27 @@ func dataKiB(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode, 
 		return max(dev.Backup.StorageKiB-headerKiB(n, dev), 0)
 	}
 	return 0
+}
+
+// oldMetadata returns where a snapshot has DRBD's internal metadata, if the restored volume is larger and would
+// expose it. The range is empty unless the end of the data is certain.
+func oldMetadata(
+	s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.SnapshotNode, dev model.SnapshotDevice,
+) link.Range {
+	// The metadata is at the end of the storage, which LVM rounds up to its extents.
+	const slackKiB = 4 << 10
+	i := slices.IndexFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == dev.Number })
+	if i < 0 || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) || drbdalloc.HadExternalMetadata(dev) {
+		return link.Range{}
+	}
+	old := s.Volumes[i]
+	endKiB, err := drbd.GrossKiB(dev.UsableKiB, drbd.MetaLayout{Peers: n.PeerSlots, BitmapBlockKiB: old.BitmapBlockKiB})
+	isCurrent := dev.UsableKiB >= old.SizeKiB || (old.Gross && endKiB >= old.SizeKiB)
+	isCertain := err == nil && isCurrent && !old.Resizing
+	if !isCertain || vd.SizeKiB <= old.SizeKiB {
+		return link.Range{}
+	}
+	return link.Range{FromKiB: dev.UsableKiB, ToKiB: endKiB + slackKiB}
 }
 
 // headerKiB returns the size of the header that precedes the data of a snapshot. If it was not recorded, the

@@ -182,7 +182,8 @@ func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, e
 	if !mayCreate {
 		return m, nil
 	}
-	c := &CreateGrant{Start: drbd.Start(v.Start), Reinitialize: v.Reinitialize, KeepsData: v.KeepsData}
+	c := &CreateGrant{Start: drbd.Start(v.Start), Reinitialize: v.Reinitialize, KeepsData: v.KeepsData,
+		OldMetadata: v.OldMetadata}
 	switch c.Start {
 	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull:
 	default:

@@ -115,6 +115,8 @@ type CreateGrant struct {
 	// KeepsData reports that the device is expected to contain data, such as a restored snapshot, so existing
 	// signatures do not prevent creating metadata.
 	KeepsData bool
+	// OldMetadata is that of link.DRBDVolume.
+	OldMetadata link.Range
 }
 
 // ObservedState is the current state of one resource on a node, plus anything that could conflict with it.

@@ -261,6 +261,7 @@ func (p *planner) createMetadata(v Volume, c CreateGrant, replace bool) error {
 	if err != nil {
 		return err
 	}
+	p.zeroOldMetadata(v, c)
 	why := fmt.Sprintf("create DRBD metadata for volume %d", v.Number)
 	if replace {
 		why = fmt.Sprintf("replace the DRBD metadata of volume %d that was copied along with its data", v.Number)

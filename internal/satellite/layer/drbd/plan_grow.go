@@ -130,24 +130,41 @@ func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 	if bytes.Equal(p.o.ZeroingRecords[v.Number], record) {
 		return true
 	}
-	// dd outlives a satellite that is killed. The lock makes the next dd wait until it has finished.
-	c := hostio.Command("flock", p.w.zeroingLockPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M",
-		"iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
-		"conv=notrunc,fsync", "seek="+strconv.FormatInt(g.FromKiB<<10, 10),
-		"count="+strconv.FormatInt((to-g.FromKiB)<<10, 10), "status=none")
-	p.out.Steps = append(p.out.Steps,
-		provider.Step{
-			Cmd:    &c,
-			Effect: provider.EffectModify,
-			Why: fmt.Sprintf("zero the area after volume %d, from %d KiB to %d KiB, before the volume grows into it",
-				v.Number, g.FromKiB, to),
-		},
+	p.out.Steps = append(p.out.Steps, p.zeroingStep(v, g.FromKiB, to),
 		provider.Step{
 			Write:  &hostio.File{Path: p.w.ZeroingRecordPath(v.Number), Data: record, Mode: 0o600},
 			Effect: provider.EffectModify,
 			Why:    "record that the area has been zeroed",
 		})
 	return false
+}
+
+func (p *planner) zeroingStep(v Volume, fromKiB, toKiB int64) provider.Step {
+	// dd outlives a satellite that is killed. The lock makes the next dd wait until it has finished.
+	c := hostio.Command("flock", p.w.zeroingLockPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M",
+		"iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
+		"conv=notrunc,fsync", "seek="+strconv.FormatInt(fromKiB<<10, 10),
+		"count="+strconv.FormatInt((toKiB-fromKiB)<<10, 10), "status=none")
+	return provider.Step{
+		Cmd:    &c,
+		Effect: provider.EffectModify,
+		Why: fmt.Sprintf("zero the area after volume %d, from %d KiB to %d KiB, before the volume grows into it",
+			v.Number, fromKiB, toKiB),
+	}
+}
+
+// zeroOldMetadata prepares a device that was restored from the snapshot of a smaller volume. It must precede the
+// creation of the metadata, after which the volume can be in use.
+func (p *planner) zeroOldMetadata(v Volume, c CreateGrant) {
+	netKiB, err := drbd.NetKiB(p.o.Lower[v.Number].SizeKiB, p.w.Meta[v.Number].Layout)
+	if toKiB := min(c.OldMetadata.ToKiB, netKiB); err == nil && toKiB > c.OldMetadata.FromKiB {
+		p.out.Steps = append(p.out.Steps, p.zeroingStep(v, c.OldMetadata.FromKiB, toKiB), p.unlockStep(v.Number))
+	}
+}
+
+func (p *planner) unlockStep(volume int) provider.Step {
+	return provider.Step{Remove: p.w.zeroingLockPath(volume), Effect: provider.EffectModify,
+		Why: fmt.Sprintf("remove the zeroing lock of volume %d", volume)}
 }
 
 // newAreaEnd returns the offset on the backing device, in KiB, at which zeroing ends. It never extends into
@@ -213,11 +230,7 @@ func (p *planner) removeZeroingRecord(volume int) {
 		return
 	}
 	p.out.Steps = append(p.out.Steps,
-		provider.Step{
-			Remove: p.w.zeroingLockPath(volume),
-			Effect: provider.EffectModify,
-			Why:    fmt.Sprintf("remove the zeroing lock of volume %d", volume),
-		},
+		p.unlockStep(volume),
 		provider.Step{
 			Remove: p.w.ZeroingRecordPath(volume),
 			Effect: provider.EffectModify,
