@@ -35,7 +35,9 @@ type Device struct {
 
 	holders map[string]bool
 	loop    *loop
-	opener  openHandler
+	// thin is set for a thin logical volume.
+	thin   storage
+	opener openHandler
 }
 
 // openHandler is notified when a device is opened and closed. It can reject the open, as DRBD does without

@@ -146,7 +146,7 @@ func (d *DRBD) linkSteps(
 			}, "drbdsetup new-path %s %d", r.name, id)
 		}
 		for nr, p := range w.vols {
-			if q := old.vols[nr]; q == nil || q.bitmap != p.bitmap {
+			if q := old.vols[nr]; q == nil || q.bitmap != p.bitmap || q.nonVoting != p.nonVoting {
 				add(func() *hostio.Result {
 					return r.updatePeerVolume(old, nr, p)
 				}, "drbdsetup peer-device-options %s %d %d --set-defaults --bitmap=%v", r.name, id, nr, p.bitmap)
@@ -177,7 +177,7 @@ func (d *DRBD) linkOf(conf *drbdConf, conn drbdConn, r *drbdRes) *drbdLink {
 		return nil
 	}
 	for nr, v := range conf.hosts[l.name].vols {
-		l.vols[nr] = &drbdPeer{repl: replOff, bitmap: v.disk != ""}
+		l.vols[nr] = &drbdPeer{repl: replOff, bitmap: v.disk != "", nonVoting: v.nonVoting}
 	}
 	return l
 }
@@ -208,7 +208,7 @@ func (r *drbdRes) updatePeerVolume(l *drbdLink, nr int, p *drbdPeer) *hostio.Res
 		if v.hasDisk() && old.bitmap && !p.bitmap {
 			delete(v.md.SeenDiskful, l.peerID)
 		}
-		old.bitmap = p.bitmap
+		old.bitmap, old.nonVoting = p.bitmap, p.nonVoting
 	} else {
 		l.vols[nr] = p
 		if o := l.peerEnd(); l.state == linkConnected && o != nil {

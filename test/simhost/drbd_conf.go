@@ -29,7 +29,8 @@ type drbdHost struct {
 }
 
 type drbdConfVol struct {
-	minor int
+	nonVoting bool
+	minor     int
 	// disk is empty for a diskless volume.
 	disk string
 	meta string
@@ -231,6 +232,7 @@ func (h *drbdHost) parseVolume(s stmt) error {
 		case sub.words[0] == "device":
 			v.minor, err = strconv.Atoi(last)
 		case sub.words[0] == "tiebreaker":
+			v.nonVoting = last == "no"
 		default:
 			err = fmt.Errorf("unknown statement in a volume: %q", sub.words)
 		}

@@ -46,11 +46,16 @@ func (n *Network) Cut(a, b string) { n.change(func() { n.cut[pairKey(a, b)] = tr
 func (n *Network) Heal(a, b string) { n.change(func() { delete(n.cut, pairKey(a, b)) }) }
 
 // Isolate cuts a machine off from all other machines.
-func (n *Network) Isolate(name string) {
+func (n *Network) Isolate(name string) { n.Partition(name) }
+
+// Partition cuts the given machines off from all others at once.
+func (n *Network) Partition(side ...string) {
 	n.change(func() {
 		for other := range n.nodes {
-			if other != name {
-				n.cut[pairKey(name, other)] = true
+			for _, name := range side {
+				if !slices.Contains(side, other) {
+					n.cut[pairKey(name, other)] = true
+				}
 			}
 		}
 	})
@@ -104,11 +109,8 @@ func (n *Network) links() (out []*drbdLink) {
 // settle applies state transitions until the network reaches a fixed point.
 func (n *Network) settle() {
 	for range 1000 {
-		changed := false
 		n.updateExposed()
-		for _, l := range n.links() {
-			changed = l.dropIfUnreachable() || changed
-		}
+		changed := n.dropUnreachable()
 		for _, l := range n.links() {
 			changed = l.tryConnect() || changed
 		}
@@ -140,6 +142,21 @@ func (n *Network) saveAndEmit() {
 	}
 }
 
+// dropUnreachable drops all broken connections before any node reacts, because news of a Primary cannot travel
+// over a connection that broke at the same time. It reports whether it dropped any.
+func (n *Network) dropUnreachable() bool {
+	var affected []*drbdRes
+	for _, l := range n.links() {
+		if l.dropIfUnreachable() {
+			affected = append(affected, l.res)
+		}
+	}
+	for _, r := range affected {
+		r.outdateIfWeak()
+	}
+	return len(affected) > 0
+}
+
 // dropIfUnreachable drops a connection whose other end is no longer reachable. It reports whether it did.
 func (l *drbdLink) dropIfUnreachable() bool {
 	if l.state != linkConnected {
@@ -151,7 +168,6 @@ func (l *drbdLink) dropIfUnreachable() bool {
 		return false
 	}
 	l.drop(linkConnecting)
-	l.res.outdateIfWeak()
 	return true
 }
 
@@ -389,6 +405,7 @@ func (l *drbdLink) advanceResync() bool {
 		}
 		onlyOneUpToDate := (v.disk == diskUpToDate) != (w.disk == diskUpToDate)
 		switch {
+		case p.paused && p.repl == replSyncTarget: // it waits for resume-sync
 		case p.repl == replPausedTarget && l.res.noActiveResync(nr):
 			// The resync that this one was waiting for has been aborted.
 			changed = l.resumeResync(o, nr) || changed
@@ -427,6 +444,10 @@ func (r *drbdRes) noActiveResync(nr int) bool {
 func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	self, src := l.res.nodeID, o.res.nodeID
+	if !v.allocateForResync(w, w.md.NeedsFullSync[self] || v.md.NeedsFullSync[src]) {
+		v.failDisk()
+		return
+	}
 	from, to := w.lowerContent(), v.lowerContent()
 	keys := maps.Clone(w.md.Dirty[self])
 	if keys == nil {

@@ -73,7 +73,10 @@ func (v *drbdVol) countVotes() (n voteCount) {
 	}
 	for _, l := range v.res.links {
 		p := l.vols[v.nr]
-		if p == nil {
+		if p == nil || l.opts["allow-remote-read"] == "no" {
+			continue
+		}
+		if p.nonVoting && !p.bitmap {
 			continue
 		}
 		disk := l.peerDisk(v.nr)

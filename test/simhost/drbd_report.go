@@ -142,6 +142,9 @@ func (l *drbdLink) statusJSON(nr int) jsonObject {
 }
 
 func suspendedBy(p *drbdPeer) string {
+	if p.paused {
+		return "user"
+	}
 	if strings.HasPrefix(p.repl, "Paused") {
 		return "dependency"
 	}

@@ -44,8 +44,8 @@ const (
 // auto-promote, and sizes. It does not cover time, fence handlers, proxies, stacking, protocols other than C,
 // or connection failures between nodes that have different volumes.
 type DRBD struct {
-	// Version93 makes drbdadm report the first versions that support other bitmap block sizes.
-	Version93 bool
+	// Kernel and Utils are the versions that drbdadm reports; by default 9.3.3 and 9.22.0.
+	Kernel, Utils string
 
 	m   *Machine
 	net *Network
@@ -118,6 +118,8 @@ type drbdPeer struct {
 	repl   string
 	client bool
 	bitmap bool
+	// nonVoting is set by "tiebreaker no", and paused by pause-sync.
+	nonVoting, paused bool
 	// trusted is set if the peer's disk was accepted as UpToDate. older is set if its data was found to be
 	// older than the exposed generation when the nodes connected. bitmapUUIDs holds the bitmap UUIDs that the
 	// peer reported, and is kept after it disconnects.

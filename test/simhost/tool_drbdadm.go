@@ -1,6 +1,7 @@
 package simhost
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -75,12 +76,15 @@ func (d *DRBD) powerLoss() {
 func (d *DRBD) FailDisk(resource string, volume int) {
 	d.net.change(func() {
 		if r := d.res[resource]; r != nil && r.vols[volume] != nil && r.vols[volume].md != nil {
-			v := r.vols[volume]
-			d.emit(fmt.Sprintf("change device name:%s volume:%d minor:%d backing_dev:%s disk:%s client:no quorum:%s",
-				r.name, v.nr, v.minor, v.lower, diskFailed, yesNo(v.quorum)))
-			v.detach()
+			r.vols[volume].failDisk()
 		}
 	})
+}
+
+func (v *drbdVol) failDisk() {
+	v.res.d.emit(fmt.Sprintf("change device name:%s volume:%d minor:%d backing_dev:%s disk:%s client:no quorum:%s",
+		v.res.name, v.nr, v.minor, v.lower, diskFailed, yesNo(v.quorum)))
+	v.detach()
 }
 
 // admStep is one command that drbdadm runs.
@@ -96,13 +100,11 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 	switch {
 	case bad != nil:
 		return *bad
-	case o.has("version") && d.Version93:
-		return ok("DRBD_KERNEL_VERSION_CODE=0x090300\nDRBD_KERNEL_VERSION=9.3.0\n" +
-			"DRBDADM_VERSION_CODE=0x092100\nDRBDADM_VERSION=9.33.0\n")
 	case o.has("version"):
-		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=0x090212\n" +
-			"DRBD_KERNEL_VERSION=9.2.18\n" +
-			"DRBDADM_VERSION_CODE=0x091600\nDRBDADM_VERSION=9.22.0\n")
+		kernel, utils := cmp.Or(d.Kernel, "9.3.3"), cmp.Or(d.Utils, "9.22.0")
+		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=%s\n"+
+			"DRBD_KERNEL_VERSION=%s\nDRBDADM_VERSION_CODE=%s\nDRBDADM_VERSION=%s\n",
+			versionCode(kernel), kernel, versionCode(utils), utils)
 	case len(o.args) == 0:
 		return notModeled(c, "no command")
 	}
@@ -268,4 +270,10 @@ func optionWords(opts map[string]string) string {
 		fmt.Fprintf(&b, " --%s=%s", k, opts[k])
 	}
 	return b.String()
+}
+
+func versionCode(version string) string {
+	var major, minor, patch int
+	_, _ = fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch)
+	return fmt.Sprintf("0x%02x%02x%02x", major, minor, patch)
 }

@@ -29,7 +29,8 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 		return d.resourceOptions(c, o)
 	case "detach", "resize", "new-current-uuid", "suspend-io", "resume-io", "invalidate", "outdate", "check-resize":
 		return d.minorCommand(c, o)
-	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote":
+	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote",
+		"pause-sync", "resume-sync":
 		return d.peerCommand(c, o)
 	}
 	return notModeled(c, "the command")
@@ -275,6 +276,8 @@ func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
 			delete(r.links, id)
 			d.m.noteChange()
 		}
+	case "pause-sync", "resume-sync":
+		return l.pauseSync(c, o)
 	case "verify", "invalidate-remote":
 		return l.verifyCommand(c, o)
 	default:

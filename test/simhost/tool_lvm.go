@@ -284,6 +284,9 @@ func (l *LVM) activate(v *logVol) {
 		Content:   v.content,
 		Aliases:   []string{"/dev/mapper/" + dmName(v.vg.name) + "-" + dmName(v.name)},
 	})
+	if v.pool != nil {
+		v.dev.thin = thinStorage{v}
+	}
 }
 
 func dmName(s string) string { return strings.ReplaceAll(s, "-", "--") }

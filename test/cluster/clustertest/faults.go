@@ -26,3 +26,22 @@ func FailCommands(commands ...string) simhost.Faults {
 		return simhost.Fault{Kind: simhost.Fail, Exit: 1}
 	})
 }
+
+// PowerOff cuts the power of hosts at the same instant, and waits until the controller has noticed.
+func (c *Cluster) PowerOff(nodes ...string) {
+	for _, node := range nodes {
+		c.Node(node).Machine.PowerLoss(0)
+	}
+	for _, node := range nodes {
+		c.Node(node).Stop()
+	}
+	time.Sleep(10 * time.Second) // simulated time
+}
+
+// PowerOn starts hosts that PowerOff has stopped, and waits until they have reconnected.
+func (c *Cluster) PowerOn(nodes ...string) {
+	for _, node := range nodes {
+		c.Node(node).Start(c.Logger())
+	}
+	time.Sleep(time.Minute) // simulated time
+}

@@ -108,3 +108,19 @@ func WithUnreplicatedDisks(t *testing.T) *Cluster {
 	}
 	return c
 }
+
+// WithZones returns a running cluster like WithDRBD, whose node i is in the zone that the i-th letter of zones names.
+// The groups "zonal2" and "zonal3" place that many disks in different zones.
+func WithZones(t *testing.T, zones string) *Cluster {
+	t.Helper()
+	c := WithDRBD(t, len(zones))
+	for i, zone := range zones {
+		c.Must("PUT", fmt.Sprintf("/v1/nodes/n%d", i+1),
+			v1.NodeModify{OverrideProps: map[string]string{"Aux/zone": string(zone)}})
+	}
+	for _, count := range []v1.FlexInt{2, 3} {
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: fmt.Sprint("zonal", count),
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, ReplicasOnDifferent: []string{"Aux/zone"}}})
+	}
+	return c
+}

@@ -19,7 +19,7 @@ func TestBitmapBlockSize(t *testing.T) {
 		for _, node := range []string{"n1", "n2"} {
 			n := c.Node(node)
 			n.Stop()
-			n.DRBD.Version93 = true
+			n.DRBD.Utils = "9.33.0"
 			n.Start(c.Logger())
 		}
 		time.Sleep(time.Minute) // simulated time
