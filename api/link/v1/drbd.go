@@ -20,6 +20,9 @@ type DRBD struct {
 	Forget map[int]int64 `json:"forget,omitempty"`
 	// SkipDisk tells the satellite not to touch the backing devices after they have failed.
 	SkipDisk bool `json:"skip_disk,omitempty"`
+	// AwaitPeers lists the node IDs of the diskful peers if quorum is off. After a restart, the node cannot be promoted
+	// until one of them has connected, unless it knows that they are all behind.
+	AwaitPeers []int `json:"await_peers,omitempty"`
 	// Reconnect lists the node IDs of the peers whose StandAlone connection should be reestablished. Discard
 	// lists the peers to which this node reconnects with discard-my-data after a split brain, so that their
 	// data replaces its own.
@@ -213,6 +216,8 @@ type DRBDReport struct {
 	// Adjusting reports that the configuration is still being applied, which connects all peers. A StandAlone
 	// connection during that time does not indicate a split brain.
 	Adjusting bool `json:"adjusting,omitempty"`
+	// AwaitsPeer reports that the node cannot be promoted until one of DRBD.AwaitPeers has connected.
+	AwaitsPeer bool `json:"awaits_peer,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.
 	Stalled bool `json:"stalled,omitempty"`
 	// Withdrawn lists the numbers of the blank volumes that the node has removed from DRBD, because they blocked the

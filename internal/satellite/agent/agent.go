@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/diskhealth"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -72,6 +73,8 @@ type Agent struct {
 	layers        map[v1.LayerType]scannedLayer
 	// disks holds the result of the latest disk check, by the backing storage of the pool.
 	disks atomic.Pointer[map[string][]v1.DiskHealth]
+	// diskHistory is used only by checkDisks.
+	diskHistory diskhealth.History
 
 	mu            sync.Mutex
 	setNumber     uint64
@@ -126,6 +129,8 @@ type workItem struct {
 	failure, errorID string
 	// shortage is the lack of space that has ended the current pass, or nil. Only the worker of that pass uses it.
 	shortage error
+	// rescanAfter is that of the last plan. Only the worker of the current pass uses it.
+	rescanAfter time.Duration
 }
 
 func (it *workItem) stopTimer() {
@@ -137,6 +142,7 @@ func (it *workItem) stopTimer() {
 // New returns an agent. Call Run to start it.
 func New(cfg Config) *Agent {
 	a := &Agent{
+		diskHistory:   diskhealth.History{},
 		cfg:           cfg,
 		attachOnly:    cfg.AttachOnly,
 		scannerByKind: map[v1.ProviderKind]*scanner{},
@@ -351,6 +357,10 @@ func (a *Agent) finish(name string, it *workItem, generation uint64, rep link.Re
 		it.retries = retriesWhileWaiting
 	default:
 		it.retries = 0
+		if 0 < it.rescanAfter && it.rescanAfter < rescanInterval {
+			it.stopTimer()
+			it.timer = time.AfterFunc(it.rescanAfter, func() { a.requeueWithFreshScans(name, it) })
+		}
 		return
 	}
 	it.freshness = a.requireAllFreshScans()
@@ -371,6 +381,13 @@ const failureCooldown = time.Second
 func (a *Agent) enqueueAfter(name string, it *workItem, pause time.Duration) {
 	it.stopTimer()
 	it.timer = time.AfterFunc(pause, func() { a.requeue(name, it) })
+}
+
+func (a *Agent) requeueWithFreshScans(name string, it *workItem) {
+	a.mu.Lock()
+	it.freshness = a.requireAllFreshScans()
+	a.mu.Unlock()
+	a.requeue(name, it)
 }
 
 func (a *Agent) requeue(name string, it *workItem) {

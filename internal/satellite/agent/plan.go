@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -27,9 +28,11 @@ type plannedStep struct {
 
 // resourcePlan holds the remaining steps for one resource and its observed state.
 type resourcePlan struct {
-	spec    link.Resource
-	steps   []plannedStep
-	volumes []link.VolumeReport
+	// rescanAfter is that of layer.Output.
+	rescanAfter time.Duration
+	spec        link.Resource
+	steps       []plannedStep
+	volumes     []link.VolumeReport
 	// copies lists the volumes that can receive their data once no steps remain.
 	copies []copyTask
 	// completed lists the keys of the devices and layers that were observed as complete. Their create grants

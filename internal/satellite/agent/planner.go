@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -37,6 +38,8 @@ type planner struct {
 	// completed holds the keys of the devices and layers that have been observed as complete. Their create
 	// grants no longer apply.
 	completed map[string]bool
+	// thinSpace collects the value of layer.Input.ThinSpace. It may be nil.
+	thinSpace map[int]layer.ThinSpace
 	// preview requests all steps to the desired state instead of only the next round.
 	preview bool
 	// layers holds the layers above the storage, bottom first. A diskless replica uses them starting with the
@@ -380,6 +383,7 @@ func (w *planner) planLayerUp(l scannedLayer, kept []link.Volume, lower map[int]
 		Resource:    &w.spec,
 		Volumes:     kept,
 		Lower:       lower,
+		ThinSpace:   w.thinSpace,
 		MayCreate:   map[int]bool{},
 		Goals:       w.goals,
 		LowerFailed: w.lowerFailed,
@@ -408,6 +412,7 @@ func (w *planner) planLayerUp(l scannedLayer, kept []link.Volume, lower map[int]
 		w.plan.waiting = append(w.plan.waiting, out.Waiting...)
 	}
 	w.recordLayer(kind, kept, out)
+	w.plan.rescanAfter = cmp.Or(w.plan.rescanAfter, out.RescanAfter)
 	maps.Copy(w.released, out.Released)
 	w.requestGoals(out.Goals)
 	return out.Devices

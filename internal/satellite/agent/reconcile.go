@@ -50,6 +50,7 @@ func (a *Agent) reconcile(
 		if attachOnly {
 			p.restrictToAttach()
 		}
+		it.rescanAfter = p.rescanAfter
 		a.offerSnapshots(it, p)
 		a.runDigest(it, p)
 		if p.err != nil && len(p.steps) == 0 {

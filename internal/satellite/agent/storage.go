@@ -157,7 +157,15 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.ObservedDev
 		adopted.UUID = want.UUID
 		have = &adopted
 	}
-	return w.layerDevice(pd, pool, have, len(steps) > 0), have, w.annotateStorageSteps(pd, prov, steps), nil
+	device := w.layerDevice(pd, pool, have, len(steps) > 0)
+	if device.Thin && pd.suffix == "" && state.Space.TotalKiB > 0 {
+		if w.thinSpace == nil {
+			w.thinSpace = map[int]layer.ThinSpace{}
+		}
+		w.thinSpace[pd.volume] = layer.ThinSpace{FreeKiB: state.Space.FreeKiB, TotalKiB: state.Space.TotalKiB,
+			UnallocatedKiB: device.SizeKiB - device.AllocatedKiB}
+	}
+	return device, have, w.annotateStorageSteps(pd, prov, steps), nil
 }
 
 func notScannedError(pool provider.Pool) error {

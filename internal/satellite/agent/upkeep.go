@@ -53,6 +53,7 @@ func (a *Agent) checkDisks(ctx context.Context) {
 				a.cfg.Log.Warn("cannot list the disks of a storage pool", "pool", p.Name, "err", err)
 			}
 			disks[p.Backing] = diskhealth.Check(ctx, a.cfg.Host, devices)
+			a.diskHistory.Rate(disks[p.Backing])
 		}
 	}
 	a.disks.Store(&disks)

@@ -2,6 +2,7 @@
 package diskhealth
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,7 +29,7 @@ func Check(ctx context.Context, h hostio.Host, devices []string) (out []v1.DiskH
 	for _, disk := range slices.Compact(disks) {
 		// The exit code is a bit mask of findings, which the output also contains.
 		r, err := h.Run(ctx, hostio.Command("smartctl", "--json", "--info", "--health", "--attributes",
-			"--nocheck=standby", disk))
+			"--log=error", "--nocheck=standby", disk))
 		health := evaluate(r.Stdout)
 		if err != nil {
 			health.State, health.Reason = v1.DiskUnknown, err.Error()
@@ -60,19 +61,26 @@ type report struct {
 			Text string `json:"string"`
 		} `json:"messages"`
 	} `json:"smartctl"`
-	Model  string `json:"model_name"`
-	Serial string `json:"serial_number"`
-	Status struct {
+	Model     string `json:"model_name"`
+	SCSIModel string `json:"scsi_model_name"`
+	Serial    string `json:"serial_number"`
+	Status    struct {
 		Passed *bool `json:"passed"`
 	} `json:"smart_status"`
 	ATA struct {
 		Table []struct {
+			ID   int    `json:"id"`
 			Name string `json:"name"`
 			Raw  struct {
 				Value uint64 `json:"value"`
 			} `json:"raw"`
 		} `json:"table"`
 	} `json:"ata_smart_attributes"`
+	GrownDefects uint64 `json:"scsi_grown_defect_list"`
+	// SCSIErrors has the keys read, write and verify.
+	SCSIErrors map[string]struct {
+		Uncorrected uint64 `json:"total_uncorrected_errors"`
+	} `json:"scsi_error_counter_log"`
 	NVMe struct {
 		PercentageUsed int     `json:"percentage_used"`
 		MediaErrors    float64 `json:"media_errors"` // a 128-bit counter
@@ -84,7 +92,9 @@ func evaluate(output []byte) v1.DiskHealth {
 	if err := json.Unmarshal(output, &r); err != nil {
 		return v1.DiskHealth{State: v1.DiskUnknown, Reason: "cannot parse the output of smartctl; 7.0 is required"}
 	}
-	out, findings := v1.DiskHealth{Model: r.Model, Serial: r.Serial, State: v1.DiskHealthy}, r.findings()
+	out := v1.DiskHealth{Model: cmp.Or(r.Model, r.SCSIModel), Serial: r.Serial, State: v1.DiskHealthy}
+	findings := r.findings()
+	out.Defects = r.defects()
 	switch passed := r.Status.Passed; {
 	case passed != nil && !*passed:
 		out.State, findings = v1.DiskFailing, slices.Insert(findings, 0, "its SMART health check has failed")
@@ -100,13 +110,41 @@ func evaluate(output []byte) v1.DiskHealth {
 	return out
 }
 
+// IDs of ATA attributes. Their names differ between vendors.
+const (
+	ataReallocated   = 5
+	ataUncorrectable = 187
+	ataPending       = 197
+	ataOffline       = 198
+)
+
+// defects sums the counters that grow as a medium fails. A few remapped sectors are normal as long as they stay few.
+func (r *report) defects() (sum uint64) {
+	for _, a := range r.ATA.Table {
+		if slices.Contains([]int{ataReallocated, ataUncorrectable, ataPending, ataOffline}, a.ID) {
+			sum += uint64(uint16(a.Raw.Value)) // some vendors keep other counters in the upper bytes
+		}
+	}
+	return sum + r.GrownDefects + r.uncorrectedSCSIErrors() + uint64(r.NVMe.MediaErrors)
+}
+
+func (r *report) uncorrectedSCSIErrors() (sum uint64) {
+	for _, counter := range r.SCSIErrors {
+		sum += counter.Uncorrected
+	}
+	return sum
+}
+
 // findings lists the signs of lost data or of wear, which do not make a disk fail its own check.
 func (r *report) findings() (out []string) {
 	for _, a := range r.ATA.Table {
-		isUnreadable := a.Name == "Current_Pending_Sector" || a.Name == "Offline_Uncorrectable"
+		isUnreadable := a.ID == ataPending || a.ID == ataOffline
 		if isUnreadable && a.Raw.Value > 0 {
 			out = append(out, fmt.Sprintf("unreadable sectors (%s): %d", a.Name, a.Raw.Value))
 		}
+	}
+	if count := r.uncorrectedSCSIErrors(); count > 0 {
+		out = append(out, fmt.Sprintf("uncorrected errors: %d", count))
 	}
 	if r.NVMe.MediaErrors > 0 {
 		out = append(out, fmt.Sprintf("media errors: %.0f", r.NVMe.MediaErrors))
@@ -115,4 +153,32 @@ func (r *report) findings() (out []string) {
 		out = append(out, fmt.Sprintf("%d %% of its rated endurance is used", r.NVMe.PercentageUsed))
 	}
 	return out
+}
+
+// failingGrowth is the number of new defects from which a disk counts as failing.
+const failingGrowth = 10
+
+// History holds the fewest defects that each disk has had, by serial number and device.
+type History map[[2]string]uint64
+
+// Rate raises the state of the disks whose defects have grown since they were first seen.
+func (h History) Rate(disks []v1.DiskHealth) {
+	for i := range disks {
+		k := &disks[i]
+		if k.State == v1.DiskUnknown {
+			continue
+		}
+		key := [2]string{k.Serial, k.Device}
+		first, isKnown := h[key]
+		if !isKnown || k.Defects <= first {
+			h[key] = k.Defects
+			continue
+		}
+		k.Reason = strings.TrimPrefix(fmt.Sprintf("%s; new defects: %d", k.Reason, k.Defects-first), "; ")
+		if k.Defects-first >= failingGrowth {
+			k.State = v1.DiskFailing
+		} else if k.State == v1.DiskHealthy {
+			k.State = v1.DiskWarning
+		}
+	}
 }

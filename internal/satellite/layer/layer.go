@@ -13,6 +13,7 @@ package layer
 
 import (
 	"context"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -111,6 +112,8 @@ type Input struct {
 	// entry or is not Present. On a diskless replica, Lower is empty. On an NVMe initiator it contains the
 	// auxiliary devices (Parts), even when taking down.
 	Lower map[int]Device
+	// ThinSpace has an entry for each volume in a thin pool. It is set only when bringing up.
+	ThinSpace map[int]ThinSpace
 	// MayCreate contains the volumes that the layer may initialize because they hold no data.
 	MayCreate map[int]bool
 	// Goals are the goals that layers have requested in place of the instruction's goals; see Output.Goals.
@@ -146,6 +149,9 @@ type Device struct {
 	Planned bool
 }
 
+// ThinSpace is the space of a volume's thin pool, and the part of the volume that is not allocated yet.
+type ThinSpace struct{ FreeKiB, TotalKiB, UnallocatedKiB int64 }
+
 // Output is the result of Plan: the steps to run and the current state of the layer.
 type Output struct {
 	Steps []Step
@@ -166,6 +172,8 @@ type Output struct {
 	LayerIDs map[int]map[string]string
 	// Waiting describes the external events that must occur before the layer can continue.
 	Waiting []string
+	// RescanAfter, unless it is 0, asks for a new plan from a new scan of the storage within that time.
+	RescanAfter time.Duration
 	// InUse reports whether the resource is in use. It is nil if the layer cannot determine that.
 	InUse *bool
 	// DRBD and DRBDVolumes are set by the DRBD layer.

@@ -24,6 +24,9 @@ type Member struct {
 	// Deleting and Inactive replicas are not counted.
 	Deleting bool
 	Inactive bool
+	// InTiedZone is set if the replica may fail together with half of the disks. A diskless voter elsewhere is a
+	// witness.
+	InTiedZone bool
 	// InUse is set if the replica's device is in use.
 	InUse  bool
 	Online bool
@@ -32,6 +35,16 @@ type Member struct {
 }
 
 func (m *Member) isCounted() bool { return !m.Deleting && !m.Inactive }
+
+func (m *Member) isWitness() bool {
+	isVoter := m.Diskless && !m.Client && m.isCounted()
+	return isVoter && !m.InTiedZone
+}
+
+// HasWitness reports whether a diskless voter is outside the tied zones.
+func HasWitness(members []Member) bool {
+	return slices.ContainsFunc(members, func(m Member) bool { return m.isWitness() })
+}
 
 // QuorumSetBy says whether the rules or a user control the quorum option.
 type QuorumSetBy string
@@ -53,6 +66,8 @@ type QuorumInput struct {
 	Current string
 	// AutoTiebreaker is the value of DrbdOptions/auto-add-quorum-tiebreaker.
 	AutoTiebreaker bool
+	// MayAddWitness is set if a tiebreaker can now be created outside the tied zones.
+	MayAddWitness bool
 }
 
 // Values of DRBD's quorum option.
@@ -71,6 +86,8 @@ type QuorumDecision struct {
 
 type memberCount struct {
 	diskful, disklessVoters, tiebreakers int
+	// tiedVoters are those of the disklessVoters that are in a tied zone.
+	tiedVoters int
 	// removingDisk lists the nodes whose disk is being removed. They are counted as diskless.
 	removingDisk []string
 	// noQuorumSupport is a member whose DRBD version has no usable quorum; nil if there is none.
@@ -93,6 +110,9 @@ func countMembers(members []Member) memberCount {
 		case m.Client:
 		case m.Tiebreaker:
 			c.tiebreakers++
+		case m.InTiedZone:
+			c.disklessVoters++
+			c.tiedVoters++
 		default:
 			c.disklessVoters++
 		}
@@ -193,7 +213,7 @@ func NeedsTiebreaker(in QuorumInput) (bool, string) {
 	case c.diskful%2 != 0:
 		return false, fmt.Sprintf("it has %s, an odd number, so one side of a network partition always has a majority",
 			formatDiskfulCount(c.diskful))
-	case c.disklessVoters > 0:
+	case c.disklessVoters > c.tiedVoters, c.disklessVoters > 0 && !in.MayAddWitness && !HasWitness(in.Members):
 		return false, "a diskless replica already breaks the tie"
 	}
 	return true, fmt.Sprintf("it has %s, an even number, which can be split into equal halves",
@@ -221,6 +241,8 @@ func DecideTiebreaker(in QuorumInput) TiebreakerDecision {
 		}
 	}
 	switch {
+	case wanted && in.MayAddWitness && !HasWitness(members):
+		return addWitness(in, members)
 	case wanted && len(tiebreakers) == 0:
 		return addTiebreaker(in, members, reason)
 	case wanted && len(tiebreakers) == 1:
@@ -244,6 +266,12 @@ func DecideTiebreaker(in QuorumInput) TiebreakerDecision {
 		}
 	}
 	return removeSurplusTiebreaker(in, tiebreakers, wanted, reason)
+}
+
+// addWitness adds a tiebreaker outside the tied zones. Other tiebreakers are deleted afterwards.
+func addWitness(in QuorumInput, members []Member) TiebreakerDecision {
+	outside := slices.DeleteFunc(members, func(m Member) bool { return m.InTiedZone })
+	return addTiebreaker(in, outside, "half of its disks can fail with one zone, so it needs a vote in another zone")
 }
 
 // addTiebreaker prefers to reuse a replica that is being deleted, so that no new replica has to be placed.
@@ -285,9 +313,9 @@ func diskfulLastRank(m Member) int {
 func removeSurplusTiebreaker(in QuorumInput, tiebreakers []Member, wanted bool, reason string) TiebreakerDecision {
 	if wanted {
 		reason = "it has another tiebreaker"
-		// Keep the first tiebreaker that is online.
+		// Keep a witness, and among equals the first tiebreaker that is online.
 		slices.SortStableFunc(tiebreakers, func(a, b Member) int {
-			return cmp.Compare(offlineLastRank(a), offlineLastRank(b))
+			return cmp.Or(witnessFirstRank(a)-witnessFirstRank(b), offlineLastRank(a)-offlineLastRank(b))
 		})
 		tiebreakers = tiebreakers[1:]
 	}
@@ -308,6 +336,13 @@ func removeSurplusTiebreaker(in QuorumInput, tiebreakers []Member, wanted bool, 
 			"The tiebreaker of resource '%s' on node '%s' is not needed (%s), but stays until the node is online.",
 			in.Resource, tiebreakers[0].Node, reason),
 	}
+}
+
+func witnessFirstRank(m Member) int {
+	if m.InTiedZone {
+		return 1
+	}
+	return 0
 }
 
 func offlineLastRank(m Member) int {

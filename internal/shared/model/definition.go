@@ -43,6 +43,10 @@ type Definition struct {
 	Scrubs *Scrubs `json:",omitempty"`
 	// Moves is nil unless disks are being moved or rebuilt.
 	Moves *MovePlan `json:",omitempty"`
+	// ReplicaCount is the number of diskful replicas that a user has requested; 0 if the group's place count applies.
+	ReplicaCount int `json:",omitempty"`
+	// UnmetNeed is set while a disk should be added or removed in the background, but cannot be.
+	UnmetNeed *UnmetNeed `json:",omitempty"`
 }
 
 // AutoSnapshotFailure describes consecutive automatic snapshots that could not be taken.
@@ -240,6 +244,8 @@ type ReplicaDRBD struct {
 	PeerSlots int
 	// Client is set for a diskless replica that has no quorum vote.
 	Client bool `json:",omitempty"`
+	// VoteWithheld is set while the rules treat the replica as a Client, because of its zone.
+	VoteWithheld bool `json:",omitempty"`
 	// Membership is the persistent state that determines which peers may connect to the replica.
 	Membership Membership `json:",omitzero"`
 	// UnreliablePeers is that of link.DRBD.
@@ -397,3 +403,6 @@ func (r *Resource) Volume(number int) (Volume, bool) {
 func HasLayer(stack []v1.LayerType, layer v1.LayerType) bool {
 	return slices.Contains(stack, layer)
 }
+
+// HasVote reports whether the replica counts for quorum while it is diskless.
+func (d *ReplicaDRBD) HasVote() bool { return !d.Client && !d.VoteWithheld }

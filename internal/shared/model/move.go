@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // MovePlan lists the pending moves of a resource's disks. They run one at a time, in order.
 type MovePlan struct {
@@ -28,13 +31,25 @@ type Move struct {
 	Returns bool `json:",omitempty"`
 	// KeepsAccess is set if a diskless replica remains at From even if it is not in use.
 	KeepsAccess bool `json:",omitempty"`
+	// ByPolicy is set if a policy would ask for the move again, so that it may be dropped at any time. It ends when the
+	// new disk is complete. From has no pool: that whole replica is deleted once it is unused, as in LINSTOR.
+	ByPolicy bool `json:",omitempty"`
+}
+
+// UnmetNeed describes a change of disks that is blocked before it has started.
+type UnmetNeed struct {
+	// Reason is the kind of its operation. Node is the node whose disk is to be replaced or removed, if there is one.
+	Reason, Node      string
+	Cause, Correction string
+	// Updated is when Cause was determined.
+	Updated time.Time
 }
 
 // Location is a storage pool of a node. Both names are spelled as in the Pool.
 type Location struct{ Node, Pool string }
 
-// String returns the location as NODE/POOL.
-func (l Location) String() string { return l.Node + "/" + l.Pool }
+// String returns the location as NODE/POOL, or as NODE if it has no pool.
+func (l Location) String() string { return strings.TrimSuffix(l.Node+"/"+l.Pool, "/") }
 
 // Location returns the location of a pool.
 func (p *Pool) Location() Location { return Location{p.Node, p.Name} }

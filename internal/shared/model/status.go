@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -285,4 +286,9 @@ func (w *World) SnapshotLost(s *SnapshotDefinition, n SnapshotNode) bool {
 // IsFull reports whether the pool's problem is that it has run out of space.
 func (s *PoolStatus) IsFull() bool {
 	return s.Problem != nil && s.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number()
+}
+
+// HasFailingDisk reports whether SMART predicts the failure of one of the pool's disks.
+func (s *PoolStatus) HasFailingDisk() bool {
+	return slices.ContainsFunc(s.Disks, func(k v1.DiskHealth) bool { return k.State == v1.DiskFailing })
 }

@@ -11,6 +11,10 @@ import (
 // connection writes the connection section for the local node and one peer.
 func (w *writer) connection(me, peer Node) {
 	c := w.r.connection(me.Name, peer.Name)
+	if peer.NonVoting && !w.hasTiebreakerOption() {
+		// DRBD does not count the vote of a peer from which it must not read, and a client has nothing to read.
+		c.Net = withOption(c.Net, Option{Name: "allow-remote-read", Value: "no"})
+	}
 	w.open("connection")
 	w.block(drbd.SectionNet, c.Net)
 	w.block(drbd.SectionPeerDevice, c.PeerDevice)

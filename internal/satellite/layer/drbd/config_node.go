@@ -46,8 +46,12 @@ func (w *writer) metaDisk(n Node, v Volume, local bool) string {
 	return w.quoted(fmt.Sprintf("the metadata device path of volume %d", v.Number), v.MetaPath)
 }
 
+func (w *writer) hasTiebreakerOption() bool {
+	return w.tools.Kernel.AtLeast(drbd.SinceTiebreaker.Kernel) && w.tools.Utils.AtLeast(drbd.SinceTiebreaker.Utils)
+}
+
 func (w *writer) tiebreaker(n Node) {
-	if !w.tools.Kernel.AtLeast(drbd.SinceTiebreaker.Kernel) || !w.tools.Utils.AtLeast(drbd.SinceTiebreaker.Utils) {
+	if !w.hasTiebreakerOption() {
 		w.line("# tiebreaker needs DRBD %s and drbd-utils %s", drbd.SinceTiebreaker.Kernel, drbd.SinceTiebreaker.Utils)
 		return
 	}

@@ -35,6 +35,7 @@ type Layer struct {
 	reconnects     reconnectTimes
 	forgetRequests forgetRequests
 	marks          map[markedVolume]markHistory
+	returning      quorumReturn
 	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.
 	lostMarks    map[string]link.LostMarks
 	resyncStamps map[string]string
@@ -62,7 +63,7 @@ var (
 func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
 		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
-		blankVolumes: map[string]map[int]blankVolume{}}
+		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{}}
 }
 
 // Kind returns v1.LayerTypeDrbd.

@@ -25,6 +25,7 @@ func (l *Layer) observeHistory(line string) {
 		delete(l.resyncStamps, e.Fields["name"])
 	}
 	l.observeMarks(e)
+	l.observeReturn(e)
 }
 
 // setWatching records whether events are being received. Without them, any replica may be resynced unnoticed.
@@ -81,6 +82,7 @@ func (l *Layer) planHistory(
 		return nil
 	}
 	l.recordStalledMarks(o.State, o.Stalls)
+	l.recordLostQuorum(w, o.State)
 	out.Marks = l.classifyMarks(o.State, probed.verifyLogs, task != nil)
 	return l.planScrub(task, w, o.State, out)
 }

@@ -44,7 +44,9 @@ func TestSupport(t *testing.T) {
 		"supported": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", fixedVersion("9.2.19"))
 		}},
-		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently diverge"},
+		"defective module": {prepare: func(m *simhost.Machine) {
+			fakeVersions(m, "9.22.0", fixedVersion("9.2.18"))
+		}, warning: "silently diverge"},
 		"no tools": {
 			prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") },
 			reason:  "drbdmeta is not installed (package drbd-utils)",

@@ -117,11 +117,16 @@ func (l *Layer) findLostMarks(states map[string]State) {
 			delete(l.marks, key)
 		}
 		if h.lasting && h.disconnected && peer.Disk != drbd.DiskDiskless {
-			peers := append(slices.Clip(l.lostMarks[key.resource].PeerIDs), key.peer)
-			slices.Sort(peers)
-			l.lostMarks[key.resource] = link.LostMarks{ID: l.newStamp(), PeerIDs: slices.Compact(peers)}
+			l.addLostMarks(key)
 		}
 	}
+}
+
+// addLostMarks records that a peer may have missed writes. The caller must hold mu.
+func (l *Layer) addLostMarks(at markedVolume) {
+	peers := append(slices.Clip(l.lostMarks[at.resource].PeerIDs), at.peer)
+	slices.Sort(peers)
+	l.lostMarks[at.resource] = link.LostMarks{ID: l.newStamp(), PeerIDs: slices.Compact(peers)}
 }
 
 // reportLostMarks returns the lost marks of a resource, or nil.

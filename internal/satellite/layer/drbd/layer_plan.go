@@ -120,6 +120,7 @@ func buildObserved(in layer.Input, scanned *scanResult, probed *probeResult) Obs
 		ZeroingRecords: probed.zeroingRecords,
 		Lower:          map[int]BackingDevice{},
 		Others:         scanned.states,
+		ThinSpace:      in.ThinSpace,
 	}
 	if in.Resource.DRBD != nil {
 		o.UnreliablePeers = in.Resource.DRBD.UnreliablePeers

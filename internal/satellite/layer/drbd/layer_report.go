@@ -26,6 +26,7 @@ func (v reportBuilder) output(plan Outcome) layer.Output {
 	out := layer.Output{
 		Steps:       layerSteps(*v.w, plan.Steps),
 		Waiting:     plan.Waiting,
+		RescanAfter: plan.RescanAfter,
 		InUse:       inUse(*v.o),
 		DRBD:        v.report(plan),
 		Goals:       v.keepDiskGoals(plan),
@@ -148,6 +149,7 @@ func (v reportBuilder) report(plan Outcome) *link.DRBDReport {
 		ConfigApplied: plan.ConfigApplied,
 		Adjusting:     plan.Adjusts,
 		Stalled:       plan.Stalled,
+		AwaitsPeer:    plan.AwaitsPeer,
 		Forgotten:     completedForgetRequests(v.in.Resource, v.o, v.w),
 	}
 	if plan.ConfigApplied {

@@ -36,10 +36,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -72,6 +74,8 @@ type DesiredState struct {
 	// Reconnect and Discard list the node IDs of peers whose StandAlone connection should be reestablished.
 	// Discard does so by discarding the local data.
 	Reconnect, Discard []int
+	// AwaitPeers is that of link.DRBD.
+	AwaitPeers []int
 	// RecentReconnects lists the node IDs of peers that were reconnected a moment ago.
 	RecentReconnects []int
 	// CancelDiscard lists the node IDs of peers for which an earlier Discard is canceled.
@@ -136,6 +140,8 @@ type ObservedState struct {
 	Stalls []Stall
 	// ZeroingRecords contains, by volume number, the record of the range that was last zeroed for a resize.
 	ZeroingRecords map[int][]byte
+	// ThinSpace is that of layer.Input.
+	ThinSpace map[int]layer.ThinSpace
 	// Lower maps volume numbers to backing devices.
 	Lower map[int]BackingDevice
 }
@@ -171,6 +177,10 @@ type Outcome struct {
 	Waiting []string
 	// Warnings are problems to report to the user.
 	Warnings []string
+	// RescanAfter is that of layer.Output.
+	RescanAfter time.Duration
+	// AwaitsPeer is that of link.DRBDReport.
+	AwaitsPeer bool
 	// Restarts reports that the steps carry out the restart request.
 	Restarts bool
 	// ReconnectedPeers lists the node IDs of the peers that the steps reconnect.
@@ -222,7 +232,7 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 		return p.out, nil
 	}
 	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended,
-		p.recoverFromStall, p.apply, p.initialize, p.grow, p.forgetPeers} {
+		p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -275,8 +285,18 @@ func (p *planner) renderConfig() error {
 	for i, v := range r.Volumes {
 		r.Volumes[i].OmitLocalDisk = v.OmitLocalDisk || slices.Contains(p.omittedDisks, v.Number)
 	}
+	var records []byte
+	if p.awaitsPeer() {
+		p.requireQuorum(&r)
+		records = append(records, awaitingRecord...)
+	}
+	for _, v := range r.Volumes {
+		if p.ownsPause(v.Number) {
+			records = append(records, pauseRecord(v.Number)...)
+		}
+	}
 	file, err := RenderConfig(&r, p.w.Tools, p.w.Header)
-	p.configText = file.Text
+	p.configText = append(file.Text, records...)
 	for _, n := range p.w.Withdrawn {
 		p.configText = append(p.configText, withdrawalRecord(n)...)
 	}

@@ -137,10 +137,12 @@ func (r *Resource) peers() []Node {
 }
 
 // linkedPeers returns the peers to which the local node has a configured connection. Two diskless nodes are
-// never connected to each other.
+// connected only if exactly one has a vote, which the other must count.
 func (r *Resource) linkedPeers() []Node {
 	me, _ := r.localNode()
-	return slices.DeleteFunc(r.peers(), func(n Node) bool { return n.Diskless && me.Diskless })
+	return slices.DeleteFunc(r.peers(), func(n Node) bool {
+		return n.Diskless && me.Diskless && n.NonVoting == me.NonVoting
+	})
 }
 
 // volumes returns the volumes sorted by number.
