@@ -8,6 +8,8 @@ type DiskHealth struct {
 	// State is DiskHealthy, DiskWarning, DiskFailing or DiskUnknown. Reason explains every state but the first.
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
+	// Defects is the sum of the disk's counters of remapped and unreadable sectors and of uncorrected errors.
+	Defects uint64 `json:"defects,omitempty"`
 }
 
 // Values of DiskHealth.State.

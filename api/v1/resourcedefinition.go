@@ -16,6 +16,9 @@ type ResourceDefinition struct {
 	UUID              string                    `json:"uuid,omitempty"`
 	ResourceGroupName string                    `json:"resource_group_name,omitempty"`
 	VolumeDefinitions []VolumeDefinition        `json:"volume_definitions,omitempty"`
+	// ReplicaCount overrides the place count of the resource group, unless it is 0. It is a read-only Holdfast
+	// extension.
+	ReplicaCount int32 `json:"replica_count,omitempty"`
 }
 
 // ResourceDefinitionCreate is the request to create a resource definition.
@@ -36,6 +39,9 @@ type ResourceDefinitionModify struct {
 	DRBDPeerSlots    *FlexInt          `json:"drbd_peer_slots,omitempty"`
 	LayerStack       []LayerType       `json:"layer_stack,omitempty"`
 	ResourceGroup    string            `json:"resource_group,omitempty"`
+	// ReplicaCount sets the number of diskful replicas; 0 selects the place count of the resource group. It is a
+	// Holdfast extension.
+	ReplicaCount *int32 `json:"replica_count,omitempty"`
 }
 
 // ResourceDefinitionCloneRequest is the request to clone a resource.

@@ -4,6 +4,8 @@ package v1
 type ClusterStatus struct {
 	Resources ResourceCounts `json:"resources"`
 	Nodes     NodeCounts     `json:"nodes"`
+	// Tolerance says which failures the resources and the controllers would survive now.
+	Tolerance ToleranceCounts `json:"tolerance"`
 	// Controllers lists the controllers by name, if there are several.
 	Controllers []ControllerMember `json:"controllers,omitempty"`
 	// Alerts is sorted by severity, most severe first, and then by age, oldest first.
@@ -64,7 +66,7 @@ type NodeCounts struct {
 
 // The severities of an Alert.
 const (
-	// AlertCritical means that data is unavailable, or is about to be lost or become unavailable.
+	// AlertCritical means that data is or may be unavailable, or is about to be lost or become unavailable.
 	AlertCritical = "critical"
 	// AlertWarning means that no data is known to be unavailable, but one more failure may change that.
 	AlertWarning = "warning"

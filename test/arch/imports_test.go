@@ -24,7 +24,7 @@ func purePackages() []string {
 		controller + "adopt", controller + "api/authz", controller + "api/routes/...",
 		controller + "api/webui/page", controller + "domain/...", controller + "rules",
 		controller + "status/...", controller + "store", controller + "workflow/...",
-		controller + "feature/...",
+		controller + "core/...", controller + "feature/...",
 		satellite + "layer", satellite + "provider", satellite + "reclaim",
 	}
 }

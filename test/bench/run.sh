@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=test/tools.sh
 . test/tools.sh
 go=${GO:-go}
-all=(main failover stores copy scrub rebalance backups diskstats history pages)
+all=(main failover stores copy scrub rebalance risk backups diskstats history pages)
 
 # measure PACKAGE PATTERN ITERATIONS. Without -v, a skipped benchmark would print nothing.
 measure() { "$go" test -v -vet=off -timeout 0 "$1" -run '^$' -bench "$2" -benchtime "$3x"; }
@@ -21,6 +21,7 @@ for name; do
 	copy) measure ./test/bench Copy 3 ;;
 	scrub) measure ./internal/satellite/rangedigest ThinVolume 3 ;;
 	rebalance) measure ./internal/controller/feature/redundancy Rebalance 3 ;;
+	risk) measure ./internal/controller/status/alerts . 20 ;;
 	backups) measure ./test/s3 'Upload|Restic' 3 ;;
 	diskstats) measure ./internal/satellite/diskstats . 20 ;;
 	history) measure ./internal/controller/monitor . 20 ;;

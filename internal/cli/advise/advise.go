@@ -23,7 +23,7 @@ func Command() *cli.Command {
 				Short:   "Checks the current state of the resources.",
 				Args:    adviseArgs,
 				Run: func(ctx context.Context, c *cli.Call) error {
-					return run(ctx, c, resourceIssues)
+					return run(ctx, c, "", resourceIssues)
 				},
 			},
 			{
@@ -35,8 +35,8 @@ func Command() *cli.Command {
 					s.Pos("node", "name of the node")
 				},
 				Run: func(ctx context.Context, c *cli.Call) error {
-					return run(ctx, c, func(prog string, s clusterState) []issue {
-						node := c.Args.Str("node")
+					node := c.Args.Str("node")
+					return run(ctx, c, node, func(prog string, s clusterState) []issue {
 						if !s.hasNode(node) {
 							// This is not an error, because the linstor client exits with 0.
 							fmt.Fprintf(c.Env.Err, "Warning: there is no storage node '%s'; see '%s node list'.\n",
@@ -56,8 +56,9 @@ func adviseArgs(s *args.Spec) {
 	cli.DeclarePastable(s)
 }
 
-func run(ctx context.Context, c *cli.Call, find func(prog string, s clusterState) []issue) error {
-	s, err := readState(ctx, c)
+// run prints the issues. node is the node that is taken offline, or "".
+func run(ctx context.Context, c *cli.Call, node string, find func(prog string, s clusterState) []issue) error {
+	s, err := readState(ctx, c, node)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func run(ctx context.Context, c *cli.Call, find func(prog string, s clusterState
 	return t.Render(c.Env.Out)
 }
 
-func readState(ctx context.Context, c *cli.Call) (clusterState, error) {
+func readState(ctx context.Context, c *cli.Call, node string) (clusterState, error) {
 	var s clusterState
 	api, err := c.API()
 	if err != nil {
@@ -95,7 +96,18 @@ func readState(ctx context.Context, c *cli.Call) (clusterState, error) {
 	if s.resources, err = api.Resources.View(ctx, client.Filter("resources", names...)); err != nil {
 		return s, err
 	}
-	s.pools, err = api.StoragePools.View(ctx)
+	if s.pools, err = api.StoragePools.View(ctx); err != nil || !s.hasNode(node) {
+		return s, err
+	}
+	report, err := api.Explain.Failure(ctx, client.Filter("nodes", node))
+	if client.IsNotFound(err) {
+		fmt.Fprintln(c.Env.Err, "Warning: this controller cannot predict failures, so only the replicas are counted.")
+		return s, nil
+	}
+	s.stopped = map[string]string{}
+	for _, r := range report.Resources {
+		s.stopped[r.Name] = r.Cause
+	}
 	return s, err
 }
 
@@ -105,4 +117,6 @@ type clusterState struct {
 	groups      []v1.ResourceGroup
 	resources   []v1.ResourceWithVolumes
 	pools       []v1.StoragePool
+	// stopped holds, by resource name, why the controller predicts that I/O stops without the node.
+	stopped map[string]string
 }

@@ -3,7 +3,6 @@ package advise
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
@@ -41,8 +40,11 @@ func (s clusterState) replicas(name string) (diskful, diskless []v1.ResourceWith
 	return diskful, diskless
 }
 
-// placeCount returns the place count of the definition's group, or 0 if it has none.
+// placeCount returns the requested number of diskful replicas, or 0 if there is none.
 func (s clusterState) placeCount(d v1.ResourceDefinition) int {
+	if d.ReplicaCount > 0 {
+		return int(d.ReplicaCount)
+	}
 	for _, g := range s.groups {
 		if cli.SameName(g.Name, d.ResourceGroupName) && g.SelectFilter != nil && g.SelectFilter.PlaceCount != nil {
 			return int(*g.SelectFilter.PlaceCount)
@@ -137,14 +139,7 @@ func maintenanceIssues(prog string, s clusterState, node string) []issue {
 		if !slices.ContainsFunc(slices.Concat(diskful, diskless), isOnNode) {
 			continue
 		}
-		if others := slices.DeleteFunc(impairedNodes(diskful, diskless), func(n string) bool {
-			return cli.SameName(n, node)
-		}); len(others) > 0 {
-			out = append(out, issue{degraded, d.Name,
-				fmt.Sprintf("Resource is not UpToDate or not connected on %s. Without '%s', I/O may stop.",
-					strings.Join(others, ", "), node),
-				fmt.Sprintf("%s doctor %s", prog, d.Name)})
-		}
+		before := len(out)
 		switch {
 		case isUnreplicated(diskful):
 			out = append(out, issue{singleReplica, d.Name,
@@ -163,29 +158,13 @@ func maintenanceIssues(prog string, s clusterState, node string) []issue {
 				"Resource has its only replica on another node, and no replica to fail over to.",
 				fmt.Sprintf("%s rd ap --place-count 2 %s", prog, d.Name)})
 		}
+		isExplained := len(out) > before && out[before].kind == singleReplica
+		if cause := s.stopped[d.Name]; cause != "" && !isExplained {
+			out = append(out, issue{degraded, d.Name, fmt.Sprintf("Without '%s', I/O would stop: %s.", node, cause),
+				fmt.Sprintf("%s doctor %s", prog, d.Name)})
+		}
 	}
 	return out
-}
-
-// impairedNodes returns the nodes whose DRBD replica is not known to be UpToDate, or is not connected to a peer.
-func impairedNodes(diskful, diskless []v1.ResourceWithVolumes) []string {
-	var nodes []string
-	isImpaired := func(v v1.Volume) bool { return v.State == nil || v.State.DiskState != "UpToDate" }
-	for i, r := range slices.Concat(diskful, diskless) {
-		if r.LayerObject == nil || r.LayerObject.DRBD == nil {
-			continue
-		}
-		if i < len(diskful) && slices.ContainsFunc(r.Volumes, isImpaired) {
-			nodes = append(nodes, r.NodeName)
-		}
-		for peer, connection := range r.LayerObject.DRBD.Connections {
-			if !connection.Connected {
-				nodes = append(nodes, peer)
-			}
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
 }
 
 // hasNode reports whether a node exists. Every satellite has at least its diskless pool.

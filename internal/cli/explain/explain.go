@@ -1,6 +1,5 @@
-// Package explain implements the command that explains where a resource would be placed, and why a resource
-// or node is not in its desired state. It only displays the controller's results and makes no decisions of
-// its own.
+// Package explain implements the command that explains where a resource would be placed, why a resource
+// or node is not in its desired state, and what a failure would cause. It only displays the controller's results.
 package explain
 
 import (
@@ -22,7 +21,7 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "explain", Short: "Explains the state of an object, or where a resource would be placed.",
-		Sub: []*cli.Command{placement(),
+		Sub: []*cli.Command{placement(), failure(),
 			objectCommand("resource", "Explains why a resource is not in its desired state.",
 				func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
 					return api.Explain.Resource(ctx, name)

@@ -89,6 +89,7 @@ func modify() *cli.Command {
 			s.Opt("--peer-slots", "number of peer slots in the DRBD metadata of new replicas").Range(1, 31)
 			s.Opt("-p,--port", "preferred DRBD port").Range(1, 65535)
 			s.Opt("--resource-group", "resource group to move to")
+			s.Opt("--replica-count", "number of diskful replicas; 0 follows the resource group").Range(0, 32)
 			s.Pos("name", "name of the definition")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -99,6 +100,7 @@ func modify() *cli.Command {
 			return c.ShowChange(api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), v1.ResourceDefinitionModify{
 				DRBDPort:      c.Args.Int32("port"),
 				DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
+				ReplicaCount:  c.Args.Int32("replica-count"),
 				ResourceGroup: c.Args.Str("resource-group"),
 			}, c.Opts()...))
 		},

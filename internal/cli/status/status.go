@@ -25,6 +25,9 @@ func run(ctx context.Context, c *cli.Call) error {
 		return api.Status(ctx, o...)
 	}, nil, func(s v1.ClusterStatus) error {
 		c.Printf("%s\n", summary(s))
+		if line := tolerance(s.Tolerance); line != "" {
+			c.Printf("Tolerates: %s\n", line)
+		}
 		if len(s.Controllers) > 0 {
 			c.Printf("Controllers: %s\n", controllers(s.Controllers))
 		}
@@ -59,6 +62,26 @@ func summary(s v1.ClusterStatus) string {
 		nodes += fmt.Sprintf(", %d in maintenance", s.Nodes.Maintenance)
 	}
 	return fmt.Sprintf("Health: %s · Resources: %s · Nodes: %s · %s", health(s), resources, nodes, alerts)
+}
+
+// tolerance says which failures the resources and the controllers would survive, or returns "" without resources.
+func tolerance(t v1.ToleranceCounts) string {
+	var parts []string
+	for _, part := range []struct {
+		level v1.Tolerance
+		count int
+	}{{v1.ToleratesZone, t.Zone}, {v1.ToleratesNode, t.Node}, {v1.ToleratesNothing, t.Nothing}} {
+		switch {
+		case part.count == 1:
+			parts = append(parts, string(part.level)+" (1 resource)")
+		case part.count > 1:
+			parts = append(parts, fmt.Sprintf("%s (%d resources)", part.level, part.count))
+		}
+	}
+	if parts == nil {
+		return ""
+	}
+	return strings.Join(parts, ", ") + " · Controller: " + string(t.Controllers)
 }
 
 // controllers lists the controllers with their states.

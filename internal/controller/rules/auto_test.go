@@ -7,15 +7,19 @@ import (
 	"pgregory.net/rapid"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 func (c *cluster) runMaintenance() {
 	c.t.Helper()
-	c.do(func(tx *model.Tx) error { maintenance.MaintainNodes(tx); revisitAll(tx); return nil })
+	c.do(func(tx *model.Tx) error {
+		redundancy.Schedule(tx)
+		redundancy.MaintainNodes(tx)
+		revisitAll(tx)
+		return nil
+	})
 }
 
 func (c *cluster) evacuate(node string, targets, excluded []string) []v1.ApiCallRc {
@@ -23,7 +27,7 @@ func (c *cluster) evacuate(node string, targets, excluded []string) []v1.ApiCall
 	var out []v1.ApiCallRc
 	c.do(func(tx *model.Tx) error {
 		n, _ := tx.Nodes.Get(node)
-		out = maintenance.StartEvacuation(tx, n, targets, excluded)
+		out = redundancy.StartEvacuation(tx, n, targets, excluded)
 		return nil
 	})
 	return out
@@ -96,7 +100,7 @@ func TestEvacuationCanceled(t *testing.T) {
 	c.settle()
 	c.evacuate("n0", nil, nil)
 	c.report("n2", "Inconsistent")
-	c.do(func(tx *model.Tx) error { n, _ := tx.Nodes.Get("n0"); maintenance.Restore(tx, n); return nil })
+	c.do(func(tx *model.Tx) error { n, _ := tx.Nodes.Get("n0"); redundancy.Restore(tx, n); return nil })
 	c.settle()
 	c.expect("n0=disk, n1=disk")
 }
@@ -119,7 +123,7 @@ func TestEvict(t *testing.T) {
 	c.runMaintenance()
 	c.expect("n0=disk inactive, n1=disk, n2=disk")
 	c.setOnline("n0", true)
-	c.do(func(tx *model.Tx) error { n, _ := tx.Nodes.Get("n0"); maintenance.Restore(tx, n); return nil })
+	c.do(func(tx *model.Tx) error { n, _ := tx.Nodes.Get("n0"); redundancy.Restore(tx, n); return nil })
 	c.expect("n0=disk, n1=disk, n2=disk")
 }
 
@@ -220,7 +224,7 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 				c.checkAutomatic("maintenance", want, c.runMaintenance)
 			case op == 5:
 				c.checkAutomatic("balancing", want, func() {
-					c.do(func(tx *model.Tx) error { placement.Balance(tx); return nil })
+					c.do(func(tx *model.Tx) error { redundancy.Balance(tx); return nil })
 				})
 			case op == 6 && !has:
 				kind := rapid.SampledFrom([]model.DisklessKind{model.Diskful, model.DRBDDiskless}).Draw(rt, "kind")
@@ -242,7 +246,7 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 			case op == 10:
 				c.checkAutomatic("evacuating", want, func() { c.evacuate(n, nil, nil) })
 			case op == 11:
-				c.do(func(tx *model.Tx) error { node, _ := tx.Nodes.Get(n); maintenance.Restore(tx, node); return nil })
+				c.do(func(tx *model.Tx) error { node, _ := tx.Nodes.Get(n); redundancy.Restore(tx, node); return nil })
 			case op == 12 && has:
 				if _, known := c.w.ResourceStatus.Get("d", n); known {
 					c.setInUse(n, rapid.Bool().Draw(rt, "used"))
@@ -255,7 +259,7 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 // revisitAll does the housekeeping of every resource.
 func revisitAll(tx *model.Tx) {
 	for d := range tx.Base().Definitions.All {
-		maintenance.AutoDiskful(tx, d.Name)
+		redundancy.AutoDiskful(tx, d.Name)
 		if NeedsRevisit(tx.World, d) {
 			tx.Revisit(d.Name)
 		}

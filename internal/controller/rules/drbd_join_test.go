@@ -66,12 +66,18 @@ func TestNewReplicaWhileNodeOffline(t *testing.T) {
 	if c.mayConnect("n0", "n1") || c.mayConnect("n2", "n1") {
 		t.Error("the peers connect to a node that does not know about the new replica")
 	}
-	c.expectJoined("n3", false)
-	c.reportLink("n0", "n2", "Connected")
-	c.expectJoined("n3", false)
-	c.reportLink("n2", "n0", "Connected")
-	c.expectJoined("n3", true)
+	for _, pair := range [][2]string{{"n0", "n2"}, {"n2", "n0"}} {
+		if n3 := desired.Resource(c.w, c.replica("n3")); !n3.Diskless && !n3.Inactive && len(n3.DRBD.Nodes) > 1 {
+			t.Error("the disk replicates before its peers are connected to it, and know about it")
+		}
+		c.amendReport(pair[0], func(st *model.ResourceStatus) {
+			st.DRBD.Links = []link.DRBDLink{{Peer: pair[1], State: "Connected"}, {Peer: "n3", State: "Connected"}}
+		})
+	}
 	c.settle()
+	if desired.Resource(c.w, c.replica("n3")).Diskless {
+		t.Error("the disk is not created")
+	}
 	c.setOnline("n1", true)
 	if c.mayConnect("n0", "n1") {
 		t.Error("the peers connect to a node before it has applied its instruction")

@@ -39,7 +39,7 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		return false
 	}
 	isUndecided := membership.IsDeletionDeferred(r) && awaitsFirstReports(tx, d)
-	if isUndecided || len(replica.NodesNeedingVote(tx.World, r)) > 0 {
+	if isUndecided || awaitsSuccessor(tx.World, r) || len(replica.NodesNeedingVote(tx.World, r)) > 0 {
 		return true
 	}
 	if r.Diskless != model.Diskful {

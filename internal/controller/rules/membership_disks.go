@@ -18,7 +18,7 @@ func hideDisksFromAllNodes(tx *model.Tx, d *model.Definition) {
 }
 
 // hideDiskFromAllNodes keeps an empty disk out of the DRBD configuration of all nodes while a node with data
-// has no quorum, or would lose quorum by counting a disk that is not connected yet. The replica first
+// has no quorum, or could lose quorum by counting a disk that is not connected yet. The replica first
 // connects as a diskless replica, so that it is already present when its vote starts to count.
 //
 // For that purpose, a joining diskful replica is converted to a diskless replica that has requested a disk.
@@ -33,11 +33,8 @@ func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 	notVisibleYet := justRequested || !membership.IsDiskVisible(r)
 	canHide := notVisibleYet || joinsWithDisk
 	mustHide := pendingEmpty && canHide && endangersQuorum(tx.World, r)
-	// A quorum that depends on the tiebreaker cannot be regained once it is lost. The disk therefore also
-	// stays hidden until it is known whether an offline node still replicates.
-	quorumAtRisk := pendingEmpty && notVisibleYet && len(replica.NodesAtRiskOfLosingQuorum(tx.World, r)) > 0
 	next, m := *r, r.DRBD.Membership
-	m.DiskHiddenFrom = hiddenFromList(mustHide || quorumAtRisk, m.DiskHiddenFrom)
+	m.DiskHiddenFrom = hiddenFromList(mustHide, m.DiskHiddenFrom)
 	if mustHide && joinsWithDisk && !replica.IsPartitioned(tx.World, r.Definition, r.Node) {
 		m.Stage = model.StageMember
 		next.Toggle, next.ToggleTo, next.Diskless = model.ToggleAddRequested, model.Diskful, model.DRBDDiskless

@@ -117,10 +117,9 @@ func TestQuorumStaysUntilReplaced(t *testing.T) {
 	c.reportLink("n0", "n1", "Connected")
 	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	c.expectJoined("n3", false)
 	c.delete("n2")
 	c.report("n2", "")
-	c.expect("n0=disk, n1=disk, n3=disk")
+	c.expect("n0=disk, n1=disk, n3=diskless DISK_ADD_REQUESTED")
 	if got := c.prop(replica.KeyQuorum); got != "majority" {
 		t.Errorf("quorum is %q while a replica is being replaced", got)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -29,6 +29,7 @@ func All() []engine.Rule {
 	}, workflowRules(), []engine.Rule{
 		forEach("mark unreliable peers", touchedLiveDefinitions, markUnreliablePeers),
 		forEach("reconcile the tiebreaker", affectedLiveDRBDDefinitions, reconcileTiebreaker),
+		forEach("withhold votes in tied zones", affectedLiveDRBDDefinitions, withholdVotes),
 		forEach("reconcile the quorum option", affectedLiveDRBDDefinitions, reconcileQuorum),
 		forEach("choose the verify algorithm", affectedLiveDRBDDefinitions, chooseVerifyAlg),
 		forEach("adjust options to the storage", affectedLiveDRBDDefinitions, adjustStorageOptions),

@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -18,7 +19,7 @@ func wasMissingTiebreaker(w *model.World, d *model.Definition) bool {
 	if !ok {
 		return false
 	}
-	in := replica.QuorumInput(w, previous)
+	in := risk.TiebreakerInput(w, previous)
 	for i := range in.Members {
 		in.Members[i].Inactive = in.Members[i].Inactive || in.Members[i].Deleting
 	}
@@ -32,7 +33,7 @@ func NeedsRevisit(w *model.World, d *model.Definition) bool {
 	if d.Deleting != nil || !replica.IsReplicated(d) {
 		return false
 	}
-	isUndecided := drbd.DecideTiebreaker(replica.QuorumInput(w, d)).Action != drbd.TiebreakerKeep
+	isUndecided := drbd.DecideTiebreaker(risk.TiebreakerInput(w, d)).Action != drbd.TiebreakerKeep
 	return isUndecided || wasMissingTiebreaker(w, d) || len(flows.Waits(w, d)) > 0
 }
 
@@ -48,7 +49,7 @@ func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
 	searchAgain := tx.ChangedByRequest(d.Name) || tx.Touched().All
 	keepOpenedTiebreakers(tx, d)
 	for range maxDecisions {
-		in := replica.QuorumInput(tx.World, d)
+		in := risk.TiebreakerInput(tx.World, d)
 		in.Members = excludeEarlierDeletions(tx, d, in.Members)
 		hasJoining := countJoiningAsActive(tx.World, d, in.Members)
 		decision := drbd.DecideTiebreaker(in)
@@ -177,7 +178,7 @@ func needsTiebreakerAfterMigration(tx *model.Tx, d *model.Definition) bool {
 			leaving[model.Key(from)] = true
 		}
 	}
-	in := replica.QuorumInput(tx.World, d)
+	in := risk.TiebreakerInput(tx.World, d)
 	in.Members = slices.DeleteFunc(excludeEarlierDeletions(tx, d, in.Members), func(m drbd.Member) bool {
 		return leaving[model.Key(m.Node)]
 	})
@@ -187,9 +188,13 @@ func needsTiebreakerAfterMigration(tx *model.Tx, d *model.Definition) bool {
 
 func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	stack := replica.Stack(tx.World, d, nil)
-	c, ok := placement.PlaceTiebreaker(tx.World, d, stack)
+	c, ok := placement.PlaceTiebreaker(tx.World, d, stack, tiedNodes(tx.World, d))
+	hasVoter := slices.ContainsFunc(replica.Replicas(tx.World, d.Name), isSteadyVoter)
+	if !ok && !hasVoter {
+		c, ok = placement.PlaceTiebreaker(tx.World, d, stack, nil) // it covers the failure of a node
+	}
 	if !ok {
-		if d.Moves != nil || !needsTiebreakerAfterMigration(tx, d) {
+		if hasVoter || d.Moves != nil || !needsTiebreakerAfterMigration(tx, d) {
 			return false
 		}
 		fix := replica.TiebreakerAdvice(tx.World, d)

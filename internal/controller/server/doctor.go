@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -44,8 +44,8 @@ func (h *housekeeping) checkResource(ctx context.Context, key string) (again tim
 		expire := func(tx *model.Tx) []string { repair.ExpireRequests(tx, key); return nil }
 		again, errs = checkInterval, append(errs, h.commit(ctx, "doctor", expire))
 	}
-	if maintenance.NeedsAutoDiskful(w, d) {
-		adjust := func(tx *model.Tx) []string { return maintenance.AutoDiskful(tx, key) }
+	if redundancy.NeedsAutoDiskful(w, d) {
+		adjust := func(tx *model.Tx) []string { return redundancy.AutoDiskful(tx, key) }
 		again, errs = checkInterval, append(errs, h.commit(ctx, "housekeeping", adjust))
 	}
 	if repair.NeedsAutoHeal(w, d) {

@@ -3,16 +3,13 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
@@ -138,8 +135,8 @@ func (h *housekeeping) process(ctx context.Context, key string) (again time.Dura
 			h.queue.AddAfter(taskRules+"/"+model.Key(d.Name), retryInterval-checkInterval)
 		}
 	case taskNodes:
-		if maintenance.NodesNeedAttention(h.eng.World()) {
-			again, err = checkInterval, h.commit(ctx, "housekeeping", maintenance.MaintainNodes)
+		if redundancy.NodesNeedAttention(h.eng.World()) {
+			again, err = checkInterval, h.commit(ctx, "housekeeping", redundancy.MaintainNodes)
 		}
 	case taskTargets:
 		err = h.updateTargets(ctx)
@@ -225,19 +222,22 @@ func (h *housekeeping) recordSpace(ctx context.Context) (again time.Duration, er
 	return now.Truncate(time.Hour).Add(time.Hour).Sub(now), err
 }
 
-// balance adjusts the number of replicas to the place count of their resource group, at the configured interval.
+// balance adjusts the number of replicas at the configured interval.
 func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
-	interval := placement.BalanceInterval(h.eng.World())
+	interval := redundancy.BalanceInterval(h.eng.World())
 	if wait := interval - time.Since(h.balanced); wait > 0 {
 		return wait, nil
 	}
-	h.balanced = time.Now()
-	return interval, h.commit(ctx, "balance", func(tx *model.Tx) (actions []string) {
-		for _, a := range placement.Balance(tx) {
-			actions = append(actions, fmt.Sprintf("balanced resource '%s': %s", a.Definition, a.Message))
-		}
-		return actions
+	var outcome redundancy.Outcome
+	err := h.commit(ctx, "balance", func(tx *model.Tx) []string {
+		outcome = redundancy.Balance(tx)
+		return outcome.Log
 	})
+	if outcome.IsQueued {
+		return checkInterval, err
+	}
+	h.balanced = time.Now()
+	return interval, err
 }
 
 // startScrubs starts the scheduled scrubs that are due. The search reads all resources, so it runs outside of a

@@ -26,6 +26,7 @@ func (h *housekeeping) wakeMoves(w *model.World, t model.Touched) {
 		h.queue.AddAfter(taskMoves, moveDelay)
 	}
 	if t.All || len(t.Definitions)+len(t.DirectNodes) > 0 {
+		h.queue.AddAfter(taskMoves, checkInterval) // an evacuation may end without any move
 		h.queue.AddAfter(taskRebuild, retryInterval)
 	}
 	if t.All {

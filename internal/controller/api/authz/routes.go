@@ -78,6 +78,7 @@ reader        GET                  /v1/error-reports
 reader        GET                  /v1/error-reports/{reportid}
 reader        GET                  /v1/events/drbd/promotion
 reader        GET                  /v1/events/nodes
+reader        GET                  /v1/explain/failure
 reader        GET                  /v1/explain/nodes/{node}
 reader        GET                  /v1/explain/resources/{resource}
 reader        GET                  /v1/files

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

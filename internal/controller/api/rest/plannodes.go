@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

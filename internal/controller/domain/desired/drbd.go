@@ -55,6 +55,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		return out
 	}
 	s.setSections(out, self)
+	out.AwaitPeers = peersToAwait(w, d, r)
 	proxied := false
 	for o := range w.Resources.Under(d.Name) {
 		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsInPeerConfig(o) {
@@ -82,6 +83,26 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	}
 	slices.SortFunc(out.Nodes, func(a, b link.DRBDNode) int { return compareNames(a.Name, b.Name) })
 	return out
+}
+
+// peersToAwait returns link.DRBD.AwaitPeers. A user who has set the quorum option has decided otherwise.
+func peersToAwait(w *model.World, d *model.Definition, r *model.Resource) (ids []int) {
+	if d.Props[model.KeyQuorum] != drbd.QuorumOff || membership.IsDiskless(r) {
+		return nil
+	}
+	if _, isSet := w.UserQuorum(d); isSet {
+		return nil
+	}
+	for o := range w.Resources.Under(d.Name) {
+		n, ok := w.Nodes.Get(o.Node)
+		wasDeactivated := o.Inactive && ok && !n.Evicted
+		isDiskfulPeer := o.Node != r.Node && o.DRBD != nil && !membership.IsDisklessForAllPeers(o)
+		mayBeAhead := isDiskfulPeer && !wasDeactivated
+		if mayBeAhead && !membership.IsLeaving(o) {
+			ids = append(ids, o.DRBD.NodeID)
+		}
+	}
+	return ids
 }
 
 // HasMetadataOnNode reports whether the node currently has DRBD metadata for the replica or is about to
@@ -141,7 +162,7 @@ func HasWithheldVolume(w *model.World, r *model.Resource) bool {
 // nodeEntry returns the DRBD node entry for a replica.
 func (s *scope) nodeEntry(m *replica, diskless bool) link.DRBDNode {
 	n := link.DRBDNode{Name: m.r.Node, Uname: m.r.Node, NodeID: m.r.DRBD.NodeID, Diskless: diskless,
-		Client: diskless && m.r.DRBD.Client}
+		Client: diskless && !m.r.DRBD.HasVote()}
 	if len(m.r.DRBD.Ports) > 0 {
 		n.Port = m.r.DRBD.Ports[0]
 	}
@@ -310,7 +331,7 @@ func winnerGI(uuid string, deletions int) string {
 func IsZeroFilled(w *model.World, node, pool string, stack []v1.LayerType) bool {
 	p, ok := w.Pools.Get(node, pool)
 	isZeroFilled := ok && !p.Diskless() && capability.Of(p.Kind).Has(capability.ZeroFilled)
-	return isZeroFilled && isPlain(stack)
+	return isZeroFilled && IsPlain(stack)
 }
 
 // WipesNewVolumes reports whether a node overwrites the new volumes of a pool with zeros.
@@ -323,8 +344,8 @@ func WipesNewVolumes(w *model.World, node, pool string) bool {
 	return !prop.IsFalse(value)
 }
 
-// isPlain reports whether there is no layer between DRBD and the storage.
-func isPlain(stack []v1.LayerType) bool {
+// IsPlain reports whether there is no layer between DRBD and the storage.
+func IsPlain(stack []v1.LayerType) bool {
 	return !slices.ContainsFunc(stack, func(l v1.LayerType) bool {
 		return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage
 	})

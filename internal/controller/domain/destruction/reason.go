@@ -51,7 +51,7 @@ func diskReason(w *model.World, d *model.Definition, r *model.Resource) string {
 	case d.Moves != nil || replica.MigrationTarget(replica.Replicas(w, d.Name), r.Node) != nil:
 		return "the replica is being moved"
 	}
-	return "the resource has more replicas than its group requests"
+	return "the resource has more replicas than were requested"
 }
 
 func snapshotReason(s *model.SnapshotDefinition) string {

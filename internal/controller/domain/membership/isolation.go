@@ -50,7 +50,7 @@ func IsolationReason(r, peer *model.Resource) Reason {
 		return Inactive
 	case IsJoining(r):
 		return UnknownToPeers
-	case peer.DRBD != nil && IsFullyDiskless(r) && IsDisklessForPeer(r, peer):
+	case peer.DRBD != nil && IsFullyDiskless(r) && hasNothingToExchange(r, peer):
 		return NoDisks
 	}
 	for _, isolation := range r.DRBD.Membership.Isolated {
@@ -59,4 +59,10 @@ func IsolationReason(r, peer *model.Resource) Reason {
 		}
 	}
 	return Connected
+}
+
+// hasNothingToExchange reports whether the diskless replica r needs no connection to peer. A client must know the
+// diskless voters: DRBD on its node counts its own vote even so, and would let it win a tie that they decide otherwise.
+func hasNothingToExchange(r, peer *model.Resource) bool {
+	return IsDisklessForPeer(r, peer) && r.DRBD.HasVote() == peer.DRBD.HasVote()
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"strconv"
@@ -114,6 +115,7 @@ func autoplace(
 		q.Veto = nodesWithLeftovers(tx.World, d.Name)
 	}
 	q.Resource = d.Name
+	q.WhyNoRoom = roomCheck(tx.World, d, stack, cmp.Or(q.Additional, q.PlaceCount))
 	q.AllowMixing = mixing.IsAllowed(tx.World, d)
 	q.MinIOSizeBytes = mixing.FrozenBlockSize(tx.World, d)
 	if q.VolumeSizesKiB, err = volumeSizes(tx.World, d, stack); err != nil {
@@ -127,6 +129,9 @@ func FilterFor(w *model.World, d *model.Definition, override *v1.AutoSelectFilte
 	base := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		base = g.Filter
+	}
+	if d.ReplicaCount > 0 {
+		base.PlaceCount = new(v1.FlexInt(d.ReplicaCount))
 	}
 	return Overlay(base, override)
 }

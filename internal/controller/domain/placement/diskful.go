@@ -110,8 +110,8 @@ func nodesUnableToAddDisk(w *model.World, definition string) map[string]string {
 	return out
 }
 
-// AddReplacement creates a diskful replica at the location that FindReplacement returned. The replica on node
-// from is deleted once the new replica is UpToDate.
+// AddReplacement creates a diskful replica with the layers of the replica on node from, if there is one. That
+// replica is deleted once the new replica is UpToDate.
 func AddReplacement(tx *model.Tx, d *model.Definition, c placer.Decision, from string) ([]v1.ApiCallRc, error) {
-	return addDiskful(tx, d, c, replica.Stack(tx.World, d, nil), from)
+	return addDiskful(tx, d, c, replica.StackForDisk(tx.World, d, from), from)
 }

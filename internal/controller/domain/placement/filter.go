@@ -184,3 +184,14 @@ func toProviderKinds(list []string) []v1.ProviderKind {
 	}
 	return out
 }
+
+// StatedCount returns the total number of disks that a request asks for, or 0. f may be nil.
+func StatedCount(f *v1.AutoSelectFilter) int {
+	if f == nil || f.PlaceCount == nil || f.DisklessType != "" {
+		return 0
+	}
+	if f.AdditionalPlaceCount != nil && *f.AdditionalPlaceCount > 0 {
+		return 0
+	}
+	return max(0, int(*f.PlaceCount))
+}

@@ -157,7 +157,7 @@ func describePool(u poolInputs) *placer.Pool {
 	}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
-		out.MinIOSizeBytes = st.MinIOSizeBytes
+		out.MinIOSizeBytes, out.HasFailingDisk = st.MinIOSizeBytes, st.HasFailingDisk()
 	}
 	if out.Thin {
 		u.setThinLimits(out)

@@ -7,7 +7,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -18,13 +17,12 @@ type Relocation struct {
 	deployed []placer.Replica
 }
 
-// NewRelocation returns a Relocation that starts from the current replicas.
-func NewRelocation(w *model.World, d *model.Definition) (*Relocation, error) {
+// NewRelocation returns a Relocation for a disk with the given layers, which starts from the current replicas.
+func NewRelocation(w *model.World, d *model.Definition, stack []v1.LayerType) (*Relocation, error) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
 	}
-	stack := replica.Stack(w, d, nil)
 	q, err := Query(w, &filter, stack)
 	if err != nil {
 		return nil, err
@@ -75,15 +73,8 @@ func (r *Relocation) Assume(from string, to *placer.Pool) {
 		SharedSpace: to.SharedSpace})
 }
 
-// FindReplacement finds the location for a replica that replaces the replica on node from. If targets is not
-// empty, only those nodes are used. The excluded nodes are never used.
-func FindReplacement(
-	w *model.World, d *model.Definition, from string, targets, excluded []string,
-) (placer.Decision, error) {
-	r, err := NewRelocation(w, d)
-	if err != nil {
-		return placer.Decision{}, err
-	}
+// Restrict limits the new disk to the nodes in targets, unless that is empty, and keeps it off the excluded nodes.
+func (r *Relocation) Restrict(w *model.World, targets, excluded []string) {
 	if listed := r.Query.NodeNames; len(targets) > 0 {
 		r.Query.NodeNames = slices.DeleteFunc(slices.Clone(targets), func(n string) bool {
 			return !slices.ContainsFunc(listed, func(l string) bool { return model.Key(l) == model.Key(n) })
@@ -92,15 +83,9 @@ func FindReplacement(
 			r.Query.NodeNames = targets
 		}
 	}
-	for _, n := range excluded {
-		if got, ok := w.Nodes.Get(n); ok {
-			n = got.Name
+	for _, name := range excluded {
+		if n, ok := w.Nodes.Get(name); ok {
+			r.Query.Veto[n.Name] = "it was excluded with --do-not-target"
 		}
-		r.Query.Veto[n] = "it was excluded with --do-not-target"
 	}
-	res, err := r.Place(Nodes(w), Pools(w), from)
-	if err != nil {
-		return placer.Decision{}, err
-	}
-	return res.Chosen[0], nil
 }

@@ -1,8 +1,7 @@
 package placement
 
 import (
-	"maps"
-	"slices"
+	"cmp"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
@@ -73,16 +72,7 @@ func CheckReplicaSpace(w *model.World, d *model.Definition, spec replica.Spec) e
 			neededKiB[p.Name] += kib
 		}
 	}
-	for name, kib := range neededKiB {
-		p, _ := w.Pools.Get(spec.Node, name)
-		if err := checkPoolUsable(w, p); err != nil {
-			return err
-		}
-		if err := checkFreeSpace(w, p, kib); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkNewDisk(w, d, spec.Node, spec.Stack, neededKiB)
 }
 
 // CheckSpaceToAddDisk checks that the pools have enough space to add a disk to a diskless replica.
@@ -110,16 +100,7 @@ func CheckSpaceToAddDisk(w *model.World, d *model.Definition, r *model.Resource,
 			neededKiB[p.Name] += kib
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(neededKiB)) {
-		p, _ := w.Pools.Get(r.Node, name)
-		if err := checkPoolUsable(w, p); err != nil {
-			return err
-		}
-		if err := checkFreeSpace(w, p, neededKiB[name]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkNewDisk(w, d, r.Node, disk.StackOn(w, d, r), neededKiB)
 }
 
 // CheckSpaceForNewVolume checks that the pools of a deployed definition have enough space for an additional
@@ -163,7 +144,7 @@ func CheckSpaceToGrow(w *model.World, d *model.Definition, number int, moreKiB i
 			return err
 		}
 		if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
-			if err := checkFreeSpace(w, p, after-before); err != nil {
+			if err := cmp.Or(checkFreeSpace(w, p, after-before), checkRoomToGrow(w, r, p, after-before)); err != nil {
 				return err
 			}
 		}

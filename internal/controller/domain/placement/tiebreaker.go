@@ -10,8 +10,11 @@ import (
 type Location struct{ Node, Pool string }
 
 // PlaceTiebreaker finds a location for a tiebreaker. It tries the group's filter, then the filter without its
-// replica constraints, and then any node, because any third vote is better than none.
-func PlaceTiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Location, bool) {
+// replica constraints, and then any node, because any third vote is better than none. veto holds the nodes that
+// must not be used, with the reasons.
+func PlaceTiebreaker(
+	w *model.World, d *model.Definition, stack []v1.LayerType, veto map[string]string,
+) (Location, bool) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
@@ -24,7 +27,7 @@ func PlaceTiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) 
 		if err != nil {
 			continue
 		}
-		q.Resource, q.Diskless = d.Name, true
+		q.Resource, q.Diskless, q.Veto = d.Name, true, veto
 		q.PlaceCount, q.Additional = 0, 1
 		res, err := placer.Place(nodes, pools, deployed, q)
 		if err == nil && len(res.Chosen) == 1 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -45,7 +44,7 @@ func TestViolationChecker(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			tx := txWithReplicas(2, time.Hour, "UpToDate", c.change)
+			tx := txWithReplicas(2, c.change)
 			d, _ := tx.Definitions.Get("data")
 			if got := ViolationChecker(tx.World, &model.Group{
 				Name:   "grp",
@@ -59,7 +58,7 @@ func TestViolationChecker(t *testing.T) {
 
 // A checker that has already seen other definitions returns the same result as a new checker.
 func TestViolationCheckerCache(t *testing.T) {
-	tx := txWithReplicas(0, time.Hour, "", func(tx *model.Tx) {
+	tx := txWithReplicas(0, func(tx *model.Tx) {
 		for i, rack := range []string{"a", "b", "a", ""} {
 			n := &model.Node{Name: fmt.Sprint("n", i), Type: model.NodeSatellite}
 			if rack != "" {
@@ -101,4 +100,24 @@ func TestViolationCheckerCache(t *testing.T) {
 			}
 		}
 	}
+}
+
+// txWithReplicas returns a transaction on four nodes with one definition, which has the given number of replicas.
+func txWithReplicas(count int, change func(*model.Tx)) *model.Tx {
+	tx := model.NewWorld().Begin(model.Env{})
+	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
+	tx.PutDefinition(&model.Definition{Name: "data", Group: "grp", Stack: stack})
+	for i := range 4 {
+		name := fmt.Sprint("n", i)
+		tx.PutNode(&model.Node{Name: name, Type: model.NodeSatellite})
+		tx.PutPool(&model.Pool{Node: name, Name: "pool", Kind: v1.ProviderKindLvmThin})
+		if i < count {
+			tx.PutResource(&model.Resource{Definition: "data", Node: name, Stack: stack,
+				Volumes: []model.Volume{{Pool: "pool"}}})
+		}
+	}
+	if change != nil {
+		change(tx)
+	}
+	return tx
 }

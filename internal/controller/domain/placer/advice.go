@@ -74,7 +74,9 @@ func (g *rejectionGroup) tip() string {
 		return "end the maintenance of " + nodes
 	case CodeEvacuating, CodeEvicted:
 		return "restore node " + nodes
-	case CodeNotEnoughSpace:
+	case CodeFailingDisk:
+		return "replace the failing disk on " + nodes
+	case CodeNotEnoughSpace, CodeNoRoomForData:
 		return "free or add space on " + nodes + ", or request smaller volumes"
 	case CodeThinFree:
 		return "free space in the thin pools on " + nodes + ", or lower " + KeyMinThinFree

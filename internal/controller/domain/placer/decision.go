@@ -36,6 +36,8 @@ const (
 	CodeNoCapacity          Code = "capacity_unknown"
 	CodeNotEnoughSpace      Code = "not_enough_space"
 	CodeThinFree            Code = "thin_pool_low"
+	CodeNoRoomForData       Code = "no_room_for_data"
+	CodeFailingDisk         Code = "failing_disk"
 	CodePoolNotListed       Code = "pool_not_listed"
 	CodeKindNotListed       Code = "provider_not_listed"
 	CodeSharedSpace         Code = "shared_space_used"

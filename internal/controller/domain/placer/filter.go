@@ -67,6 +67,14 @@ func (w *solver) evaluateStorage(p *Pool) cause {
 	if w.familiesOf(p)&w.families == 0 {
 		return cause{code: CodeMixing, item: string(p.Kind), observed: w.kinds}
 	}
+	if p.HasFailingDisk {
+		return cause{code: CodeFailingDisk}
+	}
+	if w.q.WhyNoRoom != nil {
+		if reason := w.q.WhyNoRoom(p); reason != "" {
+			return cause{code: CodeNoRoomForData, item: reason}
+		}
+	}
 	return cause{}
 }
 

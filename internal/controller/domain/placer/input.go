@@ -32,6 +32,10 @@ type Pool struct {
 	SharedSpace string
 	// NoAutoplace is true if the AutoplaceTarget property is false for this pool.
 	NoAutoplace bool
+	// MaxVolumeKiB, if it is set, further limits the size of new volumes in a thin pool.
+	MaxVolumeKiB *int64
+	// HasFailingDisk is true if SMART predicts the failure of one of its disks.
+	HasFailingDisk bool
 	// MaxThroughput is the throughput capacity of the pool, and UsedThroughput is the sum of its volumes'
 	// limits. The user chooses the unit.
 	MaxThroughput  int64

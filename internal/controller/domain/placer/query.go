@@ -42,6 +42,8 @@ type Query struct {
 	Providers            []v1.ProviderKind
 	// VolumeSizesKiB are the sizes of the backing volumes.
 	VolumeSizesKiB []int64
+	// WhyNoRoom returns why the data that a new replica receives does not fit into a pool, or "". It may be nil.
+	WhyNoRoom func(*Pool) string
 	// MinIOSizeBytes is the fixed block size of the definition's volumes. Pools with a larger minimum I/O
 	// size are rejected. It is 0 while the block size can still change; all new replicas must then have the
 	// same minimum I/O size.

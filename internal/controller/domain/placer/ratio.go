@@ -67,6 +67,9 @@ func UsableKiB(p *Pool) int64 {
 	}
 	byFree := scale(p.FreeKiB, p.RatioFree)
 	byTotal := scale(p.TotalKiB, p.RatioTotal) - p.committedKiB()
+	if p.MaxVolumeKiB != nil {
+		byFree = min(byFree, *p.MaxVolumeKiB)
+	}
 	return max(min(byFree, byTotal), 0)
 }
 

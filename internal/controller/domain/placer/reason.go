@@ -81,6 +81,10 @@ func (c *cause) nodeText() string {
 	case CodeReplicasOnDifferent:
 		return fmt.Sprintf("nodes with %s already hold %s, and the limit is %d",
 			c.observed, plural(c.have, "replica"), c.want)
+	case CodeFailingDisk:
+		return "one of its disks is failing"
+	case CodeNoRoomForData:
+		return c.item
 	case CodeAutoplaceTarget:
 		return "AutoplaceTarget is false for the " + c.item
 	case CodeLayer, CodeProvider:

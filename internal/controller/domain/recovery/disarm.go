@@ -26,7 +26,7 @@ func (m *merge) disarm(r *resource) (unfinished []string) {
 		note("it was being cloned")
 		d.Clone = nil
 	}
-	d.Deleting, d.Rollback, d.Scrubs, d.Moves = nil, nil, finishedScrubs(d.Scrubs), nil
+	d.Deleting, d.Rollback, d.Scrubs, d.Moves, d.UnmetNeed = nil, nil, finishedScrubs(d.Scrubs), nil, nil
 	m.omitDestroyedVolumes(r, note)
 	for i := range d.Volumes {
 		disarmVolume(&d.Volumes[i], note)
@@ -143,7 +143,8 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 			d.Membership.Stage = model.StageMember
 		}
 		r.DRBD = &model.ReplicaDRBD{NodeID: d.NodeID, Ports: d.Ports, PeerSlots: d.PeerSlots, Client: d.Client,
-			Membership: d.Membership, RetractDiscard: slices.Concat(d.RetractDiscard, d.Discard)}
+			VoteWithheld: d.VoteWithheld, Membership: d.Membership,
+			RetractDiscard: slices.Concat(d.RetractDiscard, d.Discard)}
 	}
 	return true
 }

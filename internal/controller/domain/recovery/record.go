@@ -156,7 +156,7 @@ func recordedResource(w *model.World, d *model.Definition) *resource {
 	r := storedResource(w, d.Name)
 	r.Definition, r.Connections = *d, values(w.ResourceConns.Under(d.Name))
 	// The frequent changes of moves and running scrubs would make the nodes' records differ.
-	r.Definition.Scrubs, r.Definition.Moves = finishedScrubs(d.Scrubs), nil
+	r.Definition.Scrubs, r.Definition.Moves, r.Definition.UnmetNeed = finishedScrubs(d.Scrubs), nil, nil
 	r.Target, _ = w.TargetOf(d.Name)
 	r.Files = slices.DeleteFunc(values(w.Files.All), func(f model.ExternalFile) bool {
 		return !desired.ReferencesFile(d, f.Path)

@@ -330,13 +330,13 @@ func poolProperty(w *model.World, d *model.Definition, vd model.VolumeDefinition
 }
 
 // Stack returns the effective layer stack. In order of precedence, it comes from the request, the definition,
-// the group or the default.
+// the group or the default. See also StackForDisk.
 func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.LayerType {
 	switch {
 	case len(requested) > 0:
 		return requested
 	case len(d.Stack) > 0:
-		return d.Stack
+		return keepEncryption(w, d, d.Stack)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok && len(g.Filter.LayerStack) > 0 {
 		var out []v1.LayerType
@@ -348,6 +348,27 @@ func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.L
 	return name.ChooseStack(nil, nil, nil, slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool {
 		return v.Encrypted
 	}))
+}
+
+// StackForDisk returns the layers of a disk that replaces the disk on a node, if that node has one.
+func StackForDisk(w *model.World, d *model.Definition, replacedNode string) []v1.LayerType {
+	if r, ok := w.Resources.Get(d.Name, replacedNode); ok && r.Diskless == model.Diskful {
+		return r.Stack
+	}
+	return Stack(w, d, nil)
+}
+
+// keepEncryption replaces default layers that would replicate an encrypted disk to an unencrypted disk.
+func keepEncryption(w *model.World, d *model.Definition, stack []v1.LayerType) []v1.LayerType {
+	if !hasDRBD(stack) || model.HasLayer(stack, v1.LayerTypeLuks) {
+		return stack
+	}
+	for r := range w.Resources.Under(d.Name) {
+		if NeedsMetadata(r) && model.HasLayer(r.Stack, v1.LayerTypeLuks) {
+			return r.Stack
+		}
+	}
+	return stack
 }
 
 // PoolFor returns the pool in which a volume of a new replica would be created.

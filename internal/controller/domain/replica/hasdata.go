@@ -3,7 +3,6 @@ package replica
 import (
 	"slices"
 
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -59,7 +58,7 @@ func reliabilityOf(w *model.World, r *model.Resource) (rank reliability, cause s
 		if st.IsFull() {
 			rank, cause = storageFailing, "is in the full storage pool '"+pool+"'"
 		}
-		if slices.ContainsFunc(st.Disks, func(k v1.DiskHealth) bool { return k.State == v1.DiskFailing }) {
+		if st.HasFailingDisk() {
 			rank, cause = storageFailing, "is in storage pool '"+pool+"', which has a failing disk"
 		}
 	}

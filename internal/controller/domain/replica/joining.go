@@ -123,7 +123,12 @@ func onlineDiskful(w *model.World, definition, except string) []*model.Resource 
 
 func isWithoutQuorum(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
+	return ok && !ReportsQuorum(st)
+}
+
+// ReportsQuorum reports whether no volume in a report is known to be without quorum.
+func ReportsQuorum(st *model.ResourceStatus) bool {
+	return !slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
 }
 
 // isVolumeWithoutQuorum reports whether a node is known to have no quorum for the volume.

@@ -46,14 +46,10 @@ func Members(w *model.World, definition string) []drbd.Member {
 func QuorumInput(w *model.World, d *model.Definition) drbd.QuorumInput {
 	in := drbd.QuorumInput{Resource: d.Name, Members: Members(w, d.Name), SetBy: drbd.QuorumByRules,
 		Current: d.Props[KeyQuorum], AutoTiebreaker: true}
-	levels := w.Scope(d).DefinitionOptions()
-	for _, l := range levels {
-		if l.Props[KeyQuorumSetBy] == string(drbd.QuorumByUser) {
-			in.SetBy, in.UserValue = drbd.QuorumByUser, l.Props[KeyQuorum]
-			break
-		}
+	if value, isSet := w.UserQuorum(d); isSet {
+		in.SetBy, in.UserValue = drbd.QuorumByUser, value
 	}
-	if v, ok := prop.Get(KeyTiebreaker, levels...); ok {
+	if v, ok := w.Prop(d, KeyTiebreaker); ok {
 		in.AutoTiebreaker = prop.IsTrue(v)
 	}
 	return in

@@ -9,20 +9,11 @@ import (
 // quorumAll is the quorum setting that requires the votes of all diskful replicas.
 const quorumAll = "all"
 
-// NodesLosingQuorum returns the nodes that would lose quorum if they counted the disk of r now. These nodes
-// are not connected to r, and DRBD counts a configured disk whether or not it is present. Nodes that have not
+// NodesLosingQuorum returns the nodes that could lose quorum if they counted the disk of r now. These nodes are not
+// connected to r, and DRBD counts a configured disk whether or not it is present. One more disk is assumed to be
+// missing, because a node may fail at any time, and DRBD notices that only after its ping timeout. Nodes that have not
 // reported their state are not included.
 func NodesLosingQuorum(w *model.World, r *model.Resource) []string {
-	return nodesLosingQuorum(w, r, false)
-}
-
-// NodesAtRiskOfLosingQuorum is like NodesLosingQuorum, but assumes that every offline node has failed. DRBD
-// detects a failed peer only after the ping timeout and reports the connection as established until then.
-func NodesAtRiskOfLosingQuorum(w *model.World, r *model.Resource) []string {
-	return nodesLosingQuorum(w, r, true)
-}
-
-func nodesLosingQuorum(w *model.World, r *model.Resource, assumeOfflineFailed bool) []string {
 	d, ok := w.Definitions.Get(r.Definition)
 	if !ok {
 		return nil
@@ -38,7 +29,7 @@ func nodesLosingQuorum(w *model.World, r *model.Resource, assumeOfflineFailed bo
 		if !diskfulPeer || !IsUpWithoutPeer(w, o.Definition, o.Node, r.Node) {
 			continue
 		}
-		if quorum == quorumAll || losesMajority(w, rs, o, r, assumeOfflineFailed) {
+		if quorum == quorumAll || losesMajority(w, rs, o, r) {
 			out = append(out, o.Node)
 		}
 	}
@@ -48,7 +39,7 @@ func nodesLosingQuorum(w *model.World, r *model.Resource, assumeOfflineFailed bo
 // losesMajority reports whether o would have no majority if the disk of the absent replica were counted.
 // Exactly half of the votes counts as no majority, because a tiebreaker can preserve quorum but never restore
 // it. The result is false while o has not reported its connection state for some peer.
-func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource, assumeOfflineFailed bool) bool {
+func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource) bool {
 	voters, present := 2, 1 // o and absent are voters, and only o is present
 	for _, p := range rs {
 		if p == o || p == absent || !membership.HasDiskVote(p) {
@@ -56,12 +47,12 @@ func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resour
 		}
 		voters++
 		switch {
-		case assumeOfflineFailed && !w.Online(p.Node):
+		case !w.Online(p.Node): // it may have failed, even if DRBD still reports the connection
 		case IsConnected(w, o.Definition, o.Node, p.Node):
 			present++
 		case !p.Inactive && !IsDisconnected(w, o.Definition, o.Node, p.Node):
 			return false
 		}
 	}
-	return 2*present <= voters
+	return 2*max(1, present-1) <= voters
 }

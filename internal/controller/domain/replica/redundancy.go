@@ -72,8 +72,8 @@ func CanReplicate(w *model.World, d *model.Definition) bool { return hasDRBD(Sta
 // PlaceCommand returns the command that creates empty disks for a resource that has none.
 func PlaceCommand(w *model.World, d *model.Definition) string {
 	count := 1
-	if g, ok := w.Groups.Get(d.Group); ok && CanReplicate(w, d) {
-		count = max(g.PlaceCount(), 1)
+	if CanReplicate(w, d) {
+		count = max(DesiredCount(w, d), 1)
 	}
 	return "resource create " + d.Name + " --auto-place " + strconv.Itoa(count)
 }

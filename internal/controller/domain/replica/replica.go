@@ -21,8 +21,8 @@ import (
 
 // Property keys that the workflows of replicated resources read and write.
 const (
-	KeyQuorum      = "DrbdOptions/Resource/quorum"
-	KeyQuorumSetBy = "Internal/Drbd/QuorumSetBy"
+	KeyQuorum      = model.KeyQuorum
+	KeyQuorumSetBy = model.KeyQuorumSetBy
 	KeyTiebreaker  = "DrbdOptions/auto-add-quorum-tiebreaker"
 	KeySkipDisk    = "DrbdOptions/SkipDisk"
 	KeyMigrateFrom = model.KeyMigrateFrom
@@ -200,8 +200,13 @@ func IsUpToDate(w *model.World, r *model.Resource) bool {
 }
 
 // WasUpToDate is like IsUpToDate, but accepts the last report of a node that is offline or busy.
-func WasUpToDate(w *model.World, r *model.Resource) (hasData bool) {
+func WasUpToDate(w *model.World, r *model.Resource) bool {
 	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+	return HoldsData(w, r, st)
+}
+
+// HoldsData is WasUpToDate for a caller that has the report, which may be nil.
+func HoldsData(w *model.World, r *model.Resource, st *model.ResourceStatus) (hasData bool) {
 	for _, v := range r.Volumes {
 		if vs, _ := st.Volume(v.Number); vs.DiskState == drbd.DiskUpToDate && vs.StorageFault == "" {
 			hasData = true
@@ -417,14 +422,6 @@ func Delete(tx *model.Tx, r *model.Resource) {
 	now := tx.Now
 	next.Deleting = &now
 	tx.PutResource(&next)
-}
-
-// DesiredCount returns the place count of the definition's resource group, or 0 if the group has none.
-func DesiredCount(w *model.World, d *model.Definition) int {
-	if g, ok := w.Groups.Get(d.Group); ok {
-		return max(0, g.PlaceCount())
-	}
-	return 0
 }
 
 // cloneWithVolumes returns a copy of r whose volumes may be modified.

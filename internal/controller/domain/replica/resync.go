@@ -9,9 +9,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// KeyEvacuationQueued is set on an evacuating node while some of its replicas wait because of ResyncLimit.
-const KeyEvacuationQueued = "Internal/Evacuate/Queued"
-
 // ResyncLimit returns how many replicas background work may copy to or from a node at a time.
 func ResyncLimit(w *model.World, node string) int {
 	const defaultLimit = 2

@@ -12,12 +12,23 @@ import (
 type Disk struct {
 	// Pool and FallbackPool select the storage pool as in Spec.
 	Pool, FallbackPool string
-	// Stack is the new layer stack. If it is nil, the replica keeps its stack.
+	// Stack is the new layer stack. If it is nil, the replica keeps its stack, unless that omits encryption.
 	Stack []v1.LayerType
 	// By identifies the requester and is stored in the DiskfulBy property.
 	By string
 	// MigrateFrom is the node whose replica is deleted once the new disk is UpToDate.
 	MigrateFrom string
+}
+
+// StackOn returns the layers that r has with the disk.
+func (k Disk) StackOn(w *model.World, d *model.Definition, r *model.Resource) []v1.LayerType {
+	switch {
+	case k.Stack != nil:
+		return k.Stack
+	case r.Toggle != model.ToggleNone:
+		return r.Stack // its storage may exist
+	}
+	return keepEncryption(w, d, r.Stack)
 }
 
 // StartAddDisk requests a disk for a diskless replica. The peers learn about the disk first, and the rules
@@ -33,10 +44,7 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 	if r.Toggle == model.ToggleAdding {
 		return repeatAdd(tx, r, disk)
 	}
-	stack := r.Stack
-	if disk.Stack != nil {
-		stack = disk.Stack
-	}
+	stack := disk.StackOn(tx.World, d, r)
 	if err := checkStack(tx.World, d, r, stack); err != nil {
 		return nil, err
 	}

@@ -76,7 +76,7 @@ func HasDisconnectedDisks(w *model.World, definition, except string) bool {
 
 // isDisklessVoter reports whether DRBD counts r among the diskless voters that can break a tie.
 func isDisklessVoter(r *model.Resource) bool {
-	if r.DRBD == nil || r.DRBD.Client {
+	if r.DRBD == nil || !r.DRBD.HasVote() {
 		return false
 	}
 	participates := !membership.IsExcluded(r) && !r.Inactive
@@ -133,4 +133,11 @@ func (n voteCount) needsEveryDisk() bool {
 	present, total := n.diskfulPresent-1, n.diskful-1
 	winsTie := 2*present == total && 2*n.disklessPresent > n.diskless
 	return 2*present <= total && !winsTie
+}
+
+// IsConnectedToAllDisks reports whether the node of every active disk is online and reports a connection to r.
+func IsConnectedToAllDisks(w *model.World, r *model.Resource) bool {
+	return !slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool {
+		return HasActiveDisk(o) && !membership.IsJoining(o) && !IsConnected(w, o.Definition, o.Node, r.Node)
+	})
 }

@@ -5,15 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// maxThinPercent is how full a move may make a thin pool. The placer allows oversubscription, but the data of a
-// move arrives at once.
-const maxThinPercent = 85
 
 // locationOf returns the pool of a replica's data. It fails if the volumes are in different pools.
 func locationOf(w *model.World, r *model.Resource) (model.Location, bool) {
@@ -72,7 +69,7 @@ func hasRoom(w *model.World, at model.Location, kib int64) bool {
 func fits(p *placer.Pool, kib int64) bool {
 	free := p.FreeKiB - p.PendingKiB
 	if p.Thin {
-		free -= p.TotalKiB * (100 - maxThinPercent) / 100
+		free -= p.TotalKiB * (100 - placement.MaxBackgroundPercent) / 100
 	}
 	return p.CapacityKnown && kib <= free
 }
@@ -87,30 +84,6 @@ func (f footprint) in(p *placer.Pool) int64 {
 	return f.thickKiB
 }
 
-// footprintOf assumes that a thin disk becomes as large as the largest replica, any of which can be the source of
-// the resync. Layers such as LUKS turn unallocated blocks into data.
-func footprintOf(w *model.World, d *model.Definition, r *model.Resource) (f footprint) {
-	for _, v := range r.Volumes {
-		if vd, ok := d.Volume(v.Number); ok {
-			f.thickKiB += max(vd.SizeKiB, model.StorageKiB(&vd, r, &v))
-		}
-	}
-	for o := range w.Resources.Under(d.Name) {
-		if o.Diskless == model.Diskful {
-			f.thinKiB = max(f.thinKiB, allocatedKiB(w, o))
-		}
-	}
-	if isPlain := len(r.Stack) == 2; !isPlain {
-		f.thinKiB = f.thickKiB
-	}
-	return f
-}
-
-func allocatedKiB(w *model.World, r *model.Resource) (kib int64) {
-	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok {
-		for _, v := range st.Volumes {
-			kib += v.AllocatedKiB
-		}
-	}
-	return kib
+func footprintOf(w *model.World, d *model.Definition, stack []v1.LayerType) footprint {
+	return footprint{placement.ResyncKiB(w, d, stack), placement.ProvisionedKiB(w, d, stack)}
 }

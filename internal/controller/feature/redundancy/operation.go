@@ -16,10 +16,14 @@ import (
 
 // Kinds of operations.
 const (
-	kindRebuild   = "rebuild"
-	kindDrain     = "drain"
-	kindMove      = "move"
-	kindRebalance = "rebalance"
+	kindRebuild     = "rebuild"
+	kindEviction    = "eviction"
+	kindEvacuation  = "evacuation"
+	kindAdjustment  = "adjustment"
+	kindAutoDiskful = "auto-diskful"
+	kindDrain       = "drain"
+	kindMove        = "move"
+	kindRebalance   = "rebalance"
 )
 
 // Keys in Operation.Args. argCount is the initial number of moves; argNode and argPool name a drained pool.
@@ -30,7 +34,14 @@ const (
 )
 
 // kindsByPriority returns the names of the kinds, most urgent first.
-func kindsByPriority() []string { return []string{kindRebuild, kindDrain, kindMove, kindRebalance} }
+func kindsByPriority() []string {
+	return []string{kindRebuild, kindEviction, kindEvacuation, kindAdjustment, kindDrain, kindMove, kindAutoDiskful,
+		kindRebalance}
+}
+
+func priority(kind string) int { return slices.Index(kindsByPriority(), kind) }
+
+func isRepair(kind string) bool { return kind == kindRebuild || kind == kindEviction }
 
 func kinds() (out []workflow.Kind) {
 	for _, name := range kindsByPriority() {
@@ -52,6 +63,11 @@ func runningOperations(w *model.World) (out []*model.Operation) {
 		}
 	}
 	return out
+}
+
+// movingOperations omits the operations that are only waiting, which may last indefinitely.
+func movingOperations(w *model.World) []*model.Operation {
+	return slices.DeleteFunc(runningOperations(w), func(op *model.Operation) bool { return planned(w, op.ID) == nil })
 }
 
 // planned returns the resources that have a plan of an operation, or of any operation if the ID is empty.
@@ -91,7 +107,7 @@ func planWait(d *model.Definition) workflow.Wait {
 func phase(w *model.World, op *model.Operation) string {
 	all := planned(w, op.ID)
 	if len(all) == 0 {
-		return "finishing"
+		return idlePhase(w, op)
 	}
 	d := all[max(0, slices.IndexFunc(all, func(d *model.Definition) bool {
 		return d.Moves.Phase != model.MoveQueued || d.Moves.Blocked != ""
@@ -101,7 +117,7 @@ func phase(w *model.World, op *model.Operation) string {
 
 func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
 	total := max(1, numberOr(op.Args[argCount], 1))
-	done := 100 * total
+	done := 100 * (total - len(unplanned(w, op)))
 	for _, d := range planned(w, op.ID) {
 		done -= 100 * len(d.Moves.Moves)
 		percent, _ := replica.ResyncProgress(w, d.Name, d.RunningMove().To.Node)
@@ -110,12 +126,16 @@ func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
 		}
 		done += percent
 	}
-	return &v1.BackupProgress{Kind: op.Kind, Percent: done / total}
+	return &v1.BackupProgress{Kind: op.Kind, Percent: max(0, done) / total}
 }
 
 // cancel abandons the moves that can be undone. A disk that is being removed is still removed, and a node that
 // has lost its disk temporarily gets it back, unless that is stalled.
 func cancel(tx *model.Tx, op *model.Operation) error {
+	if vacatesNode(op.Kind) {
+		return workflow.TooLateError(op, "it continues as long as the node is out of service").
+			Fix("Run 'node restore %s'.", op.Subject)
+	}
 	for _, d := range planned(tx.World, op.ID) {
 		plan, keep := *d.Moves, 0
 		if plan.Phase == model.MoveRemoving {
@@ -140,10 +160,24 @@ func restoresRedundancy(m model.Move) bool { return m.Returns && m.From.Node == 
 
 // fail abandons the plan of a resource. The operation continues with its other resources, and fails at the end.
 func fail(tx *model.Tx, d *model.Definition, cause string) {
+	if d.RunningMove().ByPolicy {
+		dropPolicyMove(tx, d)
+		return
+	}
 	abandon(tx, d)
 	problem := incompleteError("cannot " + describeMove(d.Name, d.Moves.Moves[0]) + ": " + cause)
 	workflow.Update(tx, d.Moves.Operation, func(op *model.Operation) {
 		op.Problem = cmp.Or(op.Problem, workflow.ProblemOf(problem))
+	})
+}
+
+// dropPolicyMove ends a move without an alert, because its policy asks again or reports why it cannot. A failed new
+// disk stays, so that its location is not chosen over and over.
+func dropPolicyMove(tx *model.Tx, d *model.Definition) {
+	release(tx, d)
+	setPlan(tx, d.Name, nil)
+	workflow.Update(tx, d.Moves.Operation, func(op *model.Operation) {
+		op.Canceled = op.Canceled || !vacatesNode(op.Kind)
 	})
 }
 
@@ -159,8 +193,10 @@ func endFinished(tx *model.Tx) {
 		hasPlans[d.Moves.Operation] = true
 	}
 	for _, op := range runningOperations(tx.World) {
+		if hasPlans[op.ID] || len(unplanned(tx.World, op)) > 0 {
+			continue
+		}
 		switch {
-		case hasPlans[op.ID]:
 		case op.Kind == kindMove && isDeleted(tx.World, op.Subject):
 			workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
 			workflow.End(tx, op.ID, nil)

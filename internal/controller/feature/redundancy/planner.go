@@ -76,7 +76,7 @@ func diskOf(w *model.World, r *model.Resource) (_ disk, cause string) {
 	case !isInOnePool:
 		cause = "its volumes are in different storage pools"
 	}
-	return disk{r, d, at, footprintOf(w, d, r)}, cause
+	return disk{r, d, at, footprintOf(w, d, r.Stack)}, cause
 }
 
 func (p *planner) skip(r *model.Resource, cause string) {
@@ -87,18 +87,29 @@ func (p *planner) relocation(d *model.Definition) (*placement.Relocation, error)
 	if r := p.relocations[d.Name]; r != nil {
 		return r, nil
 	}
-	r, err := placement.NewRelocation(p.tx.World, d)
+	r, err := placement.NewRelocation(p.tx.World, d, replica.Stack(p.tx.World, d, nil))
 	p.relocations[d.Name] = r
 	return r, err
 }
 
-// findTarget returns the best pool on another node. It prefers pools with the name of the current pool, because
-// pools with other names may be slower.
+// findTarget returns the best pool on another node.
 func (p *planner) findTarget(k disk) (*placer.Pool, error) {
 	relocation, err := p.relocation(k.d)
 	if err != nil {
 		return nil, err
 	}
+	pools, err := p.findTargets(relocation, model.Location{Node: k.Node, Pool: k.at.Pool}, k.size)
+	if err != nil {
+		return nil, err
+	}
+	return pools[0], nil
+}
+
+// findTargets returns at least one pool for a disk that replaces another, best first. Pools with another name may be
+// slower, so they are only a last resort.
+func (p *planner) findTargets(
+	relocation *placement.Relocation, replaced model.Location, size footprint,
+) ([]*placer.Pool, error) {
 	// That a node has a disk already is no useful reason for a failure, unless all nodes have one.
 	others := slices.DeleteFunc(slices.Clone(p.pools), func(pool *placer.Pool) bool {
 		return relocation.HasDiskOn(pool.Node)
@@ -111,20 +122,29 @@ func (p *planner) findTarget(k disk) (*placer.Pool, error) {
 	}); len(allowed) > 0 {
 		others = allowed
 	}
-	result, err := relocation.Place(p.nodes, others, k.Node)
+	result, err := relocation.Place(p.nodes, others, replaced.Node)
 	if err != nil {
 		return nil, err
 	}
 	eligible := slices.DeleteFunc(result.Decisions, func(c placer.Decision) bool {
-		return c.State == placer.Rejected || !fits(c.Pool, k.size.in(c.Pool))
+		return c.State == placer.Rejected || !fits(c.Pool, size.in(c.Pool))
 	})
 	if len(eligible) == 0 {
 		return nil, fmt.Errorf("no eligible storage pool has room for its data; thin pools are filled to at most %d %%",
-			maxThinPercent)
+			placement.MaxBackgroundPercent)
 	}
 	slices.SortStableFunc(eligible, func(a, b placer.Decision) int { return cmp.Compare(b.Score, a.Score) })
-	sameName := slices.IndexFunc(eligible, func(c placer.Decision) bool { return strings.EqualFold(c.Name, k.at.Pool) })
-	return eligible[max(sameName, 0)].Pool, nil
+	var all, sameName []*placer.Pool
+	for _, c := range eligible {
+		all = append(all, c.Pool)
+		if strings.EqualFold(c.Name, replaced.Pool) {
+			sameName = append(sameName, c.Pool)
+		}
+	}
+	if len(sameName) > 0 {
+		return sameName, nil
+	}
+	return all, nil
 }
 
 // add appends a move to a pool, and reserves its space.
@@ -164,8 +184,8 @@ func (p *planner) withinNode(k disk, poolName string, allowDegraded bool) error 
 	}
 	away := model.Move{From: k.at, KeepsAccess: true}
 	back := model.Move{To: pool.Location(), Returns: true}
-	if cause := tryReturn(p.tx, k.d, k.Resource, back); cause != "" {
-		return refusal(k, v1.FailInvalidStoragePoolName).Because("%s", cause).Fix("Choose another pool.")
+	if b := tryReturn(p.tx, k.d, k.Resource, back); b != nil {
+		return refusal(k, v1.FailInvalidStoragePoolName).Because("%s", b.Cause).Fix("Choose another pool.")
 	}
 	switch via, err := p.findTarget(k); {
 	case err == nil:

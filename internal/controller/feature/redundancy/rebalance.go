@@ -28,7 +28,7 @@ const (
 // Rebalance starts the moves that even out the usage of the pools with the same name. If poolName is not empty,
 // only the pools with that name take part.
 func Rebalance(tx *model.Tx, poolName string) ([]v1.ApiCallRc, error) {
-	if running := runningOperations(tx.World); len(running) > 0 {
+	if running := movingOperations(tx.World); len(running) > 0 {
 		return nil, apierror.New(v1.FailInUse, "Cannot rebalance now.").
 			Because("the %s of %s is changing the usage of the pools", running[0].Kind, running[0].Subject).
 			Fix("Wait for it with 'operation wait %s'.", running[0].ID)
@@ -51,7 +51,7 @@ func IsRebalanceAutomatic(w *model.World) bool { return prop.IsTrue(w.Props()[pr
 // needs attention. It returns log messages.
 func RebalanceAutomatically(tx *model.Tx) []string {
 	hasFailed := func(op *model.Operation) bool { return op.Kind == kindRebalance && op.RaisesAlert() }
-	if IsActive(tx.World) || slices.ContainsFunc(slices.Collect(tx.Operations.All), hasFailed) {
+	if len(movingOperations(tx.World)) > 0 || slices.ContainsFunc(slices.Collect(tx.Operations.All), hasFailed) {
 		return nil
 	}
 	p := newPlanner(tx)
@@ -65,7 +65,8 @@ func (p *planner) rebalance(poolName string) (warnings []v1.ApiCallRc) {
 	for _, pool := range p.pools {
 		isInService := w.Online(pool.Node) && !w.InMaintenance(pool.Node) && !replica.IsNodeVacating(w, pool.Node)
 		isMeasurable := pool.CapacityKnown && pool.TotalKiB > 0 && pool.SharedSpace == ""
-		isSelected := strings.EqualFold(cmp.Or(poolName, pool.Name), pool.Name) && !pool.NoAutoplace
+		takesData := !pool.NoAutoplace && !pool.HasFailingDisk
+		isSelected := takesData && strings.EqualFold(cmp.Or(poolName, pool.Name), pool.Name)
 		if isUsable := isInService && pool.CapacityKnown; isSelected && !isUsable {
 			warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn,
 				Message:    "Storage pool " + locationOfPool(pool).String() + " is not included.",
@@ -217,12 +218,12 @@ func (t *tier) candidatesIn(pool *placer.Pool) []*candidate {
 	w := t.tx.World
 	for r := range w.ResourcesIn(pool.Node, pool.Name) {
 		k, cause := diskOf(w, r)
-		if cause != "" || k.at != locationOfPool(pool) || !placement.IsBalancingActive(w, k.d) {
+		if cause != "" || k.at != locationOfPool(pool) || !IsBalancingActive(w, k.d) {
 			continue
 		}
 		c := &candidate{disk: k, freedKiB: k.size.thickKiB}
 		if pool.Thin {
-			c.freedKiB = allocatedKiB(w, r)
+			c.freedKiB = placement.AllocatedKiB(w, r)
 		}
 		isWorthwhile := 100*float64(c.freedKiB) >= minSharePercent*float64(pool.TotalKiB)
 		isPinned := replica.IsInUse(w, r) || len(snapshotsAt(w, k.d.Name, k.at)) > 0

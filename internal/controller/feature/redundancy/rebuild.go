@@ -87,9 +87,14 @@ func isAttached(w *model.World, r *model.Resource) bool {
 	return ok && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return !replica.IsAttached(v) })
 }
 
-// yieldToRepair drops the plan of a resource if it is less urgent than a repair and has not begun.
+// yieldToRepair drops the plan of a resource if it is less urgent than a repair and has not begun, or is
+// stalled and would be started again.
 func yieldToRepair(tx *model.Tx, resource string) {
 	d, _ := tx.Definitions.Get(resource)
+	if d.RunningMove().ByPolicy && d.Moves.Stalled {
+		dropPolicyMove(tx, d)
+		return
+	}
 	if d.Moves == nil || !isUntouched(d.Moves) {
 		return
 	}
@@ -98,8 +103,8 @@ func yieldToRepair(tx *model.Tx, resource string) {
 	}
 }
 
-// isMissingDisks reports whether a resource has fewer working disks than its group requests, or no redundancy if the
-// group requests nothing.
+// isMissingDisks reports whether a resource has fewer working disks than were requested, or no redundancy if no
+// number was requested.
 func isMissingDisks(w *model.World, d *model.Definition) bool {
 	return replica.EventualDiskfulCount(w, d.Name) < cmp.Or(replica.DesiredCount(w, d), 2)
 }
@@ -125,6 +130,13 @@ func RebuildDelay(w *model.World, d *model.Definition) (delay time.Duration, isN
 	return delay, delay > 0
 }
 
+func rebuildNeeds(w *model.World, d *model.Definition) []Need {
+	if _, isNeeded := RebuildDelay(w, d); !isNeeded {
+		return nil
+	}
+	return []Need{{Reason: kindRebuild, Resource: d.Name, Adds: true, Replaces: failedNode(w, d)}}
+}
+
 // RebuildElsewhere starts to add a disk to each of the resources for which there is room, and returns log messages.
 // The failed disks are not changed, and keep their alerts.
 func RebuildElsewhere(tx *model.Tx, resources []string) []string {
@@ -135,15 +147,18 @@ func RebuildElsewhere(tx *model.Tx, resources []string) []string {
 		if !exists || replica.OtherUpToDate(tx.World, name, "") == nil {
 			continue
 		}
-		if _, isNeeded := RebuildDelay(tx.World, d); !isNeeded {
+		needs := rebuildNeeds(tx.World, d)
+		if len(needs) == 0 {
 			continue
 		}
-		r, _ := tx.Resources.Get(name, failedNode(tx.World, d))
+		r, _ := tx.Resources.Get(name, needs[0].Replaces)
 		k, _ := diskOf(tx.World, r)
 		to, err := p.findTarget(k)
 		if err != nil {
+			recordUnmet(tx, needs[0], unmetNeed(tx, needs[0], blocked(causeOf(err), fixStorage)))
 			continue
 		}
+		recordUnmet(tx, needs[0], nil)
 		yieldToRepair(tx, name)
 		if k, cause := diskOf(tx.World, r); cause == "" {
 			p.add(k, model.Move{}, to)

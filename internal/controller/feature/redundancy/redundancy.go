@@ -1,16 +1,16 @@
-// Package redundancy is the workflow that moves a replica to another node. A new replica syncs from its peers,
-// and the source is deleted once the new replica is UpToDate and the source is not in use. Evacuation uses it
-// to empty a node.
+// Package redundancy is the only code that adds or removes the disks of existing resources in the background.
 //
-// Draining, rebalancing and rebuilding are operations that consist of many such migrations. They store a
-// model.MovePlan for each resource, and Schedule executes the plans within common limits. A source that is in use
-// then becomes diskless instead of delaying the move.
+// Evacuation, eviction, balancing and auto-diskful are policies that state a Need. Draining, moving, rebalancing and
+// rebuilding choose their targets in advance, and queue a model.MovePlan. All of them pass the checks of admit.go and
+// the same limits, and Schedule runs them as operations.
 //
-// Invariant: a working disk is removed only while its replacement and all other working disks are UpToDate. A move
-// has no replacement only if the user has allowed that.
+// Invariant: a working disk is removed only if its replacement is UpToDate, or the requested number of UpToDate disks
+// remains. A move has no replacement only if the user has allowed that.
 package redundancy
 
 import (
+	"strings"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -29,11 +29,11 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	}
 	rs := replica.Replicas(w, d.Name)
 	for _, r := range rs {
-		if r.Deleting != nil || d.RunningMove().To.Node == r.Node {
+		if r.Deleting != nil || isRemovedByPlan(d, r) {
 			continue
 		}
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" {
-			wait := migrationWait(w, r, from)
+			wait := migrationWait(w, d, r, from)
 			wait.Node = r.Node
 			out = append(out, wait)
 			continue
@@ -41,16 +41,18 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		n, ok := w.Nodes.Get(r.Node)
 		vacating := ok && (n.Evacuating || n.Deleting != nil)
 		if vacating && replica.MigrationTarget(rs, r.Node) == nil {
-			out = append(out, evacuationWait(n))
+			out = append(out, evacuationWait(d, n))
 		}
 	}
 	return out
 }
 
 // evacuationWait describes what a replica on an evacuating or deleted node is waiting for.
-func evacuationWait(n *model.Node) workflow.Wait {
-	const reason, fix = ", but the replica is waiting for other resyncs, is in use, or fits on no other node",
-		"If no resync is running, add a node or storage; the migration is retried automatically."
+func evacuationWait(d *model.Definition, n *model.Node) workflow.Wait {
+	reason, fix := ", but the replica is waiting for other resyncs", willRetry
+	if u := d.UnmetNeed; u != nil && u.Node == n.Name {
+		reason, fix = ", but "+u.Cause, strings.TrimSpace(u.Correction+" "+willRetry)
+	}
 	wait := workflow.Wait{
 		Node:       n.Name,
 		Missing:    "to be moved off node '" + n.Name + "'",
@@ -65,25 +67,11 @@ func evacuationWait(n *model.Node) workflow.Wait {
 }
 
 // migrationWait describes what a migration to r is waiting for.
-func migrationWait(w *model.World, r *model.Resource, from string) workflow.Wait {
-	source, ok := w.Resources.Get(r.Definition, from)
-	sourceRemains := "the replica on node '" + from + "' has not been removed yet"
-	switch blocker, fix := replica.RemovalBlocker(w, r.Definition, from); {
-	case !ok || !replica.IsUpToDate(w, r):
-	case blocker != "":
-		return workflow.Wait{Missing: sourceRemains, Reason: blocker, Correction: fix}
-	case replica.IsInUse(w, source):
-		return workflow.Wait{
-			Missing:    sourceRemains,
-			Reason:     "it is in use",
-			Correction: "Use the resource on another node.",
-		}
-	case replica.OtherUpToDate(w, r.Definition, from) == nil:
-		return workflow.Wait{
-			Missing: sourceRemains,
-			Reason: "none of the replicas that it was last connected to is UpToDate, " +
-				"so it may have the latest data",
-			Correction: "Reconnect its node to the other nodes. 'node lost " + from + "' discards that data.",
+func migrationWait(w *model.World, d *model.Definition, r *model.Resource, from string) workflow.Wait {
+	if _, exists := w.Resources.Get(d.Name, from); exists && isComplete(w, r) {
+		if b := admitRemoval(w, migrationTo(d, r)); b != nil {
+			return workflow.Wait{Missing: "the replica on node '" + from + "' has not been removed yet",
+				Reason: b.Cause, Correction: b.Correction}
 		}
 	}
 	return workflow.Wait{
@@ -92,32 +80,32 @@ func migrationWait(w *model.World, r *model.Resource, from string) workflow.Wait
 	}
 }
 
-// advance deletes the source of a migration once the target has all the data and the source is not in use.
+func migrationTo(d *model.Definition, target *model.Resource) change {
+	return change{d: d, Move: model.Move{From: model.Location{Node: target.Props[replica.KeyMigrateFrom]},
+		To: model.Location{Node: target.Node}, ByPolicy: true}}
+}
+
+// isRemovedByPlan reports whether the running move removes the disk that target replaces.
+func isRemovedByPlan(d *model.Definition, target *model.Resource) bool {
+	m := d.RunningMove()
+	return m.To.Node == target.Node && !m.ByPolicy
+}
+
+// advance deletes the replicas that the property MigrateFrom of a complete disk names.
 func advance(tx *model.Tx, d *model.Definition) {
 	if d.Deleting != nil {
 		return
 	}
+	forgetUnmet(tx, d)
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		if r.Props[replica.KeyMigrateFrom] != "" && r.Deleting == nil && d.RunningMove().To.Node != r.Node {
-			advanceReplica(tx, d, r)
+		from := r.Props[replica.KeyMigrateFrom]
+		if from == "" || r.Deleting != nil || isRemovedByPlan(d, r) {
+			continue
 		}
-	}
-}
-
-func advanceReplica(tx *model.Tx, d *model.Definition, r *model.Resource) {
-	from := r.Props[replica.KeyMigrateFrom]
-	source, ok := tx.Resources.Get(d.Name, from)
-	syncing := len(r.Volumes) > 0 && !replica.IsUpToDate(tx.World, r)
-	switch blocker, _ := replica.RemovalBlocker(tx.World, d.Name, from); {
-	case !ok || source.Deleting != nil || !replica.HasActiveDisk(source):
-		// There is no source to migrate from anymore.
-		replica.SetProp(tx, r, replica.KeyMigrateFrom, "")
-	case !replica.HasActiveDisk(r) || r.Toggle != model.ToggleNone || syncing:
-		// The target is still syncing.
-	case replica.IsInUse(tx.World, source) || !replica.HasDataElsewhere(tx.World, source) || blocker != "":
-		// The source is deleted once it is unused and another replica has its data.
-	default:
-		replica.Delete(tx, source)
-		replica.SetProp(tx, r, replica.KeyMigrateFrom, "")
+		if source, ok := tx.Resources.Get(d.Name, from); !ok || !replica.HasActiveDisk(source) {
+			replica.SetProp(tx, r, replica.KeyMigrateFrom, "")
+		} else if isComplete(tx.World, r) && deleteSource(tx, migrationTo(d, r)) == nil {
+			return // the rules run again, with the remaining replicas
+		}
 	}
 }

@@ -24,50 +24,38 @@ func Schedule(tx *model.Tx) {
 			recordBlocker(tx, d.Name, advanceMove(tx, d))
 		}
 	}
-	s := slots{w: tx.World, moves: map[string]int{}, repairs: map[string]int{}, resyncs: map[string]int{},
-		incomingKiB: map[model.Location]int64{}}
-	for _, q := range s.queue() {
-		blocker := ""
-		if s.isFreeFor(q) {
-			if blocker = startMove(tx, q.Definition, q.isRepair()); blocker == "" {
-				s.take(q)
-			}
+	s := newSlots(tx.World)
+	for _, q := range queue(tx.World) {
+		b := startMove(tx, s, q.change)
+		if b == nil {
+			s.take(q.change)
 		}
-		recordBlocker(tx, q.Name, blocker)
+		recordBlocker(tx, q.d.Name, b.problem())
 	}
 	endFinished(tx)
 }
 
-// rankedPlan is a resource with a plan, and the keys by which it is queued.
+// rankedPlan is the first move of a plan, and the keys by which it is queued.
 type rankedPlan struct {
-	*model.Definition
+	change
 	priority, upToDate int
 }
 
-func (q rankedPlan) isRepair() bool { return q.priority == 0 }
-
-// slots counts the data movement by node.
-type slots struct {
-	w *model.World
-	// moves includes the repairs. resyncs caches the number of resyncs that belong to no move.
-	moves, repairs, resyncs map[string]int
-	incomingKiB             map[model.Location]int64
+func rank(w *model.World, d *model.Definition) rankedPlan {
+	q := rankedPlan{change: change{d: d, Move: d.Moves.Moves[0], isRepair: true}}
+	if op, ok := w.Operations.Get(d.Moves.Operation); ok && !restoresRedundancy(q.Move) {
+		q.priority, q.isRepair = priority(op.Kind), isRepair(op.Kind)
+	}
+	return q
 }
 
-// queue counts the running moves, and returns the queued moves: repairs first, and among equals the resource with
-// the least redundancy.
-func (s slots) queue() (out []rankedPlan) {
-	for _, d := range planned(s.w, "") {
-		q := rankedPlan{Definition: d}
-		if op, ok := s.w.Operations.Get(d.Moves.Operation); ok && !restoresRedundancy(d.Moves.Moves[0]) {
-			q.priority = slices.Index(kindsByPriority(), op.Kind)
-		}
-		switch {
-		case d.Moves.Phase == model.MoveQueued:
-			q.upToDate = replica.UpToDateCount(s.w, d.Name)
+// queue returns the queued moves: repairs first, and among equals the resource with the least redundancy.
+func queue(w *model.World) (out []rankedPlan) {
+	for _, d := range planned(w, "") {
+		if d.Moves.Phase == model.MoveQueued {
+			q := rank(w, d)
+			q.upToDate, q.replaces = replica.UpToDateCount(w, d.Name), failedNode(w, d)
 			out = append(out, q)
-		case !d.Moves.Stalled:
-			s.take(q)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b rankedPlan) int {
@@ -78,32 +66,52 @@ func (s slots) queue() (out []rankedPlan) {
 
 // newness puts the second half of a move before new moves, which limits the number of temporary replicas.
 func (q rankedPlan) newness() int {
-	if q.Moves.Moves[0].Returns {
+	if q.Returns {
 		return 0
 	}
 	return 1
 }
 
-func (s slots) take(q rankedPlan) {
-	m := q.Moves.Moves[0]
-	s.incomingKiB[m.To] += m.SizeKiB
+// slots counts the data movement by node.
+type slots struct {
+	w *model.World
+	// moves includes the repairs. resyncs caches the number of resyncs that belong to no move.
+	moves, repairs, resyncs map[string]int
+	incomingKiB             map[model.Location]int64
+}
+
+// newSlots counts the running moves.
+func newSlots(w *model.World) slots {
+	s := slots{w: w, moves: map[string]int{}, repairs: map[string]int{}, resyncs: map[string]int{},
+		incomingKiB: map[model.Location]int64{}}
+	for _, d := range planned(w, "") {
+		if d.Moves.Phase != model.MoveQueued && !d.Moves.Stalled {
+			s.take(rank(w, d).change)
+		}
+	}
+	return s
+}
+
+func (s slots) take(m change) {
+	if m.To.Node != "" {
+		s.incomingKiB[m.To] += m.SizeKiB
+	}
 	for _, node := range []string{m.From.Node, m.To.Node} {
 		s.moves[node]++
-		if q.isRepair() {
+		if m.isRepair {
 			s.repairs[node]++
 		}
 	}
 }
 
 // isFreeFor reports whether it is the turn of a move. A repair waits only for other repairs.
-func (s slots) isFreeFor(q rankedPlan) bool {
-	m := q.Moves.Moves[0]
+func (s slots) isFreeFor(m change) bool {
 	for _, node := range []string{m.From.Node, m.To.Node} {
 		if node == "" {
 			continue
 		}
 		used := s.repairs[node]
-		if !q.isRepair() {
+		if !m.isRepair {
 			used = s.moves[node] + s.otherResyncs(node)
 		}
 		if used >= replica.ResyncLimit(s.w, node) {
@@ -114,10 +122,10 @@ func (s slots) isFreeFor(q rankedPlan) bool {
 	if incoming := s.incomingKiB[m.To]; incoming > 0 && !hasRoom(s.w, m.To, incoming+m.SizeKiB) {
 		return false
 	}
-	return q.isRepair() || q.RunningScrub() == nil
+	return m.isRepair || m.d.RunningScrub() == nil
 }
 
-// otherResyncs counts the resyncs of a node that have other causes, such as an evacuation, an eviction or a reboot.
+// otherResyncs counts the resyncs of a node that have other causes, such as a request or a reboot.
 func (s slots) otherResyncs(node string) int {
 	n, counted := s.resyncs[node]
 	if counted {

@@ -2,7 +2,6 @@ package redundancy
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
@@ -13,68 +12,49 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// The functions that take a step return why the move is blocked, or "".
-
-func startMove(tx *model.Tx, d *model.Definition, isRepair bool) string {
-	m := d.Moves.Moves[0]
-	if m.From.Node != "" {
-		source := diskAt(tx.World, d.Name, m.From)
-		switch {
-		case source == nil:
-			fail(tx, d, "the replica was deleted, deactivated or changed in the meantime")
-			return ""
-		case m.To.Node == "":
-			return removeSource(tx, d, source, isRepair)
-		case replica.MigrationTarget(replica.Replicas(tx.World, d.Name), source.Node) != nil:
-			return "the replica is already being migrated to another node"
-		}
-		if blocker := cmp.Or(offline(tx.World, source.Node), peerBlocker(tx.World, d, source)); blocker != "" {
-			return blocker
-		}
+// startMove starts the first move of a queued plan.
+func startMove(tx *model.Tx, s slots, c change) *Blocker {
+	source := diskAt(tx.World, c.d.Name, c.From)
+	switch {
+	case c.From.Node != "" && source == nil:
+		fail(tx, c.d, "the replica was deleted, deactivated or changed in the meantime")
+		return nil
+	case c.From.Node == "" && diskAt(tx.World, c.d.Name, c.To) != nil:
+		setPhase(tx, c.d, model.MoveCopying) // a user has added the disk
+		return nil
+	case c.isRepair && source != nil && isWorking(tx.World, source):
+		setPlan(tx, c.d.Name, nil) // the disk was repaired while the rebuild was queued
+		return nil
 	}
-	if replica.OtherUpToDate(tx.World, d.Name, "") == nil {
-		return "no replica is known to be UpToDate"
+	if b := admit(tx, s, c); b != nil {
+		return b
 	}
-	previous, existed := tx.Resources.Get(d.Name, m.To.Node)
-	if diskAt(tx.World, d.Name, m.To) == nil || m.From.Node != "" {
-		// A failed attempt may have written part of the replica.
-		if blocker := cmp.Or(offline(tx.World, m.To.Node), addTarget(tx.Trial(), d, m)); blocker != "" {
-			return blocker
-		}
-		addTarget(tx, d, m)
+	if c.To.Node == "" {
+		return removeSource(tx, c, source)
 	}
-	setPlan(tx, d.Name, &model.MovePlan{Operation: d.Moves.Operation, Moves: d.Moves.Moves, Phase: model.MoveCopying,
-		TargetIsNew: !existed || previous.Diskless == model.Tiebreaker})
-	return ""
+	startCopy(tx, c, model.MovePlan{Operation: c.d.Moves.Operation, Moves: c.d.Moves.Moves})
+	return nil
 }
 
-// addTarget creates the new disk, if its planned location is still suitable.
-func addTarget(tx *model.Tx, d *model.Definition, m model.Move) string {
-	pool, ok := tx.Pools.Get(m.To.Node, m.To.Pool)
-	if !ok || !hasRoom(tx.World, m.To, m.SizeKiB) {
-		return "storage pool " + m.To.String() + " is unusable or too full"
-	}
-	if r, exists := tx.Resources.Get(d.Name, m.To.Node); exists && r.Diskless == model.Diskful {
-		return "node '" + r.Node + "' already has a disk of the resource"
-	}
-	choice := placer.Decision{Pool: placement.Pool(tx.World, pool)}
-	if !m.Returns {
-		relocation, err := placement.NewRelocation(tx.World, d)
-		if err == nil {
-			relocation.Query.StoragePools = nil // a user may have chosen the pool
-			_, err = relocation.Place(placement.Nodes(tx.World), []*placer.Pool{choice.Pool},
-				cmp.Or(m.From.Node, failedNode(tx.World, d)))
-		}
-		if err != nil {
-			return causeOf(err)
-		}
-	}
-	if _, err := placement.AddReplacement(tx, d, choice, m.From.Node); err != nil {
-		return causeOf(err)
-	}
-	return ""
+func isWorking(w *model.World, r *model.Resource) bool {
+	return replica.IsUpToDate(w, r) && !replica.HasFailedDisk(w, r)
 }
 
+// startCopy creates the new disk of an admitted change, which is the first move of plan.
+func startCopy(tx *model.Tx, c change, plan model.MovePlan) {
+	previous, existed := tx.Resources.Get(c.d.Name, c.To.Node)
+	_ = addTarget(tx, c) // admit has tried it
+	plan.Phase, plan.TargetIsNew = model.MoveCopying, !existed || previous.Diskless == model.Tiebreaker
+	setPlan(tx, c.d.Name, &plan)
+}
+
+func addTarget(tx *model.Tx, c change) error {
+	pool, _ := tx.Pools.Get(c.To.Node, c.To.Pool)
+	_, err := placement.AddReplacement(tx, c.d, placer.Decision{Pool: placement.Pool(tx.World, pool)}, c.From.Node)
+	return err
+}
+
+// advanceMove returns why a running move is blocked, or "".
 func advanceMove(tx *model.Tx, d *model.Definition) string {
 	m := d.RunningMove()
 	if d.Moves.Phase == model.MoveRemoving {
@@ -88,11 +68,15 @@ func advanceMove(tx *model.Tx, d *model.Definition) string {
 	case prop.IsTrue(target.Props[replica.KeySkipDisk]):
 		fail(tx, d, "the new disk has failed")
 		return ""
-	case !replica.IsUpToDate(tx.World, target):
+	case !isComplete(tx.World, target):
 		if _, isRunning := replica.ResyncProgress(tx.World, d.Name, target.Node); isRunning {
 			return ""
 		}
 		return cmp.Or(replicaProblem(tx.World, target), "waiting for the resync to start")
+	}
+	if m.ByPolicy {
+		setPlan(tx, d.Name, nil) // the source may stay in use for long, which must not delay other moves
+		return ""
 	}
 	source := diskAt(tx.World, d.Name, m.From)
 	if source == nil {
@@ -106,7 +90,17 @@ func advanceMove(tx *model.Tx, d *model.Definition) string {
 	if moveSnapshots(tx, d) {
 		return offline(tx.World, source.Node)
 	}
-	return removeSource(tx, d, source, false)
+	c := change{d: d, Move: m}
+	if b := admitRemoval(tx.World, c); b != nil {
+		return b.Cause
+	}
+	return removeSource(tx, c, source).problem()
+}
+
+// isComplete reports whether a new disk has all the data.
+func isComplete(w *model.World, r *model.Resource) bool {
+	hasData := len(r.Volumes) == 0 || replica.IsUpToDate(w, r)
+	return hasData && replica.HasActiveDisk(r) && r.Toggle == model.ToggleNone
 }
 
 // moveSnapshots makes the snapshots at the source follow their replica, and reports whether any are pending.
@@ -127,66 +121,25 @@ func moveSnapshots(tx *model.Tx, d *model.Definition) (isPending bool) {
 	return isPending
 }
 
-// removeSource makes the source diskless. That also works while it is in use. A failed disk adds no redundancy, so
-// its removal needs only one good peer.
-func removeSource(tx *model.Tx, d *model.Definition, source *model.Resource, isRepair bool) string {
-	plan := d.Moves
-	blocker := cmp.Or(offline(tx.World, source.Node), poolProblem(tx.World, plan.Moves[0].From))
-	switch {
-	case blocker != "":
-	case isRepair && replica.IsUpToDate(tx.World, source) && !replica.HasFailedDisk(tx.World, source):
-		setPlan(tx, d.Name, nil) // the disk was repaired while the rebuild was queued
-		return ""
-	case !replica.HasDataElsewhere(tx.World, source):
-		blocker = "no connected replica is UpToDate"
-	case len(replica.NodesNeedingDisk(tx.World, source)) > 0:
-		blocker = "other nodes would lose quorum"
-	case !isRepair:
-		blocker = cmp.Or(peerBlocker(tx.World, d, source), returnBlocker(tx, d, source))
-	}
-	if blocker != "" {
-		return blocker
-	}
-	if _, err := replica.StartRemoveDisk(tx, source, model.DRBDDiskless); err != nil {
-		return causeOf(err)
-	}
-	setPhase(tx, d, model.MoveRemoving)
-	return ""
-}
-
-// peerBlocker returns why the state of the other replicas does not allow a working disk to be removed.
-func peerBlocker(w *model.World, d *model.Definition, source *model.Resource) string {
-	if cause, _ := replica.RemovalBlocker(w, d.Name, source.Node); cause != "" {
-		return cause
-	}
-	if slices.ContainsFunc(d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Resize != nil }) {
-		return "a volume is being resized"
-	}
-	isReplaced := d.Moves.Moves[0].To.Node != ""
-	for _, r := range replica.Replicas(w, d.Name) {
-		switch {
-		case r.Node == source.Node || !replica.HasActiveDisk(r):
-		case isReplaced && replica.HasFailedDisk(w, r):
-		case !replica.IsUpToDate(w, r) || replica.IsDisconnected(w, d.Name, source.Node, r.Node):
-			return "the replica on node '" + r.Node + "' is not known to be connected and UpToDate"
+// removeSource makes the source of an admitted change diskless. That also works while it is in use.
+func removeSource(tx *model.Tx, c change, source *model.Resource) *Blocker {
+	if moves := c.d.Moves.Moves; !c.isRepair && len(moves) > 1 && moves[1].Returns {
+		if b := tryReturn(tx, c.d, source, moves[1]); b != nil {
+			return b
 		}
 	}
-	return ""
-}
-
-// returnBlocker returns why a node would not get its disk back with the next move.
-func returnBlocker(tx *model.Tx, d *model.Definition, source *model.Resource) string {
-	if len(d.Moves.Moves) < 2 || !d.Moves.Moves[1].Returns {
-		return ""
+	if _, err := replica.StartRemoveDisk(tx, source, model.DRBDDiskless); err != nil {
+		return blocked(causeOf(err), "")
 	}
-	return tryReturn(tx, d, source, d.Moves.Moves[1])
+	setPhase(tx, c.d, model.MoveRemoving)
+	return nil
 }
 
 // tryReturn simulates that a replica loses its disk and gets another disk through a move.
-func tryReturn(tx *model.Tx, d *model.Definition, r *model.Resource, m model.Move) string {
+func tryReturn(tx *model.Tx, d *model.Definition, r *model.Resource, m model.Move) *Blocker {
 	trial := tx.Trial()
 	replica.FinishRemoveDisk(trial, r)
-	return addTarget(trial, d, m)
+	return admitTarget(trial, change{d: d, Move: m})
 }
 
 func awaitRemoval(tx *model.Tx, d *model.Definition) string {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
@@ -31,6 +32,7 @@ func Status(w *model.World) v1.ClusterStatus {
 func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f := collector{
 		w:                  w,
+		assessor:           risk.NewAssessor(w),
 		byKey:              map[string]*v1.Alert{},
 		offlineReplicas:    map[string]int{},
 		healthByDefinition: make(map[*model.Definition]Health, w.Definitions.Len()),
@@ -46,7 +48,9 @@ func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 		if !ok {
 			members = membersOf(w, d.Name)
 		}
-		f.checkResource(d, evaluateHealth(w, d, members))
+		health := evaluateHealth(w, d, members)
+		f.checkResource(d, health)
+		f.checkTolerance(d, health)
 		f.checkAutoSnapshots(d)
 		f.checkRPO(d)
 		f.checkScrub(d)
@@ -88,9 +92,10 @@ func kindRank(kind string) int { return slices.Index(v1.AlertKinds(), kind) }
 
 // collector collects alerts. Alerts with the same cause have the same key.
 type collector struct {
-	w     *model.World
-	out   v1.ClusterStatus
-	byKey map[string]*v1.Alert
+	w        *model.World
+	assessor *risk.Assessor
+	out      v1.ClusterStatus
+	byKey    map[string]*v1.Alert
 	// offlineReplicas counts, by node key, the resources that are missing their replica on that node.
 	offlineReplicas    map[string]int
 	healthByDefinition map[*model.Definition]Health
@@ -131,6 +136,7 @@ func (f *collector) checkNodes() {
 			f.out.Nodes.Maintenance++
 		}
 		f.checkFiles(n)
+		f.checkDRBDVersion(n)
 		switch {
 		case n.Evicted:
 			f.add("node "+n.Name, "", func() v1.Alert {

@@ -140,7 +140,7 @@ func TestStatus(t *testing.T) {
 			c.setNodeState("n2",
 				model.ConnOffline)
 		}, v1.ResourceCounts{Unknown: 1},
-			[]string{"warning unknown: It is unknown whether the data is usable. " +
+			[]string{"critical unknown: It is unknown whether the data is usable. " +
 				"(the satellite is offline on n1 and n2; I/O continues if only the satellite has stopped)",
 				"warning node: Node n1 is offline. (OFFLINE: no route to host)",
 				"warning node: Node n2 is offline. (OFFLINE: no route to host)"}},
@@ -259,11 +259,14 @@ func TestStatus(t *testing.T) {
 			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. " +
 				"(a full thin pool blocks all writes to it)",
 				"warning space: Storage pool pool on n1 is 86 % full. (a full thin pool blocks all writes to it)"}},
-		"an evacuation is blocked": {func(c *tx) { c.evacuate("n2") }, v1.ResourceCounts{Healthy: 1},
-			[]string{
-				"warning node: The evacuation of node n2 is blocked. (no other node can take its remaining replicas, " +
-					"or they are in use on this node)",
-			}},
+		"an evacuation is blocked": {func(c *tx) {
+			c.evacuate("n2")
+			d, _ := c.Definitions.Get("web")
+			next := *d
+			next.UnmetNeed = &model.UnmetNeed{Reason: "evacuation", Node: "n2", Cause: "no pool has room"}
+			c.PutDefinition(&next)
+		}, v1.ResourceCounts{Healthy: 1},
+			[]string{"warning node: The evacuation of node n2 is blocked. (resource web: no pool has room)"}},
 		"an evacuation makes progress": {func(c *tx) {
 			c.evacuate("n2")
 			c.putReplica("n3", "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {

@@ -111,7 +111,9 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 			inUse = append(inUse, m.Node)
 		}
 	}
-	if writable || !slices.ContainsFunc(h.members, member.isLinkOverdue) {
+	isOverdue := slices.ContainsFunc(h.members, member.isLinkOverdue) ||
+		slices.ContainsFunc(h.members, member.awaitsPeer)
+	if writable || !isOverdue {
 		return inUse
 	}
 	return all

@@ -31,7 +31,7 @@ func (f *collector) checkControllers() {
 		})
 	}
 	c := f.w.ControllerStatus().HA
-	f.out.Controllers = c.Members
+	f.out.Controllers, f.out.Tolerance.Controllers = c.Members, f.assessor.OfControllers()
 	if c.PublishAddressError != "" {
 		f.add("unannounced", "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,

@@ -1,6 +1,8 @@
 package alerts
 
 import (
+	"cmp"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -14,26 +16,26 @@ func (f *collector) checkEvacuation(n *model.Node) {
 	for r := range f.w.ResourcesOn(n.Name) {
 		d, ok := f.w.Definitions.Get(r.Definition)
 		deleting := !ok || d.Deleting != nil || r.Deleting != nil
-		if deleting || isMovingAway(f.w, r) || r.IsCopying() {
+		if deleting || awaitsRelease(f.w, r) || r.IsCopying() {
 			continue
 		}
 		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 			f.addImmovable(n, r)
 			continue
 		}
-		if n.Props[replica.KeyEvacuationQueued] != "" {
+		unmet := d.UnmetNeed
+		if unmet == nil {
 			continue
 		}
 		f.add("evacuation "+n.Name, r.Definition, func() v1.Alert {
 			return v1.Alert{
-				Kind:     v1.AlertNode,
-				Severity: v1.AlertWarning,
-				Node:     n.Name,
-				Message:  "The evacuation of node " + n.Name + " is blocked.",
-				Cause:    "no other node can take its remaining replicas, or they are in use on this node",
-				Correction: "Add storage or a node, or use the volumes on other nodes; " +
-					"the evacuation then continues automatically.",
-				Command: "holdfast explain resource " + r.Definition,
+				Kind:       v1.AlertNode,
+				Severity:   v1.AlertWarning,
+				Node:       n.Name,
+				Message:    "The evacuation of node " + n.Name + " is blocked.",
+				Cause:      "resource " + d.Name + ": " + unmet.Cause,
+				Correction: cmp.Or(unmet.Correction, "Fix the cause.") + " The evacuation then continues.",
+				Command:    "holdfast explain resource " + r.Definition,
 			}
 		})
 	}
@@ -51,9 +53,9 @@ func (f *collector) addImmovable(n *model.Node, r *model.Resource) {
 	})
 }
 
-// isMovingAway reports whether a replica is being toggled or migrated to another node.
-func isMovingAway(w *model.World, r *model.Resource) bool {
-	return r.Toggle != model.ToggleNone || replica.MigrationTarget(replica.Replicas(w, r.Definition), r.Node) != nil
+// awaitsRelease reports whether a replica has a replacement, but is in use. checkMigrations covers that.
+func awaitsRelease(w *model.World, r *model.Resource) bool {
+	return replica.IsInUse(w, r) && replica.MigrationTarget(replica.Replicas(w, r.Definition), r.Node) != nil
 }
 
 // checkRemainingSnapshots reports the snapshots on an evacuating node that do not follow their replica.

@@ -3,143 +3,95 @@ package alerts
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// FailureImpact describes the consequences if a node failed now. Each resource appears in only the most
-// severe of NoData, NoQuorum and LastReplica.
-type FailureImpact struct {
-	// NoData lists the resources whose only usable replica is on the node, or that have a disk there and no
-	// usable replica anywhere.
-	NoData []string
-	// NoQuorum lists the resources that have usable replicas on other nodes but would lose quorum, so that
-	// writes would stop.
-	NoQuorum []string
-	// LastReplica lists the resources that would be left with a single usable replica.
-	LastReplica []string
-	// InUse lists the resources that are in use on the node. Their applications would have to be started
-	// elsewhere.
-	InUse []string
-}
-
-// ImpactOfFailure returns the consequences if a node failed now.
-func ImpactOfFailure(w *model.World, node string) FailureImpact {
-	var out FailureImpact
-	for r := range w.ResourcesOn(node) {
-		d, ok := w.Definitions.Get(r.Definition)
-		if !ok || d.Deleting != nil || r.Deleting != nil {
-			continue
-		}
-		if replica.IsInUse(w, r) {
-			out.InUse = append(out.InUse, d.Name)
-		}
-		switch lossOf(w, d, HealthOf(w, d), r) {
-		case lossData:
-			out.NoData = append(out.NoData, d.Name)
-		case lossQuorum:
-			out.NoQuorum = append(out.NoQuorum, d.Name)
-		case lossRedundancy:
-			out.LastReplica = append(out.LastReplica, d.Name)
-		case lossNone:
-		}
-	}
-	return out
-}
-
-// Risk counts the resources that would stop if a node failed now. See FailureImpact.
-type Risk struct{ NoData, NoQuorum int }
-
-// Risks returns the Risk of each node by node key. healthByDefinition is the second result of Evaluate.
-func Risks(w *model.World, healthByDefinition map[*model.Definition]Health) map[string]Risk {
-	out := map[string]Risk{}
-	for d, h := range healthByDefinition {
-		if 2*(h.Usable-1) > len(h.Replicas) {
-			// A majority of usable replicas remains regardless of which node fails.
-			continue
-		}
-		for _, m := range h.members {
-			loss := lossOf(w, d, h, m.Resource)
-			if m.Deleting != nil || (loss != lossData && loss != lossQuorum) {
-				continue
-			}
-			key := model.Key(m.Node)
-			risk := out[key]
-			if loss == lossData {
-				risk.NoData++
-			} else {
-				risk.NoQuorum++
-			}
-			out[key] = risk
-		}
-	}
-	return out
-}
-
-// loss is what a resource loses when one of its replicas fails.
-type loss int
-
-const (
-	lossNone loss = iota
-	// lossRedundancy means that a single usable replica remains.
-	lossRedundancy
-	lossQuorum
-	lossData
-)
-
-func lossOf(w *model.World, d *model.Definition, h Health, r *model.Resource) loss {
-	remaining := h.Usable
-	if h.Replicas.On(r.Node) == ReplicaHealthy {
-		remaining--
-	}
+// checkTolerance counts what a resource tolerates, and reports if that is less than its group promises. A resource
+// that is not healthy has an alert for the cause.
+func (f *collector) checkTolerance(d *model.Definition, h Health) {
+	t, hasDisks := f.assessor.Of(d)
 	switch {
-	case slices.Contains(h.Unreplicated, r.Node):
-		return lossData
-	case h.Usable == 0 && r.Diskless == model.Diskful:
-		// The resource is unusable now, and this disk may be the only way to recover it.
-		return lossData
-	case h.Usable == 0:
-		// The resource is unusable regardless of this node.
-		return lossNone
-	case remaining == 0:
-		return lossData
-	case losesQuorum(h, r) && needsMajority(w, d):
-		return lossQuorum
-	case remaining == 1 && h.Usable > 1:
-		return lossRedundancy
+	case !hasDisks:
+		return
+	case t.Level == v1.ToleratesZone:
+		f.out.Tolerance.Zone++
+		return
+	case t.Level == v1.ToleratesNode:
+		f.out.Tolerance.Node++
+	default:
+		f.out.Tolerance.Nothing++
 	}
-	return lossNone
+	isRedundant := h.State == StateHealthy && h.Usable > 1
+	if !isRedundant || !f.assessor.RequiresZones(d) || !f.isSettled(d, h) {
+		return
+	}
+	f.add("zone "+d.Group+t.Limit, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group,
+			Message: "The failure of " + t.Limit + " would stop I/O, although group " + d.Group + " uses zones.",
+			Cause:   "resource " + d.Name + ": " + t.Impact.Cause,
+			Correction: "Give every node a zone. Two zones need a node in a third zone for the tiebreaker, which " +
+				"moves there automatically. Move disks that you have placed in the same zone.",
+			Command: "holdfast explain failure"}
+	})
 }
 
-func needsMajority(w *model.World, d *model.Definition) bool {
-	if !replica.IsReplicated(d) {
+// isSettled reports whether all nodes of a resource are online, and its votes are not changing.
+func (f *collector) isSettled(d *model.Definition, h Health) bool {
+	return len(d.DRBD.FormerPeers) == 0 && !slices.ContainsFunc(h.members, func(m member) bool {
+		isChanging := m.Deleting != nil || m.Toggle != model.ToggleNone || m.Created == nil
+		return !m.Inactive && (isChanging || !m.isReporting())
+	})
+}
+
+// checkDRBDVersion reports the known defects of the DRBD module on a node that has replicas.
+func (f *collector) checkDRBDVersion(n *model.Node) {
+	st, ok := f.w.NodeStatus.Get(n.Name)
+	if !ok || st.Host == nil || !f.hasReplicatedResource(n.Name) {
+		return
+	}
+	for _, a := range drbd.ModuleAdvisories(drbd.ToolsOf(st.Host.Versions).Kernel) {
+		if a.Blocking {
+			continue // the replicas have failed, which is an alert of its own
+		}
+		key := "advisory " + a.Text
+		if alert, exists := f.byKey[key]; exists {
+			alert.Node, alert.Cause = "", alert.Cause+", "+n.Name
+			continue
+		}
+		f.add(key, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning, Node: n.Name, Message: a.Text,
+				Cause: "this version runs on " + n.Name, Correction: a.Fix, Command: "holdfast explain node " + n.Name}
+		})
+	}
+}
+
+func (f *collector) hasReplicatedResource(node string) bool {
+	for r := range f.w.ResourcesOn(node) {
+		if r.DRBD != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsPeer reports whether a node has started without its peer, which has not followed within the usual time or has
+// been evicted.
+func (m member) awaitsPeer() bool {
+	if !m.isReporting() || !m.status.DRBD.AwaitsPeer {
 		return false
 	}
-	quorum, _ := w.Prop(d, replica.KeyQuorum)
-	return quorum == drbd.QuorumMajority
+	return m.status.LinkDownOverdue || len(m.status.DRBD.Links) == 0
 }
 
-// losesQuorum reports whether the other replicas would have no majority without the failed replica. With
-// exactly half of the diskful votes, the diskless replicas decide.
-func losesQuorum(h Health, failed *model.Resource) bool {
-	disks, disksPresent, diskless, disklessPresent := 0, 0, 0, 0
-	for _, m := range h.members {
-		if m.Deleting != nil || m.Inactive {
-			continue
-		}
-		present := m.Node != failed.Node && (m.online || h.Replicas.On(m.Node) == ReplicaHealthy)
-		if replica.HasActiveDisk(m.Resource) {
-			disks++
-			if present {
-				disksPresent++
-			}
-			continue
-		}
-		diskless++
-		if present {
-			disklessPresent++
-		}
-	}
-	return 2*disksPresent < disks || (2*disksPresent == disks && 2*disklessPresent <= diskless)
+func (f *collector) addAwaitedPeer(d *model.Definition, node string) {
+	f.add("awaits peer "+node, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical,
+			Message: "I/O is suspended on " + node + " until its peer has connected.",
+			Cause:   "the node has started alone, and without quorum it cannot know whether its peer has newer data",
+			Correction: "Start the peer, and restore it if it was evicted. To use the data on " + node + " anyway, " +
+				"make sure that the peer is off, and run 'resource-definition drbd-options --quorum off RESOURCE'.",
+			Command: "holdfast explain resource " + d.Name}
+	})
 }

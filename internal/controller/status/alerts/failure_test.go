@@ -52,8 +52,7 @@ func allCombinations(c *tx) {
 	}
 }
 
-// Evaluating the entire cluster in one pass gives the same results as evaluating each resource and node
-// separately.
+// Evaluating the entire cluster in one pass gives the same results as evaluating each resource separately.
 func TestEvaluateMatchesIndividualResults(t *testing.T) {
 	for _, state := range []model.ConnState{model.ConnOnline, model.ConnOffline} {
 		w := newWorld(func(c *tx) { allCombinations(c); c.setNodeState("n3", state) })
@@ -61,16 +60,6 @@ func TestEvaluateMatchesIndividualResults(t *testing.T) {
 		for d := range w.Definitions.All {
 			if want := alerts.HealthOf(w, d); !reflect.DeepEqual(healthByDefinition[d], want) {
 				t.Errorf("%s is %+v, want %+v", d.Name, healthByDefinition[d], want)
-			}
-		}
-		risks := alerts.Risks(w, healthByDefinition)
-		for _, node := range []string{"n1", "n2"} {
-			impact := alerts.ImpactOfFailure(w, node)
-			if got, want := risks[model.Key(node)], (alerts.Risk{
-				NoData:   len(impact.NoData),
-				NoQuorum: len(impact.NoQuorum),
-			}); got != want || want.NoData == 0 || want.NoQuorum == 0 {
-				t.Errorf("the risk of %s is %+v, want %+v", node, got, want)
 			}
 		}
 	}

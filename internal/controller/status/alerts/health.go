@@ -139,7 +139,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 		}
 	}
 	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0
-	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
+	h.Desired = max(h.Desired, requestedCount(w, d, h.Desired))
 	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
 	if stall, ok := w.ControllerStatus().Stalls[d.Name]; ok && len(h.Suspended) == 0 && w.Online(stall.Node) {
 		h.Suspended, h.hasStalledIO = []string{stall.Node}, true
@@ -179,11 +179,12 @@ func overallState(h Health, inProgress, pending int) State {
 	return StateHealthy
 }
 
-// groupPlaceCount returns the number of replicas that the resource's group requests, or 0 if that number does
+// requestedCount returns the number of replicas that was requested for a resource, or 0 if that number does
 // not apply. The place count of the default group does not apply, because no user has chosen it. It does not
 // apply without replication either, because an additional disk would be empty and not a replica.
-func groupPlaceCount(w *model.World, d *model.Definition, placed int) int {
-	if placed == 0 || strings.EqualFold(d.Group, model.DefaultGroup) || !replica.IsReplicated(d) {
+func requestedCount(w *model.World, d *model.Definition, placed int) int {
+	isDefault := d.ReplicaCount == 0 && strings.EqualFold(d.Group, model.DefaultGroup)
+	if placed == 0 || isDefault || !replica.IsReplicated(d) {
 		return 0
 	}
 	return replica.DesiredCount(w, d)

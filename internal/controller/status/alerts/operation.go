@@ -67,9 +67,15 @@ func (f *collector) checkStalledMove(d *model.Definition) {
 		return
 	}
 	f.add("move "+d.Moves.Operation+d.Moves.Blocked, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertOperation, Severity: v1.AlertWarning, Message: "A move of replicas is stalled.",
+		alert := v1.Alert{Kind: v1.AlertOperation, Severity: v1.AlertWarning, Message: "A move of replicas is stalled.",
 			Cause:      d.Moves.Blocked,
 			Correction: "The move continues when you have fixed the cause. You can also cancel it.",
 			Command:    "holdfast operation cancel " + d.Moves.Operation, Since: d.Moves.BlockedSince.UnixMilli()}
+		if m := d.RunningMove(); m.ByPolicy {
+			alert.Correction = "The move continues when you have fixed the cause. To use another node, delete the " +
+				"new replica on " + m.To.Node + "."
+			alert.Command = "holdfast explain resource " + d.Name
+		}
+		return alert
 	})
 }

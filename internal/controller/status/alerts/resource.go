@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,9 +29,12 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 	if h.StandAlone {
 		f.addStandAlone(d)
 	}
-	if h.hasStalledIO {
+	switch waiting := slices.IndexFunc(h.members, member.awaitsPeer); {
+	case waiting >= 0:
+		f.addAwaitedPeer(d, h.members[waiting].Node)
+	case h.hasStalledIO:
 		f.addStalledIO(d)
-	} else if len(h.Suspended) > 0 {
+	case len(h.Suspended) > 0:
 		f.addSuspended(d, h)
 	}
 	f.checkMigrations(d, h)
@@ -152,13 +156,14 @@ func (f *collector) addUnavailable(d *model.Definition, h Health) {
 	f.add("unreachable "+alert.Cause, d.Name, func() v1.Alert { return alert })
 }
 
-// addUnknown reports a resource whose replicas are all on nodes with an offline satellite.
+// addUnknown reports a resource whose replicas are all on nodes with an offline satellite. A power failure of all
+// nodes looks exactly like that, so it is as critical as a known outage.
 func (f *collector) addUnknown(d *model.Definition, h Health) {
 	offline := slices.Concat(h.nodesIn(ReplicaOffline), h.nodesIn(ReplicaPending))
 	f.add("unknown "+describe.List(offline), d.Name, func() v1.Alert {
 		return v1.Alert{
 			Kind:     v1.AlertUnknown,
-			Severity: v1.AlertWarning,
+			Severity: v1.AlertCritical,
 			Since:    f.offlineSince(offline),
 			Message:  "It is unknown whether the data is usable.",
 			Cause: "the satellite is offline on " + describe.List(offline) +
@@ -222,29 +227,46 @@ func (f *collector) addDegraded(d *model.Definition, h Health) {
 			}
 		})
 	}
-	if missing := h.Desired - len(h.Replicas); missing > 0 {
-		f.add("few "+d.Group, d.Name, func() v1.Alert {
-			return v1.Alert{
-				Kind:          v1.AlertRedundancy,
-				Severity:      v1.AlertWarning,
-				ResourceGroup: d.Group,
-				Message:       fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
-				Cause:         fmt.Sprintf("its place count is %d", h.Desired),
-				Correction:    "Place the missing replicas; the plan shows whether there is enough space.",
-				Command:       "holdfast resource-group adjust " + d.Group,
-			}
-		})
+	if h.Desired > len(h.Replicas) {
+		f.addTooFew(d, h)
 	}
 }
 
+func (f *collector) addTooFew(d *model.Definition, h Health) {
+	f.add(fmt.Sprint("few ", d.Group, " ", d.ReplicaCount, d.UnmetNeed != nil), d.Name, func() v1.Alert {
+		alert := v1.Alert{
+			Kind:          v1.AlertRedundancy,
+			Severity:      v1.AlertWarning,
+			ResourceGroup: d.Group,
+			Message:       fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
+			Cause:         fmt.Sprintf("its place count is %d", h.Desired),
+			Correction:    "Place the missing replicas; the plan shows whether there is enough space.",
+			Command:       "holdfast resource-group adjust " + d.Group,
+		}
+		if d.ReplicaCount > 0 {
+			alert.Message = "There are fewer replicas than were requested."
+			alert.Cause = fmt.Sprintf("the replica count is %d", d.ReplicaCount)
+		}
+		if u := d.UnmetNeed; u != nil {
+			alert.Cause += "; no disk can be added to " + d.Name + ": " + u.Cause
+			alert.Correction = cmp.Or(u.Correction, alert.Correction)
+		}
+		return alert
+	})
+}
+
 func (f *collector) addFailedDisk(d *model.Definition, node string) {
+	cause := "the disk has failed, or was detached"
+	if u := d.UnmetNeed; u != nil && u.Node == node {
+		cause += "; " + d.Name + " cannot be rebuilt on another node: " + u.Cause
+	}
 	f.add("disk "+node, d.Name, func() v1.Alert {
 		return v1.Alert{
 			Kind:     v1.AlertRedundancy,
 			Severity: v1.AlertWarning,
 			Node:     node,
 			Message:  "The replica on " + node + " has no disk.",
-			Cause:    "the disk has failed, or was detached",
+			Cause:    cause,
 			Correction: "Check the disk. Reattach it as the runbook describes, or replace it and run " +
 				"'storage-pool rebuild'.",
 			Command: "holdfast volume list -n " + node,

@@ -57,7 +57,7 @@ func (f *collector) checkUnverified(d *model.Definition) {
 	case len(d.Scrubs.Unverified) > 0:
 		alert.Severity, alert.Since = v1.AlertCritical, d.Scrubs.UnverifiedAt.UnixMilli()
 		alert.Message = "The replica on " + describe.NodeNames(d.Scrubs.Unverified) + " may have missed writes."
-		alert.Cause = "DRBD cleared its out-of-sync marks in a reconnect, without a resync"
+		alert.Cause = "a reconnect may have made DRBD clear its out-of-sync marks without a resync"
 		alert.Correction = "Do not use the resource there until a scrub has compared it. Start one if none is running."
 	case last != nil && last.Outcome == v1.ScrubInconclusive:
 		alert.Message, alert.Since = "The last scrub was inconclusive.", last.Ended

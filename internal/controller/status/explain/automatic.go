@@ -7,7 +7,6 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -74,6 +73,10 @@ func explainWarnings(w *model.World, d *model.Definition, r *model.Resource) (mi
 	if !ok || st.DRBD == nil {
 		return "", "", ""
 	}
+	if st.DRBD.AwaitsPeer {
+		return "a connection to another diskful node", "the node has started alone, and its peer may have newer data",
+			"Start the peer. To use this data, run 'resource-definition drbd-options --quorum off " + d.Name + "'."
+	}
 	var out []string
 	for _, warning := range st.DRBD.Warnings {
 		if !strings.Contains(warning, replica.KeySkipDisk) {
@@ -134,6 +137,10 @@ func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
 		Desired:  diskfulReplicas(want),
 		Observed: diskfulReplicas(have),
 	}
+	if u := d.UnmetNeed; u != nil {
+		e.Missing, e.Reason, e.Correction = "the "+u.Reason+" is blocked", u.Cause, u.Correction
+		return []v1.Explanation{e}
+	}
 	if delay, isNeeded := redundancy.RebuildDelay(w, d); isNeeded {
 		e.Missing = "a replacement for the failed disk"
 		e.Reason = "it is built on another node " + delay.String() + " after the failure, if a node has room"
@@ -141,13 +148,13 @@ func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
 			"'storage-pool rebuild'."
 		return []v1.Explanation{e}
 	}
-	if !placement.IsBalancingActive(w, d) {
+	if !redundancy.IsBalancingActive(w, d) {
 		e.Reason, e.Correction = "property BalanceResourcesEnabled is false",
 			"Set it to true, or place and delete replicas manually."
 		return []v1.Explanation{e}
 	}
-	reason, notBefore := placement.BalanceBlockers(w, d.Name)
-	e.Missing = "balancing runs every " + placement.BalanceInterval(w).
+	reason, notBefore := redundancy.BalanceBlockers(w, d.Name)
+	e.Missing = "balancing runs every " + redundancy.BalanceInterval(w).
 		String() + " and acts once the resource is stable"
 	if !notBefore.IsZero() {
 		reason = append(reason, "replicas are not changed until "+formatTime(notBefore)+

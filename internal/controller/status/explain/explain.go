@@ -9,12 +9,13 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -51,6 +52,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 		}}
 	}
 	if replica.IsReplicated(d) && d.Deleting == nil && len(out) > 0 {
+		out = append(out, explainTolerance(w, d)...)
 		out = append(out, explainQuorum(w, d)...)
 		out = append(out, explainBalancing(w, d)...)
 		out = append(out, explainVerifyAlg(w, d)...)
@@ -113,6 +115,8 @@ func DesiredState(r *model.Resource) string {
 		return "tiebreaker"
 	case r.DRBD != nil && r.DRBD.Client:
 		return "diskless client without a vote"
+	case r.DRBD != nil && r.DRBD.VoteWithheld:
+		return "diskless, without a vote because its zone has half of the disks"
 	case r.Diskless != model.Diskful:
 		return "diskless"
 	}
@@ -209,10 +213,10 @@ func explainSkipDisk(_ *model.World, _ *model.Definition, r *model.Resource) (mi
 		"Repair or replace the disk, then delete the property."
 }
 
-// explainReplicaCount compares the number of diskful replicas with the group's place count.
+// explainReplicaCount compares the number of diskful replicas with the requested number.
 func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
-	g, ok := w.Groups.Get(d.Group)
-	if !ok || g.PlaceCount() <= 0 || d.Deleting != nil {
+	want := replica.DesiredCount(w, d)
+	if want == 0 || d.Deleting != nil {
 		return nil
 	}
 	have := 0
@@ -223,17 +227,17 @@ func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
 		}
 	}
 	// Without DRBD, an additional disk would be empty. After data loss, every new disk would be empty.
-	if have == g.PlaceCount() || !replica.CanReplicate(w, d) || d.DataLost != nil {
+	if have == want || !replica.CanReplicate(w, d) || d.DataLost != nil {
 		return nil
 	}
 	e := v1.Explanation{
 		Object:   describe.DefinitionName(d.Name),
-		Desired:  diskfulReplicas(g.PlaceCount()),
+		Desired:  diskfulReplicas(want),
 		Observed: diskfulReplicas(have),
 	}
-	if have < g.PlaceCount() {
-		e.Missing, e.Correction = diskfulReplicas(g.PlaceCount()-have),
-			"'explain placement' shows where they could be placed; 'resource-group adjust "+g.Name+"' places them now."
+	if have < want {
+		e.Missing, e.Correction = diskfulReplicas(want-have),
+			"'explain placement' shows where they could be placed; 'resource-group adjust "+d.Group+"' places them now."
 	}
 	return []v1.Explanation{e}
 }
@@ -265,9 +269,19 @@ func explainDefinitionDeletion(w *model.World, d *model.Definition) []v1.Explana
 	return []v1.Explanation{e}
 }
 
+// explainTolerance says which failure a resource would survive now.
+func explainTolerance(w *model.World, d *model.Definition) []v1.Explanation {
+	t, hasDisks := risk.NewAssessor(w).Of(d)
+	if !hasDisks {
+		return nil
+	}
+	return []v1.Explanation{{Object: "fault tolerance of " + describe.DefinitionName(d.Name),
+		Observed: string(t.Level), Reason: t.Cause()}}
+}
+
 // explainQuorum explains the DRBD quorum setting and the state of the tiebreaker.
 func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
-	in := replica.QuorumInput(w, d)
+	in := risk.TiebreakerInput(w, d)
 	if len(in.Members) == 0 {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 // Definition renders a resource definition, optionally with its volume definitions.
 func Definition(w *model.World, d *model.Definition, withVolumes bool) v1.ResourceDefinition {
 	out := v1.ResourceDefinition{Name: d.Name, ExternalName: d.ExternalName, Props: Props(d.Props), UUID: d.UUID,
-		ResourceGroupName: groupName(w, d), LayerData: definitionLayers(w, d)}
+		ResourceGroupName: groupName(w, d), LayerData: definitionLayers(w, d), ReplicaCount: int32(d.ReplicaCount)}
 	switch {
 	case d.Rollback != nil && d.Rollback.SafetySnapshot != "":
 		out.Flags = []string{"RESTORE_TARGET"}

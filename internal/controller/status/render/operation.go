@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

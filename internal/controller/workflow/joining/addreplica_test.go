@@ -6,7 +6,6 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -92,40 +91,6 @@ func TestAddReplicaBeforeDRBDDetectsFailure(t *testing.T) {
 			}
 		}
 		c.WriteData("n1", "written")
-	})
-}
-
-// TestQuorumLostWhileAddingReplica fails a diskful node before a third replica has connected, and
-// follows the recovery in docs/known-limits.md.
-func TestQuorumLostWhileAddingReplica(t *testing.T) {
-	const definition, quorum = "/v1/resource-definitions/data", "DrbdOptions/Resource/quorum"
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.WithDRBD(t, 4)
-		defer c.Close()
-		c.Spawn("two", "data")
-		time.Sleep(time.Minute) // simulated time
-		c.WriteData("n1", "before")
-		c.Network.Isolate("n4")
-		c.Call("POST", definition+"/resources/n4?wait=1s", clustertest.ReplicaRequest("n4", "pool"))
-		c.Network.Isolate("n2")
-		c.Node("n2").Disconnect()
-		time.Sleep(time.Minute) // simulated time
-		if c.Node("n1").DRBD.Inspect("data", 0).HasQuorum {
-			t.Fatal("n1 has kept its quorum, so this limit no longer exists; remove it from docs/known-limits.md")
-		}
-
-		c.Call("PUT", definition, v1.ResourceDefinitionModify{OverrideProps: map[string]string{quorum: "off"}})
-		c.ExpectData("data", "before", "n1")
-		c.WriteData("n1", "after")
-		c.Network.Heal("n4", "n1")
-		c.Network.Heal("n4", "n3")
-		time.Sleep(time.Minute) // simulated time
-		c.Call("PUT", definition, v1.ResourceDefinitionModify{DeleteProps: []string{quorum}})
-		time.Sleep(time.Minute) // simulated time
-		c.ExpectData("data", "after", "n1", "n4")
-		if got := cluster.Get[v1.ResourceDefinition](c, definition).Props[quorum]; got != "majority" {
-			t.Errorf("final quorum setting = %q, want majority", got)
-		}
 	})
 }
 

@@ -37,7 +37,7 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
 			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
-	if d.Moves != nil {
+	if d.Moves != nil && !d.RunningMove().ByPolicy {
 		return rollbackError(d, s, v1.FailInUse, "its replicas are being moved",
 			"Wait for operation "+d.Moves.Operation+", or cancel it.")
 	}

@@ -32,9 +32,8 @@ func waitOf(w *model.World, r *model.Resource) workflow.Wait {
 		}
 		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskVisible(r) {
 			return workflow.Wait{
-				Missing: "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
-				Reason: "too few other nodes are connected, so counting a disk that is not present yet would " +
-					"cause a loss of quorum",
+				Missing:    "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
+				Reason:     "counting a disk that is not present yet could cause a loss of quorum",
 				Correction: howToCancel,
 			}
 		}

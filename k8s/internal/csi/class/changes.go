@@ -36,41 +36,6 @@ func ParseChanges(params map[string]string) (Changes, error) {
 	return out, nil
 }
 
-// SurplusNodes returns the nodes whose replicas should be deleted so that keepCount replicas remain. It
-// chooses replicas that are not UpToDate first. It returns an error if a replica in use would be deleted, or
-// if a remaining replica is not UpToDate.
-func SurplusNodes(diskful []v1.ResourceWithVolumes, keepCount int) ([]string, error) {
-	n := len(diskful) - keepCount
-	if n <= 0 {
-		return nil, nil
-	}
-	inUse := func(r v1.ResourceWithVolumes) bool { return r.State != nil && r.State.InUse != nil && *r.State.InUse }
-	rank := func(r v1.ResourceWithVolumes) int {
-		switch {
-		case inUse(r):
-			return 2
-		case IsUpToDate(r):
-			return 1
-		}
-		return 0
-	}
-	sorted := slices.SortedStableFunc(slices.Values(diskful), func(a, b v1.ResourceWithVolumes) int {
-		return rank(a) - rank(b)
-	})
-	var out []string
-	for i, r := range sorted {
-		switch {
-		case i < n && inUse(r):
-			return nil, fmt.Errorf("the diskful replica on node %s is in use", r.NodeName)
-		case i < n:
-			out = append(out, r.NodeName)
-		case !IsUpToDate(r):
-			return nil, fmt.Errorf("the replica on node %s is not up to date yet", r.NodeName)
-		}
-	}
-	return out, nil
-}
-
 // IsUpToDate reports whether all volumes of a replica are UpToDate.
 func IsUpToDate(r v1.ResourceWithVolumes) bool {
 	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {

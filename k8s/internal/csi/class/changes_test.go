@@ -4,10 +4,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"sigs.k8s.io/yaml"
-
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 func TestParseChanges(t *testing.T) {
@@ -30,38 +26,6 @@ func TestParseChanges(t *testing.T) {
 	for key, value := range map[string]string{"storagePool": "fast", "autoPlace": "0", "qos.linbit.com/speed": "1"} {
 		if got, err := ParseChanges(map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s=%s: got %+v, %v; want an error that names the parameter", key, value, got, err)
-		}
-	}
-}
-
-// TestSurplusNodes uses a replica that is in use (n1), an UpToDate replica (n2), and two replicas without
-// current data (n3, n4).
-func TestSurplusNodes(t *testing.T) {
-	const (
-		n1 = `{node_name: n1, state: {in_use: true}, volumes: [{state: {disk_state: UpToDate}}]}`
-		n2 = `{node_name: n2, volumes: [{state: {disk_state: UpToDate}}]}`
-		n3 = `{node_name: n3, volumes: [{state: {disk_state: Inconsistent}}]}`
-		n4 = `{node_name: n4, volumes: [{state: {disk_state: Outdated}}]}`
-	)
-	for _, tt := range []struct {
-		replicas string
-		keep     int
-		want     []string
-		wantErr  string
-	}{
-		{n1 + "," + n2, 3, nil, ""},
-		{n1 + "," + n2 + "," + n3, 2, []string{"n3"}, ""},
-		{n1 + "," + n2 + "," + n3, 1, []string{"n3", "n2"}, ""},
-		{n2 + "," + n3 + "," + n4, 2, nil, "n4 is not up to date"},
-		{n1 + "," + n2, 0, nil, "on node n1 is in use"},
-	} {
-		var all []v1.ResourceWithVolumes
-		if err := yaml.UnmarshalStrict([]byte("["+tt.replicas+"]"), &all); err != nil {
-			t.Fatal(err)
-		}
-		got, err := SurplusNodes(all, tt.keep)
-		if !reflect.DeepEqual(got, tt.want) || !errorMatches(err, tt.wantErr) {
-			t.Errorf("SurplusNodes(%s, %d) = %v, %v; want %v, %q", tt.replicas, tt.keep, got, err, tt.want, tt.wantErr)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
@@ -52,11 +51,6 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 	if c.Replicas == 0 {
 		return nil
 	}
-	all, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", rd.Name))
-	if err != nil {
-		return rpcError(err, "cannot list the replicas of volume %s", rd.Name)
-	}
-	all = slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) })
 	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
 		return l.Type == v1.LayerTypeDrbd
 	}) {
@@ -64,23 +58,22 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 			"volume attributes class: parameter autoPlace: volume %s is not replicated, "+
 				"so there can be only one replica", rd.Name)
 	}
-	if len(all) < c.Replicas {
-		_, err := s.cfg.Client.Resources.Autoplace(ctx, rd.Name,
-			v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(c.Replicas))}})
-		if err != nil {
-			return rpcError(err, "cannot place %d replicas of volume %s", c.Replicas, rd.Name)
-		}
-		return nil
+	return s.setReplicaCount(ctx, rd.Name, c.Replicas)
+}
+
+// setReplicaCount leaves the choice of the replicas to the controller. It fails while surplus replicas remain.
+func (s *Server) setReplicaCount(ctx context.Context, name string, count int) error {
+	change := v1.ResourceDefinitionModify{ReplicaCount: new(int32(count))}
+	if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, name, change); err != nil {
+		return rpcError(err, "cannot place %d replicas of volume %s", count, name)
 	}
-	surplus, err := class.SurplusNodes(all, c.Replicas)
+	all, err := s.cfg.Client.Resources.List(ctx, name)
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "cannot reduce the %[2]d replicas of volume %[1]s yet: %[3]v",
-			rd.Name, len(all), err)
+		return rpcError(err, "cannot list the replicas of volume %s", name)
 	}
-	for _, node := range surplus {
-		if _, err := s.cfg.Client.Resources.Delete(ctx, rd.Name, node); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "cannot delete the replica of volume %s on node %s", rd.Name, node)
-		}
+	if disks := len(slices.DeleteFunc(all, func(r v1.Resource) bool { return !topology.HasDisk(r) })); disks > count {
+		return status.Errorf(codes.Unavailable,
+			"cannot reduce the %d replicas of volume %s yet; see 'holdfast explain resource %[2]s'", disks, name)
 	}
 	return nil
 }

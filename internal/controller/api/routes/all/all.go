@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/controller"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/encryption"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/failure"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/keyvalue"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/monitoring"
@@ -48,6 +49,7 @@ func Routes() []routes.Route {
 		schedule.Routes(),
 		operation.Routes(),
 		scrub.Routes(),
+		failure.Routes(),
 		monitoring.Routes(),
 		resourcedefinition.TrashRoutes(gateway.Restore),
 		storagepool.MoveRoutes(),

@@ -20,8 +20,12 @@ func TestNodeWithoutDRBD(t *testing.T) {
 		c := clustertest.New(t)
 		c.AddNode("bare", 64<<20)
 		c.Network = simhost.NewNetwork()
-		c.AddNode("n1", 64<<20)
-		c.AddNode("n2", 64<<20)
+		for _, name := range []string{"n1", "n2"} {
+			n := c.AddNode(name, 64<<20)
+			n.Stop()
+			n.DRBD.Kernel = "9.2.18"
+			n.Start(c.Logger())
+		}
 		c.StartController()
 		defer c.Close()
 		for _, n := range []string{"bare", "n1", "n2"} {

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -247,7 +247,7 @@ func evacuate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Fix("Use 'node restore %s' first, or 'node lost %s'.", n.Name, n.Name).Ref("Node", n.Name)
 	}
 	out := []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
-	out = append(out, maintenance.StartEvacuation(tx, n, targets, excluded)...)
+	out = append(out, redundancy.StartEvacuation(tx, n, targets, excluded)...)
 	evacuateSnapshots(tx, n.Name)
 	return out, nil
 }
@@ -270,7 +270,7 @@ func evict(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if n.Evicted {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is already evicted.")}, nil
 	}
-	maintenance.Evict(tx, n)
+	redundancy.Evict(tx, n)
 	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }
 
@@ -285,7 +285,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("only evicted and evacuated nodes are excluded from placement").Fix("There is nothing to restore.")
 	}
 	in, _ := r.Body.(*v1.NodeRestore)
-	maintenance.Restore(tx, n)
+	redundancy.Restore(tx, n)
 	if in != nil && in.DeleteResources {
 		deleteReplicas(tx, n.Name)
 	}

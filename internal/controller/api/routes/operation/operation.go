@@ -7,9 +7,9 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -37,7 +37,7 @@ func Routes() []routes.Route {
 			Success: 201,
 			Mask:    mask | v1.MaskCreate,
 			Body:    routes.New[[]v1.ResourceCreate],
-			Write:   createMany,
+			Write:   recordingCount(createMany),
 		},
 		{
 			Method:       "POST",
@@ -46,7 +46,7 @@ func Routes() []routes.Route {
 			Mask:         mask | v1.MaskCreate,
 			Body:         routes.New[v1.ResourceCreate],
 			BodyOptional: true,
-			Write:        createOne,
+			Write:        recordingCount(createOne),
 		},
 		{
 			Method: "PUT",
@@ -55,14 +55,14 @@ func Routes() []routes.Route {
 			Body:   routes.New[v1.ResourceModify],
 			Write:  modify,
 		},
-		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: remove},
+		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: recordingCount(remove)},
 		{
 			Method:       "POST",
 			Path:         rsc + "/{node}/make-available",
 			Mask:         mask | v1.MaskModify,
 			Body:         routes.New[v1.ResourceMakeAvailable],
 			BodyOptional: true,
-			Write:        makeAvailableForMigration,
+			Write:        recordingCount(makeAvailableForMigration),
 		},
 		{Method: "POST", Path: rsc + "/{node}/unmake-available", Mask: mask | v1.MaskModify, Write: unmakeAvailable},
 		{Method: "DELETE", Path: rsc, Mask: mask | v1.MaskDelete, Write: truncate},
@@ -196,7 +196,7 @@ func addOrConvert(tx *model.Tx, d *model.Definition, spec replica.Spec, layers [
 	if err != nil {
 		return nil, err
 	}
-	return append(rcs, placement.SurplusReplicasNotice(tx, d.Name)...), nil
+	return rcs, nil
 }
 
 // unusedPoolWarning warns if the request for a diskless replica names a pool that its node does not have. The name
@@ -387,13 +387,31 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		yes := true
 		filter.DisklessOnRemaining = &yes
 	}
+	group := replica.GroupCount(tx.World, d)
+	if filter.PlaceCount == nil && 0 < d.ReplicaCount && d.ReplicaCount < group {
+		// Drivers place a volume in steps, the last of which asks for the rest of the group's count.
+		filter.PlaceCount = new(v1.FlexInt(group))
+	}
 	rcs, err := placement.Autoplace(tx, &r.Placements, d.Name, &filter, stack)
 	if err != nil {
 		return nil, err
 	}
+	redundancy.RecordRequest(tx, d.Name, placement.StatedCount(&filter))
 	if filter, err = placement.FilterFor(tx.World, d, &filter); err != nil {
 		return nil, err
 	}
-	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter),
-		placement.SurplusReplicasNotice(tx, d.Name)), nil
+	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter)), nil
+}
+
+type writeFunc = func(*model.Tx, *routes.Request) ([]v1.ApiCallRc, error)
+
+// recordingCount wraps a handler that may add or remove disks.
+func recordingCount(write writeFunc) writeFunc {
+	return func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+		rcs, err := write(tx, r)
+		if err == nil {
+			redundancy.RecordRequest(tx, r.Param("resource"), 0)
+		}
+		return rcs, err
+	}
 }

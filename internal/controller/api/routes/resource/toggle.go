@@ -18,9 +18,9 @@ import (
 func toggleRoutes() []routes.Route {
 	const togglePath = path + "/resources/{node}/toggle-disk"
 	const mask = v1.MaskResource | v1.MaskModify
-	route := func(p string, body func() any,
-		write func(*model.Tx, *routes.Request) ([]v1.ApiCallRc, error)) routes.Route {
-		return routes.Route{Method: "PUT", Path: p, Mask: mask, Body: body, BodyOptional: true, Write: write}
+	route := func(p string, body func() any, write writeFunc) routes.Route {
+		return routes.Route{Method: "PUT", Path: p, Mask: mask, Body: body, BodyOptional: true,
+			Write: recordingCount(write)}
 	}
 	body := routes.New[v1.ToggleDiskDiskful]
 	return []routes.Route{
@@ -112,11 +112,14 @@ func migrateToNewReplica(
 	if err != nil {
 		return nil, err
 	}
+	if len(stack) == 0 {
+		stack = replica.StackForDisk(tx.World, d, from)
+	}
 	out, err := placement.AddManually(tx, d, replica.Spec{
 		Definition: d.Name,
 		Node:       r.Param("node"),
 		Pool:       disk.Pool,
-		Stack:      replica.Stack(tx.World, d, stack),
+		Stack:      stack,
 		Props:      map[string]string{replica.KeyDiskfulBy: disk.By, replica.KeyMigrateFrom: from},
 	})
 	if err != nil {

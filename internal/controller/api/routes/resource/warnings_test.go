@@ -13,7 +13,7 @@ import (
 )
 
 // TestSurplusAndLastReplicaAreReported checks that the response points out when more replicas are requested
-// than the group's place count, because they will be removed again, and when the last replica is deleted.
+// than the group's place count, and when the last replica is deleted.
 func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 3)
@@ -25,7 +25,7 @@ func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 		three := v1.FlexInt(3)
 		got := c.Must("POST", "/v1/resource-definitions/data/autoplace",
 			v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
-		if !hasMessage(got, "requests 2. Surplus replicas are removed") {
+		if !hasMessage(got, "now has its own replica count: 3") {
 			t.Errorf("response = %+v", got)
 		}
 		c.CreateSingleReplicaGroup("n1")

@@ -151,6 +151,13 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	// Clients expect the result of the modification in the second entry.
 	out := append(msgs, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
+	if in.ReplicaCount != nil {
+		placed, err := redundancy.SetCount(tx, &r.Placements, d.Name, int(*in.ReplicaCount))
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, placed...)
+	}
 	out = append(out, adjustToNewGroup(tx, r, d, &next)...)
 	switch pool := next.Props[model.KeyPool]; {
 	case pool != "" && pool != d.Props[model.KeyPool]:

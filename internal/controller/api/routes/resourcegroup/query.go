@@ -84,7 +84,8 @@ func maxSizesFor(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (a
 	if err != nil {
 		return nil, err
 	}
-	sizes, err := placer.MaxVolumeSizes(placement.Nodes(w), placement.Pools(w), nil, q)
+	pools := placement.PoolsForNewResource(w, q.LayerStack, q.PlaceCount)
+	sizes, err := placer.MaxVolumeSizes(placement.Nodes(w), pools, nil, q)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +148,7 @@ func sizeInfoOf(w *model.World, g *model.Group, override *v1.AutoSelectFilter) (
 	q.LayerStack = name.ChooseStack(nil, nil, q.LayerStack, false) // the same stack as a spawn
 	info := &v1.QuerySizeInfoResponseSpaceInfo{DefaultMaxOversubscriptionRatio: placer.DefaultRatio}
 	out := v1.QuerySizeInfoResponse{SpaceInfo: info}
-	pools := placement.Pools(w)
+	pools := placement.PoolsForNewResource(w, q.LayerStack, q.PlaceCount)
 	sizes, err := placer.MaxVolumeSize(placement.Nodes(w), pools, nil, q)
 	if f, ok := apierror.As(err); ok {
 		out.Reports = append(out.Reports, f.RC())

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -257,6 +258,7 @@ func adjustGroups(
 	for _, d := range defs {
 		messages, ok := placement.Adjust(tx, &r.Placements, d.Name, override)
 		out, complete = append(out, messages...), complete && ok
+		redundancy.RecordRequest(tx, d.Name, 0)
 	}
 	return out, complete
 }

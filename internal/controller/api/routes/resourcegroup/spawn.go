@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -61,6 +62,7 @@ func spawnResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		// A failed placement leaves nothing behind, because the entire transaction is discarded.
 		return nil, err
 	}
+	redundancy.RecordRequest(tx, d.Name, placement.StatedCount(in.SelectFilter))
 	return append(append(out, placed...), placement.UnknownPoolWarnings(tx.World, &filter)...), nil
 }
 

@@ -44,6 +44,9 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	r.Operation = tx.NewUUID()
 	next := *d
+	if d.Group == source.Group {
+		next.ReplicaCount = source.ReplicaCount
+	}
 	next.Clone = &model.Clone{
 		Operation: r.Operation,
 		Source:    source.Name,

@@ -39,8 +39,8 @@ func policyFields(f Facts, g *model.Group) []Field {
 		Label: "Replicas",
 		Kind:  "select",
 		Value: "3",
-		Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (tolerates one failure)"},
-			{"3", "3 (tolerates two failures)"}},
+		Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (stays writable if one node fails)"},
+			{"3", "3 (also stays redundant if one node fails)"}},
 	}
 	pool := poolField(f, "any")
 	spread := Field{

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
@@ -85,10 +86,10 @@ func BuildNodes(f Facts, filter Filter) Nodes {
 	out.Found = len(all)
 	first, last := out.Pages.paginate(filter, len(all))
 	out.Rows = all[first:last]
-	risks := alerts.Risks(f.World, f.VolumeHealth)
+	layouts := map[string]risk.Layout{}
 	for i := range out.Rows {
 		out.Rows[i].Pools = poolsOn(f.World, out.Rows[i].Name)
-		out.Rows[i].Risk = riskLabel(risks[model.Key(out.Rows[i].Name)])
+		out.Rows[i].Risk = riskLabel(impactOfFailure(f.World, out.Rows[i].Name, layouts))
 	}
 	return out
 }
@@ -120,12 +121,12 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 }
 
 // riskLabel summarizes the worst consequence of a node failure.
-func riskLabel(x alerts.Risk) Label {
+func riskLabel(x FailureImpact) Label {
 	switch {
-	case x.NoData > 0:
-		return Label{ToneAttention, "", FormatCount(x.NoData, "volume") + " without data"}
-	case x.NoQuorum > 0:
-		return Label{ToneAttention, "", FormatCount(x.NoQuorum, "volume") + " without quorum"}
+	case len(x.NoData) > 0:
+		return Label{ToneAttention, "", FormatCount(len(x.NoData), "volume") + " without data"}
+	case len(x.NoQuorum) > 0:
+		return Label{ToneAttention, "", FormatCount(len(x.NoQuorum), "volume") + " without quorum"}
 	}
 	return Label{ToneHealthy, "", "no outage"}
 }
@@ -186,7 +187,7 @@ type Node struct {
 	Host               *model.HostInfo
 	Interfaces         []model.NetInterface
 	Active             string
-	Failure            alerts.FailureImpact
+	Failure            FailureImpact
 	// Outcome describes the impact of the node's failure in one sentence.
 	Outcome     Label
 	Unsupported []UnsupportedFeature
@@ -248,7 +249,7 @@ func BuildNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 		}
 	}
 	out.EvictionTime, _ = replica.EvictionTime(w, n)
-	out.Failure = alerts.ImpactOfFailure(w, n.Name)
+	out.Failure = impactOfFailure(w, n.Name, map[string]risk.Layout{})
 	out.Outcome = failureOutcome(out.Failure, out.Replicas, out.OfflineReason != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)
 	out.addVolumes(f)
@@ -279,7 +280,7 @@ func (n *Node) addVolumes(f Facts) {
 }
 
 // failureOutcome describes what happens if a node fails or remains offline.
-func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
+func failureOutcome(x FailureImpact, replicas int, offline bool) Label {
 	until := " until it returns."
 	if offline {
 		until = "."

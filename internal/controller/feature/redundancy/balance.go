@@ -1,15 +1,12 @@
-package placement
+package redundancy
 
 import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -38,35 +35,70 @@ func parseSecondsOrDefault(v string) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// BalanceAction describes what balancing did to one definition, for the log.
-type BalanceAction struct {
-	Definition string
-	Message    string
-}
-
-// Balance moves every replicated definition toward its group's place count by placing missing replicas and
-// removing surplus replicas. It skips definitions that are changing or have a replica within the grace
-// period. It changes at most one replica per definition at a time and never removes the last UpToDate
-// replica.
-func Balance(tx *model.Tx) []BalanceAction {
-	var out []BalanceAction
-	for _, d := range slices.Collect(tx.Definitions.All) {
-		g, ok := tx.Groups.Get(d.Group)
-		if !ok || g.PlaceCount() < 1 {
+// Balance moves every stable, replicated resource toward its requested number of disks, by one disk at a time.
+func Balance(tx *model.Tx) Outcome {
+	var needs []Need
+	for d := range tx.Definitions.All {
+		wanted := countNeeds(tx.World, d)
+		if len(wanted) == 0 || !IsBalancingActive(tx.World, d) {
 			continue
 		}
-		if d.Deleting != nil || !model.HasLayer(d.Stack, v1.LayerTypeDrbd) || !isBalancingEnabled(tx.World, d) {
-			continue
-		}
-		have, stable := balanceState(tx, d.Name, g.PlaceCount())
-		if !stable {
-			continue
-		}
-		if message := balanceOne(tx, d, g, have); message != "" {
-			out = append(out, BalanceAction{d.Name, message})
+		if blockers, notBefore := BalanceBlockers(tx.World, d.Name); len(blockers) == 0 && !tx.Now.Before(notBefore) {
+			needs = append(needs, wanted...)
 		}
 	}
-	return out
+	return Meet(tx, needs)
+}
+
+// countNeeds asks for a missing disk, or to remove a surplus disk. Failed disks are left to rebuilds, and disks on
+// evacuating nodes to their evacuation, which knows the permitted targets.
+func countNeeds(w *model.World, d *model.Definition) []Need {
+	want := replica.DesiredCount(w, d)
+	if want == 0 || d.Deleting != nil || !replica.IsReplicated(d) {
+		return nil
+	}
+	existing := 0
+	for r := range w.Resources.Under(d.Name) {
+		if n, ok := w.Nodes.Get(r.Node); ok && !n.Evicted && replica.NeedsMetadata(r) {
+			existing++
+		}
+	}
+	if existing < want {
+		return []Need{{Reason: kindAdjustment, Resource: d.Name, Adds: true}}
+	}
+	if replica.EventualDiskfulCount(w, d.Name) <= want {
+		return zoneNeeds(w, d)
+	}
+	if node := surplusNode(w, d, func(*model.Resource) bool { return false }); node != "" {
+		return []Need{{Reason: kindAdjustment, Resource: d.Name, From: node}}
+	}
+	return nil
+}
+
+// zoneNeeds asks to move a disk out of a required zone that has most of the disks, into a zone that then has at most
+// half of them. Disks that a user has placed stay where they are.
+func zoneNeeds(w *model.World, d *model.Definition) []Need {
+	for _, key := range zone.RequiredKeys(w, d) {
+		disks, total := zone.Disks(w, d, key)
+		isKept := func(r *model.Resource) bool {
+			name := zone.Of(w, r.Node, key)
+			isCrowded := name != "" && total > 1 && 2*disks[name] > total
+			return !isCrowded || retentionRank(r) == rankRequested || replica.IsInUse(w, r)
+		}
+		if !slices.ContainsFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool { return !isKept(r) }) {
+			continue
+		}
+		need := Need{Reason: kindAdjustment, Resource: d.Name, Adds: true, From: surplusNode(w, d, isKept)}
+		for n := range w.Nodes.All {
+			if name := n.Props[key]; name != "" && 2*(disks[name]+1) <= total {
+				need.Targets = append(need.Targets, n.Name)
+			}
+		}
+		if need.From != "" && len(need.Targets) > 0 {
+			return []Need{need}
+		}
+	}
+	return nil
 }
 
 // IsBalancingActive reports whether balancing manages the replica count of a definition.
@@ -79,25 +111,6 @@ func IsBalancingActive(w *model.World, d *model.Definition) bool {
 func isBalancingEnabled(w *model.World, d *model.Definition) bool {
 	v, _ := w.Prop(d, keyBalance)
 	return !prop.IsFalse(v)
-}
-
-// balanceState returns the number of diskful replicas that will remain, and whether balancing may act now.
-// Failed disks count only up to the place count, so that their replacements are not surplus.
-func balanceState(tx *model.Tx, definition string, want int) (have int, stable bool) {
-	failed := 0
-	blockers, notBefore := BalanceBlockers(tx.World, definition)
-	for r := range tx.Resources.Under(definition) {
-		n, ok := tx.Nodes.Get(r.Node)
-		inService := ok && !n.Evacuating && !n.Evicted
-		switch {
-		case !inService || r.Diskless != model.Diskful:
-		case replica.HasFailedDisk(tx.World, r):
-			failed++
-		default:
-			have++
-		}
-	}
-	return max(have, min(have+failed, want)), len(blockers) == 0 && !tx.Now.Before(notBefore)
 }
 
 // BalanceBlockers returns the reasons why the replica count of a definition is not adjusted for now: a
@@ -188,74 +201,4 @@ func isResyncing(w *model.World, r *model.Resource) bool {
 
 func hasAllData(w *model.World, r *model.Resource) bool {
 	return len(r.Volumes) == 0 || replica.IsUpToDate(w, r)
-}
-
-func balanceOne(tx *model.Tx, d *model.Definition, g *model.Group, have int) string {
-	switch want := g.PlaceCount(); {
-	case have < want:
-		one := v1.FlexInt(1)
-		rcs, err := Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil)
-		if err == nil && len(rcs) > 0 {
-			return rcs[0].Message
-		}
-	case have > want:
-		return removeOneSurplus(tx, d, g)
-	}
-	return ""
-}
-
-func removeOneSurplus(tx *model.Tx, d *model.Definition, g *model.Group) string {
-	q, err := Query(tx.World, &g.Filter, d.Stack)
-	if err != nil {
-		return ""
-	}
-	replicas := Replicas(tx.World, d.Name)
-	for i := range replicas {
-		r := &replicas[i]
-		if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok && tx.Online(r.Node) {
-			res, _ := tx.Resources.Get(d.Name, r.Node)
-			r.UpToDate, r.Ready = hasAllData(tx.World, res), st.Progress == model.ProgressReady
-			r.InUse = st.InUse != nil && *st.InUse
-		}
-	}
-	decisions, err := placer.Unplace(Nodes(tx.World), Pools(tx.World), replicas, q, 1)
-	if err != nil {
-		return ""
-	}
-	for _, v := range decisions {
-		res, ok := tx.Resources.Get(d.Name, v.Node)
-		if !v.Remove || !ok || !replica.HasDataElsewhere(tx.World, res) {
-			continue
-		}
-		replica.Delete(tx, res)
-		return "Removing the surplus replica on node '" + v.Node + "': " + strings.Join(v.Violations, ", ")
-	}
-	return ""
-}
-
-// SurplusReplicasNotice returns a notice if a definition has more replicas than its group requests and balancing will
-// remove them. Otherwise it returns nil.
-func SurplusReplicasNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
-	d, ok := tx.Definitions.Get(definition)
-	if !ok || !replica.IsReplicated(d) || !IsBalancingActive(tx.World, d) {
-		return nil
-	}
-	g, _ := tx.Groups.Get(d.Group)
-	have := 0
-	for _, r := range replica.Replicas(tx.World, definition) {
-		if replica.HasActiveDisk(r) || replica.IsAddingDisk(r) {
-			have++
-		}
-	}
-	if g.PlaceCount() < 1 || have <= g.PlaceCount() {
-		return nil
-	}
-	grace := parseSecondsOrDefault(tx.Props()[keyBalanceGrace])
-	rc := apicall.Info(v1.InfoNoop,
-		fmt.Sprintf("Resource '%s' now has %d diskful replicas, but resource group '%s' requests %d. "+
-			"Surplus replicas are removed after %s.",
-			d.Name, have, d.Group, g.PlaceCount(), grace))
-	rc.Correction = fmt.Sprintf("To keep them, increase the group's place count, "+
-		"or set property %s of the resource definition to false.", keyBalance)
-	return []v1.ApiCallRc{rc}
 }

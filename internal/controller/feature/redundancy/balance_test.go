@@ -1,4 +1,4 @@
-package placement
+package redundancy_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -58,7 +59,7 @@ func TestBalance(t *testing.T) {
 	disable := func(tx *model.Tx) {
 		d, _ := tx.Definitions.Get("data")
 		next := *d
-		next.Props = map[string]string{keyBalance: "false"}
+		next.Props = map[string]string{"BalanceResourcesEnabled": "false"}
 		tx.PutDefinition(&next)
 	}
 	evacuating := func(tx *model.Tx) {
@@ -82,13 +83,13 @@ func TestBalance(t *testing.T) {
 		"none up to date":                               {1, old, "Inconsistent", nil, 1, 0},
 		"surplus, but none up to date":                  {3, old, "Inconsistent", nil, 3, 0},
 		"disabled":                                      {1, old, "UpToDate", disable, 1, 0},
-		"an evacuating replica does not count":          {2, old, "UpToDate", evacuating, 3, 0},
+		"an evacuation chooses its own target":          {2, old, "UpToDate", evacuating, 2, 0},
 		"a definition without replicas is not balanced": {0, old, "UpToDate", nil, 0, 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			tx := txWithReplicas(c.have, c.age, c.disk, c.change)
-			Balance(tx)
+			redundancy.Balance(tx)
 			replicas, deleting := 0, 0
 			for r := range tx.Resources.Under("data") {
 				replicas++

@@ -1,16 +1,14 @@
-package maintenance
+package redundancy
 
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -24,8 +22,8 @@ const (
 	keyWasInactive            = replica.KeyWasInactive
 )
 
-// EvictOfflineNodes evicts the nodes that have been offline for too long and returns a log message for each.
-func EvictOfflineNodes(tx *model.Tx) []string {
+// evictOfflineNodes evicts the nodes that have been offline for too long and returns a log message for each.
+func evictOfflineNodes(tx *model.Tx) []string {
 	var out []string
 	for _, n := range slices.Collect(tx.Nodes.All) {
 		if reason, due := evictionDue(tx.World, n, tx.Now); due {
@@ -98,7 +96,8 @@ func Evict(tx *model.Tx, n *model.Node) {
 		out.Inactive = true
 		tx.PutResource(&out)
 	}
-	ReplaceEvicted(tx)
+	cancelVacating(tx, n.Name)
+	Meet(tx, startVacating(tx, &next))
 }
 
 // reactivate undoes the effect of an eviction on a replica.
@@ -113,82 +112,17 @@ func reactivate(tx *model.Tx, r *model.Resource) *model.Resource {
 	return &next
 }
 
-// ReplaceEvicted places replacements for the replicas on evicted nodes, as far as the resync limits allow. The
-// resources with the fewest UpToDate replicas come first.
-func ReplaceEvicted(tx *model.Tx) {
-	upToDate := map[string]int{}
-	for _, n := range slices.Collect(tx.Nodes.All) {
-		if !n.Evicted {
-			continue
-		}
-		for _, r := range slices.Collect(tx.ResourcesOn(n.Name)) {
-			if d, ok := tx.Definitions.Get(r.Definition); ok && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
-				upToDate[d.Name] = replica.UpToDateCount(tx.World, d.Name)
-			}
+// evictionNeeds asks for one disk at a time, because some replacements are better than none.
+func evictionNeeds(w *model.World, d *model.Definition) []Need {
+	minimum, _ := w.Prop(d, keyEvictMinReplicas)
+	want := cmp.Or(d.ReplicaCount, max(0, numberOr(minimum, 0)), replica.GroupCount(w, d))
+	if d.Deleting != nil || replica.EventualDiskfulCount(w, d.Name) >= want {
+		return nil
+	}
+	for _, r := range replica.Replicas(w, d.Name) {
+		if n, ok := w.Nodes.Get(r.Node); ok && n.Evicted && replica.NeedsMetadata(r) {
+			return []Need{{Reason: kindEviction, Resource: d.Name, Adds: true, Replaces: n.Name}}
 		}
 	}
-	if len(upToDate) == 0 {
-		return
-	}
-	free := freeSlots(tx.World, true)
-	byUrgency := func(a, b string) int { return cmp.Or(upToDate[a]-upToDate[b], cmp.Compare(a, b)) }
-	for _, name := range slices.SortedFunc(maps.Keys(upToDate), byUrgency) {
-		d, _ := tx.Definitions.Get(name)
-		placeReplacements(tx, d, free)
-	}
-}
-
-// placeReplacements places the replicas that a definition is missing, provided that an UpToDate replica
-// exists to sync from.
-func placeReplacements(tx *model.Tx, d *model.Definition, free slots) {
-	want := replica.DesiredCount(tx.World, d)
-	if v, ok := tx.Prop(d, keyEvictMinReplicas); ok {
-		if n, err := strconv.Atoi(v); err == nil && n > 0 {
-			want = n
-		}
-	}
-	missing := want - replica.EventualDiskfulCount(tx.World, d.Name)
-	if d.Deleting != nil || missing <= 0 || replica.OtherUpToDate(tx.World, d.Name, "") == nil {
-		return
-	}
-	// Place one replica at a time, because some replacements are better than none if there is not enough
-	// space for all.
-	for range missing {
-		idle := idleCandidates(tx.World, d, free)
-		if len(idle) == 0 {
-			return
-		}
-		if placeOne(tx, d, idle) != nil {
-			return
-		}
-		for _, node := range idle {
-			if hasDisk(tx.World, d, node) {
-				free.take(node)
-			}
-		}
-	}
-}
-
-func placeOne(tx *model.Tx, d *model.Definition, nodes []string) error {
-	filter := v1.AutoSelectFilter{AdditionalPlaceCount: new(v1.FlexInt(1)), NodeNameList: nodes}
-	_, err := placement.Autoplace(tx, nil, d.Name, &filter, nil)
-	return err
-}
-
-// idleCandidates returns the nodes that the definition's group allows, and that can start a resync of it.
-func idleCandidates(w *model.World, d *model.Definition, free slots) (nodes []string) {
-	if g, ok := w.Groups.Get(d.Group); ok {
-		nodes = slices.Clone(g.Filter.NodeNameList)
-	}
-	if len(nodes) == 0 {
-		nodes = slices.Sorted(maps.Keys(free))
-	}
-	return slices.DeleteFunc(nodes, func(node string) bool {
-		return free.isBusy(node) || !w.Online(node) || hasDisk(w, d, node)
-	})
-}
-
-func hasDisk(w *model.World, d *model.Definition, node string) bool {
-	r, ok := w.Resources.Get(d.Name, node)
-	return ok && replica.WillBeDiskful(w, r)
+	return nil
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -29,8 +29,12 @@ func TestEachWorkflowHasOneDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	workflows, err := os.ReadDir("../../workflow")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var want, got []string
-	for _, e := range entries {
+	for _, e := range append(entries, workflows...) {
 		if e.IsDir() && e.Name() != "all" {
 			want = append(want, e.Name())
 		}
@@ -39,6 +43,7 @@ func TestEachWorkflowHasOneDirectory(t *testing.T) {
 		got = append(got, packageDir(f))
 	}
 	slices.Sort(got)
+	slices.Sort(want)
 	if !slices.Equal(got, want) {
 		t.Errorf("the list has %v, but the directories are %v", got, want)
 	}
@@ -110,7 +115,7 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:         "migrating",
+			dir:         "redundancy",
 			wantMissing: "data is being migrated here",
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Props = map[string]string{"MigrateFrom": "b"}

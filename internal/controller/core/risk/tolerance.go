@@ -1,0 +1,84 @@
+package risk
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Tolerance is the largest failure that a resource is certain to survive.
+type Tolerance struct {
+	Level v1.Tolerance
+	// Limit is a failure of the next level that it does not survive, such as "node 'n1'", and Impact is its impact.
+	// Limit is empty if there is no next level.
+	Limit  string
+	Impact Impact
+}
+
+// Assessor determines the tolerance of the resources of one World.
+type Assessor struct {
+	w *model.World
+	// defaultKeys define the zones for the groups that require none.
+	defaultKeys []string
+	keysByGroup map[string][]string
+}
+
+// NewAssessor returns an Assessor, which is not safe for concurrent use.
+func NewAssessor(w *model.World) *Assessor {
+	return &Assessor{w: w, defaultKeys: zone.DefaultKeys(w), keysByGroup: map[string][]string{}}
+}
+
+// RequiresZones reports whether the group of a resource spreads its disks across zones.
+func (a *Assessor) RequiresZones(d *model.Definition) bool { return len(a.requiredKeys(d)) > 0 }
+
+func (a *Assessor) requiredKeys(d *model.Definition) []string {
+	keys, isKnown := a.keysByGroup[d.Group]
+	if !isKnown {
+		keys = zone.RequiredKeys(a.w, d)
+		a.keysByGroup[d.Group] = keys
+	}
+	return keys
+}
+
+// Of returns the tolerance of a resource. ok is false if it has no active disk.
+func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
+	l := Of(a.w, d)
+	for i, m := range l.members {
+		if impact := l.without(1 << i); impact.Stops() {
+			return Tolerance{v1.ToleratesNothing, describe.NodeName(m.node), impact}, l.disks != 0
+		}
+	}
+	keys := a.requiredKeys(d)
+	if len(keys) == 0 {
+		keys = a.defaultKeys
+	}
+	if len(keys) == 0 {
+		return Tolerance{Level: v1.ToleratesNode}, l.disks != 0
+	}
+	for _, key := range keys {
+		if t := a.ofZones(l, key); t.Level != v1.ToleratesZone {
+			return t, l.disks != 0
+		}
+	}
+	return Tolerance{Level: v1.ToleratesZone}, l.disks != 0
+}
+
+// ofZones fails each zone that has a replica, together with the nodes whose zone is unknown.
+func (a *Assessor) ofZones(l Layout, key string) Tolerance {
+	var buf [8]string
+	zones := buf[:0]
+	for _, m := range l.members {
+		zones = append(zones, zone.Of(a.w, m.node, key))
+	}
+	for _, name := range zones {
+		var failed set
+		for i, other := range zones {
+			failed.addIf(other == name || other == "", i)
+		}
+		if impact := l.without(failed); impact.Stops() {
+			return Tolerance{v1.ToleratesNode, zone.Describe(key, name), impact}
+		}
+	}
+	return Tolerance{Level: v1.ToleratesZone}
+}

@@ -1,0 +1,38 @@
+package risk
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// TiebreakerInput returns the input of the tiebreaker policy, which includes the zones.
+func TiebreakerInput(w *model.World, d *model.Definition) drbd.QuorumInput {
+	in, tied := replica.QuorumInput(w, d), zone.TiedOf(w, d)
+	if tied == nil {
+		return in
+	}
+	for i := range in.Members {
+		in.Members[i].InTiedZone = tied.MayContain(w, in.Members[i].Node)
+	}
+	in.MayAddWitness = !drbd.HasWitness(in.Members) && isIntact(w, d) && hasNodeOutside(w, d, tied)
+	return in
+}
+
+// isIntact reports whether all disks are up to date and connected. The votes of other resources are left alone.
+func isIntact(w *model.World, d *model.Definition) bool {
+	l := Of(w, d)
+	return l.diskVotes == l.upToDate && l.changing == 0 && !replica.HasDisconnectedDisks(w, d.Name, "")
+}
+
+func hasNodeOutside(w *model.World, d *model.Definition, tied zone.Tied) bool {
+	for n := range w.Nodes.All {
+		if _, hasReplica := w.Resources.Get(d.Name, n.Name); !hasReplica && w.Online(n.Name) {
+			if !tied.MayContain(w, n.Name) {
+				return true
+			}
+		}
+	}
+	return false
+}

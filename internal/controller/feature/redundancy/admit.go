@@ -1,0 +1,247 @@
+package redundancy
+
+import (
+	"cmp"
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Blocker is why a change of disks cannot proceed now.
+type Blocker struct {
+	// Cause is a clause. Correction is a sentence, and may be empty.
+	Cause, Correction string
+	// IsQueued is set if the change only waits for its turn, which needs no attention.
+	IsQueued bool
+}
+
+// blocked returns nil if cause is empty.
+func blocked(cause, correction string) *Blocker {
+	if cause == "" {
+		return nil
+	}
+	return &Blocker{Cause: cause, Correction: correction}
+}
+
+func queued() *Blocker { return &Blocker{IsQueued: true} }
+
+// problem returns what needs attention, or "". b may be nil.
+func (b *Blocker) problem() string {
+	if b == nil {
+		return ""
+	}
+	return b.Cause
+}
+
+const (
+	fixStorage   = "Add a node or storage, or allow more target nodes."
+	fixReconnect = "Reconnect the replicas, and wait until they are UpToDate."
+	fixInUse     = "Use the resource on another node; the replica is removed as soon as it is released."
+)
+
+// change is a move of a resource's disk, with what admission needs to know about it.
+type change struct {
+	d *model.Definition
+	model.Move
+	// isRepair is set if the change restores redundancy that a failure has cost.
+	isRepair bool
+	// replaces is the node of a lost disk, whose place in the constraints the new disk takes.
+	replaces string
+}
+
+// admit decides whether background work may start a change. All reasons for a change pass it. nil means go ahead.
+func admit(tx *model.Tx, s slots, c change) *Blocker {
+	if !s.isFreeFor(c) {
+		return queued()
+	}
+	if c.To.Node == "" {
+		return admitRemoval(tx.World, c)
+	}
+	if b := admitCopy(tx.World, c); b != nil {
+		return b
+	}
+	return admitTarget(tx, c)
+}
+
+// admitCopy checks that the data may be copied, regardless of where to.
+func admitCopy(w *model.World, c change) *Blocker {
+	source, hasSource := w.Resources.Get(c.d.Name, c.From.Node)
+	if hasSource {
+		if b := checkMovable(source); b != nil {
+			return b
+		}
+		if replica.MigrationTarget(replica.Replicas(w, c.d.Name), source.Node) != nil {
+			return blocked("the replica is already being migrated to another node", "")
+		}
+	}
+	if len(c.d.Volumes) > 0 && replica.OtherUpToDate(w, c.d.Name, "") == nil {
+		return blocked("no replica is known to be UpToDate", fixReconnect)
+	}
+	if c.isRepair {
+		return nil
+	}
+	if b := checkUndisturbed(w, c); b != nil || c.From.Pool == "" {
+		return b
+	}
+	return cmp.Or(blocked(offline(w, source.Node), ""), checkPeers(w, c, source))
+}
+
+// admitTarget checks the location of a new disk.
+func admitTarget(tx *model.Tx, c change) *Blocker {
+	stored, ok := tx.Pools.Get(c.To.Node, c.To.Pool)
+	if !ok {
+		return blocked("storage pool "+c.To.String()+" was deleted", fixStorage)
+	}
+	pool, stack := placement.Pool(tx.World, stored), replica.StackForDisk(tx.World, c.d, c.From.Node)
+	if b := checkPool(tx.World, pool, footprintOf(tx.World, c.d, stack)); b != nil {
+		return b
+	}
+	if r, exists := tx.Resources.Get(c.d.Name, c.To.Node); exists && r.Diskless == model.Diskful {
+		return blocked("node '"+r.Node+"' already has a disk of the resource", "")
+	}
+	err := checkConstraints(tx.World, c, pool, stack)
+	if err == nil {
+		err = addTarget(tx.Trial(), c) // a failed attempt may write part of the replica
+	}
+	if err != nil {
+		return blocked(causeOf(err), fixStorage)
+	}
+	return nil
+}
+
+func checkPool(w *model.World, p *placer.Pool, size footprint) *Blocker {
+	name := "storage pool " + locationOfPool(p).String()
+	switch {
+	case !w.Online(p.Node):
+		return blocked(offline(w, p.Node), "")
+	case p.HasFailingDisk:
+		return blocked(name+" has a failing disk", fixStorage)
+	case !fits(p, size.in(p)):
+		return blocked(name+" is unusable or too full", fixStorage)
+	}
+	if cause := placement.WhyNoRoom(w, p, size.thinKiB, placement.MaxBackgroundPercent); cause != "" {
+		return blocked(name+" is receiving other data: "+cause, fixStorage)
+	}
+	return nil
+}
+
+func checkConstraints(w *model.World, c change, pool *placer.Pool, stack []v1.LayerType) error {
+	if c.Returns {
+		return nil // the node has just had a disk
+	}
+	relocation, err := placement.NewRelocation(w, c.d, stack)
+	if err != nil {
+		return err
+	}
+	relocation.Query.StoragePools, relocation.Query.NodeNames = nil, nil // a user may have chosen the location
+	_, err = relocation.Place(placement.Nodes(w), []*placer.Pool{pool}, cmp.Or(c.From.Node, c.replaces))
+	return err
+}
+
+// admitRemoval decides whether the disk at c.From may be removed now. A disk at c.To must be complete.
+func admitRemoval(w *model.World, c change) *Blocker {
+	source, _ := w.Resources.Get(c.d.Name, c.From.Node)
+	if b := checkReleasable(w, c, source); b != nil || source.Diskless != model.Diskful {
+		return b
+	}
+	if b := checkUndisturbed(w, c); b != nil && !c.isRepair {
+		return b
+	}
+	switch {
+	case !replica.HasDataElsewhere(w, source):
+		return blocked("none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
+			fixReconnect+" 'node lost "+source.Node+"' discards that data.")
+	case len(replica.NodesNeedingDisk(w, source)) > 0:
+		return blocked("other nodes would lose quorum", fixReconnect)
+	case c.isRepair:
+		return nil // a failed disk adds no redundancy
+	case !c.ByPolicy:
+		return checkPeers(w, c, source)
+	case c.To.Node == "":
+		return checkSurplus(w, c.d, source)
+	}
+	return nil
+}
+
+func checkMovable(r *model.Resource) *Blocker {
+	switch {
+	case !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
+		return blocked("it has no replication layer, so it cannot be migrated",
+			"Copy its data to another resource and delete it.")
+	case r.IsCopying():
+		return blocked("its data is still being copied from a snapshot", "")
+	case r.Inactive:
+		return blocked("it is inactive", "Activate or delete it.")
+	}
+	return nil
+}
+
+// checkReleasable checks the node of a disk. Deleting a replica can wait for the node, but needs the device closed.
+// For making it diskless, the opposite is true.
+func checkReleasable(w *model.World, c change, r *model.Resource) *Blocker {
+	if b := checkMovable(r); b != nil {
+		return b
+	}
+	if !c.ByPolicy {
+		return blocked(cmp.Or(offline(w, r.Node), poolProblem(w, c.From)), "")
+	}
+	if replica.IsInUse(w, r) {
+		return blocked("it is in use", fixInUse)
+	}
+	return nil
+}
+
+// checkUndisturbed checks for findings of a scrub, and for a peer in maintenance mode.
+func checkUndisturbed(w *model.World, c change) *Blocker {
+	return blocked(replica.RemovalBlocker(w, c.d.Name, c.From.Node))
+}
+
+// checkPeers checks that all other working disks replicate with source.
+func checkPeers(w *model.World, c change, source *model.Resource) *Blocker {
+	if slices.ContainsFunc(c.d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Resize != nil }) {
+		return blocked("a volume is being resized", "")
+	}
+	for _, r := range replica.Replicas(w, c.d.Name) {
+		isExcused := c.To.Node != "" && replica.HasFailedDisk(w, r)
+		if r.Node == source.Node || !replica.HasActiveDisk(r) || isExcused {
+			continue
+		}
+		if !replica.IsUpToDate(w, r) || replica.IsDisconnected(w, c.d.Name, source.Node, r.Node) {
+			return blocked("the replica on node '"+r.Node+"' is not known to be connected and UpToDate", fixReconnect)
+		}
+	}
+	return nil
+}
+
+// checkSurplus checks that the requested redundancy remains without a disk that gets no replacement.
+func checkSurplus(w *model.World, d *model.Definition, source *model.Resource) *Blocker {
+	if isOnlyDiskInZone(w, d, source) {
+		return blocked("no other disk is in its zone", "Move one of the other disks there.")
+	}
+	if !replica.WasUpToDate(w, source) {
+		return nil
+	}
+	remaining := slices.DeleteFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
+		return r.Node == source.Node || !replica.HasActiveDisk(r) || !replica.IsUpToDate(w, r)
+	})
+	if len(remaining) < replica.DesiredCount(w, d) {
+		return blocked("too few other replicas are UpToDate", fixReconnect)
+	}
+	return nil
+}
+
+// isOnlyDiskInZone reports whether removing a disk would empty its zone, while other disks share a zone.
+func isOnlyDiskInZone(w *model.World, d *model.Definition, source *model.Resource) bool {
+	for _, key := range zone.RequiredKeys(w, d) {
+		disks, total := zone.Disks(w, d, key)
+		if disks[zone.Of(w, source.Node, key)] == 1 && len(disks) < total {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,93 @@
+package redundancy
+
+import (
+	"cmp"
+	"fmt"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// maxReplicas is the number of nodes that a DRBD resource can have.
+const maxReplicas = 32
+
+// RecordRequest keeps balancing from undoing a request that has added or removed disks. placeCount is the total that
+// the request has stated, or 0. Removing disks lowers the count only to that of the group, because deleting a replica
+// is also the way to have it replaced.
+func RecordRequest(tx *model.Tx, resource string, placeCount int) {
+	d, ok := tx.Definitions.Get(resource)
+	if !ok || d.Deleting != nil || !replica.IsReplicated(d) {
+		return
+	}
+	had, has := replica.EventualDiskfulCount(tx.Base(), d.Name), replica.EventualDiskfulCount(tx.World, d.Name)
+	old, group := replica.DesiredCount(tx.World, d), replica.GroupCount(tx.World, d)
+	count := old
+	switch {
+	case placeCount > 0:
+		count = max(placeCount, min(has, old))
+	case old == 0:
+		return // nothing manages the number of disks
+	case has > had && has > old:
+		count = min(has, old+has-had)
+	case has < had && has < old && old > group:
+		count = max(has, old-(had-has), group)
+	}
+	if count == old {
+		return
+	}
+	if count == group {
+		count = 0
+	}
+	storeCount(tx, d, count)
+}
+
+func storeCount(tx *model.Tx, d *model.Definition, count int) *model.Definition {
+	if d.ReplicaCount == count {
+		return d
+	}
+	next := *d
+	next.ReplicaCount = count
+	tx.PutDefinition(&next)
+	note := v1.ApiCallRc{RetCode: v1.MaskInfo, ObjRefs: map[string]string{"RscDfn": d.Name},
+		Message: "Resource '" + d.Name + "' follows the place count of its resource group again."}
+	if count > 0 {
+		note.Message = fmt.Sprintf("Resource '%s' now has its own replica count: %d.", d.Name, count)
+		note.Details = "To follow its resource group, run 'resource-definition modify " + d.Name +
+			" --replica-count 0'."
+	}
+	tx.Note(note)
+	return &next
+}
+
+// SetCount stores the number of diskful replicas of a resource; 0 selects that of its group. It adds the missing
+// disks or fails, and removes the surplus disks as far as that is safe now.
+func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]v1.ApiCallRc, error) {
+	d, _ := tx.Definitions.Get(resource)
+	refuse := apierror.New(v1.FailInvalidRequest, "Resource '%s' cannot have %d replicas.", d.Name, count)
+	switch {
+	case count < 0 || count > maxReplicas:
+		return nil, refuse.Because("field 'replica_count' must be between 0 and %d", maxReplicas).
+			Fix("Specify the number of diskful replicas, or 0 for the place count of the resource group.")
+	case count > 1 && !replica.CanReplicate(tx.World, d):
+		return nil, refuse.Because("field 'replica_count': it has no DRBD layer, so further disks would be empty").
+			Fix("Clone it with --layer-list drbd,storage.")
+	}
+	d = storeCount(tx, d, count)
+	want := replica.DesiredCount(tx.World, d)
+	if has := replica.EventualDiskfulCount(tx.World, d.Name); has > 0 && has < want {
+		return placement.Autoplace(tx, trace, d.Name, nil, nil)
+	}
+	for want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) > want {
+		if out := Meet(tx, countNeeds(tx.World, d)); len(out.Log) == 0 {
+			return []v1.ApiCallRc{{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
+				Message:    "Resource '" + d.Name + "' keeps surplus replicas for now.",
+				Cause:      cmp.Or(out.blockers[d.Name].problem(), "they are in use or changing"),
+				Correction: "Repeat the command later, or wait for balancing."}}, nil
+		}
+	}
+	return nil, nil
+}

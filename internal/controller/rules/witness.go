@@ -1,0 +1,79 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// withholdVotes takes the vote from the diskless replicas in a zone that has half of the disks, while a witness in
+// another zone breaks the tie. DRBD needs a majority of the diskless votes for that, which they would take with them.
+func withholdVotes(tx *model.Tx, d *model.Definition) {
+	tied, all := zone.TiedOf(tx.World, d), replica.Replicas(tx.World, d.Name)
+	var witnesses []*model.Resource
+	for _, r := range all {
+		if tied != nil && isSteadyVoter(r) && !tied.MayContain(tx.World, r.Node) {
+			witnesses = append(witnesses, r)
+		}
+	}
+	for _, r := range all {
+		if r.DRBD == nil || r.Deleting != nil {
+			continue
+		}
+		isClient := r.Diskless == model.DRBDDiskless && r.Toggle == model.ToggleNone
+		mayTakeOver := func(witness *model.Resource) bool {
+			isNew := r.Created == nil && witness.Created != nil
+			return r.DRBD.VoteWithheld || isNew || replica.IsConnectedToAllDisks(tx.World, witness)
+		}
+		withheld := isClient && tied.MayContain(tx.World, r.Node) && slices.ContainsFunc(witnesses, mayTakeOver)
+		if withheld != r.DRBD.VoteWithheld {
+			next, settings := *r, *r.DRBD
+			settings.VoteWithheld, next.DRBD = withheld, &settings
+			tx.PutResource(&next)
+		}
+	}
+}
+
+// isSteadyVoter reports whether r is a diskless replica that is meant to keep its vote.
+func isSteadyVoter(r *model.Resource) bool {
+	isDiskless := r.Diskless != model.Diskful && r.Toggle == model.ToggleNone
+	isActive := r.Deleting == nil && !r.Inactive && r.DRBD != nil
+	return isDiskless && isActive && !r.DRBD.Client
+}
+
+// awaitsSuccessor reports whether the automatic deletion of a tiebreaker must wait, because the diskless replica that
+// takes over its task has not connected to the disks yet.
+func awaitsSuccessor(w *model.World, r *model.Resource) bool {
+	hasBegun := membership.IsLeaving(r) && r.DeletionCount > 0
+	if !r.Surplus || r.Diskless == model.Diskful || hasBegun {
+		return false
+	}
+	awaits, disks := false, 0
+	for _, o := range replica.Replicas(w, r.Definition) {
+		if membership.HasDiskVote(o) {
+			disks++
+		}
+		if !isSteadyVoter(o) || o.DRBD.VoteWithheld {
+			continue
+		}
+		if replica.IsConnectedToAllDisks(w, o) {
+			return false
+		}
+		awaits = true
+	}
+	return awaits && disks%2 == 0
+}
+
+// tiedNodes returns the nodes that cannot be the witness of a resource, with the reason.
+func tiedNodes(w *model.World, d *model.Definition) map[string]string {
+	tied, out := zone.TiedOf(w, d), map[string]string{}
+	for n := range w.Nodes.All {
+		if tied.MayContain(w, n.Name) {
+			out[n.Name] = "it may be in a zone with half of the disks"
+		}
+	}
+	return out
+}
