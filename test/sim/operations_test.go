@@ -87,9 +87,12 @@ func (w *watcher) checkOperations(old, now *model.World, mayHaveGap bool) {
 			w.s.counts.inc(fmt.Sprintf("%s %s", after.Kind, after.State()), 1)
 			w.s.journal.logf("the %s of %s has ended: %s %+v", after.Kind, after.Subject, after.State(), after.Problem)
 			succeeded := after.State() == v1.OperationSucceeded
-			if after.Kind == "gateway" {
+			switch {
+			case after.Kind == "gateway":
 				w.s.checkTargetResult(now, after)
-			} else if !mayHaveGap && succeeded != tookEffect(old, now, after) {
+			case mayHaveGap:
+			case movesReplicas(after) && (!succeeded || hasMovedAll(now, after)):
+			case movesReplicas(after) || succeeded != tookEffect(old, now, after):
 				w.s.fail("the %s of %s is shown as %s, which is not true", after.Kind, after.Subject, after.State())
 			}
 		}
@@ -111,6 +114,28 @@ func (w *watcher) checkOperations(old, now *model.World, mayHaveGap bool) {
 			}
 		}
 	}
+}
+
+// movesReplicas reports whether an operation adds or removes replicas. It may be canceled after any of its moves.
+func movesReplicas(o *model.Operation) bool {
+	return slices.Contains([]string{"evacuation", "eviction", "adjustment", "auto-diskful"}, o.Kind)
+}
+
+// hasMovedAll reports whether an operation has no moves left, and an evacuated node no replicas.
+func hasMovedAll(w *model.World, o *model.Operation) bool {
+	for d := range w.Definitions.All {
+		_, remains := w.Resources.Get(d.Name, o.Subject)
+		hasPlan := d.Moves != nil && d.Moves.Operation == o.ID
+		if hasPlan || (remains && o.Kind == "evacuation") {
+			return false
+		}
+	}
+	return true
+}
+
+// waitsForUser reports whether the operation of a node is blocked, and says why. The replicas are checked separately.
+func waitsForUser(w *model.World, o *model.Operation) bool {
+	return movesReplicas(o) && strings.Contains(render.Operation(w, o, nil).Phase, " is blocked: ")
 }
 
 // tookEffect reports whether the state shows the result of an operation that has ended between two Worlds.
@@ -148,7 +173,7 @@ func tookEffect(old, now *model.World, o *model.Operation) bool {
 func (s *simulation) pendingOperations(w *model.World) (out []string) {
 	out = s.pendingTargets(w)
 	for o := range w.Operations.All {
-		if o.Running() && !s.anyReplicaHasNameConflict(w, o.Resources[len(o.Resources)-1]) {
+		if o.Running() && !waitsForUser(w, o) && !s.anyReplicaHasNameConflict(w, o.Resources[len(o.Resources)-1]) {
 			out = append(out, fmt.Sprintf("the %s of %s is running: %s", o.Kind, o.Subject,
 				render.Operation(w, o, nil).Phase))
 		}
