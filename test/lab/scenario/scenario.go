@@ -88,7 +88,7 @@ func All() []Scenario {
 		{Name: "replicated/controller-disk-wiped", Modules: drbd, Binaries: true, Run: controllerDiskWiped},
 		{Name: "replicated/old-database", Nodes: 4, Modules: drbd, Binaries: true, Run: oldDatabase},
 		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
-	}, featureScenarios(drbd), snapshotScenarios(drbd), gatewayScenarios(drbd))
+	}, zoneScenarios(drbd), featureScenarios(drbd), snapshotScenarios(drbd), gatewayScenarios(drbd))
 }
 
 func featureScenarios(drbd []string) []Scenario {

@@ -1,0 +1,173 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// zoneFailure checks the predictions for 1+1+1 and 1+1+witness, with and without a client, by cutting the power of
+// the client's zone. n1 is the witness, n2 is in zone B, and n3 and the client n4 are in zone A.
+func zoneFailure(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpZones(ctx, t, l)
+	sums := map[string]string{}
+	for name, nodes := range map[string][]string{"three": {"n1", "n2", "n3"}, "three-client": {"n1", "n2", "n3"},
+		"pair": {"n2", "n3"}, "pair-client": {"n2", "n3"}} {
+		c.createZonal(ctx, t, name, nodes...)
+		writer := l.Node(3)
+		if strings.HasSuffix(name, "-client") {
+			writer = l.Node(4)
+			c.runCLI(ctx, t, "resource", "make-available", "n4", name)
+		}
+		sums[name] = c.writeAndHold(ctx, t, writer, name)
+	}
+	c.awaitOutput(ctx, t, "any one zone (4 resources)", "status")
+	c.awaitOutput(ctx, t, "0 of 4 affected resources would stop", "explain", "failure", "--zone", "A")
+	c.awaitOutput(ctx, t, "4 of 4 affected resources would stop", "explain", "failure", "--zone", "A", "C")
+	l.Node(3).PowerOff()
+	l.Node(4).PowerOff()
+	for name, sum := range sums {
+		c.takeOver(ctx, t, l.Node(2), name, sum)
+	}
+}
+
+// zonePartition cuts a zone with a disk and a client off. The client must not go on without the witness.
+func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpZones(ctx, t, l)
+	c.createZonal(ctx, t, "vol", "n2", "n3")
+	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
+	sum := c.writeAndHold(ctx, t, l.Node(4), "vol")
+	c.awaitOutput(ctx, t, "any one zone (1 resource)", "status")
+	for _, node := range []int{3, 4} {
+		for _, peer := range []int{1, 2} {
+			mustShell(ctx, t, l.Node(node), "ip route add blackhole "+l.Node(peer).Addr(vm.NetA))
+		}
+	}
+	c.await(ctx, t, "the client to lose quorum", func() (bool, string) {
+		out, _ := l.Node(4).Shell(ctx, "drbdsetup status vol --verbose")
+		return strings.Contains(out, "quorum:no"), out
+	})
+	l.Node(3).PowerOff()
+	l.Node(4).PowerOff()
+	c.takeOver(ctx, t, l.Node(2), "vol", sum)
+}
+
+func bringUpZones(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+	t.Helper()
+	c := bringUp(ctx, t, l)
+	for node, zone := range map[string]string{"n1": "C", "n2": "B", "n3": "A", "n4": "A"} {
+		c.runCLI(ctx, t, "node", "set-property", node, "Aux/zone", zone)
+	}
+	c.runCLI(ctx, t, "resource-group", "create", "zonal", "--place-count", "2", "--replicas-on-different", "zone")
+	return c
+}
+
+func (c cluster) createZonal(ctx context.Context, t *testing.T, name string, nodes ...string) {
+	t.Helper()
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", "zonal", name, "16M", "--definition-only")
+	c.runCLI(ctx, t, slices.Concat([]string{"resource", "create"}, nodes, []string{name, "--storage-pool", pool})...)
+}
+
+// writeAndHold fills a resource with random data, leaves the node Primary, and returns the checksum.
+func (c cluster) writeAndHold(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
+	t.Helper()
+	device := c.device(ctx, t, n, resource)
+	mustShell(ctx, t, n, "drbdsetup primary "+resource+" && dd if=/dev/urandom bs=1M count=16 iflag=fullblock "+
+		"oflag=direct conv=fsync status=none of="+device)
+	return deviceChecksum(ctx, t, n, device)
+}
+
+// takeOver promotes a resource as a cluster manager would, checks its data, and writes to it.
+func (c cluster) takeOver(ctx context.Context, t *testing.T, n *vm.Node, resource, want string) {
+	t.Helper()
+	c.await(ctx, t, "the promotion of "+resource+" on "+n.Name(), func() (bool, string) {
+		out, err := n.Shell(ctx, "drbdsetup primary "+resource+" || { drbdsetup status --verbose; false; }")
+		return err == nil, fmt.Sprint(out, err)
+	})
+	device := c.device(ctx, t, n, resource)
+	if got := deviceChecksum(ctx, t, n, device); got != want {
+		t.Errorf("%s on %s has the checksum %s, want %s", resource, n.Name(), got, want)
+	}
+	mustShell(ctx, t, n, "timeout 60 dd if="+device+" of="+device+" bs=64k count=1 oflag=direct status=none")
+}
+
+// twoNodes starts the node with the older data first. It must not be usable until its peer is back.
+func twoNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "node", "set-property", "n1", "AutoplaceTarget", "false")
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "16M")
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	older, newer := l.Node(3), l.Node(2)
+	start := func(n *vm.Node) {
+		noError(t, n.PowerOn(ctx))
+		noError(t, n.StartSatellite(ctx))
+		c.await(ctx, t, "the disk of "+n.Name(), func() (bool, string) {
+			disk := c.drbdStatus(ctx, t, n)["vol"].disk()
+			return strings.HasPrefix(disk, upToDate), disk
+		})
+	}
+	c.writeAndHold(ctx, t, newer, "vol")
+	older.PowerOff()
+	sum := c.writeAndHold(ctx, t, newer, "vol")
+	newer.PowerOff()
+	start(newer)
+	c.takeOver(ctx, t, newer, "vol", sum)
+	newer.PowerOff()
+	start(older)
+	checkWriteFails(ctx, t, older, c.device(ctx, t, older, "vol"))
+	start(newer)
+	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	c.await(ctx, t, "quorum to be off again", func() (bool, string) {
+		out, _ := older.Shell(ctx, "drbdsetup show vol")
+		return !strings.Contains(out, "majority"), out
+	})
+	newer.PowerOff()
+	c.takeOver(ctx, t, older, "vol", sum)
+}
+
+// failureBeforeAddition adds a replica in the second after a power failure, before anything has noticed it. The
+// failed node is then evicted automatically, and another resource gets its replacement.
+func failureBeforeAddition(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	for _, name := range []string{"vol", "other"} {
+		c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, name, "40M", "--definition-only")
+		c.runCLI(ctx, t, "resource", "create", "n2", "n3", name, "--storage-pool", pool)
+		c.awaitDisks(ctx, t, name, diskless, upToDate, upToDate, "")
+	}
+	sum := c.writeAndHold(ctx, t, l.Node(2), "other")
+	c.runCLI(ctx, t, "node", "set-property", "n3", "DrbdOptions/AutoEvictAfterTime", "1")
+	c.startLoad(ctx, t, l.Node(2), "vol")
+	l.Node(3).PowerOff()
+	c.outputOf(ctx, "resource", "create", "n4", "vol", "--storage-pool", pool, "--async")
+	c.await(ctx, t, "the new replica", func() (bool, string) {
+		disk := c.drbdStatus(ctx, t, l.Node(4))["vol"].disk()
+		return strings.HasPrefix(disk, upToDate), disk
+	})
+	c.awaitWrites(ctx, t, l.Node(2))
+	c.awaitOutput(ctx, t, "EVICTED", "node", "list")
+	c.awaitListed(ctx, t, "other", 2)
+	c.awaitWrites(ctx, t, l.Node(2))
+	c.stopLoad(ctx, t, l.Node(2))
+	c.verifyLoad(ctx, t, l.Node(4), "vol")
+	mustShell(ctx, t, l.Node(2), "drbdsetup secondary other")
+	for _, n := range []*vm.Node{l.Node(1), l.Node(4)} {
+		if strings.HasPrefix(c.drbdStatus(ctx, t, n)["other"].disk(), upToDate) {
+			c.takeOver(ctx, t, n, "other", sum)
+			return
+		}
+	}
+	t.Error("the evicted replica has not been replaced")
+}
+
+func zoneScenarios(drbd []string) []Scenario {
+	return []Scenario{
+		{Name: "failures/zone", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneFailure},
+		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
+		{Name: "failures/two-nodes", Modules: drbd, Binaries: true, Run: twoNodes},
+		{Name: "failures/addition-and-eviction", Nodes: 4, Modules: drbd, Binaries: true, Run: failureBeforeAddition},
+	}
+}
