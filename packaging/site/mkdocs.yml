@@ -84,6 +84,7 @@ nav:
       - operations/runbooks.md
   - How-to guides:
       - howto/replicated-volumes.md
+      - howto/zones.md
       - howto/split-brain.md
       - howto/snapshots.md
       - howto/backups.md
