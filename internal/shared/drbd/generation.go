@@ -75,6 +75,10 @@ type SetGI struct {
 //
 // Every known peer starts with an empty bitmap. For any other peer, the winner's history marks the peer's
 // data as stale, so that the peer receives a full sync instead of being rejected as unrelated.
+//
+// For StartFull, each peer gets a bitmap UUID that no other node has. Otherwise DRBD fills in day0 when the sync
+// starts. A second source that connects during the sync then sends only what was written since day0, and the
+// replica becomes UpToDate without the data that a snapshot or a backup had provided before day0.
 func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	switch s {
 	case StartWinner:
@@ -87,8 +91,15 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 		// Only the current UUID matters, and it is the same for all node IDs.
 		return []SetGI{{nodeID, fmt.Sprintf("%s::::1:1", day0)}}
 	}
-	return nil
+	var out []SetGI
+	for _, id := range peers {
+		out = append(out, SetGI{id, fmt.Sprintf(":%s::::", random^unusedGenerationMask)})
+	}
+	return out
 }
+
+// unusedGenerationMask derives a UUID that never names data from one that may. It leaves the role bit unchanged.
+const unusedGenerationMask UUID = 0x5555555555555554
 
 // CurrentUUID returns the current UUID that results from the initialization mode.
 func (s Start) CurrentUUID(day0, random UUID) UUID {

@@ -213,6 +213,35 @@ func rollbackAfterGrowth(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.checkBackingDevices(ctx, t, map[string]string{"vol": mustShell(ctx, t, n, "sha256sum </run/model")}, 3)
 }
 
+// secondSyncSource adds a replica to a volume that was rolled back, and lets a second source connect during the
+// sync. Its bitmaps do not cover the data of the snapshot, and DRBD would pick that of the absent client on n1.
+func secondSyncSource(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, source, late, target := bringUpReplicated(ctx, t, l), l.Node(2), l.Node(3), l.Node(4)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-definition", "create", "vol")
+	c.runCLI(ctx, t, "volume-definition", "create", "vol", "16M")
+	// Without quorum, the new replica starts with its disk. The other options stretch the sync to a minute.
+	c.runCLI(ctx, t, "resource-definition", "drbd-options", "vol", "--quorum", "off", "--c-max-rate", "250k",
+		"--rs-discard-granularity", "0")
+	c.runCLI(ctx, t, "resource", "create", "n2", "n3", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless")
+	write := "dd if=/run/model oflag=direct status=none of=" + c.device(ctx, t, source, "vol")
+	sum := mustShell(ctx, t, source, "head -c 16M /dev/urandom >/run/model; "+write+" bs=1M; sha256sum </run/model")
+	c.runCLI(ctx, t, "snapshot", "create", "vol", "s1")
+	c.runCLI(ctx, t, "snapshot", "rollback", "vol", "s1")
+	c.runCLI(ctx, t, "resource", "deactivate", "n1", "vol")
+	mustShell(ctx, t, source, write+" bs=4k count=1") // starts a new data generation
+
+	setRoute(ctx, t, target, late, false)
+	t.Log(c.outputOf(ctx, "resource", "create", "n4", "vol", "--storage-pool", pool, "--async"))
+	awaitStatus := "timeout 200 bash -c 'until drbdsetup status vol | grep -q \"%s\"; do sleep 0.5; done'"
+	mustShell(ctx, t, target, fmt.Sprintf(awaitStatus, "replication:SyncTarget"))
+	setRoute(ctx, t, target, late, true)
+	mustShell(ctx, t, target, fmt.Sprintf(awaitStatus, " disk:UpToDate"))
+	mustShell(ctx, t, target, "dmesg | grep 'n3: Began resync'")
+	c.checkBackingDevices(ctx, t, map[string]string{"vol": sum}, 3)
+}
+
 // controllerKilledInSnapshot kills the controller while I/O is suspended for a snapshot. I/O must resume
 // within the limit, and the restarted controller must remove the incomplete snapshot.
 func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {

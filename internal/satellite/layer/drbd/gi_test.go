@@ -99,6 +99,9 @@ func TestStartReal(t *testing.T) {
 			t.Errorf("the winner's bitmap UUID for node ID %d is %s, want day0", id, winner.Bitmap[id])
 		}
 	}
+	if got := full.Bitmap[5]; got == 0 || got == day0 || got == random {
+		t.Errorf("the bitmap UUID of an empty replica is %s, want one that no source knows", got)
+	}
 	// A replica that the winner did not know gets a full sync and is not treated as unrelated data.
 	late := create(drbd.StartSkip, 9)
 	if got := drbd.Compare(winner.ForPeer("w", 9), late.ForPeer("l", 3)); got.Ahead != "w" || !got.FullResync {

@@ -136,7 +136,7 @@ func (p *planner) prepareMetadata(v Volume) error {
 			p.metaCommand(v, "check-resize")...)
 	}
 	if create != nil && l.Meta.IsFresh() {
-		return p.setInitialGIs(v, *create)
+		return p.setInitialGIs(v, *create, l.Meta)
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func (p *planner) createMetadata(v Volume, c CreateGrant, replace bool) error {
 	}
 	p.addCommand(provider.EffectCreate, why, argv...)
 	p.out.Steps[len(p.out.Steps)-1].Destructive = replace
-	return p.setInitialGIs(v, c)
+	return p.setInitialGIs(v, c, Metadata{})
 }
 
 func (p *planner) createMDCommand(v Volume) ([]string, error) {
@@ -302,7 +302,20 @@ func (p *planner) createMDCommand(v Volume) ([]string, error) {
 	return append(argv, strconv.Itoa(m.Peers)), nil
 }
 
-func (p *planner) setInitialGIs(v Volume, c CreateGrant) error {
+// peersNeedingGI returns the node IDs for drbd.StartGIs. A volume that is being added has no data yet and may skip its
+// sync, which would leave a bitmap UUID behind.
+func (p *planner) peersNeedingGI(v Volume, c CreateGrant, current Metadata) (ids []int) {
+	for _, n := range p.w.Resource.peers() {
+		maySendData := !n.Diskless && !p.w.Meta[v.Number].IsAdding
+		if c.Start != drbd.StartFull || (maySendData && current.Bitmap[n.NodeID] == 0) {
+			ids = append(ids, n.NodeID)
+		}
+	}
+	return ids
+}
+
+// setInitialGIs completes fresh metadata. current is the zero value if the plan has just created it.
+func (p *planner) setInitialGIs(v Volume, c CreateGrant, current Metadata) error {
 	invalidDay0 := c.Start != drbd.StartFull && !c.Day0.IsAssignable()
 	invalidRandom := c.Start == drbd.StartWinner && (!c.Random.IsAssignable() || c.Random == c.Day0)
 	if invalidDay0 || invalidRandom {
@@ -311,11 +324,7 @@ func (p *planner) setInitialGIs(v Volume, c CreateGrant) error {
 			v.Number, p.w.Resource.FullName()).
 			Because("initial sync mode %s was requested with the UUIDs %s and %s", c.Start, c.Day0, c.Random)
 	}
-	var peers []int
-	for _, n := range p.w.Resource.peers() {
-		peers = append(peers, n.NodeID)
-	}
-	for _, g := range drbd.StartGIs(c.Start, p.localNode().NodeID, peers, c.Day0, c.Random) {
+	for _, g := range drbd.StartGIs(c.Start, p.localNode().NodeID, p.peersNeedingGI(v, c, current), c.Day0, c.Random) {
 		argv := p.metaCommand(v, "set-gi")
 		argv = append(argv[:2:2], append([]string{"--node-id", strconv.Itoa(g.NodeID)}, argv[2:]...)...)
 		p.addCommand(provider.EffectCreate,
