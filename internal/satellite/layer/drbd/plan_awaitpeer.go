@@ -40,7 +40,9 @@ func (s State) isComparedWith(peers []int) bool {
 // attachesUnconfirmedDisk reports whether an existing disk is about to be attached, and a peer may be ahead of it. A
 // bitmap UUID proves that the peer is behind.
 func (p *planner) attachesUnconfirmedDisk(v Volume) bool {
-	if p.isAttached(v.Number) || p.w.Meta[v.Number].Create != nil || !p.mayAttach(v.Number) {
+	// After a power failure, the stored instruction may still allow creating a disk that has long been in use.
+	isNew := p.w.Meta[v.Number].Create != nil && !listsDisk(p.o.File, p.localNode().Uname, v.Number)
+	if p.isAttached(v.Number) || isNew || !p.mayAttach(v.Number) {
 		return false
 	}
 	meta := p.o.Lower[v.Number].Meta

@@ -1,0 +1,23 @@
+package drbd_test
+
+import (
+	"testing"
+
+	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
+)
+
+// A node that loses power soon after a disk was created starts with the instruction that allowed creating it.
+func TestAwaitsPeerDespiteOldGrant(t *testing.T) {
+	w := desiredWebResource()
+	w.AwaitPeers = []int{1}
+	used := observedEmptyDisk()
+	setNewDisk(&used, func(l *drbdlayer.BackingDevice) {
+		l.Meta = drbdlayer.Metadata{Found: true, Current: 0x2222222222222222, NodeID: 0, MaxPeers: 7}
+	})
+	used.File = renderConfig(t, w.Resource, w.Tools).Text
+	for want, o := range map[bool]drbdlayer.ObservedState{false: observedEmptyDisk(), true: used} {
+		if out, err := drbdlayer.Plan(w, o); err != nil || out.AwaitsPeer != want {
+			t.Errorf("AwaitsPeer is %v, want %v (error: %v)", out.AwaitsPeer, want, err)
+		}
+	}
+}
