@@ -133,11 +133,13 @@ func twoNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
 // failed node is then evicted automatically, and another resource gets its replacement.
 func failureBeforeAddition(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "node", "set-property", "n4", "AutoplaceTarget", "false") // keeps the tiebreakers on n1
 	for _, name := range []string{"vol", "other"} {
 		c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, name, "40M", "--definition-only")
 		c.runCLI(ctx, t, "resource", "create", "n2", "n3", name, "--storage-pool", pool)
 		c.awaitDisks(ctx, t, name, diskless, upToDate, upToDate, "")
 	}
+	c.runCLI(ctx, t, "node", "set-property", "n4", "AutoplaceTarget", "true")
 	sum := c.writeAndHold(ctx, t, l.Node(2), "other")
 	c.runCLI(ctx, t, "node", "set-property", "n3", "DrbdOptions/AutoEvictAfterTime", "1")
 	c.startLoad(ctx, t, l.Node(2), "vol")
