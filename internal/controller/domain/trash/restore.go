@@ -174,7 +174,7 @@ func isVacant(w *model.World, d, old *model.Definition) bool {
 
 func restoredDefinition(tx *model.Tx, e *model.TrashEntry, d model.Definition) *model.Definition {
 	old := &e.Definition
-	d.Stack, d.Volumes = old.Stack, slices.Clone(old.Volumes)
+	d.Stack, d.Volumes, d.ReplicaCount = old.Stack, slices.Clone(old.Volumes), old.ReplicaCount
 	if d.UUID != old.UUID {
 		d.Props = maps.Clone(old.Props)
 		// External files may start services, and only administrators may deploy them.

@@ -336,3 +336,18 @@ func TestDeletionDuringScrubOnZFS(t *testing.T) {
 		}
 	})
 }
+
+// Otherwise balancing would delete the replicas that the restore has brought back.
+func TestRestoreKeepsReplicaCount(t *testing.T) {
+	run(t, func(c fixture) {
+		c.fill("two", "kept")
+		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{ReplicaCount: new(int32(3))})
+		time.Sleep(time.Minute)
+		c.Must("DELETE", "/v1/resource-definitions/data", nil)
+		time.Sleep(time.Minute)
+		c.Must("POST", restorePath, struct{}{})
+		if got := cluster.Get[v1.ResourceDefinition](c, "/v1/resource-definitions/data").ReplicaCount; got != 3 {
+			t.Errorf("the replica count is %d, want 3", got)
+		}
+	})
+}
