@@ -98,6 +98,9 @@ func TestConsumption(t *testing.T) {
 		}
 	}
 	empty := func(tx *model.Tx) { tx.PutDefinition(&model.Definition{Name: "empty", Group: "shop"}) }
+	count := func(tx *model.Tx) {
+		tx.PutDefinition(&model.Definition{Name: "web", Group: "shop", Volumes: volumes(1), ReplicaCount: 4})
+	}
 	cache, meta := model.VolumePart{Suffix: ".cache"}, model.VolumePart{Suffix: ".meta"}
 	for name, tt := range map[string]struct {
 		change func(*model.Tx)
@@ -108,6 +111,7 @@ func TestConsumption(t *testing.T) {
 		"external metadata":  {replica("b", 1, meta), "Quota/SizeGiB", 2},
 		"replica":            {replica("b", 1), "Quota/StorageGiB", 2},
 		"replica with cache": {replica("b", 1, cache), "Quota/StorageGiB", 11},
+		"replica count":      {count, "Quota/StorageGiB", 4},
 		"ports":              {replica("b", 5), "Quota/Volumes", 5},
 		"empty definition":   {empty, "Quota/Volumes", 2},
 		"snapshot":           {snapshot(0, nil), "Quota/Snapshots", 1},

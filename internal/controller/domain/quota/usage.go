@@ -62,6 +62,7 @@ func usageOf(w *model.World, d *model.Definition) (u usage) {
 			}
 		}
 	}
+	u[storageKiB] += requestedKiB(w, d)
 	for _, s := range snapshots {
 		// A rollback must be possible in a full group.
 		if s.Deleting != nil || s.Safety != nil {
@@ -79,6 +80,23 @@ func usageOf(w *model.World, d *model.Definition) (u usage) {
 	}
 	u[volumeCount] = int64(max(len(largestKiB), ports, 1))
 	return u
+}
+
+// requestedKiB returns the size of the disks that the replica count of a resource asks for, and that do not exist yet.
+// Balancing adds them without another request.
+func requestedKiB(w *model.World, d *model.Definition) (sum int64) {
+	missing := int64(d.ReplicaCount)
+	for r := range w.Resources.Under(d.Name) {
+		if r.Diskless == model.Diskful || r.Toggle != model.ToggleNone {
+			missing--
+		}
+	}
+	for _, vd := range d.Volumes {
+		if vd.Deleting == nil {
+			sum += max(0, missing) * vd.SizeKiB
+		}
+	}
+	return sum
 }
 
 // partsKiB returns the size of the caches and the external metadata of a volume.
