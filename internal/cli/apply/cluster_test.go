@@ -113,6 +113,9 @@ func (g generator) createResource(name string) {
 		g.c.Must("POST", path+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
 			VolumeNumber: n, SizeKiB: 8192 + 4*g.Int64N(4096), Flags: g.flags(), Props: g.props()}})
 	}
+	if g.IntN(2) == 0 {
+		g.c.Must("PUT", path, v1.ResourceDefinitionModify{ReplicaCount: new(int32(1))})
+	}
 	if g.IntN(3) > 0 {
 		g.c.Must("POST", path+"/autoplace", v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{}})
 	}

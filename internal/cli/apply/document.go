@@ -101,6 +101,7 @@ type Resource struct {
 	ResourceGroup string            `json:"resource_group,omitempty"`
 	LayerStack    []string          `json:"layer_stack,omitempty"`
 	PeerSlots     *v1.FlexInt       `json:"peer_slots,omitempty"`
+	ReplicaCount  int32             `json:"replica_count,omitempty"`
 	Props         map[string]string `json:"props,omitempty"`
 	Volumes       []Volume          `json:"volumes,omitempty"`
 	// DefinitionsOnly is set for a resource without replicas.

@@ -128,7 +128,8 @@ func readResources(ctx context.Context, api *client.Client, c *Cluster) error {
 }
 
 func resourceOf(d v1.ResourceDefinition) Resource {
-	out := Resource{Name: d.Name, ExternalName: d.ExternalName, ResourceGroup: d.ResourceGroupName, Props: d.Props}
+	out := Resource{Name: d.Name, ExternalName: d.ExternalName, ResourceGroup: d.ResourceGroupName, Props: d.Props,
+		ReplicaCount: d.ReplicaCount}
 	for _, l := range d.LayerData {
 		out.LayerStack = append(out.LayerStack, string(l.Type))
 		if slots, ok := jsonFields(l.Data)["peer_slots"].(float64); ok {

@@ -20,7 +20,12 @@ func (d *difference) groupOf(r Resource) groupPlan {
 func (d *difference) addResource(r Resource) {
 	if !d.canSpawn(r) {
 		d.addStep("create", "resource", r.Name, nil, createDefinition(r))
-		d.compareVolumes(r, Resource{Name: r.Name, ResourceGroup: r.ResourceGroup, DefinitionsOnly: true})
+		if r.ReplicaCount != 0 {
+			d.addStep("change", "resource", r.Name, []string{fmt.Sprint("replica count: ", r.ReplicaCount)},
+				setReplicaCount(r))
+		}
+		d.compareVolumes(r, Resource{Name: r.Name, ResourceGroup: r.ResourceGroup, ReplicaCount: r.ReplicaCount,
+			DefinitionsOnly: true})
 		return
 	}
 	var sizes []string
@@ -31,7 +36,7 @@ func (d *difference) addResource(r Resource) {
 }
 
 func (d *difference) canSpawn(r Resource) bool {
-	if r.DefinitionsOnly {
+	if r.DefinitionsOnly || r.ReplicaCount != 0 {
 		return false
 	}
 	spawned := defaultVolumes(len(r.Volumes), d.groupOf(r).volumes)
@@ -56,6 +61,9 @@ func (d *difference) compareResource(want, have Resource) {
 	}
 	if want.PeerSlots != nil && !reflect.DeepEqual(want.PeerSlots, have.PeerSlots) {
 		d.addDrift("resource '%s' does not have %d peer slots", have.Name, *want.PeerSlots)
+	}
+	if want.ReplicaCount != 0 && want.ReplicaCount != have.ReplicaCount {
+		d.addDrift("resource '%s' does not have the replica count %d", have.Name, want.ReplicaCount)
 	}
 	if want.DefinitionsOnly && !have.DefinitionsOnly {
 		d.addDrift("resource '%s' has replicas", have.Name)
@@ -88,7 +96,8 @@ func (d *difference) compareVolumes(want, have Resource) {
 		}
 	}
 	unplaced := have.DefinitionsOnly && !want.DefinitionsOnly
-	if unplaced && group.hasPlaceCount && len(wanted) > 0 {
+	hasCount := group.hasPlaceCount || have.ReplicaCount > 0
+	if unplaced && hasCount && len(wanted) > 0 {
 		d.addStep("place", "resource", have.Name, nil, placeResource(have.Name))
 	}
 }

@@ -205,6 +205,12 @@ func setResource(name string, props map[string]string) action {
 	}
 }
 
+func setReplicaCount(r Resource) action {
+	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
+		return api.ResourceDefinitions.Modify(ctx, r.Name, v1.ResourceDefinitionModify{ReplicaCount: &r.ReplicaCount})
+	}
+}
+
 func createVolume(resource string, v Volume) action {
 	out := v1.VolumeDefinition{VolumeNumber: v.Number, SizeKiB: int64(v.Size), Flags: v.Flags, Props: v.Props}
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
