@@ -37,6 +37,8 @@ type Layout struct {
 	running, quorate, inUse set
 	// disks are the diskful replicas. suspect are those that a scrub has not cleared of a suspicion.
 	disks, attached, upToDate, suspect set
+	// full are the disks whose pool has run out of space.
+	full set
 	// changing are the replicas that are gaining or losing a disk, and with it their kind of vote.
 	diskVotes, disklessVotes, changing set
 	isReplicated                       bool
@@ -73,6 +75,7 @@ func Of(w *model.World, d *model.Definition) Layout {
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && isActive && w.Online(r.Node) {
 			l.addReport(i, d, st)
 			l.upToDate.addIf(l.disks.has(i) && replica.HoldsData(w, r, st), i)
+			l.full.addIf(l.disks.has(i) && replica.IsInFullPool(w, r), i)
 			l.suspect.addIf(w.Suspicion(d, r.Node) != "", i)
 		}
 	}

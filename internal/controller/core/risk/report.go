@@ -63,8 +63,11 @@ func Tolerances(w *model.World) v1.FailureReport {
 
 // Cause returns a clause that says why a resource does not tolerate more, or "".
 func (t Tolerance) Cause() string {
-	if t.Limit == "" {
+	switch {
+	case t.Limit == "":
 		return ""
+	case t.IsStopped:
+		return "it is not known to be usable even now"
 	}
 	return "without " + t.Limit + ", " + t.Impact.Cause
 }

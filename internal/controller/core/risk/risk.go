@@ -56,6 +56,10 @@ func (l Layout) predict(failed, diskVotes set) Impact {
 	if sources == 0 {
 		return Impact{Outcome: v1.FailureNoData, Cause: "no other replica is known to have all the data"}
 	}
+	if sources&^l.full == 0 {
+		return Impact{Outcome: v1.FailureNoData, Replicas: sources.len(),
+			Cause: "the data would only be on " + l.describe(sources) + ", in a full storage pool"}
+	}
 	var quorate set
 	for i := range l.members {
 		if (alive & l.upToDate).has(i) && l.keepsQuorum(i, alive, diskVotes) {
@@ -73,8 +77,8 @@ func (l Layout) predict(failed, diskVotes set) Impact {
 		}
 		// A node that reads from its peers has quorum if one of them has. An attached disk counts its own votes.
 		peers := m.links & quorate
-		lacksVotes := l.attached.has(i) && !l.keepsQuorum(i, alive, diskVotes)
-		if peers == 0 || lacksVotes {
+		hasTooFewVotes := l.attached.has(i) && !l.keepsQuorum(i, alive, diskVotes)
+		if peers == 0 || hasTooFewVotes {
 			impact.Cause = "node '" + m.node + "', which uses it, would lose quorum or access to the data"
 			return impact
 		}

@@ -14,6 +14,8 @@ type Tolerance struct {
 	// Limit is empty if there is no next level.
 	Limit  string
 	Impact Impact
+	// IsStopped is set if the resource is not known to be usable even without another failure.
+	IsStopped bool
 }
 
 // Assessor determines the tolerance of the resources of one World.
@@ -46,7 +48,7 @@ func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 	l := Of(a.w, d)
 	for i, m := range l.members {
 		if impact := l.without(1 << i); impact.Stops() {
-			return Tolerance{v1.ToleratesNothing, describe.NodeName(m.node), impact}, l.disks != 0
+			return Tolerance{v1.ToleratesNothing, describe.NodeName(m.node), impact, l.without(0).Stops()}, l.disks != 0
 		}
 	}
 	keys := a.requiredKeys(d)
@@ -77,7 +79,7 @@ func (a *Assessor) ofZones(l Layout, key string) Tolerance {
 			failed.addIf(other == name || other == "", i)
 		}
 		if impact := l.without(failed); impact.Stops() {
-			return Tolerance{v1.ToleratesNode, zone.Describe(key, name), impact}
+			return Tolerance{Level: v1.ToleratesNode, Limit: zone.Describe(key, name), Impact: impact}
 		}
 	}
 	return Tolerance{Level: v1.ToleratesZone}

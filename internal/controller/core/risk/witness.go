@@ -36,3 +36,19 @@ func hasNodeOutside(w *model.World, d *model.Definition, tied zone.Tied) bool {
 	}
 	return false
 }
+
+// IsIrreplaceableWitness reports whether the diskless replica r breaks the tie between two zones, and no other node in
+// service could do so.
+func IsIrreplaceableWitness(w *model.World, d *model.Definition, r *model.Resource) bool {
+	tied := zone.TiedOf(w, d)
+	if tied == nil || r.DRBD == nil || !r.DRBD.HasVote() {
+		return false
+	}
+	for n := range w.Nodes.All {
+		isCandidate := w.Online(n.Name) && !replica.IsNodeVacating(w, n.Name)
+		if isCandidate && !tied.MayContain(w, n.Name) {
+			return false
+		}
+	}
+	return !tied.MayContain(w, r.Node)
+}

@@ -98,7 +98,7 @@ func chooseStartMode(
 	}
 	if v.HotAdd != "" {
 		// A resource cannot fail over during the initial sync of any of its volumes. That is worse than a difference in
-		// blocks that nobody has written.
+		// blocks that were never written.
 		return string(drbd.StartSkip)
 	}
 	if !ok && winnerReplica.Deleting == nil && len(winnerReplica.Volumes) > 0 {

@@ -147,3 +147,11 @@ func mayBeDamaged(w *model.World, d *model.Definition, node string) bool {
 	s := d.RunningScrub()
 	return w.Suspicion(d, node) != "" || (s.HasFindings() && !slices.Contains(s.Result.Intact, node))
 }
+
+// IsInFullPool reports whether writes to a replica may block or fail because its data has no more room.
+func IsInFullPool(w *model.World, r *model.Resource) bool {
+	return slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+		st, ok := w.PoolStatus.Get(r.Node, v.Pool)
+		return ok && st.IsFull()
+	})
+}

@@ -35,7 +35,7 @@ func MasterKey(w *model.World) (masterkey.Key, error) {
 		return masterkey.Key{}, f.Because("no master passphrase has been set").
 			Fix("Set one with 'encryption create-passphrase'.")
 	}
-	return masterkey.Key{}, f.Because("it has not been entered since the controller was started").
+	return masterkey.Key{}, f.Because("the master passphrase has not been entered since the controller was started").
 		Fix("Enter it with 'encryption enter-passphrase'.")
 }
 

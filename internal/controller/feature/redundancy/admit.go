@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -104,14 +106,20 @@ func admitTarget(tx *model.Tx, c change) *Blocker {
 	if r, exists := tx.Resources.Get(c.d.Name, c.To.Node); exists && r.Diskless == model.Diskful {
 		return blocked("node '"+r.Node+"' already has a disk of the resource", "")
 	}
-	err := checkConstraints(tx.World, c, pool, stack)
-	if err == nil {
-		err = addTarget(tx.Trial(), c) // a failed attempt may write part of the replica
-	}
-	if err != nil {
+	if err := checkConstraints(tx.World, c, pool, stack); err != nil {
 		return blocked(causeOf(err), fixStorage)
 	}
+	if err := addTarget(tx.Trial(), c); err != nil { // a failed attempt may write part of the replica
+		return blocked(causeOf(err), correctionOf(err))
+	}
 	return nil
+}
+
+func correctionOf(err error) string {
+	if f, ok := apierror.As(err); ok && f.Correction != "" {
+		return f.Correction
+	}
+	return fixStorage
 }
 
 func checkPool(w *model.World, p *placer.Pool, size footprint) *Blocker {
@@ -146,8 +154,11 @@ func checkConstraints(w *model.World, c change, pool *placer.Pool, stack []v1.La
 // admitRemoval decides whether the disk at c.From may be removed now. A disk at c.To must be complete.
 func admitRemoval(w *model.World, c change) *Blocker {
 	source, _ := w.Resources.Get(c.d.Name, c.From.Node)
-	if b := checkReleasable(w, c, source); b != nil || source.Diskless != model.Diskful {
+	if b := checkReleasable(w, c, source); b != nil {
 		return b
+	}
+	if source.Diskless != model.Diskful {
+		return checkWitness(w, c.d, source)
 	}
 	if b := checkUndisturbed(w, c); b != nil && !c.isRepair {
 		return b
@@ -194,6 +205,15 @@ func checkReleasable(w *model.World, c change, r *model.Resource) *Blocker {
 		return blocked("it is in use", fixInUse)
 	}
 	return nil
+}
+
+// checkWitness checks that a resource still survives the loss of a zone without a diskless replica.
+func checkWitness(w *model.World, d *model.Definition, r *model.Resource) *Blocker {
+	if !risk.IsIrreplaceableWitness(w, d, r) {
+		return nil
+	}
+	return blocked("it breaks the tie between two zones, and no other node is outside of them",
+		"Add a node to a third zone, or give up the witness with 'resource delete "+r.Node+" "+d.Name+"'.")
 }
 
 // checkUndisturbed checks for findings of a scrub, and for a peer in maintenance mode.

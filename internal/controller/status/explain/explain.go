@@ -29,6 +29,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 		out = append(out, Replica(w, d, r))
 	}
 	out = append(out, explainReplicaCount(w, d)...)
+	out = append(out, explainOwnCount(w, d)...)
 	for _, f := range flows.Waits(w, d) {
 		if f.Object != "" {
 			out = append(out, v1.Explanation{
@@ -240,6 +241,20 @@ func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
 			"'explain placement' shows where they could be placed; 'resource-group adjust "+d.Group+"' places them now."
 	}
 	return []v1.Explanation{e}
+}
+
+// explainOwnCount points out a replica count that overrides that of the group.
+func explainOwnCount(w *model.World, d *model.Definition) []v1.Explanation {
+	if d.ReplicaCount == 0 || d.Deleting != nil {
+		return nil
+	}
+	return []v1.Explanation{{
+		Object:     "replica count of " + describe.DefinitionName(d.Name),
+		Desired:    diskfulReplicas(d.ReplicaCount),
+		Observed:   diskfulReplicas(replica.EventualDiskfulCount(w, d.Name)),
+		Reason:     "it has a count of its own, which overrides the place count of resource group '" + d.Group + "'",
+		Correction: "'resource-definition modify " + d.Name + " --replica-count 0' makes it follow the group.",
+	}}
 }
 
 func diskfulReplicas(n int) string {

@@ -171,3 +171,12 @@ func TestUnknownNodeOrZone(t *testing.T) {
 		c.ExpectRejected("GET", "/v1/explain/failure?zones=C", nil, "Aux/zone=A, Aux/zone=B")
 	})
 }
+
+func TestEvacuationKeepsLastWitness(t *testing.T) {
+	run(t, "ABCA", func(c fixture) {
+		c.Spawn("zonal2", "data")
+		c.Must("PUT", "/v1/nodes/n3/evacuate", nil)
+		time.Sleep(10 * time.Minute)
+		c.expectTolerance(v1.ToleratesZone)
+	})
+}
