@@ -150,6 +150,10 @@ func failureBeforeAddition(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return strings.HasPrefix(disk, upToDate), disk
 	})
 	c.awaitWrites(ctx, t, l.Node(2))
+	// DRBD notices the failure after 10 s. A longer pause means that only the eviction has restored quorum.
+	if pause := parseInt(t, mustShell(ctx, t, l.Node(2), "cut -d' ' -f2 /run/load-count")); pause > 45000 {
+		t.Errorf("writes have paused for %d ms", pause)
+	}
 	c.awaitOutput(ctx, t, "EVICTED", "node", "list")
 	c.awaitListed(ctx, t, "other", 2)
 	c.awaitWrites(ctx, t, l.Node(2))
