@@ -180,6 +180,21 @@ func TestExportThenApplyReproducesCluster(t *testing.T) {
 	}
 }
 
+func TestApplyKeepsLowerReplicaCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		file := "resources:\n- {name: data, resource_group: two, replica_count: 1, volumes: [{size: 8M}]}\n"
+		if code, out, errs := runApply(t, c, file, "apply", "-f", "-"); code != 0 {
+			t.Fatalf("apply: %s%s", out, errs)
+		}
+		d, _ := c.World().Definitions.Get("data")
+		if replicas := slices.Collect(c.World().Resources.Under("data")); d.ReplicaCount != 1 || len(replicas) != 1 {
+			t.Errorf("the count is %d, and there are %d replicas; want 1", d.ReplicaCount, len(replicas))
+		}
+	})
+}
+
 func TestApplyResizesVolumeByNumber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := unregisteredCluster(t)

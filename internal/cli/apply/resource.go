@@ -98,7 +98,7 @@ func (d *difference) compareVolumes(want, have Resource) {
 	unplaced := have.DefinitionsOnly && !want.DefinitionsOnly
 	hasCount := group.hasPlaceCount || have.ReplicaCount > 0
 	if unplaced && hasCount && len(wanted) > 0 {
-		d.addStep("place", "resource", have.Name, nil, placeResource(have.Name))
+		d.addStep("place", "resource", have.Name, nil, placeResource(have))
 	}
 }
 

@@ -192,10 +192,14 @@ func createDefinition(r Resource) action {
 	}
 }
 
-// placeResource creates the replicas that the resource's group requires.
-func placeResource(name string) action {
+// placeResource creates the replicas that the resource's own count, or else its group, requires.
+func placeResource(r Resource) action {
+	filter := &v1.AutoSelectFilter{}
+	if r.ReplicaCount > 0 {
+		filter.PlaceCount = new(v1.FlexInt(r.ReplicaCount))
+	}
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.Resources.Autoplace(ctx, name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{}})
+		return api.Resources.Autoplace(ctx, r.Name, v1.AutoPlaceRequest{SelectFilter: filter})
 	}
 }
 

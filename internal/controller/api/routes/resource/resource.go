@@ -388,7 +388,8 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		filter.DisklessOnRemaining = &yes
 	}
 	group := replica.GroupCount(tx.World, d)
-	if filter.PlaceCount == nil && 0 < d.ReplicaCount && d.ReplicaCount < group {
+	isBelowGroup := 0 < d.ReplicaCount && d.ReplicaCount < group
+	if filter.PlaceCount == nil && isBelowGroup && replica.CanReplicate(tx.World, d) {
 		// Drivers place a volume in steps, the last of which asks for the rest of the group's count.
 		filter.PlaceCount = new(v1.FlexInt(group))
 	}
