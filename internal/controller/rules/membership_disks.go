@@ -25,6 +25,9 @@ func hideDisksFromAllNodes(tx *model.Tx, d *model.Definition) {
 // This is safe even if its peers already know about it, because it has never been up. The conversion waits
 // while only some nodes have quorum, because the diskless replica would connect to both partitions and could
 // read stale data.
+//
+// It has no vote until its disk is visible. DRBD counts a diskless peer as missing during the first handshake, which
+// can end a quorum that depends on the tiebreaker.
 func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 	previous, known := tx.Base().Resources.Get(r.Definition, r.Node)
 	justRequested := !known || !isPendingDiskful(previous)
@@ -38,6 +41,8 @@ func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 	if mustHide && joinsWithDisk && !replica.IsPartitioned(tx.World, r.Definition, r.Node) {
 		m.Stage = model.StageMember
 		next.Toggle, next.ToggleTo, next.Diskless = model.ToggleAddRequested, model.Diskful, model.DRBDDiskless
+		settings := *r.DRBD
+		settings.VoteWithheld, next.DRBD = true, &settings
 	}
 	storeMembership(tx, &next, m)
 }

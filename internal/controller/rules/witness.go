@@ -29,6 +29,9 @@ func withholdVotes(tx *model.Tx, d *model.Definition) {
 			return r.DRBD.VoteWithheld || isNew || replica.IsConnectedToAllDisks(tx.World, witness)
 		}
 		withheld := isClient && tied.MayContain(tx.World, r.Node) && slices.ContainsFunc(witnesses, mayTakeOver)
+		if r.Toggle == model.ToggleAddRequested && !membership.IsDiskVisible(r) {
+			withheld = r.DRBD.VoteWithheld // see hideDiskFromAllNodes
+		}
 		if withheld != r.DRBD.VoteWithheld {
 			next, settings := *r, *r.DRBD
 			settings.VoteWithheld, next.DRBD = withheld, &settings

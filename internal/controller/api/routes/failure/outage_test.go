@@ -27,6 +27,10 @@ func TestFailureWhileReplicaIsAdded(t *testing.T) {
 			}
 			c.Call("POST", "/v1/resource-definitions/data/resources/n4?wait=5s",
 				clustertest.ReplicaRequest("n4", "pool"))
+			// DRBD would count a voter as missing during its first handshake, and the tiebreaker would not suffice.
+			if r, _ := c.World().Resources.Get("data", "n4"); r.DRBD.HasVote() != hasConnected {
+				t.Errorf("connected: %v, but the new replica is %+v", hasConnected, r.DRBD)
+			}
 			c.PowerOff("n2")
 			c.WriteData("n1", "before")
 			c.Network.HealAll()
