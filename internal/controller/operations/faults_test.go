@@ -214,7 +214,11 @@ func runWithFault(t *testing.T, s scenario, f fault, write int) (fired bool) {
 		t.Errorf("left over: %v", left)
 	}
 	state := v1.OperationState("never stored")
-	for _, op := range cluster.Get[[]v1.Operation](c, "/v1/operations") {
+	operations := cluster.Get[[]v1.Operation](c, "/v1/operations")
+	if s.kind == "gateway" {
+		slices.Reverse(operations) // a failed creation is followed by the removal of its target
+	}
+	for _, op := range operations {
 		if op.Kind == s.kind && op.Started >= start.UnixMilli() {
 			state = op.State
 			break // a move is repeated after its sender has restarted, and the newest operation is first
