@@ -181,12 +181,26 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 	return nil
 }
 
-func checkNoSplitBrain(status v1.ClusterStatus) error {
-	for _, alert := range status.Alerts {
-		if alert.Kind == v1.AlertStandAlone {
-			return newViolation("a split brain is reported: %+v", alert)
+// checkNoSplitBrain has the data generations compared if a connection is StandAlone, which DRBD also does after a
+// protocol error. Such a connection must be back at the next checkpoint, which allows no alert.
+func (r *run) checkNoSplitBrain(ctx context.Context, status v1.ClusterStatus) error {
+	if !slices.ContainsFunc(status.Alerts, func(a v1.Alert) bool { return a.Kind == v1.AlertStandAlone }) {
+		return nil
+	}
+	diagnoses, err := r.API.Doctor.List(ctx)
+	if err != nil {
+		r.logf("a StandAlone connection cannot be diagnosed now: %v", err)
+		return nil
+	}
+	diverged := []string{v1.DoctorSplitBrain, v1.DoctorPossibleSplitBrain, v1.DoctorUnrelated}
+	for _, d := range diagnoses {
+		for _, f := range d.Findings {
+			if slices.Contains(diverged, f.Kind) {
+				return newViolation("the replicas of %s have diverged: %+v", d.ResourceName, f)
+			}
 		}
 	}
+	r.count("check: StandAlone without a split brain", 1)
 	return nil
 }
 

@@ -107,5 +107,5 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 	if err != nil {
 		return err
 	}
-	return checkNoSplitBrain(status)
+	return r.checkNoSplitBrain(ctx, status)
 }

@@ -161,7 +161,7 @@ func (r *run) monitor(ctx context.Context) error {
 	for sleep(ctx, r.interval()*3) == nil {
 		// The API is unavailable during some faults.
 		if status, err := r.API.Status(ctx); err == nil {
-			if err := checkNoSplitBrain(status); err != nil {
+			if err := r.checkNoSplitBrain(ctx, status); err != nil {
 				return err
 			}
 		}
