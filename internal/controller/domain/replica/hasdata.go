@@ -140,6 +140,9 @@ func Doubt(w *model.World, r, peer *model.Resource) string {
 	if d, ok := w.Definitions.Get(r.Definition); ok && !r.Inactive && mayBeDamaged(w, d, peer.Node) {
 		return "may have wrong data until a scrub has confirmed or repaired it"
 	}
+	if hasMarksToward(w, peer, r) || hasMarksToward(w, r, peer) {
+		return "is UpToDate, but has blocks that are marked out of sync with this disk"
+	}
 	return ""
 }
 

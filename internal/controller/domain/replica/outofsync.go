@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -31,6 +32,23 @@ func HasOutOfSyncMarks(st *model.ResourceStatus, kinds ...link.MarkState) bool {
 		}
 	}
 	return false
+}
+
+// hasMarksToward reports whether r has out-of-sync marks for a peer although both are connected and UpToDate. That
+// includes marks that are too recent for a link.MarkState: they are the only trace of a sync that has ended early.
+func hasMarksToward(w *model.World, r, peer *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || st.DRBD == nil || !w.Online(r.Node) {
+		return false
+	}
+	isMarked := func(v link.DRBDPeerVolume) bool {
+		own, _ := st.Volume(v.Number)
+		areUpToDate := own.DiskState == drbd.DiskUpToDate && v.Disk == drbd.DiskUpToDate
+		return areUpToDate && v.Replication == drbd.Established && v.OutOfSyncKiB > 0
+	}
+	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+		return model.Key(l.Peer) == model.Key(peer.Node) && slices.ContainsFunc(l.Volumes, isMarked)
+	})
 }
 
 // OutOfSyncPairs lists the out-of-sync blocks that the online nodes of a resource report, once for each pair
