@@ -30,6 +30,8 @@ type Definition struct {
 	Rollback *Rollback `json:",omitempty"`
 	// RestoredFrom is the Sources of the last backup that was restored into the resource; see SnapshotDefinition.
 	RestoredFrom []string `json:",omitempty"`
+	// CopiedFrom lists the replicas of other resources whose data the resource has started with, also indirectly.
+	CopiedFrom []CopySource `json:",omitempty"`
 	// BackupOverdue is set while the newest intact backup is older than the resource's RPO.
 	BackupOverdue bool `json:",omitempty"`
 	// AutoSnapshotFailure is set while automatic snapshots are failing; nil otherwise.
@@ -248,6 +250,8 @@ type ReplicaDRBD struct {
 	VoteWithheld bool `json:",omitempty"`
 	// Membership is the persistent state that determines which peers may connect to the replica.
 	Membership Membership `json:",omitzero"`
+	// InitialSync is set until a disk that was added to several others has all the data.
+	InitialSync InitialSync `json:",omitzero"`
 	// UnreliablePeers is that of link.DRBD.
 	UnreliablePeers []int `json:",omitempty"`
 	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the

@@ -53,6 +53,24 @@ type SuspectPeriod struct {
 	Compared     []string `json:",omitempty"`
 }
 
+// CopySource is the replica whose snapshot was cloned or restored. A later scrub may find that it was damaged.
+type CopySource struct {
+	ResourceUUID string
+	// Node is empty for a backup, which any replica may have sent.
+	Node string `json:",omitempty"`
+	// Taken is the time of the data.
+	Taken time.Time
+}
+
+// InitialSync is what the controller has seen of the first sync of a disk.
+type InitialSync struct {
+	IsPending bool `json:",omitempty"`
+	// Source is the node from which the sync has started; empty until then.
+	Source string `json:",omitempty"`
+	// WasInterrupted is set if the disk may have been without any source since then.
+	WasInterrupted bool `json:",omitempty"`
+}
+
 // Scrub is the state of a running scrub. See package scrubbing.
 type Scrub struct {
 	Operation string

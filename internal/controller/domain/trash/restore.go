@@ -189,6 +189,7 @@ func restoredDefinition(tx *model.Tx, e *model.TrashEntry, d model.Definition) *
 			d.UUID = old.UUID
 		}
 	}
+	d.CopiedFrom = old.CopiedFrom
 	if old.Scrubs != nil {
 		d.Scrubs = new(*old.Scrubs)
 		d.Scrubs.Running, d.Scrubs.Overdue = nil, ""

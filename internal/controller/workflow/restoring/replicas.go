@@ -201,6 +201,7 @@ func createReplica(
 	if err != nil {
 		return nil, err
 	}
+	snapshotting.RecordCopy(tx, d.Name, in.Snapshot, n)
 	if n.Suspicion != "" {
 		rcs = append(rcs, snapshotting.SuspectWarning(in.Snapshot, n.Node))
 		snapshotting.MarkDataSuspect(tx, d.Name, "it was restored or cloned from a suspect snapshot or backup")

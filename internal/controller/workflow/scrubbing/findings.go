@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// record stores the result so far as the last result, and passes differences on to the snapshots and backups.
+// record stores the result so far as the last result, and passes differences on to the data derived from it.
 func (r *run) record(outcome v1.ScrubOutcome) v1.ScrubResult {
 	result := r.Result
 	result.Outcome, result.Ended = outcome, r.tx.Now.UnixMilli()
@@ -20,6 +21,7 @@ func (r *run) record(outcome v1.ScrubOutcome) v1.ScrubResult {
 	if outcome == v1.ScrubDifferent {
 		r.markSnapshots(finding)
 		r.markBackups(finding)
+		r.markCopies()
 	}
 	put(r.tx, r.d.Name, func(all *model.Scrubs) {
 		all.Last, all.LastDisks, all.Unequal = &result, r.Disks, model.Comparison{}
@@ -85,6 +87,27 @@ func (r *run) markBackups(finding model.Comparison) {
 	}
 	put(r.tx, r.d.Name, func(all *model.Scrubs) { all.Suspects = periods })
 	r.tx.PublishSuspects(periods)
+}
+
+// markCopies marks the resources that were cloned or restored from a suspect replica since the last clean scrub. It
+// does so once for each finding, because a user may have checked a copy and removed its mark since.
+func (r *run) markCopies() {
+	if r.d.Scrubs.Unequal.ID != "" {
+		return
+	}
+	isSuspect := func(s model.CopySource) bool {
+		if s.ResourceUUID != r.d.UUID || s.Taken.Before(r.d.Scrubs.Equal.At) {
+			return false
+		}
+		isFormerSource := !slices.Contains(r.Nodes, s.Node) && r.mayHaveInheritedDamage()
+		return s.Node == "" || r.isSuspect(s.Node) || isFormerSource
+	}
+	for _, d := range slices.Collect(r.tx.Definitions.All) {
+		if d.UUID != r.d.UUID && slices.ContainsFunc(d.CopiedFrom, isSuspect) {
+			snapshotting.MarkDataSuspect(r.tx, d.Name,
+				"it was cloned or restored from a resource in which a later scrub has found damage")
+		}
+	}
 }
 
 // mayHaveInheritedDamage reports whether a resync may have brought the damage from a replica that no longer exists.

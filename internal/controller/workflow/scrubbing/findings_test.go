@@ -95,3 +95,33 @@ func TestProtectedSnapshotKeepsAllPartsUntilAChoice(t *testing.T) {
 		c.ExpectRejected("DELETE", snapshotsPath+"/s1?nodes=n2", nil, "is protected")
 	})
 }
+
+func TestFindingsReachEarlierCopies(t *testing.T) {
+	run(t, "good good good", func(c fixture) {
+		restore := func(from, to, node string) {
+			path := "/v1/resource-definitions/" + from
+			c.Must("POST", path+"/snapshots", v1.Snapshot{Name: to})
+			c.Must("POST", "/v1/resource-definitions",
+				v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: to}})
+			c.Must("POST", path+"/snapshot-restore-volume-definition/"+to, v1.SnapshotRestore{ToResource: to})
+			c.Must("POST", path+"/snapshot-restore-resource/"+to,
+				v1.SnapshotRestore{ToResource: to, Nodes: []string{node}})
+			time.Sleep(time.Minute)
+		}
+		restore("data", "older", "n1")
+		c.Must("POST", scrubPath, nil)
+		c.expect(v1.ScrubClean, "good good good")
+		c.Node("n1").DRBD.Corrupt("data", 0, "bad")
+		restore("data", "direct", "n1")
+		restore("direct", "indirect", "n1")
+		restore("data", "intact", "n2")
+		c.Must("POST", scrubPath, nil)
+		c.expect(v1.ScrubRepaired, "good good good")
+		for name, node := range map[string]string{"older": "n1", "direct": "n1", "indirect": "n1", "intact": "n2"} {
+			status := cluster.Get[v1.ScrubStatus](c, "/v1/resource-definitions/"+name+"/scrub")
+			if data := c.Node(node).DRBD.Inspect(name, 0).Data; (data == "bad") != (status.SuspectData != "") {
+				c.t.Errorf("%s holds %q, and has the suspicion %q", name, data, status.SuspectData)
+			}
+		}
+	})
+}

@@ -17,8 +17,9 @@ func advance(tx *model.Tx, d *model.Definition) {
 			snapshotting.Abort(tx, s)
 		}
 	}
-	for r := range tx.Resources.Under(d.Name) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
 		recordLostMarks(tx, d, r)
+		followInitialSync(tx, d, r)
 	}
 	if hasOnlySuspects(tx.World, d) {
 		put(tx, d.Name, func(all *model.Scrubs) { all.LastDisks = nil })
@@ -70,14 +71,20 @@ func recordLostMarks(tx *model.Tx, d *model.Definition, r *model.Resource) {
 	if isKnown || lost.ID == "" {
 		return
 	}
-	put(tx, d.Name, func(all *model.Scrubs) {
+	put(tx, d.Name, func(all *model.Scrubs) { all.LostMarks = replica.WithProp(all.LostMarks, r.Node, lost.ID) })
+	for peer := range tx.Resources.Under(d.Name) {
+		if peer.DRBD != nil && slices.Contains(lost.PeerIDs, peer.DRBD.NodeID) {
+			markUnverified(tx, d.Name, peer.Node)
+		}
+	}
+}
+
+// markUnverified makes a replica suspect until a scrub that starts afterwards has compared it.
+func markUnverified(tx *model.Tx, resource, node string) {
+	put(tx, resource, func(all *model.Scrubs) {
 		all.UnverifiedAt = tx.Now
-		all.LostMarks = replica.WithProp(all.LostMarks, r.Node, lost.ID)
-		for peer := range tx.Resources.Under(d.Name) {
-			isBehind := peer.DRBD != nil && slices.Contains(lost.PeerIDs, peer.DRBD.NodeID)
-			if isBehind && !slices.Contains(all.Unverified, peer.Node) {
-				all.Unverified = append(slices.Clip(all.Unverified), peer.Node)
-			}
+		if !slices.Contains(all.Unverified, node) {
+			all.Unverified = append(slices.Clip(all.Unverified), node)
 		}
 	})
 }

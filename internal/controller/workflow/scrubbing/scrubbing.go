@@ -26,7 +26,8 @@ const kindName = "scrub"
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "scrub", Advance: advance, Waits: waits, Kinds: []workflow.Kind{Kind()}}
+	return workflow.Workflow{Name: "scrub", Advance: advance, DependsOnOnline: true, Waits: waits,
+		Kinds: []workflow.Kind{Kind()}}
 }
 
 func waits(_ *model.World, d *model.Definition) []workflow.Wait {

@@ -37,6 +37,37 @@ func MarkDataSuspect(tx *model.Tx, resource, cause string) {
 	}
 }
 
+// maxCopySources bounds Definition.CopiedFrom in a long chain of clones. The latest sources are kept.
+const maxCopySources = 32
+
+// RecordCopy records that a resource gets the data of a part, so that later findings about its source reach it.
+func RecordCopy(tx *model.Tx, resource string, s *model.SnapshotDefinition, part model.SnapshotNode) {
+	d, _ := tx.Definitions.Get(resource)
+	sources := slices.Clone(d.CopiedFrom)
+	for _, source := range sourcesOf(tx.World, s, part) {
+		if source.ResourceUUID != d.UUID && !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
+	if len(sources) > len(d.CopiedFrom) {
+		next := *d
+		next.CopiedFrom = sources[max(0, len(sources)-maxCopySources):]
+		tx.PutDefinition(&next)
+	}
+}
+
+func sourcesOf(w *model.World, s *model.SnapshotDefinition, part model.SnapshotNode) []model.CopySource {
+	if len(s.Sources) > 0 && s.Taken != nil {
+		return []model.CopySource{{ResourceUUID: s.Sources[0], Taken: *s.Taken}}
+	}
+	d, ok := w.Definitions.Get(s.Definition)
+	if !ok || part.Created == nil {
+		return nil
+	}
+	own := model.CopySource{ResourceUUID: d.UUID, Node: part.Node, Taken: *part.Created}
+	return append(slices.Clip(d.CopiedFrom), own)
+}
+
 // OutlastsRetention reports whether an expired snapshot must be kept, because it is protected, or because all newer
 // snapshots are more likely to be damaged. The latter applies to at most two snapshots of a resource.
 func OutlastsRetention(w *model.World, s *model.SnapshotDefinition) bool {
