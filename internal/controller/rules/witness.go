@@ -19,25 +19,51 @@ func withholdVotes(tx *model.Tx, d *model.Definition) {
 			witnesses = append(witnesses, r)
 		}
 	}
-	for _, r := range all {
-		if r.DRBD == nil || r.Deleting != nil {
-			continue
-		}
+	all = slices.DeleteFunc(all, func(r *model.Resource) bool { return r.DRBD == nil || r.Deleting != nil })
+	withheld := make([]bool, len(all))
+	for i, r := range all {
 		isClient := r.Diskless == model.DRBDDiskless && r.Toggle == model.ToggleNone
 		mayTakeOver := func(witness *model.Resource) bool {
 			isNew := r.Created == nil && witness.Created != nil
 			return r.DRBD.VoteWithheld || isNew || replica.IsConnectedToAllDisks(tx.World, witness)
 		}
-		withheld := isClient && tied.MayContain(tx.World, r.Node) && slices.ContainsFunc(witnesses, mayTakeOver)
+		withheld[i] = isClient && tied.MayContain(tx.World, r.Node) && slices.ContainsFunc(witnesses, mayTakeOver)
 		if r.Toggle == model.ToggleAddRequested && !membership.IsDiskVisible(r) {
-			withheld = r.DRBD.VoteWithheld // see hideDiskFromAllNodes
+			withheld[i] = r.DRBD.VoteWithheld // see hideDiskFromAllNodes
 		}
-		if withheld != r.DRBD.VoteWithheld {
+	}
+	if i := evenVoter(all, withheld); i >= 0 {
+		withheld[i] = true
+	}
+	for i, r := range all {
+		if withheld[i] != r.DRBD.VoteWithheld {
 			next, settings := *r, *r.DRBD
-			settings.VoteWithheld, next.DRBD = withheld, &settings
+			settings.VoteWithheld, next.DRBD = withheld[i], &settings
 			tx.PutResource(&next)
 		}
 	}
+}
+
+// evenVoter returns the index of a diskless voter without which their number is odd, or -1 if that is not needed. DRBD
+// on a node without a vote counts its own even so. Two such nodes could each win a tie with half of the voters.
+func evenVoter(all []*model.Resource, withheld []bool) (index int) {
+	voters, clients := 0, 0
+	index = -1
+	for i, r := range all {
+		switch {
+		case r.DRBD.Client || withheld[i]:
+			clients++
+		case isSteadyVoter(r):
+			voters++
+			if r.Diskless == model.DRBDDiskless && (index < 0 || !all[index].DRBD.VoteWithheld) {
+				index = i
+			}
+		}
+	}
+	if clients < 2 || voters%2 != 0 {
+		return -1
+	}
+	return index
 }
 
 // isSteadyVoter reports whether r is a diskless replica that is meant to keep its vote.

@@ -46,6 +46,10 @@ func HasWitness(members []Member) bool {
 	return slices.ContainsFunc(members, func(m Member) bool { return m.isWitness() })
 }
 
+// DisklessPairConnects reports whether two diskless nodes need a connection. DRBD on a diskless node always counts its
+// own vote, so it must know all diskless voters. Otherwise, both sides of a partition could win the same tie.
+func DisklessPairConnects(hasVote, peerHasVote bool) bool { return hasVote || peerHasVote }
+
 // QuorumSetBy says whether the rules or a user control the quorum option.
 type QuorumSetBy string
 

@@ -246,7 +246,7 @@ type ReplicaDRBD struct {
 	PeerSlots int
 	// Client is set for a diskless replica that has no quorum vote.
 	Client bool `json:",omitempty"`
-	// VoteWithheld is set while the rules treat the replica as a Client, because of its zone or while it joins.
+	// VoteWithheld is set while the rules treat the replica as a Client, to keep ties decidable or while it joins.
 	VoteWithheld bool `json:",omitempty"`
 	// Membership is the persistent state that determines which peers may connect to the replica.
 	Membership Membership `json:",omitzero"`

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -20,7 +21,7 @@ const (
 	// UnknownToPeers means that the replica is joining and some nodes do not have it in their configuration
 	// yet.
 	UnknownToPeers Reason = "unknown to peers"
-	// NoDisks means that both replicas are diskless, so they have nothing to exchange.
+	// NoDisks means that both replicas are diskless and have no vote, so they have nothing to exchange.
 	NoDisks Reason = "no disks"
 	// PeerUnawareOfNewReplica means that a diskful replica was added while the peer's node was unreachable.
 	// Writes on the peer would not reach the new replica.
@@ -61,8 +62,7 @@ func IsolationReason(r, peer *model.Resource) Reason {
 	return Connected
 }
 
-// hasNothingToExchange reports whether the diskless replica r needs no connection to peer. A client must know the
-// diskless voters: DRBD on its node counts its own vote even so, and would let it win a tie that they decide otherwise.
+// hasNothingToExchange reports whether the diskless replica r needs no connection to peer.
 func hasNothingToExchange(r, peer *model.Resource) bool {
-	return IsDisklessForPeer(r, peer) && r.DRBD.HasVote() == peer.DRBD.HasVote()
+	return IsDisklessForPeer(r, peer) && !drbd.DisklessPairConnects(r.DRBD.HasVote(), peer.DRBD.HasVote())
 }

@@ -71,8 +71,12 @@ func TestIsolationReason(t *testing.T) {
 		"a third node does not know about a new replica": {func(_, b *model.Resource) {
 			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "c", Reason: model.IsolationUnawareOfNewReplica}}
 		}, isolation{}},
-		"both are diskless": {func(a, b *model.Resource) {
+		"both are diskless voters": {func(a, b *model.Resource) {
 			a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless
+		}, isolation{}},
+		"both are clients": {func(a, b *model.Resource) {
+			a.Diskless, b.Diskless = model.DRBDDiskless, model.DRBDDiskless
+			a.DRBD.Client, b.DRBD.Client = true, true
 		}, isolation{reason: membership.NoDisks, node: "a"}},
 		"a disk is being added to b": {func(a, b *model.Resource) {
 			a.Diskless, b.Toggle = model.Tiebreaker, model.ToggleAdding

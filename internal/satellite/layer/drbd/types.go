@@ -2,6 +2,7 @@ package drbd
 
 import (
 	"cmp"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"net/netip"
 	"slices"
 )
@@ -136,12 +137,11 @@ func (r *Resource) peers() []Node {
 	return out
 }
 
-// linkedPeers returns the peers to which the local node has a configured connection. Two diskless nodes are
-// connected only if exactly one has a vote, which the other must count.
+// linkedPeers returns the peers to which the local node has a configured connection.
 func (r *Resource) linkedPeers() []Node {
 	me, _ := r.localNode()
 	return slices.DeleteFunc(r.peers(), func(n Node) bool {
-		return n.Diskless && me.Diskless && n.NonVoting == me.NonVoting
+		return n.Diskless && me.Diskless && !drbd.DisklessPairConnects(!me.NonVoting, !n.NonVoting)
 	})
 }
 
