@@ -29,11 +29,11 @@ func forgetPeers(tx *model.Tx, d *model.Definition) {
 func newFormerPeers(tx *model.Tx, definition string) []model.FormerPeer {
 	var out []model.FormerPeer
 	for old := range tx.Base().Resources.Under(definition) {
-		if old.DRBD == nil || isDeletedDiskless(old) {
+		if old.DRBD == nil || isExcludedDiskless(old) {
 			continue
 		}
 		current, ok := tx.Resources.Get(old.Definition, old.Node)
-		if !ok || current.UUID != old.UUID || isDeletedDiskless(current) {
+		if !ok || current.UUID != old.UUID || isExcludedDiskless(current) {
 			out = append(out, model.FormerPeer{
 				NodeID:   old.DRBD.NodeID,
 				Sequence: tx.Now.UnixNano(),
@@ -44,10 +44,11 @@ func newFormerPeers(tx *model.Tx, definition string) []model.FormerPeer {
 	return out
 }
 
-// isDeletedDiskless reports whether r is a deleted replica without DRBD metadata that its peers have already
-// excluded, although its satellite has not confirmed the deletion yet.
-func isDeletedDiskless(r *model.Resource) bool {
-	return r.Deleting != nil && membership.IsExcluded(r) && !replica.NeedsMetadata(r)
+// isExcludedDiskless reports whether r is a deleted or inactive replica without DRBD metadata that its peers have
+// excluded. Until they forget it, its missing vote cancels that of the tiebreaker that replaces it.
+func isExcludedDiskless(r *model.Resource) bool {
+	isGone := r.Deleting != nil || r.Inactive
+	return isGone && membership.IsExcluded(r) && !replica.NeedsMetadata(r)
 }
 
 // advanceFormerPeers returns the former peers that some node still has to forget. Once all nodes have
@@ -60,7 +61,7 @@ func advanceFormerPeers(tx *model.Tx, definition string, former []model.FormerPe
 	var withMetadata []*model.Resource
 	members := map[int]bool{}
 	for _, r := range replicas(tx, definition) {
-		if r.DRBD != nil && !isDeletedDiskless(r) {
+		if r.DRBD != nil && !isExcludedDiskless(r) {
 			members[r.DRBD.NodeID] = true
 		}
 		if desired.HasMetadataOnNode(r) {
@@ -70,7 +71,7 @@ func advanceFormerPeers(tx *model.Tx, definition string, former []model.FormerPe
 	var out []model.FormerPeer
 	for _, f := range former {
 		switch {
-		case len(withMetadata) == 0 || members[f.NodeID]: // a member again if its deletion was canceled
+		case len(withMetadata) == 0 || members[f.NodeID]: // a member again if it was undeleted or activated
 			continue
 		case slices.ContainsFunc(withMetadata, func(r *model.Resource) bool { return !hasForgotten(tx, r, f) }):
 		case f.SecondPass:
