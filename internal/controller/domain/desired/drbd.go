@@ -55,7 +55,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		return out
 	}
 	s.setSections(out, self)
-	out.AwaitPeers = peersToAwait(w, d, r)
+	addAwaitedPeers(w, d, r, out)
 	proxied := false
 	for o := range w.Resources.Under(d.Name) {
 		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsInPeerConfig(o) {
@@ -85,9 +85,29 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	return out
 }
 
-// peersToAwait returns link.DRBD.AwaitPeers. A user who has set the quorum option has decided otherwise.
+// addAwaitedPeers keeps a resource without quorum from being used on a disk that may be stale.
+//
+// DRBD does not ask a waiting disk before it promotes a diskless node. So such a node gets a quorum of all disks,
+// which it also has whenever it is connected to an UpToDate disk that does not wait.
+func addAwaitedPeers(w *model.World, d *model.Definition, r *model.Resource, out *link.DRBD) {
+	peers := peersToAwait(w, d, r)
+	if !membership.IsDiskless(r) {
+		out.AwaitPeers = peers
+		return
+	}
+	if !r.DRBD.Client || len(peers) < 2 {
+		return
+	}
+	for i, o := range out.Options {
+		if o.Name == "quorum" {
+			out.Options[i].Value = strconv.Itoa(len(peers))
+		}
+	}
+}
+
+// peersToAwait returns the disks that may be ahead. A user who has set the quorum option has decided otherwise.
 func peersToAwait(w *model.World, d *model.Definition, r *model.Resource) (ids []int) {
-	if d.Props[model.KeyQuorum] != drbd.QuorumOff || membership.IsDiskless(r) {
+	if d.Props[model.KeyQuorum] != drbd.QuorumOff {
 		return nil
 	}
 	if _, isSet := w.UserQuorum(d); isSet {
