@@ -3,6 +3,7 @@ package risk
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -63,11 +64,15 @@ func Tolerances(w *model.World) v1.FailureReport {
 
 // Cause returns a clause that says why a resource does not tolerate more, or "".
 func (t Tolerance) Cause() string {
-	switch {
-	case t.Limit == "":
-		return ""
-	case t.IsStopped:
+	if t.IsStopped {
 		return "it is not known to be usable even now"
 	}
-	return "without " + t.Limit + ", " + t.Impact.Cause
+	var causes []string
+	if t.Limit != "" {
+		causes = append(causes, "without "+t.Limit+", "+t.Impact.Cause)
+	}
+	if t.MaySplit {
+		causes = append(causes, "it needs no majority, so a network partition can cause a split brain")
+	}
+	return strings.Join(causes, "; ")
 }

@@ -16,6 +16,8 @@ type Tolerance struct {
 	Impact Impact
 	// IsStopped is set if the resource is not known to be usable even without another failure.
 	IsStopped bool
+	// MaySplit is set if both sides of a network partition could be written.
+	MaySplit bool
 }
 
 // Assessor determines the tolerance of the resources of one World.
@@ -46,9 +48,16 @@ func (a *Assessor) requiredKeys(d *model.Definition) []string {
 // Of returns the tolerance of a resource. ok is false if it has no active disk.
 func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 	l := Of(a.w, d)
+	t := a.ofLayout(d, l)
+	t.MaySplit = l.isReplicated && l.disks.len() > 1 && 2*required(l.quorum, l.disks.len()) <= l.disks.len()
+	return t, l.disks != 0
+}
+
+func (a *Assessor) ofLayout(d *model.Definition, l Layout) Tolerance {
 	for i, m := range l.members {
 		if impact := l.without(1 << i); impact.Stops() {
-			return Tolerance{v1.ToleratesNothing, describe.NodeName(m.node), impact, l.without(0).Stops()}, l.disks != 0
+			return Tolerance{Level: v1.ToleratesNothing, Limit: describe.NodeName(m.node), Impact: impact,
+				IsStopped: l.without(0).Stops()}
 		}
 	}
 	keys := a.requiredKeys(d)
@@ -56,22 +65,22 @@ func (a *Assessor) Of(d *model.Definition) (_ Tolerance, ok bool) {
 		keys = a.defaultKeys
 	}
 	if len(keys) == 0 {
-		return Tolerance{Level: v1.ToleratesNode}, l.disks != 0
+		return Tolerance{Level: v1.ToleratesNode}
 	}
 	for _, key := range keys {
-		if t := a.ofZones(l, key); t.Level != v1.ToleratesZone {
-			return t, l.disks != 0
+		if t := ofZones(a.w, l, key); t.Level != v1.ToleratesZone {
+			return t
 		}
 	}
-	return Tolerance{Level: v1.ToleratesZone}, l.disks != 0
+	return Tolerance{Level: v1.ToleratesZone}
 }
 
 // ofZones fails each zone that has a replica, together with the nodes whose zone is unknown.
-func (a *Assessor) ofZones(l Layout, key string) Tolerance {
+func ofZones(w *model.World, l Layout, key string) Tolerance {
 	var buf [8]string
 	zones := buf[:0]
 	for _, m := range l.members {
-		zones = append(zones, zone.Of(a.w, m.node, key))
+		zones = append(zones, zone.Of(w, m.node, key))
 	}
 	for _, name := range zones {
 		var failed set

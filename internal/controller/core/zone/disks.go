@@ -8,14 +8,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Disks counts the active and the requested disks of a resource, by the value of a node property and in total.
+// DiskNodes returns the nodes with an active or a requested disk of a resource.
+func DiskNodes(w *model.World, resource string) (nodes []string) {
+	for r := range w.Resources.Under(resource) {
+		if replica.HasActiveDisk(r) || replica.WillBeDiskful(w, r) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}
+
+// Disks counts the DiskNodes of a resource, by the value of a node property and in total.
 func Disks(w *model.World, d *model.Definition, key string) (byZone map[string]int, total int) {
 	byZone = map[string]int{}
-	for r := range w.Resources.Under(d.Name) {
-		if replica.HasActiveDisk(r) || replica.WillBeDiskful(w, r) {
-			byZone[Of(w, r.Node, key)]++
-			total++
-		}
+	for _, node := range DiskNodes(w, d.Name) {
+		byZone[Of(w, node, key)]++
+		total++
 	}
 	return byZone, total
 }

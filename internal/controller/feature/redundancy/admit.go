@@ -109,6 +109,9 @@ func admitTarget(tx *model.Tx, c change) *Blocker {
 	if err := checkConstraints(tx.World, c, pool, stack); err != nil {
 		return blocked(causeOf(err), fixStorage)
 	}
+	if b := checkZones(tx.World, c); b != nil {
+		return b
+	}
 	if err := addTarget(tx.Trial(), c); err != nil { // a failed attempt may write part of the replica
 		return blocked(causeOf(err), correctionOf(err))
 	}
@@ -149,6 +152,21 @@ func checkConstraints(w *model.World, c change, pool *placer.Pool, stack []v1.La
 	relocation.Query.StoragePools, relocation.Query.NodeNames = nil, nil // a user may have chosen the location
 	_, err = relocation.Place(placement.Nodes(w), []*placer.Pool{pool}, cmp.Or(c.From.Node, c.replaces))
 	return err
+}
+
+// checkZones checks that a resource survives the loss of a zone after a move, if it does before. The constraints do
+// not ensure that if they allow several disks in a zone.
+func checkZones(w *model.World, c change) *Blocker {
+	if c.isRepair || c.Returns || c.From.Node == "" {
+		return nil
+	}
+	before := zone.DiskNodes(w, c.d.Name)
+	after := slices.DeleteFunc(slices.Clone(before), func(node string) bool { return node == c.From.Node })
+	if fatal := risk.NewFatalZone(w, c.d, before, append(after, c.To.Node)); fatal != "" {
+		return blocked("it would no longer survive the failure of "+fatal,
+			"Add a node or storage in the zone of node '"+c.From.Node+"', or create the new replica yourself.")
+	}
+	return nil
 }
 
 // admitRemoval decides whether the disk at c.From may be removed now. A disk at c.To must be complete.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -17,12 +19,13 @@ const maxReplicas = 32
 
 // RecordRequest keeps balancing from undoing a request that has added or removed disks. placeCount is the total that
 // the request has stated, or 0. Removing disks lowers the count only to that of the group, because deleting a replica
-// is also the way to have it replaced.
+// is also the way to have it replaced. The response gets a warning if the request lowers the fault tolerance.
 func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 	d, ok := tx.Definitions.Get(resource)
 	if !ok || d.Deleting != nil || !replica.IsReplicated(d) {
 		return
 	}
+	warnAboutZones(tx, d)
 	had, has := replica.EventualDiskfulCount(tx.Base(), d.Name), replica.EventualDiskfulCount(tx.World, d.Name)
 	old, group := replica.DesiredCount(tx.World, d), replica.GroupCount(tx.World, d)
 	count := old
@@ -43,6 +46,16 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 		count = 0
 	}
 	storeCount(tx, d, count)
+}
+
+func warnAboutZones(tx *model.Tx, d *model.Definition) {
+	before, after := zone.DiskNodes(tx.Base(), d.Name), zone.DiskNodes(tx.World, d.Name)
+	if fatal := risk.NewFatalZone(tx.World, d, before, after); fatal != "" && len(before) > 0 {
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
+			Message:    "Resource '" + d.Name + "' no longer survives the failure of " + fatal + ".",
+			Cause:      "too few votes would remain in the other zones",
+			Correction: "Keep fewer than half of the disks in each zone, or half with a spare node in another zone."})
+	}
 }
 
 func storeCount(tx *model.Tx, d *model.Definition, count int) *model.Definition {
@@ -77,6 +90,7 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 			Fix("Clone it with --layer-list drbd,storage.")
 	}
 	d = storeCount(tx, d, count)
+	defer warnAboutZones(tx, d)
 	want := replica.DesiredCount(tx.World, d)
 	if has := replica.EventualDiskfulCount(tx.World, d.Name); has > 0 && has < want {
 		return placement.Autoplace(tx, trace, d.Name, nil, nil)

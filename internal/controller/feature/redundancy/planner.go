@@ -102,7 +102,16 @@ func (p *planner) findTarget(k disk) (*placer.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pools[0], nil
+	for _, pool := range pools {
+		if p.checkZones(k, pool) == nil {
+			return pool, nil
+		}
+	}
+	return nil, errors.New(p.checkZones(k, pools[0]).Cause)
+}
+
+func (p *planner) checkZones(k disk, to *placer.Pool) *Blocker {
+	return checkZones(p.tx.World, change{d: k.d, Move: model.Move{From: k.at, To: locationOfPool(to)}})
 }
 
 // findTargets returns at least one pool for a disk that replaces another, best first. Pools with another name may be

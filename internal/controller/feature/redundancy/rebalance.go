@@ -205,7 +205,7 @@ func (t *tier) mayMove(c *candidate, from, to *placer.Pool) bool {
 			c.targets = relocation.Candidates(t.nodes, c.checked, c.Node)
 		}
 	}
-	return slices.Contains(c.targets, to) && placer.UsableKiB(to) >= c.size.thickKiB
+	return slices.Contains(c.targets, to) && placer.UsableKiB(to) >= c.size.thickKiB && t.checkZones(c.disk, to) == nil
 }
 
 // candidatesIn omits a disk that is in use, which would lose its local reads, and a disk with snapshots, which would

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -23,6 +25,7 @@ func (f *collector) checkTolerance(d *model.Definition, h Health) {
 	default:
 		f.out.Tolerance.Nothing++
 	}
+	f.checkZonesDuringSync(d, h)
 	isRedundant := h.State == StateHealthy && h.Usable > 1
 	if !isRedundant || !f.assessor.RequiresZones(d) || !f.isSettled(d, h) {
 		return
@@ -35,6 +38,22 @@ func (f *collector) checkTolerance(d *model.Definition, h Health) {
 				"moves there automatically. Move disks that you have placed in the same zone.",
 			Command: "holdfast explain failure"}
 	})
+}
+
+// checkZonesDuringSync reports a new disk that shifts the majority into its zone. DRBD counts its vote from the start.
+func (f *collector) checkZonesDuringSync(d *model.Definition, h Health) {
+	isNew := func(m member) bool { return m.DRBD != nil && m.DRBD.InitialSync.IsPending }
+	if !f.assessor.RequiresZones(d) || !slices.ContainsFunc(h.members, isNew) {
+		return
+	}
+	if fatal := risk.FatalZone(f.w, d, zone.DiskNodes(f.w, d.Name)); fatal != "" {
+		f.add("zone during sync "+fatal, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+				Message:    "The failure of " + fatal + " would stop I/O while a disk is being added.",
+				Cause:      "the new disk has a vote, and so has the disk that it may replace",
+				Correction: "Wait for the sync. A move then removes the old disk.", Command: "holdfast explain failure"}
+		})
+	}
 }
 
 // isSettled reports whether all nodes of a resource are online, and its votes are not changing.
