@@ -6,6 +6,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -19,6 +20,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 	}
 	for _, r := range replica.Replicas(tx.World, d.Name) {
 		recordLostMarks(tx, d, r)
+		recordLostQuorum(tx, d, r)
 		followInitialSync(tx, d, r)
 	}
 	if hasOnlySuspects(tx.World, d) {
@@ -59,6 +61,19 @@ func hasOnlySuspects(w *model.World, d *model.Definition) bool {
 		}
 	}
 	return false
+}
+
+// recordLostQuorum has the replicas compared after a Primary has been suspended. DRBD 9.3.3 has lost writes that it
+// resumed while a peer returned. The satellite reports the known pattern as lost marks; this covers any other.
+func recordLostQuorum(tx *model.Tx, d *model.Definition, r *model.Resource) {
+	st, ok := tx.ResourceStatus.Get(d.Name, r.Node)
+	if !ok || st.DRBD == nil || st.DRBD.Role != drbd.RolePrimary {
+		return
+	}
+	isRecorded := d.Scrubs != nil && d.Scrubs.IsDueEarly
+	if !isRecorded && slices.Contains(st.DRBD.Suspended, "quorum") {
+		put(tx, d.Name, func(all *model.Scrubs) { all.IsDueEarly = true })
+	}
 }
 
 func recordLostMarks(tx *model.Tx, d *model.Definition, r *model.Resource) {

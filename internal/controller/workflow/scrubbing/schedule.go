@@ -144,6 +144,9 @@ func intervalOf(w *model.World, d *model.Definition) time.Duration {
 }
 
 func isDue(w *model.World, d *model.Definition, interval time.Duration, now time.Time) bool {
+	if d.Scrubs != nil && d.Scrubs.IsDueEarly {
+		return true
+	}
 	if isUnfinished(d) {
 		interval = day
 	}

@@ -63,7 +63,7 @@ func Start(tx *model.Tx, d *model.Definition, in v1.ScrubRequest) (*model.Scrub,
 	s.Operation = tx.NewUUID()
 	workflow.Start(tx, model.Operation{ID: s.Operation, Kind: kindName, Resources: []string{d.Name}, Subject: d.Name,
 		Background: true})
-	put(tx, d.Name, func(all *model.Scrubs) { all.Running, all.Started = s, tx.Now })
+	put(tx, d.Name, func(all *model.Scrubs) { all.Running, all.Started, all.IsDueEarly = s, tx.Now, false })
 	return s, nil
 }
 
