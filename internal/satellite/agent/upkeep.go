@@ -53,7 +53,9 @@ func (a *Agent) checkDisks(ctx context.Context) {
 				a.cfg.Log.Warn("cannot list the disks of a storage pool", "pool", p.Name, "err", err)
 			}
 			disks[p.Backing] = diskhealth.Check(ctx, a.cfg.Host, devices)
-			a.diskHistory.Rate(disks[p.Backing])
+			if err := a.rateDisks(ctx, disks[p.Backing]); err != nil {
+				a.cfg.Log.Warn("cannot read or store the history of disk defects", "err", err)
+			}
 		}
 	}
 	a.disks.Store(&disks)

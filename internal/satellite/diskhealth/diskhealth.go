@@ -158,8 +158,8 @@ func (r *report) findings() (out []string) {
 // failingGrowth is the number of new defects from which a disk counts as failing.
 const failingGrowth = 10
 
-// History holds the fewest defects that each disk has had, by serial number and device.
-type History map[[2]string]uint64
+// History holds the fewest defects that each disk has had, by serial number or else by device. It is stored as JSON.
+type History map[string]uint64
 
 // Rate raises the state of the disks whose defects have grown since they were first seen.
 func (h History) Rate(disks []v1.DiskHealth) {
@@ -168,7 +168,7 @@ func (h History) Rate(disks []v1.DiskHealth) {
 		if k.State == v1.DiskUnknown {
 			continue
 		}
-		key := [2]string{k.Serial, k.Device}
+		key := cmp.Or(k.Serial, k.Device) // device names change with a reboot
 		first, isKnown := h[key]
 		if !isKnown || k.Defects <= first {
 			h[key] = k.Defects
