@@ -158,6 +158,7 @@ func describePool(u poolInputs) *placer.Pool {
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes, out.HasFailingDisk = st.MinIOSizeBytes, st.HasFailingDisk()
+		out.IsFull = st.IsFull()
 	}
 	if out.Thin {
 		u.setThinLimits(out)

@@ -80,6 +80,8 @@ func (g *rejectionGroup) tip() string {
 		return "free or add space on " + nodes + ", or request smaller volumes"
 	case CodeThinFree:
 		return "free space in the thin pools on " + nodes + ", or lower " + KeyMinThinFree
+	case CodeFull:
+		return "free or add space on " + nodes
 	case CodeNoCapacity:
 		return "check the satellite on " + nodes + ", which reports no capacity"
 	case CodeAutoplaceTarget:

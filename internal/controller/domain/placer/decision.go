@@ -34,6 +34,7 @@ const (
 	CodeDoNotPlaceWith      Code = "not_place_with"
 	CodeRequirementNotMet   Code = "requirement"
 	CodeNoCapacity          Code = "capacity_unknown"
+	CodeFull                Code = "pool_full"
 	CodeNotEnoughSpace      Code = "not_enough_space"
 	CodeThinFree            Code = "thin_pool_low"
 	CodeNoRoomForData       Code = "no_room_for_data"

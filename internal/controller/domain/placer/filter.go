@@ -79,6 +79,9 @@ func (w *solver) evaluateStorage(p *Pool) cause {
 }
 
 func (w *solver) evaluateCapacity(p *Pool) cause {
+	if p.IsFull && w.requiredKiB > 0 {
+		return cause{code: CodeFull}
+	}
 	if !p.CapacityKnown {
 		if w.requiredKiB > 0 {
 			return cause{code: CodeNoCapacity}

@@ -34,6 +34,8 @@ type Pool struct {
 	NoAutoplace bool
 	// MaxVolumeKiB, if it is set, further limits the size of new volumes in a thin pool.
 	MaxVolumeKiB *int64
+	// IsFull is true if the pool has run out of space. It may then report no capacity.
+	IsFull bool
 	// HasFailingDisk is true if SMART predicts the failure of one of its disks.
 	HasFailingDisk bool
 	// MaxThroughput is the throughput capacity of the pool, and UsedThroughput is the sum of its volumes'

@@ -36,6 +36,8 @@ func (c *cause) text(p *Pool) string {
 	case CodeMinIOSize:
 		return fmt.Sprintf("the pool's minimum IO size is %d bytes, but the resource has been used with a block "+
 			"size of %d", c.have, c.want)
+	case CodeFull:
+		return "the pool is full"
 	case CodeNoCapacity:
 		return "the capacity of the pool is unknown"
 	case CodeNotEnoughSpace:
