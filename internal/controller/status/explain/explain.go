@@ -117,7 +117,7 @@ func DesiredState(r *model.Resource) string {
 	case r.DRBD != nil && r.DRBD.Client:
 		return "diskless client without a vote"
 	case r.DRBD != nil && r.DRBD.VoteWithheld:
-		return "diskless, without a vote because its zone has half of the disks"
+		return "diskless, without a vote so that the other replicas can decide a tie"
 	case r.Diskless != model.Diskful:
 		return "diskless"
 	}

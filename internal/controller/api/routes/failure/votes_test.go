@@ -1,0 +1,122 @@
+package failure_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+)
+
+const replicasPath = "/v1/resource-definitions/data/resources/"
+
+func (c fixture) attachWithoutVote(node string) {
+	c.Must("POST", replicasPath+node,
+		v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}, DRBDClient: true})
+	time.Sleep(time.Minute)
+}
+
+func TestOnlyOneSideWinsATie(t *testing.T) {
+	for _, writers := range [][2]string{{"n3", "n4"}, {"n5", "n6"}} {
+		run(t, "ABABAB", func(c fixture) {
+			c.Spawn("two", "data")
+			c.attach("n3")
+			c.attach("n4")
+			if writers[0] == "n5" {
+				c.attachWithoutVote("n5")
+				c.attachWithoutVote("n6")
+			}
+			c.HoldOpen(writers[0])
+			c.expectTolerance(v1.ToleratesNode)
+			c.Network.Partition("n1", "n3", "n5")
+			write := func(node string) error {
+				return c.Node(node).Machine.WriteContent(clustertest.DRBDDevice, simhost.KeyUserData, node)
+			}
+			if write(writers[0]) == nil && write(writers[1]) == nil {
+				t.Errorf("both %v have written", writers)
+			}
+		})
+	}
+}
+
+func TestEvictedTiebreakerLosesItsVote(t *testing.T) {
+	run(t, "AAAA", func(c fixture) {
+		c.Spawn("two", "data")
+		c.HoldOpen("n1")
+		c.PowerOff("n3")
+		time.Sleep(70 * time.Minute)
+		c.expectTolerance(v1.ToleratesNode)
+		c.PowerOff("n2")
+		c.WriteData("n1", "after")
+		c.PowerOn("n2", "n3")
+		c.Must("PUT", "/v1/nodes/n3/restore", nil)
+		time.Sleep(5 * time.Minute)
+		c.ExpectAlerts()
+		c.PowerOff("n2")
+		c.WriteData("n1", "again")
+	})
+}
+
+func TestClientWaitsWithTheStaleNode(t *testing.T) {
+	for _, absence := range []time.Duration{time.Minute, 70 * time.Minute} {
+		run(t, "ABC", func(c fixture) {
+			c.Must("PUT", "/v1/nodes/n3", v1.NodeModify{OverrideProps: map[string]string{"AutoplaceTarget": "false"}})
+			c.Spawn("two", "data")
+			c.attachWithoutVote("n3")
+			got := cluster.Get[v1.FailureReport](c, "/v1/explain/failure").Resources[0]
+			if !strings.Contains(got.Cause, "split brain") {
+				t.Errorf("the prediction omits the risk of a partition: %+v", got)
+			}
+			c.PowerOff("n2")
+			c.WriteData("n3", "new")
+			c.PowerOff("n1", "n3")
+			c.PowerOn("n2", "n3")
+			time.Sleep(absence)
+			c.expectNoWrite("n3")
+			c.Call("PUT", "/v1/nodes/n1/restore?wait=1s", nil)
+			c.PowerOn("n1")
+			c.ExpectReads("new", "n2", "n3")
+		})
+	}
+}
+
+func TestChangesKeepOrReportTheZones(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fixture{clustertest.WithZones(t, "ABCA"), t}
+		defer c.Close()
+		c.Spawn("zonal3", "data")
+		c.Must("PUT", "/v1/resource-groups/zonal3", map[string]any{"select_filter": map[string]any{
+			"replicas_on_different": []string{}, "x_replicas_on_different_map": map[string]int{"Aux/zone": 2}}})
+		clustertest.ExpectWarning(t, c.Must("PUT", "/v1/nodes/n3/evacuate", nil), "remains on node 'n3'")
+		time.Sleep(10 * time.Minute)
+		c.expectTolerance(v1.ToleratesZone)
+		c.Must("PUT", "/v1/nodes/n3/restore", nil)
+		c.ExpectRejected("POST", "/v1/nodes/n3/storage-pools/pool/drain", nil, "zone Aux/zone=A")
+
+		c.Network.HoldResync(true)
+		clustertest.ExpectWarning(t, c.Must("POST", replicasPath+"n4", clustertest.ReplicaRequest("n4", "pool")),
+			"no longer survives")
+		time.Sleep(time.Minute)
+		if _, found := c.AlertAbout("zone Aux/zone=A would stop I/O"); !found {
+			t.Error("there is no alert during the sync")
+		}
+	})
+}
+
+func TestReplicasAreComparedAfterLostQuorum(t *testing.T) {
+	run(t, "ABC", func(c fixture) {
+		c.Spawn("two", "data")
+		c.HoldOpen("n1")
+		c.WriteData("n1", "acknowledged")
+		c.Network.Isolate("n1")
+		time.Sleep(time.Minute)
+		c.Network.HealAll()
+		c.Node("n2").DRBD.Corrupt("data", 0, "missed")
+		time.Sleep(15 * time.Minute)
+		c.ExpectAlerts("replicas have different data")
+	})
+}
