@@ -128,7 +128,7 @@ func (c *trial) create(name string) {
 
 func (c *trial) injectFault(names []string) {
 	a, b := c.node(), c.node()
-	switch kind := c.rnd.IntN(5); kind {
+	switch kind := c.rnd.IntN(7); kind {
 	case 0:
 		c.log = append(c.log, "cut "+a+" and "+b)
 		c.Network.Cut(a, b)
@@ -142,6 +142,14 @@ func (c *trial) injectFault(names []string) {
 		c.log = append(c.log, "fail the disks of "+a)
 		for _, name := range names {
 			c.Node(a).DRBD.FailDisk(name, 0)
+		}
+	case 4:
+		c.powerOff(a)
+		c.request("PUT", "/v1/nodes/"+a+"/evict", nil)
+		time.Sleep(time.Minute)
+	case 5:
+		for _, name := range names[:6] {
+			c.request("POST", "/v1/resource-definitions/"+name+"/resources/"+a+"/deactivate", nil)
 		}
 	default:
 		c.Network.HoldResync(true)

@@ -131,7 +131,29 @@ func (c *routine) watch(period time.Duration) {
 				c.t.Fatalf("%s receives %v at once", node, incoming)
 			}
 		}
+		c.disturb()
 		c.Network.FinishResync()
+	}
+}
+
+// disturb sometimes injects a brief fault into the background work.
+func (c *routine) disturb() {
+	switch node := c.node(); c.rnd.IntN(30) {
+	case 0:
+		c.t.Log("restart the controller")
+		c.StopController()
+		c.StartController()
+		c.request("PATCH", "/v1/encryption/passphrase", "hush")
+	case 1:
+		c.t.Log("disconnect the satellite of", node)
+		c.Node(node).Disconnect()
+		time.Sleep(15 * time.Second)
+		c.Node(node).AllowConnections()
+	case 2:
+		c.t.Log("cut the replication of", node)
+		c.Network.Isolate(node)
+		time.Sleep(15 * time.Second)
+		c.Network.HealAll()
 	}
 }
 
