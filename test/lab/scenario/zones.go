@@ -33,6 +33,64 @@ func zoneFailure(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for name, sum := range sums {
 		c.takeOver(ctx, t, l.Node(2), name, sum)
 	}
+	// A platform detaches the lost client. DRBD counts a peer that is no longer configured as a missing voter.
+	c.outputOf(ctx, "resource", "delete", "n4", "pair-client", "--async")
+	c.awaitNoPeer(ctx, t, l.Node(2), "pair-client", "n4")
+	mustShell(ctx, t, l.Node(2), "drbdsetup secondary pair-client")
+	c.takeOver(ctx, t, l.Node(2), "pair-client", sums["pair-client"])
+}
+
+func (c cluster) awaitNoPeer(ctx context.Context, t *testing.T, n *vm.Node, resource, peer string) {
+	t.Helper()
+	c.await(ctx, t, "the removal of the connection to "+peer, func() (bool, string) {
+		out, err := n.Shell(ctx, "drbdsetup status "+resource)
+		return err == nil && !strings.Contains(out, peer), out
+	})
+}
+
+// disklessVotes splits two disks and two diskless voters in half, which leaves no side with quorum. It then evicts one
+// voter, after which the other must break a tie alone.
+func disklessVotes(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "16M", "--definition-only")
+	c.runCLI(ctx, t, "resource", "create", "n2", "n3", "vol", "--storage-pool", pool)
+	for _, node := range []string{"n1", "n4"} {
+		c.runCLI(ctx, t, "resource", "make-available", node, "vol")
+	}
+	sum := c.writeAndHold(ctx, t, l.Node(4), "vol")
+	mustShell(ctx, t, l.Node(4), "drbdsetup secondary vol")
+	c.awaitOutput(ctx, t, "one node (1 resource)", "status")
+	setPartition(ctx, t, l, "add")
+	c.awaitQuorumLoss(ctx, t, l.Node(1))
+	c.awaitQuorumLoss(ctx, t, l.Node(4))
+	setPartition(ctx, t, l, "del")
+	c.awaitOutput(ctx, t, "one node (1 resource)", "status")
+
+	c.runCLI(ctx, t, "node", "set-property", "n4", "DrbdOptions/AutoEvictAfterTime", "1")
+	l.Node(4).PowerOff()
+	c.awaitOutput(ctx, t, "EVICTED", "node", "list")
+	c.awaitNoPeer(ctx, t, l.Node(2), "vol", "n4")
+	c.awaitOutput(ctx, t, "one node (1 resource)", "status")
+	l.Node(3).PowerOff()
+	c.takeOver(ctx, t, l.Node(2), "vol", sum)
+}
+
+// setPartition adds or deletes the routes that separate n3 and n4 from n1 and n2.
+func setPartition(ctx context.Context, t *testing.T, l *vm.Lab, verb string) {
+	t.Helper()
+	for _, node := range []int{3, 4} {
+		for _, peer := range []int{1, 2} {
+			mustShell(ctx, t, l.Node(node), "ip route "+verb+" blackhole "+l.Node(peer).Addr(vm.NetA))
+		}
+	}
+}
+
+func (c cluster) awaitQuorumLoss(ctx context.Context, t *testing.T, n *vm.Node) {
+	t.Helper()
+	c.await(ctx, t, n.Name()+" to lose quorum", func() (bool, string) {
+		out, _ := n.Shell(ctx, "drbdsetup status vol --verbose")
+		return strings.Contains(out, "quorum:no"), out
+	})
 }
 
 // zonePartition cuts a zone with a disk and a client off. The client must not go on without the witness.
@@ -42,15 +100,8 @@ func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
 	sum := c.writeAndHold(ctx, t, l.Node(4), "vol")
 	c.awaitOutput(ctx, t, "any one zone (1 resource)", "status")
-	for _, node := range []int{3, 4} {
-		for _, peer := range []int{1, 2} {
-			mustShell(ctx, t, l.Node(node), "ip route add blackhole "+l.Node(peer).Addr(vm.NetA))
-		}
-	}
-	c.await(ctx, t, "the client to lose quorum", func() (bool, string) {
-		out, _ := l.Node(4).Shell(ctx, "drbdsetup status vol --verbose")
-		return strings.Contains(out, "quorum:no"), out
-	})
+	setPartition(ctx, t, l, "add")
+	c.awaitQuorumLoss(ctx, t, l.Node(4))
 	l.Node(3).PowerOff()
 	l.Node(4).PowerOff()
 	c.takeOver(ctx, t, l.Node(2), "vol", sum)
@@ -95,7 +146,7 @@ func (c cluster) takeOver(ctx context.Context, t *testing.T, n *vm.Node, resourc
 	mustShell(ctx, t, n, "timeout 60 dd if="+device+" of="+device+" bs=64k count=1 oflag=direct status=none")
 }
 
-// twoNodes starts the node with the older data first. It must not be usable until its peer is back.
+// twoNodes starts the node with the older data first. Neither it nor a client may use it until its peer is back.
 func twoNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.runCLI(ctx, t, "node", "set-property", "n1", "AutoplaceTarget", "false")
@@ -119,14 +170,22 @@ func twoNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
 	newer.PowerOff()
 	start(older)
 	checkWriteFails(ctx, t, older, c.device(ctx, t, older, "vol"))
+	c.outputOf(ctx, "resource", "create", "n1", "vol", "--drbd-client", "--async")
+	c.await(ctx, t, "the client to connect", func() (bool, string) {
+		out, _ := l.Node(1).Shell(ctx, "drbdsetup status vol")
+		return strings.Contains(out, "peer-disk:UpToDate"), out
+	})
+	checkWriteFails(ctx, t, l.Node(1), c.device(ctx, t, l.Node(1), "vol"))
 	start(newer)
-	c.awaitDisks(ctx, t, "vol", "", upToDate, upToDate)
+	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.await(ctx, t, "quorum to be off again", func() (bool, string) {
 		out, _ := older.Shell(ctx, "drbdsetup show vol")
 		return !strings.Contains(out, "majority"), out
 	})
 	newer.PowerOff()
 	c.takeOver(ctx, t, older, "vol", sum)
+	mustShell(ctx, t, older, "drbdsetup secondary vol")
+	c.takeOver(ctx, t, l.Node(1), "vol", sum)
 }
 
 // failureBeforeAddition adds a replica in the second after a power failure, before anything has noticed it. The
@@ -173,6 +232,7 @@ func zoneScenarios(drbd []string) []Scenario {
 	return []Scenario{
 		{Name: "failures/zone", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneFailure},
 		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
+		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/two-nodes", Modules: drbd, Binaries: true, Run: twoNodes},
 		{Name: "failures/addition-and-eviction", Nodes: 4, Modules: drbd, Binaries: true, Run: failureBeforeAddition},
 	}
