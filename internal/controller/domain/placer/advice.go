@@ -21,8 +21,11 @@ func lowerCountTip(prefix string, count int) string {
 // advice returns the most helpful corrections for a failed placement.
 func (w *solver) advice(r *Result, reasons []*rejectionGroup, constrained bool, placeable int) string {
 	if constrained && len(w.keys) > 0 {
-		return fmt.Sprintf("Add nodes with other values of %s%s.",
-			strings.Join(w.keyNames(), ", "), lowerCountTip(", or ", r.Deployed+placeable))
+		tip := "add nodes with other values of " + strings.Join(w.keyNames(), ", ")
+		if len(reasons) > 0 && !reasons[0].isExpected() && reasons[0].tip() != "" {
+			tip = reasons[0].tip() + ", or " + tip
+		}
+		return capitalize(tip) + lowerCountTip(", or ", r.Deployed+placeable) + "."
 	}
 	if len(reasons) == 0 {
 		return fmt.Sprintf("Create a storage pool for %s replicas on more nodes%s.",

@@ -41,14 +41,15 @@ func (w *solver) failureError(r *Result, cands []candidate, decided bool) *apier
 		code = v1.FailSatelliteDoesNotSupportLayer
 	}
 	f := apierror.New(code, "%s", text).Detail("%s", w.details(r, reasons))
+	reasons = unexpectedFirst(reasons)
 	if len(cands) > placeable {
 		f.Because("%s would be eligible, but the constraints allow %s %d together",
 			plural(int64(len(cands)), "pool"), limit, placeable)
+		if len(reasons) > 0 && !reasons[0].isExpected() {
+			f.Cause += "; " + reasons[0].String()
+		}
 	} else if len(reasons) > 0 {
-		// A user who lists nodes wants to know what is wrong with those nodes, not that the others were not
-		// listed.
-		first := slices.IndexFunc(reasons, func(g *rejectionGroup) bool { return g.code != CodeNotListed })
-		f.Because("%s", reasons[max(first, 0)])
+		f.Because("%s", reasons[0])
 	}
 	fix := w.advice(r, reasons, len(cands) > placeable, placeable)
 	if singleFamily(cands) == 0 {
@@ -90,6 +91,26 @@ func (g *rejectionGroup) String() string {
 		return g.text + ": " + strings.Join(g.nodes, ", ")
 	}
 	return g.text + ": " + strings.Join(g.pools, ", ")
+}
+
+// isExpected reports whether the request itself rules the pools out. The other rejections explain more.
+func (g *rejectionGroup) isExpected() bool {
+	return slices.Contains([]Code{CodeNotListed, CodePoolNotListed, CodeKindNotListed, CodeAlreadyHasReplica}, g.code)
+}
+
+func unexpectedFirst(reasons []*rejectionGroup) (out []*rejectionGroup) {
+	var expected, unlisted []*rejectionGroup
+	for _, g := range reasons {
+		switch {
+		case g.code == CodeNotListed:
+			unlisted = append(unlisted, g)
+		case g.isExpected():
+			expected = append(expected, g)
+		default:
+			out = append(out, g)
+		}
+	}
+	return slices.Concat(out, expected, unlisted)
 }
 
 // groupRejections groups the rejections by reason, the most frequent first. It omits pools of the wrong class

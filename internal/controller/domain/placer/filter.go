@@ -50,14 +50,14 @@ func (w *solver) evaluateStorage(p *Pool) cause {
 		}
 		return cause{}
 	}
-	if y := w.evaluateCapacity(p); y.code != "" {
-		return y
-	}
 	if len(w.q.StoragePools) > 0 && !containsName(w.q.StoragePools, p.Name) {
 		return cause{code: CodePoolNotListed, item: strings.Join(w.q.StoragePools, ", ")}
 	}
 	if len(w.q.Providers) > 0 && !slices.Contains(w.q.Providers, p.Kind) {
 		return cause{code: CodeKindNotListed, item: string(p.Kind)}
+	}
+	if y := w.evaluateCapacity(p); y.code != "" {
+		return y
 	}
 	if p.SharedSpace != "" {
 		if node, used := w.sharedUsed[p.SharedSpace]; used {
