@@ -55,4 +55,8 @@ resource "web" {
         host "n3" address ipv4 10.0.0.3:7002;
         host "n2" address ipv4 10.0.0.2:7001;
     }
+    connection {
+        host "n3" address ipv4 10.0.0.3:7002;
+        host "n4" address ipv4 10.0.0.4:7000;
+    }
 }
