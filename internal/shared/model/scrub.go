@@ -30,7 +30,7 @@ type Scrubs struct {
 	LostMarks map[string]string `json:",omitempty"`
 	// Suspects selects the suspect backups. The nodes record it, so it survives a restore of the database.
 	Suspects []SuspectPeriod `json:",omitempty"`
-	// IsDueEarly is set if a Primary has lost quorum since Started, which brings the scheduled scrub forward.
+	// IsDueEarly brings the scheduled scrub forward, because of an event since Started such as a loss of quorum.
 	IsDueEarly bool `json:",omitempty"`
 	// Overdue says why the scheduled scrub is long overdue, if it is.
 	Overdue string `json:",omitempty"`

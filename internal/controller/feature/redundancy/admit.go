@@ -41,7 +41,7 @@ func (b *Blocker) problem() string {
 }
 
 const (
-	fixStorage   = "Add a node or storage, or allow more target nodes."
+	fixStorage   = "Add a node or storage that meets the constraints of the resource group, or allow more target nodes."
 	fixReconnect = "Reconnect the replicas, and wait until they are UpToDate."
 	fixInUse     = "Use the resource on another node; the replica is removed as soon as it is released."
 )

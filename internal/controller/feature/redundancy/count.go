@@ -3,6 +3,7 @@ package redundancy
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
@@ -53,7 +54,7 @@ func warnAboutZones(tx *model.Tx, d *model.Definition) {
 	if fatal := risk.NewFatalZone(tx.World, d, before, after); fatal != "" && len(before) > 0 {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message:    "Resource '" + d.Name + "' no longer survives the failure of " + fatal + ".",
-			Cause:      "too few votes would remain in the other zones",
+			Cause:      "too few disks would remain in the other zones",
 			Correction: "Keep fewer than half of the disks in each zone, or half with a spare node in another zone."})
 	}
 }
@@ -97,10 +98,11 @@ func SetCount(tx *model.Tx, trace *placer.Trace, resource string, count int) ([]
 	}
 	for want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) > want {
 		if out := Meet(tx, countNeeds(tx.World, d)); len(out.Log) == 0 {
+			b := cmp.Or(out.blockers[d.Name], &Blocker{Cause: "they are in use or changing"})
 			return []v1.ApiCallRc{{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
 				Message:    "Resource '" + d.Name + "' keeps surplus replicas for now.",
-				Cause:      cmp.Or(out.blockers[d.Name].problem(), "they are in use or changing"),
-				Correction: "Repeat the command later, or wait for balancing."}}, nil
+				Cause:      b.Cause,
+				Correction: strings.TrimSpace(b.Correction + " Repeat the command later, or wait for balancing.")}}, nil
 		}
 	}
 	return nil, nil

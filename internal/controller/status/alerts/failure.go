@@ -6,8 +6,10 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // checkTolerance counts what a resource tolerates, and reports if that is less than its group promises. A resource
@@ -30,13 +32,18 @@ func (f *collector) checkTolerance(d *model.Definition, h Health) {
 	if !isRedundant || !f.assessor.RequiresZones(d) || !f.isSettled(d, h) {
 		return
 	}
-	f.add("zone "+d.Group+t.Limit, d.Name, func() v1.Alert {
+	fix := "Give every node a zone. Two zones need a node in a third zone for the tiebreaker, which " +
+		"moves there automatically. Move disks that you have placed in the same zone."
+	if value, _ := f.w.Prop(d, replica.KeyTiebreaker); prop.IsFalse(value) {
+		fix = "Automatic tiebreakers are disabled; run 'resource-definition set-property RESOURCE " +
+			replica.KeyTiebreaker + " True'. " + fix
+	}
+	f.add("zone "+d.Group+t.Limit+fix, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group,
-			Message: "The failure of " + t.Limit + " would stop I/O, although group " + d.Group + " uses zones.",
-			Cause:   "resource " + d.Name + ": " + t.Impact.Cause,
-			Correction: "Give every node a zone. Two zones need a node in a third zone for the tiebreaker, which " +
-				"moves there automatically. Move disks that you have placed in the same zone.",
-			Command: "holdfast explain failure"}
+			Message:    "The failure of " + t.Limit + " would stop I/O, although group " + d.Group + " uses zones.",
+			Cause:      "resource " + d.Name + ": " + t.Impact.Cause,
+			Correction: fix,
+			Command:    "holdfast explain failure"}
 	})
 }
 

@@ -76,8 +76,9 @@ func (f *collector) checkSuspectData(d *model.Definition) {
 		f.add("suspect data "+d.Name, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertScrub, Severity: v1.AlertWarning, Cause: cause,
 				Message: "All replicas may have the same damaged blocks.",
-				Correction: "Check the data with its file system or application; a backup or a snapshot, such as " +
-					"that of a rollback, may have an intact copy. Then delete the property to end this alert.",
+				Correction: "Scrub it, and check the data with its file system or application; a backup or a " +
+					"snapshot, such as that of a rollback, may have an intact copy. " +
+					"Then delete the property to end this alert.",
 				Command: "holdfast resource-definition set-property " + d.Name + " " + prop.KeySuspectData}
 		})
 	}

@@ -106,6 +106,8 @@ func (r *run) markCopies() {
 		if d.UUID != r.d.UUID && slices.ContainsFunc(d.CopiedFrom, isSuspect) {
 			snapshotting.MarkDataSuspect(r.tx, d.Name,
 				"it was cloned or restored from a resource in which a later scrub has found damage")
+			// A copy that was made on several nodes has the damage only on one.
+			put(r.tx, d.Name, func(all *model.Scrubs) { all.IsDueEarly = true })
 		}
 	}
 }

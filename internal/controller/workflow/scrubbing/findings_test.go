@@ -125,3 +125,16 @@ func TestFindingsReachEarlierCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestEarlierCloneIsScrubbed(t *testing.T) {
+	run(t, "bad good good", func(c fixture) {
+		c.Must("POST", dataPath+"/clone", v1.ResourceDefinitionCloneRequest{Name: "copy"})
+		time.Sleep(time.Minute)
+		c.Must("POST", scrubPath, nil)
+		time.Sleep(15 * time.Minute)
+		last := cluster.Get[v1.ScrubStatus](c, "/v1/resource-definitions/copy/scrub").Last
+		if last == nil || last.Outcome != v1.ScrubDifferent {
+			c.t.Errorf("the last scrub of the clone is %+v", last)
+		}
+	})
+}

@@ -96,7 +96,7 @@ func (r *run) vote(candidates []string) (source, cause string) {
 		excluded := slices.DeleteFunc(slices.Clone(candidates),
 			func(n string) bool { return slices.Contains(voters, n) })
 		return "", "most replicas agree with " + majority + ", but " + describe.List(excluded) +
-			" cannot vote: a resync since the last clean scrub may have copied damage there"
+			" cannot vote: a resync or a clone since the last clean scrub may have copied damage there"
 	}
 	if hasMarks(r.tx.World, r.d) {
 		return "", "most replicas agree with " + majority + ", but out-of-sync marks suggest missed writes"
