@@ -1,11 +1,14 @@
 package scrubbing
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // record stores the result so far as the last result, and passes differences on to the data derived from it.
@@ -104,11 +107,31 @@ func (r *run) markCopies() {
 	}
 	for _, d := range slices.Collect(r.tx.Definitions.All) {
 		if d.UUID != r.d.UUID && slices.ContainsFunc(d.CopiedFrom, isSuspect) {
-			snapshotting.MarkDataSuspect(r.tx, d.Name,
-				"it was cloned or restored from a resource in which a later scrub has found damage")
-			// A copy that was made on several nodes has the damage only on one.
-			put(r.tx, d.Name, func(all *model.Scrubs) { all.IsDueEarly = true })
+			markCopy(r.tx, d.Name)
 		}
+	}
+	for _, e := range slices.Collect(r.tx.Trash.All) {
+		if slices.ContainsFunc(e.Definition.CopiedFrom, isSuspect) {
+			next := *e
+			next.Definition.Props = replica.WithProp(e.Definition.Props, prop.KeySuspectData, copiedDamage)
+			r.tx.PutTrash(&next)
+		}
+	}
+}
+
+const copiedDamage = "it was cloned or restored from a resource in which a later scrub has found damage"
+
+func markCopy(tx *model.Tx, resource string) {
+	snapshotting.MarkDataSuspect(tx, resource, copiedDamage)
+	// A copy that was made on several nodes has the damage only on one.
+	put(tx, resource, func(all *model.Scrubs) { all.IsDueEarly = true })
+	for _, s := range slices.Collect(tx.UserSnapshots(resource)) {
+		next := *s
+		next.Nodes = slices.Clone(s.Nodes)
+		for i := range next.Nodes {
+			next.Nodes[i].Suspicion = cmp.Or(next.Nodes[i].Suspicion, model.SuspicionUnverified)
+		}
+		tx.PutSnapshot(&next)
 	}
 }
 

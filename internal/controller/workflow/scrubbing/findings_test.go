@@ -115,8 +115,13 @@ func TestFindingsReachEarlierCopies(t *testing.T) {
 		restore("data", "direct", "n1")
 		restore("direct", "indirect", "n1")
 		restore("data", "intact", "n2")
+		c.Must("DELETE", "/v1/resource-definitions/indirect", nil)
 		c.Must("POST", scrubPath, nil)
 		c.expect(v1.ScrubRepaired, "good good good")
+		c.Must("POST", "/v1/trash/indirect/restore", nil)
+		if s, _ := c.World().Snapshots.Get("direct", "indirect"); s.Nodes[0].Suspicion == "" {
+			c.t.Error("an earlier snapshot of a damaged copy is not suspect")
+		}
 		for name, node := range map[string]string{"older": "n1", "direct": "n1", "indirect": "n1", "intact": "n2"} {
 			status := cluster.Get[v1.ScrubStatus](c, "/v1/resource-definitions/"+name+"/scrub")
 			if data := c.Node(node).DRBD.Inspect(name, 0).Data; (data == "bad") != (status.SuspectData != "") {
@@ -128,7 +133,7 @@ func TestFindingsReachEarlierCopies(t *testing.T) {
 
 func TestEarlierCloneIsScrubbed(t *testing.T) {
 	run(t, "bad good good", func(c fixture) {
-		c.Must("POST", dataPath+"/clone", v1.ResourceDefinitionCloneRequest{Name: "copy"})
+		c.Call("POST", dataPath+"/clone", v1.ResourceDefinitionCloneRequest{Name: "copy"})
 		time.Sleep(time.Minute)
 		c.Must("POST", scrubPath, nil)
 		time.Sleep(15 * time.Minute)
