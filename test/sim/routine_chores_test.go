@@ -79,7 +79,7 @@ func (c *routine) replaceDisk() {
 	for _, name := range sortedKeys(c.volumes) {
 		c.Node(node).DRBD.FailDisk(name, 0)
 	}
-	c.watch(45 * time.Minute)
+	c.watchDegraded(45 * time.Minute)
 	c.request("POST", "/v1/nodes/"+node+"/storage-pools/pool/rebuild", nil)
 }
 
@@ -87,7 +87,7 @@ func (c *routine) replaceDisk() {
 func (c *routine) loseNode() {
 	node := c.node()
 	c.PowerOff(node)
-	c.watch(75 * time.Minute)
+	c.watchDegraded(75 * time.Minute)
 	c.writeAll()
 	c.PowerOn(node)
 	c.request("PUT", "/v1/nodes/"+node+"/restore", nil)
@@ -96,3 +96,9 @@ func (c *routine) loseNode() {
 func (c *routine) rebalance() { c.request("POST", "/v1/actions/rebalance", nil) }
 
 func (c *routine) scrub() { c.request("POST", definitionPath(c.volume())+"/scrub", v1.ScrubRequest{}) }
+
+func (c *routine) watchDegraded(period time.Duration) {
+	c.isDegraded = true
+	c.watch(period)
+	c.isDegraded = false
+}

@@ -44,6 +44,8 @@ type routine struct {
 	rnd     *rand.Rand
 	volumes map[string]*guestVolume
 	serial  int
+	// isDegraded is set while a node or its disks have failed.
+	isDegraded bool
 }
 
 // guestVolume is what the platform has asked for and written.
@@ -150,6 +152,9 @@ func (c *routine) disturb() {
 		time.Sleep(15 * time.Second)
 		c.Node(node).AllowConnections()
 	case 2:
+		if c.isDegraded {
+			return // a second fault ends quorum, and a tiebreaker cannot restore it
+		}
 		c.t.Log("cut the replication of", node)
 		c.Network.Isolate(node)
 		time.Sleep(15 * time.Second)
