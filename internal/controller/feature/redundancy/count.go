@@ -3,6 +3,7 @@ package redundancy
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -50,13 +51,21 @@ func RecordRequest(tx *model.Tx, resource string, placeCount int) {
 }
 
 func warnAboutZones(tx *model.Tx, d *model.Definition) {
-	before, after := zone.DiskNodes(tx.Base(), d.Name), zone.DiskNodes(tx.World, d.Name)
+	before, after := lastingDisks(tx.Base(), d.Name), lastingDisks(tx.World, d.Name)
 	if fatal := risk.NewFatalZone(tx.World, d, before, after); fatal != "" && len(before) > 0 {
 		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message:    "Resource '" + d.Name + "' no longer survives the failure of " + fatal + ".",
 			Cause:      "too few disks would remain in the other zones",
 			Correction: "Keep fewer than half of the disks in each zone, or half with a spare node in another zone."})
 	}
+}
+
+// lastingDisks returns the nodes that have a disk once the running migrations have ended.
+func lastingDisks(w *model.World, resource string) []string {
+	all := replica.Replicas(w, resource)
+	return slices.DeleteFunc(zone.DiskNodes(w, resource), func(node string) bool {
+		return replica.MigrationTarget(all, node) != nil
+	})
 }
 
 func storeCount(tx *model.Tx, d *model.Definition, count int) *model.Definition {
