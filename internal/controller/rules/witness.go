@@ -28,6 +28,9 @@ func withholdVotes(tx *model.Tx, d *model.Definition) {
 			return r.DRBD.VoteWithheld || isNew || replica.IsConnectedToAllDisks(tx.World, witness)
 		}
 		withheld[i] = isClient && tied.MayContain(tx.World, r.Node) && slices.ContainsFunc(witnesses, mayTakeOver)
+		if isClient && mustDelayVote(tx, r) {
+			withheld[i] = true
+		}
 		if r.Toggle == model.ToggleAddRequested && !membership.IsDiskVisible(r) {
 			withheld[i] = r.DRBD.VoteWithheld // see hideDiskFromAllNodes
 		}
@@ -42,6 +45,25 @@ func withholdVotes(tx *model.Tx, d *model.Definition) {
 			tx.PutResource(&next)
 		}
 	}
+}
+
+// mustDelayVote reports whether a new diskless vote must wait for a disk whose satellite is offline. That disk could
+// still win a tie with the voters that it knows, while the other disk wins it with the new voters.
+func mustDelayVote(tx *model.Tx, r *model.Resource) bool {
+	hadVote := func(o *model.Resource) bool {
+		old, ok := tx.Base().Resources.Get(o.Definition, o.Node)
+		return ok && membership.IsInPeerConfig(old) && old.DRBD.HasVote()
+	}
+	if r.DRBD.Client || hadVote(r) {
+		return false
+	}
+	all := replicas(tx, r.Definition)
+	isOfflineDisk := func(o *model.Resource) bool { return replica.HasActiveDisk(o) && !tx.Online(o.Node) }
+	isKnownVoter := func(o *model.Resource) bool {
+		isDiskless := membership.IsInPeerConfig(o) && membership.IsDisklessForAllPeers(o)
+		return isDiskless && o.DRBD.HasVote() && hadVote(o)
+	}
+	return slices.ContainsFunc(all, isOfflineDisk) && slices.ContainsFunc(all, isKnownVoter)
 }
 
 // evenVoter returns the index of a diskless voter without which their number is odd, or -1 if that is not needed. DRBD
@@ -85,10 +107,10 @@ func awaitsSuccessor(w *model.World, r *model.Resource) bool {
 		if membership.HasDiskVote(o) {
 			disks++
 		}
-		if !isSteadyVoter(o) || o.DRBD.VoteWithheld {
+		if !isSteadyVoter(o) {
 			continue
 		}
-		if replica.IsConnectedToAllDisks(w, o) {
+		if !o.DRBD.VoteWithheld && replica.IsConnectedToAllDisks(w, o) {
 			return false
 		}
 		awaits = true

@@ -55,7 +55,7 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 		return out
 	}
 	s.setSections(out, self)
-	addAwaitedPeers(w, d, r, out)
+	addQuorumGuards(w, d, r, out)
 	proxied := false
 	for o := range w.Resources.Under(d.Name) {
 		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsInPeerConfig(o) {
@@ -85,23 +85,28 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	return out
 }
 
-// addAwaitedPeers keeps a resource without quorum from being used on a disk that may be stale.
-//
-// DRBD does not ask a waiting disk before it promotes a diskless node. So such a node gets a quorum of all disks,
-// which it also has whenever it is connected to an UpToDate disk that does not wait.
-func addAwaitedPeers(w *model.World, d *model.Definition, r *model.Resource, out *link.DRBD) {
-	peers := peersToAwait(w, d, r)
+// unreachableQuorum is the highest value of DRBD's option quorum. A diskless node with it has quorum only while it is
+// connected to an UpToDate disk that has quorum.
+const unreachableQuorum = "32"
+
+// addQuorumGuards keeps a node from using a disk that may be stale where DRBD's own count would allow that.
+func addQuorumGuards(w *model.World, d *model.Definition, r *model.Resource, out *link.DRBD) {
 	if !membership.IsDiskless(r) {
-		out.AwaitPeers = peers
+		out.AwaitPeers = peersToAwait(w, d, r)
 		return
 	}
-	if !r.DRBD.Client || len(peers) < 2 {
+	i := slices.IndexFunc(out.Options, func(o link.DRBDOption) bool { return o.Name == "quorum" })
+	// A volume that is being added has no UpToDate disk yet, and a disk that is being attached counts for itself.
+	isAdding := slices.ContainsFunc(out.Volumes, func(v link.DRBDVolume) bool { return v.Adding })
+	if i < 0 || isAdding || r.Toggle != model.ToggleNone {
 		return
 	}
-	for i, o := range out.Options {
-		if o.Name == "quorum" {
-			out.Options[i].Value = strconv.Itoa(len(peers))
-		}
+	// DRBD does not ask a disk that awaits its peer before it promotes a client.
+	mayMeetWaitingDisk := r.DRBD.Client && len(peersToAwait(w, d, r)) > 1
+	// Only the metadata of the other disks records the vote of an inactive disk.
+	missesVote := out.Options[i].Value == drbd.QuorumMajority && len(membership.InactiveVoters(w, d.Name)) > 0
+	if mayMeetWaitingDisk || missesVote {
+		out.Options[i].Value = unreachableQuorum
 	}
 }
 

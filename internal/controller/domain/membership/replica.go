@@ -48,6 +48,16 @@ func HasDiskVote(r *model.Resource) bool {
 	return deactivated && !IsDiskless(r)
 }
 
+// InactiveVoters returns the nodes whose deactivated or evicted disks count as missing votes.
+func InactiveVoters(w *model.World, definition string) (nodes []string) {
+	for r := range w.Resources.Under(definition) {
+		if r.Inactive && HasDiskVote(r) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}
+
 // IsDiskless reports whether r is diskless from the point of view of its own node. A replica that is getting
 // a disk becomes diskful once the peers know about the disk. A replica that is losing its disk becomes
 // diskless when the removal starts.

@@ -6,6 +6,8 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -29,6 +31,12 @@ func (f *collector) checkTolerance(d *model.Definition, h Health) {
 	}
 	f.checkZonesDuringSync(d, h)
 	isRedundant := h.State == StateHealthy && h.Usable > 1
+	if isRedundant && t.Level == v1.ToleratesNothing && f.isSettled(d, h) {
+		if inactive := membership.InactiveVoters(f.w, d.Name); len(inactive) > 0 {
+			f.addInactiveVoters(d, describe.NodeNames(inactive))
+			return
+		}
+	}
 	if !isRedundant || !f.assessor.RequiresZones(d) || !f.isSettled(d, h) {
 		return
 	}
@@ -44,6 +52,17 @@ func (f *collector) checkTolerance(d *model.Definition, h Health) {
 			Cause:      "resource " + d.Name + ": " + t.Impact.Cause,
 			Correction: fix,
 			Command:    "holdfast explain failure"}
+	})
+}
+
+func (f *collector) addInactiveVoters(d *model.Definition, nodes string) {
+	f.add("inactive voters "+nodes, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+			Message: "The failure of one more node would stop I/O.",
+			Cause:   "the inactive disk on " + nodes + " still counts as a missing vote",
+			Correction: "Activate or delete that replica. If its node was evicted, run 'node restore', or " +
+				"'node lost' if it will not return.",
+			Command: "holdfast explain failure"}
 	})
 }
 

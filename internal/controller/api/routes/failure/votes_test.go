@@ -120,3 +120,50 @@ func TestReplicasAreComparedAfterLostQuorum(t *testing.T) {
 		c.ExpectAlerts("replicas have different data")
 	})
 }
+
+func TestClientCountsAnInactiveDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, _ := clustertest.WithThreeReplicas(t, 4)
+		c := fixture{cl, t}
+		defer c.Close()
+		c.attach("n4")
+		c.HoldOpen("n4")
+		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{ResourceGroup: "two"})
+		c.Must("POST", replicasPath+"n3/deactivate", nil)
+		time.Sleep(time.Minute)
+		c.WriteData("n4", "before")
+		c.ExpectAlerts("one more node would stop I/O")
+		c.Network.Partition("n1", "n3")
+		c.expectNoWrite("n4")
+		c.Network.HealAll()
+		c.WriteData("n4", "after")
+	})
+}
+
+func TestNewVotesWaitForAnOfflineDisk(t *testing.T) {
+	run(t, "AAAAA", func(c fixture) {
+		c.Spawn("two", "data")
+		c.Node("n1").Stop()
+		time.Sleep(time.Minute)
+		c.attach("n4")
+		c.attach("n5")
+		c.Network.Partition("n1", "n3")
+		c.WriteData("n1", "left")
+		c.expectNoWrite("n2")
+		c.expectNoWrite("n4")
+		c.Network.HealAll()
+		c.PowerOn("n1")
+		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n4": "Diskless", "n5": "Diskless"})
+		c.ExpectReads("left", "n4")
+	})
+}
+
+func TestMigrationOutOfAZoneWarns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fixture{clustertest.WithZones(t, "ABCAC"), t}
+		defer c.Close()
+		c.Spawn("zonal3", "data")
+		c.attach("n4")
+		clustertest.ExpectWarning(t, c.Must("PUT", replicasPath+"n4/migrate-disk/n3/pool", nil), "no longer survives")
+	})
+}
