@@ -130,7 +130,11 @@ func (v *logVol) row() map[string]string {
 		"metadata_read_only": "M",
 		"partial":            "p",
 	}[v.health]
-	r["lv_attr"] = kind + "wi-" + state + open + target + "-" + health + "-"
+	zeroing := "-"
+	if target == "t" {
+		zeroing = "z" // LVM's default, and simulated chunks never hold old data
+	}
+	r["lv_attr"] = kind + "wi-" + state + open + target + zeroing + health + "-"
 	return r
 }
 
