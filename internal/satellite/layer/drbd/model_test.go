@@ -186,7 +186,7 @@ func (m *modelNode) adjust(skipDisk, interrupted bool) {
 	peers := map[int]drbdlayer.Node{}
 	me := r.Nodes[0]
 	for _, n := range r.Nodes[1:] {
-		if !me.Diskless || !n.Diskless {
+		if !me.NonVoting || !n.NonVoting {
 			peers[n.NodeID] = n
 		}
 	}
