@@ -111,9 +111,8 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewBackupFixture(t)
 		defer c.Close()
-		broken := true
 		c.Bucket.Fail(func(op, _ string) error {
-			if broken && op == "CompleteUpload" {
+			if op == "CompleteUpload" {
 				return errors.New("no route to host")
 			}
 			return nil
@@ -125,7 +124,7 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 			c.Node(n).Stop()
 			c.Node(n).Start(c.Logger())
 		}
-		broken = false
+		c.Bucket.Fail(nil)
 		c.StartController()
 		c.Must("PATCH", "/v1/encryption/passphrase", "hush")
 		if b := c.AwaitBackup(snap); !b.Success {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -133,19 +134,19 @@ func TestScheduledRetry(t *testing.T) {
 		defer c.Close()
 		time.Sleep(11 * time.Minute)
 		before := len(backupsOf(c, "aa"))
-		broken, attempts := true, 0
+		var attempts atomic.Int64
 		c.Bucket.Fail(func(op, key string) error {
-			if broken && op == "CreateUpload" && strings.HasPrefix(key, "aa") {
-				attempts++
+			if op == "CreateUpload" && strings.HasPrefix(key, "aa") {
+				attempts.Add(1)
 				return permanentError{shippingtest.ErrConnectionLost}
 			}
 			return nil
 		})
 		time.Sleep(8 * time.Minute)
-		if attempts != 2 {
-			t.Errorf("got %d attempts, want 2", attempts)
+		if n := attempts.Load(); n != 2 {
+			t.Errorf("got %d attempts, want 2", n)
 		}
-		broken = false
+		c.Bucket.Fail(nil)
 		c.StopController()
 		time.Sleep(30 * time.Minute)
 		c.StartController()
