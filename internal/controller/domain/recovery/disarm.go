@@ -143,7 +143,7 @@ func (m *merge) disarmReplica(r *model.Resource, note func(string, ...any)) bool
 			d.Membership.Stage = model.StageMember
 		}
 		r.DRBD = &model.ReplicaDRBD{NodeID: d.NodeID, Ports: d.Ports, PeerSlots: d.PeerSlots, Client: d.Client,
-			VoteWithheld: d.VoteWithheld, Membership: d.Membership,
+			VoteWithheld: d.VoteWithheld, Membership: d.Membership, InitialSync: d.InitialSync,
 			RetractDiscard: slices.Concat(d.RetractDiscard, d.Discard)}
 	}
 	return true
