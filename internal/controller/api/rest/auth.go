@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -83,6 +84,9 @@ func authorizeChange(r *http.Request, tx *model.Tx) error {
 		if err := cmp.Or(drbdalloc.CheckPortsInRange(tx), destruction.CheckTenant(tx)); err != nil {
 			return err
 		}
+	}
+	if err := netoptions.CheckActivityLogs(tx); err != nil {
+		return err
 	}
 	if strings.HasPrefix(r.URL.Path, "/v1/nodes/") {
 		// Replicas that replace those of a node must not be blocked by the quota of a tenant.

@@ -129,7 +129,7 @@ func TestClientCountsAnInactiveDisk(t *testing.T) {
 		c.attach("n4")
 		c.HoldOpen("n4")
 		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{ResourceGroup: "two"})
-		c.Must("POST", replicasPath+"n3/deactivate", nil)
+		clustertest.ExpectWarning(t, c.Must("POST", replicasPath+"n3/deactivate", nil), "no longer survives")
 		time.Sleep(time.Minute)
 		c.WriteData("n4", "before")
 		c.ExpectAlerts("one more node would stop I/O")
@@ -165,5 +165,22 @@ func TestMigrationOutOfAZoneWarns(t *testing.T) {
 		c.Spawn("zonal3", "data")
 		c.attach("n4")
 		clustertest.ExpectWarning(t, c.Must("PUT", replicasPath+"n4/migrate-disk/n3/pool", nil), "no longer survives")
+	})
+}
+
+func TestActivityLogIsNotResizedUnderLoad(t *testing.T) {
+	const key, definition = "DrbdOptions/Disk/al-extents", "/v1/resource-definitions/data"
+	set := func(value string) any { return map[string]any{"override_props": map[string]string{key: value}} }
+	run(t, "ABC", func(c fixture) {
+		c.Spawn("two", "data")
+		c.Must("POST", "/v1/controller/properties", set("2003"))
+		c.HoldOpen("n1")
+		time.Sleep(time.Second)
+		c.ExpectRejected("POST", "/v1/controller/properties", set("6007"), key+" 2003")
+		for _, path := range []string{"/v1/resource-groups/two", definition, definition + "/volume-definitions/0"} {
+			c.ExpectRejected("PUT", path, set("6007"), "node 'n1' uses it")
+		}
+		c.Must("PUT", definition, set("2003"))
+		c.Must("POST", "/v1/controller/properties", set("6007"))
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
@@ -223,6 +224,9 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	next := *res
 	next.Inactive = inactive
 	tx.PutResource(&next)
+	if inactive {
+		warnAboutTolerance(tx, d)
+	}
 	return []v1.ApiCallRc{
 		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
 	}, nil
@@ -269,4 +273,15 @@ func makeDisklessAvailable(
 // isDisklessDRBD reports whether res is a diskless DRBD replica that is not being deleted.
 func isDisklessDRBD(res *model.Resource) bool {
 	return res.Deleting == nil && res.Diskless != model.Diskful && model.HasLayer(res.Stack, v1.LayerTypeDrbd)
+}
+
+// warnAboutTolerance warns if a deactivation leaves a resource with less fault tolerance.
+func warnAboutTolerance(tx *model.Tx, d *model.Definition) {
+	before, _ := risk.NewAssessor(tx.Base()).Of(d)
+	after, hasDisks := risk.NewAssessor(tx.World).Of(d)
+	if hasDisks && before.Level != v1.ToleratesNothing && after.Level != before.Level {
+		tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, ObjRefs: map[string]string{"RscDfn": d.Name},
+			Message: "Resource '" + d.Name + "' no longer survives the failure of " + after.Limit + ".",
+			Cause:   after.Impact.Cause, Correction: "Activate the replica again, or replace it."})
+	}
 }
