@@ -123,6 +123,7 @@ func (n *Network) settle() {
 			}
 		}
 		if !changed {
+			n.recordViews()
 			n.saveAndEmit()
 			return
 		}

@@ -141,3 +141,36 @@ func (d *DRBD) WriteIgnoringQuorum(resource, data string) error {
 	defer setQuorum(setQuorum("off"))
 	return d.m.WriteContent(d.Inspect(resource, 0).Path, KeyUserData, data)
 }
+
+// missesLossOfQuorum reports whether a diskless Primary keeps its quorum because nothing has changed but the quorum of
+// a peer. DRBD 9.3.3 does not count the votes again for that.
+func (v *drbdVol) missesLossOfQuorum() bool {
+	return v.quorum && v.settledView != "" && v.settledView == v.primaryView()
+}
+
+// primaryView describes what makes a diskless Primary count the votes again. It is empty for any other volume.
+func (v *drbdVol) primaryView() string {
+	if v.md != nil || v.res.role() != rolePrimary {
+		return ""
+	}
+	view := "quorum " + v.res.options["quorum"]
+	for _, l := range v.res.sortedLinks() {
+		view += " " + l.state + " " + l.peerDisk(v.nr)
+		if peer := l.peer(); peer != nil {
+			if p := peer.links[v.res.nodeID].vols[v.nr]; p != nil && p.paused {
+				view += " paused"
+			}
+		}
+	}
+	return view
+}
+
+func (n *Network) recordViews() {
+	for _, d := range n.nodes {
+		for _, r := range d.res {
+			for _, v := range r.vols {
+				v.settledView = v.primaryView()
+			}
+		}
+	}
+}

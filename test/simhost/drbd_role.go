@@ -106,7 +106,7 @@ func (r *drbdRes) demote(force bool) hostio.Result {
 // refresh updates the state that depends on the peers and reports whether it changed.
 func (r *drbdRes) refresh() (changed bool) {
 	for _, v := range r.sortedVols() {
-		if q := v.hasQuorum(); q != v.quorum {
+		if q := v.hasQuorum(); q != v.quorum && !v.missesLossOfQuorum() {
 			v.quorum, changed = q, true
 		}
 		if v.hasDiskIn(diskConsistent) && !v.mustWaitForPeer(v.md) && !v.isStuckConsistent() {

@@ -95,6 +95,8 @@ type drbdVol struct {
 	stuck   bool    // see isStuckConsistent
 	md      *drbdMD // nil while the volume is diskless
 	dev     *Device
+	// settledView is the result of primaryView when the network last settled.
+	settledView string
 }
 
 // drbdLink is the connection to one peer.

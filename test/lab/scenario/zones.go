@@ -93,11 +93,13 @@ func (c cluster) awaitQuorumLoss(ctx context.Context, t *testing.T, n *vm.Node) 
 	})
 }
 
-// zonePartition cuts a zone with a disk and a client off. The client must not go on without the witness.
+// zonePartition cuts a zone with a disk and a client off. The client must not go on without the witness, even
+// though it notices the partition while its disk still has quorum.
 func zonePartition(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpZones(ctx, t, l)
 	c.createZonal(ctx, t, "vol", "n2", "n3")
 	c.runCLI(ctx, t, "resource", "make-available", "n4", "vol")
+	c.runCLI(ctx, t, "resource-connection", "drbd-peer-options", "n2", "n3", "vol", "--ping-timeout", "200")
 	sum := c.writeAndHold(ctx, t, l.Node(4), "vol")
 	c.awaitOutput(ctx, t, "any one zone (1 resource)", "status")
 	setPartition(ctx, t, l, "add")

@@ -231,8 +231,8 @@ func Plan(w DesiredState, o ObservedState) (Outcome, error) {
 			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended,
-		p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers} {
+	for _, stage := range []func() error{p.signalLostQuorum, p.prepareDisks, p.renderConfig, p.detach, p.reconnect,
+		p.reconnectSuspended, p.recoverFromStall, p.apply, p.limitResyncs, p.initialize, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}

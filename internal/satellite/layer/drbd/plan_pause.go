@@ -61,7 +61,10 @@ func (p *planner) ownsPause(volume int) bool {
 	return p.mustPause(volume) || (isPaused && bytes.Contains(p.o.File, pauseRecord(volume)))
 }
 
-func (d PeerDevice) isPausedLocally() bool { return strings.Contains(d.ResyncSuspended, "user") }
+func (d PeerDevice) hasPauseFlag() bool { return strings.Contains(d.ResyncSuspended, "user") }
+
+// isPausedLocally ignores diskless peers, whose flag belongs to signalLostQuorum.
+func (d PeerDevice) isPausedLocally() bool { return d.hasPauseFlag() && d.Client != drbd.Yes }
 
 // limitResyncs pauses and resumes the incoming resyncs, and requests a new scan before the space can run out.
 func (p *planner) limitResyncs() error {

@@ -184,3 +184,25 @@ func TestActivityLogIsNotResizedUnderLoad(t *testing.T) {
 		c.Must("POST", "/v1/controller/properties", set("6007"))
 	})
 }
+
+func TestClientThatNoticesAPartitionFirstLosesQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, _ := clustertest.WithThreeReplicas(t, 4)
+		c := fixture{cl, t}
+		defer c.Close()
+		c.attach("n4")
+		c.HoldOpen("n4")
+		c.StopController()
+		for range 2 {
+			for _, node := range []string{"n4", "n3"} {
+				c.Network.Cut(node, "n1")
+				c.Network.Cut(node, "n2")
+			}
+			time.Sleep(time.Second)
+			c.expectNoWrite("n4")
+			c.Network.HealAll()
+			time.Sleep(time.Second)
+			c.WriteData("n4", "after")
+		}
+	})
+}
