@@ -136,7 +136,7 @@ func (d *doctor) checkReplicas() {
 				Message: fmt.Sprintf(
 					"All diskful replicas of volume %d are connected and identical, but all are Outdated, "+
 						"so the volume cannot be used. This can happen after a Primary was disconnected from its "+
-						"peers, depending on the order in which they reconnect.", nr),
+						"peers, depending on the order in which they reconnect.", nr) + d.adviseClosing(),
 			})
 			continue
 		}

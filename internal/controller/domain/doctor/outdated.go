@@ -151,3 +151,23 @@ func (d *doctor) soleOutdatedNode() *NodeFacts {
 	}
 	return only
 }
+
+// adviseClosing names the node that keeps Outdated disks from being repaired, or returns "".
+func (d *doctor) adviseClosing() string {
+	for i := range d.facts.Nodes {
+		if n := &d.facts.Nodes[i]; n.Reachable && n.inUse() {
+			return " " + n.Node + " still uses the volume, and may have missed writes. Stop the application there; " +
+				"the disks can then be repaired."
+		}
+	}
+	return ""
+}
+
+// adviseStalePrimary gives the other reason why a diskless Primary does not connect, or returns "".
+func (p *pair) adviseStalePrimary() string {
+	if n := p.disklessNode(); n != nil && n.inUse() {
+		return " If another node has written in the meantime, " + n.Node + " connects only after you have stopped " +
+			"the application there."
+	}
+	return ""
+}

@@ -221,7 +221,7 @@ func (d *doctor) checkPair(p *pair) {
 		} else if isolation := p.describeIsolation(); isolation != "" {
 			summary += isolation
 		} else {
-			summary += " DRBD keeps retrying; check the network between the nodes."
+			summary += " DRBD keeps retrying; check the network between the nodes." + p.adviseStalePrimary()
 		}
 	}
 	obstacle, reason := p.reconnectSafety()

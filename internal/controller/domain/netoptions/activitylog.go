@@ -29,7 +29,7 @@ func CheckActivityLogs(tx *model.Tx) error {
 			if replica.IsInUse(tx.World, user) {
 				return apierror.New(v1.FailInvalidProp, "Property '%s' of resource '%s' cannot be changed now.",
 					keyExtents, r.Definition).
-					Because("node '%s' uses it, and DRBD can hang if the activity log is resized under load", user.Node).
+					Because("node '%s' uses it, and DRBD can hang if its activity log is resized", user.Node).
 					Fix("Stop using it first. To change only other resources, keep its value with "+
 						"'resource-definition set-property %s %s %s'.", r.Definition, keyExtents, old).
 					Ref("RscDfn", r.Definition)

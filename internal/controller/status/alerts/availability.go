@@ -172,3 +172,20 @@ func isConnecting(members []member) bool {
 	}
 	return false
 }
+
+// distrustsAllDisks reports whether a diskless replica is connected to disks, but accepts none as UpToDate. That
+// happens to a former Primary that has missed writes, until the automatic repair has restarted it.
+func (m member) distrustsAllDisks() (distrusts bool) {
+	if m.Diskless != model.DRBDDiskless || !m.isReporting() {
+		return false
+	}
+	for i := range m.status.DRBD.Links {
+		for _, v := range m.status.DRBD.Links[i].Volumes {
+			if v.Disk == drbd.DiskUpToDate {
+				return false
+			}
+			distrusts = distrusts || v.Disk == drbd.DiskOutdated || v.Disk == drbd.DiskConsistent
+		}
+	}
+	return distrusts
+}

@@ -173,7 +173,7 @@ func overallState(h Health, inProgress, pending int) State {
 		return StateDegraded
 	case inProgress > 0:
 		return StateSyncing
-	case isConnecting(h.members):
+	case isConnecting(h.members), slices.ContainsFunc(h.members, member.distrustsAllDisks):
 		return StatePending
 	}
 	return StateHealthy

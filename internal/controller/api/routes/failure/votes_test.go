@@ -1,6 +1,7 @@
 package failure_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -203,6 +204,38 @@ func TestClientThatNoticesAPartitionFirstLosesQuorum(t *testing.T) {
 			c.Network.HealAll()
 			time.Sleep(time.Second)
 			c.WriteData("n4", "after")
+		}
+	})
+}
+
+func TestReturnOfAClientThatHasMissedWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, _ := clustertest.WithThreeReplicas(t, 4)
+		c := fixture{cl, t}
+		defer c.Close()
+		c.attach("n4")
+		c.HoldOpen("n4")
+		c.WriteData("n4", "old")
+		c.Network.Partition("n1", "n3")
+		c.WriteData("n1", "new")
+		c.Network.HealAll()
+		time.Sleep(2 * time.Minute)
+		c.expectNoWrite("n4")
+		got := cluster.Get[v1.Diagnosis](c, "/v1/resource-definitions/data/doctor")
+		if !strings.Contains(fmt.Sprint(got.Findings), "n4 still uses the volume") {
+			t.Errorf("findings = %+v", got.Findings)
+		}
+		if err := c.Node("n4").Machine.Release(clustertest.DRBDDevice); err != nil {
+			t.Fatal(err)
+		}
+		for range 300 {
+			time.Sleep(time.Second)
+			if cluster.Get[v1.ClusterStatus](c, "/v1/status").Resources.Healthy == 1 {
+				break
+			}
+		}
+		if err := c.Node("n4").Machine.WriteContent(clustertest.DRBDDevice, simhost.KeyUserData, "new"); err != nil {
+			t.Errorf("the client cannot write to a healthy resource: %v", err)
 		}
 	})
 }
