@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn/ldap"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/admin"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink/special"
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/crd"

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 )
 
 // TestEveryEndpointHasAuthzRule checks that the table in package authz has a row for every endpoint and no

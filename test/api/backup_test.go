@@ -8,9 +8,9 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -200,7 +200,7 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
 		}
-		for _, rt := range all.Routes() {
+		for _, rt := range server.PureRoutes() {
 			if rt.Write == nil || slices.ContainsFunc(strings.Fields(skippedEndpoints), func(p string) bool {
 				return strings.Contains(rt.Path, p)
 			}) {
@@ -221,8 +221,8 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 // addOperations stores the operations "failed" and "running". The latter is a queued backup.
 func (e *env) addOperations() {
 	if _, err := e.Controller().Engine().Do(e.t.Context(), "test", func(tx *model.Tx) error {
-		workflow.Start(tx, model.Operation{ID: "failed", Kind: "snapshot", Resources: []string{"kept"}})
-		workflow.End(tx, "failed", errors.New("no space"))
+		operation.Start(tx, model.Operation{ID: "failed", Kind: "snapshot", Resources: []string{"kept"}})
+		operation.End(tx, "failed", errors.New("no space"))
 		backingup.Start(tx, &model.Transfer{ID: "running", Kind: model.TransferBackup, Definition: "kept",
 			Phase: model.TransferQueued})
 		return nil

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )

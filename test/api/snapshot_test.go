@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

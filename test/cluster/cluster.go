@@ -23,7 +23,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"

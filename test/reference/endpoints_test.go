@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
 // replies is the response of most mutating requests, and of errors.
@@ -35,8 +35,8 @@ func (e endpoint) changesState() bool { return slices.Contains(e.query, "dry_run
 
 func loadEndpoints(t *testing.T) (list []endpoint) {
 	t.Helper()
-	declared := map[string]routes.Route{}
-	for prefix, group := range map[string][]routes.Route{"/v1": all.Routes(), "/api/v2": gateway.Routes()} {
+	declared := map[string]route.Route{}
+	for prefix, group := range map[string][]route.Route{"/v1": server.PureRoutes(), "/api/v2": gateway.Routes()} {
 		for _, r := range group {
 			declared[r.Method+" "+prefix+r.Path] = r
 		}
@@ -73,7 +73,7 @@ func expandProtocols(line string) (lines []string) {
 	return slices.Compact(lines)
 }
 
-func parseEndpoint(line string, declared map[string]routes.Route) endpoint {
+func parseEndpoint(line string, declared map[string]route.Route) endpoint {
 	head, summary, _ := strings.Cut(line, ": ")
 	words := strings.Fields(head)
 	e := endpoint{pattern: words[0] + " " + words[1], method: words[0], path: strings.ReplaceAll(words[1], "...", ""),
@@ -101,7 +101,7 @@ func parseEndpoint(line string, declared map[string]routes.Route) endpoint {
 	return e
 }
 
-func (e *endpoint) applyRoute(r routes.Route) {
+func (e *endpoint) applyRoute(r route.Route) {
 	isGateway := strings.HasPrefix(e.path, "/api/v2/")
 	e.status = cmp.Or(r.Success, http.StatusOK)
 	if r.Body != nil {

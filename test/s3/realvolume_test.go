@@ -18,7 +18,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"

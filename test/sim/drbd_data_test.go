@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )

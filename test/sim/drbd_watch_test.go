@@ -3,7 +3,7 @@ package sim_test
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

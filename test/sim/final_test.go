@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"

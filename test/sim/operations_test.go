@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -135,7 +135,7 @@ func hasMovedAll(w *model.World, o *model.Operation) bool {
 
 // waitsForUser reports whether the operation of a node is blocked, and says why. The replicas are checked separately.
 func waitsForUser(w *model.World, o *model.Operation) bool {
-	return movesReplicas(o) && strings.Contains(render.Operation(w, o, nil).Phase, " is blocked: ")
+	return movesReplicas(o) && strings.Contains(status.Operation(w, o, nil).Phase, " is blocked: ")
 }
 
 // tookEffect reports whether the state shows the result of an operation that has ended between two Worlds.
@@ -175,7 +175,7 @@ func (s *simulation) pendingOperations(w *model.World) (out []string) {
 	for o := range w.Operations.All {
 		if o.Running() && !waitsForUser(w, o) && !s.anyReplicaHasNameConflict(w, o.Resources[len(o.Resources)-1]) {
 			out = append(out, fmt.Sprintf("the %s of %s is running: %s", o.Kind, o.Subject,
-				render.Operation(w, o, nil).Phase))
+				status.Operation(w, o, nil).Phase))
 		}
 	}
 	for snapshot := range w.Snapshots.All {

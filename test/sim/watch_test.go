@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
@@ -152,7 +152,7 @@ func TestOfflineNodeWithLastReplica(t *testing.T) {
 	s := clusterWithVolume(t, 1, "n1")
 	defer s.Close()
 	s.Node("n1").Stop()
-	s.Await("the node is offline", func(w *model.World) bool { return alerts.Status(w).Nodes.Online == 0 })
+	s.Await("the node is offline", func(w *model.World) bool { return status.Cluster(w).Nodes.Online == 0 })
 	if page := visit(s, "GET", "/nodes/n1", nil).
 		Body.String(); !strings.Contains(page, `Without data</dt><dd><a href="/volumes/web">`) {
 		t.Errorf("the page does not name the volume: %s", page)

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
@@ -105,7 +105,7 @@ func TestWorkflows(t *testing.T) {
 		s.Await("the volume has moved", func(w *model.World) bool {
 			d, _ := w.Definitions.Get("web")
 			_, exists := w.Resources.Get("web", from)
-			return !exists && alerts.HealthOf(w, d).State == alerts.StateHealthy
+			return !exists && health.Of(w, d).State == health.StateHealthy
 		})
 	})
 	t.Run("grow a volume without JavaScript", func(t *testing.T) {

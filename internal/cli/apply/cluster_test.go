@@ -16,7 +16,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/apply"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/dbbackup"
+	recoveryeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/recovery/effects"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
@@ -67,12 +67,12 @@ func (d dbCommand) restoreFromS3(ctx context.Context, c *config.Controller) erro
 		}
 		remote.CA = string(pem)
 	}
-	remote.Prefix, prefix = dbbackup.SplitPath(prefix)
+	remote.Prefix, prefix = recoveryeffects.SplitPath(prefix)
 	store, err := s3.New(remote)
 	if err != nil {
 		return err
 	}
-	key, export, err := dbbackup.Read(ctx, store, prefix, c.MasterPassphrase)
+	key, export, err := recoveryeffects.Read(ctx, store, prefix, c.MasterPassphrase)
 	if err != nil {
 		return err
 	}

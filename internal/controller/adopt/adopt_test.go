@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -70,12 +70,12 @@ func get(t *testing.T, w *model.World, request string) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range all.Routes() {
+	for _, r := range server.PureRoutes() {
 		params, ok := matchRoute(r.Path, u.Path)
 		if r.Method != http.MethodGet || !ok || r.Read == nil {
 			continue
 		}
-		response, err := r.Read(w, &routes.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})
+		response, err := r.Read(w, &route.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

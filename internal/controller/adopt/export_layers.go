@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -9,7 +9,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

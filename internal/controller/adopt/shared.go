@@ -1,7 +1,7 @@
 package adopt
 
 import (
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )

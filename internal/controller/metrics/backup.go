@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

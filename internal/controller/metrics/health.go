@@ -4,13 +4,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 )
 
 // collectHealth exports the number of alerts and of resources by health. The numbers are the same as in
 // 'holdfast status' and the web UI.
 func (s *scrape) collectHealth(out chan<- prometheus.Metric) {
-	st := alerts.Status(s.world)
+	st := status.Cluster(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by health.", []string{"state"}, nil)
 	for state, n := range map[string]int{
 		"healthy":      st.Resources.Healthy,

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
 )
 
 // maxIOResources bounds the cardinality. The resources with the most requests so far are exported, which is a more

@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

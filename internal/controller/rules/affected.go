@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )

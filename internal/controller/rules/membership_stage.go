@@ -1,9 +1,9 @@
 package rules
 
 import (
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -39,5 +39,5 @@ func isDown(tx *model.Tx, r *model.Resource) bool {
 // mustWaitToJoin reports whether a diskful replica is still waiting for other nodes to know about it. A
 // diskless replica cannot have stale data and never waits.
 func mustWaitToJoin(tx *model.Tx, r *model.Resource) bool {
-	return replica.NeedsMetadata(r) && !joining.MayJoin(tx.World, r)
+	return replica.NeedsMetadata(r) && !lifecycle.MayJoin(tx.World, r)
 }

@@ -9,14 +9,14 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -37,7 +37,7 @@ func All() []engine.Rule {
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),
-		forEach("reset volumes without data", touchedLiveDefinitions, initialsync.ResetLostVolumes),
+		forEach("reset volumes without data", touchedLiveDefinitions, lifecycle.ResetLostVolumes),
 		forEach("record the loss of the last disk", touchedLiveDefinitions, recordDataLoss),
 		forEach("remove deleted volumes", touchedDefinitions, reapVolumes),
 		forEach("remove deleted definitions", touchedDefinitions, reapDefinition),

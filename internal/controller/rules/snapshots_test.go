@@ -9,9 +9,9 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -28,7 +28,7 @@ func (w splitBrainCluster) chooseSurvivor(withoutSnapshot bool) error {
 	w.now = w.now.Add(time.Minute)
 	return w.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
-		_, err := repair.Apply(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{
+		_, err := doctor.Apply(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{
 			Survivor: "n0",
 			SameData: []string{"n2"},
 			Victims:  []string{"n1"},
@@ -259,7 +259,7 @@ func TestDiscardAlwaysHasSnapshot(t *testing.T) {
 				w.setInUse("n1", rapid.Bool().Draw(rt, "in use"))
 			case 6:
 				w.now = w.now.Add(10 * time.Minute)
-				w.do(func(tx *model.Tx) error { repair.ExpireRequest(tx, "d", "n1"); return nil })
+				w.do(func(tx *model.Tx) error { doctor.ExpireRequest(tx, "d", "n1"); return nil })
 			}
 			if r := w.replica("n1"); wasDiscarding || len(r.DRBD.Discard) == 0 || withoutSnapshot {
 				continue

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )

@@ -3,9 +3,9 @@ package rules
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

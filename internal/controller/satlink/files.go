@@ -6,8 +6,8 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -43,7 +43,7 @@ func hasFiles(w *model.World, definition string) bool {
 
 // addFileChanges adds the file instructions that differ from those that were sent last.
 func (s *session) addFileChanges(w *model.World, set *wire.Set) {
-	if req := exporting.Request(w, s.node.Name); set.Full || !reflect.DeepEqual(req, s.sentServices) {
+	if req := gateway.Request(w, s.node.Name); set.Full || !reflect.DeepEqual(req, s.sentServices) {
 		set.Services, s.sentServices = &req, req
 	}
 	if req := desired.Files(w, s.node.Name); set.Full || req.Fingerprint != s.sentFiles {
@@ -65,7 +65,7 @@ func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wir
 			continue
 		}
 		w := s.m.cfg.Engine.World()
-		services, files := exporting.Request(w, s.node.Name), desired.Files(w, s.node.Name)
+		services, files := gateway.Request(w, s.node.Name), desired.Files(w, s.node.Name)
 		services.Fence, files.Fence = fence, fence
 		requestCtx, cancel := context.WithTimeout(ctx, legacyTimeout)
 		installed, filesErr := peer.Files(requestCtx, files)

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

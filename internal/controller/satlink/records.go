@@ -9,8 +9,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -11,11 +11,11 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/nodetoken"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"

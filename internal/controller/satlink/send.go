@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

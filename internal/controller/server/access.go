@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

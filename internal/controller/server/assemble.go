@@ -17,21 +17,20 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/destruction"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	backupeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/backup/effects"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/notifier"
+	snapshoteffects "github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/effects"
 	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
-	"github.com/holdfast-storage/holdfast/internal/controller/notifier"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/snapshotrunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
@@ -105,8 +104,8 @@ func (c *Controller) addRunners() {
 		Do: eng.Do, Dir: c.cfg.BackupDir, Log: log})
 	eng.Listen(c.monitor.OnChange)
 	c.notifier = notifier.New(eng, notifier.Sender{Transport: c.cfg.ClusterTransport}, log)
-	snapshots := snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
-	c.backups = backuprunner.New(backuprunner.Config{
+	snapshots := snapshoteffects.New(snapshoteffects.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	c.backups = backupeffects.New(backupeffects.Config{
 		Engine:           eng,
 		Peer:             peer,
 		Fence:            fence,
@@ -114,10 +113,10 @@ func (c *Controller) addRunners() {
 		NewClusterClient: clusterDialer{c.cfg.ClusterTransport}.open,
 		Log:              log,
 	})
-	c.operations = operations.New(operations.Config{
+	c.operations = runtime.New(runtime.Config{
 		Engine:   eng,
 		Kind:     flows.Kind,
-		Effects:  map[model.Effect]operations.Effect{model.EffectTakeSnapshots: snapshots.Take},
+		Effects:  map[model.Effect]runtime.Effect{model.EffectTakeSnapshots: snapshots.Take},
 		Validate: rest.ValidateChange,
 		Log:      log,
 	})
@@ -145,7 +144,7 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		Authenticator:    auth,
 		Audit:            writeAudit,
 		Satellites:       c.links,
-		Routes:           all.Routes(),
+		Routes:           PureRoutes(),
 		Reports:          reports,
 		Log:              cfg.Log,
 		Now:              time.Now,

@@ -12,8 +12,8 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
+	backupeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/backup/effects"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 )
 
@@ -23,16 +23,16 @@ type clusterDialer struct{ transport http.RoundTripper }
 // otherCluster is the controller of another cluster.
 type otherCluster struct{ api *client.Client }
 
-var _ backuprunner.Linstor = otherCluster{}
+var _ backupeffects.Linstor = otherCluster{}
 
-func (c clusterDialer) open(to *routes.OtherCluster) (backuprunner.Cluster, error) {
+func (c clusterDialer) open(to *route.OtherCluster) (backupeffects.Cluster, error) {
 	api, err := c.client(to)
 	return otherCluster{api}, err
 }
 
 // client returns an API client for another cluster. It accepts only the certificate with the configured
 // fingerprint or, without a fingerprint, a certificate that the system's CAs have signed.
-func (c clusterDialer) client(to *routes.OtherCluster) (*client.Client, error) {
+func (c clusterDialer) client(to *route.OtherCluster) (*client.Client, error) {
 	cfg := client.Config{
 		Controllers: []string{to.URL},
 		Token:       to.Token,
@@ -64,7 +64,7 @@ func pinCertificate(fingerprint string) func(tls.ConnectionState) error {
 
 // discover asks another cluster for its ID. A certificate that no CA has signed is trusted on first use and
 // pinned. A token is never sent to such a certificate unless the user has given its fingerprint.
-func (c clusterDialer) discover(ctx context.Context, other *routes.OtherCluster) error {
+func (c clusterDialer) discover(ctx context.Context, other *route.OtherCluster) error {
 	err := c.identify(ctx, other)
 	var unknown *tls.CertificateVerificationError
 	if !errors.As(err, &unknown) || len(unknown.UnverifiedCertificates) == 0 {
@@ -79,7 +79,7 @@ func (c clusterDialer) discover(ctx context.Context, other *routes.OtherCluster)
 	return c.identify(ctx, other)
 }
 
-func (c clusterDialer) identify(ctx context.Context, other *routes.OtherCluster) error {
+func (c clusterDialer) identify(ctx context.Context, other *route.OtherCluster) error {
 	api, err := c.client(other)
 	if err != nil {
 		return err
@@ -102,10 +102,10 @@ func (c clusterDialer) identify(ctx context.Context, other *routes.OtherCluster)
 func (o otherCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
 	_, err := o.api.Backups.Receive(ctx, r)
 	if client.HasCode(err, v1.FailNotFoundSnapshot) {
-		return fmt.Errorf("%w: %w", backuprunner.ErrNoBase, classifyRejection(err))
+		return fmt.Errorf("%w: %w", backupeffects.ErrNoBase, classifyRejection(err))
 	}
 	if isUnknownEndpoint(err, "/internal/backups/receive") {
-		return backuprunner.ErrLinstor
+		return backupeffects.ErrLinstor
 	}
 	return classifyRejection(err)
 }
@@ -161,7 +161,7 @@ func linstorRejection(messages []v1.LinstorMessage) error {
 	for _, w := range messages {
 		out = append(out, strings.TrimSpace(w.Message+" "+w.Cause+" "+w.Correction))
 	}
-	return fmt.Errorf("%w: %s", backuprunner.ErrRejected, strings.Join(out, "; "))
+	return fmt.Errorf("%w: %s", backupeffects.ErrRejected, strings.Join(out, "; "))
 }
 
 // SendListenAddress implements backuprunner.Linstor.
@@ -200,5 +200,5 @@ func classifyRejection(err error) error {
 	if failover || client.HasCode(err, v1.FailSQL) {
 		return err
 	}
-	return fmt.Errorf("%w: %s", backuprunner.ErrRejected, apiErr.Detailed())
+	return fmt.Errorf("%w: %s", backupeffects.ErrRejected, apiErr.Detailed())
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 )
 
@@ -24,27 +24,27 @@ func TestDiscoverOtherCluster(t *testing.T) {
 	actual, another := certs.Fingerprint(remote.Certificate()), strings.Repeat("ab", 32)
 	for _, c := range []struct {
 		name       string
-		to         routes.OtherCluster
-		want       routes.OtherCluster
+		to         route.OtherCluster
+		want       route.OtherCluster
 		wantTokens []string
 		wantErr    string
 	}{
-		{"without a token", routes.OtherCluster{}, routes.OtherCluster{
+		{"without a token", route.OtherCluster{}, route.OtherCluster{
 			ID:          "far",
 			Fingerprint: actual,
 		}, []string{"", ""}, ""},
-		{"token and untrusted certificate", routes.OtherCluster{Token: "t"}, routes.OtherCluster{
+		{"token and untrusted certificate", route.OtherCluster{Token: "t"}, route.OtherCluster{
 			Token:                "t",
 			UntrustedFingerprint: actual,
 		}, nil, "unknown authority"},
-		{"token and fingerprint", routes.OtherCluster{
+		{"token and fingerprint", route.OtherCluster{
 			Token:       "t",
 			Fingerprint: actual,
-		}, routes.OtherCluster{ID: "far", Token: "t", Fingerprint: actual}, []string{"Bearer t", "Bearer t"}, ""},
-		{"another certificate", routes.OtherCluster{
+		}, route.OtherCluster{ID: "far", Token: "t", Fingerprint: actual}, []string{"Bearer t", "Bearer t"}, ""},
+		{"another certificate", route.OtherCluster{
 			Token:       "t",
 			Fingerprint: another,
-		}, routes.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
+		}, route.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
 	} {
 		tokens, c.to.URL, c.want.URL = nil, remote.URL, remote.URL
 		err := clusterDialer{}.discover(t.Context(), &c.to)

@@ -21,10 +21,10 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
-	"github.com/holdfast-storage/holdfast/internal/controller/notifier"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
+	backupeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/backup/effects"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/notifier"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
@@ -148,9 +148,9 @@ type Controller struct {
 	db           store.Store
 	eng          *engine.Engine
 	links        *satlink.Manager
-	operations   *operations.Runner
+	operations   *runtime.Runner
 	schedules    *schedulerunner.Runner
-	backups      *backuprunner.Runner
+	backups      *backupeffects.Runner
 	housekeeping *housekeeping
 	monitor      *monitor.Monitor
 	notifier     *notifier.Notifier

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
-	"github.com/holdfast-storage/holdfast/internal/controller/dbbackup"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
+	recoveryeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/recovery/effects"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -76,6 +76,6 @@ func (h *housekeeping) openBackupRemote(name string) (pitr.Archive, error) {
 		return nil, err
 	}
 	store, err := h.cfg.OpenRemote(settings)
-	return dbbackup.Bucket{Store: store, Cluster: h.cluster, Key: key, Wrapped: *w.WrappedKey(),
+	return recoveryeffects.Bucket{Store: store, Cluster: h.cluster, Key: key, Wrapped: *w.WrappedKey(),
 		KeepsAll: !r.CanDelete()}, err
 }

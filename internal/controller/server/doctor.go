@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -35,20 +35,20 @@ func (h *housekeeping) checkResource(ctx context.Context, key string) (again tim
 		return 0, nil
 	}
 	var errs []error
-	if overdue, pending := alerts.OverdueLinks(w, key, time.Now()); pending {
+	if overdue, pending := health.OverdueLinks(w, key, time.Now()); pending {
 		if again = checkInterval; len(overdue) > 0 {
-			_, err = h.eng.Do(ctx, "", func(tx *model.Tx) error { alerts.MarkOverdueLinks(tx, key); return nil })
+			_, err = h.eng.Do(ctx, "", func(tx *model.Tx) error { health.MarkOverdueLinks(tx, key); return nil })
 		}
 	}
-	if repair.HasRequests(w, key) {
-		expire := func(tx *model.Tx) []string { repair.ExpireRequests(tx, key); return nil }
+	if doctor.HasRequests(w, key) {
+		expire := func(tx *model.Tx) []string { doctor.ExpireRequests(tx, key); return nil }
 		again, errs = checkInterval, append(errs, h.commit(ctx, "doctor", expire))
 	}
 	if redundancy.NeedsAutoDiskful(w, d) {
 		adjust := func(tx *model.Tx) []string { return redundancy.AutoDiskful(tx, key) }
 		again, errs = checkInterval, append(errs, h.commit(ctx, "housekeeping", adjust))
 	}
-	if repair.NeedsAutoHeal(w, d) {
+	if doctor.NeedsAutoHeal(w, d) {
 		again, errs = checkInterval, append(errs, h.heal(ctx, w, d))
 	}
 	return again, errors.Join(append(errs, err)...)
@@ -64,14 +64,14 @@ func (h *housekeeping) heal(ctx context.Context, w *model.World, d *model.Defini
 	if now.After(backoff.next.Add(backoff.wait)) {
 		backoff.wait = 0 // the resource has been healthy for the length of its delay
 	}
-	diagnosis := repair.WithoutIneffective(rest.Diagnose(ctx, h.links, w, d))
+	diagnosis := doctor.WithoutIneffective(rest.Diagnose(ctx, h.links, w, d))
 	if len(diagnosis.SafeActions) == 0 || ctx.Err() != nil {
 		backoff.next = now.Add(max(backoff.wait, minRepairDelay))
 		return nil
 	}
 	backoff.wait = min(max(2*backoff.wait, minRepairDelay), maxRepairDelay)
 	backoff.next = now.Add(backoff.wait)
-	_, err := h.eng.Do(ctx, "doctor", func(tx *model.Tx) error { repair.Heal(tx, d, diagnosis); return nil })
+	_, err := h.eng.Do(ctx, "doctor", func(tx *model.Tx) error { doctor.Heal(tx, d, diagnosis); return nil })
 	if err != nil {
 		return fmt.Errorf("cannot start an automatic repair: %w", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/monitor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
 )
 
 const (

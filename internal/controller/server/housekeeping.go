@@ -8,14 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/nodetoken"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/nodetoken"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/space"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -82,7 +81,7 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 	for key := range t.Definitions {
 		h.queue.AddAfter(taskResource+"/"+key, checkInterval)
 		h.queue.AddAfter(taskRules+"/"+key, retryInterval)
-		if old != nil && scrubbing.IsRunning(old, key) && !scrubbing.IsRunning(w, key) {
+		if old != nil && scrub.IsRunning(old, key) && !scrub.IsRunning(w, key) {
 			h.queue.AddAfter(taskScrubs, time.Second) // other resources may be waiting for its nodes
 		}
 	}
@@ -116,7 +115,7 @@ func (h *housekeeping) onChange(old, w *model.World, t model.Touched) {
 		h.queue.AddAfter(taskTrash, retryInterval)
 	}
 	for target := range w.Targets.All {
-		if target.Deleting != nil || !exporting.IsReady(target) {
+		if target.Deleting != nil || !gateway.IsReady(target) {
 			h.queue.AddAfter(taskTargets, targetDelay)
 			break
 		}
@@ -194,15 +193,15 @@ func (h *housekeeping) revisit(ctx context.Context, name string) (time.Duration,
 // target once all reachable nodes have stopped its services and no node uses it.
 func (h *housekeeping) updateTargets(ctx context.Context) (errs error) {
 	for listed := range h.eng.World().Targets.All {
-		if listed.Deleting == nil && exporting.IsReady(listed) {
+		if listed.Deleting == nil && gateway.IsReady(listed) {
 			continue
 		}
 		_, err := h.eng.DoIfChanges(ctx, "gateway", func(tx *model.Tx) error {
 			switch t, exists := tx.Targets.Get(string(listed.Kind), listed.ID); {
 			case !exists:
 			case t.Deleting == nil:
-				exporting.MarkReady(tx, t)
-			case exporting.IsStopped(tx.World, t):
+				gateway.MarkReady(tx, t)
+			case gateway.IsStopped(tx.World, t):
 				return gateway.FinishDelete(tx, t)
 			}
 			return nil
@@ -243,7 +242,7 @@ func (h *housekeeping) balance(ctx context.Context) (time.Duration, error) {
 // startScrubs starts the scheduled scrubs that are due. The search reads all resources, so it runs outside of a
 // transaction.
 func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
-	due, searchInterval := scrubbing.Due(h.eng.World(), time.Now()), 10*time.Minute
+	due, searchInterval := scrub.Due(h.eng.World(), time.Now()), 10*time.Minute
 	if due.IsUrgent {
 		searchInterval = time.Minute
 	}
@@ -251,7 +250,7 @@ func (h *housekeeping) startScrubs(ctx context.Context) (time.Duration, error) {
 		return 0, nil
 	}
 	return searchInterval, h.commit(ctx, "housekeeping", func(tx *model.Tx) []string {
-		return scrubbing.StartScheduled(tx, due)
+		return scrub.StartScheduled(tx, due)
 	})
 }
 

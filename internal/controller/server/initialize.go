@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"

@@ -17,9 +17,9 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -74,7 +74,7 @@ func statusOf(m *member, path string) int {
 }
 
 func controllerAlerts(m *member) (text string) {
-	for _, n := range alerts.Status(m.activeLeader().eng.World()).Alerts {
+	for _, n := range status.Cluster(m.activeLeader().eng.World()).Alerts {
 		if n.Kind == v1.AlertController {
 			text += n.Message + n.Cause
 		}

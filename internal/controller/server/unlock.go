@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/encryption"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -14,7 +14,7 @@ func (c *Controller) unlock(ctx context.Context) {
 		return
 	}
 	_, err := c.eng.Do(ctx, "configured passphrase", func(tx *model.Tx) error {
-		return encryption.ApplyConfiguredPassphrase(tx, c.cfg.MasterPassphrase)
+		return access.ApplyConfiguredPassphrase(tx, c.cfg.MasterPassphrase)
 	})
 	if err != nil {
 		c.cfg.Log.Error("the configured master passphrase was not accepted; "+

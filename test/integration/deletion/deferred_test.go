@@ -7,7 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 	"github.com/holdfast-storage/holdfast/test/tools"

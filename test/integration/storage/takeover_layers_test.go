@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"

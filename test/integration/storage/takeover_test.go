@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
 	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"

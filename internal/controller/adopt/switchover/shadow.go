@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 )
 
 // Shadow compares each node with Holdfast's desired state while LINSTOR keeps running. It copies the

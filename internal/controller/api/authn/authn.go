@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/token"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -113,7 +113,7 @@ func (a *Authenticator) anonymous() authz.Principal {
 
 // IsOpen reports whether authentication and authorization are disabled.
 func (a *Authenticator) IsOpen() bool {
-	return a.cfg.Mode == authz.Open && !strings.EqualFold(a.world().Props()[token.KeyEnabled], "true")
+	return a.cfg.Mode == authz.Open && !strings.EqualFold(a.world().Props()[access.KeyTokensEnabled], "true")
 }
 
 // Challenge sets the WWW-Authenticate headers for an unauthenticated client. A browser that opens a page

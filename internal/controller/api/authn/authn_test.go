@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

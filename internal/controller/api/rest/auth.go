@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/destruction"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/quota"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

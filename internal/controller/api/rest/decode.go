@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -26,8 +26,8 @@ const (
 
 var wildcardPattern = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
 
-func newRequest(r *http.Request, pattern string) *routes.Request {
-	out := &routes.Request{Path: map[string]string{}, Query: r.URL.Query(), Caller: caller(r)}
+func newRequest(r *http.Request, pattern string) *route.Request {
+	out := &route.Request{Path: map[string]string{}, Query: r.URL.Query(), Caller: caller(r)}
 	for _, m := range wildcardPattern.FindAllStringSubmatch(pattern, -1) {
 		out.Path[m[1]] = r.PathValue(m[1])
 	}
@@ -41,7 +41,7 @@ func decode(r *http.Request, into any, optional bool) error {
 }
 
 // decodeRoute is like decode for the body of a route.
-func decodeRoute(r *http.Request, rt routes.Route, into any) error {
+func decodeRoute(r *http.Request, rt route.Route, into any) error {
 	return decodeUpTo(r, into, rt.BodyOptional, cmp.Or(rt.MaxBodyBytes, defaultBodyBytes))
 }
 

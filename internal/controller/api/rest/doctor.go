@@ -5,11 +5,11 @@ import (
 	"net/http"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -17,9 +17,9 @@ import (
 
 // Diagnose inspects all nodes of a resource and returns the problems found.
 func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Definition) v1.Diagnosis {
-	inspections := map[string]repair.Inspection{}
-	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, repair.NodesToInspect(w, d.Name)) {
-		inspection := repair.Inspection{Response: in.Response}
+	inspections := map[string]doctor.Inspection{}
+	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, doctor.NodesToInspect(w, d.Name)) {
+		inspection := doctor.Inspection{Response: in.Response}
 		if in.Err != nil {
 			inspection.Failure = in.Err.Error()
 		}
@@ -28,7 +28,7 @@ func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Defini
 		}
 		inspections[node] = inspection
 	}
-	return repair.Diagnose(w, d, inspections)
+	return doctor.Diagnose(w, d, inspections)
 }
 
 // isDiagnosable reports whether the doctor can examine a resource definition. A definition that has never had
@@ -42,14 +42,14 @@ func isDiagnosable(d *model.Definition) bool {
 // because inspecting every resource would be slow in a large cluster.
 func (s *Server) diagnoseAll(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
-	filter := routes.NameFilter(&routes.Request{Query: r.URL.Query()}, "resources")
+	filter := route.NameFilter(&route.Request{Query: r.URL.Query()}, "resources")
 	out := []v1.Diagnosis{}
 	for d := range w.Definitions.All {
 		if !isDiagnosable(d) || !filter.Has(d.Name) {
 			continue
 		}
-		if repair.LooksHealthy(w, d.Name) {
-			out = append(out, repair.HealthyDiagnosis(w, d))
+		if doctor.LooksHealthy(w, d.Name) {
+			out = append(out, doctor.HealthyDiagnosis(w, d))
 			continue
 		}
 		out = append(out, Diagnose(r.Context(), s.cfg.Satellites, w, d))
@@ -102,14 +102,14 @@ func (s *Server) repairResource(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	diagnosis := Diagnose(r.Context(), s.cfg.Satellites, s.cfg.Engine.World(), d)
-	rt := routes.Route{
+	rt := route.Route{
 		Method: r.Method,
 		Mask:   doctorMask,
-		Write: func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-			return repair.Apply(tx, d, diagnosis, in)
+		Write: func(tx *model.Tx, _ *route.Request) ([]v1.ApiCallRc, error) {
+			return doctor.Apply(tx, d, diagnosis, in)
 		},
 	}
-	req := &routes.Request{Query: r.URL.Query()}
+	req := &route.Request{Query: r.URL.Query()}
 	if isDryRun(r) {
 		s.preview(w, r, rt, req)
 		return

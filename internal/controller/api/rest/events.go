@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

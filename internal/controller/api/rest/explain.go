@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	explanation "github.com/holdfast-storage/holdfast/internal/controller/status/explain"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 )
 
 // explainResource returns, for each replica, the desired state, the outstanding work and the reason for the

@@ -10,9 +10,9 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/settings"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
@@ -93,7 +93,7 @@ func (s *Server) checkFile(r *http.Request) (any, error) {
 }
 
 func (s *Server) fileStatus(r *http.Request) (any, error) {
-	f, err := extfile.Find(s.cfg.Engine.World(), filePath(r))
+	f, err := settings.FindFile(s.cfg.Engine.World(), filePath(r))
 	if err != nil {
 		return nil, err
 	}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -45,7 +45,7 @@ func (s *Server) registerGatewayRoutes() {
 	})
 }
 
-func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.Route) {
+func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt route.Route) {
 	body, err := rt.Read(s.cfg.Engine.World(), newRequest(r, rt.Path))
 	if err != nil {
 		s.failTarget(w, r, err, 0)
@@ -68,21 +68,21 @@ func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.R
 func (s *Server) addTargetProblems(kind model.TargetKind, target *v1.GatewayTarget) {
 	w := s.cfg.Engine.World()
 	if t, ok := w.Targets.Get(string(kind), idOf(target)); ok {
-		target.Status.Problems = exporting.Problems(w, t)
+		target.Status.Problems = gateway.Problems(w, t)
 	}
 }
 
 // idOf returns the identifier of a target. Each kind of target sets only one of the three fields.
 func idOf(t *v1.GatewayTarget) string { return t.IQN + t.NQN + t.Name }
 
-func kindOf(rt routes.Route) model.TargetKind {
+func kindOf(rt route.Route) model.TargetKind {
 	kind, _, _ := strings.Cut(strings.TrimPrefix(rt.Path, "/"), "/")
 	return model.TargetKind(kind)
 }
 
 // changeTarget commits a change and waits until the target has reached its desired state. A new target that
 // cannot be served is deleted again.
-func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.Route) {
+func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt route.Route) {
 	req := newRequest(r, rt.Path)
 	id := req.Param("target")
 	var creates bool
@@ -147,15 +147,15 @@ type targetChange struct {
 }
 
 // commitTarget commits a change together with its operation.
-func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Request, id string) (targetChange, error) {
+func (s *Server) commitTarget(r *http.Request, rt route.Route, req *route.Request, id string) (targetChange, error) {
 	var committed atomic.Pointer[targetChange] // the engine runs the transaction in another goroutine
 	write, kind := rt.Write, string(kindOf(rt))
-	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
+	rt.Write = func(tx *model.Tx, req *route.Request) ([]v1.ApiCallRc, error) {
 		_, existed := tx.Targets.Get(kind, id)
 		c := targetChange{kind: kind, id: id, created: !existed}
 		rcs, err := write(tx, req)
 		if t, exists := tx.Targets.Get(kind, id); exists && err == nil {
-			c.operation = exporting.Start(tx, t)
+			c.operation = gateway.Start(tx, t)
 		}
 		committed.Store(&c)
 		return rcs, err
@@ -174,13 +174,13 @@ func (s *Server) awaitTarget(ctx context.Context, c targetChange) (err error) {
 	timeout := s.cfg.Engine.Await(ctx, func(w *model.World) bool {
 		op, ok := w.Operations.Get(c.operation)
 		if ok && !op.Running() {
-			err = workflow.ErrorOf(op)
+			err = operation.ErrorOf(op)
 		}
 		return !ok || !op.Running()
 	})
 	w := s.cfg.Engine.World()
 	if t, exists := w.Targets.Get(c.kind, c.id); exists && timeout != nil {
-		err = exporting.StateError(w, t, "the operation timed out")
+		err = gateway.StateError(w, t, "the operation timed out")
 	}
 	if f, ok := apierror.As(err); ok {
 		return f.WithStatus(http.StatusInternalServerError)
@@ -198,7 +198,7 @@ func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) err
 			return cause // the target has been served since then, or another request has taken it over
 		}
 		if t, ok := tx.Targets.Get(c.kind, c.id); ok {
-			exporting.Discard(tx, t, c.operation, cause)
+			gateway.Discard(tx, t, c.operation, cause)
 		}
 		return nil
 	})
@@ -217,7 +217,7 @@ func (s *Server) discardTarget(r *http.Request, c targetChange, cause error) err
 }
 
 // checkTarget has the nodes validate a change before it is committed.
-func (s *Server) checkTarget(r *http.Request, rt routes.Route, req routes.Request, id string) error {
+func (s *Server) checkTarget(r *http.Request, rt route.Route, req route.Request, id string) error {
 	if rt.Method == http.MethodDelete && req.Bool("force", false) {
 		return nil
 	}
@@ -234,7 +234,7 @@ func (s *Server) checkTarget(r *http.Request, rt routes.Route, req routes.Reques
 }
 
 // respondTarget writes the target, or an empty object if the target no longer exists.
-func (s *Server) respondTarget(w http.ResponseWriter, rt routes.Route, req *routes.Request, id string) {
+func (s *Server) respondTarget(w http.ResponseWriter, rt route.Route, req *route.Request, id string) {
 	if rt.Success == http.StatusCreated {
 		w.Header().Set("Location", "./"+string(kindOf(rt))+"/"+url.PathEscape(id))
 	}

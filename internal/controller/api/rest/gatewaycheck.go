@@ -11,8 +11,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -65,7 +64,7 @@ func (s *Server) checkOnNodes(ctx context.Context, next *model.World, kind model
 	for _, name := range nodes {
 		switch found := responses[name].Findings[id]; {
 		case t.Deleting != nil && len(found.Clients) > 0:
-			return apierror.New(v1.FailInUse, "The %s is in use.", exporting.DisplayName(kind, id)).
+			return apierror.New(v1.FailInUse, "The %s is in use.", gateway.DisplayName(kind, id)).
 				Because("clients are connected from %s", strings.Join(found.Clients, ", ")).
 				Fix("Disconnect the clients first. To disconnect them forcibly, " +
 					"stop the target or delete it with --disconnect (?force=true).")
@@ -80,7 +79,7 @@ func (s *Server) checkOnNodes(ctx context.Context, next *model.World, kind model
 	if t.Deleting != nil || len(missing) == 0 || len(missing) < len(responses) {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidRequest, "No node can serve the %s.", exporting.DisplayName(kind, id)).
+	return apierror.New(v1.FailInvalidRequest, "No node can serve the %s.", gateway.DisplayName(kind, id)).
 		Because("%s", strings.Join(missing, "; ")).
 		Fix("Fix the problem and run the command again; nothing was changed.")
 }
@@ -90,7 +89,7 @@ func (s *Server) newAddresses(t *model.Target) (out []string) {
 	var held []string
 	w := s.cfg.Engine.World()
 	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil &&
-		(!old.Stopped || exporting.ActiveNode(w, old.Target) != "") {
+		(!old.Stopped || gateway.ActiveNode(w, old.Target) != "") {
 		held = old.Addresses
 	}
 	for _, cidr := range t.Addresses {

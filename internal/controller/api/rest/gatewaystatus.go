@@ -7,9 +7,8 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -50,20 +49,20 @@ func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Expla
 		return nil
 	}
 	e := v1.Explanation{
-		Object:   exporting.DisplayName(t.Kind, t.ID),
+		Object:   gateway.DisplayName(t.Kind, t.ID),
 		Desired:  "stopped",
 		Observed: "not active on any node",
 	}
 	if t.ShouldRun() {
 		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
-	if on := exporting.ActiveNode(w, t); on != "" {
+	if on := gateway.ActiveNode(w, t); on != "" {
 		e.Observed = "active on " + describe.NodeName(on)
 	} else if t.ShouldRun() {
 		e.Missing, e.Reason = "a node that serves it",
 			"a node needs quorum and UpToDate data, and all services must start on it"
 	}
-	out, problems := []v1.Explanation{e}, exporting.Problems(w, t)
+	out, problems := []v1.Explanation{e}, gateway.Problems(w, t)
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
 		out = append(out, v1.Explanation{
 			Object:  e.Object + " on " + describe.NodeName(node),

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"

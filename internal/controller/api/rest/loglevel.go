@@ -9,7 +9,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/monitoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 

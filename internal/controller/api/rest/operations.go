@@ -9,15 +9,15 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // awaitOperation waits for the operation with the given ID, which the committed change has started or
 // canceled, and then calls awaitNodes for the operation's last change. It returns the messages of both.
 func (s *Server) awaitOperation(
-	ctx context.Context, r *http.Request, f *operations.Follower, id string, committed *model.World,
+	ctx context.Context, r *http.Request, f *runtime.Follower, id string, committed *model.World,
 	awaitNodes func(engine.Outcome) []v1.ApiCallRc,
 ) ([]v1.ApiCallRc, error) {
 	accepted, _ := committed.Operations.Get(id)
@@ -30,7 +30,7 @@ func (s *Server) awaitOperation(
 	op = cmp.Or(op, accepted)
 	switch {
 	case op.Canceled && !accepted.Canceled:
-		return nil, workflow.ErrorOf(op)
+		return nil, operation.ErrorOf(op)
 	case err != nil && !op.Canceled: // otherwise, this request is the cancellation
 		return nil, err
 	case report.TimedOut || (op.Running() && v1.HasError(rcs)):
@@ -53,7 +53,7 @@ func leavesWorkToNodes(step engine.Outcome, id string) bool {
 func storeWarnings(tx *model.Tx, id string, rcs []v1.ApiCallRc) {
 	warnings := slices.DeleteFunc(slices.Clone(rcs), func(rc v1.ApiCallRc) bool { return !rc.RetCode.IsWarning() })
 	if len(warnings) > 0 {
-		workflow.Update(tx, id, func(op *model.Operation) { op.Warnings = warnings })
+		operation.Update(tx, id, func(op *model.Operation) { op.Warnings = warnings })
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -107,7 +107,7 @@ func (s *Server) listAllDevices(r *http.Request) (any, error) {
 		}
 		return !out[i].Rotational && out[j].Rotational
 	})
-	return routes.Page(&routes.Request{Query: r.URL.Query()}, out), nil
+	return route.Page(&route.Request{Query: r.URL.Query()}, out), nil
 }
 
 func addDevice(groups map[string]*v1.PhysicalStorage, node string, d wire.PhysicalDevice) {
@@ -247,14 +247,14 @@ func (s *Server) previewPool(
 	var rcs []v1.ApiCallRc
 	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
 		var err error
-		rcs, err = s.addStoragePool(tx, &routes.Request{}, node, in, "preview/preview")
+		rcs, err = s.addStoragePool(tx, &route.Request{}, node, in, "preview/preview")
 		return err
 	})
 	return tx, rcs, err
 }
 
 func (s *Server) addStoragePool(
-	tx *model.Tx, req *routes.Request, node string, in v1.PhysicalStorageCreate, backing string,
+	tx *model.Tx, req *route.Request, node string, in v1.PhysicalStorageCreate, backing string,
 ) ([]v1.ApiCallRc, error) {
 	sp := in.WithStoragePool
 	props := map[string]string{model.KeyPoolBacking: backing}
@@ -284,7 +284,7 @@ func (s *Server) createStoragePool(
 	var rcs []v1.ApiCallRc
 	var pending pendingWork
 	_, err := s.cfg.Engine.Do(r.Context(), actor(r), func(tx *model.Tx) error {
-		req := &routes.Request{}
+		req := &route.Request{}
 		var err error
 		if rcs, err = s.addStoragePool(tx, req, node, in, backing); err == nil {
 			pending = pendingWorkOf(tx.Base(), tx.World, tx.Touched(), req)

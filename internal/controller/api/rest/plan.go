@@ -7,17 +7,17 @@ import (
 	"sort"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // preview responds with the plan of a request without applying it.
-func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route, req *routes.Request) {
+func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt route.Route, req *route.Request) {
 	var rcs []v1.ApiCallRc
 	var snapshots []*model.SnapshotDefinition
 	var purged []model.Location
@@ -67,7 +67,7 @@ func simulateEffect(tx *model.Tx, id string, snapshots []*model.SnapshotDefiniti
 		return nil
 	}
 	kind, _ := flows.Kind(op.Kind)
-	_, err := kind.Resume(tx, id, workflow.EffectResult{Simulated: true})
+	_, err := kind.Resume(tx, id, operation.EffectResult{Simulated: true})
 	for _, s := range snapshots {
 		tx.PutSnapshot(s)
 	}

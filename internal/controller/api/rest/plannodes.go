@@ -10,11 +10,11 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -62,7 +62,7 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 // changedInstructions returns, for each node, the instructions that differ between two Worlds.
 func (s *Server) changedInstructions(base, now *model.World, touched model.Touched) map[string]*wire.Set {
 	sets := map[string]*wire.Set{}
-	var copies routes.Request // requests do not wait for a copy, but plans show its steps
+	var copies route.Request // requests do not wait for a copy, but plans show its steps
 	for _, name := range touched.Definitions {
 		for _, r := range restoring.CopyingReplicas(now, name) {
 			if !exists(base.Resources.Get(name, r.Node)) {

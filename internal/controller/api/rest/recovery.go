@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -25,7 +25,7 @@ const catalogTimeout = 4 * time.Minute
 
 // prepareRemote performs the network operations that a route requires before it runs: it checks the caller's
 // address, loads the backup catalog, and probes the remote or the other cluster.
-func (s *Server) prepareRemote(r *http.Request, rt routes.Route, req *routes.Request) (err error) {
+func (s *Server) prepareRemote(r *http.Request, rt route.Route, req *route.Request) (err error) {
 	if rt.AllowedSource != nil {
 		address, err := rt.AllowedSource(s.cfg.Engine.World(), req)
 		if err == nil {
@@ -89,7 +89,7 @@ func checkSource(r *http.Request, address string) error {
 
 // probeCluster queries the identity of another cluster. A failure is recorded but is not fatal, because the
 // cluster does not have to be running yet.
-func (s *Server) probeCluster(ctx context.Context, other *routes.OtherCluster) {
+func (s *Server) probeCluster(ctx context.Context, other *route.OtherCluster) {
 	if other == nil || s.cfg.ProbeCluster == nil {
 		return
 	}

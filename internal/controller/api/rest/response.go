@@ -12,15 +12,15 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // write sends a JSON response and returns the number of bytes that it held in memory. Write errors are
 // ignored, because they mean that the client has disconnected.
 func (s *Server) write(w http.ResponseWriter, status int, body any) int {
-	if list, ok := body.(routes.Stream); ok {
+	if list, ok := body.(route.Stream); ok {
 		return s.sendList(w, status, list)
 	}
 	if v := reflect.ValueOf(body); v.Kind() == reflect.Slice && v.Len() > maxBufferedElements {

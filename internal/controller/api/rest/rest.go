@@ -20,14 +20,13 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -46,7 +45,7 @@ type Satellites interface {
 type Config struct {
 	Engine     *engine.Engine
 	Satellites Satellites
-	Routes     []routes.Route
+	Routes     []route.Route
 	Reports    *errorreport.Store
 	Log        *slog.Logger
 	Now        func() time.Time
@@ -64,19 +63,19 @@ type Config struct {
 	CreateJoinToken  func(node string) (string, error)
 	RequireJoinToken bool
 	// Operations drives the operations that requests start. Progress returns that of their transfers by ID.
-	Operations *operations.Runner
+	Operations *runtime.Runner
 	Progress   func() map[string]v1.BackupProgress
 	// Compare asks all satellites which steps they would perform to reach the desired state.
 	Compare func(ctx context.Context, w *model.World) []satlink.Comparison
 	// Inventories asks all satellites for their records.
 	Inventories func(ctx context.Context) []recovery.Answer
-	Monitor     iostats.Source
+	Monitor     route.Monitor
 	// TestReceiver sends a test notification.
 	TestReceiver func(ctx context.Context, r v1.NotificationReceiver, w *model.World) error
 	// ProbeRemote finds out what a remote permits.
 	ProbeRemote func(ctx context.Context, r wire.Remote) (v1.S3Capabilities, error)
 	// ProbeCluster queries the identity of another cluster and, if needed, its certificate.
-	ProbeCluster func(ctx context.Context, other *routes.OtherCluster) error
+	ProbeCluster func(ctx context.Context, other *route.OtherCluster) error
 	// LoadCatalog lists the backups on a remote.
 	LoadCatalog func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
 	// Export writes the entire database, and BackupDir is the directory for database backups. They are nil
@@ -88,7 +87,7 @@ type Config struct {
 	LogDir    string
 	RecentLog func() []byte
 	// TargetRoutes are the endpoints of the gateway targets, below /api/v2.
-	TargetRoutes []routes.Route
+	TargetRoutes []route.Route
 	// Metrics, if set, serves /metrics.
 	Metrics http.Handler
 	// Authenticator identifies callers.

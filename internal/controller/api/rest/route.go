@@ -9,14 +9,14 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // handlerFor returns the HTTP handler for a route.
-func (s *Server) handlerFor(rt routes.Route) http.HandlerFunc {
+func (s *Server) handlerFor(rt route.Route) http.HandlerFunc {
 	if rt.Success == 0 {
 		rt.Success = http.StatusOK
 	}
@@ -29,7 +29,7 @@ func (s *Server) handlerFor(rt routes.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) { s.mutate(w, r, rt) }
 }
 
-func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, estimate *sizeEstimate) {
+func (s *Server) read(w http.ResponseWriter, r *http.Request, rt route.Route, estimate *sizeEstimate) {
 	req := newRequest(r, rt.Path)
 	req.Now, req.Progress, req.Monitor = s.cfg.Now(), s.cfg.Progress, s.cfg.Monitor
 	if rt.Body != nil {
@@ -58,16 +58,16 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, e
 }
 
 // withUnsupportedWarnings returns a route that also warns about request fields that have no effect.
-func withUnsupportedWarnings(rt routes.Route) routes.Route {
+func withUnsupportedWarnings(rt route.Route) route.Route {
 	write := rt.Write
-	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
+	rt.Write = func(tx *model.Tx, req *route.Request) ([]v1.ApiCallRc, error) {
 		rcs, err := write(tx, req)
-		return append(rcs, routes.UnsupportedFieldWarnings(req.Body)...), err
+		return append(rcs, route.UnsupportedFieldWarnings(req.Body)...), err
 	}
 	return rt
 }
 
-func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route) {
+func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt route.Route) {
 	req := newRequest(r, rt.Path)
 	if rt.Body != nil {
 		req.Body = rt.Body()
@@ -105,7 +105,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route)
 // maxDelay limits the wait for routes.Route.ShouldDelay.
 const maxDelay = 10 * time.Second
 
-func (s *Server) delay(ctx context.Context, rt routes.Route, req *routes.Request) {
+func (s *Server) delay(ctx context.Context, rt route.Route, req *route.Request) {
 	if rt.ShouldDelay == nil {
 		return
 	}
@@ -116,7 +116,7 @@ func (s *Server) delay(ctx context.Context, rt routes.Route, req *routes.Request
 }
 
 // failRoute writes an error in the format that the clients of a route expect.
-func (s *Server) failRoute(w http.ResponseWriter, r *http.Request, rt routes.Route, err error) {
+func (s *Server) failRoute(w http.ResponseWriter, r *http.Request, rt route.Route, err error) {
 	if rt.WrapError == nil {
 		s.fail(w, r, err, rt.Mask)
 		return
@@ -136,16 +136,16 @@ func isDryRun(r *http.Request) bool {
 }
 
 // commit applies a change and waits for the affected satellites.
-func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) ([]v1.ApiCallRc, error) {
+func (s *Server) commit(r *http.Request, rt route.Route, req *route.Request) ([]v1.ApiCallRc, error) {
 	ctx, cancel, err := s.waitContext(r)
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
 	var rcs []v1.ApiCallRc
-	var applied routes.Request
+	var applied route.Request
 	var satellitesConnecting atomic.Bool
-	var follower *operations.Follower
+	var follower *runtime.Follower
 	defer func() { follower.Stop() }()
 	change := func(tx *model.Tx) error {
 		if err := r.Context().Err(); err != nil {

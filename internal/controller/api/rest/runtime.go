@@ -9,12 +9,12 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -43,7 +43,7 @@ func (s *Server) registerRuntimeRoutes() {
 	s.handle("POST /v1/controller/rotate-ca", s.rotateAuthority)
 	handleJSON("GET /error-reports", s.listReports)
 	handleJSON("GET /journal", func(r *http.Request) (any, error) {
-		return routes.Page(&routes.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil
+		return route.Page(&route.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil
 	})
 	handleJSON("GET /error-reports/{reportid}", s.getReport)
 	handleJSON("GET /stats/error-reports", func(*http.Request) (any, error) {
@@ -54,7 +54,7 @@ func (s *Server) registerRuntimeRoutes() {
 	handleJSON("GET /nodes/{node}/config", s.nodeConfig)
 	handleJSON("GET /explain/resources/{resource}", s.explainResource)
 	handleJSON("GET /explain/nodes/{node}", s.explainNode)
-	handleJSON("GET /status", func(*http.Request) (any, error) { return alerts.Status(s.cfg.Engine.World()), nil })
+	handleJSON("GET /status", func(*http.Request) (any, error) { return status.Cluster(s.cfg.Engine.World()), nil })
 	handleJSON("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
 	handleJSON("POST /notifications/receivers/{receiver}/test", s.testReceiver)
 	handleJSON("GET /doctor", s.diagnoseAll)
@@ -144,7 +144,7 @@ func (s *Server) listReports(r *http.Request) (any, error) {
 		}
 		out = append(out, e)
 	}
-	return routes.Page(&routes.Request{Query: r.URL.Query()}, out), nil
+	return route.Page(&route.Request{Query: r.URL.Query()}, out), nil
 }
 
 func reportHasID(e v1.ErrorReport, id string) bool {

@@ -15,9 +15,9 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 	"github.com/holdfast-storage/holdfast/internal/platform/redact"
@@ -43,7 +43,7 @@ type sosRequest struct {
 }
 
 func (s *Server) parseSOSRequest(r *http.Request) (sosRequest, error) {
-	q := &routes.Request{Query: r.URL.Query()}
+	q := &route.Request{Query: r.URL.Query()}
 	out := sosRequest{
 		since:             s.cfg.Now().Add(-sosDefaultSpan),
 		includeController: q.Bool("include-ctrl", true),
@@ -75,8 +75,8 @@ func (s *Server) parseSOSRequest(r *http.Request) (sosRequest, error) {
 
 // sosNodes returns the requested nodes and the nodes that have the requested resources, or all nodes if the
 // request specifies neither.
-func sosNodes(w *model.World, q *routes.Request) (out []string) {
-	named, excluded := routes.NameFilter(q, "nodes"), routes.NameFilter(q, "exclude")
+func sosNodes(w *model.World, q *route.Request) (out []string) {
+	named, excluded := route.NameFilter(q, "nodes"), route.NameFilter(q, "exclude")
 	for n := range w.Nodes.All {
 		wanted := (len(named) == 0 && len(q.List("rscs")) == 0) || named[model.Key(n.Name)]
 		for _, d := range q.List("rscs") {
@@ -229,14 +229,14 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 	}
 	w := s.cfg.Engine.World()
 	for name, path := range sosEndpoints() {
-		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool {
+		i := slices.IndexFunc(s.cfg.Routes, func(rt route.Route) bool {
 			return rt.Method == http.MethodGet && rt.Path == path
 		})
 		if i < 0 {
 			add(name, nil, fmt.Errorf("no such endpoint: GET %s", path))
 			continue
 		}
-		v, err := s.cfg.Routes[i].Read(w, &routes.Request{
+		v, err := s.cfg.Routes[i].Read(w, &route.Request{
 			Query: url.Values{"with_volume_definitions": {"true"}},
 			Now:   s.cfg.Now(),
 		})

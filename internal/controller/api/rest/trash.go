@@ -9,8 +9,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -10,17 +10,17 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	explanation "github.com/holdfast-storage/holdfast/internal/controller/status/explain"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -52,7 +52,7 @@ func (r replicaRef) instructionName() string {
 }
 
 // pendingWorkOf compares the instructions before and after a change and returns the affected objects.
-func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Request) pendingWork {
+func pendingWorkOf(base, now *model.World, touched model.Touched, r *route.Request) pendingWork {
 	out := pendingWork{nodes: r.AwaitNodes, pools: r.AwaitPools}
 	for _, name := range touched.Definitions {
 		if len(restoring.CopyingReplicas(now, name)) > 0 {
@@ -240,7 +240,7 @@ func progressOf(w *model.World, r replicaRef) model.Progress {
 // hasImminentPhase reports whether a replica is part of a workflow whose next phase starts soon.
 func hasImminentPhase(w *model.World, res *model.Resource) bool {
 	d, ok := w.Definitions.Get(res.Definition)
-	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f workflow.Wait) bool {
+	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f operation.Wait) bool {
 		return f.EndsSoon && f.Concerns(res.Node)
 	})
 }

@@ -25,8 +25,9 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/view"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -45,7 +46,7 @@ type Config struct {
 	// Progress, if set, returns the progress of backups and restores by transfer ID.
 	Progress func() map[string]v1.BackupProgress
 	// Monitor, if set, provides the charts and the events.
-	Monitor iostats.Source
+	Monitor route.Monitor
 	// PasswordLogin means that users can log in with their LDAP password.
 	PasswordLogin bool
 	// IsReadOnly reports whether the sender of a request has read-only access. If it is nil, no user is
@@ -76,7 +77,7 @@ type Site struct {
 	mu             sync.Mutex
 	evaluatedWorld *model.World
 	status         v1.ClusterStatus
-	health         map[*model.Definition]alerts.Health
+	health         map[*model.Definition]health.Health
 	meter          page.RateMeter
 	syncs          []page.Sync
 }
@@ -172,7 +173,7 @@ func (s *Site) facts() page.Facts {
 	defer s.mu.Unlock()
 	if s.evaluatedWorld != w {
 		s.evaluatedWorld = w
-		s.status, s.health = alerts.Evaluate(w)
+		s.status, s.health = status.Evaluate(w)
 		s.syncs = s.meter.Update(s.cfg.Now(), page.Syncs(w))
 	}
 	f := page.Facts{World: w, Status: s.status, VolumeHealth: s.health, Syncs: s.syncs, Now: s.cfg.Now(),

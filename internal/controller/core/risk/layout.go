@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"

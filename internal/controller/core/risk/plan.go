@@ -3,8 +3,8 @@ package risk
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

@@ -2,8 +2,8 @@ package risk
 
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

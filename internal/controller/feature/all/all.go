@@ -5,53 +5,48 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/formatting"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/handover"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/initialsync"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/nodemaintenance"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/resizing"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/scrubbing"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/toggling"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/cloning"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Workflows returns all workflows, in the order in which explanations list them.
-func Workflows() []workflow.Workflow { return slices.Clone(workflows()) }
+func Workflows() []operation.Workflow { return slices.Clone(workflows()) }
 
-var workflows = sync.OnceValue(func() []workflow.Workflow {
-	return []workflow.Workflow{
-		joining.Workflow(),
-		toggling.Workflow(),
+var workflows = sync.OnceValue(func() []operation.Workflow {
+	return []operation.Workflow{
+		lifecycle.Joining(),
+		lifecycle.Toggling(),
 		redundancy.Workflow(),
-		initialsync.Workflow(),
-		resizing.Workflow(),
-		formatting.Workflow(),
+		lifecycle.InitialSync(),
+		lifecycle.Resizing(),
+		lifecycle.Formatting(),
 		snapshotting.Workflow(),
 		restoring.Workflow(),
 		cloning.Workflow(),
 		rollback.Workflow(),
 		backingup.Workflow(),
-		repair.Workflow(),
-		handover.Workflow(),
-		exporting.Workflow(),
-		scrubbing.Workflow(),
-		nodemaintenance.Workflow(),
+		doctor.Workflow(),
+		lifecycle.Handover(),
+		gateway.Workflow(),
+		scrub.Workflow(),
+		maintenance.Workflow(),
 	}
 })
 
 // Waits returns the pending phases of all workflows for a definition.
-func Waits(w *model.World, d *model.Definition) []workflow.Wait {
-	var out []workflow.Wait
+func Waits(w *model.World, d *model.Definition) []operation.Wait {
+	var out []operation.Wait
 	for _, f := range workflows() {
 		out = append(out, f.Waits(w, d)...)
 	}
@@ -78,11 +73,11 @@ func Simulate(w *model.World, definitions []string) *model.World {
 }
 
 // Kind returns the kind of operation with the given name.
-func Kind(name string) (workflow.Kind, bool) {
+func Kind(name string) (operation.Kind, bool) {
 	for _, f := range workflows() {
-		if i := slices.IndexFunc(f.Kinds, func(k workflow.Kind) bool { return k.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(f.Kinds, func(k operation.Kind) bool { return k.Name == name }); i >= 0 {
 			return f.Kinds[i], true
 		}
 	}
-	return workflow.Kind{}, false
+	return operation.Kind{}, false
 }

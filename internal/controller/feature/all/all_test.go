@@ -13,12 +13,12 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // packageDir returns the name of the directory that implements a workflow.
-func packageDir(f workflow.Workflow) string {
+func packageDir(f operation.Workflow) string {
 	name := runtime.FuncForPC(reflect.ValueOf(f.Waits).Pointer()).Name()
 	return strings.Split(path.Base(name), ".")[0]
 }
@@ -267,7 +267,7 @@ func TestWaitsAreExplained(t *testing.T) {
 		t.Run(s.dir+": "+s.wantMissing+" "+strings.Join(s.offline, ","), func(t *testing.T) {
 			w := s.world()
 			d, _ := w.Definitions.Get("r")
-			i := slices.IndexFunc(all.Workflows(), func(f workflow.Workflow) bool { return packageDir(f) == s.dir })
+			i := slices.IndexFunc(all.Workflows(), func(f operation.Workflow) bool { return packageDir(f) == s.dir })
 			if i < 0 {
 				t.Fatalf("there is no workflow %s", s.dir)
 			}

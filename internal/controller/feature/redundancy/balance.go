@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -74,7 +74,7 @@ func ensureOperation(tx *model.Tx, n Need) string {
 	}
 	op.ID = tx.NewUUID()
 	op.Args = map[string]string{argCount: strconv.Itoa(len(unplanned(tx.World, &op)))}
-	workflow.Start(tx, op)
+	operation.Start(tx, op)
 	return op.ID
 }
 
@@ -119,7 +119,7 @@ func cancelVacating(tx *model.Tx, node string) {
 		for _, d := range planned(tx.World, op.ID) {
 			setPlan(tx, d.Name, nil)
 		}
-		workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
-		workflow.End(tx, op.ID, nil)
+		operation.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
+		operation.End(tx, op.ID, nil)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -43,12 +43,12 @@ func priority(kind string) int { return slices.Index(kindsByPriority(), kind) }
 
 func isRepair(kind string) bool { return kind == kindRebuild || kind == kindEviction }
 
-func kinds() (out []workflow.Kind) {
+func kinds() (out []operation.Kind) {
 	for _, name := range kindsByPriority() {
-		out = append(out, workflow.Kind{Name: name, Phase: phase, Progress: progress, Cancel: cancel,
+		out = append(out, operation.Kind{Name: name, Phase: phase, Progress: progress, Cancel: cancel,
 			Undo: func(*model.Tx, *model.Operation) {},
 			// Schedule takes the steps, because the operations compete for the same limits.
-			Step: func(*model.Tx, *model.Operation, *workflow.EffectResult) (time.Duration, error) { return 0, nil }})
+			Step: func(*model.Tx, *model.Operation, *operation.EffectResult) (time.Duration, error) { return 0, nil }})
 	}
 	return out
 }
@@ -99,8 +99,8 @@ func activity(plan *model.MovePlan) string {
 	}[plan.Phase])
 }
 
-func planWait(d *model.Definition) workflow.Wait {
-	return workflow.Wait{Object: "operation " + d.Moves.Operation, Desired: "finished", Observed: "running",
+func planWait(d *model.Definition) operation.Wait {
+	return operation.Wait{Object: "operation " + d.Moves.Operation, Desired: "finished", Observed: "running",
 		Missing: "to " + describeMove(d.Name, d.Moves.Moves[0]), Reason: activity(d.Moves)}
 }
 
@@ -133,7 +133,7 @@ func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
 // has lost its disk temporarily gets it back, unless that is stalled.
 func cancel(tx *model.Tx, op *model.Operation) error {
 	if vacatesNode(op.Kind) {
-		return workflow.TooLateError(op, "it continues as long as the node is out of service").
+		return operation.TooLateError(op, "it continues as long as the node is out of service").
 			Fix("Run 'node restore %s'.", op.Subject)
 	}
 	for _, d := range planned(tx.World, op.ID) {
@@ -166,8 +166,8 @@ func fail(tx *model.Tx, d *model.Definition, cause string) {
 	}
 	abandon(tx, d)
 	problem := incompleteError("cannot " + describeMove(d.Name, d.Moves.Moves[0]) + ": " + cause)
-	workflow.Update(tx, d.Moves.Operation, func(op *model.Operation) {
-		op.Problem = cmp.Or(op.Problem, workflow.ProblemOf(problem))
+	operation.Update(tx, d.Moves.Operation, func(op *model.Operation) {
+		op.Problem = cmp.Or(op.Problem, operation.ProblemOf(problem))
 	})
 }
 
@@ -176,7 +176,7 @@ func fail(tx *model.Tx, d *model.Definition, cause string) {
 func dropPolicyMove(tx *model.Tx, d *model.Definition) {
 	release(tx, d)
 	setPlan(tx, d.Name, nil)
-	workflow.Update(tx, d.Moves.Operation, func(op *model.Operation) {
+	operation.Update(tx, d.Moves.Operation, func(op *model.Operation) {
 		op.Canceled = op.Canceled || !vacatesNode(op.Kind)
 	})
 }
@@ -198,13 +198,13 @@ func endFinished(tx *model.Tx) {
 		}
 		switch {
 		case op.Kind == kindMove && isDeleted(tx.World, op.Subject):
-			workflow.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
-			workflow.End(tx, op.ID, nil)
+			operation.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
+			operation.End(tx, op.ID, nil)
 		case op.Kind == kindDrain && op.Problem == nil && !op.Canceled:
 			drained := model.Location{Node: op.Args[argNode], Pool: op.Args[argPool]}
-			workflow.End(tx, op.ID, checkEmpty(tx.World, drained))
+			operation.End(tx, op.ID, checkEmpty(tx.World, drained))
 		default:
-			workflow.End(tx, op.ID, nil)
+			operation.End(tx, op.ID, nil)
 		}
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -228,7 +228,7 @@ func (p *planner) start(op model.Operation, nothingToDo string) ([]v1.ApiCallRc,
 			problem.Code, problem.Message = v1.FailInUse, "Cannot start the "+op.Kind+" of "+op.Subject+"."
 			return nil, problem.Fix("Fix the cause and repeat the command.")
 		}
-		op.Problem = workflow.ProblemOf(problem)
+		op.Problem = operation.ProblemOf(problem)
 	}
 	if len(p.moves) == 0 {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, nothingToDo)}, nil
@@ -245,7 +245,7 @@ func (p *planner) start(op model.Operation, nothingToDo string) ([]v1.ApiCallRc,
 		}
 	}
 	op.Args = replica.WithProp(op.Args, argCount, strconv.Itoa(len(steps)))
-	workflow.Start(p.tx, op)
+	operation.Start(p.tx, op)
 	out := []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + op.Kind + " of " + op.Subject + " has started.",
 		ObjRefs: map[string]string{v1.RefOperation: op.ID}},
 		{RetCode: v1.MaskInfo, Message: "Planned steps: " + op.Args[argCount] + ".",

@@ -11,19 +11,19 @@ package redundancy
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Workflow returns the workflow for registration in package all.
-func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits,
+func Workflow() operation.Workflow {
+	return operation.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits,
 		Kinds: kinds()}
 }
 
-func waits(w *model.World, d *model.Definition) []workflow.Wait {
-	var out []workflow.Wait
+func waits(w *model.World, d *model.Definition) []operation.Wait {
+	var out []operation.Wait
 	if d.Moves != nil {
 		out = append(out, planWait(d))
 	}
@@ -48,12 +48,12 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 }
 
 // evacuationWait describes what a replica on an evacuating or deleted node is waiting for.
-func evacuationWait(d *model.Definition, n *model.Node) workflow.Wait {
+func evacuationWait(d *model.Definition, n *model.Node) operation.Wait {
 	reason, fix := ", but the replica is waiting for other resyncs", willRetry
 	if u := d.UnmetNeed; u != nil && u.Node == n.Name {
 		reason, fix = ", but "+u.Cause, strings.TrimSpace(u.Correction+" "+willRetry)
 	}
-	wait := workflow.Wait{
+	wait := operation.Wait{
 		Node:       n.Name,
 		Missing:    "to be moved off node '" + n.Name + "'",
 		Reason:     "the node is being deleted" + reason,
@@ -67,14 +67,14 @@ func evacuationWait(d *model.Definition, n *model.Node) workflow.Wait {
 }
 
 // migrationWait describes what a migration to r is waiting for.
-func migrationWait(w *model.World, d *model.Definition, r *model.Resource, from string) workflow.Wait {
+func migrationWait(w *model.World, d *model.Definition, r *model.Resource, from string) operation.Wait {
 	if _, exists := w.Resources.Get(d.Name, from); exists && isComplete(w, r) {
 		if b := admitRemoval(w, migrationTo(d, r)); b != nil {
-			return workflow.Wait{Missing: "the replica on node '" + from + "' has not been removed yet",
+			return operation.Wait{Missing: "the replica on node '" + from + "' has not been removed yet",
 				Reason: b.Cause, Correction: b.Correction}
 		}
 	}
-	return workflow.Wait{
+	return operation.Wait{
 		Missing: "data is being migrated here from node '" + from + "'",
 		Reason:  "the source replica is removed once this replica is UpToDate",
 	}

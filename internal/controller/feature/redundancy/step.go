@@ -3,11 +3,11 @@ package redundancy
 import (
 	"cmp"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

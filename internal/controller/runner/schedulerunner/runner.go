@@ -10,14 +10,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/operations"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -43,7 +43,7 @@ const (
 // Config holds the dependencies of a Runner.
 type Config struct {
 	Engine     *engine.Engine
-	Operations *operations.Runner
+	Operations *runtime.Runner
 	// Catalog lists the backups on a remote.
 	Catalog func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
 	Log     *slog.Logger
@@ -161,7 +161,7 @@ func (r *Runner) start(ctx context.Context, actor string, f func(*model.Tx) (str
 	return r.cfg.Operations.Execute(ctx, actor, func(tx *model.Tx) (string, error) {
 		id, err := f(tx)
 		// Failures of schedules have their own alerts.
-		workflow.Update(tx, id, func(op *model.Operation) { op.Scheduled, op.NoAlert = true, true })
+		operation.Update(tx, id, func(op *model.Operation) { op.Scheduled, op.NoAlert = true, true })
 		return id, err
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )

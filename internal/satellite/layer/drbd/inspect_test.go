@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/doctor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor/diagnose"
 	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
@@ -18,7 +18,7 @@ import (
 // diagnose inspects all nodes and returns the doctor's diagnosis.
 func (l *simCluster) diagnose() v1.Diagnosis {
 	l.t.Helper()
-	f := doctor.Facts{Resource: "web"}
+	f := diagnose.Facts{Resource: "web"}
 	for i, n := range l.nodes {
 		in, err := drbdlayer.Inspect(context.Background(), n.m.Observer(), &n.spec)
 		if err != nil {
@@ -32,9 +32,9 @@ func (l *simCluster) diagnose() v1.Diagnosis {
 		if err := json.Unmarshal(text, &decoded); err != nil {
 			l.t.Fatal(err)
 		}
-		f.Nodes = append(f.Nodes, doctor.NodeFactsOf(l.spec.Nodes[i].Name, l.spec.Nodes[i].Diskless, decoded))
+		f.Nodes = append(f.Nodes, diagnose.NodeFactsOf(l.spec.Nodes[i].Name, l.spec.Nodes[i].Diskless, decoded))
 	}
-	return doctor.Diagnose(f)
+	return diagnose.Diagnose(f)
 }
 
 // firstFinding returns the kind and the nodes of the first finding.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

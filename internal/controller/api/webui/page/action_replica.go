@@ -4,8 +4,8 @@ import (
 	"net/url"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -111,7 +111,7 @@ func confirmLastReplica(f Facts, v url.Values) string {
 	}
 	h := f.health(d)
 	others := h.Usable
-	if h.Replicas.On(r.Node) == alerts.ReplicaHealthy {
+	if h.Replicas.On(r.Node) == health.ReplicaHealthy {
 		others--
 	}
 	if others > 0 && !h.StandAlone && replica.IsReplicated(d) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -225,16 +225,16 @@ func TestCancelLink(t *testing.T) {
 
 // TestHeadline checks that the headline describes the most severe volume state.
 func TestHeadline(t *testing.T) {
-	for want, h := range map[string]alerts.Health{
-		"1 of 2 volumes has suspended I/O.":          {State: alerts.StateDegraded, Suspended: []string{"n1"}},
-		"1 of 2 volumes is disconnected.":            {State: alerts.StateDegraded, StandAlone: true},
-		"1 of 2 volumes is degraded.":                {State: alerts.StateDegraded},
-		"1 of 3 volumes has no replica on any node.": {State: alerts.StateEmpty},
+	for want, h := range map[string]health.Health{
+		"1 of 2 volumes has suspended I/O.":          {State: health.StateDegraded, Suspended: []string{"n1"}},
+		"1 of 2 volumes is disconnected.":            {State: health.StateDegraded, StandAlone: true},
+		"1 of 2 volumes is degraded.":                {State: health.StateDegraded},
+		"1 of 3 volumes has no replica on any node.": {State: health.StateEmpty},
 	} {
 		f := Facts{
 			World:        model.NewWorld(),
 			Status:       v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 2, Degraded: 1}},
-			VolumeHealth: map[*model.Definition]alerts.Health{{Volumes: []model.VolumeDefinition{{}}}: h},
+			VolumeHealth: map[*model.Definition]health.Health{{Volumes: []model.VolumeDefinition{{}}}: h},
 		}
 		if got, _ := headline(f); got.Text != want {
 			t.Errorf("got %q, want %q", got.Text, want)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 )
 
 // Activity is the page that lists alerts, running operations, changes and error reports.

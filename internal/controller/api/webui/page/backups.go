@@ -5,8 +5,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

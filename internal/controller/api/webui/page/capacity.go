@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -39,7 +39,7 @@ const maxDrawnReplicas = 8
 
 // draw returns the diagram of a resource definition, or nil if the number of its replicas is not between 2
 // and maxDrawnReplicas.
-func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
+func draw(w *model.World, d *model.Definition, h health.Health) *Drawing {
 	rs := replica.Replicas(w, d.Name)
 	if len(rs) < 2 || len(rs) > maxDrawnReplicas {
 		return nil

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -18,7 +18,7 @@ func TestDisklessReplicasAreNotLinked(t *testing.T) {
 		tx.PutResource(&model.Resource{Definition: "db", Node: node, Stack: stack, Diskless: model.Tiebreaker})
 	}
 	w := tx.Commit(1)
-	if lines := draw(w, d, alerts.HealthOf(w, d)).Lines; len(lines) != 2 {
+	if lines := draw(w, d, health.Of(w, d)).Lines; len(lines) != 2 {
 		t.Errorf("lines = %+v, want one from n1 to each diskless replica", lines)
 	}
 }

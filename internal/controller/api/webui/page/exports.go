@@ -1,7 +1,7 @@
 package page
 
 import (
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/exporting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -24,7 +24,7 @@ func BuildExports(f Facts) Exports {
 			Name:      t.ID,
 			Kind:      string(t.Kind),
 			Volume:    t.Definition,
-			Node:      exporting.ActiveNode(f.World, t),
+			Node:      gateway.ActiveNode(f.World, t),
 			Addresses: JoinWithAnd(t.Addresses),
 			Stopped:   t.Stopped,
 			Label:     Label{ToneHealthy, "good", "served"},

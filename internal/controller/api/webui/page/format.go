@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/storagepool"
 )
 
 // FormatSize formats a size in KiB with a binary unit.
@@ -78,9 +78,9 @@ func isOrAre(n int) string {
 // usageTone returns the tone for the usage of a storage pool in percent.
 func usageTone(percent float64) Tone {
 	switch {
-	case percent >= alerts.FillCriticalPercent:
+	case percent >= storagepool.FillCriticalPercent:
 		return ToneBad
-	case percent >= alerts.FillWarningPercent:
+	case percent >= storagepool.FillWarningPercent:
 		return ToneAttention
 	}
 	return ToneHealthy

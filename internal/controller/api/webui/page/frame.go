@@ -10,8 +10,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -43,23 +43,23 @@ type Facts struct {
 	World  *model.World
 	Status v1.ClusterStatus
 	// VolumeHealth is the health of each volume, from the same evaluation as Status.
-	VolumeHealth map[*model.Definition]alerts.Health
+	VolumeHealth map[*model.Definition]health.Health
 	// Syncs are the running resyncs.
 	Syncs []Sync
 	// Progress is the progress of transfers by transfer ID.
 	Progress map[string]v1.BackupProgress
 	Now      time.Time
 	// Monitor may be nil. Range is the requested time range of the charts.
-	Monitor iostats.Source
+	Monitor route.Monitor
 	Range   string
 }
 
 // health returns the health of a volume.
-func (f Facts) health(d *model.Definition) alerts.Health {
+func (f Facts) health(d *model.Definition) health.Health {
 	if h, ok := f.VolumeHealth[d]; ok {
 		return h
 	}
-	return alerts.HealthOf(f.World, d)
+	return health.Of(f.World, d)
 }
 
 // Frame contains the data that all pages have in common.

@@ -3,8 +3,8 @@ package page
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

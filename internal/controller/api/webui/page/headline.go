@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 )
 
 // extraCounts counts the volumes in states that the cluster status does not distinguish or does not include.
@@ -19,7 +19,7 @@ func countExtra(f Facts) extraCounts {
 			out.standAlone++
 		case len(h.Suspended) > 0:
 			out.suspended++
-		case h.State == alerts.StateEmpty && len(d.Volumes) > 0:
+		case h.State == health.StateEmpty && len(d.Volumes) > 0:
 			out.empty++
 		}
 	}

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/storagepool"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -108,7 +109,7 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 		return Label{ToneHealthy, "none", "In maintenance"}
 	case w.Online(n.Name):
 		return Label{ToneHealthy, "good", "Online"}
-	case alerts.IsNodePending(w, n.Name):
+	case health.IsNodePending(w, n.Name):
 		return Label{ToneUnknown, "unknown", "Connecting"}
 	}
 	if st, ok := w.NodeStatus.Get(n.Name); ok && st.State == model.ConnQuarantined {
@@ -167,12 +168,12 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 	}
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
 	out.Stale = !w.Online(p.Node)
-	out.Percent, _ = alerts.FillPercent(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
+	out.Percent, _ = storagepool.FillPercent(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
 	if forecast, known := space.Forecast(w, p.Node, p.Name); known {
 		out.FullInDays = forecast.FullInDays
 	}
 	if p.Thin() {
-		fill, _ := alerts.FillPercent(st)
+		fill, _ := storagepool.FillPercent(st)
 		out.Tone, out.MetaPercent = usageTone(fill), max(0, st.MetaPercent)
 	}
 	return out

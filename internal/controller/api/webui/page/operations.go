@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/status"
 )
 
 // maxOperationRows limits the table of operations.
@@ -25,7 +25,7 @@ type OperationRow struct {
 // operationRows returns the operations that match a filter: the running ones, and then the newest.
 func operationRows(f Facts, filter ActivityFilter) []OperationRow {
 	var running, ended []OperationRow
-	for _, op := range render.Operations(f.World, f.Progress) {
+	for _, op := range status.Operations(f.World, f.Progress) {
 		row := OperationRow{Operation: op, At: time.UnixMilli(op.Started), Actor: formatActors([]string{op.Requester})}
 		if !filter.matches(op.Kind + " " + op.Subject + " " + row.Actor) {
 			continue

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/notification"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/notification"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

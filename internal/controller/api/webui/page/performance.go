@@ -7,7 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -22,7 +22,7 @@ func scrubOf(w *model.World, d *model.Definition) *Scrub {
 	if !replica.IsReplicated(d) || d.Deleting != nil {
 		return nil
 	}
-	out := &Scrub{ScrubStatus: render.Scrub(w, d)}
+	out := &Scrub{ScrubStatus: scrub.StatusOf(w, d)}
 	if out.Last != nil {
 		out.Ended = time.UnixMilli(out.Last.Ended)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/recovery"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -22,7 +22,7 @@ const maxListedTrash = 100
 // trashRows returns the latest entries of the trash.
 func trashRows(w *model.World) (out []TrashRow) {
 	format := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 MST") }
-	all := render.Trash(w)
+	all := trash.Entries(w)
 	for _, e := range slices.Backward(all[max(0, len(all)-maxListedTrash):]) {
 		out = append(out, TrashRow{e, format(e.Deleted), format(e.Expires)})
 	}

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
-	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -97,7 +97,7 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 	if !ok {
 		return Volume{}, false
 	}
-	h := alerts.HealthOf(w, d)
+	h := health.Of(w, d)
 	out := Volume{
 		Name:       d.Name,
 		Group:      d.Group,
@@ -144,11 +144,11 @@ func BuildVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool)
 		out.Snapshots = append(out.Snapshots, snapshotOf(s))
 	}
 	out.Recent = recentChanges(w, entriesFor(journal, model.Key(d.Name)), maxRecentChanges)
-	out.NeedsDiagnosis = d.Deleting == nil && replica.IsReplicated(d) && !repair.LooksHealthy(w, d.Name)
+	out.NeedsDiagnosis = d.Deleting == nil && replica.IsReplicated(d) && !doctor.LooksHealthy(w, d.Name)
 	return out, true
 }
 
-func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.Health) Replica {
+func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h health.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
 	out.Modifiable = r.Deleting == nil && d.Deleting == nil
 	out.Missing, out.Reason, out.Correction = e.Missing,
@@ -157,7 +157,7 @@ func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.
 }
 
 // replicaState returns a replica without its explanation, which is too expensive to compute for a list.
-func replicaState(w *model.World, r *model.Resource, h alerts.Health) Replica {
+func replicaState(w *model.World, r *model.Resource, h health.Health) Replica {
 	out := Replica{Node: r.Node, InUse: replica.IsInUse(w, r)}
 	if c, ok := h.Replicas.Lookup(r.Node); ok {
 		out.Label, out.HasDisk = replicaLabel(c), true

@@ -3,12 +3,12 @@ package page
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // volumeLabel returns the label for the state of a volume.
-func volumeLabel(d *model.Definition, h alerts.Health) Label {
+func volumeLabel(d *model.Definition, h health.Health) Label {
 	switch {
 	case d.Deleting != nil:
 		return Label{ToneInProgress, "working", "Deleting"}
@@ -18,11 +18,11 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 		return Label{ToneBad, "bad", "I/O suspended"}
 	}
 	switch h.State {
-	case alerts.StateUnavailable:
+	case health.StateUnavailable:
 		return Label{ToneBad, "bad", "Unavailable"}
-	case alerts.StateUnknown:
+	case health.StateUnknown:
 		return Label{ToneAttention, "unknown", "Unknown"}
-	case alerts.StateDegraded:
+	case health.StateDegraded:
 		if len(h.Disconnected) > 0 && h.Usable == h.Desired {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
@@ -30,42 +30,42 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 			return Label{ToneAttention, "attention", "Degraded"}
 		}
 		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d replicas", h.Usable, h.Desired)}
-	case alerts.StateUnreplicated:
+	case health.StateUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}
-	case alerts.StateSyncing:
+	case health.StateSyncing:
 		return Label{ToneInProgress, "working", "Syncing"}
-	case alerts.StateCreating:
+	case health.StateCreating:
 		return Label{ToneInProgress, "working", "Creating"}
-	case alerts.StatePending:
+	case health.StatePending:
 		return Label{ToneUnknown, "unknown", "Waiting for nodes"}
-	case alerts.StateEmpty:
+	case health.StateEmpty:
 		if len(d.Volumes) > 0 {
 			return Label{ToneAttention, "attention", "No replica"}
 		}
 		return Label{ToneUnknown, "none", "Not placed"}
-	case alerts.StateHealthy:
+	case health.StateHealthy:
 	}
 	return Label{ToneHealthy, "good", "Healthy"}
 }
 
 // replicaLabel returns the label for the state of a diskful replica.
-func replicaLabel(c alerts.ReplicaState) Label {
+func replicaLabel(c health.ReplicaState) Label {
 	switch c {
-	case alerts.ReplicaUnreplicated:
+	case health.ReplicaUnreplicated:
 		return Label{ToneAttention, "attention", "not replicated"}
-	case alerts.ReplicaCreating:
+	case health.ReplicaCreating:
 		return Label{ToneInProgress, "working", "creating"}
-	case alerts.ReplicaSyncing:
+	case health.ReplicaSyncing:
 		return Label{ToneInProgress, "working", "syncing"}
-	case alerts.ReplicaPending:
+	case health.ReplicaPending:
 		return Label{ToneUnknown, "unknown", "waiting for node"}
-	case alerts.ReplicaOffline:
+	case health.ReplicaOffline:
 		return Label{ToneAttention, "unknown", "node offline"}
-	case alerts.ReplicaFailed:
+	case health.ReplicaFailed:
 		return Label{ToneBad, "bad", "failed"}
-	case alerts.ReplicaStale:
+	case health.ReplicaStale:
 		return Label{ToneAttention, "attention", "not up to date"}
-	case alerts.ReplicaHealthy:
+	case health.ReplicaHealthy:
 	}
 	return Label{ToneHealthy, "good", "up to date"}
 }

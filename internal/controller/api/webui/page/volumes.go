@@ -9,10 +9,10 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
-	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/iostats"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -100,7 +100,7 @@ func BuildVolumes(f Facts, filter Filter) Volumes {
 	}
 	type match struct {
 		d          *model.Definition
-		h          alerts.Health
+		h          health.Health
 		l          Label
 		violations []string
 	}
@@ -194,7 +194,7 @@ func sizeOf(d *model.Definition) int64 {
 	return sum
 }
 
-func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) VolumeRow {
+func volumeRow(w *model.World, d *model.Definition, h health.Health, l Label) VolumeRow {
 	row := VolumeRow{Name: d.Name, Group: d.Group, SizeKiB: sizeOf(d), Label: l, UsedKiB: -1, Scrub: d.LastScrub(),
 		Claim: iostats.Claim(d), Protection: protectedRow(w, d, time.Time{})}
 	for r := range w.Resources.Under(d.Name) {

@@ -1,0 +1,109 @@
+package access
+
+import (
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Alerts returns the checks of the feature.
+func Alerts() health.Checks {
+	return health.Checks{
+		Cluster: func(f *health.Collector) {
+			checkAuthentication(f)
+			checkRotation(f)
+			checkLockedVolumes(f)
+		},
+	}
+}
+
+func checkLockedVolumes(f *health.Collector) {
+	if _, unlocked := f.World.MasterKey(); unlocked || f.World.WrappedKey() == nil {
+		return
+	}
+	add := func(severity, message string) {
+		f.Add("locked", "", func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertLocked,
+				Severity:   severity,
+				Message:    message,
+				Cause:      "the master passphrase has not been entered since the controller was started",
+				Correction: "Enter the master passphrase.",
+				Command:    "holdfast encryption enter-passphrase",
+			}
+		})
+	}
+	for r := range f.World.Resources.All {
+		if model.HasLayer(r.Stack, v1.LayerTypeLuks) {
+			add(v1.AlertCritical, "Encrypted volumes are locked.")
+			return
+		}
+	}
+	for t := range f.World.Transfers.All {
+		if backingup.IsLocked(f.World, t) {
+			add(v1.AlertWarning, "Backups or restores are waiting for the master passphrase.")
+			return
+		}
+	}
+	for t := range f.World.Targets.All {
+		if t.EncryptedPassword != "" {
+			add(v1.AlertWarning, "Targets with CHAP cannot be started, changed or served from new replicas.")
+			return
+		}
+	}
+}
+
+// checkRotation reports the nodes that have missed a rotation of the cluster's CA.
+func checkRotation(f *health.Collector) {
+	for n := range f.World.Nodes.All {
+		if !n.TrustsOldCA || f.World.Online(n.Name) || health.IsNodePending(f.World, n.Name) {
+			continue
+		}
+		f.Add("old CA "+n.Name, "", func() v1.Alert {
+			return v1.Alert{
+				Kind:       v1.AlertUnauthenticated,
+				Severity:   v1.AlertWarning,
+				Node:       n.Name,
+				Message:    "The satellite on " + n.Name + " still trusts the cluster's previous CA.",
+				Cause:      "it has not connected since the rotation, so the previous key still controls its disks",
+				Correction: "Bring the node online. It then switches automatically.",
+				Command:    "holdfast explain node " + n.Name,
+			}
+		})
+	}
+}
+
+// checkAuthentication reports APIs and satellites that accept unauthenticated requests.
+func checkAuthentication(f *health.Collector) {
+	if f.World.ControllerStatus().Unauthenticated {
+		f.Add("open", "", func() v1.Alert {
+			return v1.Alert{
+				Kind:     v1.AlertUnauthenticated,
+				Severity: v1.AlertWarning,
+				Message: "The controller's API is unauthenticated: any client can read, " +
+					"change and delete everything.",
+				Cause: "the access mode is 'open', which is always the case with a LINSTOR configuration",
+				Correction: `Create tokens for the other API clients, then set 'mode = "token"' in the [access] ` +
+					`section of linstor.toml and restart the controller.`,
+				Command: "holdfast token create NAME",
+			}
+		})
+	}
+	for st := range f.World.NodeStatus.All {
+		if st.Host != nil && st.Host.Plaintext {
+			f.Add("plain "+st.Node, "", func() v1.Alert {
+				return v1.Alert{
+					Kind:     v1.AlertUnauthenticated,
+					Severity: v1.AlertWarning,
+					Node:     st.Node,
+					Message: "The satellite on " + st.Node +
+						" is unauthenticated: any client that reaches it controls its disks.",
+					Cause:      "the connection to it does not use TLS",
+					Correction: "Upgrade the satellite, or remove netcom.plain from its settings.",
+					Command:    "holdfast node info -n " + st.Node,
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package gateway
+
+import (
+	"maps"
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+)
+
+// Alerts returns the checks of the feature.
+func Alerts() health.Checks {
+	return health.Checks{Cluster: checkServices}
+}
+
+// checkServices reports the gateway targets and promoter services that are not running on any node.
+func checkServices(f *health.Collector) {
+	shouldRun := map[string]bool{}
+	for st := range f.World.NodeStatus.All {
+		for _, resource := range st.Services {
+			shouldRun[model.Key(resource)] = shouldRun[model.Key(resource)] || f.World.Online(st.Node)
+		}
+	}
+	for t := range f.World.Targets.All {
+		ready := !slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == 0 && !v.Ready })
+		shouldRun[model.Key(t.Definition)] = t.ShouldRun() && ready
+		checkIOPolicy(f, t)
+	}
+	for _, name := range slices.Sorted(maps.Keys(shouldRun)) {
+		d, ok := f.World.Definitions.Get(name)
+		if !shouldRun[name] || !ok || !runsNowhere(f, d) {
+			continue
+		}
+		f.Add("service", d.Name, func() v1.Alert {
+			return v1.Alert{
+				Kind:     v1.AlertService,
+				Severity: v1.AlertCritical,
+				Message:  "The service is not running on any node.",
+				Cause: "a node can run it only if it has quorum and UpToDate data and the service starts " +
+					"successfully, and no node qualifies",
+				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
+					"'.",
+				Command: "holdfast explain resource " + d.Name,
+			}
+		})
+	}
+}
+
+// runsNowhere reports whether a resource is known not to be Primary on any node.
+func runsNowhere(f *health.Collector, d *model.Definition) bool {
+	h, ok := f.Resources[d]
+	if !ok || slices.Contains([]health.State{health.StatePending, health.StateUnknown, health.StateCreating}, h.State) {
+		return false
+	}
+	return !slices.ContainsFunc(slices.Collect(h.Members), func(r *model.Resource) bool {
+		return replica.IsInUse(f.World, r) || snapshotting.MayBePrimary(f.World, r)
+	})
+}
+
+// checkIOPolicy reports a gateway target whose clients would get I/O errors in a failover.
+func checkIOPolicy(f *health.Collector, t *model.Target) {
+	d, ok := f.World.Definitions.Get(t.Definition)
+	if !ok || t.Deleting != nil || gatewayconf.SuspendsIO(f.World, d) {
+		return
+	}
+	f.Add("io policy "+d.Name, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning,
+			Message:    "Clients of the gateway target get I/O errors if its node loses its replication links.",
+			Cause:      "on-no-quorum or on-no-data-accessible is not suspend-io",
+			Correction: "Set both options to suspend-io.",
+			Command: "holdfast resource-definition drbd-options --on-no-quorum suspend-io " +
+				"--on-no-data-accessible suspend-io " + d.Name}
+	})
+}

@@ -1,0 +1,146 @@
+// Package gateway is the workflow that brings a gateway target to its desired state: served by a node, stopped
+// on all nodes, or deleted. It derives the nodes' instructions and decides what their reports mean.
+package gateway
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const (
+	kindName = "gateway"
+	// The arguments of an operation identify its target and the state that it waits for.
+	argKind, argID, argGoal = "kind", "id", "goal"
+	goalDeleted             = "deleted"
+)
+
+// Workflow returns the workflow for registration in package all.
+func Workflow() operation.Workflow {
+	return operation.Workflow{
+		Name:  "serve gateway targets",
+		Waits: waits,
+		Kinds: []operation.Kind{{Name: kindName, Step: step, Undo: func(*model.Tx, *model.Operation) {}, Phase: phase}},
+	}
+}
+
+func waits(w *model.World, d *model.Definition) []operation.Wait {
+	for t := range w.Targets.All {
+		if t.Deleting != nil && t.Definition == d.Name && d.Deleting == nil {
+			return []operation.Wait{{Object: DisplayName(t.Kind, t.ID), Desired: "deleted",
+				Missing: "the deletion of its resource", Reason: cmp.Or(snapshotReason(w, t),
+					"the nodes must stop its services first")}}
+		}
+	}
+	return nil
+}
+
+// snapshotReason names a snapshot that blocks the deletion of a target, or returns "".
+func snapshotReason(w *model.World, t *model.Target) string {
+	for s := range w.UserSnapshots(t.Definition) {
+		if t.Deleting != nil && s.Deleting == nil && s.ScheduledAt == nil {
+			return "snapshot '" + s.Name + "' of resource '" + t.Definition + "' must be deleted first"
+		}
+	}
+	return ""
+}
+
+// Start starts the operation for a change to a target, and returns its ID. It cancels the earlier operations
+// that wait for another state of the target.
+func Start(tx *model.Tx, t *model.Target) string {
+	next := *t
+	next.Generation++
+	tx.PutTarget(&next)
+	for _, op := range slices.Collect(tx.Operations.All) {
+		sameTarget := op.Kind == kindName && op.Resources[0] == t.Definition
+		if op.Running() && sameTarget && op.Args[argGoal] != goal(t) {
+			supersede(tx, op)
+		}
+	}
+	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
+		Subject: string(t.Kind) + " " + t.ID,
+		Args:    map[string]string{argKind: string(t.Kind), argID: t.ID, argGoal: goal(t)},
+		// The request reports a failure, and the alert "service" covers a target that is not served.
+		Background: true, NoAlert: true}
+	operation.Start(tx, op)
+	return op.ID
+}
+
+// supersede ends an operation whose goal no longer applies. It is shown as canceled.
+func supersede(tx *model.Tx, op *model.Operation) {
+	operation.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
+	operation.End(tx, op.ID, nil)
+}
+
+func goal(t *model.Target) string {
+	switch {
+	case t.Deleting != nil:
+		return goalDeleted
+	case t.Stopped:
+		return "stopped"
+	}
+	return "served"
+}
+
+func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Duration, error) {
+	t, exists := tx.Targets.Get(op.Args[argKind], op.Args[argID])
+	switch {
+	case !exists && op.Args[argGoal] != goalDeleted:
+		supersede(tx, op) // for example, the target was reverted to an external file
+		return 0, nil
+	case !exists || IsSettled(tx.World, t):
+		operation.End(tx, op.ID, nil)
+		return 0, nil
+	case t.ShouldRun() && isRejectedByAll(tx.World, t):
+		return 0, StateError(tx.World, t, "no node can serve it")
+	}
+	return 0, nil
+}
+
+func phase(w *model.World, op *model.Operation) string {
+	t, exists := w.Targets.Get(op.Args[argKind], op.Args[argID])
+	if !exists {
+		return ""
+	}
+	return StateError(w, t, "waiting for the nodes").Cause
+}
+
+// StateError returns the error for a target that is not in its desired state. It adds the nodes' problems to cause.
+func StateError(w *model.World, t *model.Target, cause string) *apierror.Error {
+	state := "is not being served"
+	switch {
+	case t.Deleting != nil:
+		state = "has not been deleted yet"
+	case t.Stopped:
+		state = "has not stopped yet"
+	}
+	if activeNode := ActiveNode(w, t); activeNode != "" && !t.ShouldRun() {
+		cause += "; node '" + activeNode +
+			"' still uses its resource; the satellite log on that node shows which service does not stop"
+	}
+	if reason := snapshotReason(w, t); reason != "" {
+		cause += "; " + reason
+	}
+	problems := Problems(w, t)
+	for _, n := range slices.Sorted(maps.Keys(problems)) {
+		cause += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
+	}
+	return apierror.New(v1.FailUnknownError, "The %s %s.", DisplayName(t.Kind, t.ID), state).Because("%s", cause).
+		Fix("Fix the problem; the nodes keep retrying.")
+}
+
+// Discard deletes a new target that has failed to start, together with its resource. It fails the operation
+// that created the target. Only the waiting request may decide this: later, clients may have written to it.
+func Discard(tx *model.Tx, t *model.Target, id string, cause error) {
+	operation.End(tx, id, cause)
+	MarkDeleting(tx, t)
+	t, _ = tx.Targets.Get(string(t.Kind), t.ID)
+	Start(tx, t)
+}

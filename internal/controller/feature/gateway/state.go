@@ -1,0 +1,132 @@
+package gateway
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+)
+
+// Request returns the desired state of a node's services.
+func Request(w *model.World, node string) (req link.ServicesRequest) {
+	req.ReplacedChecksums, req.Fingerprints = map[string]string{}, map[string]string{}
+	req.Maintenance = new(w.InMaintenance(node))
+	for t := range w.Targets.All {
+		if t.ReplacedChecksum != "" {
+			req.ReplacedChecksums[gatewayconf.Path(t)] = t.ReplacedChecksum
+		}
+		file, remove := fileOn(w, t, node)
+		if _, placed := w.Resources.Get(t.Definition, node); placed && (remove || file.Text != "") {
+			req.Fingerprints[file.Path] = fingerprint(t, file, remove)
+		}
+		switch {
+		case remove:
+			req.Remove = append(req.Remove, file.Path)
+		case file.Text != "":
+			req.Files = append(req.Files, file)
+		}
+	}
+	return req
+}
+
+func fileOn(w *model.World, t *model.Target, node string) (file link.ServiceFile, remove bool) {
+	text, remove := PromoterFileOn(w, t, node)
+	return link.ServiceFile{Path: gatewayconf.Path(t), Resource: t.Definition, Text: text,
+		ExportedKiB: ExportedKiB(w, t)}, remove
+}
+
+func fingerprint(t *model.Target, f link.ServiceFile, remove bool) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, t.UUID, t.Generation, remove, f.ExportedKiB, f.Text)))
+}
+
+// currentStatus returns the status of a node, or nil unless it has reported on the current file of a target.
+func currentStatus(w *model.World, t *model.Target, node string) *model.NodeStatus {
+	st, _ := w.NodeStatus.Get(node)
+	file, remove := fileOn(w, t, node)
+	if !w.Online(node) || st.TargetFingerprints[file.Path] != fingerprint(t, file, remove) {
+		return nil
+	}
+	return st
+}
+
+// isServed reports whether all services of a target are running as desired on the node that uses its resource.
+func isServed(w *model.World, t *model.Target) bool {
+	st := currentStatus(w, t, ActiveNode(w, t))
+	if st == nil {
+		return false
+	}
+	missing, isLocal := st.LocalServices[gatewayconf.Path(t)]
+	return isLocal && missing == "" && st.TargetProblems[gatewayconf.Path(t)] == ""
+}
+
+// IsStopped reports whether all reachable nodes have stopped a target and no node uses its resource.
+func IsStopped(w *model.World, t *model.Target) bool {
+	if ActiveNode(w, t) != "" {
+		return false
+	}
+	for r := range w.Resources.Under(t.Definition) {
+		if snapshotting.MayBePrimary(w, r) {
+			return false // its peers still see it as Primary
+		}
+		if !w.Online(r.Node) {
+			continue
+		}
+		st, path := currentStatus(w, t, r.Node), gatewayconf.Path(t)
+		if st == nil || st.TargetProblems[path] != "" || slices.Contains(st.Stopping, path) {
+			return false
+		}
+	}
+	return true
+}
+
+// IsSettled reports whether a target is in its desired state.
+func IsSettled(w *model.World, t *model.Target) bool {
+	switch {
+	case t.Deleting != nil:
+		return false
+	case t.Stopped:
+		return IsStopped(w, t)
+	}
+	// The file systems of an NFS target grow only after its volumes.
+	isGrowing := t.Kind == model.TargetNFS && ExportedKiB(w, t) == 0
+	return IsReady(t) && !isGrowing && isServed(w, t)
+}
+
+// IsReady reports whether all volumes of a target have become usable.
+func IsReady(t *model.Target) bool {
+	return !slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready })
+}
+
+// isRejectedByAll reports whether every node with a replica has reported that it cannot serve a target.
+func isRejectedByAll(w *model.World, t *model.Target) (rejected bool) {
+	for r := range w.Resources.Under(t.Definition) {
+		if st := currentStatus(w, t, r.Node); st == nil || st.TargetProblems[gatewayconf.Path(t)] == "" {
+			return false
+		}
+		rejected = true
+	}
+	return rejected
+}
+
+// Problems returns, by node, the reason why the node does not serve a target.
+func Problems(w *model.World, t *model.Target) map[string]string {
+	out, path := unservedReasons(w, t), gatewayconf.Path(t)
+	for r := range w.Resources.Under(t.Definition) {
+		st, reported := w.NodeStatus.Get(r.Node)
+		switch {
+		case !reported:
+		case st.TargetProblems[path] != "":
+			out[st.Node] = st.TargetProblems[path]
+		case slices.Contains(st.Stopping, path):
+			out[st.Node] = "its services are still stopping; see the satellite log: journalctl -u holdfast-satellite"
+		case st.LocalServices[path] != "" && t.ShouldRun():
+			out[st.Node] = st.LocalServices[path] +
+				" is not running yet; see the satellite log: journalctl -u holdfast-satellite"
+		}
+	}
+	return out
+}

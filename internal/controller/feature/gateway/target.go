@@ -1,0 +1,198 @@
+// Package gateway implements the gateway endpoints, which export resources to clients outside the cluster
+// over iSCSI, NVMe/TCP or NFS. The endpoints and bodies are those of LINSTOR Gateway.
+//
+// Invariants: a target and its resource are created in a single transaction. User input reaches resource
+// agents only after it has been validated as a name, an address or a password.
+package gateway
+
+import (
+	"slices"
+	"strconv"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const mask = v1.MaskResourceDefinition
+
+// Routes returns the gateway endpoints. Their paths are relative to /api/v2.
+func Routes() (out []route.Route) {
+	for _, kind := range []model.TargetKind{model.TargetISCSI, model.TargetNVMe, model.TargetNFS} {
+		p, path := protocolOf(kind), "/"+string(kind)
+		out = append(out,
+			route.Route{Method: "GET", Path: path, Read: p.list},
+			route.Route{
+				Method:  "POST",
+				Path:    path,
+				Success: 201,
+				Mask:    mask | v1.MaskCreate,
+				Body:    route.New[v1.GatewayTarget],
+				Write:   p.create,
+			},
+			route.Route{Method: "GET", Path: path + "/{target}", Read: p.get},
+			route.Route{
+				Method: "PUT",
+				Path:   path + "/{target}",
+				Mask:   mask | v1.MaskModify,
+				Body:   route.New[v1.GatewayTarget],
+				Write:  p.modify,
+			},
+			route.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: p.remove},
+			route.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: p.start},
+			route.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: p.stop},
+			route.Route{
+				Method: "POST",
+				Path:   path + "/{target}/upgrade",
+				Mask:   mask | v1.MaskModify,
+				Write:  p.upgrade,
+			},
+			route.Route{
+				Method:       "POST",
+				Path:         path + "/{target}/revert",
+				Mask:         mask | v1.MaskModify,
+				Write:        p.revert,
+				ChangesFiles: true,
+			},
+			route.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: p.getVolume},
+			route.Route{
+				Method: "PUT",
+				Path:   path + "/{target}/{volume}",
+				Mask:   mask | v1.MaskModify,
+				Body:   route.New[v1.GatewayVolume],
+				Write:  p.putVolume,
+			},
+			route.Route{
+				Method: "DELETE",
+				Path:   path + "/{target}/{volume}",
+				Mask:   mask | v1.MaskModify,
+				Write:  p.removeVolume,
+			})
+	}
+	return out
+}
+
+// protocol implements the endpoints for one kind of target.
+type protocol struct{ kind model.TargetKind }
+
+func protocolOf(kind model.TargetKind) protocol { return protocol{kind} }
+
+func (p protocol) list(w *model.World, _ *route.Request) (any, error) {
+	out := []v1.GatewayTarget{}
+	for _, t := range allTargets(w) {
+		if t.Kind == p.kind {
+			out = append(out, renderExternal(w, t))
+		}
+	}
+	return out, nil
+}
+
+func (p protocol) get(w *model.World, r *route.Request) (any, error) {
+	t, err := Find(w, p.kind, r.Param("target"))
+	if err != nil {
+		return nil, err
+	}
+	return renderExternal(w, t), nil
+}
+
+func (p protocol) getVolume(w *model.World, r *route.Request) (any, error) {
+	t, err := Find(w, p.kind, r.Param("target"))
+	if err != nil {
+		return nil, err
+	}
+	target := renderExternal(w, t)
+	for i, v := range target.Volumes {
+		if strconv.Itoa(v.Number) == r.Param("volume") {
+			return v1.GatewayVolumeResponse{Volume: v, Status: target.Status.Volumes[i]}, nil
+		}
+	}
+	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
+		"volume "+r.Param("volume")+" of "+DisplayName(p.kind, t.ID))
+}
+
+// change is like changeStored, but decrypts the password. It thereby rejects changes that could not be sent to
+// the nodes because the master key is locked.
+func (p protocol) change(tx *model.Tx, r *route.Request, f func(*model.Target) error) ([]v1.ApiCallRc, error) {
+	return p.changeStored(tx, r, func(t *model.Target) error {
+		decrypted, err := tx.DecryptTarget(t)
+		if err != nil {
+			return err
+		}
+		*t = *decrypted
+		return f(t)
+	})
+}
+
+// changeStored applies f to a copy of a target and stores the result. It rejects a target that is being deleted.
+func (p protocol) changeStored(tx *model.Tx, r *route.Request, f func(*model.Target) error) ([]v1.ApiCallRc, error) {
+	t, err := p.findOrAdopt(tx, r)
+	if err != nil {
+		return nil, err
+	}
+	if t.Deleting != nil {
+		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", DisplayName(p.kind, t.ID)).
+			Because("a deletion cannot be canceled").
+			Fix("Wait until the deletion has finished, and create a new target.")
+	}
+	next := *t
+	next.Volumes = slices.Clone(t.Volumes)
+	if err := f(&next); err != nil {
+		return nil, err
+	}
+	tx.PutTarget(&next)
+	return []v1.ApiCallRc{apicall.Modified(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+}
+
+func (p protocol) start(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	return p.change(tx, r, func(t *model.Target) error { t.Stopped = false; return nil })
+}
+
+func (p protocol) stop(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	return p.changeStored(tx, r, func(t *model.Target) error { t.Stopped = true; return nil })
+}
+
+// remove marks a target for deletion; see FinishDelete.
+func (p protocol) remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	t, err := p.findOrAdopt(tx, r)
+	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
+		return []v1.ApiCallRc{apicall.NothingToDelete(DisplayName(p.kind, r.Param("target")))}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for s := range tx.UserSnapshots(t.Definition) {
+		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.",
+			DisplayName(p.kind, t.ID)).
+			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
+			t.Definition).Ref("Snapshot", s.Name)
+	}
+	MarkDeleting(tx, t)
+	return []v1.ApiCallRc{apicall.Deleted(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+}
+
+// FinishDelete deletes the resource of a target that is no longer served, and then the target itself.
+func FinishDelete(tx *model.Tx, t *model.Target) error {
+	d, ok := tx.Definitions.Get(t.Definition)
+	if !ok {
+		tx.DeleteTarget(t.Kind, t.ID)
+		return nil
+	}
+	if d.Deleting != nil {
+		return nil
+	}
+	if snapshots := slices.Collect(tx.UserSnapshots(d.Name)); len(snapshots) > 0 {
+		// A user cannot delete a target with snapshots, so these were taken later, or of a target that never started.
+		for _, s := range snapshots {
+			if s.ScheduledAt != nil && s.Deleting == nil {
+				snapshotting.Abort(tx, s)
+			}
+		}
+		return nil
+	}
+	_, err := resourcedefinition.Remove(tx, &route.Request{Path: map[string]string{"resource": t.Definition}})
+	return err
+}

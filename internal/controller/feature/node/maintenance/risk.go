@@ -1,0 +1,77 @@
+package maintenance
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// risksOf describes the resources that would be harmed if a node went offline, or returns "".
+func risksOf(w *model.World, node string) string {
+	var risks []string
+	for r := range w.ResourcesOn(node) {
+		if d, ok := w.Definitions.Get(r.Definition); ok && isServing(r) {
+			if harm := riskOf(w, d, r); harm != "" {
+				risks = append(risks, "resource '"+d.Name+"' "+harm)
+			}
+		}
+	}
+	return summarize(risks)
+}
+
+func summarize(items []string) string {
+	const limit = 10
+	if len(items) > limit {
+		items = append(items[:limit:limit], fmt.Sprintf("and %d more", len(items)-limit))
+	}
+	return strings.Join(items, "; ")
+}
+
+func isActive(r *model.Resource) bool { return r.Deleting == nil && !r.Inactive && len(r.Volumes) > 0 }
+
+// isServing also includes a replica whose deletion waits because its data or its vote is still needed.
+func isServing(r *model.Resource) bool { return isActive(r) || membership.IsDeletionDeferred(r) }
+
+// survivorsOf returns the other replicas that are expected to stay online.
+func survivorsOf(w *model.World, r *model.Resource) []*model.Resource {
+	return slices.DeleteFunc(replica.Replicas(w, r.Definition), func(o *model.Resource) bool {
+		isOnline := w.Online(o.Node) && !w.InMaintenance(o.Node)
+		return o.Node == r.Node || !isActive(o) || !isOnline
+	})
+}
+
+func riskOf(w *model.World, d *model.Definition, r *model.Resource) string {
+	l := risk.Of(w, d)
+	leaves := func(node string) bool { return node == r.Node || w.InMaintenance(node) }
+	if !l.IsAffectedBy(func(node string) bool { return node == r.Node }) {
+		return ""
+	}
+	st, _ := w.ResourceStatus.Get(d.Name, r.Node)
+	mayDiffer := w.ReplicasMayDiffer(d) ||
+		replica.HasOutOfSyncMarks(st, link.MarksDiffer, link.MarksVerifying, link.MarksUnresolved)
+	if mayDiffer && r.Diskless == model.Diskful {
+		return "may have different data on its replicas, which DRBD could resync in the wrong direction (see " +
+			"'scrub status " + d.Name + "')"
+	}
+	impact := l.Without(leaves)
+	if !impact.Stops() {
+		// DRBD counts the vote of a disk that is resyncing, but planned work should not depend on it.
+		impact = l.Without(func(node string) bool { return leaves(node) || slices.Contains(l.Incomplete(), node) })
+	}
+	switch {
+	case !impact.Stops():
+		return ""
+	case r.DRBD == nil:
+		return "is not replicated"
+	case impact.Outcome == v1.FailureNoData:
+		return "would have no up-to-date replica"
+	}
+	return "would lose quorum: " + impact.Cause
+}

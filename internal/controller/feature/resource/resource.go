@@ -1,0 +1,417 @@
+// Package resource implements the endpoints for resources and their volumes. In the API, a resource is the
+// replica of a resource definition on one node.
+package resource
+
+import (
+	"slices"
+	"strings"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const path = "/resource-definitions/{resource}"
+
+// Routes returns the resource and volume endpoints.
+func Routes() []route.Route {
+	const mask, rsc = v1.MaskResource, path + "/resources"
+	return append([]route.Route{
+		{Method: "GET", Path: rsc, Read: list},
+		{Method: "GET", Path: rsc + "/{node}", Read: get},
+		{
+			Method:  "POST",
+			Path:    rsc,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    route.New[[]v1.ResourceCreate],
+			Write:   recordingCount(createMany),
+		},
+		{
+			Method:       "POST",
+			Path:         rsc + "/{node}",
+			Success:      201,
+			Mask:         mask | v1.MaskCreate,
+			Body:         route.New[v1.ResourceCreate],
+			BodyOptional: true,
+			Write:        recordingCount(createOne),
+		},
+		{
+			Method: "PUT",
+			Path:   rsc + "/{node}",
+			Mask:   mask | v1.MaskModify,
+			Body:   route.New[v1.ResourceModify],
+			Write:  modify,
+		},
+		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: recordingCount(remove)},
+		{
+			Method:       "POST",
+			Path:         rsc + "/{node}/make-available",
+			Mask:         mask | v1.MaskModify,
+			Body:         route.New[v1.ResourceMakeAvailable],
+			BodyOptional: true,
+			Write:        recordingCount(makeAvailableForMigration),
+		},
+		{Method: "POST", Path: rsc + "/{node}/unmake-available", Mask: mask | v1.MaskModify, Write: unmakeAvailable},
+		{Method: "DELETE", Path: rsc, Mask: mask | v1.MaskDelete, Write: truncate},
+		{Method: "POST", Path: rsc + "/{node}/activate", Mask: mask | v1.MaskModify, Write: activate},
+		{Method: "POST", Path: rsc + "/{node}/deactivate", Mask: mask | v1.MaskModify, Write: deactivate},
+		{
+			Method:       "POST",
+			Path:         path + "/autoplace",
+			Success:      201,
+			Mask:         mask | v1.MaskCreate,
+			Body:         route.New[v1.AutoPlaceRequest],
+			BodyOptional: true,
+			Write:        autoplace,
+		},
+		{Method: "GET", Path: rsc + "/properties/info", Read: route.PropertyInfoReader(prop.Resource)},
+	}, append(volumeRoutes(), toggleRoutes()...)...)
+}
+
+func list(w *model.World, r *route.Request) (any, error) {
+	d, err := apicall.FindDefinition(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	out := []v1.Resource{}
+	for res := range w.Resources.Under(d.Name) {
+		out = append(out, render.Resource(w, res))
+	}
+	return route.Page(r, out), nil
+}
+
+func find(w *model.World, r *route.Request) (*model.Definition, *model.Resource, error) {
+	d, err := apicall.FindDefinition(w, r.Param("resource"))
+	if err != nil {
+		return nil, nil, err
+	}
+	n := r.Param("node")
+	if res, ok := w.Resources.Get(d.Name, n); ok {
+		return d, res, nil
+	}
+	return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
+		d.Name, "Node", n)
+}
+
+func get(w *model.World, r *route.Request) (any, error) {
+	_, res, err := find(w, r)
+	if err != nil {
+		return nil, err
+	}
+	return render.Resource(w, res), nil
+}
+
+func createMany(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	in := *r.Body.(*[]v1.ResourceCreate)
+	if len(in) == 0 {
+		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no resource.").
+			Because("the body is an empty list").Fix(`Send [{"resource":{"node_name":"…"}}].`)
+	}
+	var out []v1.ApiCallRc
+	for _, c := range in {
+		node := ""
+		if c.Resource != nil {
+			node = c.Resource.NodeName
+		}
+		rcs, err := create(tx, r, node, c)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, rcs...)
+	}
+	return out, nil
+}
+
+func createOne(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	in, ok := r.Body.(*v1.ResourceCreate)
+	if !ok || in == nil {
+		in = &v1.ResourceCreate{}
+	}
+	return create(tx, r, r.Param("node"), *in)
+}
+
+func create(tx *model.Tx, r *route.Request, node string, in v1.ResourceCreate) ([]v1.ApiCallRc, error) {
+	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	if node == "" {
+		return nil, apierror.New(v1.FailInvalidNodeName, "The request specifies no node.").
+			Because("field 'resource.node_name' is missing").Fix("Specify the node on which to create the resource.")
+	}
+	requested, warnings, err := definition.CheckStack(in.LayerList)
+	if err != nil {
+		return nil, err
+	}
+	spec := replica.Spec{Definition: d.Name, Node: node, Stack: replica.Stack(tx.World, d, requested)}
+	spec.Inactive = in.Active != nil && !*in.Active
+	if spec.DRBD, err = drbdRequest(&in, spec.Stack); err != nil {
+		return nil, err
+	}
+	if in.Resource != nil {
+		spec.Inactive = spec.Inactive || definition.HasFlag(in.Resource.Flags, "INACTIVE")
+		spec.EBSInitiator = definition.HasFlag(in.Resource.Flags, "EBS_INITIATOR")
+		if spec.Diskless, err = ParseDisklessFlags(in.Resource.Flags, spec.Stack); err != nil {
+			return nil, err
+		}
+		if spec.Props, _, err = apicall.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
+			return nil, err
+		}
+	}
+	layersGiven := len(requested)+len(d.Stack) > 0
+	applyStorageServiceDefaults(tx.World, &spec, layersGiven)
+	if in.DRBDClient && spec.Diskless == model.Diskful {
+		spec.Diskless = model.DRBDDiskless
+	}
+	warnings = append(warnings, unusedPoolWarning(tx.World, spec)...)
+	rcs, err := addOrConvert(tx, d, spec, requested)
+	return append(rcs, warnings...), err
+}
+
+// addOrConvert creates a replica, or makes the one that the node has match the request.
+func addOrConvert(tx *model.Tx, d *model.Definition, spec replica.Spec, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+	if rcs, handled, err := convertExisting(tx, d, spec, layers); handled {
+		return rcs, err
+	}
+	old, existed := tx.Resources.Get(d.Name, spec.Node)
+	rcs, err := placement.AddManually(tx, d, spec)
+	if err == nil && existed && old.Deleting != nil {
+		var converted []v1.ApiCallRc
+		converted, err = applyToUndeleted(tx, spec, layers)
+		rcs = append(rcs, converted...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return rcs, nil
+}
+
+// unusedPoolWarning warns if the request for a diskless replica names a pool that its node does not have. The name
+// is needed only when the replica gets a disk.
+func unusedPoolWarning(w *model.World, spec replica.Spec) []v1.ApiCallRc {
+	pool := spec.Props[replica.KeyPool]
+	if _, exists := w.Pools.Get(spec.Node, pool); exists || pool == "" || spec.Diskless == model.Diskful {
+		return nil
+	}
+	return []v1.ApiCallRc{{
+		RetCode:    v1.WarnNoEffect,
+		Message:    "Storage pool '" + pool + "' is not used.",
+		Cause:      "The replica is diskless, and node '" + spec.Node + "' has no such pool.",
+		Correction: "Omit the storage pool.",
+	}}
+}
+
+// ParseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.
+func ParseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
+	out := model.Diskful
+	for _, f := range flags {
+		switch strings.ToUpper(f) {
+		case "DISKLESS":
+			if out == model.Diskful && model.HasLayer(stack, v1.LayerTypeDrbd) {
+				out = model.DRBDDiskless
+			} else if out == model.Diskful && model.HasLayer(stack, v1.LayerTypeNvme) {
+				out = model.NVMeInitiator
+			} else if out == model.Diskful {
+				return out, disklessUnsupportedError()
+			}
+		case "DRBD_DISKLESS":
+			if !model.HasLayer(stack, v1.LayerTypeDrbd) {
+				return out, disklessUnsupportedError()
+			}
+			out = model.DRBDDiskless
+		case "TIE_BREAKER":
+			if !model.HasLayer(stack, v1.LayerTypeDrbd) {
+				return out, flagNeedsLayerError(f, v1.LayerTypeDrbd)
+			}
+			out = model.Tiebreaker
+		case "NVME_INITIATOR":
+			if !model.HasLayer(stack, v1.LayerTypeNvme) {
+				return out, flagNeedsLayerError(f, v1.LayerTypeNvme)
+			}
+			out = model.NVMeInitiator
+		case "INACTIVE", "EBS_INITIATOR":
+		default:
+			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid flag for a new resource.", f).
+				Because("field 'resource.flags' has an unknown value").
+				Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or omit the field.")
+		}
+	}
+	return out, nil
+}
+
+func flagNeedsLayerError(flag string, layer v1.LayerType) *apierror.Error {
+	return apierror.New(v1.FailInvalidLayerStack, "Cannot create a resource with the flag %s.", flag).
+		Because("its layer stack does not contain %s", layer).
+		Fix("Use a stack with %s, or remove the flag from field 'resource.flags'.", layer)
+}
+
+func disklessUnsupportedError() *apierror.Error {
+	return apierror.New(v1.FailInvalidLayerStack, "Cannot create a diskless resource.").
+		Because("its layer stack has no layer that accesses the data over the network").
+		Fix("Use a stack with DRBD or NVME, or create a diskful resource.")
+}
+
+func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceModify)
+	d, res, err := find(tx.World, r)
+	if err != nil {
+		return nil, err
+	}
+	props, msgs, err := apicall.ModifyProps(prop.Resource, res.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	next := *res
+	next.Props = props
+	tx.PutResource(&next)
+	if in.DRBDClient != nil {
+		if err := modifyClient(tx, d, &next, *in.DRBDClient); err != nil {
+			return nil, err
+		}
+	}
+	msgs = append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
+		res.Node))
+	if pool := props[model.KeyPool]; pool != "" && pool != res.Props[model.KeyPool] {
+		msgs = append(msgs, redundancy.Follow(tx, d.Name, res.Node, pool)...)
+	}
+	return msgs, nil
+}
+
+// remove marks a replica for deletion. The record is removed when its satellite reports that the replica is
+// deleted.
+func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
+	if err != nil {
+		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
+			return []v1.ApiCallRc{
+				apicall.NothingToDelete(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn",
+					r.Param("resource")),
+			}, nil
+		}
+		return nil, err
+	}
+	res, ok := tx.Resources.Get(d.Name, r.Param("node"))
+	if !ok {
+		return []v1.ApiCallRc{
+			apicall.NothingToDelete(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node",
+				r.Param("node")),
+		}, nil
+	}
+	if err := checkDeletable(tx.World, res); err != nil {
+		return nil, err
+	}
+	if err := checkLastDisk(tx, d, res); err != nil {
+		return nil, err
+	}
+	if err := checkNVMeTarget(tx.World, res); err != nil {
+		return nil, err
+	}
+	if !snapshotting.MayBePrimary(tx.World, res) {
+		tx.EndLiveMigration(d.Name, res.Node) // the record of an offline node is removed only when it returns
+	}
+	out, keptAsTiebreaker := applyTiebreakerChoice(tx, d, res, r.Bool("keep_tiebreaker", false))
+	if keptAsTiebreaker {
+		return out, nil
+	}
+	if res.Deleting == nil {
+		now := tx.Now
+		next := *res
+		next.Deleting = &now
+		tx.PutResource(&next)
+	} else {
+		replica.RetryDeletion(tx, res)
+		r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
+	}
+	trash.Keep(tx, d.Name)
+	return append([]v1.ApiCallRc{
+		apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
+	}, out...), nil
+}
+
+func inUseError(res *model.Resource) error {
+	return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", res.Definition, res.Node).
+		Because("its device is open").Fix("Unmount it or stop the application that uses it.").
+		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
+}
+
+// checkDeletable rejects the deletion of a replica that an application or a snapshot depends on.
+func checkDeletable(w *model.World, res *model.Resource) error {
+	if replica.IsInUse(w, res) {
+		return inUseError(res)
+	}
+	if s := snapshotting.SnapshotBlockingDeletion(w, res); s != nil {
+		return apierror.New(v1.FailExistsSnapshot,
+			"Resource '%s' on node '%s' has snapshots and cannot be deleted.", res.Definition, res.Node).
+			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete",
+				s.Name, snapshotting.KeyDeleteStrategy).
+			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to "+
+				"Dynamic, which keeps the volume under another name until the snapshot is deleted.",
+				res.Node, res.Definition, s.Name, snapshotting.KeyDeleteStrategy).
+			Ref("RscDfn", res.Definition).Ref("Node", res.Node).Ref("Snapshot", s.Name)
+	}
+	return nil
+}
+
+func autoplace(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	in, _ := r.Body.(*v1.AutoPlaceRequest)
+	if in == nil {
+		in = &v1.AutoPlaceRequest{}
+	}
+	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	stack, warnings, err := definition.CheckStack(in.LayerList)
+	if err != nil {
+		return nil, err
+	}
+	filter := v1.AutoSelectFilter{}
+	if in.SelectFilter != nil {
+		filter = *in.SelectFilter
+	}
+	if in.DisklessOnRemaining {
+		yes := true
+		filter.DisklessOnRemaining = &yes
+	}
+	group := replica.GroupCount(tx.World, d)
+	isBelowGroup := 0 < d.ReplicaCount && d.ReplicaCount < group
+	if filter.PlaceCount == nil && isBelowGroup && replica.CanReplicate(tx.World, d) {
+		// Drivers place a volume in steps, the last of which asks for the rest of the group's count.
+		filter.PlaceCount = new(v1.FlexInt(group))
+	}
+	rcs, err := placement.Autoplace(tx, &r.Placements, d.Name, &filter, stack)
+	if err != nil {
+		return nil, err
+	}
+	redundancy.RecordRequest(tx, d.Name, placement.StatedCount(&filter))
+	if filter, err = placement.FilterFor(tx.World, d, &filter); err != nil {
+		return nil, err
+	}
+	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter)), nil
+}
+
+type writeFunc = func(*model.Tx, *route.Request) ([]v1.ApiCallRc, error)
+
+// recordingCount wraps a handler that may add or remove disks.
+func recordingCount(write writeFunc) writeFunc {
+	return func(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+		rcs, err := write(tx, r)
+		if err == nil {
+			redundancy.RecordRequest(tx, r.Param("resource"), 0)
+		}
+		return rcs, err
+	}
+}

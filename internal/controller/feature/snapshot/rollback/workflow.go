@@ -1,0 +1,56 @@
+package rollback
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Workflow returns the workflow for registration in package all.
+func Workflow() operation.Workflow {
+	return operation.Workflow{Name: "finish rollbacks", Advance: advance, Waits: waits, Kinds: []operation.Kind{kind()}}
+}
+
+func waits(w *model.World, d *model.Definition) []operation.Wait {
+	if d.Rollback == nil {
+		return nil
+	}
+	wait := operation.Wait{
+		Object:  describe.DefinitionName(d.Name),
+		Desired: "the data of snapshot '" + d.Rollback.Snapshot + "'",
+	}
+	switch blocked := BlockedReason(w, d); {
+	case blocked != "":
+		wait.Missing, wait.Reason = "the new replicas", blocked
+		wait.Correction = "Fix the cause; the rollback then continues automatically."
+	case d.Deleting != nil:
+		wait.Missing = "the deletion of the old replicas"
+		wait.Reason = "they are removed first; snapshot '" + d.Rollback.SafetySnapshot + "' preserves their data"
+		if nodes := onlineNodes(w, d); len(nodes) > 0 {
+			wait.Reason = "they are removed first, currently on " + describe.NodeNames(nodes) + "; snapshot '" +
+				d.Rollback.SafetySnapshot + "' preserves their data"
+		}
+	case d.Rollback.SafetySnapshot != "":
+		wait.Missing, wait.Reason = "the new replicas", "they are being created from the snapshot and synced"
+	default:
+		var offline []string
+		for _, r := range d.Rollback.MissingReplicas {
+			offline = append(offline, r.Node)
+		}
+		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(offline),
+			"they are recreated when the nodes are back online"
+		wait.Correction = "Start the satellites on those nodes, or use 'node lost' for nodes that are permanently lost."
+	}
+	return []operation.Wait{wait}
+}
+
+// onlineNodes returns the online nodes that have yet to remove their old replicas.
+func onlineNodes(w *model.World, d *model.Definition) []string {
+	var out []string
+	for r := range w.Resources.Under(d.Name) {
+		if w.Online(r.Node) {
+			out = append(out, r.Node)
+		}
+	}
+	return out
+}

@@ -1,0 +1,201 @@
+// Package snapshot implements the endpoints that list, create, modify and delete snapshots, and that restore,
+// roll back or clone resources from them.
+package snapshot
+
+import (
+	"slices"
+
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const path = "/resource-definitions/{resource}/snapshots"
+
+// Routes returns the snapshot endpoints.
+func Routes() []route.Route {
+	return []route.Route{
+		{Method: "GET", Path: "/view/snapshots", Read: listAll},
+		{Method: "GET", Path: path, Read: list},
+		{Method: "GET", Path: path + "/{snapshot}", Read: get},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    v1.MaskSnapshot | v1.MaskCreate,
+			Body:    route.New[v1.Snapshot],
+			Write:   create,
+		},
+		{Method: "POST", Path: "/actions/snapshot/multi", Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate,
+			Body: route.New[v1.CreateMultiSnapshotRequest], Write: createMulti},
+		{
+			Method: "PUT",
+			Path:   path + "/{snapshot}",
+			Mask:   v1.MaskSnapshot | v1.MaskModify,
+			Body:   route.New[v1.SnapshotModify],
+			Write:  modify,
+		},
+		{Method: "DELETE", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskDelete, Write: remove},
+		{
+			Method: "POST",
+			Path:   "/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}",
+			Mask:   v1.MaskVolumeDefinition | v1.MaskCreate,
+			Body:   route.New[v1.SnapshotRestore],
+			Write:  restoreVolumes,
+		},
+		{
+			Method: "POST",
+			Path:   "/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}",
+			Mask:   v1.MaskResource | v1.MaskCreate,
+			Body:   route.New[v1.SnapshotRestore],
+			Write:  restoreResource,
+		},
+		{
+			Method:       "POST",
+			Path:         "/resource-definitions/{resource}/snapshot-rollback/{snapshot}",
+			Mask:         v1.MaskSnapshot | v1.MaskModify,
+			Body:         route.New[v1.SnapshotRollback],
+			BodyOptional: true,
+			Write:        rollBack,
+		},
+		{
+			Method:      "POST",
+			Path:        "/resource-definitions/{resource}/clone",
+			Success:     201,
+			Mask:        v1.MaskResourceDefinition | v1.MaskCreate,
+			Body:        route.New[v1.ResourceDefinitionCloneRequest],
+			Write:       clone,
+			WrapSuccess: cloneResponse,
+		},
+		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
+	}
+}
+
+func listAll(w *model.World, r *route.Request) (any, error) {
+	nodes, names := route.NameFilter(r, "nodes"), route.NameFilter(r, "resources")
+	out := []v1.Snapshot{}
+	for s := range w.Snapshots.All {
+		onNode := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+			return nodes.Has(n.Node)
+		})
+		if onNode && names.Has(s.Definition) && !s.ForScrub {
+			out = append(out, render.Snapshot(w, s))
+		}
+	}
+	return route.Page(r, out), nil
+}
+
+func list(w *model.World, r *route.Request) (any, error) {
+	d, err := apicall.FindDefinition(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	out := []v1.Snapshot{}
+	for s := range w.UserSnapshots(d.Name) {
+		out = append(out, render.Snapshot(w, s))
+	}
+	return route.Page(r, out), nil
+}
+
+func get(w *model.World, r *route.Request) (any, error) {
+	s, err := find(w, r, v1.FailNotFoundSnapshot)
+	if err != nil {
+		return nil, err
+	}
+	return render.Snapshot(w, s), nil
+}
+
+func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	rcs, err := markDeleted(tx, r)
+	if err != nil {
+		return nil, err
+	}
+	return append(rcs, resourcedefinition.RemoveIfEmpty(tx, r)...), nil
+}
+
+// markDeleted marks a snapshot for deletion on all nodes or on the requested nodes. A node is removed from the
+// snapshot when its satellite reports the deletion, and the snapshot is removed with its last node.
+func markDeleted(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	rd, name := r.Param("resource"), r.Param("snapshot")
+	s, ok := tx.Snapshots.Get(rd, name)
+	if !ok {
+		return []v1.ApiCallRc{
+			apicall.NothingToDelete(describe.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name),
+		}, nil
+	}
+	var nodes []string
+	var out []v1.ApiCallRc
+	if requested := r.List("nodes"); len(requested) > 0 {
+		for _, n := range requested {
+			if part, has := s.OnNode(n); has {
+				nodes = append(nodes, part.Node)
+				continue
+			}
+			out = append(out, apicall.NothingToDelete(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn",
+				s.Definition,
+				"Snapshot", s.Name, "Node", n))
+		}
+	} else {
+		for _, n := range s.Nodes {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return out, nil
+	}
+	if err := checkDeletable(tx.World, s, nodes); err != nil {
+		return nil, err
+	}
+	snapshotting.Delete(tx, s, nodes...)
+	return append([]v1.ApiCallRc{
+		apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition,
+			"Snapshot", s.Name),
+	}, out...), nil
+}
+
+// checkDeletable returns an error if the snapshot is still needed on any of the nodes.
+func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
+	if s.Group != "" {
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("it is still being taken").
+			Fix("Repeat the command when 'snapshot list -r %s' shows it as Successful.", s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	for _, n := range nodes {
+		if to, inProgress := restoring.ReplicaInProgress(w, s, n); inProgress {
+			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+				Because("resource '%s' is being restored from it on node '%s'", to.Definition, to.Node).
+				Fix("Wait until the restore has finished (see 'resource list -r %s') and repeat the "+
+					"command, or delete that resource first.",
+					to.Definition).
+				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
+		}
+	}
+	if t := snapshotting.TransferUsing(w, s); t != nil && t.Kind == model.TransferMove {
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("it is being moved off node '%s'", t.PreferredNode).
+			Fix("Wait for that, or run 'operation cancel %s'.", t.Operation).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	} else if t != nil {
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("a %s with remote '%s' needs it", route.TransferKindName(t.Kind), t.Remote).
+			Fix("Repeat the command when 'backup list %s' shows that it has finished, "+
+				"or abort it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	if rollback.IsSnapshotNeeded(w, s) {
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("a running rollback of the resource needs it").
+			Fix("Repeat the command when 'resource list -r %s' shows the resource as created.", s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	return nil
+}
