@@ -1,4 +1,4 @@
-package resource
+package resource_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -47,7 +48,7 @@ func BenchmarkResources(b *testing.B) {
 	req := &route.Request{Query: url.Values{}}
 	b.ReportAllocs()
 	for b.Loop() {
-		rows, err := listResources(w, req)
+		rows, err := resource.ViewRoutes()[0].Read(w, req)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package resource
+package resource_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -40,7 +41,7 @@ func TestPagination(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, err := listResources(w, &route.Request{Query: q})
+		body, err := resource.ViewRoutes()[0].Read(w, &route.Request{Query: q})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package snapshot
+package snapshot_test
 
 import (
 	"fmt"
@@ -7,9 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
+
+const keep = "AutoSnapshot/Keep"
 
 // TestExpiredAutomatic takes a snapshot every hour for three weeks and checks how many remain.
 func TestExpiredAutomatic(t *testing.T) {
@@ -19,11 +22,11 @@ func TestExpiredAutomatic(t *testing.T) {
 		want  int
 	}{
 		{nil, 10},
-		{map[string]string{keyKeep: "3"}, 3},
-		{map[string]string{keyKeep: "0"}, 21 * 24},
-		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepHourly": "24"}, 24},
-		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepDaily": "7"}, 7},
-		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 4},
+		{map[string]string{keep: "3"}, 3},
+		{map[string]string{keep: "0"}, 21 * 24},
+		{map[string]string{keep: "1", "AutoSnapshot/KeepHourly": "24"}, 24},
+		{map[string]string{keep: "1", "AutoSnapshot/KeepDaily": "7"}, 7},
+		{map[string]string{keep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 4},
 	} {
 		now, n := start, 0
 		w := model.NewWorld()
@@ -43,12 +46,12 @@ func TestExpiredAutomatic(t *testing.T) {
 				ScheduledAt: &at,
 			})
 			d, _ := tx.Definitions.Get("data")
-			for _, s := range ExpiredAutomatic(tx.World, d) {
+			for _, s := range snapshot.ExpiredAutomatic(tx.World, d) {
 				tx.DeleteSnapshot("data", s.Name)
 			}
 			w = tx.Commit(uint64(i + 2))
 		}
-		remaining := automaticSnapshots(w, "data")
+		remaining := slices.Collect(w.Snapshots.Under("data"))
 		if len(remaining) != c.want {
 			names := slices.Collect(func(yield func(string) bool) {
 				for _, s := range remaining {
@@ -67,7 +70,7 @@ func TestClockJumps(t *testing.T) {
 	start := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
 	tx := model.NewWorld().Begin(model.Env{})
 	d := &model.Definition{Name: "data", Volumes: []model.VolumeDefinition{{}},
-		Props: map[string]string{keyIntervalMinutes: "60", keyKeep: "2", "AutoSnapshot/KeepHourly": "12"}}
+		Props: map[string]string{"AutoSnapshot/RunEvery": "60", keep: "2", "AutoSnapshot/KeepHourly": "12"}}
 	tx.PutDefinition(d)
 	tx.PutResource(&model.Resource{Definition: "data", Node: "n1", Created: &start})
 	for i := range 60 {
@@ -75,12 +78,12 @@ func TestClockJumps(t *testing.T) {
 		if i >= 20 && i < 23 {
 			now = now.AddDate(10, 0, 0)
 		}
-		if at, _ := NextAutomatic(tx.World, d, now); at.After(now) {
+		if at, _ := snapshot.NextAutomatic(tx.World, d, now); at.After(now) {
 			t.Fatalf("hour %d: the next snapshot is due only at %s", i, at)
 		}
 		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprint(i), ScheduledAt: &now,
 			Props: map[string]string{snapshotting.KeySequence: fmt.Sprint(i)}})
-		for _, s := range ExpiredAutomatic(tx.World, d) {
+		for _, s := range snapshot.ExpiredAutomatic(tx.World, d) {
 			tx.DeleteSnapshot("data", s.Name)
 		}
 		// Each jump shifts the ages by an hour.
