@@ -15,33 +15,11 @@ func (s *BackupService) List(ctx context.Context, remote string, opts ...Option)
 	return get[v1.BackupList](ctx, s.c, path("remotes", remote, "backups"), opts)
 }
 
-// Create starts a backup.
-func (s *BackupService) Create(ctx context.Context, remote string, b v1.BackupCreate, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups"), b, opts)
-}
-
 // Delete deletes the backups selected by the query parameters "id", "id_prefix", "timestamp",
 // "resource_name", "node_name", "all", "all_local_cluster" or "s3key". It also accepts "cascading", "dryrun"
 // and "keep_snaps".
 func (s *BackupService) Delete(ctx context.Context, remote string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("remotes", remote, "backups"), nil, opts)
-}
-
-// Restore starts restoring a backup.
-func (s *BackupService) Restore(
-	ctx context.Context, remote string, r v1.BackupRestore, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "restore"), r, opts)
-}
-
-// Abort stops a running backup or restore.
-func (s *BackupService) Abort(ctx context.Context, remote string, a v1.BackupAbort, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "abort"), a, opts)
-}
-
-// Verify starts a verification or a restore test of a backup.
-func (s *BackupService) Verify(ctx context.Context, remote string, b v1.BackupVerify, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "verify"), b, opts)
 }
 
 // RestoreAll starts to restore many resources. The reply refers to its operation with v1.RefOperation.
@@ -59,26 +37,6 @@ func (s *BackupService) Retention(
 	return doJSON[[]v1.RetentionDecision](ctx, s.c, http.MethodPost, target, r, opts)
 }
 
-// Ship starts shipping a resource to another cluster.
-func (s *BackupService) Ship(ctx context.Context, remote string, b v1.BackupShip, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "ship"), b, opts)
-}
-
-// Receive asks the cluster to fetch a snapshot from a node of another cluster.
-func (s *BackupService) Receive(ctx context.Context, b v1.BackupReceive, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "receive"), b, opts)
-}
-
-// ReceiveStatus returns the state of the transfer that Receive started with the given ID.
-func (s *BackupService) ReceiveStatus(ctx context.Context, id string, opts ...Option) (v1.BackupReceived, error) {
-	return get[v1.BackupReceived](ctx, s.c, path("internal", "backups", "receive", id), opts)
-}
-
-// AbortReceive aborts the transfer with the given ID.
-func (s *BackupService) AbortReceive(ctx context.Context, id string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("internal", "backups", "receive", id), nil, opts)
-}
-
 // LinstorBase asks a LINSTOR cluster which snapshot it already has.
 func (s *BackupService) LinstorBase(
 	ctx context.Context, r v1.LinstorBaseRequest, opts ...Option,
@@ -91,13 +49,6 @@ func (s *BackupService) LinstorShip(
 	ctx context.Context, r v1.LinstorShipRequest, opts ...Option,
 ) (v1.LinstorShip, error) {
 	return doJSON[v1.LinstorShip](ctx, s.c, http.MethodPost, path("internal", "backups", "requestShip"), r, opts)
-}
-
-// LinstorReceive notifies a LINSTOR cluster of the address at which a node waits for that cluster's snapshot.
-func (s *BackupService) LinstorReceive(
-	ctx context.Context, r v1.LinstorReceiveRequest, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "requestReceive"), r, opts)
 }
 
 // LinstorDone notifies a LINSTOR cluster that its snapshot has arrived.
@@ -116,20 +67,6 @@ func (s *BackupService) Info(
 // and the query parameter "snap_to_node".
 func (s *BackupService) Queue(ctx context.Context, opts ...Option) (v1.BackupQueues, error) {
 	return get[v1.BackupQueues](ctx, s.c, path("view", "backup", "queue"), opts)
-}
-
-// EnableSchedule enables scheduled backups to the remote.
-func (s *BackupService) EnableSchedule(
-	ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "enable"), b, opts)
-}
-
-// DisableSchedule disables scheduled backups to the remote.
-func (s *BackupService) DisableSchedule(
-	ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "disable"), b, opts)
 }
 
 // DeleteSchedule removes the setting that EnableSchedule or DisableSchedule stored. It accepts the query

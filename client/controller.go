@@ -19,41 +19,9 @@ func (s *ControllerService) Version(ctx context.Context, opts ...Option) (v1.Con
 	return v, err
 }
 
-// Properties returns the cluster's properties.
-func (s *ControllerService) Properties(ctx context.Context, opts ...Option) (map[string]string, error) {
-	return get[map[string]string](ctx, s.c, path("controller", "properties"), opts)
-}
-
-// Modify changes the cluster's properties.
-func (s *ControllerService) Modify(ctx context.Context, m v1.ControllerPropsModify, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "properties"), m, opts)
-}
-
 // DeleteProperty removes one property.
 func (s *ControllerService) DeleteProperty(ctx context.Context, key string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("controller", "properties", key), nil, opts)
-}
-
-// PropertiesInfo returns the properties that can be set on the controller.
-func (s *ControllerService) PropertiesInfo(ctx context.Context, opts ...Option) (map[string]v1.PropsInfo, error) {
-	return get[map[string]v1.PropsInfo](ctx, s.c, path("controller", "properties", "info"), opts)
-}
-
-// AllPropertiesInfo returns the properties of all kinds of objects.
-func (s *ControllerService) AllPropertiesInfo(
-	ctx context.Context, opts ...Option,
-) (map[string]map[string]v1.PropsInfo, error) {
-	return get[map[string]map[string]v1.PropsInfo](ctx, s.c, path("controller", "properties", "info", "all"), opts)
-}
-
-// Config returns the controller's configuration.
-func (s *ControllerService) Config(ctx context.Context, opts ...Option) (v1.ControllerConfig, error) {
-	return get[v1.ControllerConfig](ctx, s.c, path("controller", "config"), opts)
-}
-
-// SetConfig changes log levels.
-func (s *ControllerService) SetConfig(ctx context.Context, cfg v1.ControllerConfig, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("controller", "config"), cfg, opts)
 }
 
 // BackupDatabase creates a database backup.
@@ -75,11 +43,6 @@ func (s *ControllerService) QueryMaxVolumeSize(
 	return doJSON[v1.MaxVolumeSizes](ctx, s.c, http.MethodOptions, path("query-max-volume-size"), f, opts)
 }
 
-// Tokens returns the authentication tokens, without their secrets.
-func (s *ControllerService) Tokens(ctx context.Context, opts ...Option) (v1.AuthTokenListResponse, error) {
-	return get[v1.AuthTokenListResponse](ctx, s.c, path("controller", "auth", "token"), opts)
-}
-
 // CreateToken creates a token. Its secret is returned only once, in the reply's "token" reference.
 func (s *ControllerService) CreateToken(ctx context.Context, t v1.CreateAuthToken, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("controller", "auth", "token"), t, opts)
@@ -97,26 +60,9 @@ func (s *ControllerService) DeleteToken(ctx context.Context, id int64, opts ...O
 	return s.c.change(ctx, http.MethodDelete, path("controller", "auth", "token", formatInt(id)), nil, opts)
 }
 
-// InitTokenAuth enables token authentication.
-func (s *ControllerService) InitTokenAuth(
-	ctx context.Context, r v1.InitAuthTokenRequest, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "auth", "initialize-token-auth"), r, opts)
-}
-
-// Compare returns the steps that each node would run to match the controller's desired state.
-func (s *ControllerService) Compare(ctx context.Context, opts ...Option) (v1.Comparison, error) {
-	return get[v1.Comparison](ctx, s.c, path("controller", "comparison"), opts)
-}
-
 // Confirm ends safe mode, so that the controller sends instructions to the nodes again. See v1.Comparison.
 func (s *ControllerService) Confirm(ctx context.Context, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("controller", "comparison"), nil, opts)
-}
-
-// RotateCA replaces the certificate authority with which the controller and the satellites authenticate each other.
-func (s *ControllerService) RotateCA(ctx context.Context, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "rotate-ca"), nil, opts)
 }
 
 // SpaceReport returns the space report as text.
@@ -140,9 +86,4 @@ func (s *ControllerService) DownloadSosReport(
 	ctx context.Context, opts ...Option,
 ) (content []byte, name string, err error) {
 	return s.c.download(ctx, path("sos-report", "download"), opts)
-}
-
-// Recover rebuilds the database from the records on the nodes.
-func (s *ControllerService) Recover(ctx context.Context, r v1.RecoveryRequest, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "recovery"), r, opts)
 }

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
@@ -19,14 +18,4 @@ func (s *ErrorReportService) List(ctx context.Context, opts ...Option) ([]v1.Err
 func (s *ErrorReportService) Get(ctx context.Context, id string, opts ...Option) (v1.ErrorReport, error) {
 	return getOne[v1.ErrorReport](ctx, s.c, path("error-reports", id),
 		append([]Option{Query("withContent", "true")}, opts...))
-}
-
-// Delete removes the reports that match.
-func (s *ErrorReportService) Delete(ctx context.Context, d v1.ErrorReportDelete, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPatch, path("error-reports"), d, opts)
-}
-
-// DeleteOne removes one report.
-func (s *ErrorReportService) DeleteOne(ctx context.Context, id string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("error-reports", id), nil, opts)
 }

@@ -11,23 +11,6 @@ import (
 // reply refers to its operation with v1.RefOperation.
 type MoveService struct{ c *Client }
 
-// Drain moves all replicas and snapshots off a storage pool.
-func (s *MoveService) Drain(ctx context.Context, node, pool string, r v1.MoveRequest, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools", pool, "drain"), r, opts)
-}
-
-// Rebuild recreates the failed disks in a storage pool.
-func (s *MoveService) Rebuild(
-	ctx context.Context, node, pool string, r v1.RebuildRequest, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools", pool, "rebuild"), r, opts)
-}
-
-// Rebalance evens out the usage of the storage pools.
-func (s *MoveService) Rebalance(ctx context.Context, r v1.RebalanceRequest, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("actions", "rebalance"), r, opts)
-}
-
 // Move moves the disk of a resource on a node, or on all nodes if node is empty.
 func (s *MoveService) Move(
 	ctx context.Context, resource, node string, r v1.MoveRequest, opts ...Option,

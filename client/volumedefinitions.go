@@ -10,13 +10,6 @@ import (
 // VolumeDefinitionService calls the endpoints of volume definitions.
 type VolumeDefinitionService struct{ c *Client }
 
-// List returns the volume definitions of a resource.
-func (s *VolumeDefinitionService) List(
-	ctx context.Context, resource string, opts ...Option,
-) ([]v1.VolumeDefinition, error) {
-	return get[[]v1.VolumeDefinition](ctx, s.c, path("resource-definitions", resource, "volume-definitions"), opts)
-}
-
 // Get returns one volume definition.
 func (s *VolumeDefinitionService) Get(
 	ctx context.Context, resource string, nr int32, opts ...Option,
@@ -24,13 +17,6 @@ func (s *VolumeDefinitionService) Get(
 	return get[v1.VolumeDefinition](ctx, s.c,
 		path("resource-definitions", resource, "volume-definitions", formatInt(nr)),
 		opts)
-}
-
-// Create adds a volume.
-func (s *VolumeDefinitionService) Create(
-	ctx context.Context, resource string, d v1.VolumeDefinitionCreate, opts ...Option,
-) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "volume-definitions"), d, opts)
 }
 
 // Modify changes a volume's size, flags or properties.
@@ -57,12 +43,4 @@ func (s *VolumeDefinitionService) SetPassphrase(
 ) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut,
 		path("resource-definitions", resource, "volume-definitions", formatInt(nr), "encryption-passphrase"), p, opts)
-}
-
-// PropertiesInfo returns the properties that can be set on a volume definition.
-func (s *VolumeDefinitionService) PropertiesInfo(
-	ctx context.Context, resource string, opts ...Option,
-) (map[string]v1.PropsInfo, error) {
-	return get[map[string]v1.PropsInfo](ctx, s.c,
-		path("resource-definitions", resource, "volume-definitions", "properties", "info"), opts)
 }

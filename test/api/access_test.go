@@ -12,27 +12,8 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 )
-
-// TestEveryEndpointHasAuthzRule checks that the table in package authz has a row for every endpoint and no
-// row for an endpoint that does not exist.
-func TestEveryEndpointHasAuthzRule(t *testing.T) {
-	run(t, 0, func(e *env) {
-		endpoints := e.Controller().Endpoints()
-		authzRoutes := authz.Routes()
-		for _, endpoint := range endpoints {
-			if !slices.Contains(authzRoutes, endpoint) {
-				t.Errorf("%s has no row in internal/controller/api/authz/routes.go; "+
-					"add a row that defines who may call it", endpoint)
-			}
-		}
-		for _, route := range authzRoutes {
-			if !slices.Contains(endpoints, route) {
-				t.Errorf("%s has a row in internal/controller/api/authz/routes.go, but is not an endpoint", route)
-			}
-		}
-	})
-}
 
 // runWithTokenAuth runs a test on a cluster with token authentication enabled. It passes two things to the
 // test: sendAs, which sends a request with a given token, and rootToken, the administrator's token.
@@ -52,10 +33,11 @@ func runWithTokenAuth(
 
 func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 	runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, rootToken string) {
-		for _, endpoint := range e.Controller().Endpoints() {
+		for _, declared := range server.Endpoints() {
+			endpoint := declared.Pattern
 			method, path, _ := strings.Cut(endpoint, " ")
 			want := http.StatusUnauthorized
-			if authz.IsPublic(endpoint) {
+			if declared.Access == authz.Anyone {
 				want = http.StatusOK
 			}
 			if strings.Contains(path, "/internal/backups/request") {

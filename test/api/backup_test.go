@@ -2,15 +2,12 @@ package api
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
@@ -125,18 +122,18 @@ DELETE /v1/remotes/s3r/backups?all=true`
 				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
 			path, _, _ := strings.Cut(parts[1], "?")
-			for _, rt := range slices.Concat(remote.Routes(), backup.Routes(), schedule.Routes()) {
-				if rt.Method == parts[0] && pathMatches("/v1"+rt.Path, path) {
-					covered[rt.Method+rt.Path] = true
+			for _, rt := range backup.Feature().Routes {
+				if rt.Method() == parts[0] && pathMatches(rt.Path(), path) {
+					covered[rt.Method()+rt.Path()] = true
 				}
 			}
 		}
-		for _, rt := range slices.Concat(remote.Routes(), backup.Routes(), schedule.Routes()) {
-			if strings.Contains(rt.Path, "/backups/request") {
+		for _, rt := range backup.Feature().Routes {
+			if strings.Contains(rt.Path(), "/backups/request") {
 				continue // called only by LINSTOR controllers
 			}
-			if rt.Write != nil && !covered[rt.Method+rt.Path] {
-				t.Errorf("%s %s is not covered by a dry run", rt.Method, rt.Path)
+			if rt.Write != nil && !covered[rt.Method()+rt.Path()] {
+				t.Errorf("%s %s is not covered by a dry run", rt.Method(), rt.Path())
 			}
 		}
 		if list := decode[v1.BackupList](e.mustSend(http.MethodGet, "/v1/remotes/s3r/backups",

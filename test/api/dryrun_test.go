@@ -200,19 +200,19 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
 		}
-		for _, rt := range server.PureRoutes() {
+		for _, rt := range server.Endpoints() {
 			if rt.Write == nil || slices.ContainsFunc(strings.Fields(skippedEndpoints), func(p string) bool {
-				return strings.Contains(rt.Path, p)
+				return strings.Contains(rt.Path(), p)
 			}) {
 				continue
 			}
-			if rt.Method != http.MethodPost && rt.Path == "/encryption/passphrase" {
+			if rt.Method() != http.MethodPost && rt.Path() == "/v1/encryption/passphrase" {
 				continue // there is no passphrase to enter or change
 			}
 			if !slices.ContainsFunc(covered, func(a [2]string) bool {
-				return a[0] == rt.Method && pathMatches("/v1"+rt.Path, a[1])
+				return a[0] == rt.Method() && pathMatches(rt.Path(), a[1])
 			}) {
-				t.Errorf("%s %s is not covered by a dry run", rt.Method, rt.Path)
+				t.Errorf("%s %s is not covered by a dry run", rt.Method(), rt.Path())
 			}
 		}
 	})

@@ -16,7 +16,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
 const openAPIPath = "../../docs/reference/openapi.json"
@@ -39,7 +39,8 @@ var openAPI = sync.OnceValue(func() *openapi3.T {
 // endpointMux finds the endpoint of a request in the same way as the server.
 var endpointMux = sync.OnceValue(func() *http.ServeMux {
 	mux := http.NewServeMux()
-	for _, pattern := range authz.Routes() {
+	for _, endpoint := range server.Endpoints() {
+		pattern := endpoint.Pattern
 		mux.Handle(pattern, http.NotFoundHandler())
 	}
 	return mux
@@ -106,9 +107,10 @@ func TestOpenAPIDocumentIsServedAndComplete(t *testing.T) {
 		if !bytes.Equal(e.mustSend("GET", "/v1/openapi.json", "").body, want) {
 			t.Errorf("the served document differs from %s; run make docs", openAPIPath)
 		}
-		for _, pattern := range e.Controller().Endpoints() {
+		for _, endpoint := range server.Endpoints() {
+			pattern := endpoint.Pattern
 			if operationOf(pattern) == nil {
-				t.Errorf("%s is missing from the OpenAPI document; add it to test/reference/testdata", pattern)
+				t.Errorf("%s is missing from the OpenAPI document; run make docs", pattern)
 			}
 		}
 	})
@@ -124,7 +126,8 @@ func TestReadsMatchOpenAPI(t *testing.T) {
 		e.mustSend("POST", "/v1/resource-groups/grp/volume-groups", `{}`)
 		e.mustSend("POST", "/v1/resource-definitions/data/snapshots", `{"name":"snap"}`)
 		e.mustSend("PUT", "/v1/key-value-store/instance", `{"override_props":{"a":"b"}}`)
-		for _, pattern := range e.Controller().Endpoints() {
+		for _, endpoint := range server.Endpoints() {
+			pattern := endpoint.Pattern
 			path, isRead := strings.CutPrefix(pattern, "GET ")
 			if !isRead || strings.Contains(path, "/events") || strings.Contains(path, "/sos-report") {
 				continue
@@ -138,7 +141,7 @@ func TestReadsMatchOpenAPI(t *testing.T) {
 
 func TestValidateResponseRejectsMismatches(t *testing.T) {
 	for body, valid := range map[string]bool{
-		`{"name":"n1"}`: true, `{"name":1}`: false, `{"nome":"n1"}`: false, `[]`: false,
+		`{"name":"n1"}`: true, `{}`: false, `{"name":1}`: false, `{"nome":"n1"}`: false, `[]`: false,
 		`{"net_interfaces":[{"nome":"default"}]}`: false,
 	} {
 		w := httptest.NewRecorder()

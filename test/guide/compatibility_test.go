@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
@@ -169,7 +170,11 @@ func servedCalls(t *testing.T, requests map[string]bool) (out []string) {
 		c := cluster.New(t, nil)
 		c.StartController()
 		defer c.Close()
-		for _, call := range slices.Sorted(slices.Values(c.Controller().Endpoints())) {
+		var calls []string
+		for _, e := range server.Endpoints() {
+			calls = append(calls, e.Pattern)
+		}
+		for _, call := range slices.Sorted(slices.Values(calls)) {
 			method, path, _ := strings.Cut(call, " ")
 			if strings.HasPrefix(path, "/api/v2") {
 				continue // LINSTOR Gateway API

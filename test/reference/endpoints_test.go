@@ -2,121 +2,61 @@ package reference
 
 import (
 	"cmp"
-	"net/http"
 	"reflect"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
 // replies is the response of most mutating requests, and of errors.
 const replies = "[]ApiCallRc"
 
-// endpoint combines a line of testdata/endpoints.txt with what the endpoint's route declares.
+// endpoint is the declaration of an endpoint, with the defaults filled in.
 type endpoint struct {
-	// pattern is the pattern that the server registers, such as "GET /v1/nodes/{node}".
-	pattern, method, path, group, summary string
+	server.Endpoint
+	method, path string
 	// request, response and failure are Go types of api/v1, with | between alternatives, or a media type.
 	request, response, failure string
-	optionalBody               bool
-	status                     int
 	query                      []string
 }
 
-// changesState reports whether the endpoint accepts dry_run.
-func (e endpoint) changesState() bool { return slices.Contains(e.query, "dry_run") }
-
 func loadEndpoints(t *testing.T) (list []endpoint) {
 	t.Helper()
-	declared := map[string]route.Route{}
-	for prefix, group := range map[string][]route.Route{"/v1": server.PureRoutes(), "/api/v2": gateway.Routes()} {
-		for _, r := range group {
-			declared[r.Method+" "+prefix+r.Path] = r
+	for _, declared := range server.Endpoints() {
+		if declared.Summary == "" {
+			t.Errorf("%s has no Summary", declared.Pattern)
 		}
-	}
-	missing, group := authz.Routes(), ""
-	for line := range strings.Lines(readText(t, "testdata/endpoints.txt")) {
-		if title, ok := strings.CutPrefix(line, "## "); ok {
-			group = strings.TrimSpace(title)
-		}
-		if line[0] == '#' || line[0] == '\n' {
-			continue
-		}
-		for _, text := range expandProtocols(line) {
-			e := parseEndpoint(text, declared)
-			if !slices.Contains(missing, e.pattern) || e.summary == "" {
-				t.Errorf("testdata/endpoints.txt: %s does not exist, is listed twice or has no summary", e.pattern)
-			}
-			missing = slices.DeleteFunc(missing, func(p string) bool { return p == e.pattern })
-			e.group = group
-			list = append(list, e)
-		}
-	}
-	for _, pattern := range missing {
-		t.Errorf("%s is missing from testdata/endpoints.txt", pattern)
+		list = append(list, newEndpoint(declared))
 	}
 	return list
 }
 
-// expandProtocols returns a line once for each gateway protocol if it contains PROTOCOL, or else unchanged.
-func expandProtocols(line string) (lines []string) {
-	for _, protocol := range []string{"iscsi", "nfs", "nvme-of"} {
-		lines = append(lines, strings.ReplaceAll(line, "PROTOCOL", protocol))
-	}
-	return slices.Compact(lines)
-}
-
-func parseEndpoint(line string, declared map[string]route.Route) endpoint {
-	head, summary, _ := strings.Cut(line, ": ")
-	words := strings.Fields(head)
-	e := endpoint{pattern: words[0] + " " + words[1], method: words[0], path: strings.ReplaceAll(words[1], "...", ""),
-		summary: strings.TrimSpace(summary), response: replies, failure: replies, status: http.StatusOK}
-	if strings.HasPrefix(e.path, "/api/v2/") {
+func newEndpoint(d server.Endpoint) endpoint {
+	e := endpoint{Endpoint: d, method: d.Method(), path: strings.ReplaceAll(d.Path(), "...", ""),
+		request: cmp.Or(d.Request, typeName(d.In)), response: cmp.Or(d.Response, typeName(d.Out), replies),
+		failure: replies}
+	if d.IsGateway() {
 		e.failure = "GatewayError|" + replies
+	} else if d.Failure != "" {
+		e.failure = d.Failure + "|" + replies
 	}
-	if r, ok := declared[e.pattern]; ok {
-		e.applyRoute(r)
+	if d.HasDryRun {
+		e.query = append(e.query, "dry_run")
 	}
-	for _, word := range words[2:] {
-		switch value := word[1:]; word[0] {
-		case '<':
-			e.request, e.optionalBody = strings.CutSuffix(value, "?")
-		case '>':
-			e.response = value
-		case '!':
-			e.failure = value + "|" + replies
-		case '=':
-			e.status, _ = strconv.Atoi(value)
-		default:
-			e.query = append(e.query, strings.Split(value, ",")...)
-		}
+	if d.Write != nil && !d.NoWait {
+		e.query = append(e.query, "wait")
 	}
+	e.query = append(e.query, strings.Fields(d.Query)...)
 	return e
 }
 
-func (e *endpoint) applyRoute(r route.Route) {
-	isGateway := strings.HasPrefix(e.path, "/api/v2/")
-	e.status = cmp.Or(r.Success, http.StatusOK)
-	if r.Body != nil {
-		e.request = strings.ReplaceAll(reflect.TypeOf(r.Body()).Elem().String(), "v1.", "")
-		e.optionalBody = !isGateway && (r.BodyOptional || r.Method == http.MethodPut)
+func typeName(t reflect.Type) string {
+	if t == nil {
+		return ""
 	}
-	if r.Write == nil {
-		return
-	}
-	e.query = append(e.query, "dry_run")
-	if isGateway {
-		e.query = append(e.query, "resource_timeout")
-	} else if !r.NoWait {
-		e.query = append(e.query, "wait")
-	}
+	return strings.ReplaceAll(t.String(), "v1.", "")
 }
 
 // pathParameters returns the names of the wildcards in the path.
@@ -129,10 +69,10 @@ func (e endpoint) pathParameters() (names []string) {
 
 func endpointTables(list []endpoint) (out string) {
 	for i, e := range list {
-		if i == 0 || e.group != list[i-1].group {
-			out += "\n### " + e.group + "\n" + tableHead("Endpoint", "Description", "Role")
+		if i == 0 || e.Feature != list[i-1].Feature {
+			out += "\n### " + e.Feature + "\n" + tableHead("Endpoint", "Description", "Role")
 		}
-		out += row(code(e.method+" "+e.path), e.summary, authz.RequiredRole(e.pattern).String())
+		out += row(code(e.method+" "+e.path), e.Summary, e.Access.Role().String())
 	}
 	return out
 }

@@ -19,18 +19,23 @@ func openAPIDocument(t *testing.T, types apiTypes, list []endpoint) string {
 	paths := map[string]object{}
 	var tags []object
 	for i, e := range list {
-		if i == 0 || e.group != list[i-1].group {
-			tags = append(tags, object{"name": e.group})
+		if i == 0 || e.Feature != list[i-1].Feature {
+			tags = append(tags, object{"name": e.Feature})
 		}
 		if paths[e.path] == nil {
 			paths[e.path] = object{}
 		}
 		paths[e.path][strings.ToLower(e.method)] = b.operation(e, parameters)
 	}
+	b.markRequired(list)
+	b.addRequests()
 	data, err := json.MarshalIndent(object{
 		"openapi": "3.0.3",
-		"info": object{"title": "Holdfast", "version": "1", "license": object{"name": "Apache-2.0"},
-			"description": "The REST API of the Holdfast controller. Later versions may add fields to responses."},
+		"info": object{"title": "Holdfast", "version": "1", "license": object{"name": "Apache-2.0",
+			"url": "https://www.apache.org/licenses/LICENSE-2.0"},
+			"description": "The REST API of the Holdfast controller. Later versions may add fields and " +
+				"enumeration values to responses."},
+		"servers":  []object{{"url": "/", "description": "The controller that serves this document."}},
 		"tags":     tags,
 		"paths":    paths,
 		"security": []object{{"token": []string{}}, {"password": []string{}}},
@@ -64,20 +69,20 @@ func loadParameters(t *testing.T, b schemaBuilder) object {
 }
 
 func (b schemaBuilder) operation(e endpoint, parameters object) object {
-	op := object{"operationId": operationID(e), "summary": e.summary, "tags": []string{e.group},
+	op := object{"operationId": operationID(e), "summary": e.Summary, "tags": []string{e.Feature},
 		"responses": b.responses(e)}
-	if authz.IsPublic(e.pattern) {
+	if e.Access == authz.Anyone {
 		op["security"] = []object{}
 	} else {
-		op["description"] = "Requires the role " + authz.RequiredRole(e.pattern).String() + "."
+		op["description"] = "Requires the role " + e.Access.Role().String() + "."
 	}
 	if e.request != "" {
-		op["requestBody"] = object{"required": !e.optionalBody, "content": b.content(e.request)}
+		op["requestBody"] = object{"required": !e.BodyOptional, "content": b.content(e.request)}
 	}
 	var references []object
 	for _, key := range slices.Concat(prefixed("path.", e.pathParameters()), prefixed("query.", e.query)) {
 		if parameters[key] == nil {
-			b.t.Errorf("%s: %s is missing from testdata/parameters.txt", e.pattern, key)
+			b.t.Errorf("%s: %s is missing from testdata/parameters.txt", e.Pattern, key)
 		}
 		references = append(references, object{"$ref": "#/components/parameters/" + key})
 	}
@@ -106,16 +111,17 @@ func operationID(e endpoint) string {
 
 func (b schemaBuilder) responses(e endpoint) object {
 	out := object{
-		strconv.Itoa(e.status): b.response("Success.", e.response),
+		strconv.Itoa(e.Status): b.response("Success.", e.response),
 		"default":              object{"$ref": "#/components/responses/Error"},
 	}
 	if e.failure != replies {
 		out["default"] = b.response("The request failed.", e.failure)
 	}
+	out["4XX"] = out["default"]
 	switch {
-	case e.changesState() && e.status == http.StatusOK:
+	case e.HasDryRun && e.Status == http.StatusOK:
 		out["200"] = b.response("Success, or the plan of a dry run.", e.response+"|Plan")
-	case e.changesState():
+	case e.HasDryRun:
 		out["200"] = b.response("The plan of a dry run.", "Plan")
 	}
 	return out

@@ -17,14 +17,16 @@ func TestReference(t *testing.T) {
 	endpoints := loadEndpoints(t)
 	document := openAPIDocument(t, types, endpoints)
 	files := map[string]string{
-		"docs/reference/alerts.md":        page(t, "alerts.md", alertTables(t, types)),
-		"docs/reference/api.md":           page(t, "api.md", endpointTables(endpoints)),
-		"docs/reference/configuration.md": page(t, "configuration.md", configurationTables(t)),
-		"docs/reference/crds.md":          page(t, "crds.md", crdTables(t)),
-		"docs/reference/error-codes.md":   page(t, "error-codes.md", codeTables(t)),
-		"docs/reference/metrics.md":       page(t, "metrics.md", metricTables(t)),
-		"docs/reference/properties.md":    page(t, "properties.md", propertyTables()),
-		"docs/reference/openapi.json":     document,
+		"docs/reference/alerts.md":              page(t, "alerts.md", alertTables(t, types)),
+		"docs/reference/api.md":                 page(t, "api.md", endpointTables(endpoints)),
+		"docs/reference/configuration.md":       page(t, "configuration.md", configurationTables(t)),
+		"docs/reference/crds.md":                page(t, "crds.md", crdTables(t)),
+		"docs/reference/error-codes.md":         page(t, "error-codes.md", codeTables(t)),
+		"docs/reference/metrics.md":             page(t, "metrics.md", metricTables(t)),
+		"docs/reference/properties.md":          page(t, "properties.md", propertyTables()),
+		"docs/reference/openapi.json":           document,
+		"client/generated.go":                   clientMethods(t, endpoints),
+		"test/reference/testdata/access.golden": accessTable(),
 		// A package cannot embed a file from outside its directory.
 		"internal/controller/api/rest/openapi.json": document,
 	}

@@ -1,10 +1,13 @@
 package reference
 
 import (
+	"cmp"
+	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/types"
 	"maps"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -13,8 +16,6 @@ import (
 type object = map[string]any
 
 // schemaBuilder converts Go types to schemas, and collects the named types that they refer to.
-//
-// No field is marked as required, because most types are used for both requests and responses.
 type schemaBuilder struct {
 	t     *testing.T
 	types apiTypes
@@ -71,7 +72,7 @@ func basicSchema(name string) object {
 	case "[]byte":
 		return object{"type": "string", "format": "byte"}
 	case "any", "json.RawMessage":
-		return object{"nullable": true}
+		return object{}
 	}
 	return nil
 }
@@ -85,6 +86,9 @@ func (b schemaBuilder) reference(name string) object {
 	if b.named[name] == nil {
 		b.named[name] = object{} // the type may refer to itself
 		b.named[name] = annotate(b.schemaOf(spec.Type), "description", commentText(spec.Doc))
+		if values := b.enumOf(name); len(values) > 0 {
+			b.named[name]["enum"] = values
+		}
 	}
 	return object{"$ref": "#/components/schemas/" + name}
 }
@@ -111,6 +115,9 @@ func (b schemaBuilder) properties(s *ast.StructType) object {
 		case *ast.StarExpr, *ast.ArrayType, *ast.MapType:
 			if !omitted {
 				schema = annotate(schema, "nullable", true)
+				if schema["type"] == nil {
+					schema["type"] = b.typeOf(f.Type) // nullable has no effect without it
+				}
 			}
 		}
 		out[name] = schema
@@ -128,4 +135,59 @@ func annotate(schema object, keyword string, value any) object {
 	}
 	schema[keyword] = value
 	return schema
+}
+
+// typeOf returns the JSON type of a pointer to a named type.
+func (b schemaBuilder) typeOf(pointer ast.Expr) any {
+	return cmp.Or(b.named[strings.TrimPrefix(types.ExprString(pointer), "*")]["type"], "object")
+}
+
+// enumOf returns the values of the constants of a string type.
+func (b schemaBuilder) enumOf(name string) (values []string) {
+	for _, c := range b.types.constants {
+		if c.Type != nil && types.ExprString(c.Type) == name && stringValue(c.Values[0]) != "" {
+			values = append(values, stringValue(c.Values[0]))
+		}
+	}
+	return values
+}
+
+// markRequired marks the fields that are never omitted, in the types that occur only in responses.
+func (b schemaBuilder) markRequired(list []endpoint) {
+	inRequests := schemaBuilder{t: b.t, types: b.types, named: map[string]object{}}
+	for _, e := range list {
+		if e.request != "" {
+			inRequests.parse(e.request)
+		}
+	}
+	for name, schema := range b.named {
+		fields, isStruct := b.types.specs[name].Type.(*ast.StructType)
+		if !isStruct || inRequests.named[name] != nil {
+			continue
+		}
+		var required []string
+		for _, f := range fields.Fields.List {
+			if field, omitted := jsonTag(f); !omitted && field != "" && field != "-" {
+				required = append(required, field)
+			}
+		}
+		if len(required) > 0 {
+			schema["required"] = required
+		}
+	}
+}
+
+// addRequests adds the required fields and the examples of request bodies.
+func (b schemaBuilder) addRequests() {
+	line := regexp.MustCompile(`(?m)^(\w+)([\w ]*): (.*)$`)
+	for _, m := range line.FindAllStringSubmatch(readText(b.t, "testdata/requests.txt"), -1) {
+		schema := b.named[m[1]]
+		if schema == nil {
+			b.t.Fatalf("testdata/requests.txt: no endpoint uses %s", m[1])
+		}
+		schema["example"] = json.RawMessage(m[3])
+		if required := strings.Fields(m[2]); len(required) > 0 {
+			schema["required"] = required
+		}
+	}
 }

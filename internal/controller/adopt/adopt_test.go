@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
-	"github.com/holdfast-storage/holdfast/internal/controller/server"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -70,9 +70,13 @@ func get(t *testing.T, w *model.World, request string) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range server.PureRoutes() {
-		params, ok := matchRoute(r.Path, u.Path)
-		if r.Method != http.MethodGet || !ok || r.Read == nil {
+	var routes []route.Route
+	for _, f := range all.Features() {
+		routes = append(routes, f.Routes...)
+	}
+	for _, r := range routes {
+		params, ok := matchRoute(r.Path(), "/v1"+u.Path)
+		if r.Method() != http.MethodGet || !ok || r.Read == nil {
 			continue
 		}
 		response, err := r.Read(w, &route.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})

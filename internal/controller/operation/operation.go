@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Kind defines how one kind of model.Operation proceeds. Its functions are pure; package operations calls
+// Kind defines how one kind of model.Operation proceeds. Its functions are pure; package runtime calls
 // them and executes the effects.
 type Kind struct {
 	// Name is the value of Operation.Kind. It is part of the API and of the database format.

@@ -1,8 +1,11 @@
-// Package operation defines the interface of a multi-phase change: an operation that takes several steps on
-// several nodes, in which each step depends on what the nodes have reported about the previous step. Each
-// subdirectory implements one workflow, and package all lists them. The controller's rules advance the
-// workflows. API requests that wait for completion, 'explain resource' and plans (--dry-run) use the same
-// list.
+// Package operation defines the kinds of work that outlast a request. Features declare them, and package runtime
+// executes them.
+//
+//   - A Workflow is a change in several phases, each of which waits for the reports of nodes. The rules advance it in
+//     the transaction that stores a report. Waiting requests, 'explain resource' and dry runs use the same declaration.
+//   - A Kind is an operation that users can list, wait for and cancel. It may request an effect, such as a snapshot.
+//   - A Timer is work that depends on time, such as an eviction.
+//   - A Job is work for one resource that a schedule demands, such as a backup.
 //
 // Invariants: the current phase is part of the stored objects, so a workflow resumes after a controller
 // restart at any point. A workflow that cannot proceed reports what it is waiting for.

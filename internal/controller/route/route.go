@@ -1,45 +1,52 @@
-// Package route defines how an API object is implemented: as a list of routes, each of which is a pure
-// function of the cluster state. Each subpackage implements one kind of object, and package all lists them.
-// Package rest handles the HTTP side for all routes: decoding, committing, waiting and status codes.
+// Package route is how a feature declares an endpoint. The declaration is the only one: the server's access check,
+// the OpenAPI document, the API reference and the plain methods of the Go client derive from it.
 //
-// Invariant: a route only reads a World or changes a Tx. It performs no I/O, and it obtains the time and
-// random numbers only from the Tx.
+//	           without a body   with a body
+//	reads      Read             Query
+//	changes    Command          Write
+//
+// These four take pure functions, which read a World or change a Tx, and get the time and random numbers only from
+// their arguments. Package request commits a change, or plans it for a dry run. An endpoint that needs I/O uses Fetch
+// or Act, and belongs in the subpackage effects of its feature. Package rest handles HTTP for all of them.
 package route
 
 import (
-	"iter"
-	"net/url"
+	"cmp"
+	"context"
+	"reflect"
 	"strings"
-	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
-	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Route is an API endpoint.
-type Route struct {
-	Method string
-	// Path is a net/http pattern path with {wildcards}, without the /v1 prefix.
-	Path string
-	// Success is the HTTP status of a successful response; 0 means 200.
-	Success int
-	// Body allocates the value that the request body is decoded into. It is nil if the route takes no body.
-	Body func() any
-	// BodyOptional means that the body may be omitted.
+// Spec describes an endpoint.
+type Spec struct {
+	// Name is the method that is generated for the Go client: "Trash.Restore" stands for TrashService.Restore. It is
+	// empty if that method is written by hand.
+	Name string
+	// Summary is a sentence in the imperative, for the documentation.
+	Summary string
+	// Access, AlsoFor and NotFor form the authz.Rule. The default admits only administrators.
+	Access          authz.Access
+	AlsoFor, NotFor authz.Role
+	// IsAudited puts a GET request into the audit log, like a change.
+	IsAudited bool
+	// Status is the HTTP status of a successful response; 0 means 200.
+	Status int
+	// Mask contains the operation and object bits of the return codes in the response.
+	Mask v1.Code
+	// Query lists the query parameters, separated by spaces. A change has dry_run, and a pure change also wait.
+	Query string
+	// Request, Response and Failure describe bodies that the types of the handler do not. Each is a media type, or
+	// types of api/v1 with | between the alternatives.
+	Request, Response, Failure string
+	// BodyOptional means that the body may be omitted. Write implies it for PUT.
 	BodyOptional bool
 	// MaxBodyBytes raises the limit on the size of the body, for a route that receives a document or bulk data.
 	MaxBodyBytes int64
-	// Mask contains the operation and object bits of the return codes in the response.
-	Mask v1.Code
-	// Read handles a read-only request. Exactly one of Read and Write is set.
-	Read func(w *model.World, r *Request) (any, error)
 	// NeedsCatalog means that the backup catalog of the remote in the path is loaded before the route runs.
 	NeedsCatalog bool
 	// NeedsCatalogFor, if set, decides that for each request.
@@ -54,8 +61,6 @@ type Route struct {
 	// ShouldDelay, if set, reports a condition that would make Write fail, but usually ends within seconds. The
 	// request waits that long for it to end.
 	ShouldDelay func(w *model.World, r *Request) bool
-	// Write changes the state and returns messages that describe the change.
-	Write func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
 	// WrapSuccess, if set, builds the response body of a successful request.
 	WrapSuccess func(r *Request, rcs []v1.ApiCallRc) any
 	// WrapError, if set, builds the response body of a failed request.
@@ -67,184 +72,124 @@ type Route struct {
 	ChangesFiles bool
 }
 
-// OtherCluster describes how to reach the controller of another cluster.
-type OtherCluster struct {
-	URL string
-	// Token is an API token of that cluster. It is empty if the cluster requires none.
-	Token string
-	// Fingerprint is the SHA-256 hash of the cluster's certificate, for a certificate that no trusted CA has
-	// signed.
-	Fingerprint string
-	// UntrustedFingerprint is the SHA-256 hash of a certificate that could not be verified. The token was not
-	// sent to that server.
-	UntrustedFingerprint string
-	// ID is the identity that the cluster reported. Err is the reason why it did not report one.
-	ID  string
-	Err error
-	// IsHoldfast means that the response identified the other controller as Holdfast.
-	IsHoldfast bool
+// WriteFunc changes the state and returns messages that describe the change. It may be called several times.
+type WriteFunc func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
+
+// Route is an endpoint. At most one of Read, Write, Call and Events is set.
+type Route struct {
+	// Pattern is a pattern of net/http, such as "GET /v1/nodes/{node}".
+	Pattern string
+	Spec
+	// In and Out are the types of the bodies. In is nil without a body, and Out for a list of messages.
+	In, Out reflect.Type
+	// HasDryRun is set if the endpoint changes something, and responds with a plan to a dry run.
+	HasDryRun bool
+	Read      func(w *model.World, r *Request) (any, error)
+	Write     WriteFunc
+	Call      func(ctx context.Context, r *Request) (any, error)
+	Events    *EventSource
 }
 
-// Request is a decoded API request.
-type Request struct {
-	Path  map[string]string
-	Query url.Values
-	Body  any
-	// Caller is the sender of the request. Package rest authorizes every request and its changes, so a route
-	// needs it only to hide objects or to choose defaults.
-	Caller authz.Principal
-	// Now is the time of a read-only request.
-	Now time.Time
-	// Progress returns the progress of the running transfers by ID, for a read-only request.
-	Progress func() map[string]v1.BackupProgress
-	// Monitor is set for a read-only request.
-	Monitor Monitor
-	// Catalog lists the backups on the remote. It is set for routes with NeedsCatalog.
-	Catalog *backupmanifest.Catalog
-	// Capabilities is the result of the test of the remote that ProbeRemote returned.
-	Capabilities v1.S3Capabilities
-	// OtherCluster is the cluster that ProbeCluster returned, including its response, or nil.
-	OtherCluster *OtherCluster
-	// Placements collects the decisions of the placer for plans and explanations.
-	Placements placer.Trace
-	// AwaitNodes and AwaitPools (by node and pool name) are waited for in addition to the changed resources.
-	AwaitNodes []string
-	AwaitPools [][2]string
-	// AwaitReplicas lists replicas, by resource definition and node, to wait for although the request did not
-	// change them, because the requested operation is already in progress.
-	AwaitReplicas [][2]string
-	// AwaitDevice is the replica, by resource definition and node, that must be usable even if it already existed.
-	AwaitDevice [2]string
-	// Operation is the ID of the operation that the request has started. The response waits until it has ended
-	// or continues in the background.
-	Operation string
+// Method returns the HTTP method.
+func (rt *Route) Method() string {
+	method, _, _ := strings.Cut(rt.Pattern, " ")
+	return method
 }
 
-// Param returns the value of a path wildcard.
-func (r *Request) Param(name string) string { return r.Path[name] }
-
-// Bool parses a boolean query parameter in the forms that clients use: true, True, 1 or yes.
-func (r *Request) Bool(name string, fallback bool) bool {
-	switch strings.ToLower(r.Query.Get(name)) {
-	case "":
-		return fallback
-	case "true", "1", "yes":
-		return true
-	}
-	return false
+// Path returns the path with its wildcards.
+func (rt *Route) Path() string {
+	_, path, _ := strings.Cut(rt.Pattern, " ")
+	return path
 }
 
-// List returns all values of a query parameter.
-func (r *Request) List(name string) []string { return r.Query[name] }
-
-// PageOf returns the requested offset and limit. A limit of 0 means no limit, in which case the offset is
-// ignored.
-func PageOf(r *Request) (offset, limit int) {
-	if limit = atoi(r.Query.Get("limit")); limit > 0 {
-		offset = atoi(r.Query.Get("offset"))
-	}
-	return offset, limit
+// Rule returns who may use the endpoint.
+func (rt *Route) Rule() authz.Rule {
+	return authz.Rule{Access: rt.Access, AlsoFor: rt.AlsoFor, NotFor: rt.NotFor}
 }
 
-// PageSeq returns the elements of one page of a sequence. A limit of 0 means no limit.
-func PageSeq[T any](all iter.Seq[T], offset, limit int) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		n := 0
-		for e := range all {
-			if n++; n <= offset {
-				continue
-			}
-			if !yield(e) || n == offset+limit {
-				return
-			}
-		}
-	}
+// IsMutating reports whether requests belong in the audit log, and must not come from another site.
+func (rt *Route) IsMutating() bool {
+	return rt.IsAudited || (rt.Access < authz.Readers && rt.Method() != "GET")
 }
 
-// Page applies offset and limit to a list.
-func Page[T any](r *Request, all []T) []T {
-	offset, limit := PageOf(r)
-	if limit == 0 {
-		return all
-	}
-	offset = min(offset, len(all))
-	return all[offset:min(len(all), offset+limit)]
+// IsGateway reports whether the endpoint belongs to the API of LINSTOR Gateway, which has its own error format.
+func (rt *Route) IsGateway() bool { return strings.HasPrefix(rt.Path(), "/api/v2/") }
+
+// Declare describes an endpoint that package rest serves itself.
+func Declare(pattern string, spec Spec) Route {
+	spec.Status = cmp.Or(spec.Status, 200)
+	return Route{Pattern: pattern, Spec: spec}
 }
 
-// atoi parses a non-negative decimal number. It returns 0 if s is invalid or very large.
-func atoi(s string) int {
-	n := 0
-	for _, c := range s {
-		if c < '0' || c > '9' || n > 1<<40 {
-			return 0
-		}
-		n = n*10 + int(c-'0')
+// Read declares an endpoint that reads the state.
+func Read[Out any](pattern string, read func(*model.World, *Request) (Out, error), spec Spec) Route {
+	rt := Declare(pattern, spec)
+	rt.Out = reflect.TypeFor[Out]()
+	if list, ok := any(*new(Out)).(List); ok {
+		rt.Out = list.sliceType()
 	}
-	return n
+	rt.Read = func(w *model.World, r *Request) (any, error) { return read(w, r) }
+	return rt
 }
 
-// Filter is a set of names to which a list is restricted. An empty filter matches all names.
-type Filter map[string]bool
-
-// NameFilter builds a filter from the values of a query parameter.
-func NameFilter(r *Request, key string) Filter {
-	f := Filter{}
-	for _, n := range r.List(key) {
-		f[model.Key(n)] = true
-	}
-	return f
+// Query is like Read for a request with a body.
+func Query[In, Out any](pattern string, read func(*model.World, *Request, *In) (Out, error), spec Spec) Route {
+	rt := Read(pattern, func(w *model.World, r *Request) (Out, error) { return read(w, r, r.Body.(*In)) }, spec)
+	rt.In = reflect.TypeFor[In]()
+	return rt
 }
 
-// Has reports whether name matches the filter.
-func (f Filter) Has(name string) bool { return len(f) == 0 || f[model.Key(name)] }
-
-// HasProps reports whether an object's properties match every "key" and "key=value" in the props query
-// parameter.
-func HasProps(r *Request, props map[string]string) bool {
-	for _, want := range r.List("props") {
-		k, v, exact := strings.Cut(want, "=")
-		if key, f := prop.NormalizeKey(k); f == nil {
-			k = key
-		}
-		got, ok := props[k]
-		// A secret never matches, because the filter would confirm a guess.
-		if differs := exact && got != v; !ok || differs || prop.IsSecret(k) {
-			return false
-		}
-	}
-	return true
+// Command declares an endpoint that changes the state.
+func Command(pattern string, write WriteFunc, spec Spec) Route {
+	rt := Declare(pattern, spec)
+	rt.Write, rt.HasDryRun = write, true
+	return rt
 }
 
-// New allocates an empty request body of type T.
-func New[T any]() any { return new(T) }
-
-// TransferKindName returns the name of a transfer kind for use in messages.
-func TransferKindName(kind model.TransferKind) string {
-	if kind == model.TransferRestoreTest {
-		return "restore test"
-	}
-	if kind == model.TransferVerify {
-		return "verification"
-	}
-	return string(kind)
+// Write is like Command for a request with a body, which is never nil.
+func Write[In any](pattern string, write func(*model.Tx, *Request, *In) ([]v1.ApiCallRc, error), spec Spec) Route {
+	rt := Command(pattern, func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error) {
+		rcs, err := write(tx, r, r.Body.(*In))
+		return append(rcs, UnsupportedFieldWarnings(r.Body)...), err
+	}, spec)
+	rt.In = reflect.TypeFor[In]()
+	// Clients send an empty body for a modification without changes.
+	rt.BodyOptional = rt.BodyOptional || (rt.Method() == "PUT" && !rt.IsGateway())
+	return rt
 }
 
-// Monitor provides the results of the monitoring. Callers must not modify them.
-type Monitor interface {
-	Current() *v1.IOStats
-	// History returns the series with a key from iostats.SeriesKey, for the given time up to now.
-	History(key string, span time.Duration) v1.IOHistory
-	// Events returns the recent events, newest first.
-	Events() []v1.ClusterEvent
+// Fetch declares an endpoint that needs I/O, and changes nothing.
+func Fetch[Out any](pattern string, fetch func(context.Context, *Request) (Out, error), spec Spec) Route {
+	rt := Declare(pattern, spec)
+	rt.Out = reflect.TypeFor[Out]()
+	rt.Call = func(ctx context.Context, r *Request) (any, error) { return fetch(ctx, r) }
+	return rt
 }
 
-func FindPool(w *model.World, r *Request) (*model.Pool, error) {
-	n, p := r.Param("node"), r.Param("storagepool")
-	if _, err := apicall.FindNode(w, n); err != nil {
-		return nil, err
+// NoBody is the input of an Act without a body.
+type NoBody struct{}
+
+// Act declares an endpoint that needs I/O to change something. The handler must honor Request.DryRun. If it returns a
+// v1.Plan, a dry run gets all of it, and any other request its messages.
+func Act[In, Out any](pattern string, act func(context.Context, *Request, *In) (Out, error), spec Spec) Route {
+	rt := Declare(pattern, spec)
+	rt.HasDryRun = true
+	if in := reflect.TypeFor[In](); in != reflect.TypeFor[NoBody]() {
+		rt.In = in
 	}
-	if got, ok := w.Pools.Get(n, p); ok {
-		return got, nil
+	rt.Call = func(ctx context.Context, r *Request) (any, error) {
+		in, _ := r.Body.(*In)
+		return act(ctx, r, in)
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n, p), "Node", n, "StorPoolDfn", p)
+	return rt
+}
+
+// Reply returns the result of an Act that has only messages.
+func Reply(rcs ...v1.ApiCallRc) v1.Plan { return v1.Plan{Messages: rcs} }
+
+// Events declares a stream of server-sent events.
+func Events(pattern string, source EventSource, spec Spec) Route {
+	rt := Declare(pattern, spec)
+	rt.Events, rt.Response = &source, "text/event-stream"
+	return rt
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
@@ -51,7 +51,7 @@ func All() []engine.Rule {
 // workflowRules returns the rules that advance the multi-phase workflows.
 func workflowRules() []engine.Rule {
 	var out []engine.Rule
-	for _, f := range flows.Workflows() {
+	for _, f := range all.Workflows() {
 		switch {
 		case f.Advance == nil:
 		case f.DependsOnOnline:

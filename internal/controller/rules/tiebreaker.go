@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -34,7 +34,7 @@ func NeedsRevisit(w *model.World, d *model.Definition) bool {
 		return false
 	}
 	isUndecided := drbd.DecideTiebreaker(risk.TiebreakerInput(w, d)).Action != drbd.TiebreakerKeep
-	return isUndecided || wasMissingTiebreaker(w, d) || len(flows.Waits(w, d)) > 0
+	return isUndecided || wasMissingTiebreaker(w, d) || len(all.Waits(w, d)) > 0
 }
 
 // maxDecisions limits the number of consecutive tiebreaker decisions for one definition. The longest real

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/dryrun"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -16,23 +18,18 @@ import (
 // compareTimeout limits how long a satellite may take to plan its changes.
 const compareTimeout = 20 * time.Second
 
-// Comparison holds the steps that a satellite would execute if it received its instructions.
-type Comparison struct {
-	Node  string
-	Steps []wire.PlanStep
-	// Err is set if the satellite could not be queried.
-	Err error
-}
-
 // Compare asks every satellite which steps it would execute for the desired state in w. It changes nothing, so it
 // also works in safe mode.
-func (m *Manager) Compare(ctx context.Context, w *model.World) []Comparison {
-	return queryAll(ctx, m, w, func(ctx context.Context, node string, peer link.Peer, err error) Comparison {
+func (m *Manager) Compare(ctx context.Context, w *model.World) []v1.NodePlan {
+	return queryAll(ctx, m, w, func(ctx context.Context, node string, peer link.Peer, err error) v1.NodePlan {
 		var a wire.PlanResponse
 		if err == nil {
 			a, err = peer.Plan(ctx, wire.PlanRequest{Set: desired.Node(w, node, m.fence())})
 		}
-		return Comparison{Node: node, Steps: a.Steps, Err: err}
+		if err != nil {
+			return v1.NodePlan{Node: node, Reason: err.Error()}
+		}
+		return v1.NodePlan{Node: node, Reachable: true, Steps: dryrun.Steps(a.Steps)}
 	})
 }
 

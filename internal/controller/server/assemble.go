@@ -13,31 +13,19 @@ import (
 
 	"github.com/google/uuid"
 
-	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/destruction"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
-	backupeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/backup/effects"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/notifier"
-	snapshoteffects "github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/effects"
 	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
-	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/controller/rules"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
-	"github.com/holdfast-storage/holdfast/internal/shared/model"
-	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
-	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
 // assembleSingle acquires the lease for a controller without standbys, and assembles it.
@@ -85,51 +73,16 @@ func assemble(cfg Config, db store.Store, open func(engine.Config) (*engine.Engi
 		OnErrorReport: reports.AddRemote,
 	})
 	c := &Controller{cfg: cfg, db: db, eng: eng, links: links, changeLog: changeLog, cluster: id}
-	c.addRunners()
+	routes := c.addFeatures(reports, dialer)
 	collector.Monitor = c.monitor
-	if err := c.addAPI(reports, collector, dialer); err != nil {
+	if err := c.addAPI(routes, reports, collector); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// addRunners creates the background workers that drive operations on the satellites.
-func (c *Controller) addRunners() {
-	if c.cfg.OpenRemote == nil {
-		c.cfg.OpenRemote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
-	}
-	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
-	c.housekeeping = newHousekeeping(c)
-	c.monitor = monitor.New(monitor.Config{World: eng.World, Peer: peer, Fence: fence,
-		Do: eng.Do, Dir: c.cfg.BackupDir, Log: log})
-	eng.Listen(c.monitor.OnChange)
-	c.notifier = notifier.New(eng, notifier.Sender{Transport: c.cfg.ClusterTransport}, log)
-	snapshots := snapshoteffects.New(snapshoteffects.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
-	c.backups = backupeffects.New(backupeffects.Config{
-		Engine:           eng,
-		Peer:             peer,
-		Fence:            fence,
-		OpenStore:        c.cfg.OpenRemote,
-		NewClusterClient: clusterDialer{c.cfg.ClusterTransport}.open,
-		Log:              log,
-	})
-	c.operations = runtime.New(runtime.Config{
-		Engine:   eng,
-		Kind:     flows.Kind,
-		Effects:  map[model.Effect]runtime.Effect{model.EffectTakeSnapshots: snapshots.Take},
-		Validate: rest.ValidateChange,
-		Log:      log,
-	})
-	c.schedules = schedulerunner.New(schedulerunner.Config{
-		Engine:     eng,
-		Operations: c.operations,
-		Catalog:    c.backups.Catalog,
-		Log:        log,
-	})
-}
-
 // addAPI creates the REST API and the web UI, which serves as the handler for both.
-func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Collector, dialer *satlink.Dialer) error {
+func (c *Controller) addAPI(routes []route.Route, reports *errorreport.Store, collector *metrics.Collector) error {
 	cfg := c.cfg
 	auth, err := authn.New(cfg.Access, c.eng.World, time.Now)
 	if err != nil {
@@ -140,43 +93,27 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		return err
 	}
 	api := rest.New(rest.Config{
-		Engine:           c.eng,
-		Authenticator:    auth,
-		Audit:            writeAudit,
-		Satellites:       c.links,
-		Routes:           PureRoutes(),
-		Reports:          reports,
-		Log:              cfg.Log,
-		Now:              time.Now,
-		Version:          cfg.Version,
-		Settings:         cfg.Settings,
-		SetLogLevel:      func(l v1.LogLevel) { setLevel(cfg.Level, l) },
-		LogLevel:         logLevelReader(cfg.Level),
-		CreateJoinToken:  dialer.NewJoinToken,
-		Compare:          c.links.Compare,
-		Inventories:      c.links.Inventories,
-		RequireJoinToken: cfg.RequireJoinToken,
-		DefaultWait:      cfg.DefaultWait,
-		Operations:       c.operations,
-		Progress:         c.backups.Progress,
-		Monitor:          c.monitor,
-		TestReceiver:     notifier.Sender{Transport: cfg.ClusterTransport}.Test,
-		ProbeRemote:      c.probeRemote,
-		ProbeCluster:     clusterDialer{cfg.ClusterTransport}.discover,
-		LoadCatalog:      c.backups.Catalog,
-		Export:           newExporter(cfg, c.db, c.eng),
-		BackupDir:        cfg.BackupDir,
-		LogDir:           cfg.LogDir,
-		RecentLog:        recentLogReader(cfg.RecentLog),
-		TargetRoutes:     gateway.Routes(),
-		Metrics:          collector.Handler(),
-		Observe:          collector.Observe,
+		Engine:        c.eng,
+		Authenticator: auth,
+		Audit:         writeAudit,
+		Routes:        routes,
+		Submit:        c.env.Requests.Submit,
+		Prepare:       c.services.backup.Prepare,
+		Progress:      c.services.backup.Transfers.Progress,
+		Monitor:       c.monitor,
+		DefaultWait:   cfg.DefaultWait,
+		Reports:       reports,
+		Log:           cfg.Log,
+		Now:           time.Now,
+		Version:       cfg.Version,
+		Metrics:       collector.Handler(),
+		Observe:       collector.Observe,
 	})
 	site, err := webui.New(webui.Config{
 		GUI:            guiFS(cfg.GUIDir),
 		State:          c.eng,
 		API:            api,
-		Progress:       c.backups.Progress,
+		Progress:       c.services.backup.Transfers.Progress,
 		Monitor:        c.monitor,
 		PasswordLogin:  cfg.Access.Directory != nil,
 		IsReadOnly:     readOnlyCheck(auth),
@@ -190,12 +127,13 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 		return err
 	}
 	c.eng.Listen(site.OnChange)
-	c.api, c.endpoints = site, api.Endpoints()
+	c.api = site
+	c.services.monitoring.Get = api.Get
 	return nil
 }
 
 // newExporter returns the function that exports the database, or nil if exports are disabled.
-func newExporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
+func newExporter(cfg Config, db store.Store, eng *engine.Engine) func(context.Context, io.Writer) error {
 	if cfg.Export == nil {
 		return nil
 	}

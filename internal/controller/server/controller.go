@@ -21,11 +21,8 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	backupeffects "github.com/holdfast-storage/holdfast/internal/controller/feature/backup/effects"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/monitor"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/effects/notifier"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
-	"github.com/holdfast-storage/holdfast/internal/controller/runner/schedulerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
@@ -144,20 +141,18 @@ type Config struct {
 
 // Controller is an assembled controller. Run starts it.
 type Controller struct {
-	cfg          Config
-	db           store.Store
-	eng          *engine.Engine
-	links        *satlink.Manager
-	operations   *runtime.Runner
-	schedules    *schedulerunner.Runner
-	backups      *backupeffects.Runner
-	housekeeping *housekeeping
-	monitor      *monitor.Monitor
-	notifier     *notifier.Notifier
+	cfg      Config
+	db       store.Store
+	eng      *engine.Engine
+	links    *satlink.Manager
+	env      *runtime.Env
+	services *services
+	monitor  *monitor.Monitor
+	// workers run while the controller leads and is not in safe mode.
+	workers []func(context.Context)
 	// changeLog records the changes to the database. It is nil if automatic backups are disabled.
 	changeLog *pitr.ChangeLog
 	api       http.Handler
-	endpoints []string
 	cluster   string
 	// listeners are served by Run. There are none if a test uses API directly.
 	listeners  map[net.Listener]*tls.Config
@@ -219,9 +214,6 @@ func New(ctx context.Context, cfg Config) (*Controller, error) {
 
 // API returns the controller's HTTP handler, which works while Run is running.
 func (c *Controller) API() http.Handler { return c.api }
-
-// Endpoints lists the endpoints of the API, such as "GET /v1/nodes".
-func (c *Controller) Endpoints() []string { return c.endpoints }
 
 // Engine returns the engine, which holds the cluster state.
 func (c *Controller) Engine() *engine.Engine { return c.eng }
@@ -288,9 +280,7 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	}
 	g.Go(func() error { c.monitor.Run(gctx); return nil })
 	defer c.monitor.Save() // after the lease has been released
-	for _, work := range []func(context.Context){
-		c.operations.Run, c.schedules.Run, c.backups.Run, c.housekeeping.run, c.notifier.Run,
-	} {
+	for _, work := range c.workers {
 		g.Go(func() error {
 			// Background workers do not start while the database may be stale (safe mode).
 			if c.eng.Await(gctx, func(w *model.World) bool {

@@ -1,5 +1,5 @@
-// Package status evaluates whether a cluster's data is safe and which problems require an operator. It
-// produces one ordered list that the web UI, the command line, the API and the metrics share.
+// Package status collects what the features report: their alerts, operations and pending changes. It produces one
+// ordered list of alerts that the web UI, the command line, the API and the metrics share.
 //
 // Invariants: every alert has a cause in the cluster state and clears when that cause is gone. Problems that
 // Holdfast resolves automatically raise no alert. Several problems with the same cause form one alert.
@@ -8,17 +8,7 @@ package status
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/node"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/settings"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -28,18 +18,17 @@ func Cluster(w *model.World) v1.ClusterStatus {
 	return status
 }
 
-// Evaluate is like Status, but also returns the health of each resource that is not being deleted, for
+// Evaluate is like Cluster, but also returns the health of each resource that is not being deleted, for
 // callers that display many resources.
 func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]health.Health) {
-	f := health.Collect(w, []health.Checks{{Cluster: checkController}, snapshot.Alerts(), backup.Alerts(), recovery.Alerts(), redundancy.Alerts(),
-		node.Alerts(), access.Alerts(), monitoring.Alerts(), scrub.Alerts(), gateway.Alerts(), trash.Alerts(),
-		settings.Alerts()})
+	f := health.Collect(w, append(all.Alerts(), health.Checks{Cluster: checkController}))
 	return f.Status, f.Resources
 }
 
 // checkController raises the alerts that belong to no feature.
 func checkController(f *health.Collector) {
 	checkFailedOperations(f)
+	checkOverdueWork(f)
 	checkControllers(f)
 }
 
@@ -59,6 +48,18 @@ func checkFailedOperations(f *health.Collector) {
 				Command:    "holdfast operation acknowledge " + op.ID,
 				Since:      op.Ended.UnixMilli(),
 			}
+		})
+	}
+}
+
+// checkOverdueWork reports the timers and scheduled jobs that the runtime has found to be late.
+func checkOverdueWork(f *health.Collector) {
+	for _, work := range f.World.ControllerStatus().Overdue {
+		f.Add("overdue "+work.Name+work.Cause, work.Resource, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertOperation, Severity: v1.AlertWarning, Since: work.SinceUnixMS,
+				Message: "The " + work.Name + " is overdue.", Cause: work.Cause,
+				Correction: "Fix the cause; the work then continues automatically.",
+				Command:    "holdfast operation list --states running"}
 		})
 	}
 }

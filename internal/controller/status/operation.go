@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -23,7 +23,7 @@ func Operations(w *model.World, progress map[string]v1.BackupProgress) []v1.Oper
 
 // Operation converts an operation to its API form.
 func Operation(w *model.World, op *model.Operation, progress map[string]v1.BackupProgress) v1.Operation {
-	kind, _ := flows.Kind(op.Kind)
+	kind, _ := all.Kind(op.Kind)
 	out := kind.Render(w, op)
 	if !op.Running() {
 		return out

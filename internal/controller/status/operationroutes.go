@@ -1,4 +1,3 @@
-// Package status implements the endpoints that list, cancel and acknowledge long-running operations.
 package status
 
 import (
@@ -6,25 +5,36 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Routes returns the operation endpoints.
-func Routes() []route.Route {
-	const path = "/operations/{operation}"
+func operationRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/operations", Read: listOperations},
-		{Method: "GET", Path: path, Read: getOperation},
-		{Method: "POST", Path: path + "/cancel", Mask: v1.MaskModify, Write: cancel, NoWait: true},
-		{Method: "POST", Path: path + "/acknowledge", Mask: v1.MaskModify, Write: acknowledge, NoWait: true},
+		route.Read("GET /v1/operations", listOperations, route.Spec{
+			Access: authz.Readers, Query: "resources states offset limit",
+			Summary: "List running and recent operations, newest first.",
+		}),
+		route.Read("GET /v1/operations/{operation}", getOperation, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Get an operation with its progress or its result.",
+		}),
+		route.Command("POST /v1/operations/{operation}/cancel", cancel, route.Spec{
+			Access: authz.Operators, Mask: v1.MaskModify, NoWait: true,
+			Summary: "Cancel a running operation and undo its changes.",
+		}),
+		route.Command("POST /v1/operations/{operation}/acknowledge", acknowledge, route.Spec{
+			Access: authz.Operators, Mask: v1.MaskModify, NoWait: true,
+			Summary: "End the alert of a failed operation.",
+		}),
 	}
 }
 
-func listOperations(w *model.World, r *route.Request) (any, error) {
+func listOperations(w *model.World, r *route.Request) ([]v1.Operation, error) {
 	known := []v1.OperationState{v1.OperationRunning, v1.OperationSucceeded, v1.OperationFailed, v1.OperationCanceled}
 	for _, state := range r.List("states") {
 		if !slices.Contains(known, v1.OperationState(strings.ToLower(state))) {
@@ -39,10 +49,10 @@ func listOperations(w *model.World, r *route.Request) (any, error) {
 	})), nil
 }
 
-func getOperation(w *model.World, r *route.Request) (any, error) {
+func getOperation(w *model.World, r *route.Request) (v1.Operation, error) {
 	op, err := findOperation(w, r.Param("operation"))
 	if err != nil {
-		return nil, err
+		return v1.Operation{}, err
 	}
 	return Operation(w, op, r.Progress()), nil
 }
@@ -73,7 +83,7 @@ func cancel(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	kind, known := flows.Kind(op.Kind)
+	kind, known := all.Kind(op.Kind)
 	switch {
 	case op.Canceled:
 		return reply(v1.MaskInfo, op, "was already canceled"), nil

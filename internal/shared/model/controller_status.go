@@ -23,7 +23,19 @@ type ControllerStatus struct {
 	HA HAStatus
 	// Stalls holds the resources whose I/O has stopped according to the kernel's counters, by name. It is read-only.
 	Stalls map[string]Stall
+	// Overdue lists the background work that was due and has not happened. It is read-only.
+	Overdue []OverdueWork
 }
+
+// OverdueWork is a timer or a scheduled job that is late.
+type OverdueWork struct {
+	// Name is a noun phrase, and Cause a clause. Resource is empty for work that concerns the cluster.
+	Name, Resource, Cause string
+	SinceUnixMS           int64
+}
+
+// SetOverdue replaces ControllerStatus.Overdue.
+func (tx *Tx) SetOverdue(work []OverdueWork) { tx.status.Overdue, tx.touched.Status = work, true }
 
 // Stall describes requests of an application that do not complete.
 type Stall struct {

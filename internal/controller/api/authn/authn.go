@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -87,15 +88,15 @@ func (a *Authenticator) Authenticate(r *http.Request) (authz.Principal, error) {
 
 // AuthenticateRoute is like Authenticate for a specific route. Authentication errors are ignored on public
 // routes; on all other routes, an anonymous caller without a role is an error.
-func (a *Authenticator) AuthenticateRoute(r *http.Request, route string) (authz.Principal, error) {
-	if authz.IsMutating(route) {
+func (a *Authenticator) AuthenticateRoute(r *http.Request, rt *route.Route) (authz.Principal, error) {
+	if rt.IsMutating() {
 		if err := a.origins.checkOrigin(r); err != nil {
 			return authz.Principal{}, err
 		}
 	}
 	who, err := a.Authenticate(r)
 	switch {
-	case authz.IsPublic(route):
+	case rt.Access == authz.Anyone:
 		return who, nil
 	case err == nil && who.Role == authz.NoRole && who.Name == "":
 		return who, authz.Unauthenticated("the request has no credentials")

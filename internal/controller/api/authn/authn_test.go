@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -93,14 +94,16 @@ func TestCrossOriginSOSReportIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	for site, allowed := range map[string]bool{"cross-site": false, "same-origin": true, "": true} {
-		for route, wantOK := range map[string]bool{"GET /v1/sos-report": allowed, "GET /v1/nodes": true} {
-			_, path, _ := strings.Cut(route, " ")
-			r := httptest.NewRequest(http.MethodGet, "http://10.0.0.1:3370"+path, nil)
+		for rt, wantOK := range map[*route.Route]bool{
+			new(route.Declare("GET /v1/sos-report", route.Spec{IsAudited: true})):  allowed,
+			new(route.Declare("GET /v1/nodes", route.Spec{Access: authz.Readers})): true,
+		} {
+			r := httptest.NewRequest(http.MethodGet, "http://10.0.0.1:3370"+rt.Path(), nil)
 			if site != "" {
 				r.Header.Set("Sec-Fetch-Site", site)
 			}
-			if _, err := d.AuthenticateRoute(r, route); (err == nil) != wantOK {
-				t.Errorf("%s, %q: %v", route, site, err)
+			if _, err := d.AuthenticateRoute(r, rt); (err == nil) != wantOK {
+				t.Errorf("%s, %q: %v", rt.Pattern, site, err)
 			}
 		}
 	}

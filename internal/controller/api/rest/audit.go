@@ -6,7 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 )
 
 // maxAuditBodyBytes is how much of a request body is captured for the audit log. A longer body is omitted,
@@ -30,8 +30,8 @@ func (b *bodyRecorder) Read(p []byte) (int, error) {
 
 // startAudit returns a function that writes the audit log entry of a mutating request once the request has
 // finished.
-func (s *Server) startAudit(r *http.Request, pattern string) (end func(r *http.Request, status int)) {
-	if !authz.IsMutating(pattern) || isDryRun(r) {
+func (s *Server) startAudit(r *http.Request, rt *route.Route) (end func(r *http.Request, status int)) {
+	if !rt.IsMutating() || isDryRun(r) {
 		return func(*http.Request, int) {}
 	}
 	body := &bodyRecorder{ReadCloser: r.Body}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"reflect"
-	"regexp"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -18,41 +17,22 @@ import (
 )
 
 // maxBodyBytes limits the size of any request body. defaultBodyBytes applies to the routes that do not set
-// routes.Route.MaxBodyBytes.
+// route.Spec.MaxBodyBytes.
 const (
 	maxBodyBytes     = 8 << 20
 	defaultBodyBytes = 256 << 10
 )
 
-var wildcardPattern = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
-
-func newRequest(r *http.Request, pattern string) *route.Request {
-	out := &route.Request{Path: map[string]string{}, Query: r.URL.Query(), Caller: caller(r)}
-	for _, m := range wildcardPattern.FindAllStringSubmatch(pattern, -1) {
-		out.Path[m[1]] = r.PathValue(m[1])
-	}
-	return out
-}
-
 // decode parses a request body strictly: an unknown or mistyped field is a client error. As in LINSTOR,
 // numbers, booleans and strings are accepted both quoted and unquoted; see coerce.
-func decode(r *http.Request, into any, optional bool) error {
-	return decodeUpTo(r, into, optional, defaultBodyBytes)
-}
-
-// decodeRoute is like decode for the body of a route.
-func decodeRoute(r *http.Request, rt route.Route, into any) error {
-	return decodeUpTo(r, into, rt.BodyOptional, cmp.Or(rt.MaxBodyBytes, defaultBodyBytes))
-}
-
-func decodeUpTo(r *http.Request, into any, optional bool, limitBytes int64) error {
-	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limitBytes))
+func decode(r *http.Request, rt *route.Route, into any) error {
+	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, cmp.Or(rt.MaxBodyBytes, defaultBodyBytes)))
 	if err != nil {
 		return readError(err)
 	}
 	data = bytes.TrimSpace(data)
 	if len(data) == 0 || bytes.Equal(data, []byte("null")) {
-		if optional || bytes.Equal(data, []byte("null")) {
+		if rt.BodyOptional || bytes.Equal(data, []byte("null")) {
 			return nil
 		}
 		return parseError("The request has no body.", errors.New("a JSON document is required"),

@@ -20,8 +20,8 @@ import (
 // write sends a JSON response and returns the number of bytes that it held in memory. Write errors are
 // ignored, because they mean that the client has disconnected.
 func (s *Server) write(w http.ResponseWriter, status int, body any) int {
-	if list, ok := body.(route.Stream); ok {
-		return s.sendList(w, status, list)
+	if list, ok := body.(route.List); ok {
+		return s.sendList(w, status, list.All)
 	}
 	if v := reflect.ValueOf(body); v.Kind() == reflect.Slice && v.Len() > maxBufferedElements {
 		return s.sendList(w, status, streamOf(v)) + v.Len()*elementBytes
@@ -38,11 +38,6 @@ func (s *Server) write(w http.ResponseWriter, status int, body any) int {
 	w.WriteHeader(status)
 	_ = send(w, append(data, '\n'))
 	return len(data)
-}
-
-// respondRCs writes the response of a mutating request.
-func (s *Server) respondRCs(w http.ResponseWriter, success int, mask v1.Code, rcs []v1.ApiCallRc) {
-	s.write(w, statusOf(success, rcs), s.completeRCs(mask, rcs))
 }
 
 // statusOf returns the HTTP status of the first error, or success if there is none.
@@ -166,7 +161,7 @@ type gzipWriter struct {
 
 func (s *Server) compress(w http.ResponseWriter, r *http.Request) (http.ResponseWriter, func()) {
 	acceptsGzip := strings.Contains(r.Header.Get("Accept-Encoding"), "gzip")
-	isStream := strings.HasPrefix(r.URL.Path, "/v1/events") || r.URL.Path == gatewayPath+"/events"
+	isStream := strings.HasPrefix(r.URL.Path, "/v1/events") || r.URL.Path == "/api/v2/events"
 	isArchive := strings.HasSuffix(r.URL.Path, "/download") // already compressed
 	if !acceptsGzip || isStream || isArchive {
 		return w, func() {}
@@ -216,4 +211,25 @@ func (z *gzipWriter) start(firstWrite int) {
 	if z.status != 0 {
 		z.ResponseWriter.WriteHeader(z.status)
 	}
+}
+
+// failTarget writes an error in LINSTOR Gateway's format.
+func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error) {
+	err = withRevocationCause(r, err)
+	rc := s.errorRC(r, err, 0)
+	status := http.StatusInternalServerError
+	if f, ok := apierror.As(err); ok {
+		status = f.HTTPStatus()
+	}
+	message := rc.Message
+	for _, more := range []string{rc.Cause, rc.Correction} {
+		if more != "" {
+			message = strings.TrimSuffix(message, ".") + ". " + strings.ToUpper(more[:1]) +
+				strings.TrimSuffix(more[1:], ".") + "."
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	// A write error means that the client has disconnected.
+	_ = json.NewEncoder(w).Encode(v1.GatewayError{Code: http.StatusText(status), Message: message})
 }

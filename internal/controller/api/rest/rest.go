@@ -1,6 +1,5 @@
-// Package rest is the HTTP layer of the API. It decodes requests, runs the pure functions of package routes
-// through the engine, waits for the affected satellites and writes the responses. The quirks of LINSTOR's
-// wire format are confined to this package.
+// Package rest is the HTTP layer of the API. It authenticates and decodes requests, calls the routes of the features,
+// and writes the responses. The quirks of LINSTOR's wire format are confined to this package.
 //
 // Invariant: every error response is a list of ApiCallRc entries, and its HTTP status is derived from the
 // return code.
@@ -9,6 +8,7 @@ package rest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"path"
@@ -16,79 +16,33 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
-	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
-	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/shared/link"
-	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// Satellites is the part of the satellite link that the server uses.
-type Satellites interface {
-	Peer(node string) (link.Peer, bool)
-	Fence() wire.Fence
-	Reconnect(node string)
-	// Rescan makes a node scan its replica of a resource again and report the result.
-	Rescan(node, definition string)
-}
 
 // Config contains the dependencies and settings of a Server.
 type Config struct {
-	Engine     *engine.Engine
-	Satellites Satellites
-	Routes     []route.Route
-	Reports    *errorreport.Store
-	Log        *slog.Logger
-	Now        func() time.Time
-	Version    v1.ControllerVersion
-	// Settings is the configuration that GET /controller/config returns.
-	Settings v1.ControllerConfig
-	// SetLogLevel changes the level of the running controller.
-	SetLogLevel func(v1.LogLevel)
-	// LogLevel returns the current log level. If it is nil, the configured level is reported.
-	LogLevel func() v1.LogLevel
+	Engine *engine.Engine
+	Routes []route.Route
+	// Submit carries out the change of a route.
+	Submit func(context.Context, *route.Request, route.WriteFunc) (v1.Plan, error)
+	// Prepare fetches what the route of a request needs from a remote.
+	Prepare func(context.Context, *route.Request) error
+	// Progress and Monitor are those of route.Request.
+	Progress func() map[string]v1.BackupProgress
+	Monitor  route.Monitor
 	// DefaultWait is how long a request waits for satellites unless it specifies a time.
 	DefaultWait time.Duration
-	// CreateJoinToken creates a join token for a node. RequireJoinToken means that new satellites need a
-	// token.
-	CreateJoinToken  func(node string) (string, error)
-	RequireJoinToken bool
-	// Operations drives the operations that requests start. Progress returns that of their transfers by ID.
-	Operations *runtime.Runner
-	Progress   func() map[string]v1.BackupProgress
-	// Compare asks all satellites which steps they would perform to reach the desired state.
-	Compare func(ctx context.Context, w *model.World) []satlink.Comparison
-	// Inventories asks all satellites for their records.
-	Inventories func(ctx context.Context) []recovery.Answer
-	Monitor     route.Monitor
-	// TestReceiver sends a test notification.
-	TestReceiver func(ctx context.Context, r v1.NotificationReceiver, w *model.World) error
-	// ProbeRemote finds out what a remote permits.
-	ProbeRemote func(ctx context.Context, r wire.Remote) (v1.S3Capabilities, error)
-	// ProbeCluster queries the identity of another cluster and, if needed, its certificate.
-	ProbeCluster func(ctx context.Context, other *route.OtherCluster) error
-	// LoadCatalog lists the backups on a remote.
-	LoadCatalog func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
-	// Export writes the entire database, and BackupDir is the directory for database backups. They are nil
-	// and empty if the database is not on disk.
-	Export    Exporter
-	BackupDir string
-	// LogDir is the directory for SOS reports, or empty if there is none. RecentLog, if set, returns the
-	// controller's most recent log lines.
-	LogDir    string
-	RecentLog func() []byte
-	// TargetRoutes are the endpoints of the gateway targets, below /api/v2.
-	TargetRoutes []route.Route
-	// Metrics, if set, serves /metrics.
+	Reports     *errorreport.Store
+	Log         *slog.Logger
+	Now         func() time.Time
+	Version     v1.ControllerVersion
+	// Metrics serves /metrics.
 	Metrics http.Handler
 	// Authenticator identifies callers.
 	Authenticator *authn.Authenticator
@@ -100,12 +54,13 @@ type Config struct {
 
 // Server serves the API.
 type Server struct {
-	cfg       Config
-	mux       *http.ServeMux
-	endpoints []string
-	streams   *eventStreams
-	limits    memoryLimits
-	open      openRequests
+	cfg Config
+	mux *http.ServeMux
+	// routes is by pattern. Requests that match none get the empty route, which only administrators may use.
+	routes  map[string]*route.Route
+	streams *eventStreams
+	limits  memoryLimits
+	open    openRequests
 	// gzipPool holds *gzip.Writer values. A new writer allocates a megabyte, which takes longer than sending
 	// a small response.
 	gzipPool sync.Pool
@@ -117,17 +72,12 @@ func New(cfg Config) *Server {
 	s.open.checks = map[*http.Request]func(){}
 	cfg.Engine.Listen(s.open.onChange)
 	cfg.Engine.Listen(s.streams.onChange)
-	for _, r := range cfg.Routes {
-		s.handle(r.Method+" /v1"+r.Path, s.handlerFor(r))
+	s.routes = map[string]*route.Route{}
+	for _, rt := range cfg.Routes {
+		s.handle(&rt, s.handlerFor(&rt))
 	}
-	s.registerRuntimeRoutes()
-	s.registerGatewayRoutes()
-	s.handle("GET /v1/events/drbd/promotion", s.serveMayPromoteEvents)
-	s.handle("GET /v1/events/nodes", s.serveNodeEvents)
-	s.handle("GET /v1/events/audit", s.serveAuditEvents)
-	s.handle("GET /health", s.serveHealth)
-	if cfg.Metrics != nil {
-		s.handle("GET /metrics", cfg.Metrics.ServeHTTP)
+	for _, own := range s.ownEndpoints() {
+		s.handle(&own.route, own.serve)
 	}
 	return s
 }
@@ -148,11 +98,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	rec := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 	_, pattern := s.mux.Handler(r)
-	finishAudit := s.startAudit(r, pattern)
-	r, rejection := s.authenticate(r, pattern)
+	rt := cmp.Or(s.routes[pattern], &route.Route{})
+	finishAudit := s.startAudit(r, rt)
+	r, rejection := s.authenticate(r, rt)
 	if rejection == nil {
 		var stop func()
-		r, stop = s.endOnRevocation(r, pattern)
+		r, stop = s.endOnRevocation(r, rt)
 		defer stop()
 	}
 	s.respond(rec, r, pattern, cmp.Or(rejection, pathErr))
@@ -220,27 +171,11 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 
 // recoverPanic converts a panic in a handler to an error report.
 func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
-	if p := recover(); p != nil {
+	p := recover()
+	if err, _ := p.(error); errors.Is(err, http.ErrAbortHandler) {
+		panic(p) // the handler wants the connection to be broken
+	}
+	if p != nil {
 		s.fail(w, r, engine.NewPanicError(p), 0)
 	}
-}
-
-// waitContext returns a context that limits how long a request waits for satellites.
-func (s *Server) waitContext(r *http.Request) (context.Context, context.CancelFunc, error) {
-	wait := s.cfg.DefaultWait
-	switch q := strings.ToLower(r.URL.Query().Get("wait")); q {
-	case "", "true":
-	case "false":
-		wait = 0
-	default:
-		d, err := time.ParseDuration(q)
-		if err != nil || d < 0 {
-			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid timeout.", q).
-				Because("query parameter 'wait' must be a duration").
-				Fix("Use true, false, or a duration such as 30s.").WithStatus(http.StatusBadRequest)
-		}
-		wait = d
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), wait)
-	return ctx, cancel, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -32,7 +33,7 @@ func (o *openRequests) onChange(_, _ *model.World, t model.Touched) {
 
 // endOnRevocation returns a copy of an authenticated request whose context is canceled when its token is revoked,
 // is disabled or expires. LDAP passwords are not verified again. The caller must call stop.
-func (s *Server) endOnRevocation(r *http.Request, pattern string) (_ *http.Request, stop func()) {
+func (s *Server) endOnRevocation(r *http.Request, rt *route.Route) (_ *http.Request, stop func()) {
 	who := caller(r)
 	_, password, basic := r.BasicAuth()
 	isLDAPUser := basic && !model.IsToken(password)
@@ -44,7 +45,7 @@ func (s *Server) endOnRevocation(r *http.Request, pattern string) (_ *http.Reque
 	ctx, cancel := context.WithCancelCause(r.Context())
 	end := func() { cancel(authz.Unauthenticated("the credentials became invalid while the request was running")) }
 	check := func() {
-		if now, err := s.cfg.Authenticator.AuthenticateRoute(r, pattern); err != nil || now.Role < who.Role {
+		if now, err := s.cfg.Authenticator.AuthenticateRoute(r, rt); err != nil || now.Role < who.Role {
 			end()
 		}
 	}

@@ -2,200 +2,141 @@ package rest
 
 import (
 	"context"
+	"fmt"
 	"net/http"
-	"slices"
-	"strings"
-	"sync/atomic"
-	"time"
+	"net/url"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/operation/runtime"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
-	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // handlerFor returns the HTTP handler for a route.
-func (s *Server) handlerFor(rt route.Route) http.HandlerFunc {
-	if rt.Success == 0 {
-		rt.Success = http.StatusOK
-	}
-	// Clients send an empty body for a modification without changes.
-	rt.BodyOptional = rt.BodyOptional || rt.Method == http.MethodPut
-	if rt.Read != nil {
-		estimate := &sizeEstimate{}
-		return func(w http.ResponseWriter, r *http.Request) { s.read(w, r, rt, estimate) }
-	}
-	return func(w http.ResponseWriter, r *http.Request) { s.mutate(w, r, rt) }
-}
-
-func (s *Server) read(w http.ResponseWriter, r *http.Request, rt route.Route, estimate *sizeEstimate) {
-	req := newRequest(r, rt.Path)
-	req.Now, req.Progress, req.Monitor = s.cfg.Now(), s.cfg.Progress, s.cfg.Monitor
-	if rt.Body != nil {
-		req.Body = rt.Body()
-		if err := decodeRoute(r, rt, req.Body); err != nil {
+func (s *Server) handlerFor(rt *route.Route) http.HandlerFunc {
+	estimate := &sizeEstimate{}
+	return func(w http.ResponseWriter, r *http.Request) {
+		req, err := s.newRequest(r, rt)
+		if err == nil {
+			err = s.cfg.Prepare(r.Context(), req)
+		}
+		if err == nil {
+			err = s.dispatch(w, r, req, estimate)
+		}
+		if err != nil {
 			s.failRoute(w, r, rt, err)
-			return
 		}
 	}
-	if err := s.prepareRemote(r, rt, req); err != nil {
-		s.failRoute(w, r, rt, err)
-		return
+}
+
+// dispatch calls the route of a request. It has written the response unless it returns an error.
+func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, req *route.Request, estimate *sizeEstimate) error {
+	switch rt := req.Route; {
+	case rt.Events != nil:
+		s.serveEvents(w, r, rt.Events, req)
+		return nil
+	case rt.Read != nil:
+		return s.read(w, r, req, estimate)
+	case rt.Write != nil:
+		plan, err := s.cfg.Submit(r.Context(), req, rt.Write)
+		return s.respondToChange(w, r, req, plan, err)
+	default:
+		return s.call(w, r, req)
 	}
+}
+
+func (s *Server) read(w http.ResponseWriter, r *http.Request, req *route.Request, estimate *sizeEstimate) error {
 	done, err := reserve(r.Context(), s.limits.lists, estimate.neededBytes(), listBudgetBytes)
 	if err != nil {
-		s.failRoute(w, r, rt, err)
-		return
+		return err
 	}
 	defer done()
-	body, err := rt.Read(s.cfg.Engine.World(), req)
+	body, err := req.Route.Read(s.cfg.Engine.World(), req)
 	if err != nil {
-		s.failRoute(w, r, rt, err)
-		return
+		return err
 	}
-	estimate.observe(s.write(w, rt.Success, body))
+	estimate.observe(s.write(w, req.Route.Status, body))
+	return nil
 }
 
-// withUnsupportedWarnings returns a route that also warns about request fields that have no effect.
-func withUnsupportedWarnings(rt route.Route) route.Route {
-	write := rt.Write
-	rt.Write = func(tx *model.Tx, req *route.Request) ([]v1.ApiCallRc, error) {
-		rcs, err := write(tx, req)
-		return append(rcs, route.UnsupportedFieldWarnings(req.Body)...), err
+func (s *Server) call(w http.ResponseWriter, r *http.Request, req *route.Request) error {
+	body, err := req.Route.Call(r.Context(), req)
+	if plan, ok := body.(v1.Plan); ok {
+		return s.respondToChange(w, r, req, plan, err)
 	}
-	return rt
+	if err != nil {
+		return err
+	}
+	if file, ok := body.(route.Download); ok {
+		s.sendFile(w, file)
+		return nil
+	}
+	if req.Location != "" {
+		w.Header().Set("Location", req.Location)
+	}
+	s.write(w, req.Route.Status, body)
+	return nil
 }
 
-func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt route.Route) {
-	req := newRequest(r, rt.Path)
-	if rt.Body != nil {
-		req.Body = rt.Body()
-		if err := decodeRoute(r, rt, req.Body); err != nil {
-			s.failRoute(w, r, rt, err)
-			return
+// respondToChange writes the plan of a dry run, or the messages of a change. It returns err instead, unless the plan
+// has decisions of the placer that may explain it.
+func (s *Server) respondToChange(
+	w http.ResponseWriter, r *http.Request, req *route.Request, plan v1.Plan, err error,
+) error {
+	rt := req.Route
+	if err != nil && (!req.DryRun || len(plan.Placement) == 0) {
+		return err
+	}
+	if req.DryRun {
+		for i, rc := range plan.Messages {
+			plan.Messages[i].RetCode = applyMask(rc.RetCode, rt.Mask)
 		}
+		if err != nil {
+			plan.Messages = append(plan.Messages, s.errorRC(r, err, rt.Mask))
+		}
+		s.write(w, http.StatusOK, plan)
+		return nil
 	}
-	rt = withUnsupportedWarnings(rt)
-	if err := s.prepareRemote(r, rt, req); err != nil {
-		s.failRoute(w, r, rt, err)
-		return
+	switch rcs := s.completeRCs(rt.Mask, plan.Messages); {
+	case v1.HasError(rcs):
+		s.write(w, statusOf(rt.Status, rcs), errorBody(r, rcs...))
+	case rt.WrapSuccess != nil:
+		s.write(w, rt.Status, rt.WrapSuccess(req, rcs))
+	default:
+		s.write(w, rt.Status, rcs)
 	}
-	if isDryRun(r) {
-		s.preview(w, r, rt, req)
-		return
-	}
-	s.delay(r.Context(), rt, req)
-	rcs, err := s.commit(r, rt, req)
-	if err != nil {
-		s.failRoute(w, r, rt, err)
-		return
-	}
-	if v1.HasError(rcs) {
-		s.write(w, statusOf(rt.Success, rcs), errorBody(r, s.completeRCs(rt.Mask, rcs)...))
-		return
-	}
-	if rt.WrapSuccess != nil {
-		s.write(w, rt.Success, rt.WrapSuccess(req, s.completeRCs(rt.Mask, rcs)))
-		return
-	}
-	s.respondRCs(w, rt.Success, rt.Mask, rcs)
+	return nil
 }
 
-// maxDelay limits the wait for routes.Route.ShouldDelay.
-const maxDelay = 10 * time.Second
-
-func (s *Server) delay(ctx context.Context, rt route.Route, req *route.Request) {
-	if rt.ShouldDelay == nil {
-		return
+func (s *Server) sendFile(w http.ResponseWriter, file route.Download) {
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Disposition", "attachment; filename="+file.Name)
+	w.WriteHeader(http.StatusOK)
+	if err := file.Write(w); err != nil {
+		s.cfg.Log.Warn("cannot send a file", "path", file.Name, "err", err)
+		panic(http.ErrAbortHandler) // a partial file must not look complete
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxDelay)
-	defer cancel()
-	// After a timeout, the route itself reports the condition.
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !rt.ShouldDelay(w, req) })
 }
 
 // failRoute writes an error in the format that the clients of a route expect.
-func (s *Server) failRoute(w http.ResponseWriter, r *http.Request, rt route.Route, err error) {
-	if rt.WrapError == nil {
+func (s *Server) failRoute(w http.ResponseWriter, r *http.Request, rt *route.Route, err error) {
+	switch {
+	case rt.WrapError != nil:
+		s.write(w, http.StatusInternalServerError, rt.WrapError(s.errorRC(r, err, rt.Mask)))
+	case rt.IsGateway() && !isDryRun(r): // LINSTOR Gateway has no dry runs
+		s.failTarget(w, r, err)
+	default:
 		s.fail(w, r, err, rt.Mask)
-		return
 	}
-	s.write(w, http.StatusInternalServerError, rt.WrapError(s.errorRC(r, err, rt.Mask)))
 }
 
-// isDryRun reports whether the caller wants only a plan. An unrecognized value counts as true, so that a typo
-// never applies a change.
-func isDryRun(r *http.Request) bool {
-	q := r.URL.Query()
-	switch strings.ToLower(q.Get("dry_run")) {
-	case "false", "0", "no":
-		return false
+// Get returns the response of a GET endpoint without wildcards, for a caller in this process.
+func (s *Server) Get(ctx context.Context, path string, query url.Values) (any, error) {
+	rt, ok := s.routes["GET "+path]
+	if !ok {
+		return nil, fmt.Errorf("no such endpoint: GET %s", path)
 	}
-	return q.Has("dry_run")
-}
-
-// commit applies a change and waits for the affected satellites.
-func (s *Server) commit(r *http.Request, rt route.Route, req *route.Request) ([]v1.ApiCallRc, error) {
-	ctx, cancel, err := s.waitContext(r)
-	if err != nil {
-		return nil, err
+	req := &route.Request{Route: rt, Query: query, Now: s.cfg.Now()}
+	if rt.Read != nil {
+		return rt.Read(s.cfg.Engine.World(), req)
 	}
-	defer cancel()
-	var rcs []v1.ApiCallRc
-	var applied route.Request
-	var satellitesConnecting atomic.Bool
-	var follower *runtime.Follower
-	defer func() { follower.Stop() }()
-	change := func(tx *model.Tx) error {
-		if err := r.Context().Err(); err != nil {
-			return err
-		}
-		attempt := *req
-		attempt.Placements, attempt.AwaitNodes, attempt.AwaitPools, attempt.AwaitReplicas = nil, nil, nil, nil
-		var err error
-		rcs, err = rt.Write(tx, &attempt)
-		// Free the placer's trace, which is not used here, because the wait may be long.
-		attempt.Placements = nil
-		applied = attempt
-		if err != nil {
-			satellitesConnecting.Store(failedWhileConnecting(tx.Base(), err))
-			return err
-		}
-		if follower.Stop(); attempt.Operation != "" {
-			storeWarnings(tx, attempt.Operation, rcs)
-			follower = s.cfg.Operations.Follow(attempt.Operation)
-		}
-		return authorizeChange(r, tx)
-	}
-	// Once a change has run, wait for its result even if the client has disconnected, because it writes to the
-	// variables above.
-	detached := context.WithoutCancel(r.Context())
-	out, err := s.commitVacating(r, change)
-	if err != nil && satellitesConnecting.Load() {
-		s.awaitConnected(ctx)
-		out, err = s.apply(detached, r, change)
-	}
-	if err != nil && s.awaitDeviceClosed(r, err) {
-		out, err = s.apply(detached, r, change)
-	}
-	if err != nil {
-		return nil, err
-	}
-	rcs = slices.Concat(withOperationRef(rcs, applied.Operation), out.Notes)
-	awaitNodes := func(out engine.Outcome) []v1.ApiCallRc {
-		if rt.NoWait {
-			return nil
-		}
-		// Wait for the changes that rules added as well as for the requested changes.
-		return s.waitFor(ctx, r, pendingWorkOf(out.Base, out.World, out.Touched, &applied))
-	}
-	if applied.Operation != "" {
-		more, err := s.awaitOperation(ctx, r, follower, applied.Operation, out.World, awaitNodes)
-		return append(rcs, more...), err
-	}
-	if rt.ChangesFiles {
-		rcs = append(rcs, s.awaitFile(ctx, out, filePath(r))...)
-	}
-	return s.withTrashOutcome(ctx, out, append(rcs, awaitNodes(out)...)), nil
+	return rt.Call(ctx, req)
 }

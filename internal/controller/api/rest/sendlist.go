@@ -3,10 +3,9 @@ package rest
 import (
 	"bytes"
 	"encoding/json"
+	"iter"
 	"net/http"
 	"reflect"
-
-	"github.com/holdfast-storage/holdfast/internal/controller/route"
 )
 
 const (
@@ -17,7 +16,7 @@ const (
 )
 
 // streamOf returns the elements of a fully rendered list as a stream.
-func streamOf(list reflect.Value) route.Stream {
+func streamOf(list reflect.Value) iter.Seq[any] {
 	return func(yield func(any) bool) {
 		for i := range list.Len() {
 			if !yield(list.Index(i).Interface()) {
@@ -29,7 +28,7 @@ func streamOf(list reflect.Value) route.Stream {
 
 // sendList streams a list in chunks and returns the size of the largest chunk. If an element cannot be
 // encoded, it aborts the connection so that a partial list is not mistaken for a complete list.
-func (s *Server) sendList(w http.ResponseWriter, status int, list route.Stream) int {
+func (s *Server) sendList(w http.ResponseWriter, status int, list iter.Seq[any]) int {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	var buf bytes.Buffer

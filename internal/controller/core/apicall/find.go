@@ -3,6 +3,7 @@ package apicall
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -20,4 +21,11 @@ func FindDefinition(w *model.World, n string) (*model.Definition, error) {
 		return d, nil
 	}
 	return nil, NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
+}
+
+// OfflineError returns the error for a request that needs the satellite of an offline node.
+func OfflineError(w *model.World, n string) error {
+	return apierror.New(v1.FailNotConnected, "No active connection to satellite '%s'.", n).
+		Because("%s", describe.OfflineReason(w, n)).Fix("%s", describe.OfflineCorrection(w, n)).
+		Ref("Node", n)
 }

@@ -1,8 +1,6 @@
 package authz
 
 import (
-	"strings"
-
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -10,32 +8,32 @@ import (
 // statusUnauthorized is the HTTP status that asks for credentials.
 const statusUnauthorized = 401
 
-// Authorize returns an error unless the caller may use a route such as "PUT /v1/nodes/{node}". The groups are
+// Authorize returns an error unless the caller may use an endpoint with the given rule. The groups are
 // the resource groups of all objects that the request refers to or has changed; they matter only for
 // callers that are limited to resource groups. The error names the missing permission.
-func Authorize(who Principal, route string, groups ...string) error {
-	required := requiredLevel(route)
+func Authorize(who Principal, rule Rule, groups ...string) error {
+	required := rule.Access
 	switch {
-	case required == public:
+	case required == Anyone:
 		return nil
 	case who.Role == NoRole && who.Name != "":
 		return Unauthenticated("'" + who.Name + "' has no role in the controller's setting access.roles")
 	case who.Role == NoRole:
 		return Unauthenticated("the request has no credentials")
-	case who.Role == Platform && isForPlatforms(route), who.Role == Receiver && route == clusterIDRoute:
+	case who.Role == rule.AlsoFor, who.Role == Platform && required == Tenants && rule.NotFor != Platform:
 		return nil
-	case !who.Role.includes(required.role()):
+	case who.Role == rule.NotFor, !who.Role.includes(required.Role()):
 		return accessDeniedError("Permission denied for %s.", who).
-			Because("the request requires the role %s, but the caller has the role %s", required.role(), who.Role).
+			Because("the request requires the role %s, but the caller has the role %s", required.Role(), who.Role).
 			Fix("Ask a cluster administrator to do this or to create a token with that role.")
 	case !who.IsLimited():
 		return nil
-	case required == operator, required == receiver && who.Role != Receiver:
+	case required == Operators, required == Receivers && who.Role != Receiver:
 		return accessDeniedError("Permission denied for %s.", who).
 			Because("the request is not allowed for operators that are limited to resource groups").
 			Fix("Ask a cluster administrator to do this.")
 	}
-	if required != tenant && required != receiver {
+	if required != Tenants && required != Receivers {
 		return nil
 	}
 	for _, g := range groups {
@@ -44,20 +42,6 @@ func Authorize(who Principal, route string, groups ...string) error {
 		}
 	}
 	return nil
-}
-
-// clusterIDRoute is where a sending cluster reads the ID of this cluster. A receiver gets no other property.
-const clusterIDRoute = "GET /v1/controller/properties"
-
-// isForPlatforms reports whether the drivers of virtualization platforms need a route that readers may not use.
-func isForPlatforms(route string) bool {
-	_, path, _ := strings.Cut(route, " ")
-	const group = "/v1/resource-groups/{resource_group}"
-	switch path {
-	case "/v1/resource-groups", group, group + "/volume-groups", group + "/volume-groups/{volume_number}":
-		return true
-	}
-	return requiredLevel(route) == tenant && !strings.HasSuffix(path, "/doctor")
 }
 
 func accessDeniedError(format string, args ...any) *apierror.Error {

@@ -2,7 +2,7 @@
 // role, and Authorize compares the two. Package authn identifies the caller; the decisions made here apply to
 // every authentication method.
 //
-// Invariant: an endpoint that is not listed in the route table is restricted to administrators.
+// Invariant: an endpoint that declares no access is restricted to administrators.
 package authz
 
 import (

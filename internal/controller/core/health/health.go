@@ -1,3 +1,5 @@
+// Package health evaluates the state of a resource's data across its replicas, and raises the alerts that follow from
+// that alone, such as a missing replica or suspended I/O. Features add their own alerts to the same Collector.
 package health
 
 import (

@@ -1,12 +1,10 @@
-// Package access implements the endpoints for the cluster's master passphrase.
-//
-// Invariant: no response and no error contains a passphrase.
 package access
 
 import (
 	"errors"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -14,25 +12,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// PassphraseRoutes returns the passphrase endpoints.
-func PassphraseRoutes() []route.Route {
-	const path, mask = "/encryption/passphrase", v1.MaskControllerConfig
+func passphraseRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: path, Read: passphraseStatus},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.PassPhraseCreate],
-			Write:   createPassphrase,
-		},
-		{Method: "PUT", Path: path, Mask: mask | v1.MaskModify, Body: route.New[v1.PassPhraseCreate], Write: modifyPassphrase},
-		{Method: "PATCH", Path: path, Mask: mask | v1.MaskModify, Body: route.New[string], Write: enterPassphrase},
+		route.Read("GET /v1/encryption/passphrase", passphraseStatus, route.Spec{
+			Name: "Encryption.Status", Access: authz.Readers,
+			Summary: "Get whether the master passphrase is unset, locked or unlocked.",
+		}),
+		route.Write("POST /v1/encryption/passphrase", createPassphrase, route.Spec{
+			Access: authz.Administrators, Status: 201, Mask: mask | v1.MaskCreate,
+			Summary: "Set the master passphrase for the first time.",
+		}),
+		route.Write("PUT /v1/encryption/passphrase", modifyPassphrase, route.Spec{
+			Name: "Encryption.Modify", Access: authz.Administrators, Mask: mask | v1.MaskModify,
+			Summary: "Change the master passphrase.",
+		}),
+		route.Write("PATCH /v1/encryption/passphrase", enterPassphrase, route.Spec{
+			Name: "Encryption.Enter", Access: authz.Administrators, Mask: mask | v1.MaskModify,
+			Summary: "Enter the master passphrase.",
+		}),
 	}
 }
 
-func passphraseStatus(w *model.World, _ *route.Request) (any, error) {
+func passphraseStatus(w *model.World, _ *route.Request) (v1.PassphraseStatus, error) {
 	_, unlocked := w.MasterKey()
 	switch {
 	case w.WrappedKey() == nil:
@@ -43,8 +44,7 @@ func passphraseStatus(w *model.World, _ *route.Request) (any, error) {
 	return v1.PassphraseStatus{Status: "locked"}, nil
 }
 
-func createPassphrase(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.PassPhraseCreate)
+func createPassphrase(tx *model.Tx, _ *route.Request, in *v1.PassPhraseCreate) ([]v1.ApiCallRc, error) {
 	if tx.WrappedKey() != nil {
 		return nil, apierror.New(v1.FailExistsCryptPassphrase, "The master passphrase is already set.").
 			Because("a cluster has only one master passphrase, and volumes may be encrypted with it").
@@ -85,8 +85,7 @@ func keyWrapError(err error) error {
 		Fix("Check the controller's log.").Wrap(err)
 }
 
-func modifyPassphrase(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.PassPhraseCreate)
+func modifyPassphrase(tx *model.Tx, _ *route.Request, in *v1.PassPhraseCreate) ([]v1.ApiCallRc, error) {
 	if tx.WrappedKey() == nil {
 		return nil, apierror.New(v1.FailExistsCryptPassphrase, "Cannot change the master passphrase.").
 			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
@@ -109,12 +108,12 @@ func modifyPassphrase(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The master passphrase was changed."}}, nil
 }
 
-func enterPassphrase(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func enterPassphrase(tx *model.Tx, _ *route.Request, in *string) ([]v1.ApiCallRc, error) {
 	if tx.WrappedKey() == nil {
 		return nil, apierror.New(v1.FailMissingProps, "Cannot enter the master passphrase.").
 			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
 	}
-	if err := acceptPassphrase(tx, "the entered passphrase", *r.Body.(*string)); err != nil {
+	if err := acceptPassphrase(tx, "the entered passphrase", *in); err != nil {
 		return nil, err
 	}
 	return []v1.ApiCallRc{{RetCode: v1.PassphraseAccepted, Message: "The master passphrase was accepted.",

@@ -1,5 +1,3 @@
-// Package access implements the endpoints for API tokens. Only a hash of each token is stored; the token
-// itself appears only in the response to its creation.
 package access
 
 import (
@@ -25,25 +23,36 @@ import (
 const KeyTokensEnabled = model.KeyTokenAuthentication
 
 const (
-	path = "/controller/auth"
 	mask = v1.MaskControllerConfig
 )
 
-// TokenRoutes returns the token endpoints.
-func TokenRoutes() []route.Route {
+func tokenRoutes() []route.Route {
 	return []route.Route{
-		{Method: "POST", Path: path + "/initialize-token-auth", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
-			Body: route.New[v1.InitAuthTokenRequest], BodyOptional: true, Write: initialize},
-		{Method: "GET", Path: path + "/token", Read: listTokens},
-		{Method: "POST", Path: path + "/token", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
-			Body: route.New[v1.CreateAuthToken], Write: createToken},
-		{Method: "PUT", Path: path + "/token/{token}", Mask: mask | v1.MaskModify, NoWait: true,
-			Body: route.New[v1.ModifyAuthToken], Write: modifyToken},
-		{Method: "DELETE", Path: path + "/token/{token}", Mask: mask | v1.MaskDelete, NoWait: true, Write: revokeToken},
+		route.Write("POST /v1/controller/auth/initialize-token-auth", initialize, route.Spec{
+			Name: "Controller.InitTokenAuth", Access: authz.Administrators, Status: 201,
+			Mask: mask | v1.MaskCreate, NoWait: true, BodyOptional: true,
+			Summary: "Turn on token authentication and create a token.",
+		}),
+		route.Read("GET /v1/controller/auth/token", listTokens, route.Spec{
+			Name: "Controller.Tokens", Access: authz.Administrators,
+			Summary: "List API tokens, without their secrets.",
+		}),
+		route.Write("POST /v1/controller/auth/token", createToken, route.Spec{
+			Access: authz.Administrators, Status: 201, Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Create an API token.",
+		}),
+		route.Write("PUT /v1/controller/auth/token/{token}", modifyToken, route.Spec{
+			Access: authz.Administrators, Mask: mask | v1.MaskModify, NoWait: true,
+			Summary: "Change an API token.",
+		}),
+		route.Command("DELETE /v1/controller/auth/token/{token}", revokeToken, route.Spec{
+			Access: authz.Administrators, Mask: mask | v1.MaskDelete, NoWait: true,
+			Summary: "Revoke an API token.",
+		}),
 	}
 }
 
-func listTokens(w *model.World, _ *route.Request) (any, error) {
+func listTokens(w *model.World, _ *route.Request) (v1.AuthTokenListResponse, error) {
 	out := v1.AuthTokenListResponse{List: []v1.AuthToken{}}
 	for t := range w.Tokens.All {
 		out.List = append(out.List, v1.AuthToken{
@@ -73,8 +82,7 @@ func formatTime(t *time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-func createToken(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.CreateAuthToken)
+func createToken(tx *model.Tx, _ *route.Request, in *v1.CreateAuthToken) ([]v1.ApiCallRc, error) {
 	t := &model.Token{Description: in.Description, Address: in.IpFilter, Groups: in.ResourceGroups}
 	if in.Description == "" {
 		return nil, invalidFieldError("description", errors.New("it is empty"),
@@ -211,8 +219,7 @@ func find(tx *model.Tx, r *route.Request) (*model.Token, error) {
 		Because("no token has this ID, or it was revoked").Fix("See 'token list' for the IDs.")
 }
 
-func modifyToken(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ModifyAuthToken)
+func modifyToken(tx *model.Tx, r *route.Request, in *v1.ModifyAuthToken) ([]v1.ApiCallRc, error) {
 	t, err := find(tx, r)
 	if err != nil {
 		return nil, err
@@ -254,8 +261,7 @@ func revokeToken(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 
 // initialize implements the request with which LINSTOR's clients enable token authentication. Afterward,
 // tokens are required even in the open mode. The response contains the first token.
-func initialize(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.InitAuthTokenRequest)
+func initialize(tx *model.Tx, _ *route.Request, in *v1.InitAuthTokenRequest) ([]v1.ApiCallRc, error) {
 	if in.OnlySatellites {
 		nodetoken.RevokeAll(tx)
 		rc := apicall.Info(v1.Modified, "The node tokens were revoked; the nodes that had a token get a new one.")

@@ -1,47 +1,66 @@
-// Package all lists the workflows. A new workflow needs its own directory and one line in this list.
+// Package all lists the features. A new feature needs its own directory and one line in this list.
 package all
 
 import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/access"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/doctor"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/node"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/redundancy"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/lifecycle"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/scrub"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/cloning"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/settings"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
+// Features returns all features.
+func Features() []feature.Feature {
+	return []feature.Feature{
+		resource.Feature(),
+		redundancy.Feature(),
+		snapshot.Feature(),
+		backup.Feature(),
+		doctor.Feature(),
+		gateway.Feature(),
+		scrub.Feature(),
+		node.Feature(),
+		trash.Feature(gateway.Restore),
+		recovery.Feature(),
+		monitoring.Feature(),
+		access.Feature(),
+		settings.Feature(),
+	}
+}
+
 // Workflows returns all workflows, in the order in which explanations list them.
 func Workflows() []operation.Workflow { return slices.Clone(workflows()) }
 
-var workflows = sync.OnceValue(func() []operation.Workflow {
-	return []operation.Workflow{
-		lifecycle.Joining(),
-		lifecycle.Toggling(),
-		redundancy.Workflow(),
-		lifecycle.InitialSync(),
-		lifecycle.Resizing(),
-		lifecycle.Formatting(),
-		snapshotting.Workflow(),
-		restoring.Workflow(),
-		cloning.Workflow(),
-		rollback.Workflow(),
-		backingup.Workflow(),
-		doctor.Workflow(),
-		lifecycle.Handover(),
-		gateway.Workflow(),
-		scrub.Workflow(),
-		maintenance.Workflow(),
+var workflows = sync.OnceValue(func() (out []operation.Workflow) {
+	for _, f := range Features() {
+		out = append(out, f.Workflows...)
 	}
+	return out
+})
+
+// Alerts returns the checks of all features.
+func Alerts() []health.Checks { return slices.Clone(alerts()) }
+
+var alerts = sync.OnceValue(func() (out []health.Checks) {
+	for _, f := range Features() {
+		out = append(out, f.Alerts)
+	}
+	return out
 })
 
 // Waits returns the pending phases of all workflows for a definition.

@@ -2,9 +2,7 @@ package all_test
 
 import (
 	"os"
-	"path"
-	"reflect"
-	"runtime"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,41 +15,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// packageDir returns the name of the directory that implements a workflow.
-func packageDir(f operation.Workflow) string {
-	name := runtime.FuncForPC(reflect.ValueOf(f.Waits).Pointer()).Name()
-	return strings.Split(path.Base(name), ".")[0]
-}
-
-// Each workflow has its own directory, and each directory is in the list.
-func TestEachWorkflowHasOneDirectory(t *testing.T) {
-	entries, err := os.ReadDir("..")
-	if err != nil {
-		t.Fatal(err)
+func TestEachFeatureIsListed(t *testing.T) {
+	list, err := os.ReadFile("all.go")
+	directories, globErr := filepath.Glob("../*/*.go")
+	if err != nil || globErr != nil || len(directories) == 0 {
+		t.Fatal(err, globErr)
 	}
-	workflows, err := os.ReadDir("../../workflow")
-	if err != nil {
-		t.Fatal(err)
+	for i, file := range directories {
+		directories[i] = filepath.Base(filepath.Dir(file))
 	}
-	var want, got []string
-	for _, e := range append(entries, workflows...) {
-		if e.IsDir() && e.Name() != "all" {
-			want = append(want, e.Name())
+	for _, name := range slices.Compact(directories) {
+		if name != "all" && !strings.Contains(string(list), name+".Feature(") {
+			t.Errorf("add %s.Feature() to the list in all.go", name)
 		}
-	}
-	for _, f := range all.Workflows() {
-		got = append(got, packageDir(f))
-	}
-	slices.Sort(got)
-	slices.Sort(want)
-	if !slices.Equal(got, want) {
-		t.Errorf("the list has %v, but the directories are %v", got, want)
 	}
 }
 
 // scenario is a workflow in progress for the resource "r", which has disks on nodes a and b.
 type scenario struct {
-	dir string
+	workflow string
 	// offline lists the nodes whose satellites are offline.
 	offline []string
 	change  func(tx *model.Tx, d *model.Definition, a, b *model.Resource)
@@ -75,20 +57,20 @@ func scenarios() []scenario {
 		d.Volumes[0].Resize = &model.Resize{FromKiB: 1024, Step: link.GrowZeroing}
 	}
 	return []scenario{
-		{dir: "scrubbing", wantMissing: "the result of the scrub",
+		{workflow: "scrub", wantMissing: "the result of the scrub",
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 				d.Scrubs = &model.Scrubs{Running: &model.Scrub{Phase: model.ScrubCompare}}
 			}},
-		{dir: "nodemaintenance", wantMissing: "the end of the maintenance", wantCorrection: true,
+		{workflow: "node maintenance", wantMissing: "the end of the maintenance", wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				tx.PutNode(&model.Node{Name: a.Node, Type: model.NodeSatellite, Maintenance: &model.Maintenance{}})
 			}},
-		{dir: "exporting", wantMissing: "its resource",
+		{workflow: "serve gateway targets", wantMissing: "its resource",
 			change: func(tx *model.Tx, d *model.Definition, _, _ *model.Resource) {
 				tx.PutTarget(&model.Target{Kind: model.TargetNFS, ID: "r", Definition: d.Name, Deleting: &tx.Now})
 			}},
 		{
-			dir:            "joining",
+			workflow:       "join replicas",
 			wantMissing:    "the replica is waiting for node 'b'",
 			wantCorrection: true,
 			wantEndsSoon:   true,
@@ -97,7 +79,7 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:            "toggling",
+			workflow:       "add and remove disks",
 			wantMissing:    "the disk",
 			wantCorrection: true,
 			wantEndsSoon:   true,
@@ -106,7 +88,7 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:            "toggling",
+			workflow:       "add and remove disks",
 			wantMissing:    "the disk is retained",
 			wantCorrection: true,
 			wantEndsSoon:   true,
@@ -115,54 +97,55 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:         "redundancy",
+			workflow:    "finish migrations",
 			wantMissing: "data is being migrated here",
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Props = map[string]string{"MigrateFrom": "b"}
 			},
 		},
-		{dir: "initialsync", wantMissing: "a new volume", wantEndsSoon: true, change: withNewVolume},
+		{workflow: "record initial data", wantMissing: "a new volume", wantEndsSoon: true, change: withNewVolume},
 		{
-			dir:            "initialsync",
+			workflow:       "record initial data",
 			offline:        []string{"b"},
 			wantMissing:    "a new volume",
 			wantCorrection: true,
 			change:         withNewVolume,
 		},
-		{dir: "resizing", wantMissing: "the size", wantEndsSoon: true, change: grow},
-		{dir: "resizing", offline: []string{"b"}, wantMissing: "the size", wantCorrection: true, change: grow},
+		{workflow: "grow volumes", wantMissing: "the size", wantEndsSoon: true, change: grow},
+		{workflow: "grow volumes", offline: []string{"b"}, wantMissing: "the size", wantCorrection: true, change: grow},
 		{
-			dir:          "formatting",
+			workflow:     "record file systems",
 			wantMissing:  "the file system",
 			wantEndsSoon: true,
 			change:       func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
 		},
 		{
-			dir:            "formatting",
+			workflow:       "record file systems",
 			offline:        []string{"b"},
 			wantMissing:    "the file system",
 			wantCorrection: true,
 			change:         func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
 		},
 		{
-			dir:            "snapshotting",
+			workflow:       "record snapshots",
 			offline:        []string{"a"},
 			wantMissing:    "the snapshot",
 			wantCorrection: true,
 			change:         func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { putSnapshot(tx) },
 		},
 		{
-			dir:         "restoring",
+			workflow:    "restore snapshots",
 			wantMissing: "the data of snapshot",
 			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 				a.Volumes[0].From = &model.Origin{Definition: "o", Snapshot: "s"}
 			},
 		},
-		{dir: "cloning", wantMissing: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-			d.Clone = &model.Clone{Source: "o", Snapshot: "s", Copying: true}
-		}},
+		{workflow: "finish clones", wantMissing: "the data",
+			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+				d.Clone = &model.Clone{Source: "o", Snapshot: "s", Copying: true}
+			}},
 		{
-			dir:            "rollback",
+			workflow:       "finish rollbacks",
 			wantMissing:    "the replicas on node 'c'",
 			wantCorrection: true,
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
@@ -173,14 +156,14 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:         "rollback",
+			workflow:    "finish rollbacks",
 			wantMissing: "the deletion of the old replicas",
 			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 				d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", SafetySnapshot: "t"}
 			},
 		},
 		{
-			dir:            "backingup",
+			workflow:       "ship backups",
 			wantMissing:    "its completion",
 			wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
@@ -194,7 +177,7 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:            "handover",
+			workflow:       "hand over shared volumes",
 			wantMissing:    "the shared volumes",
 			wantCorrection: true,
 			wantEndsSoon:   true,
@@ -204,7 +187,7 @@ func scenarios() []scenario {
 			},
 		},
 		{
-			dir:            "repair",
+			workflow:       "carry out repair requests",
 			wantMissing:    "its data will be discarded",
 			wantCorrection: true,
 			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
@@ -263,13 +246,13 @@ func (s scenario) world() *model.World {
 func TestWaitsAreExplained(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range scenarios() {
-		seen[s.dir] = true
-		t.Run(s.dir+": "+s.wantMissing+" "+strings.Join(s.offline, ","), func(t *testing.T) {
+		seen[s.workflow] = true
+		t.Run(s.workflow+": "+s.wantMissing+" "+strings.Join(s.offline, ","), func(t *testing.T) {
 			w := s.world()
 			d, _ := w.Definitions.Get("r")
-			i := slices.IndexFunc(all.Workflows(), func(f operation.Workflow) bool { return packageDir(f) == s.dir })
+			i := slices.IndexFunc(all.Workflows(), func(f operation.Workflow) bool { return f.Name == s.workflow })
 			if i < 0 {
-				t.Fatalf("there is no workflow %s", s.dir)
+				t.Fatalf("there is no workflow %s", s.workflow)
 			}
 			waits := all.Workflows()[i].Waits(w, d)
 			if len(waits) != 1 {
@@ -287,8 +270,8 @@ func TestWaitsAreExplained(t *testing.T) {
 		})
 	}
 	for _, f := range all.Workflows() {
-		if !seen[packageDir(f)] {
-			t.Errorf("workflow %s has no scenario", packageDir(f))
+		if !seen[f.Name] {
+			t.Errorf("workflow %s has no scenario", f.Name)
 		}
 	}
 }

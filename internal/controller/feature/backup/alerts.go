@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Alerts returns the checks of the feature.
-func Alerts() health.Checks {
+func alerts() health.Checks {
 	return health.Checks{
 		Resource: func(f *health.Collector, d *model.Definition, _ health.Health) {
 			checkRPO(f, d)

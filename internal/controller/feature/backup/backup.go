@@ -1,16 +1,10 @@
-// Package backup implements the backup endpoints and the state transitions of backup transfers. A backup is a
-// snapshot that was shipped to a remote; a restore downloads it as a snapshot and creates replicas from that
-// snapshot.
-//
-// Invariants: a transfer is committed before any work for it starts. It ends either successfully or, after
-// its partial data has been removed, with the reason for its failure. A backup is never deleted while an
-// incremental backup that depends on it remains.
 package backup
 
 import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -19,99 +13,86 @@ import (
 )
 
 const (
-	path = "/remotes/{remote}/backups"
 	mask = v1.MaskBackup
 	// maxOfferBytes limits a request that contains the manifest of a snapshot.
 	maxOfferBytes = 2 << 20
 )
 
-// Routes returns the backup endpoints.
-func Routes() []route.Route {
-	return slices.Concat(linstorRoutes(), shippingRoutes(), []route.Route{
-		{Method: "GET", Path: path, NeedsCatalog: true, Read: list},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.BackupCreate],
-			Write:   create,
+func routes() []route.Route {
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/remotes/{remote}/backups", list, route.Spec{
+			Access: authz.Readers, NeedsCatalog: true, Query: "rsc_name snap_name",
+			Summary: "List the backups on a remote.",
+		}),
+		route.Write("POST /v1/remotes/{remote}/backups", create, route.Spec{
+			Name: "Backup.Create", Access: authz.Operators, Status: 201, Mask: mask | v1.MaskCreate,
 			NoWait:  true,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/restore",
-			Success:      201,
-			NeedsCatalog: true,
-			Mask:         mask | v1.MaskCreate,
-			Body:         route.New[v1.BackupRestore],
-			Write:        restore,
-			NoWait:       true,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/verify",
-			Success:      201,
-			NeedsCatalog: true,
-			Mask:         mask | v1.MaskCreate,
-			Body:         route.New[v1.BackupVerify],
-			Write:        verify,
-			NoWait:       true,
-		},
-		{
-			Method: "POST",
-			Path:   path + "/abort",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.BackupAbort],
-			Write:  abort,
-			NoWait: true,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/info",
-			NeedsCatalog: true,
-			Body:         route.New[v1.BackupInfoRequest],
-			Read:         restoreInfo,
-		},
-		{Method: "POST", Path: path + "/restore-all", Success: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate,
-			Body: route.New[v1.BackupRestoreAll], Write: restoreAll, NoWait: true},
-		{Method: "POST", Path: path + "/retention", NeedsCatalog: true, Body: route.New[v1.RetentionRequest],
-			Read: previewRetention},
-		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{Method: "GET", Path: "/view/backup/queue", Read: listQueue},
-	})
+			Summary: "Start a backup.",
+		}),
+		route.Write("POST /v1/remotes/{remote}/backups/restore", restore, route.Spec{
+			Name: "Backup.Restore", Access: authz.Operators, Status: 201, NeedsCatalog: true,
+			Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Start to restore a backup.",
+		}),
+		route.Write("POST /v1/remotes/{remote}/backups/verify", verify, route.Spec{
+			Name: "Backup.Verify", Access: authz.Operators, Status: 201, NeedsCatalog: true,
+			Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Start a verification or a restore test.",
+		}),
+		route.Write("POST /v1/remotes/{remote}/backups/abort", abort, route.Spec{
+			Name: "Backup.Abort", Access: authz.Operators, Mask: mask | v1.MaskModify, NoWait: true,
+			Summary: "Abort the transfers of a resource.",
+		}),
+		route.Query("POST /v1/remotes/{remote}/backups/info", restoreInfo, route.Spec{
+			Access: authz.Readers, NeedsCatalog: true,
+			Summary: "Get the space that a restore needs.",
+		}),
+		route.Write("POST /v1/remotes/{remote}/backups/restore-all", restoreAll, route.Spec{
+			Access: authz.Operators, Status: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Restore many resources.",
+		}),
+		route.Query("POST /v1/remotes/{remote}/backups/retention", previewRetention, route.Spec{
+			Access: authz.Readers, NeedsCatalog: true,
+			Summary: "Preview which backups a schedule keeps.",
+		}),
+		route.Command("DELETE /v1/remotes/{remote}/backups", remove, route.Spec{
+			Access: authz.Provisioners, NeedsCatalog: true, Mask: mask | v1.MaskDelete, NoWait: true,
+			Query:   "id id_prefix s3key s3key_force timestamp resource_name node_name all all_local_cluster cascading keep_snaps dryrun",
+			Summary: "Delete backups.",
+		}),
+		route.Read("GET /v1/view/backup/queue", listQueue, route.Spec{
+			Access: authz.Readers, Query: "nodes snapshots resources remotes snap_to_node",
+			Summary: "List the backups that are waiting.",
+		}),
+	}, linstorRoutes(), shippingRoutes())
 }
 
 // shippingRoutes returns the endpoints for transfers between clusters.
 func shippingRoutes() []route.Route {
 	return []route.Route{
-		{
-			Method:  "POST",
-			Path:    path + "/ship",
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.BackupShip],
-			Write:   send,
-			NoWait:  true,
-		},
-		{
-			Method:       "POST",
-			Path:         receivePath,
-			Success:      201,
-			Mask:         mask | v1.MaskCreate,
-			Body:         route.New[v1.BackupReceive],
-			MaxBodyBytes: maxOfferBytes,
-			Write:        receive,
-			NoWait:       true,
-		},
-		{Method: "GET", Path: receivePath + "/{id}", Read: receiveStatus},
-		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: abortReceive, NoWait: true},
+		route.Write("POST /v1/remotes/{remote}/backups/ship", send, route.Spec{
+			Name: "Backup.Ship", Access: authz.Operators, Status: 201, Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Start to send a snapshot to another cluster.",
+		}),
+		route.Write("POST /v1/internal/backups/receive", receive, route.Spec{
+			Name: "Backup.Receive", Access: authz.Receivers, Status: 201, Mask: mask | v1.MaskCreate,
+			MaxBodyBytes: maxOfferBytes, NoWait: true,
+			Summary: "Prepare to receive a snapshot from another Holdfast cluster.",
+		}),
+		route.Read("GET /v1/internal/backups/receive/{id}", receiveStatus, route.Spec{
+			Name: "Backup.ReceiveStatus", Access: authz.Receivers,
+			Summary: "Get the state of an incoming transfer.",
+		}),
+		route.Command("DELETE /v1/internal/backups/receive/{id}", abortReceive, route.Spec{
+			Name: "Backup.AbortReceive", Access: authz.Receivers, Mask: mask | v1.MaskDelete, NoWait: true,
+			Summary: "Abort an incoming transfer.",
+		}),
 	}
 }
 
-// findS3Remote returns the S3 remote named in a request and checks that its credentials can be used.
-func findS3Remote(w *model.World, r *route.Request) (*model.Remote, error) {
-	rem, err := remote.Find(w, r.Param("remote"), model.RemoteS3)
+// findS3Remote returns an S3 remote and checks that its credentials can be used.
+func findS3Remote(w *model.World, name string) (*model.Remote, error) {
+	rem, err := remote.Find(w, name, model.RemoteS3)
 	if err != nil {
 		return nil, err
 	}
@@ -134,8 +115,7 @@ func transfersOf(w *model.World, definition, rem string, kind model.TransferKind
 }
 
 // abort cancels the running backups and restores of a resource.
-func abort(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupAbort)
+func abort(tx *model.Tx, r *route.Request, in *v1.BackupAbort) ([]v1.ApiCallRc, error) {
 	rem, err := remote.Find(tx.World, r.Param("remote"), "")
 	if err != nil {
 		return nil, err

@@ -25,51 +25,65 @@ import (
 const keyNameSuffix = "BackupShipping/S3KeySuffix"
 
 // create takes a snapshot, or uses an existing snapshot, and queues it for upload to a remote.
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	rem, err := findS3Remote(tx.World, r)
+func create(tx *model.Tx, r *route.Request, in *v1.BackupCreate) ([]v1.ApiCallRc, error) {
+	rem, err := findS3Remote(tx.World, r.Param("remote"))
 	if err != nil {
 		return nil, err
 	}
-	return enqueue(tx, r, rem, r.Body.(*v1.BackupCreate), &model.Transfer{})
+	id, rcs, err := Start(tx, Spec{Resource: in.RscName, Remote: rem, Snapshot: in.SnapName, Node: in.NodeName,
+		Incremental: in.Incremental == nil || *in.Incremental})
+	r.Operation = id
+	return rcs, err
 }
 
-// enqueue adds a transfer for a new backup. The template provides the fields that are already known: the
-// schedule run, or the destination in another cluster.
-func enqueue(
-	tx *model.Tx, r *route.Request, rem *model.Remote, in *v1.BackupCreate, template *model.Transfer,
-) ([]v1.ApiCallRc, error) {
-	d, err := apicall.FindDefinition(tx.World, in.RscName)
-	if err := cmp.Or(err, remote.CheckWritable(rem, false)); err != nil {
-		return nil, err
+// Spec describes a new backup.
+type Spec struct {
+	Resource string
+	Remote   *model.Remote
+	// Snapshot is taken if it is empty or does not exist. Node is the preferred sender, if any.
+	Snapshot, Node string
+	Incremental    bool
+	// Schedule and Retries are those of model.Transfer, for the run of a schedule.
+	Schedule string
+	Retries  int
+	// To is the destination in a cluster. It is nil for a bucket.
+	To *model.Destination
+}
+
+// Start adds the transfer for a new backup, and returns the ID of its operation.
+func Start(tx *model.Tx, spec Spec) (id string, _ []v1.ApiCallRc, _ error) {
+	d, err := apicall.FindDefinition(tx.World, spec.Resource)
+	if err := cmp.Or(err, remote.CheckWritable(spec.Remote, false)); err != nil {
+		return "", nil, err
 	}
 	t := &model.Transfer{
 		ID:            tx.NewUUID(),
 		Kind:          model.TransferBackup,
-		Remote:        rem.Name,
+		Remote:        spec.Remote.Name,
 		Definition:    d.Name,
-		Snapshot:      in.SnapName,
-		PreferredNode: in.NodeName,
-		Incremental:   in.Incremental == nil || *in.Incremental,
+		Snapshot:      spec.Snapshot,
+		PreferredNode: spec.Node,
+		Incremental:   spec.Incremental,
 		Phase:         model.TransferQueued,
 		Requested:     tx.Now,
-		Schedule:      template.Schedule,
-		Retries:       template.Retries,
-		To:            template.To,
+		Schedule:      spec.Schedule,
+		Retries:       spec.Retries,
+		To:            spec.To,
 	}
-	if err := checkShippable(tx.World, d, in.NodeName); err != nil {
-		return nil, err
+	if err := checkShippable(tx.World, d, spec.Node); err != nil {
+		return "", nil, err
 	}
 	var out []v1.ApiCallRc
-	s, exists := tx.Snapshots.Get(d.Name, in.SnapName)
+	s, exists := tx.Snapshots.Get(d.Name, spec.Snapshot)
 	if err := checkSource(tx.World, t, s); err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	if in.SnapName == "" || !exists {
+	if spec.Snapshot == "" || !exists {
 		if s, out, err = requestSnapshot(tx, t); err != nil {
-			return nil, err
+			return "", nil, err
 		}
 	} else if f := checkAvailable(s); f != nil {
-		return nil, f
+		return "", nil, f
 	} else {
 		t.Taken = s.DataTime()
 	}
@@ -77,7 +91,7 @@ func enqueue(
 	// only some of the pools.
 	if t.To != nil && t.Schedule == "" {
 		if err := restoring.CheckPoolRenames(s, t.To.Pools); err != nil {
-			return nil, err
+			return "", nil, err
 		}
 	}
 	t.Snapshot, t.SnapshotUUID = s.Name, s.UUID
@@ -88,15 +102,14 @@ func enqueue(
 	}
 	backingup.Start(tx, t)
 	warnIfAllSuspect(tx, s)
-	r.Operation = t.ID
 	started := v1.ApiCallRc{
 		RetCode: v1.Created,
-		Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, rem.Name),
+		Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, spec.Remote.Name),
 		Details: "The snapshot is '" + s.Name + "' and the backup ID is '" + t.Backup + "'. See 'backup list " +
-			rem.Name + "'.",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": rem.Name, "UUID": s.UUID},
+			spec.Remote.Name + "'.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": spec.Remote.Name, "UUID": s.UUID},
 	}
-	return append([]v1.ApiCallRc{started}, out...), nil
+	return t.ID, append([]v1.ApiCallRc{started}, out...), nil
 }
 
 // checkSource rejects a backup of an unreplicated resource if the request does not specify a node, or if the

@@ -108,18 +108,17 @@ func unreplicatedNodeKey(b *backupmanifest.Backup) string {
 }
 
 // restoreInfo reports what restoring a backup would download and whether there is enough space for it.
-func restoreInfo(w *model.World, r *route.Request) (any, error) {
-	in := r.Body.(*v1.BackupInfoRequest)
+func restoreInfo(w *model.World, r *route.Request, in *v1.BackupInfoRequest) (v1.BackupInfo, error) {
 	b, err := selectForRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
-		return nil, err
+		return v1.BackupInfo{}, err
 	}
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
-		return nil, err
+		return v1.BackupInfo{}, err
 	}
 	chain, missing := r.Catalog.Chain(b)
 	if missing != "" {
-		return nil, notRestorableError(r.Param("remote"), b, "its base backup '"+missing+"' is missing")
+		return v1.BackupInfo{}, notRestorableError(r.Param("remote"), b, "its base backup '"+missing+"' is missing")
 	}
 	out := v1.BackupInfo{
 		Rsc:       b.Resource,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
@@ -22,51 +23,29 @@ import (
 // request that starts a transfer must come from the host of a remote, and a request that continues a transfer
 // must contain the transfer's callback ID.
 func linstorRoutes() []route.Route {
-	const base = "/internal/backups/"
 	return []route.Route{
-		{
-			Method:        "POST",
-			Path:          base + "requestPrevSnap",
-			Body:          route.New[v1.LinstorBaseRequest],
-			AllowedSource: senderAddress,
-			WrapError:     rejectResponse,
-			Read:          handleLinstorBase,
-		},
-		{
-			Method:        "POST",
-			Path:          base + "requestShip",
-			Mask:          mask | v1.MaskCreate,
-			Body:          route.New[v1.LinstorShipRequest],
-			MaxBodyBytes:  maxOfferBytes,
-			AllowedSource: senderAddress,
-			WrapError:     rejectResponse,
-			Write:         handleLinstorShip,
-			WrapSuccess:   acceptResponse,
-			NoWait:        true,
-		},
-		{
-			Method: "POST",
-			Path:   base + "requestReceive",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.LinstorReceiveRequest],
-			Write:  handleLinstorReceive,
-			NoWait: true,
-		},
-		{
-			Method: "POST",
-			Path:   base + "requestReceiveDone",
-			Body:   route.New[v1.LinstorDone],
-			Read:   func(*model.World, *route.Request) (any, error) { return []v1.ApiCallRc{}, nil },
-		},
-		{
-			Method:        "POST",
-			Path:          base + "requestPrepareAbort",
-			Mask:          mask | v1.MaskModify,
-			Body:          route.New[v1.LinstorAbort],
-			AllowedSource: senderAddress,
-			Write:         handleLinstorAbort,
-			NoWait:        true,
-		},
+		route.Query("POST /v1/internal/backups/requestPrevSnap", handleLinstorBase, route.Spec{
+			Access: authz.Anyone, AllowedSource: senderAddress, WrapError: rejectResponse, Failure: "LinstorShip",
+			Summary: "Negotiate the base of an incremental transfer from a LINSTOR cluster.",
+		}),
+		route.Write("POST /v1/internal/backups/requestShip", handleLinstorShip, route.Spec{
+			Access: authz.Anyone, Mask: mask | v1.MaskCreate, MaxBodyBytes: maxOfferBytes,
+			AllowedSource: senderAddress, WrapError: rejectResponse, WrapSuccess: acceptResponse, NoWait: true,
+			Failure: "LinstorShip", Response: "LinstorShip",
+			Summary: "Accept a transfer from a LINSTOR cluster.",
+		}),
+		route.Write("POST /v1/internal/backups/requestReceive", handleLinstorReceive, route.Spec{
+			Name: "Backup.LinstorReceive", Access: authz.Anyone, Mask: mask | v1.MaskModify, NoWait: true,
+			Summary: "Learn that a LINSTOR cluster is ready to receive.",
+		}),
+		route.Query("POST /v1/internal/backups/requestReceiveDone", handleLinstorDone, route.Spec{
+			Access:  authz.Anyone,
+			Summary: "Learn that a LINSTOR cluster has finished receiving.",
+		}),
+		route.Write("POST /v1/internal/backups/requestPrepareAbort", handleLinstorAbort, route.Spec{
+			Access: authz.Anyone, Mask: mask | v1.MaskModify, AllowedSource: senderAddress, NoWait: true,
+			Summary: "Learn that a LINSTOR cluster is aborting a transfer.",
+		}),
 	}
 }
 
@@ -113,13 +92,12 @@ func rejectResponse(rc v1.ApiCallRc) any {
 
 // handleLinstorBase responds to LINSTOR's query for a base snapshot. It always asks for a full snapshot,
 // because an incremental transfer depends on block identities that only LINSTOR's own nodes keep.
-func handleLinstorBase(*model.World, *route.Request) (any, error) {
+func handleLinstorBase(*model.World, *route.Request, *v1.LinstorBaseRequest) (v1.LinstorBase, error) {
 	return v1.LinstorBase{CanReceive: true, ResetData: true, Responses: []v1.LinstorMessage{}}, nil
 }
 
 // handleLinstorShip makes a node listen for a snapshot that a LINSTOR cluster sends.
-func handleLinstorShip(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.LinstorShipRequest)
+func handleLinstorShip(tx *model.Tx, _ *route.Request, in *v1.LinstorShipRequest) ([]v1.ApiCallRc, error) {
 	if !in.UseZstd {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").
 			Because("the sending node does not compress it").
@@ -253,8 +231,7 @@ func LinstorShipRequest(
 
 // handleLinstorReceive records the address at which a node of a LINSTOR cluster listens for a snapshot from
 // this cluster.
-func handleLinstorReceive(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.LinstorReceiveRequest)
+func handleLinstorReceive(tx *model.Tx, _ *route.Request, in *v1.LinstorReceiveRequest) ([]v1.ApiCallRc, error) {
 	for _, t := range allTransfers(tx.World) {
 		toLinstor := t.To != nil && t.To.Linstor != nil
 		if !toLinstor || t.To.Linstor.CallbackID != in.SrcStltRemoteName || t.Phase != model.TransferRunning {
@@ -304,8 +281,7 @@ func portsOf(in *v1.LinstorReceiveRequest) (ports map[int]int, reason string) {
 }
 
 // handleLinstorAbort aborts the transfers that a LINSTOR cluster has stopped sending.
-func handleLinstorAbort(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.LinstorAbort)
+func handleLinstorAbort(tx *model.Tx, _ *route.Request, in *v1.LinstorAbort) ([]v1.ApiCallRc, error) {
 	for _, t := range allTransfers(tx.World) {
 		_, named := in.RscAndSnapNamesToAbort[t.Definition]
 		fromCaller := t.From != nil && t.From.Linstor != nil && t.From.Cluster == in.ClusterID
@@ -329,4 +305,8 @@ func deliveryAddress(t *model.Transfer, volumes []link.ShipVolume) *link.Deliver
 		}
 	}
 	return out
+}
+
+func handleLinstorDone(*model.World, *route.Request, *v1.LinstorDone) ([]v1.ApiCallRc, error) {
+	return []v1.ApiCallRc{}, nil
 }

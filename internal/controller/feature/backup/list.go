@@ -12,7 +12,7 @@ import (
 )
 
 // list returns the backups on a remote, the backups in progress, and the last failure of each resource.
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) (v1.BackupList, error) {
 	names, snaps := route.NameFilter(r, "rsc_name"), route.NameFilter(r, "snap_name")
 	out := v1.BackupList{Linstor: map[string]v1.Backup{}, Other: &v1.BackupOther{}}
 	for i := range r.Catalog.Backups {
@@ -199,7 +199,7 @@ func formatMillis(at int64) string {
 }
 
 // listQueue lists the backups that are waiting for a node, grouped by node or by snapshot.
-func listQueue(w *model.World, r *route.Request) (any, error) {
+func listQueue(w *model.World, r *route.Request) (v1.BackupQueues, error) {
 	nodes, snaps := route.NameFilter(r, "nodes"), route.NameFilter(r, "snapshots")
 	names, remotes := route.NameFilter(r, "resources"), route.NameFilter(r, "remotes")
 	byNode := map[string][]v1.SnapQueue{}

@@ -8,7 +8,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
-	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/clockskew"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -58,27 +57,27 @@ func NextPeriodicRuns(w *model.World, d *model.Definition, now time.Time) []sche
 	return []schedule.Run{run}
 }
 
-// shipPeriodic starts a shipment within the cluster.
-func shipPeriodic(tx *model.Tx, run schedule.Run, r *route.Request) error {
+// periodicSpec describes a shipment within the cluster.
+func periodicSpec(w *model.World, run schedule.Run) (Spec, error) {
 	shipError := func(code v1.Code) *apierror.Error {
 		return apierror.New(code, "Cannot ship a snapshot of resource '%s'.", run.Definition)
 	}
-	if _, ok := tx.Nodes.Get(run.To.Node); !ok {
-		return shipError(v1.FailInvalidSnapshotShippingTarget).Because("node '%s' does not exist", run.To.Node).
+	if _, ok := w.Nodes.Get(run.To.Node); !ok {
+		return Spec{}, shipError(v1.FailInvalidSnapshotShippingTarget).Because("node '%s' does not exist", run.To.Node).
 			Fix("Correct property %s.", keyTargetNode)
 	}
 	isTarget := func(node string) bool { return model.Key(node) == model.Key(run.To.Node) }
-	nodes := slices.DeleteFunc(replica.UnreplicatedNodes(tx.World, run.Definition), isTarget)
+	nodes := slices.DeleteFunc(replica.UnreplicatedNodes(w, run.Definition), isTarget)
 	if len(nodes) > 1 && run.Node == "" {
-		return replica.NodeRequiredError(run.Definition, nodes, "property "+keySourceNode)
+		return Spec{}, replica.NodeRequiredError(run.Definition, nodes, "property "+keySourceNode)
 	}
-	source := periodicSource(tx.World, run)
+	source := periodicSource(w, run)
 	if source == nil {
-		return shipError(v1.FailInvalidSnapshotShippingSource).
+		return Spec{}, shipError(v1.FailInvalidSnapshotShippingSource).
 			Because("the source must be an active, UpToDate replica on an online node other than '%s'", run.To.Node).
 			Fix("See 'resource list -r %s', or correct property %s.", run.Definition, keySourceNode)
 	}
-	if target, ok := tx.Resources.Get(run.Definition, run.To.Node); ok && target.Diskless == model.Diskful {
+	if target, ok := w.Resources.Get(run.Definition, run.To.Node); ok && target.Diskless == model.Diskful {
 		run.To.Pools = map[string]string{}
 		for _, from := range source.Volumes {
 			if to, ok := target.Volume(from.Number); ok {
@@ -86,11 +85,8 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *route.Request) error {
 			}
 		}
 	}
-	_, err := enqueue(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{
-		RscName:  run.Definition,
-		NodeName: source.Node,
-	}, &model.Transfer{Schedule: periodicSchedule, To: &run.To})
-	return err
+	return Spec{Resource: run.Definition, Remote: &model.Remote{Name: model.LocalRemote}, Node: source.Node,
+		Incremental: true, Schedule: periodicSchedule, To: &run.To}, nil
 }
 
 // periodicSource returns the replica whose snapshot is shipped, or nil.

@@ -18,10 +18,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// receivePath is the endpoint at which the controller of another cluster asks this cluster to fetch a
-// snapshot.
-const receivePath = "/internal/backups/receive"
-
 // maxIDBytes limits the ID of a transfer, which becomes part of a key in the database.
 const maxIDBytes = 128
 
@@ -30,8 +26,8 @@ const maxIDBytes = 128
 func receivedID(senderID string) string { return "received-" + senderID }
 
 // receive makes a node fetch a snapshot from a node of another cluster.
-func receive(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*v1.BackupReceive)
+func receive(tx *model.Tx, r *route.Request, body *v1.BackupReceive) ([]v1.ApiCallRc, error) {
+	in := *body
 	if r.Caller.IsLimited() {
 		if err := limitReceive(tx.World, r.Caller, &in); err != nil {
 			return nil, err
@@ -271,9 +267,9 @@ func findReceived(w *model.World, senderID string) *model.Transfer {
 }
 
 // receiveStatus reports the progress of a transfer to the sending cluster.
-func receiveStatus(w *model.World, r *route.Request) (any, error) {
+func receiveStatus(w *model.World, r *route.Request) (v1.BackupReceived, error) {
 	if err := checkReceiver(w, r.Caller, r.Param("id")); err != nil {
-		return nil, err
+		return v1.BackupReceived{}, err
 	}
 	return ReceiveStatus(w, r.Param("id"))
 }

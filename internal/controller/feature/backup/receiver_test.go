@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
 // TestReceiverRole checks that a token with the role receiver is enough to ship a resource into its group, and is
@@ -58,8 +59,9 @@ func TestReceiverRole(t *testing.T) {
 			}
 		}
 
-		for _, endpoint := range dst.Controller().Endpoints() {
-			if authz.IsPublic(endpoint) || endpoint == "POST /v1/internal/backups/receive" {
+		for _, declared := range server.Endpoints() {
+			endpoint := declared.Pattern
+			if declared.Access == authz.Anyone || endpoint == "POST /v1/internal/backups/receive" {
 				continue
 			}
 			method, path, _ := strings.Cut(endpoint, " ")

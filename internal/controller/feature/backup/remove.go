@@ -22,7 +22,7 @@ import (
 // remove deletes backups from a remote. The base of an incremental backup is kept unless the incremental is
 // deleted as well.
 func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	rem, err := findS3Remote(tx.World, r)
+	rem, err := findS3Remote(tx.World, r.Param("remote"))
 	if err != nil {
 		return nil, err
 	}

@@ -25,9 +25,8 @@ import (
 )
 
 // restore selects a backup on an S3 remote and starts restoring it.
-func restore(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupRestore)
-	rem, err := findS3Remote(tx.World, r)
+func restore(tx *model.Tx, r *route.Request, in *v1.BackupRestore) ([]v1.ApiCallRc, error) {
+	rem, err := findS3Remote(tx.World, r.Param("remote"))
 	if err != nil {
 		return nil, err
 	}

@@ -21,9 +21,8 @@ import (
 
 // restoreAll queues the restores of many resources. In a disaster, a resource that cannot be restored must not hold
 // up the others, so it only makes the operation fail at its end.
-func restoreAll(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupRestoreAll)
-	rem, err := findS3Remote(tx.World, r)
+func restoreAll(tx *model.Tx, r *route.Request, in *v1.BackupRestoreAll) ([]v1.ApiCallRc, error) {
+	rem, err := findS3Remote(tx.World, r.Param("remote"))
 	if err != nil {
 		return nil, err
 	}

@@ -101,8 +101,7 @@ func (k keepReasons) addByAge(intact []*backupmanifest.Backup, keep v1.Retention
 	add("monthly", keep.KeepMonthly, 30*snapshotting.Day)
 }
 
-func previewRetention(w *model.World, r *route.Request) (any, error) {
-	in := r.Body.(*v1.RetentionRequest)
+func previewRetention(w *model.World, r *route.Request, in *v1.RetentionRequest) ([]v1.RetentionDecision, error) {
 	s, err := schedule.Modified(w, in.ScheduleName,
 		v1.ScheduleModify{KeepRemote: in.KeepRemote, RetentionByAge: in.RetentionByAge})
 	if err != nil {

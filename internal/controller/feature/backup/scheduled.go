@@ -4,46 +4,43 @@ import (
 	"cmp"
 	"slices"
 
-	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
-	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // StartScheduled starts the backup of a schedule run and returns the ID of its operation.
 func StartScheduled(tx *model.Tx, run schedule.Run) (string, error) {
-	r := &route.Request{Path: map[string]string{"remote": run.Remote}}
-	err := startScheduled(tx, run, r)
-	return r.Operation, err
+	specOf := periodicSpec
+	if run.Schedule != periodicSchedule {
+		specOf = scheduledSpec
+		schedule.RecordStart(tx, run)
+	}
+	spec, err := specOf(tx.World, run)
+	if err != nil {
+		return "", err
+	}
+	id, _, err := Start(tx, spec)
+	return id, err
 }
 
-func startScheduled(tx *model.Tx, run schedule.Run, r *route.Request) error {
-	if run.Schedule == periodicSchedule {
-		return shipPeriodic(tx, run, r)
+func scheduledSpec(w *model.World, run schedule.Run) (spec Spec, err error) {
+	spec = Spec{Resource: run.Definition, Node: run.Node, Incremental: run.Incremental, Schedule: run.Schedule,
+		Retries: run.Retries}
+	if d, ok := w.Definitions.Get(run.Definition); ok && run.Node != "" && checkShippable(w, d, run.Node) != nil {
+		spec.Node = "" // the node is only a preference
 	}
-	in := &v1.BackupCreate{RscName: run.Definition, NodeName: run.Node, Incremental: &run.Incremental}
-	if d, ok := tx.Definitions.Get(run.Definition); ok && run.Node != "" &&
-		checkShippable(tx.World, d, run.Node) != nil {
-		in.NodeName = "" // the node is only a preference
+	spec.Remote, err = remote.Find(w, run.Remote, model.RemoteLinstor)
+	if err == nil {
+		spec.To = &run.To
+		return spec, nil
 	}
-	schedule.RecordStart(tx, run)
-	template := &model.Transfer{Schedule: run.Schedule, Retries: run.Retries}
-	rem, err := remote.Find(tx.World, run.Remote, "")
-	if err == nil && rem.Kind == model.RemoteLinstor {
-		template.To = &run.To
-	} else {
-		rem, err = findS3Remote(tx.World, r)
-	}
-	if err != nil {
-		return err
-	}
-	_, err = enqueue(tx, r, rem, in, template)
-	return err
+	spec.Remote, err = findS3Remote(w, run.Remote)
+	return spec, err
 }
 
 // RecordMissed records that a scheduled backup failed to start.

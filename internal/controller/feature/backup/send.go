@@ -20,8 +20,7 @@ import (
 
 // send ships a snapshot of a resource to another cluster. A node of that cluster fetches it from a local
 // node.
-func send(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupShip)
+func send(tx *model.Tx, r *route.Request, in *v1.BackupShip) ([]v1.ApiCallRc, error) {
 	rem, err := remote.Find(tx.World, r.Param("remote"), model.RemoteLinstor)
 	if err != nil {
 		return nil, err
@@ -45,12 +44,10 @@ func send(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		DownloadOnly: in.DownloadOnly,
 		Force:        in.ForceRestore,
 	}
-	return enqueue(tx, r, rem, &v1.BackupCreate{
-		RscName:     in.SrcRscName,
-		NodeName:    in.SrcNodeName,
-		SnapName:    in.SrcSnapName,
-		Incremental: &incremental,
-	}, &model.Transfer{To: to})
+	id, rcs, err := Start(tx, Spec{Resource: in.SrcRscName, Remote: rem, Snapshot: in.SrcSnapName, Node: in.SrcNodeName,
+		Incremental: incremental, To: to})
+	r.Operation = id
+	return rcs, err
 }
 
 // ReceiveRequest returns the request that asks another cluster to fetch the snapshot that the node of a

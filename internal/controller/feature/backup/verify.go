@@ -15,9 +15,8 @@ import (
 )
 
 // verify makes a node read and check a backup, or run a restore test.
-func verify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupVerify)
-	rem, err := findS3Remote(tx.World, r)
+func verify(tx *model.Tx, r *route.Request, in *v1.BackupVerify) ([]v1.ApiCallRc, error) {
+	rem, err := findS3Remote(tx.World, r.Param("remote"))
 	if err != nil {
 		return nil, err
 	}

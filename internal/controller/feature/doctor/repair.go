@@ -1,9 +1,3 @@
-// Package doctor handles DRBD resources whose nodes have disconnected or diverged. It diagnoses the problem
-// from the nodes' reports, and turns the user's choice, or an action that is provably safe, into repair
-// requests in the cluster state.
-//
-// Invariants: a repair request names specific peers and expires. Only the user decides which data is
-// discarded. An unreachable node gets no repair request.
 package doctor
 
 import (

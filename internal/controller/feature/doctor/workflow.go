@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Workflow returns the workflow that carries out the doctor's repair requests, for registration in package
+// workflow returns the workflow that carries out the doctor's repair requests, for registration in package
 // all.
-func Workflow() operation.Workflow {
+func workflow() operation.Workflow {
 	return operation.Workflow{Name: "carry out repair requests", Advance: advance, Waits: waits}
 }
 

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// Alerts returns the checks of the feature.
-func Alerts() health.Checks {
+func alerts() health.Checks {
 	return health.Checks{Cluster: checkServices}
 }
 

@@ -9,6 +9,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -21,8 +22,7 @@ import (
 
 // create creates a target together with its resource. Repeating an identical request changes nothing and
 // returns no entries.
-func (p protocol) create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.GatewayTarget)
+func (p protocol) create(tx *model.Tx, r *route.Request, in *v1.GatewayTarget) ([]v1.ApiCallRc, error) {
 	id, resource, err := p.identify(in)
 	if err != nil {
 		return nil, err
@@ -180,8 +180,8 @@ func (p protocol) defineVolume(
 }
 
 // modify changes the client-facing settings of a target. Its ID and resource cannot be changed.
-func (p protocol) modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*v1.GatewayTarget)
+func (p protocol) modify(tx *model.Tx, r *route.Request, body *v1.GatewayTarget) ([]v1.ApiCallRc, error) {
+	in := *body
 	if len(in.Volumes) > 0 || in.ResourceGroup != "" {
 		return nil, invalidFieldError("volumes", "this endpoint changes only addresses, clients and passwords",
 			"Add, resize or delete each volume with a separate request. "+
@@ -218,8 +218,8 @@ func volumeNumber(r *route.Request) (int, error) {
 }
 
 // putVolume adds a volume or grows an existing volume.
-func (p protocol) putVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*v1.GatewayVolume)
+func (p protocol) putVolume(tx *model.Tx, r *route.Request, body *v1.GatewayVolume) ([]v1.ApiCallRc, error) {
+	in := *body
 	n, err := volumeNumber(r)
 	if err != nil {
 		return nil, err
@@ -236,11 +236,12 @@ func (p protocol) putVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, err
 			return apicall.NotFound(v1.FailNotFoundResourceDefinition, "resource definition '"+t.Definition+"'")
 		}
 		if _, exists := t.Volume(n); exists {
+			vd, isDefined := d.Volume(n)
+			if !isDefined {
+				return apicall.NotFound(v1.FailNotFoundVolumeDefinition, describe.VolumeDefinitionName(d.Name, n))
+			}
 			var err error
-			resized, err = resourcedefinition.ModifyVolume(tx, &route.Request{
-				Path: map[string]string{"resource": d.Name, "volume_number": strconv.Itoa(n)},
-				Body: &v1.VolumeDefinitionModify{SizeKiB: &in.SizeKiB},
-			})
+			resized, err = resourcedefinition.ModifyVolume(tx, d, vd, &v1.VolumeDefinitionModify{SizeKiB: &in.SizeKiB})
 			return err
 		}
 		if err := p.checkVolume(t, &in); err != nil {
@@ -269,10 +270,13 @@ func (p protocol) removeVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, 
 				Because("the target is started").Fix("Stop the target first, and start it again afterwards.")
 		}
 		t.Volumes = slices.DeleteFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
-		_, err := resourcedefinition.RemoveVolume(tx, &route.Request{Path: map[string]string{
-			"resource":      t.Definition,
-			"volume_number": strconv.Itoa(n),
-		}})
+		d, err := apicall.FindDefinition(tx.World, t.Definition)
+		if err != nil {
+			return err
+		}
+		if vd, exists := d.Volume(n); exists {
+			_, err = resourcedefinition.RemoveVolume(tx, d, vd)
+		}
 		return err
 	})
 }

@@ -15,7 +15,7 @@ func TestMissingTarget(t *testing.T) {
 		tx := model.NewWorld().Begin(model.Env{Now: now, NewUUID: func() string { return "id" }})
 		op, _ := tx.Operations.Get(gateway.Start(tx, &target))
 		tx.DeleteTarget("", "")
-		_, err := gateway.Workflow().Kinds[0].Step(tx, op, nil)
+		_, err := gateway.Feature().Workflows[0].Kinds[0].Step(tx, op, nil)
 		op, _ = tx.Operations.Get(op.ID)
 		if err != nil || op.Running() || op.Canceled != (target.Deleting == nil) {
 			t.Errorf("target %+v: operation = %+v, error = %v", target, op, err)

@@ -1,5 +1,3 @@
-// Package gateway is the workflow that brings a gateway target to its desired state: served by a node, stopped
-// on all nodes, or deleted. It derives the nodes' instructions and decides what their reports mean.
 package gateway
 
 import (
@@ -22,8 +20,7 @@ const (
 	goalDeleted             = "deleted"
 )
 
-// Workflow returns the workflow for registration in package all.
-func Workflow() operation.Workflow {
+func workflow() operation.Workflow {
 	return operation.Workflow{
 		Name:  "serve gateway targets",
 		Waits: waits,

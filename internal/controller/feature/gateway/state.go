@@ -3,9 +3,13 @@ package gateway
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -127,6 +131,38 @@ func Problems(w *model.World, t *model.Target) map[string]string {
 			out[st.Node] = st.LocalServices[path] +
 				" is not running yet; see the satellite log: journalctl -u holdfast-satellite"
 		}
+	}
+	return out
+}
+
+// Explain explains the state of the target that a resource belongs to. It returns nil if there is no
+// such target.
+func Explain(w *model.World, d *model.Definition) []v1.Explanation {
+	t, ok := w.TargetOf(d.Name)
+	if !ok {
+		return nil
+	}
+	e := v1.Explanation{
+		Object:   DisplayName(t.Kind, t.ID),
+		Desired:  "stopped",
+		Observed: "not active on any node",
+	}
+	if t.ShouldRun() {
+		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
+	}
+	if on := ActiveNode(w, t); on != "" {
+		e.Observed = "active on " + describe.NodeName(on)
+	} else if t.ShouldRun() {
+		e.Missing, e.Reason = "a node that serves it",
+			"a node needs quorum and UpToDate data, and all services must start on it"
+	}
+	out, problems := []v1.Explanation{e}, Problems(w, t)
+	for _, node := range slices.Sorted(maps.Keys(problems)) {
+		out = append(out, v1.Explanation{
+			Object:  e.Object + " on " + describe.NodeName(node),
+			Missing: "the node cannot serve it",
+			Reason:  problems[node],
+		})
 	}
 	return out
 }

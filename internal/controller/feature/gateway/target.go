@@ -1,8 +1,3 @@
-// Package gateway implements the gateway endpoints, which export resources to clients outside the cluster
-// over iSCSI, NVMe/TCP or NFS. The endpoints and bodies are those of LINSTOR Gateway.
-//
-// Invariants: a target and its resource are created in a single transaction. User input reaches resource
-// agents only after it has been validated as a name, an address or a password.
 package gateway
 
 import (
@@ -16,102 +11,57 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
 const mask = v1.MaskResourceDefinition
-
-// Routes returns the gateway endpoints. Their paths are relative to /api/v2.
-func Routes() (out []route.Route) {
-	for _, kind := range []model.TargetKind{model.TargetISCSI, model.TargetNVMe, model.TargetNFS} {
-		p, path := protocolOf(kind), "/"+string(kind)
-		out = append(out,
-			route.Route{Method: "GET", Path: path, Read: p.list},
-			route.Route{
-				Method:  "POST",
-				Path:    path,
-				Success: 201,
-				Mask:    mask | v1.MaskCreate,
-				Body:    route.New[v1.GatewayTarget],
-				Write:   p.create,
-			},
-			route.Route{Method: "GET", Path: path + "/{target}", Read: p.get},
-			route.Route{
-				Method: "PUT",
-				Path:   path + "/{target}",
-				Mask:   mask | v1.MaskModify,
-				Body:   route.New[v1.GatewayTarget],
-				Write:  p.modify,
-			},
-			route.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: p.remove},
-			route.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: p.start},
-			route.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: p.stop},
-			route.Route{
-				Method: "POST",
-				Path:   path + "/{target}/upgrade",
-				Mask:   mask | v1.MaskModify,
-				Write:  p.upgrade,
-			},
-			route.Route{
-				Method:       "POST",
-				Path:         path + "/{target}/revert",
-				Mask:         mask | v1.MaskModify,
-				Write:        p.revert,
-				ChangesFiles: true,
-			},
-			route.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: p.getVolume},
-			route.Route{
-				Method: "PUT",
-				Path:   path + "/{target}/{volume}",
-				Mask:   mask | v1.MaskModify,
-				Body:   route.New[v1.GatewayVolume],
-				Write:  p.putVolume,
-			},
-			route.Route{
-				Method: "DELETE",
-				Path:   path + "/{target}/{volume}",
-				Mask:   mask | v1.MaskModify,
-				Write:  p.removeVolume,
-			})
-	}
-	return out
-}
 
 // protocol implements the endpoints for one kind of target.
 type protocol struct{ kind model.TargetKind }
 
 func protocolOf(kind model.TargetKind) protocol { return protocol{kind} }
 
-func (p protocol) list(w *model.World, _ *route.Request) (any, error) {
+func (p protocol) list(w *model.World, _ *route.Request) ([]v1.GatewayTarget, error) {
 	out := []v1.GatewayTarget{}
 	for _, t := range allTargets(w) {
 		if t.Kind == p.kind {
-			out = append(out, renderExternal(w, t))
+			out = append(out, renderWithProblems(w, t))
 		}
 	}
 	return out, nil
 }
 
-func (p protocol) get(w *model.World, r *route.Request) (any, error) {
-	t, err := Find(w, p.kind, r.Param("target"))
-	if err != nil {
-		return nil, err
-	}
-	return renderExternal(w, t), nil
+func (p protocol) get(w *model.World, r *route.Request) (v1.GatewayTarget, error) {
+	return Show(w, p.kind, r.Param("target"))
 }
 
-func (p protocol) getVolume(w *model.World, r *route.Request) (any, error) {
-	t, err := Find(w, p.kind, r.Param("target"))
+// Show returns a target in its API form.
+func Show(w *model.World, kind model.TargetKind, id string) (v1.GatewayTarget, error) {
+	t, err := Find(w, kind, id)
 	if err != nil {
-		return nil, err
+		return v1.GatewayTarget{}, err
+	}
+	return renderWithProblems(w, t), nil
+}
+
+func (p protocol) getVolume(w *model.World, r *route.Request) (v1.GatewayVolumeResponse, error) {
+	return ShowVolume(w, p.kind, r.Param("target"), r.Param("volume"))
+}
+
+// ShowVolume returns a volume of a target in its API form.
+func ShowVolume(w *model.World, kind model.TargetKind, id, volume string) (v1.GatewayVolumeResponse, error) {
+	t, err := Find(w, kind, id)
+	if err != nil {
+		return v1.GatewayVolumeResponse{}, err
 	}
 	target := renderExternal(w, t)
 	for i, v := range target.Volumes {
-		if strconv.Itoa(v.Number) == r.Param("volume") {
+		if strconv.Itoa(v.Number) == volume {
 			return v1.GatewayVolumeResponse{Volume: v, Status: target.Status.Volumes[i]}, nil
 		}
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
-		"volume "+r.Param("volume")+" of "+DisplayName(p.kind, t.ID))
+	return v1.GatewayVolumeResponse{}, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
+		"volume "+volume+" of "+DisplayName(kind, t.ID))
 }
 
 // change is like changeStored, but decrypts the password. It thereby rejects changes that could not be sent to
@@ -193,6 +143,15 @@ func FinishDelete(tx *model.Tx, t *model.Target) error {
 		}
 		return nil
 	}
-	_, err := resourcedefinition.Remove(tx, &route.Request{Path: map[string]string{"resource": t.Definition}})
+	_, err := resourcedefinition.Remove(tx, t.Definition)
 	return err
+}
+
+// renderWithProblems adds the problems that nodes report for a target that Holdfast serves.
+func renderWithProblems(w *model.World, t gatewayconf.ExternalTarget) v1.GatewayTarget {
+	out := renderExternal(w, t)
+	if own, ok := w.Targets.Get(string(t.Kind), t.ID); ok {
+		out.Status.Problems = Problems(w, own)
+	}
+	return out
 }

@@ -5,8 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 )
 
-// Alerts returns the checks of the feature.
-func Alerts() health.Checks {
+func alerts() health.Checks {
 	return health.Checks{Cluster: checkReceivers}
 }
 

@@ -1,11 +1,12 @@
-// Package monitoring implements the endpoints for I/O statistics, events, notification receivers and silences.
 package monitoring
 
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/iostats"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/notification"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -13,33 +14,58 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Routes returns the monitoring endpoints.
-func Routes() []route.Route {
-	const receivers, silences = "/notifications/receivers", "/notifications/silences"
+func routes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/view/io", Read: currentIO},
-		{Method: "GET", Path: "/view/io/history", Read: history},
-		{Method: "GET", Path: "/view/events", Read: events},
-		{Method: "GET", Path: receivers, Read: func(w *model.World, _ *route.Request) (any, error) {
-			return notification.Receivers(w), nil
-		}},
-		{Method: "POST", Path: receivers, Success: 201, Mask: v1.MaskCreate, Body: route.New[v1.NotificationReceiver],
-			Write: createReceiver, NoWait: true},
-		{Method: "DELETE", Path: receivers + "/{receiver}", Mask: v1.MaskDelete, Write: deleteReceiver, NoWait: true},
-		{Method: "GET", Path: silences, Read: func(w *model.World, r *route.Request) (any, error) {
-			return notification.Silences(w, r.Now), nil
-		}},
-		{Method: "POST", Path: silences, Success: 201, Mask: v1.MaskCreate, Body: route.New[v1.Silence],
-			Write: createSilence, NoWait: true},
-		{Method: "DELETE", Path: silences + "/{silence}", Mask: v1.MaskDelete, Write: deleteSilence, NoWait: true},
+		route.Read("GET /v1/view/io", currentIO, route.Spec{
+			Access: authz.Readers, Query: "nodes resources sort offset limit",
+			Summary: "Get the current I/O statistics.",
+		}),
+		route.Read("GET /v1/view/io/history", history, route.Spec{
+			Name: "Monitoring.History", Access: authz.Readers, Query: "rsc node storage_pool span",
+			Summary: "Get the I/O history of the cluster or of one object.",
+		}),
+		route.Read("GET /v1/view/events", events, route.Spec{
+			Access: authz.Readers, Query: "nodes resources offset limit",
+			Summary: "List the recent events.",
+		}),
+		route.Read("GET /v1/notifications/receivers", listReceivers, route.Spec{
+			Name: "Monitoring.Receivers", Access: authz.Readers,
+			Summary: "List the receivers of notifications.",
+		}),
+		route.Write("POST /v1/notifications/receivers", createReceiver, route.Spec{
+			Name: "Monitoring.CreateReceiver", Access: authz.Administrators, Status: 201, Mask: v1.MaskCreate,
+			NoWait:  true,
+			Summary: "Create a receiver.",
+		}),
+		route.Command("DELETE /v1/notifications/receivers/{receiver}", deleteReceiver, route.Spec{
+			Name: "Monitoring.DeleteReceiver", Access: authz.Administrators, Mask: v1.MaskDelete, NoWait: true,
+			Summary: "Delete a receiver.",
+		}),
+		route.Read("GET /v1/notifications/silences", listSilences, route.Spec{
+			Name: "Monitoring.Silences", Access: authz.Readers,
+			Summary: "List the active silences.",
+		}),
+		route.Write("POST /v1/notifications/silences", createSilence, route.Spec{
+			Name: "Monitoring.CreateSilence", Access: authz.Administrators, Status: 201, Mask: v1.MaskCreate,
+			NoWait:  true,
+			Summary: "Create a silence.",
+		}),
+		route.Command("DELETE /v1/notifications/silences/{silence}", deleteSilence, route.Spec{
+			Name: "Monitoring.DeleteSilence", Access: authz.Administrators, Mask: v1.MaskDelete, NoWait: true,
+			Summary: "End a silence.",
+		}),
+		route.Read("GET /metrics/scrape-target", scrapeTargets, route.Spec{
+			Access:  authz.Readers,
+			Summary: "List the nodes' DRBD exporters, for Prometheus' HTTP service discovery.",
+		}),
 	}
 }
 
-func currentIO(w *model.World, r *route.Request) (any, error) {
+func currentIO(w *model.World, r *route.Request) (v1.IOStats, error) {
 	order := cmp.Or(r.Query.Get("sort"), "iops")
 	if err := cmp.Or(checkQuery(r, "nodes", "resources", "sort", "limit", "offset"),
 		checkOneOf("sort", order, v1.IOSortKeys()), checkFiltersExist(w, r)); err != nil {
-		return nil, err
+		return v1.IOStats{}, err
 	}
 	out, nodes, resources := *r.Monitor.Current(), route.NameFilter(r, "nodes"), route.NameFilter(r, "resources")
 	isElsewhere := func(n v1.NodeIO) bool { return !nodes.Has(n.Node) }
@@ -55,24 +81,25 @@ func currentIO(w *model.World, r *route.Request) (any, error) {
 	return out, nil
 }
 
-func history(w *model.World, r *route.Request) (any, error) {
+func history(w *model.World, r *route.Request) (v1.IOHistory, error) {
 	span, err := parseDuration("span", cmp.Or(r.Query.Get("span"), "1h"), iostats.MaxSpan)
 	if err := cmp.Or(checkQuery(r, "span", "rsc", "node", "storage_pool"), err); err != nil {
-		return nil, err
+		return v1.IOHistory{}, err
 	}
 	resource, node, pool := r.Query.Get("rsc"), r.Query.Get("node"), r.Query.Get("storage_pool")
 	if resource != "" && node+pool != "" {
-		return nil, invalid("rsc", "replicas have no history of their own", "Omit 'node' and 'storage_pool'.")
+		return v1.IOHistory{}, invalid("rsc", "replicas have no history of their own",
+			"Omit 'node' and 'storage_pool'.")
 	}
 	key, exists := iostats.SeriesKey(w, resource, node, pool)
 	if !exists {
-		return nil, apierror.New(v1.FailNotFoundResource, "There is no such history.").
+		return v1.IOHistory{}, apierror.New(v1.FailNotFoundResource, "There is no such history.").
 			Because("no object matches 'rsc', or 'node' and 'storage_pool'").Fix("Check the names.")
 	}
 	return r.Monitor.History(key, span), nil
 }
 
-func events(w *model.World, r *route.Request) (any, error) {
+func events(w *model.World, r *route.Request) ([]v1.ClusterEvent, error) {
 	if err := checkQuery(r, "nodes", "resources", "limit", "offset"); err != nil {
 		return nil, err
 	}
@@ -90,4 +117,27 @@ func events(w *model.World, r *route.Request) (any, error) {
 		return out, checkFiltersExist(w, r)
 	}
 	return route.Page(r, out), nil
+}
+
+func listReceivers(w *model.World, _ *route.Request) ([]v1.NotificationReceiver, error) {
+	return notification.Receivers(w), nil
+}
+
+func listSilences(w *model.World, r *route.Request) ([]v1.Silence, error) {
+	return notification.Silences(w, r.Now), nil
+}
+
+func scrapeTargets(w *model.World, _ *route.Request) ([]map[string][]string, error) {
+	const reactorMetricsPort = "9942" // default port of drbd-reactor's Prometheus plugin
+	targets := []string{}
+	for n := range w.Nodes.All {
+		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() && !n.Type.IsSpecial() {
+			host := i.Address
+			if strings.Contains(host, ":") {
+				host = "[" + host + "]"
+			}
+			targets = append(targets, host+":"+reactorMetricsPort)
+		}
+	}
+	return []map[string][]string{{"targets": targets}}, nil
 }

@@ -41,8 +41,8 @@ func readOnly(field string) error {
 	return invalid(field, "only responses have this field", "Omit it.")
 }
 
-func createReceiver(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*v1.NotificationReceiver)
+func createReceiver(tx *model.Tx, _ *route.Request, body *v1.NotificationReceiver) ([]v1.ApiCallRc, error) {
+	in := *body
 	if err := CheckReceiverName(in.Name); err != nil {
 		return nil, err
 	}
@@ -127,13 +127,13 @@ func deleteReceiver(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Deleted(object, old.UUID)}, nil
 }
 
-func createSilence(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func createSilence(tx *model.Tx, _ *route.Request, body *v1.Silence) ([]v1.ApiCallRc, error) {
 	for _, old := range slices.Collect(tx.Silences.All) {
 		if old.Until <= tx.Now.UnixMilli() {
 			tx.DeleteSilence(old.ID)
 		}
 	}
-	in := *r.Body.(*v1.Silence)
+	in := *body
 	duration, err := parseDuration("duration", in.Duration, maxSilence)
 	_, hasNode := tx.Nodes.Get(in.Node)
 	_, hasResource := tx.Definitions.Get(in.Resource)

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Alerts returns the checks of the feature.
-func Alerts() health.Checks {
+func alerts() health.Checks {
 	return health.Checks{
 		Cluster: func(f *health.Collector) {
 			checkNodes(f)

@@ -40,12 +40,11 @@ func checkDuplicateSatellite(w *model.World, n *model.Node) error {
 }
 
 // adopt allows the next host that responds at the node's address to take over the node.
-func adopt(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func adopt(tx *model.Tx, r *route.Request, in *v1.NodeAdopt) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
 	}
-	in, _ := r.Body.(*v1.NodeAdopt)
 	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailInUse, "Cannot replace the host of node '%s'.", n.Name).
 			Because("its current host is online").

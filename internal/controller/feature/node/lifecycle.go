@@ -224,12 +224,11 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc
 
 // evacuate excludes a node from placement and starts moving its replicas to other nodes. A background task
 // continues the work.
-func evacuate(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func evacuate(tx *model.Tx, r *route.Request, in *v1.NodeEvacuate) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
 	}
-	in, _ := r.Body.(*v1.NodeEvacuate)
 	if in != nil {
 		for _, t := range append(slices.Clone(in.Target), in.DoNotTarget...) {
 			if _, err := apicall.FindNode(tx.World, t); err != nil {
@@ -275,7 +274,7 @@ func evict(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 }
 
 // restore returns an evicted or evacuated node to service.
-func restore(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func restore(tx *model.Tx, r *route.Request, in *v1.NodeRestore) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
@@ -284,7 +283,6 @@ func restore(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInvalidRequest, "Node '%s' is neither evicted nor evacuated.", n.Name).
 			Because("only evicted and evacuated nodes are excluded from placement").Fix("There is nothing to restore.")
 	}
-	in, _ := r.Body.(*v1.NodeRestore)
 	redundancy.Restore(tx, n)
 	if in != nil && in.DeleteResources {
 		deleteReplicas(tx, n.Name)

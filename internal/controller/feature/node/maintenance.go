@@ -3,28 +3,33 @@ package node
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/node/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// MaintenanceRoutes returns the endpoints that enter and exit the maintenance mode.
-func MaintenanceRoutes() []route.Route {
-	const path, mask = "/nodes/{node}/maintenance/", v1.MaskModify | v1.MaskNode
+func maintenanceRoutes() []route.Route {
 	return []route.Route{
-		{Method: "POST", Path: path + "enter", Mask: mask, Body: route.New[v1.MaintenanceEnter], BodyOptional: true,
-			Write: enterMaintenance, NoWait: true},
-		{Method: "POST", Path: path + "exit", Mask: mask, Body: route.New[v1.MaintenanceExit], BodyOptional: true,
-			Write: exitMaintenance, NoWait: true},
+		route.Write("POST /v1/nodes/{node}/maintenance/enter", enterMaintenance, route.Spec{
+			Name: "Node.EnterMaintenance", Access: authz.Administrators, Mask: v1.MaskModify | v1.MaskNode,
+			BodyOptional: true, NoWait: true,
+			Summary: "Start to put a node into maintenance mode, if its resources stay available.",
+		}),
+		route.Write("POST /v1/nodes/{node}/maintenance/exit", exitMaintenance, route.Spec{
+			Name: "Node.ExitMaintenance", Access: authz.Administrators, Mask: v1.MaskModify | v1.MaskNode,
+			BodyOptional: true, NoWait: true,
+			Summary: "End the maintenance mode of a node once its replicas have caught up.",
+		}),
 	}
 }
 
-func enterMaintenance(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func enterMaintenance(tx *model.Tx, r *route.Request, in *v1.MaintenanceEnter) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
 	}
-	id, warnings, err := maintenance.Enter(tx, n, *r.Body.(*v1.MaintenanceEnter))
+	id, warnings, err := maintenance.Enter(tx, n, *in)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +37,7 @@ func enterMaintenance(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		warnings...), nil
 }
 
-func exitMaintenance(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func exitMaintenance(tx *model.Tx, r *route.Request, in *v1.MaintenanceExit) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
@@ -40,7 +45,7 @@ func exitMaintenance(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if n.Maintenance == nil {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is not in maintenance mode.")}, nil
 	}
-	id, err := maintenance.Exit(tx, n, *r.Body.(*v1.MaintenanceExit))
+	id, err := maintenance.Exit(tx, n, *in)
 	if err != nil {
 		return nil, err
 	}

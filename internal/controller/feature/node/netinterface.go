@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -16,35 +17,34 @@ import (
 )
 
 func interfaceRoutes() []route.Route {
-	const path = "/nodes/{node}/net-interfaces"
 	return []route.Route{
-		{Method: "GET", Path: path, Read: listInterfaces},
-		{Method: "GET", Path: path + "/{netinterface}", Read: getInterface},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
+		route.Read("GET /v1/nodes/{node}/net-interfaces", listInterfaces, route.Spec{
+			Name: "Node.Interfaces", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the network interfaces of a node.",
+		}),
+		route.Read("GET /v1/nodes/{node}/net-interfaces/{netinterface}", getInterface, route.Spec{
+			Name: "Node.Interface", Access: authz.Readers,
+			Summary: "Get a network interface.",
+		}),
+		route.Write("POST /v1/nodes/{node}/net-interfaces", createInterface, route.Spec{
+			Name: "Node.CreateInterface", Access: authz.Administrators, Status: 201,
 			Mask:    v1.MaskNetInterface | v1.MaskCreate,
-			Body:    route.New[v1.NetInterface],
-			Write:   createInterface,
-		},
-		{
-			Method: "PUT",
-			Path:   path + "/{netinterface}",
-			Mask:   v1.MaskNetInterface | v1.MaskModify,
-			Body:   route.New[v1.NetInterface],
-			Write:  modifyInterface,
-		},
-		{
-			Method: "DELETE",
-			Path:   path + "/{netinterface}",
-			Mask:   v1.MaskNetInterface | v1.MaskDelete,
-			Write:  removeInterface,
-		},
+			Summary: "Add a network interface.",
+		}),
+		route.Write("PUT /v1/nodes/{node}/net-interfaces/{netinterface}", modifyInterface, route.Spec{
+			Name: "Node.ModifyInterface", Access: authz.Administrators,
+			Mask:    v1.MaskNetInterface | v1.MaskModify,
+			Summary: "Change a network interface.",
+		}),
+		route.Command("DELETE /v1/nodes/{node}/net-interfaces/{netinterface}", removeInterface, route.Spec{
+			Name: "Node.DeleteInterface", Access: authz.Administrators,
+			Mask:    v1.MaskNetInterface | v1.MaskDelete,
+			Summary: "Delete a network interface.",
+		}),
 	}
 }
 
-func listInterfaces(w *model.World, r *route.Request) (any, error) {
+func listInterfaces(w *model.World, r *route.Request) ([]v1.NetInterface, error) {
 	n, err := apicall.FindNode(w, r.Param("node"))
 	if err != nil {
 		return nil, err
@@ -56,15 +56,15 @@ func listInterfaces(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func getInterface(w *model.World, r *route.Request) (any, error) {
+func getInterface(w *model.World, r *route.Request) (v1.NetInterface, error) {
 	n, err := apicall.FindNode(w, r.Param("node"))
 	if err != nil {
-		return nil, err
+		return v1.NetInterface{}, err
 	}
 	if i, ok := n.Interface(r.Param("netinterface")); ok {
 		return render.Interface(n, i), nil
 	}
-	return nil, interfaceNotFound(n.Name, r.Param("netinterface"))
+	return v1.NetInterface{}, interfaceNotFound(n.Name, r.Param("netinterface"))
 }
 
 func interfaceNotFound(node, i string) *apierror.Error {
@@ -135,12 +135,12 @@ func defaultPort(encryption string) int {
 	return link.PortPlain
 }
 
-func createInterface(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func createInterface(tx *model.Tx, r *route.Request, body *v1.NetInterface) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
 	}
-	in := *r.Body.(*v1.NetInterface)
+	in := *body
 	next := *n
 	next.Interfaces = slices.Clone(n.Interfaces)
 	active := next.ActiveInterface
@@ -166,7 +166,7 @@ func notSatelliteConnError(i string) *apierror.Error {
 		Fix("Also specify the port and the encryption type.")
 }
 
-func modifyInterface(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func modifyInterface(tx *model.Tx, r *route.Request, body *v1.NetInterface) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err
@@ -175,7 +175,7 @@ func modifyInterface(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if !ok {
 		return nil, interfaceNotFound(n.Name, r.Param("netinterface"))
 	}
-	in := *r.Body.(*v1.NetInterface)
+	in := *body
 	nic, err := mergeInterface(in, old)
 	if err != nil {
 		return nil, err

@@ -1,12 +1,12 @@
-// Package node implements the endpoints for nodes and their network interfaces: create, modify, delete, lost,
-// restore and evacuate. Reconnecting needs the satellite link and is implemented in package rest.
 package node
 
 import (
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -16,73 +16,64 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes returns the node endpoints.
-func Routes() []route.Route {
-	return append([]route.Route{
-		{Method: "GET", Path: "/nodes", Read: list},
-		{Method: "GET", Path: "/nodes/{node}", Read: get},
-		{
-			Method:  "POST",
-			Path:    "/nodes",
-			Success: 201,
-			Mask:    v1.MaskNode | v1.MaskCreate,
-			Body:    route.New[v1.Node],
-			Write:   create,
-		},
-		{
-			Method:  "POST",
-			Path:    "/nodes/ebs",
-			Success: 201,
-			Mask:    v1.MaskNode | v1.MaskCreate,
-			Body:    route.New[v1.NodeCreateEbs],
-			Write:   createEBS,
-		},
-		{
-			Method: "PUT",
-			Path:   "/nodes/{node}",
-			Mask:   v1.MaskNode | v1.MaskModify,
-			Body:   route.New[v1.NodeModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskDelete, Write: remove},
-		{
-			Method: "DELETE",
-			Path:   "/nodes/{node}/lost",
-			Mask:   v1.MaskNode | v1.MaskDelete,
-			Write:  removeLost,
-			NoWait: true,
-		},
-		{
-			Method:       "PUT",
-			Path:         "/nodes/{node}/restore",
-			Mask:         v1.MaskNode | v1.MaskModify,
-			Body:         route.New[v1.NodeRestore],
-			BodyOptional: true,
-			Write:        restore,
-		},
-		{
-			Method:       "PUT",
-			Path:         "/nodes/{node}/evacuate",
-			Mask:         v1.MaskNode | v1.MaskModify,
-			Body:         route.New[v1.NodeEvacuate],
-			BodyOptional: true,
-			Write:        evacuate,
-		},
-		{
-			Method:       "PUT",
-			Path:         "/nodes/{node}/adopt",
-			Mask:         v1.MaskNode | v1.MaskModify,
-			Body:         route.New[v1.NodeAdopt],
-			BodyOptional: true,
-			Write:        adopt,
-		},
-		{Method: "PUT", Path: "/nodes/{node}/evict", Mask: v1.MaskNode | v1.MaskModify, Write: evict, NoWait: true},
-		{Method: "PUT", Path: "/nodes/{node}/revoke", Mask: v1.MaskNode | v1.MaskModify, Write: revoke, NoWait: true},
-		{Method: "GET", Path: "/nodes/properties/info", Read: route.PropertyInfoReader(prop.Node)},
-	}, interfaceRoutes()...)
+func routes() []route.Route {
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/nodes", list, route.Spec{
+			Access: authz.Readers, Query: "nodes props offset limit",
+			Summary: "List nodes.",
+		}),
+		route.Read("GET /v1/nodes/{node}", get, route.Spec{
+			Name: "Node.Get", Access: authz.Readers,
+			Summary: "Get a node.",
+		}),
+		route.Write("POST /v1/nodes", create, route.Spec{
+			Name: "Node.Create", Access: authz.Administrators, Status: 201, Mask: v1.MaskNode | v1.MaskCreate,
+			Summary: "Add a node.",
+		}),
+		route.Write("POST /v1/nodes/ebs", createEBS, route.Spec{
+			Name: "Node.CreateEbs", Access: authz.Administrators, Status: 201, Mask: v1.MaskNode | v1.MaskCreate,
+			Summary: "Add a node that stands for Amazon EBS in one availability zone.",
+		}),
+		route.Write("PUT /v1/nodes/{node}", modify, route.Spec{
+			Name: "Node.Modify", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify,
+			Summary: "Change the type or the properties of a node.",
+		}),
+		route.Command("DELETE /v1/nodes/{node}", remove, route.Spec{
+			Name: "Node.Delete", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskDelete,
+			Summary: "Delete a node.",
+		}),
+		route.Command("DELETE /v1/nodes/{node}/lost", removeLost, route.Spec{
+			Name: "Node.Lost", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskDelete, NoWait: true,
+			Summary: "Remove a node that will not return, with its replicas.",
+		}),
+		route.Write("PUT /v1/nodes/{node}/restore", restore, route.Spec{
+			Name: "Node.Restore", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify,
+			Summary: "Return an evicted or evacuated node to service.",
+		}),
+		route.Write("PUT /v1/nodes/{node}/evacuate", evacuate, route.Spec{
+			Name: "Node.Evacuate", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify,
+			Summary: "Move all replicas off a node.",
+		}),
+		route.Write("PUT /v1/nodes/{node}/adopt", adopt, route.Spec{
+			Name: "Node.Adopt", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify,
+			Summary: "Accept a replaced or reinstalled host as an existing node.",
+		}),
+		route.Command("PUT /v1/nodes/{node}/evict", evict, route.Spec{
+			Name: "Node.Evict", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify, NoWait: true,
+			Summary: "Evict an offline node, so that its replicas are replaced.",
+		}),
+		route.Command("PUT /v1/nodes/{node}/revoke", revoke, route.Spec{
+			Name: "Node.Revoke", Access: authz.Administrators, Mask: v1.MaskNode | v1.MaskModify, NoWait: true,
+			Summary: "Disconnect a node and reject its key permanently.",
+		}),
+		route.Read("GET /v1/nodes/properties/info", route.PropertyInfoReader(prop.Node), route.Spec{
+			Name: "Node.PropertiesInfo", Access: authz.Readers,
+			Summary: "Describe the properties of nodes.",
+		}),
+	}, interfaceRoutes())
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.Node, error) {
 	filter := route.NameFilter(r, "nodes")
 	out := []v1.Node{}
 	for n := range w.Nodes.All {
@@ -93,10 +84,10 @@ func list(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.Node, error) {
 	n, err := apicall.FindNode(w, r.Param("node"))
 	if err != nil {
-		return nil, err
+		return v1.Node{}, err
 	}
 	return render.Node(w, n), nil
 }
@@ -126,8 +117,7 @@ func checkNew(w *model.World, node string) error {
 	return nil
 }
 
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.Node)
+func create(tx *model.Tx, r *route.Request, in *v1.Node) ([]v1.ApiCallRc, error) {
 	if err := checkNew(tx.World, in.Name); err != nil {
 		return nil, err
 	}
@@ -175,8 +165,7 @@ func EnsureDisklessPool(tx *model.Tx, n string) {
 	}
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.NodeModify)
+func modify(tx *model.Tx, r *route.Request, in *v1.NodeModify) ([]v1.ApiCallRc, error) {
 	n, err := apicall.FindNode(tx.World, r.Param("node"))
 	if err != nil {
 		return nil, err

@@ -38,8 +38,7 @@ func createSPDK(tx *model.Tx, r *route.Request, in *v1.Node) ([]v1.ApiCallRc, er
 }
 
 // createEBS creates a node and its storage pool for the availability zone of an EBS remote.
-func createEBS(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.NodeCreateEbs)
+func createEBS(tx *model.Tx, r *route.Request, in *v1.NodeCreateEbs) ([]v1.ApiCallRc, error) {
 	if err := checkNew(tx.World, in.Name); err != nil {
 		return nil, err
 	}

@@ -1,8 +1,3 @@
-// Package recovery rebuilds the database from the nodes. Every node stores records of the objects that concern it.
-// Merge puts them together again, and Import turns a volume without a record into a resource.
-//
-// Invariants: a record affects other nodes only if a majority of the nodes concerned has the same record, or if the
-// user trusts its node. No destructive grant is recovered. A node stores only the keys of its own volumes.
 package recovery
 
 import (

@@ -1,4 +1,3 @@
-// Package redundancy implements the endpoint that predicts the consequences of a failure.
 package redundancy
 
 import (
@@ -6,6 +5,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -13,17 +13,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// FailureRoutes returns the endpoint.
-func FailureRoutes() []route.Route {
-	return []route.Route{{Method: "GET", Path: "/explain/failure", Read: explainFailure}}
+func failureRoutes() []route.Route {
+	return []route.Route{
+		route.Read("GET /v1/explain/failure", explainFailure, route.Spec{
+			Access: authz.Readers, Query: "nodes zones",
+			Summary: "Predict the consequences if nodes or zones failed now, or list what each resource tolerates.",
+		}),
+	}
 }
 
-func explainFailure(w *model.World, r *route.Request) (any, error) {
+func explainFailure(w *model.World, r *route.Request) (v1.FailureReport, error) {
 	var nodes, unknown []string
 	for _, name := range r.List("nodes") {
 		n, ok := w.Nodes.Get(name)
 		if !ok {
-			return nil, apierror.New(v1.FailNotFoundNode, "Node '%s' not found.", name).
+			return v1.FailureReport{}, apierror.New(v1.FailNotFoundNode, "Node '%s' not found.", name).
 				Because("parameter 'nodes' must name an existing node").Fix("See 'node list'.").Ref("Node", name)
 		}
 		nodes = append(nodes, n.Name)
@@ -31,7 +35,7 @@ func explainFailure(w *model.World, r *route.Request) (any, error) {
 	for _, name := range r.List("zones") {
 		inside, unlabeled := zone.Nodes(w, name)
 		if len(inside) == 0 {
-			return nil, unknownZoneError(w, name)
+			return v1.FailureReport{}, unknownZoneError(w, name)
 		}
 		nodes, unknown = slices.Concat(nodes, inside, unlabeled), append(unknown, unlabeled...)
 	}

@@ -1,11 +1,3 @@
-// Package redundancy is the only code that adds or removes the disks of existing resources in the background.
-//
-// Evacuation, eviction, balancing and auto-diskful are policies that state a Need. Draining, moving, rebalancing and
-// rebuilding choose their targets in advance, and queue a model.MovePlan. All of them pass the checks of admit.go and
-// the same limits, and Schedule runs them as operations.
-//
-// Invariant: a working disk is removed only if its replacement is UpToDate, or the requested number of UpToDate disks
-// remains. A move has no replacement only if the user has allowed that.
 package redundancy
 
 import (
@@ -16,8 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Workflow returns the workflow for registration in package all.
-func Workflow() operation.Workflow {
+func workflow() operation.Workflow {
 	return operation.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits,
 		Kinds: kinds()}
 }

@@ -21,11 +21,7 @@ import (
 )
 
 // makeAvailable makes a resource usable on a node in the cheapest way. It is idempotent.
-func makeAvailable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, _ := r.Body.(*v1.ResourceMakeAvailable)
-	if in == nil {
-		in = &v1.ResourceMakeAvailable{}
-	}
+func makeAvailable(tx *model.Tx, r *route.Request, in *v1.ResourceMakeAvailable) ([]v1.ApiCallRc, error) {
 	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err

@@ -16,9 +16,9 @@ import (
 )
 
 // makeAvailableForMigration is makeAvailable with the option to prepare a live migration to the node.
-func makeAvailableForMigration(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	rcs, err := makeAvailable(tx, r)
-	if in, _ := r.Body.(*v1.ResourceMakeAvailable); err != nil || in == nil || !in.AutoManageDualPrimary {
+func makeAvailableForMigration(tx *model.Tx, r *route.Request, in *v1.ResourceMakeAvailable) ([]v1.ApiCallRc, error) {
+	rcs, err := makeAvailable(tx, r, in)
+	if err != nil || !in.AutoManageDualPrimary {
 		return rcs, err
 	}
 	d, target, err := find(tx.World, r)

@@ -1,5 +1,3 @@
-// Package resource implements the endpoints for resources and their volumes. In the API, a resource is the
-// replica of a resource definition on one node.
 package resource
 
 import (
@@ -8,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
@@ -22,65 +21,71 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const path = "/resource-definitions/{resource}"
-
-// Routes returns the resource and volume endpoints.
-func Routes() []route.Route {
-	const mask, rsc = v1.MaskResource, path + "/resources"
-	return append([]route.Route{
-		{Method: "GET", Path: rsc, Read: list},
-		{Method: "GET", Path: rsc + "/{node}", Read: get},
-		{
-			Method:  "POST",
-			Path:    rsc,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[[]v1.ResourceCreate],
-			Write:   recordingCount(createMany),
-		},
-		{
-			Method:       "POST",
-			Path:         rsc + "/{node}",
-			Success:      201,
-			Mask:         mask | v1.MaskCreate,
-			Body:         route.New[v1.ResourceCreate],
+func routes() []route.Route {
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/resource-definitions/{resource}/resources", list, route.Spec{
+			Name: "Resource.List", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the replicas of a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/resources/{node}", get, route.Spec{
+			Name: "Resource.Get", Access: authz.Readers,
+			Summary: "Get a replica.",
+		}),
+		recordingCount(route.Write("POST /v1/resource-definitions/{resource}/resources", createMany, route.Spec{
+			Name: "Resource.Create", Access: authz.Tenants, Status: 201, Mask: v1.MaskResource | v1.MaskCreate,
+			Summary: "Create replicas on the given nodes.",
+		})),
+		recordingCount(route.Write("POST /v1/resource-definitions/{resource}/resources/{node}", createOne, route.Spec{
+			Name: "Resource.CreateOn", Access: authz.Tenants, Status: 201, Mask: v1.MaskResource | v1.MaskCreate,
 			BodyOptional: true,
-			Write:        recordingCount(createOne),
-		},
-		{
-			Method: "PUT",
-			Path:   rsc + "/{node}",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.ResourceModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: recordingCount(remove)},
-		{
-			Method:       "POST",
-			Path:         rsc + "/{node}/make-available",
-			Mask:         mask | v1.MaskModify,
-			Body:         route.New[v1.ResourceMakeAvailable],
-			BodyOptional: true,
-			Write:        recordingCount(makeAvailableForMigration),
-		},
-		{Method: "POST", Path: rsc + "/{node}/unmake-available", Mask: mask | v1.MaskModify, Write: unmakeAvailable},
-		{Method: "DELETE", Path: rsc, Mask: mask | v1.MaskDelete, Write: truncate},
-		{Method: "POST", Path: rsc + "/{node}/activate", Mask: mask | v1.MaskModify, Write: activate},
-		{Method: "POST", Path: rsc + "/{node}/deactivate", Mask: mask | v1.MaskModify, Write: deactivate},
-		{
-			Method:       "POST",
-			Path:         path + "/autoplace",
-			Success:      201,
-			Mask:         mask | v1.MaskCreate,
-			Body:         route.New[v1.AutoPlaceRequest],
-			BodyOptional: true,
-			Write:        autoplace,
-		},
-		{Method: "GET", Path: rsc + "/properties/info", Read: route.PropertyInfoReader(prop.Resource)},
-	}, append(volumeRoutes(), toggleRoutes()...)...)
+			Summary:      "Create a replica on a node.",
+		})),
+		route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}", modify, route.Spec{
+			Name: "Resource.Modify", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+			Summary: "Change the properties of a replica.",
+		}),
+		recordingCount(route.Command("DELETE /v1/resource-definitions/{resource}/resources/{node}", remove, route.Spec{
+			Name: "Resource.Delete", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskDelete,
+			Query:   "keep_tiebreaker",
+			Summary: "Delete a replica.",
+		})),
+		recordingCount(route.Write("POST /v1/resource-definitions/{resource}/resources/{node}/make-available",
+			makeAvailableForMigration, route.Spec{
+				Name: "Resource.MakeAvailable", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				BodyOptional: true,
+				Summary:      "Make a resource usable on a node.",
+			})),
+		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/unmake-available",
+			unmakeAvailable, route.Spec{
+				Name: "Resource.UnmakeAvailable", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "End a live migration, and delete the node's replica if it is diskless.",
+			}),
+		route.Command("DELETE /v1/resource-definitions/{resource}/resources", truncate, route.Spec{
+			Name: "ResourceDefinition.Truncate", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskDelete,
+			Summary: "Delete all replicas of a resource, but not its snapshots.",
+		}),
+		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/activate", activate, route.Spec{
+			Name: "Resource.Activate", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+			Summary: "Activate a replica.",
+		}),
+		route.Command("POST /v1/resource-definitions/{resource}/resources/{node}/deactivate", deactivate, route.Spec{
+			Name: "Resource.Deactivate", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+			Summary: "Deactivate a replica, keeping its data.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/autoplace", autoplace, route.Spec{
+			Name: "Resource.Autoplace", Access: authz.Tenants, Status: 201,
+			Mask: v1.MaskResource | v1.MaskCreate, BodyOptional: true,
+			Summary: "Add replicas on nodes that the placer selects.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/resources/properties/info",
+			route.PropertyInfoReader(prop.Resource), route.Spec{
+				Name: "Resource.PropertiesInfo", Access: authz.Readers,
+				Summary: "Describe the properties of replicas.",
+			}),
+	}, volumeRoutes(), toggleRoutes())
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.Resource, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -105,16 +110,16 @@ func find(w *model.World, r *route.Request) (*model.Definition, *model.Resource,
 		d.Name, "Node", n)
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.Resource, error) {
 	_, res, err := find(w, r)
 	if err != nil {
-		return nil, err
+		return v1.Resource{}, err
 	}
 	return render.Resource(w, res), nil
 }
 
-func createMany(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*[]v1.ResourceCreate)
+func createMany(tx *model.Tx, r *route.Request, body *[]v1.ResourceCreate) ([]v1.ApiCallRc, error) {
+	in := *body
 	if len(in) == 0 {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no resource.").
 			Because("the body is an empty list").Fix(`Send [{"resource":{"node_name":"…"}}].`)
@@ -134,11 +139,7 @@ func createMany(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return out, nil
 }
 
-func createOne(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, ok := r.Body.(*v1.ResourceCreate)
-	if !ok || in == nil {
-		in = &v1.ResourceCreate{}
-	}
+func createOne(tx *model.Tx, r *route.Request, in *v1.ResourceCreate) ([]v1.ApiCallRc, error) {
 	return create(tx, r, r.Param("node"), *in)
 }
 
@@ -263,8 +264,7 @@ func disklessUnsupportedError() *apierror.Error {
 		Fix("Use a stack with DRBD or NVME, or create a diskful resource.")
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceModify)
+func modify(tx *model.Tx, r *route.Request, in *v1.ResourceModify) ([]v1.ApiCallRc, error) {
 	d, res, err := find(tx.World, r)
 	if err != nil {
 		return nil, err
@@ -365,11 +365,7 @@ func checkDeletable(w *model.World, res *model.Resource) error {
 	return nil
 }
 
-func autoplace(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, _ := r.Body.(*v1.AutoPlaceRequest)
-	if in == nil {
-		in = &v1.AutoPlaceRequest{}
-	}
+func autoplace(tx *model.Tx, r *route.Request, in *v1.AutoPlaceRequest) ([]v1.ApiCallRc, error) {
 	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -403,15 +399,15 @@ func autoplace(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter)), nil
 }
 
-type writeFunc = func(*model.Tx, *route.Request) ([]v1.ApiCallRc, error)
-
-// recordingCount wraps a handler that may add or remove disks.
-func recordingCount(write writeFunc) writeFunc {
-	return func(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+// recordingCount extends a route that may add or remove disks.
+func recordingCount(rt route.Route) route.Route {
+	write := rt.Write
+	rt.Write = func(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 		rcs, err := write(tx, r)
 		if err == nil {
 			redundancy.RecordRequest(tx, r.Param("resource"), 0)
 		}
 		return rcs, err
 	}
+	return rt
 }

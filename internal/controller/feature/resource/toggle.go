@@ -5,6 +5,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
@@ -15,30 +16,47 @@ import (
 )
 
 func toggleRoutes() []route.Route {
-	const togglePath = path + "/resources/{node}/toggle-disk"
-	const mask = v1.MaskResource | v1.MaskModify
-	toggle := func(p string, body func() any, write writeFunc) route.Route {
-		return route.Route{Method: "PUT", Path: p, Mask: mask, Body: body, BodyOptional: true,
-			Write: recordingCount(write)}
-	}
-	body := route.New[v1.ToggleDiskDiskful]
 	return []route.Route{
-		toggle(togglePath, route.New[v1.ToggleDiskRequest], toggleDisk),
-		toggle(togglePath+"/diskless", body, toggleToDiskless),
-		toggle(togglePath+"/diskless/{pool}", body, toggleToDiskless),
-		toggle(togglePath+"/diskful", body, toggleToDiskful),
-		toggle(togglePath+"/diskful/{pool}", body, toggleToDiskful),
-		toggle(path+"/resources/{node}/migrate-disk/{from}", body, toggleToDiskful),
-		toggle(path+"/resources/{node}/migrate-disk/{from}/{pool}", body, toggleToDiskful),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk",
+			toggleDisk, route.Spec{
+				Name: "Resource.ToggleDisk", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Add or remove the disk of a replica, as the body specifies.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskless",
+			toggleToDiskless, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Remove the disk of a replica.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskless/{pool}",
+			toggleToDiskless, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Remove the disk of a replica, and use the given diskless pool.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskful",
+			toggleToDiskful, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Add a disk to a diskless replica.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskful/{pool}",
+			toggleToDiskful, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Add a disk in the given storage pool to a diskless replica.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}",
+			toggleToDiskful, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Move a disk from another node to this one.",
+			})),
+		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}/{pool}",
+			toggleToDiskful, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
+				Summary: "Move a disk from another node into a storage pool of this one.",
+			})),
 	}
 }
 
 // toggleDisk handles the toggle-disk endpoint that takes the operation in its body.
-func toggleDisk(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, _ := r.Body.(*v1.ToggleDiskRequest)
-	if in == nil {
-		in = &v1.ToggleDiskRequest{}
-	}
+func toggleDisk(tx *model.Tx, r *route.Request, in *v1.ToggleDiskRequest) ([]v1.ApiCallRc, error) {
 	op := strings.ToUpper(in.Operation)
 	if op == "INTO_DRBD_DISKFUL" {
 		return makeDiskful(tx, r, replica.Disk{
@@ -65,11 +83,7 @@ func toggleDisk(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}
 }
 
-func toggleToDiskful(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, _ := r.Body.(*v1.ToggleDiskDiskful)
-	if in == nil {
-		in = &v1.ToggleDiskDiskful{}
-	}
+func toggleToDiskful(tx *model.Tx, r *route.Request, in *v1.ToggleDiskDiskful) ([]v1.ApiCallRc, error) {
 	return makeDiskful(tx, r, replica.Disk{
 		Pool:        r.Param("pool"),
 		MigrateFrom: r.Param("from"),
@@ -133,7 +147,7 @@ func migrationNotice(from string) string {
 		"' will be deleted once the new replica is up to date and the old replica is not in use."
 }
 
-func toggleToDiskless(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func toggleToDiskless(tx *model.Tx, r *route.Request, in *v1.ToggleDiskDiskful) ([]v1.ApiCallRc, error) {
 	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,3 @@
-// Package resource implements the cluster-wide view and statistics endpoints.
 package resource
 
 import (
@@ -7,53 +6,49 @@ import (
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// ViewRoutes returns the view endpoints. The storage pool view is in package storagepool.
-func ViewRoutes() []route.Route {
+func viewRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/view/resources", Read: listResources},
-		{Method: "GET", Path: "/stats/nodes", Read: countReader(func(w *model.World) int { return w.Nodes.Len() })},
-		{
-			Method: "GET",
-			Path:   "/stats/storage-pools",
-			Read:   countReader(func(w *model.World) int { return w.Pools.Len() }),
-		},
-		{
-			Method: "GET",
-			Path:   "/stats/resource-groups",
-			Read:   countReader(func(w *model.World) int { return w.Groups.Len() }),
-		},
-		{
-			Method: "GET",
-			Path:   "/stats/resource-definitions",
-			Read:   countReader(func(w *model.World) int { return w.Definitions.Len() }),
-		},
-		{
-			Method: "GET",
-			Path:   "/stats/resources",
-			Read:   countReader(func(w *model.World) int { return w.Resources.Len() }),
-		},
+		route.Read("GET /v1/view/resources", listResources, route.Spec{
+			Access: authz.Readers, Query: "nodes resources storage_pools props offset limit",
+			Summary: "List the replicas of all resources, with their volumes.",
+		}),
+		route.Read("GET /v1/stats/nodes", countNodes, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Count the nodes.",
+		}),
+		route.Read("GET /v1/stats/storage-pools", countPools, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Count the storage pools.",
+		}),
+		route.Read("GET /v1/stats/resource-groups", countGroups, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Count the resource groups.",
+		}),
+		route.Read("GET /v1/stats/resource-definitions", countDefinitions, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Count the resource definitions.",
+		}),
+		route.Read("GET /v1/stats/resources", countResources, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Count the replicas.",
+		}),
 	}
 }
 
-func countReader(n func(*model.World) int) func(*model.World, *route.Request) (any, error) {
-	return func(w *model.World, _ *route.Request) (any, error) {
-		return v1.NodeStats{Count: int64(n(w))}, nil
-	}
-}
-
-func listResources(w *model.World, r *route.Request) (any, error) {
-	return route.Stream(func(yield func(any) bool) {
+func listResources(w *model.World, r *route.Request) (route.Stream[v1.ResourceWithVolumes], error) {
+	return func(yield func(v1.ResourceWithVolumes) bool) {
 		for res := range selectReplicas(w, r) {
 			if !yield(render.ResourceWithVolumes(w, res)) {
 				return
 			}
 		}
-	}), nil
+	}, nil
 }
 
 // selectReplicas returns the replicas that a request asks for. Without filters, the cost of a page does not
@@ -104,4 +99,24 @@ func inPools(r *model.Resource, pools route.Filter) bool {
 		}
 	}
 	return false
+}
+
+func countNodes(w *model.World, _ *route.Request) (v1.NodeStats, error) {
+	return v1.NodeStats{Count: int64(w.Nodes.Len())}, nil
+}
+
+func countPools(w *model.World, _ *route.Request) (v1.StoragePoolStats, error) {
+	return v1.StoragePoolStats{Count: int64(w.Pools.Len())}, nil
+}
+
+func countGroups(w *model.World, _ *route.Request) (v1.ResourceGroupStats, error) {
+	return v1.ResourceGroupStats{Count: int64(w.Groups.Len())}, nil
+}
+
+func countDefinitions(w *model.World, _ *route.Request) (v1.ResourceDefinitionStats, error) {
+	return v1.ResourceDefinitionStats{Count: int64(w.Definitions.Len())}, nil
+}
+
+func countResources(w *model.World, _ *route.Request) (v1.ResourceStats, error) {
+	return v1.ResourceStats{Count: int64(w.Resources.Len())}, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -48,7 +47,7 @@ func BenchmarkResources(b *testing.B) {
 	req := &route.Request{Query: url.Values{}}
 	b.ReportAllocs()
 	for b.Loop() {
-		rows, err := resource.ViewRoutes()[0].Read(w, req)
+		rows, err := resourceView().Read(w, req)
 		if err != nil {
 			b.Fatal(err)
 		}

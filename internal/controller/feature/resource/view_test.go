@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,7 @@ func TestPagination(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, err := resource.ViewRoutes()[0].Read(w, &route.Request{Query: q})
+		body, err := resourceView().Read(w, &route.Request{Query: q})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,4 +65,9 @@ func TestPagination(t *testing.T) {
 			t.Errorf("query %q returned %q, want %q", query, strings.Join(got, " "), want)
 		}
 	}
+}
+
+func resourceView() route.Route {
+	routes := resource.Feature().Routes
+	return routes[slices.IndexFunc(routes, func(rt route.Route) bool { return rt.Path() == "/v1/view/resources" })]
 }

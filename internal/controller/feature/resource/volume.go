@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -15,22 +16,30 @@ import (
 )
 
 func volumeRoutes() []route.Route {
-	const vol = path + "/resources/{node}/volumes"
 	return []route.Route{
-		{Method: "GET", Path: vol, Read: listVolumes},
-		{Method: "GET", Path: vol + "/{volume_number}", Read: getVolume},
-		{
-			Method: "PUT",
-			Path:   vol + "/{volume_number}",
-			Mask:   v1.MaskVolume | v1.MaskModify,
-			Body:   route.New[v1.VolumeModify],
-			Write:  modifyVolume,
-		},
-		{Method: "GET", Path: vol + "/properties/info", Read: route.PropertyInfoReader(prop.Volume)},
+		route.Read("GET /v1/resource-definitions/{resource}/resources/{node}/volumes", listVolumes, route.Spec{
+			Name: "Resource.Volumes", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the volumes of a replica.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/resources/{node}/volumes/{volume_number}",
+			getVolume, route.Spec{
+				Access:  authz.Readers,
+				Summary: "Get a volume of a replica.",
+			}),
+		route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/volumes/{volume_number}",
+			modifyVolume, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskVolume | v1.MaskModify,
+				Summary: "Change the properties of a volume.",
+			}),
+		route.Read("GET /v1/resource-definitions/{resource}/resources/{node}/volumes/properties/info",
+			route.PropertyInfoReader(prop.Volume), route.Spec{
+				Access:  authz.Readers,
+				Summary: "Describe the properties of volumes.",
+			}),
 	}
 }
 
-func listVolumes(w *model.World, r *route.Request) (any, error) {
+func listVolumes(w *model.World, r *route.Request) ([]v1.Volume, error) {
 	_, res, err := find(w, r)
 	if err != nil {
 		return nil, err
@@ -60,16 +69,15 @@ func findVolume(w *model.World, r *route.Request) (*model.Definition, *model.Res
 		"volume "+strconv.Itoa(nr)+" of "+describe.ResourceName(d.Name, res.Node), "RscDfn", d.Name, "Node", res.Node)
 }
 
-func getVolume(w *model.World, r *route.Request) (any, error) {
+func getVolume(w *model.World, r *route.Request) (v1.Volume, error) {
 	d, res, v, err := findVolume(w, r)
 	if err != nil {
-		return nil, err
+		return v1.Volume{}, err
 	}
 	return render.Volume(w, d, res, v), nil
 }
 
-func modifyVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeModify)
+func modifyVolume(tx *model.Tx, r *route.Request, in *v1.VolumeModify) ([]v1.ApiCallRc, error) {
 	d, res, v, err := findVolume(tx.World, r)
 	if err != nil {
 		return nil, err

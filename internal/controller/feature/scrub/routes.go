@@ -1,28 +1,39 @@
-// Package scrub implements the endpoints that start, cancel and list scrubs.
 package scrub
 
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Routes returns the scrub endpoints.
-func Routes() []route.Route {
-	const path, mask = "/resource-definitions/{resource}/scrub", v1.MaskModify | v1.MaskResourceDefinition
+func routes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/view/scrubs", Read: list},
-		{Method: "GET", Path: path, Read: get},
-		{Method: "POST", Path: path, Mask: mask, Body: route.New[v1.ScrubRequest], BodyOptional: true, Write: start,
-			NoWait: true},
-		{Method: "DELETE", Path: path, Mask: mask, Write: cancel, NoWait: true},
+		route.Read("GET /v1/view/scrubs", list, route.Spec{
+			Name: "Scrub.List", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the running and the last scrub of each replicated resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/scrub", get, route.Spec{
+			Name: "Scrub.Get", Access: authz.Readers,
+			Summary: "Get the running and the last scrub of a resource.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/scrub", start, route.Spec{
+			Access: authz.Operators, Mask: v1.MaskModify | v1.MaskResourceDefinition, BodyOptional: true,
+			NoWait:  true,
+			Summary: "Start to compare the replicas of a resource, and repair differences.",
+		}),
+		route.Command("DELETE /v1/resource-definitions/{resource}/scrub", cancel, route.Spec{
+			Name: "Scrub.Cancel", Access: authz.Operators, Mask: v1.MaskModify | v1.MaskResourceDefinition,
+			NoWait:  true,
+			Summary: "Cancel the scrub of a resource.",
+		}),
 	}
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.ScrubStatus, error) {
 	out := []v1.ScrubStatus{}
 	for d := range w.Definitions.All {
 		if replica.IsReplicated(d) && d.Deleting == nil {
@@ -32,20 +43,20 @@ func list(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.ScrubStatus, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
-		return nil, err
+		return v1.ScrubStatus{}, err
 	}
 	return StatusOf(w, d), nil
 }
 
-func start(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func start(tx *model.Tx, r *route.Request, in *v1.ScrubRequest) ([]v1.ApiCallRc, error) {
 	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
 	}
-	s, err := Start(tx, d, *r.Body.(*v1.ScrubRequest))
+	s, err := Start(tx, d, *in)
 	if err != nil {
 		return nil, err
 	}

@@ -1,13 +1,3 @@
-// Package scrub is the workflow that compares the replicas of a resource, and repairs those that differ from the
-// majority.
-//
-// A scrub takes a snapshot on all nodes at the same point in time, and compares digests of its ranges. It then
-// snapshots the replicas to repair, resyncs them in full, and confirms the result by comparing again. On request, it
-// reads the disks in use instead of snapshots. It never uses DRBD's online verification, which marks the blocks that
-// differ, so that a reconnect resyncs them without knowing the correct side.
-//
-// Invariants: comparing changes neither the replicas nor DRBD's bitmap. Data is overwritten only with that of a
-// replica that the user has chosen, or that agrees everywhere with a majority that no resync can have formed.
 package scrub
 
 import (
@@ -24,8 +14,7 @@ import (
 
 const kindName = "scrub"
 
-// Workflow returns the workflow for registration in package all.
-func Workflow() operation.Workflow {
+func workflow() operation.Workflow {
 	return operation.Workflow{Name: "scrub", Advance: advance, DependsOnOnline: true, Waits: waits,
 		Kinds: []operation.Kind{Kind()}}
 }

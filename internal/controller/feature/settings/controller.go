@@ -1,4 +1,3 @@
-// Package settings implements the endpoints for controller properties.
 package settings
 
 import (
@@ -12,30 +11,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// PropertyRoutes returns the controller property endpoints.
-func PropertyRoutes() []route.Route {
+func propertyRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/controller/properties", Read: listProperties},
-		{
-			Method:  "POST",
-			Path:    "/controller/properties",
-			Success: 201,
+		route.Read("GET /v1/controller/properties", listProperties, route.Spec{
+			Name: "Controller.Properties", Access: authz.Readers, AlsoFor: authz.Receiver,
+			Summary: "Get the controller's properties.",
+		}),
+		route.Write("POST /v1/controller/properties", modifyProperties, route.Spec{
+			Name: "Controller.Modify", Access: authz.Administrators, Status: 201,
 			Mask:    v1.MaskControllerConfig | v1.MaskModify,
-			Body:    route.New[v1.ControllerPropsModify],
-			Write:   modifyProperties,
-		},
-		{
-			Method: "DELETE",
-			Path:   "/controller/properties/{key...}",
-			Mask:   v1.MaskControllerConfig | v1.MaskDelete,
-			Write:  removeProperty,
-		},
-		{Method: "GET", Path: "/controller/properties/info", Read: route.PropertyInfoReader(prop.Controller)},
-		{Method: "GET", Path: "/controller/properties/info/all", Read: allPropertyInfos},
+			Summary: "Set and delete properties of the controller.",
+		}),
+		route.Command("DELETE /v1/controller/properties/{key...}", removeProperty, route.Spec{
+			Access: authz.Administrators, Mask: v1.MaskControllerConfig | v1.MaskDelete,
+			Summary: "Delete a property of the controller.",
+		}),
+		route.Read("GET /v1/controller/properties/info", route.PropertyInfoReader(prop.Controller), route.Spec{
+			Name: "Controller.PropertiesInfo", Access: authz.Readers,
+			Summary: "Describe the properties of the controller.",
+		}),
+		route.Read("GET /v1/controller/properties/info/all", allPropertyInfos, route.Spec{
+			Name: "Controller.AllPropertiesInfo", Access: authz.Readers,
+			Summary: "Describe the properties of all kinds of objects.",
+		}),
 	}
 }
 
-func listProperties(w *model.World, r *route.Request) (any, error) {
+func listProperties(w *model.World, r *route.Request) (map[string]string, error) {
 	if r.Caller.Role == authz.Receiver {
 		return map[string]string{"Cluster/LocalID": w.Props()["Cluster/LocalID"]}, nil
 	}
@@ -45,7 +47,7 @@ func listProperties(w *model.World, r *route.Request) (any, error) {
 	return map[string]string{}, nil
 }
 
-func allPropertyInfos(*model.World, *route.Request) (any, error) {
+func allPropertyInfos(*model.World, *route.Request) (map[string]map[string]v1.PropsInfo, error) {
 	out := map[string]map[string]v1.PropsInfo{}
 	for _, c := range prop.Classes() {
 		out[string(c)] = prop.Infos(c)
@@ -53,8 +55,7 @@ func allPropertyInfos(*model.World, *route.Request) (any, error) {
 	return out, nil
 }
 
-func modifyProperties(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ControllerPropsModify)
+func modifyProperties(tx *model.Tx, _ *route.Request, in *v1.ControllerPropsModify) ([]v1.ApiCallRc, error) {
 	return changeProps(tx, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 }
 

@@ -1,5 +1,3 @@
-// Package settings implements the endpoints for external files, which satellites deploy together with the
-// resources that reference them.
 package settings
 
 import (
@@ -9,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -20,48 +19,55 @@ import (
 // maxContentBytes is the maximum file size. Databases limit the size of a record.
 const maxContentBytes = 1 << 20
 
-// FileRoutes returns the external file endpoints.
-func FileRoutes() []route.Route {
-	const path, deployPath = "/files/{file}", "/resource-definitions/{resource}/files/{file}"
+func fileRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/files", Read: listFiles},
-		{Method: "GET", Path: path, Read: getFile},
-		{
-			Method:       "PUT",
-			Path:         path,
-			Mask:         v1.MaskExternalFiles | v1.MaskModify,
-			Body:         route.New[v1.ExternalFile],
-			MaxBodyBytes: 2 * maxContentBytes, // the content is in base64
-			Write:        modifyFile,
+		route.Read("GET /v1/files", listFiles, route.Spec{
+			Access: authz.Readers, Query: "content offset limit",
+			Summary: "List external files.",
+		}),
+		route.Read("GET /v1/files/{file}", getFile, route.Spec{
+			Name: "File.Get", Access: authz.Administrators,
+			Summary: "Get an external file with its content.",
+		}),
+		route.Write("PUT /v1/files/{file}", modifyFile, route.Spec{
+			Name: "File.Modify", Access: authz.Administrators, Mask: v1.MaskExternalFiles | v1.MaskModify,
+			MaxBodyBytes: 2 * maxContentBytes, ChangesFiles: true,
+			Summary: "Create or replace an external file.",
+		}),
+		route.Command("DELETE /v1/files/{file}", removeFile, route.Spec{
+			Name: "File.Delete", Access: authz.Administrators, Mask: v1.MaskExternalFiles | v1.MaskDelete,
 			ChangesFiles: true,
-		},
-		{Method: "DELETE", Path: path, Mask: v1.MaskExternalFiles | v1.MaskDelete, Write: removeFile, ChangesFiles: true},
-		{
-			Method:       "POST",
-			Path:         deployPath,
-			Mask:         v1.MaskExternalFiles | v1.MaskModify,
-			Write:        deploy,
-			ChangesFiles: true,
-		},
-		{
-			Method:       "DELETE",
-			Path:         deployPath,
-			Mask:         v1.MaskExternalFiles | v1.MaskModify,
-			Write:        undeploy,
-			ChangesFiles: true,
-		},
+			Summary:      "Delete an external file.",
+		}),
+		route.Command("POST /v1/resource-definitions/{resource}/files/{file}", deploy, route.Spec{
+			Name: "ResourceDefinition.DeployFile", Access: authz.Administrators,
+			Mask: v1.MaskExternalFiles | v1.MaskModify, ChangesFiles: true,
+			Summary: "Deploy a file to the nodes of a resource.",
+		}),
+		route.Command("DELETE /v1/resource-definitions/{resource}/files/{file}", undeploy, route.Spec{
+			Name: "ResourceDefinition.UndeployFile", Access: authz.Administrators,
+			Mask: v1.MaskExternalFiles | v1.MaskModify, ChangesFiles: true,
+			Summary: "Stop deploying a file with a resource.",
+		}),
 	}
 }
 
 func fileName(path string) string { return "external file '" + path + "'" }
 
-// filePath returns the file path in a request. Some clients omit the leading slash.
-func filePath(r *route.Request) string { return "/" + strings.TrimLeft(r.Param("file"), "/") }
+// FilePath returns the file path in a request. Some clients omit the leading slash.
+func FilePath(r *route.Request) string { return "/" + strings.TrimLeft(r.Param("file"), "/") }
 
-func listFiles(w *model.World, r *route.Request) (any, error) {
+func listFiles(w *model.World, r *route.Request) ([]v1.ExternalFile, error) {
+	withContent := r.Bool("content", false)
+	if withContent {
+		// That is equivalent to reading each file, and the files may contain passwords.
+		if err := authz.Authorize(r.Caller, authz.Rule{Access: authz.Administrators}); err != nil {
+			return nil, err
+		}
+	}
 	out := []v1.ExternalFile{}
 	for f := range w.Files.All {
-		out = append(out, renderFile(f, r.Bool("content", false)))
+		out = append(out, renderFile(f, withContent))
 	}
 	return route.Page(r, out), nil
 }
@@ -82,16 +88,16 @@ func FindFile(w *model.World, path string) (*model.ExternalFile, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundExternalFile, fileName(path), "ExtFile", path)
 }
 
-func getFile(w *model.World, r *route.Request) (any, error) {
-	f, err := FindFile(w, filePath(r))
+func getFile(w *model.World, r *route.Request) (v1.ExternalFile, error) {
+	f, err := FindFile(w, FilePath(r))
 	if err != nil {
-		return nil, err
+		return v1.ExternalFile{}, err
 	}
 	return renderFile(f, true), nil
 }
 
-func modifyFile(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, path := r.Body.(*v1.ExternalFile), filePath(r)
+func modifyFile(tx *model.Tx, r *route.Request, in *v1.ExternalFile) ([]v1.ApiCallRc, error) {
+	path := FilePath(r)
 	if f := name.CheckExternalFile(path); f != nil {
 		return nil, f
 	}
@@ -140,7 +146,7 @@ func decodeContent(in *v1.ExternalFile) ([]byte, error) {
 
 // removeFile deletes a file, including its deployed copies on the nodes.
 func removeFile(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	path := filePath(r)
+	path := FilePath(r)
 	f, ok := tx.File(path)
 	if !ok {
 		return []v1.ApiCallRc{apicall.NothingToDelete(fileName(path), "ExtFile", path)}, nil
@@ -159,7 +165,7 @@ func deploy(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := FindFile(tx.World, filePath(r))
+	f, err := FindFile(tx.World, FilePath(r))
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +186,7 @@ func undeploy(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	path := filePath(r)
+	path := FilePath(r)
 	if !desired.ReferencesFile(d, path) {
 		return []v1.ApiCallRc{{
 			RetCode: v1.WarnNoEffect,

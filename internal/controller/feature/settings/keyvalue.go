@@ -1,4 +1,3 @@
-// Package settings implements the endpoints for key-value stores, in which plugins store their data.
 package settings
 
 import (
@@ -8,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -24,34 +24,32 @@ const (
 	entryOverheadBytes = 64
 )
 
-// StoreRoutes returns the key-value store endpoints.
-func StoreRoutes() []route.Route {
-	const path = "/key-value-store"
+func storeRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: path, Read: listStores},
-		{Method: "GET", Path: path + "/{instance}", Read: getStore},
-		{
-			Method:       "PUT",
-			Path:         path + "/{instance}",
-			Mask:         v1.MaskControllerConfig | v1.MaskModify,
-			Body:         route.New[v1.KeyValueStoreModify],
-			MaxBodyBytes: maxStoreBytes,
-			Write:        modifyStore,
-			NoWait:       true,
-		},
-		{
-			Method: "DELETE",
-			Path:   path + "/{instance}",
-			Mask:   v1.MaskControllerConfig | v1.MaskDelete,
-			Write:  removeStore,
-			NoWait: true,
-		},
+		route.Read("GET /v1/key-value-store", listStores, route.Spec{
+			Name: "KeyValue.List", Access: authz.Operators,
+			Summary: "List key-value stores.",
+		}),
+		route.Read("GET /v1/key-value-store/{instance}", getStore, route.Spec{
+			Access:  authz.Operators,
+			Summary: "Get a key-value store, as a list with one element.",
+		}),
+		route.Write("PUT /v1/key-value-store/{instance}", modifyStore, route.Spec{
+			Access: authz.Operators, Mask: v1.MaskControllerConfig | v1.MaskModify, MaxBodyBytes: maxStoreBytes,
+			NoWait:  true,
+			Summary: "Set and delete keys.",
+		}),
+		route.Command("DELETE /v1/key-value-store/{instance}", removeStore, route.Spec{
+			Name: "KeyValue.Delete", Access: authz.Operators, Mask: v1.MaskControllerConfig | v1.MaskDelete,
+			NoWait:  true,
+			Summary: "Delete a key-value store.",
+		}),
 	}
 }
 
 func storeName(n string) string { return "key-value store '" + n + "'" }
 
-func listStores(w *model.World, _ *route.Request) (any, error) {
+func listStores(w *model.World, _ *route.Request) ([]v1.KeyValueStore, error) {
 	out := []v1.KeyValueStore{}
 	for k := range w.KeyValueStores.All {
 		out = append(out, v1.KeyValueStore{Name: k.Name, Props: k.Props})
@@ -60,7 +58,7 @@ func listStores(w *model.World, _ *route.Request) (any, error) {
 }
 
 // getStore returns a list with a single store, as the API specifies.
-func getStore(w *model.World, r *route.Request) (any, error) {
+func getStore(w *model.World, r *route.Request) ([]v1.KeyValueStore, error) {
 	n := r.Param("instance")
 	k, ok := w.KeyValueStores.Get(n)
 	if !ok {
@@ -69,8 +67,8 @@ func getStore(w *model.World, r *route.Request) (any, error) {
 	return []v1.KeyValueStore{{Name: k.Name, Props: k.Props}}, nil
 }
 
-func modifyStore(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in, n := r.Body.(*v1.KeyValueStoreModify), r.Param("instance")
+func modifyStore(tx *model.Tx, r *route.Request, in *v1.KeyValueStoreModify) ([]v1.ApiCallRc, error) {
+	n := r.Param("instance")
 	if f := name.CheckKeyValueStore(n); f != nil {
 		return nil, f
 	}

@@ -20,8 +20,7 @@ import (
 
 // clone creates the resource definition of a clone and requests a snapshot of the source. The replicas of the
 // clone are created once the snapshot has been taken.
-func clone(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceDefinitionCloneRequest)
+func clone(tx *model.Tx, r *route.Request, in *v1.ResourceDefinitionCloneRequest) ([]v1.ApiCallRc, error) {
 	source, err := apicall.FindDefinition(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -128,14 +127,15 @@ func isOutOfSpace(w *model.World, d *model.Definition) bool {
 
 // cloneStatus returns the progress of a clone. If the clone does not exist, the response is 404, and clients
 // then create it.
-func cloneStatus(w *model.World, r *route.Request) (any, error) {
+func cloneStatus(w *model.World, r *route.Request) (v1.ResourceDefinitionCloneStatus, error) {
 	source, name := r.Param("resource"), r.Param("clone")
 	d, ok := w.Definitions.Get(name)
 	if !ok || d.Clone == nil || model.Key(d.Clone.Source) != model.Key(source) {
-		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.",
-			name, source).
-			Because("%s", missingCloneReason(w, source, name)).
-			Fix("Create the clone with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
+		return v1.ResourceDefinitionCloneStatus{},
+			apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.",
+				name, source).
+				Because("%s", missingCloneReason(w, source, name)).
+				Fix("Create the clone with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
 	}
 	out := v1.ResourceDefinitionCloneStatus{Status: "CLONING"}
 	switch {

@@ -22,15 +22,14 @@ import (
 )
 
 // create takes a snapshot of one resource.
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := *r.Body.(*v1.Snapshot)
+func create(tx *model.Tx, r *route.Request, body *v1.Snapshot) ([]v1.ApiCallRc, error) {
+	in := *body
 	in.ResourceName = r.Param("resource")
 	return startSnapshots(tx, r, in)
 }
 
 // createMulti takes snapshots of several resources at the same point in time.
-func createMulti(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.CreateMultiSnapshotRequest)
+func createMulti(tx *model.Tx, r *route.Request, in *v1.CreateMultiSnapshotRequest) ([]v1.ApiCallRc, error) {
 	if len(in.Snapshots) == 0 {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no snapshots.").
 			Because("field 'snapshots' is empty").Fix("Specify at least one resource and a snapshot name.")
@@ -260,14 +259,13 @@ func nodeUsing(w *model.World, r *model.Resource) string {
 }
 
 // modify changes the properties of a snapshot.
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func modify(tx *model.Tx, r *route.Request, in *v1.SnapshotModify) ([]v1.ApiCallRc, error) {
 	rd, snap := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, snap)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(rd, snap), "RscDfn", rd,
 			"Snapshot", snap)
 	}
-	in := r.Body.(*v1.SnapshotModify)
 	for key := range in.OverrideProps {
 		if strings.EqualFold(key, snapshotting.KeySequence) {
 			return nil, apierror.New(v1.FailInvalidProp, "Property '%s' of a snapshot cannot be set.", key).

@@ -12,8 +12,8 @@ import (
 )
 
 // restoreVolumes creates the volume definitions of a snapshot in another resource definition.
-func restoreVolumes(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	s, to, err := findSourceAndTarget(tx, r)
+func restoreVolumes(tx *model.Tx, r *route.Request, in *v1.SnapshotRestore) ([]v1.ApiCallRc, error) {
+	s, to, err := findSourceAndTarget(tx, r, in)
 	if err != nil {
 		return nil, err
 	}
@@ -21,12 +21,11 @@ func restoreVolumes(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 }
 
 // restoreResource creates replicas of another resource from the data of a snapshot.
-func restoreResource(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	s, to, err := findSourceAndTarget(tx, r)
+func restoreResource(tx *model.Tx, r *route.Request, in *v1.SnapshotRestore) ([]v1.ApiCallRc, error) {
+	s, to, err := findSourceAndTarget(tx, r, in)
 	if err != nil {
 		return nil, err
 	}
-	in := r.Body.(*v1.SnapshotRestore)
 	out, err := restoring.CreateReplicas(tx, restoring.Request{
 		Snapshot: s,
 		To:       to,
@@ -41,12 +40,13 @@ func restoreResource(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 }
 
 // findSourceAndTarget returns the snapshot in a request and the resource definition to restore it into.
-func findSourceAndTarget(tx *model.Tx, r *route.Request) (*model.SnapshotDefinition, *model.Definition, error) {
+func findSourceAndTarget(
+	tx *model.Tx, r *route.Request, in *v1.SnapshotRestore,
+) (*model.SnapshotDefinition, *model.Definition, error) {
 	s, err := find(tx.World, r, v1.FailNotFoundSnapshotDefinition)
 	if err != nil {
 		return nil, nil, err
 	}
-	in := r.Body.(*v1.SnapshotRestore)
 	if in.ToResource == "" {
 		return nil, nil, apierror.New(v1.FailInvalidResourceName,
 			"The request does not specify which resource to restore the snapshot into.").

@@ -17,12 +17,12 @@ import (
 // safetyPrefix is the name prefix of safety snapshots, which preserve the data that a rollback replaces.
 const safetyPrefix = "safety-snap-"
 
-func rollBack(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func rollBack(tx *model.Tx, r *route.Request, in *v1.SnapshotRollback) ([]v1.ApiCallRc, error) {
 	s, err := find(tx.World, r, v1.FailNotFoundSnapshotDefinition)
 	if err != nil {
 		return nil, err
 	}
-	if in, _ := r.Body.(*v1.SnapshotRollback); in != nil {
+	if in != nil {
 		switch strings.ToLower(in.ZfsRollbackStrategy) {
 		case "", "rollback", "clone", "dynamic":
 		default:

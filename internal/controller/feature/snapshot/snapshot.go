@@ -1,5 +1,3 @@
-// Package snapshot implements the endpoints that list, create, modify and delete snapshots, and that restore,
-// roll back or clone resources from them.
 package snapshot
 
 import (
@@ -7,6 +5,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
@@ -18,68 +17,67 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-const path = "/resource-definitions/{resource}/snapshots"
-
-// Routes returns the snapshot endpoints.
-func Routes() []route.Route {
+func routes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: "/view/snapshots", Read: listAll},
-		{Method: "GET", Path: path, Read: list},
-		{Method: "GET", Path: path + "/{snapshot}", Read: get},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
+		route.Read("GET /v1/view/snapshots", listAll, route.Spec{
+			Access: authz.Readers, Query: "nodes resources offset limit",
+			Summary: "List the snapshots of all resources.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/snapshots", list, route.Spec{
+			Name: "Snapshot.List", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the snapshots of a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/snapshots/{snapshot}", get, route.Spec{
+			Name: "Snapshot.Get", Access: authz.Readers,
+			Summary: "Get a snapshot.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/snapshots", create, route.Spec{
+			Name: "Snapshot.Create", Access: authz.Tenants, Status: 201, Mask: v1.MaskSnapshot | v1.MaskCreate,
+			Summary: "Take a snapshot.",
+		}),
+		route.Write("POST /v1/actions/snapshot/multi", createMulti, route.Spec{
+			Name: "Snapshot.CreateMulti", Access: authz.Tenants, Status: 201,
 			Mask:    v1.MaskSnapshot | v1.MaskCreate,
-			Body:    route.New[v1.Snapshot],
-			Write:   create,
-		},
-		{Method: "POST", Path: "/actions/snapshot/multi", Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate,
-			Body: route.New[v1.CreateMultiSnapshotRequest], Write: createMulti},
-		{
-			Method: "PUT",
-			Path:   path + "/{snapshot}",
-			Mask:   v1.MaskSnapshot | v1.MaskModify,
-			Body:   route.New[v1.SnapshotModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskDelete, Write: remove},
-		{
-			Method: "POST",
-			Path:   "/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}",
-			Mask:   v1.MaskVolumeDefinition | v1.MaskCreate,
-			Body:   route.New[v1.SnapshotRestore],
-			Write:  restoreVolumes,
-		},
-		{
-			Method: "POST",
-			Path:   "/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}",
-			Mask:   v1.MaskResource | v1.MaskCreate,
-			Body:   route.New[v1.SnapshotRestore],
-			Write:  restoreResource,
-		},
-		{
-			Method:       "POST",
-			Path:         "/resource-definitions/{resource}/snapshot-rollback/{snapshot}",
-			Mask:         v1.MaskSnapshot | v1.MaskModify,
-			Body:         route.New[v1.SnapshotRollback],
+			Summary: "Take snapshots of several resources at the same point in time.",
+		}),
+		route.Write("PUT /v1/resource-definitions/{resource}/snapshots/{snapshot}", modify, route.Spec{
+			Name: "Snapshot.Modify", Access: authz.Tenants, Mask: v1.MaskSnapshot | v1.MaskModify,
+			Summary: "Change the properties of a snapshot.",
+		}),
+		route.Command("DELETE /v1/resource-definitions/{resource}/snapshots/{snapshot}", remove, route.Spec{
+			Access: authz.Tenants, Mask: v1.MaskSnapshot | v1.MaskDelete, Query: "nodes",
+			Summary: "Delete a snapshot.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}",
+			restoreVolumes, route.Spec{
+				Name: "Snapshot.RestoreVolumeDefinition", Access: authz.Tenants,
+				Mask:    v1.MaskVolumeDefinition | v1.MaskCreate,
+				Summary: "Copy the volume definitions of a snapshot to another resource definition.",
+			}),
+		route.Write("POST /v1/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}",
+			restoreResource, route.Spec{
+				Name: "Snapshot.RestoreResource", Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskCreate,
+				Summary: "Restore a snapshot into another resource definition.",
+			}),
+		route.Write("POST /v1/resource-definitions/{resource}/snapshot-rollback/{snapshot}", rollBack, route.Spec{
+			Name: "Snapshot.Rollback", Access: authz.Tenants, Mask: v1.MaskSnapshot | v1.MaskModify,
 			BodyOptional: true,
-			Write:        rollBack,
-		},
-		{
-			Method:      "POST",
-			Path:        "/resource-definitions/{resource}/clone",
-			Success:     201,
-			Mask:        v1.MaskResourceDefinition | v1.MaskCreate,
-			Body:        route.New[v1.ResourceDefinitionCloneRequest],
-			Write:       clone,
-			WrapSuccess: cloneResponse,
-		},
-		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
+			Summary:      "Roll a resource back to a snapshot.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/clone", clone, route.Spec{
+			Access: authz.Tenants, Status: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate,
+			WrapSuccess: cloneResponse, Failure: "ResourceDefinitionCloneStarted",
+			Response: "ResourceDefinitionCloneStarted",
+			Summary:  "Start to clone a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/clone/{clone}", cloneStatus, route.Spec{
+			Name: "ResourceDefinition.CloneStatus", Access: authz.Readers,
+			Summary: "Get the state of a clone.",
+		}),
 	}
 }
 
-func listAll(w *model.World, r *route.Request) (any, error) {
+func listAll(w *model.World, r *route.Request) ([]v1.Snapshot, error) {
 	nodes, names := route.NameFilter(r, "nodes"), route.NameFilter(r, "resources")
 	out := []v1.Snapshot{}
 	for s := range w.Snapshots.All {
@@ -93,7 +91,7 @@ func listAll(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.Snapshot, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -105,10 +103,10 @@ func list(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.Snapshot, error) {
 	s, err := find(w, r, v1.FailNotFoundSnapshot)
 	if err != nil {
-		return nil, err
+		return v1.Snapshot{}, err
 	}
 	return render.Snapshot(w, s), nil
 }

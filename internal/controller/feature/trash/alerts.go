@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Alerts returns the checks of the feature.
-func Alerts() health.Checks {
+func alerts() health.Checks {
 	return health.Checks{
 		Resource: func(f *health.Collector, d *model.Definition, _ health.Health) {
 			if checkTrashed(f, d) {

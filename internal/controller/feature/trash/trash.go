@@ -1,8 +1,3 @@
-// Package trash keeps the storage of deleted resources for a while. The deletion itself proceeds as usual, except
-// that the nodes rename the storage instead of destroying it. The nodes report that space as free and purge it when it
-// is needed (see satellite/reclaim), so placement and quotas do not know the trash.
-//
-// Invariant: a disk counts as stored only after its node has reported that all of its volumes were kept.
 package trash
 
 import (

@@ -1,4 +1,7 @@
-// Package runtime drives the stored operations. It calls the pure functions of each workflow.Kind when
+// Package runtime executes the work that features declare with package operation. Timers and Jobs run what depends on
+// time, and report to Overdue whatever was due and has not happened. Env is what the I/O of a feature may use.
+//
+// Runner drives the stored operations. It calls the pure functions of each operation.Kind when
 // something has changed, executes the effects that they request, and stores the results.
 //
 // Errors fall into three classes. An error of a step or an effect is permanent: the operation is undone and

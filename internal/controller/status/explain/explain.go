@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
-	flows "github.com/holdfast-storage/holdfast/internal/controller/feature/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -30,7 +30,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 	}
 	out = append(out, explainReplicaCount(w, d)...)
 	out = append(out, explainOwnCount(w, d)...)
-	for _, f := range flows.Waits(w, d) {
+	for _, f := range all.Waits(w, d) {
 		if f.Object != "" {
 			out = append(out, v1.Explanation{
 				Object:     f.Object,
@@ -198,7 +198,7 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 
 // explainWorkflows explains what the workflows that involve a replica are waiting for.
 func explainWorkflows(w *model.World, d *model.Definition, r *model.Resource) (missing, reason, fix string) {
-	for _, f := range flows.Waits(w, d) {
+	for _, f := range all.Waits(w, d) {
 		if f.Object == "" && f.Concerns(r.Node) {
 			missing, reason, fix = join(missing, f.Missing), join(reason, f.Reason), join(fix, f.Correction)
 		}

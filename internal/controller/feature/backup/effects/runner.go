@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
-	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
@@ -29,8 +29,6 @@ import (
 const (
 	// pollInterval is how often transfers are checked and nodes with jobs are polled.
 	pollInterval = 500 * time.Millisecond
-	// pollKey is the only key in the queue.
-	pollKey = "transfers"
 	// requestTimeout limits how long a node may take to respond.
 	requestTimeout = 30 * time.Second
 )
@@ -50,9 +48,7 @@ type Config struct {
 
 // Runner drives backup transfers.
 type Runner struct {
-	cfg   Config
-	queue *workqueue.Queue
-	tasks sync.WaitGroup
+	cfg Config
 
 	mu sync.Mutex
 	// nodes holds the nodes that have been sent jobs, by name.
@@ -77,9 +73,9 @@ type nodeState struct {
 	lastSeen time.Time
 }
 
-// New returns a Runner. It registers a listener with the engine, so the engine must not be running yet.
+// New returns a Runner.
 func New(cfg Config) *Runner {
-	s := &Runner{
+	return &Runner{
 		cfg:        cfg,
 		nodes:      map[string]*nodeState{},
 		busy:       map[string]bool{},
@@ -90,26 +86,16 @@ func New(cfg Config) *Runner {
 		manifests: manifestCache{
 			entries: map[string]cachedManifest{}, reading: semaphore.NewWeighted(maxManifestBytes)},
 	}
-	s.queue = workqueue.New(1, s.poll)
-	cfg.Engine.Listen(func(_, _ *model.World, touched model.Touched) {
-		if touched.All || len(touched.Operations) > 0 {
-			s.queue.AddAfter(pollKey, pollInterval)
-		}
-	})
-	return s
 }
 
-// Run drives transfers until ctx is canceled.
-func (s *Runner) Run(ctx context.Context) {
-	s.queue.AddAfter(pollKey, pollInterval)
-	s.queue.Run(ctx)
-	s.tasks.Wait()
+func wakeTransfers(c operation.Change) time.Duration {
+	return operation.WakeIf(c.All || len(c.Operations) > 0, pollInterval)
 }
 
 // poll starts the tasks that are due. It is repeated only while there are transfers or jobs on nodes.
-func (s *Runner) poll(ctx context.Context, _ string) (again time.Duration, _ error) {
+func (s *Runner) poll(ctx context.Context, t operation.Tick) (again time.Duration, _ error) {
 	for _, task := range s.dueTasks(ctx) {
-		s.tasks.Go(func() { task(ctx) })
+		t.Go(func() { task(ctx) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

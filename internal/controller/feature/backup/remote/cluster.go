@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func putLinstor(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.LinstorRemote)
+func putLinstor(tx *model.Tx, r *route.Request, in *v1.LinstorRemote) ([]v1.ApiCallRc, error) {
 	next, created, err := prepareRemote(tx, r, in.RemoteName, model.RemoteLinstor)
 	if err != nil {
 		return nil, err

@@ -60,8 +60,7 @@ func setSecrets(tx *model.Tx, secrets ...field) error {
 	return nil
 }
 
-func putEBS(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.EbsRemote)
+func putEBS(tx *model.Tx, r *route.Request, in *v1.EbsRemote) ([]v1.ApiCallRc, error) {
 	next, created, err := prepareRemote(tx, r, in.RemoteName, model.RemoteEBS)
 	if err != nil {
 		return nil, err

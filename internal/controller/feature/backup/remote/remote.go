@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -19,92 +20,68 @@ const mask = v1.MaskRemote
 
 // Routes returns the remote endpoints.
 func Routes() []route.Route {
-	create, modify := mask|v1.MaskCreate, mask|v1.MaskModify
-	return append([]route.Route{
-		{Method: "GET", Path: "/remotes", Read: list},
-		{Method: "DELETE", Path: "/remotes", Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{
-			Method: "GET",
-			Path:   "/remotes/s3",
-			Read:   func(w *model.World, _ *route.Request) (any, error) { return render.Remotes(w).S3Remotes, nil },
-		},
-		{
-			Method:      "POST",
-			Path:        "/remotes/s3",
-			Mask:        create,
-			Body:        route.New[v1.S3Remote],
-			ProbeRemote: bucketToProbe,
-			Write:       putS3,
-			NoWait:      true,
-		},
-		{
-			Method:          "PUT",
-			Path:            "/remotes/s3/{remote}",
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/remotes", list, route.Spec{
+			Name: "Remote.List", Access: authz.Readers,
+			Summary: "List all remotes.",
+		}),
+		route.Command("DELETE /v1/remotes", remove, route.Spec{
+			Access: authz.Administrators, Mask: mask | v1.MaskDelete, NoWait: true, Query: "remote_name",
+			Summary: "Delete a remote.",
+		}),
+		route.Read("GET /v1/remotes/s3", listS3, route.Spec{
+			Name: "Remote.ListS3", Access: authz.Readers,
+			Summary: "List S3 remotes.",
+		}),
+		route.Write("POST /v1/remotes/s3", putS3, route.Spec{
+			Name: "Remote.CreateS3", Access: authz.Provisioners, Mask: mask | v1.MaskCreate,
+			ProbeRemote: bucketToProbe, NoWait: true,
+			Summary: "Create an S3 remote.",
+		}),
+		route.Write("PUT /v1/remotes/s3/{remote}", putS3, route.Spec{
+			Name: "Remote.ModifyS3", Access: authz.Provisioners,
 			NeedsCatalogFor: func(r *route.Request) bool { return r.Body.(*v1.S3Remote).ForgetOldKeys },
-			Mask:            modify,
-			Body:            route.New[v1.S3Remote],
-			ProbeRemote:     bucketToProbe,
-			Write:           putS3,
-			NoWait:          true,
-		},
-		{
-			Method: "GET",
-			Path:   "/remotes/linstor",
-			Read: func(w *model.World, _ *route.Request) (any, error) {
-				return render.Remotes(w).LinstorRemotes, nil
-			},
-		},
-		{
-			Method:       "POST",
-			Path:         "/remotes/linstor",
-			Mask:         create,
-			Body:         route.New[v1.LinstorRemote],
-			ProbeCluster: clusterToProbe,
-			Write:        putLinstor,
-			NoWait:       true,
-		},
-		{
-			Method:       "PUT",
-			Path:         "/remotes/linstor/{remote}",
-			Mask:         modify,
-			Body:         route.New[v1.LinstorRemote],
-			ProbeCluster: clusterToProbe,
-			Write:        putLinstor,
-			NoWait:       true,
-		},
-	}, ebsRoutes(create, modify)...)
+			Mask:            mask | v1.MaskModify, ProbeRemote: bucketToProbe, NoWait: true,
+			Summary: "Change an S3 remote.",
+		}),
+		route.Read("GET /v1/remotes/linstor", listLinstor, route.Spec{
+			Name: "Remote.ListLinstor", Access: authz.Readers,
+			Summary: "List the remotes that are other clusters.",
+		}),
+		route.Write("POST /v1/remotes/linstor", putLinstor, route.Spec{
+			Name: "Remote.CreateLinstor", Access: authz.Provisioners, Mask: mask | v1.MaskCreate,
+			ProbeCluster: clusterToProbe, NoWait: true,
+			Summary: "Create a remote for another cluster.",
+		}),
+		route.Write("PUT /v1/remotes/linstor/{remote}", putLinstor, route.Spec{
+			Name: "Remote.ModifyLinstor", Access: authz.Administrators, Mask: mask | v1.MaskModify,
+			ProbeCluster: clusterToProbe, NoWait: true,
+			Summary: "Change a remote for another cluster.",
+		}),
+	}, ebsRoutes())
 }
 
-func ebsRoutes(create, modify v1.Code) []route.Route {
+func ebsRoutes() []route.Route {
 	return []route.Route{
-		{
-			Method: "GET",
-			Path:   "/remotes/ebs",
-			Read:   func(w *model.World, _ *route.Request) (any, error) { return render.Remotes(w).EbsRemotes, nil },
-		},
-		{
-			Method: "POST",
-			Path:   "/remotes/ebs",
-			Mask:   create,
-			Body:   route.New[v1.EbsRemote],
-			Write:  putEBS,
-			NoWait: true,
-		},
-		{
-			Method: "PUT",
-			Path:   "/remotes/ebs/{remote}",
-			Mask:   modify,
-			Body:   route.New[v1.EbsRemote],
-			Write:  putEBS,
-			NoWait: true,
-		},
+		route.Read("GET /v1/remotes/ebs", listEBS, route.Spec{
+			Name: "Remote.ListEbs", Access: authz.Readers,
+			Summary: "List Amazon EBS remotes.",
+		}),
+		route.Write("POST /v1/remotes/ebs", putEBS, route.Spec{
+			Name: "Remote.CreateEbs", Access: authz.Administrators, Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Create an Amazon EBS remote.",
+		}),
+		route.Write("PUT /v1/remotes/ebs/{remote}", putEBS, route.Spec{
+			Name: "Remote.ModifyEbs", Access: authz.Administrators, Mask: mask | v1.MaskModify, NoWait: true,
+			Summary: "Change an Amazon EBS remote.",
+		}),
 	}
 }
 
 // DisplayName returns the name of a remote for use in messages.
 func DisplayName(n string) string { return "remote '" + n + "'" }
 
-func list(w *model.World, _ *route.Request) (any, error) { return render.Remotes(w), nil }
+func list(w *model.World, _ *route.Request) (v1.RemoteList, error) { return render.Remotes(w), nil }
 
 // Find returns the named remote, which must be of the given kind. An empty kind matches any remote.
 func Find(w *model.World, n string, kind model.RemoteKind) (*model.Remote, error) {
@@ -209,4 +186,16 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.DeleteRemote(n)
 	return []v1.ApiCallRc{apicall.Deleted(DisplayName(old.Name), old.UUID, "Remote", old.Name)}, nil
+}
+
+func listEBS(w *model.World, _ *route.Request) ([]v1.EbsRemote, error) {
+	return render.Remotes(w).EbsRemotes, nil
+}
+
+func listS3(w *model.World, _ *route.Request) ([]v1.S3Remote, error) {
+	return render.Remotes(w).S3Remotes, nil
+}
+
+func listLinstor(w *model.World, _ *route.Request) ([]v1.LinstorRemote, error) {
+	return render.Remotes(w).LinstorRemotes, nil
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-func putS3(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.S3Remote)
+func putS3(tx *model.Tx, r *route.Request, in *v1.S3Remote) ([]v1.ApiCallRc, error) {
 	next, created, err := prepareRemote(tx, r, in.RemoteName, model.RemoteS3)
 	if err != nil {
 		return nil, err

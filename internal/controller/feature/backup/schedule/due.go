@@ -229,7 +229,7 @@ func setProps(tx *model.Tx, r Run, set map[string]string) {
 
 // listByResource lists the last and the next backup times of resources. It uses the time in the request,
 // because a Read function has no clock.
-func listByResource(w *model.World, r *route.Request) (any, error) {
+func listByResource(w *model.World, r *route.Request) (v1.ScheduledRscsList, error) {
 	out := v1.ScheduledRscsList{Data: []v1.ScheduledRscs{}}
 	names, remotes, schedules := route.NameFilter(r, "rsc"), route.NameFilter(r, "remote"),
 		route.NameFilter(r, "schedule")
@@ -289,10 +289,10 @@ func apiMillis(at time.Time) int64 {
 }
 
 // scheduleDetails lists the levels on which schedules are enabled or disabled for a resource.
-func scheduleDetails(w *model.World, r *route.Request) (any, error) {
+func scheduleDetails(w *model.World, r *route.Request) (v1.ScheduleDetailsList, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
-		return nil, err
+		return v1.ScheduleDetailsList{}, err
 	}
 	out, scope := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, w.Scope(d)
 	for _, b := range bindingsOn(scope.DefinitionOptions()) {

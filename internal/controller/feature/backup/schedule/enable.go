@@ -109,8 +109,7 @@ func findBinding(w *model.World, r *route.Request) (binding, error) {
 	return binding{rem.Name, s.Name}, nil
 }
 
-func enable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupSchedule)
+func enable(tx *model.Tx, r *route.Request, in *v1.BackupSchedule) ([]v1.ApiCallRc, error) {
 	settings := map[string]string{
 		keyEnabled:           "True",
 		keyPreferredNode:     in.NodeName,
@@ -143,8 +142,8 @@ func enable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return setBinding(tx, r, in, settings, "enabled")
 }
 
-func disable(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	return setBinding(tx, r, r.Body.(*v1.BackupSchedule), map[string]string{keyEnabled: "False"}, "disabled")
+func disable(tx *model.Tx, r *route.Request, in *v1.BackupSchedule) ([]v1.ApiCallRc, error) {
+	return setBinding(tx, r, in, map[string]string{keyEnabled: "False"}, "disabled")
 }
 
 func setBinding(

@@ -15,6 +15,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -25,51 +26,52 @@ const mask = v1.MaskSchedule
 
 // Routes returns the schedule endpoints.
 func Routes() []route.Route {
-	const bindingPath = "/remotes/{remote}/backups/schedule/{schedule}"
 	return []route.Route{
-		{Method: "GET", Path: "/schedules", Read: list},
-		{
-			Method: "POST",
-			Path:   "/schedules",
-			Mask:   mask | v1.MaskCreate,
-			Body:   route.New[v1.Schedule],
-			Write:  create,
-			NoWait: true,
-		},
-		{
-			Method: "PUT",
-			Path:   "/schedules/{schedule}",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.ScheduleModify],
-			Write:  modify,
-			NoWait: true,
-		},
-		{Method: "DELETE", Path: "/schedules/{schedule}", Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{
-			Method: "PUT",
-			Path:   bindingPath + "/enable",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.BackupSchedule],
-			Write:  enable,
-			NoWait: true,
-		},
-		{
-			Method: "PUT",
-			Path:   bindingPath + "/disable",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.BackupSchedule],
-			Write:  disable,
-			NoWait: true,
-		},
-		{Method: "DELETE", Path: bindingPath + "/delete", Mask: mask | v1.MaskDelete, Write: unset, NoWait: true},
-		{Method: "GET", Path: "/view/schedules-by-resource", Read: listByResource},
-		{Method: "GET", Path: "/view/schedules-by-resource/{resource}", Read: scheduleDetails},
+		route.Read("GET /v1/schedules", list, route.Spec{
+			Name: "Schedule.List", Access: authz.Readers,
+			Summary: "List backup schedules.",
+		}),
+		route.Write("POST /v1/schedules", create, route.Spec{
+			Name: "Schedule.Create", Access: authz.Administrators, Mask: mask | v1.MaskCreate, NoWait: true,
+			Summary: "Create a backup schedule.",
+		}),
+		route.Write("PUT /v1/schedules/{schedule}", modify, route.Spec{
+			Name: "Schedule.Modify", Access: authz.Administrators, Mask: mask | v1.MaskModify, NoWait: true,
+			Summary: "Change a backup schedule.",
+		}),
+		route.Command("DELETE /v1/schedules/{schedule}", remove, route.Spec{
+			Name: "Schedule.Delete", Access: authz.Administrators, Mask: mask | v1.MaskDelete, NoWait: true,
+			Summary: "Delete a backup schedule.",
+		}),
+		route.Write("PUT /v1/remotes/{remote}/backups/schedule/{schedule}/enable", enable, route.Spec{
+			Name: "Backup.EnableSchedule", Access: authz.Administrators, Mask: mask | v1.MaskModify,
+			NoWait:  true,
+			Summary: "Enable a schedule for a resource, a group or the cluster.",
+		}),
+		route.Write("PUT /v1/remotes/{remote}/backups/schedule/{schedule}/disable", disable, route.Spec{
+			Name: "Backup.DisableSchedule", Access: authz.Administrators, Mask: mask | v1.MaskModify,
+			NoWait:  true,
+			Summary: "Disable a schedule for a resource, a group or the cluster.",
+		}),
+		route.Command("DELETE /v1/remotes/{remote}/backups/schedule/{schedule}/delete", unset, route.Spec{
+			Access: authz.Administrators, Mask: mask | v1.MaskDelete, NoWait: true,
+			Query:   "rsc_dfn_name rsc_grp_name",
+			Summary: "Remove the setting that enables or disables a schedule.",
+		}),
+		route.Read("GET /v1/view/schedules-by-resource", listByResource, route.Spec{
+			Access: authz.Readers, Query: "rsc remote schedule active-only",
+			Summary: "List the scheduled backups of resources.",
+		}),
+		route.Read("GET /v1/view/schedules-by-resource/{resource}", scheduleDetails, route.Spec{
+			Name: "Schedule.ByResourceDetails", Access: authz.Readers,
+			Summary: "Get the levels at which schedules are set for a resource.",
+		}),
 	}
 }
 
 func displayName(n string) string { return "schedule '" + n + "'" }
 
-func list(w *model.World, _ *route.Request) (any, error) {
+func list(w *model.World, _ *route.Request) (v1.ScheduleList, error) {
 	out := v1.ScheduleList{Data: []v1.Schedule{}}
 	for s := range w.Schedules.All {
 		row := v1.Schedule{
@@ -98,8 +100,7 @@ func toInt32(n *int) *int32 {
 	return &v
 }
 
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.Schedule)
+func create(tx *model.Tx, _ *route.Request, in *v1.Schedule) ([]v1.ApiCallRc, error) {
 	if f := name.CheckSchedule(in.ScheduleName); f != nil {
 		return nil, f
 	}
@@ -224,8 +225,8 @@ func find(w *model.World, n string) (*model.Schedule, error) {
 	return s, nil
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	next, err := Modified(tx.World, r.Param("schedule"), *r.Body.(*v1.ScheduleModify))
+func modify(tx *model.Tx, r *route.Request, in *v1.ScheduleModify) ([]v1.ApiCallRc, error) {
+	next, err := Modified(tx.World, r.Param("schedule"), *in)
 	if err != nil {
 		return nil, err
 	}

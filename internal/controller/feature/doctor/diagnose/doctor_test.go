@@ -466,12 +466,13 @@ func TestDiagnose(t *testing.T) {
 		},
 		{name: "no UpToDate replica", w: newScenario("n1", "n2").disk("n1", "Inconsistent").disk("n2", "Inconsistent"),
 			findings: []string{"disk n1", "disk n2", "no-up-to-date-replica n1 n2"}, message: "backup"},
-		{name: "resync", w: newScenario("n1", "n2").disk("n2", "Inconsistent").change("n2", func(n *diagnose.NodeFacts) {
-			n.Links["n1"] = diagnose.LinkFacts{
-				State:   "Connected",
-				Volumes: map[int]diagnose.LinkVolume{0: {Replication: "SyncTarget"}},
-			}
-		}), findings: []string{"resync n2"}},
+		{name: "resync", w: newScenario("n1", "n2").disk("n2", "Inconsistent").change("n2",
+			func(n *diagnose.NodeFacts) {
+				n.Links["n1"] = diagnose.LinkFacts{
+					State:   "Connected",
+					Volumes: map[int]diagnose.LinkVolume{0: {Replication: "SyncTarget"}},
+				}
+			}), findings: []string{"resync n2"}},
 		{
 			name:     "down",
 			w:        newScenario("n1", "n2").change("n2", func(n *diagnose.NodeFacts) { n.Running = false }),

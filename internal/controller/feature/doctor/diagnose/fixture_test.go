@@ -117,9 +117,10 @@ func splitBrain() *scenario {
 // data as n2. n1 is disconnected from n3 and has marked the blocks that the failed disk missed. bitmapToN2 is
 // the bitmap UUID of n1 toward n2.
 func afterPrimaryDiskFailure(bitmapToN2 drbd.UUID) *scenario {
-	return newScenario("n1", "n2", "n3").link("n1", "n3", "StandAlone", 8, 64).change("n3", func(n *diagnose.NodeFacts) {
-		n.Role = "Primary"
-	}).disk("n1", "Outdated").
+	return newScenario("n1", "n2", "n3").link("n1", "n3", "StandAlone", 8, 64).change("n3",
+		func(n *diagnose.NodeFacts) {
+			n.Role = "Primary"
+		}).disk("n1", "Outdated").
 		gi("n1", "n3", genBase, genOther).gi("n1", "n2", genBase, bitmapToN2).gi("n2", "n1", genA, genBase).
 		gi("n3", "n1", genA, genBase)
 }

@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
@@ -99,4 +101,16 @@ func months(w *model.World) []month {
 	}
 	slices.SortFunc(out, func(a, b month) int { return strings.Compare(a.name, b.name) })
 	return out
+}
+
+// Route returns the endpoint of the report.
+func Route() route.Route {
+	return route.Read("GET /v1/space-report", getReport, route.Spec{
+		Access:  authz.Readers,
+		Summary: "Get a report on the cluster's capacity, in the field reportText.",
+	})
+}
+
+func getReport(w *model.World, r *route.Request) (map[string]string, error) {
+	return map[string]string{"reportText": Report(w, r.Now)}, nil
 }

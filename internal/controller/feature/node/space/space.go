@@ -5,9 +5,11 @@
 package space
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/operation"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -81,4 +83,17 @@ func recordedDay(w *model.World, p *model.Pool, now time.Time) *model.SpaceDay {
 // lastDay returns the most recent day in a pool's history, or nil.
 func lastDay(w *model.World, node, pool string) *model.SpaceDay {
 	return w.LastSpaceDay(node, pool)
+}
+
+// Timer returns the timer that records the usage of the storage pools once an hour.
+func Timer() operation.Timer {
+	return operation.Timer{Name: "recording of the pools' usage", Run: recordIfDue,
+		Wake: func(operation.Change) time.Duration { return operation.CheckInterval }}
+}
+
+func recordIfDue(_ context.Context, t operation.Tick) (again time.Duration, err error) {
+	if IsDue(t.World, t.Now) {
+		err = t.Commit("", func(tx *model.Tx) []string { Record(tx); return nil })
+	}
+	return t.Now.Truncate(time.Hour).Add(time.Hour).Sub(t.Now), err
 }

@@ -3,6 +3,7 @@ package storagepool
 import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -13,36 +14,39 @@ import (
 )
 
 func definitionRoutes() []route.Route {
-	const path = "/storage-pool-definitions"
 	return []route.Route{
-		{Method: "GET", Path: path, Read: listDefinitions},
-		{Method: "GET", Path: path + "/{storagepool}", Read: getDefinition},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
+		route.Read("GET /v1/storage-pool-definitions", listDefinitions, route.Spec{
+			Name: "StoragePool.Definitions", Access: authz.Readers, Query: "offset limit",
+			Summary: "List storage pool definitions.",
+		}),
+		route.Read("GET /v1/storage-pool-definitions/{storagepool}", getDefinition, route.Spec{
+			Name: "StoragePool.Definition", Access: authz.Readers,
+			Summary: "Get a storage pool definition.",
+		}),
+		route.Write("POST /v1/storage-pool-definitions", createDefinition, route.Spec{
+			Name: "StoragePool.CreateDefinition", Access: authz.Administrators, Status: 201,
 			Mask:    v1.MaskStoragePoolDefinition | v1.MaskCreate,
-			Body:    route.New[v1.StoragePoolDefinition],
-			Write:   createDefinition,
-		},
-		{
-			Method: "PUT",
-			Path:   path + "/{storagepool}",
-			Mask:   v1.MaskStoragePoolDefinition | v1.MaskModify,
-			Body:   route.New[v1.StoragePoolDefinitionModify],
-			Write:  modifyDefinition,
-		},
-		{
-			Method: "DELETE",
-			Path:   path + "/{storagepool}",
-			Mask:   v1.MaskStoragePoolDefinition | v1.MaskDelete,
-			Write:  removeDefinition,
-		},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.StoragePoolDefinition)},
+			Summary: "Create a storage pool definition.",
+		}),
+		route.Write("PUT /v1/storage-pool-definitions/{storagepool}", modifyDefinition, route.Spec{
+			Name: "StoragePool.ModifyDefinition", Access: authz.Administrators,
+			Mask:    v1.MaskStoragePoolDefinition | v1.MaskModify,
+			Summary: "Change the properties of a storage pool definition.",
+		}),
+		route.Command("DELETE /v1/storage-pool-definitions/{storagepool}", removeDefinition, route.Spec{
+			Name: "StoragePool.DeleteDefinition", Access: authz.Administrators,
+			Mask:    v1.MaskStoragePoolDefinition | v1.MaskDelete,
+			Summary: "Delete a storage pool definition.",
+		}),
+		route.Read("GET /v1/storage-pool-definitions/properties/info",
+			route.PropertyInfoReader(prop.StoragePoolDefinition), route.Spec{
+				Access:  authz.Readers,
+				Summary: "Describe the properties of storage pool definitions.",
+			}),
 	}
 }
 
-func listDefinitions(w *model.World, r *route.Request) (any, error) {
+func listDefinitions(w *model.World, r *route.Request) ([]v1.StoragePoolDefinition, error) {
 	out := []v1.StoragePoolDefinition{}
 	for p := range w.PoolDefinitions.All {
 		// LINSTOR omits the default diskless pool from the list, although it can be requested by name.
@@ -60,16 +64,15 @@ func findDefinition(w *model.World, p string) (*model.PoolDefinition, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundStoragePoolDefinition, describe.PoolDefinitionName(p), "StorPoolDfn", p)
 }
 
-func getDefinition(w *model.World, r *route.Request) (any, error) {
+func getDefinition(w *model.World, r *route.Request) (v1.StoragePoolDefinition, error) {
 	p, err := findDefinition(w, r.Param("storagepool"))
 	if err != nil {
-		return nil, err
+		return v1.StoragePoolDefinition{}, err
 	}
 	return render.PoolDefinition(p), nil
 }
 
-func createDefinition(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.StoragePoolDefinition)
+func createDefinition(tx *model.Tx, _ *route.Request, in *v1.StoragePoolDefinition) ([]v1.ApiCallRc, error) {
 	if f := name.CheckStoragePool(in.StoragePoolName); f != nil {
 		return nil, f
 	}
@@ -86,8 +89,7 @@ func createDefinition(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Created(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
 }
 
-func modifyDefinition(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.StoragePoolDefinitionModify)
+func modifyDefinition(tx *model.Tx, r *route.Request, in *v1.StoragePoolDefinitionModify) ([]v1.ApiCallRc, error) {
 	p, err := findDefinition(tx.World, r.Param("storagepool"))
 	if err != nil {
 		return nil, err

@@ -9,30 +9,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// MoveRoutes returns the endpoints that move and rebuild the disks in storage pools.
-func MoveRoutes() []route.Route {
-	const pool, resource = "/nodes/{node}/storage-pools/{storagepool}", "/resource-definitions/{resource}"
-	out := []route.Route{
-		{Path: pool + "/drain", Mask: v1.MaskStoragePool, Body: route.New[v1.MoveRequest], Write: redundancy.DrainPool},
-		{Path: pool + "/rebuild", Mask: v1.MaskStoragePool, Body: route.New[v1.RebuildRequest], Write: rebuild},
-		{Path: "/actions/rebalance", Mask: v1.MaskStoragePool, Body: route.New[v1.RebalanceRequest], Write: redundancy.RebalancePools},
-		{Path: resource + "/move", Mask: v1.MaskResource, Body: route.New[v1.MoveRequest], Write: redundancy.MoveDisks},
-		{Path: resource + "/resources/{node}/move", Mask: v1.MaskResource, Body: route.New[v1.MoveRequest],
-			Write: redundancy.MoveDisks},
-	}
-	for i := range out {
-		out[i].Method, out[i].BodyOptional, out[i].NoWait = "POST", true, true
-		out[i].Mask |= v1.MaskModify
-	}
-	return out
-}
-
-func rebuild(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func rebuild(tx *model.Tx, r *route.Request, in *v1.RebuildRequest) ([]v1.ApiCallRc, error) {
 	p, err := route.FindPool(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
-	if backing := r.Body.(*v1.RebuildRequest).Backing; backing != "" {
+	if backing := in.Backing; backing != "" {
 		if err := replaceBacking(tx, p, backing); err != nil {
 			return nil, err
 		}

@@ -2,15 +2,16 @@
 package storagepool
 
 import (
+	"slices"
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/remote"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/recovery"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -23,42 +24,45 @@ import (
 
 // Routes returns the storage pool endpoints.
 func Routes() []route.Route {
-	const path = "/nodes/{node}/storage-pools"
-	return append([]route.Route{
-		{Method: "GET", Path: path, Read: listOfNode},
-		{Method: "GET", Path: "/view/storage-pools", Read: list},
-		{Method: "GET", Path: path + "/{storagepool}", Read: get},
-		{Method: "GET", Path: "/view/orphans", Read: recovery.ListOrphans},
-		{
-			Method:       "POST",
-			Path:         path + "/{storagepool}/orphans/{resource}/import",
-			Success:      201,
-			Mask:         v1.MaskResource | v1.MaskCreate,
-			Body:         route.New[v1.OrphanImport],
-			BodyOptional: true,
-			Write:        recovery.ImportOrphan,
-		},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
-			Mask:    v1.MaskStoragePool | v1.MaskCreate,
-			Body:    route.New[v1.StoragePool],
-			Write:   create,
-		},
-		{
-			Method: "PUT",
-			Path:   path + "/{storagepool}",
-			Mask:   v1.MaskStoragePool | v1.MaskModify,
-			Body:   route.New[v1.StoragePoolDefinitionModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: path + "/{storagepool}", Mask: v1.MaskStoragePool | v1.MaskDelete, Write: remove},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.StoragePool)},
-	}, definitionRoutes()...)
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/nodes/{node}/storage-pools", listOfNode, route.Spec{
+			Name: "StoragePool.List", Access: authz.Readers, Query: "storage_pools props offset limit",
+			Summary: "List the storage pools of a node.",
+		}),
+		route.Read("GET /v1/view/storage-pools", list, route.Spec{
+			Access: authz.Readers, Query: "nodes storage_pools props offset limit",
+			Summary: "List the storage pools of all nodes.",
+		}),
+		route.Read("GET /v1/nodes/{node}/storage-pools/{storagepool}", get, route.Spec{
+			Name: "StoragePool.Get", Access: authz.Readers,
+			Summary: "Get a storage pool.",
+		}),
+		route.Write("POST /v1/nodes/{node}/storage-pools", create, route.Spec{
+			Access: authz.PoolCreators, Status: 201, Mask: v1.MaskStoragePool | v1.MaskCreate,
+			Summary: "Create a storage pool.",
+		}),
+		route.Write("PUT /v1/nodes/{node}/storage-pools/{storagepool}", modify, route.Spec{
+			Name: "StoragePool.Modify", Access: authz.Administrators, Mask: v1.MaskStoragePool | v1.MaskModify,
+			Summary: "Change the properties of a storage pool.",
+		}),
+		route.Command("DELETE /v1/nodes/{node}/storage-pools/{storagepool}", remove, route.Spec{
+			Name: "StoragePool.Delete", Access: authz.Administrators, Mask: v1.MaskStoragePool | v1.MaskDelete,
+			Summary: "Delete a storage pool.",
+		}),
+		route.Read("GET /v1/nodes/{node}/storage-pools/properties/info",
+			route.PropertyInfoReader(prop.StoragePool), route.Spec{
+				Name: "StoragePool.PropertiesInfo", Access: authz.Readers,
+				Summary: "Describe the properties of storage pools.",
+			}),
+		route.Write("POST /v1/nodes/{node}/storage-pools/{storagepool}/rebuild", rebuild, route.Spec{
+			Name: "Move.Rebuild", Access: authz.Administrators, Mask: v1.MaskStoragePool | v1.MaskModify,
+			BodyOptional: true, NoWait: true,
+			Summary: "Start to recreate the failed disks in a storage pool.",
+		}),
+	}, definitionRoutes())
 }
 
-func listOfNode(w *model.World, r *route.Request) (any, error) {
+func listOfNode(w *model.World, r *route.Request) ([]v1.StoragePool, error) {
 	n, err := apicall.FindNode(w, r.Param("node"))
 	if err != nil {
 		return nil, err
@@ -66,7 +70,7 @@ func listOfNode(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, matchingPools(w, r, route.Filter{model.Key(n.Name): true})), nil
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.StoragePool, error) {
 	return route.Page(r, matchingPools(w, r, route.NameFilter(r, "nodes"))), nil
 }
 
@@ -81,10 +85,10 @@ func matchingPools(w *model.World, r *route.Request, nodes route.Filter) []v1.St
 	return out
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.StoragePool, error) {
 	p, err := route.FindPool(w, r)
 	if err != nil {
-		return nil, err
+		return v1.StoragePool{}, err
 	}
 	return render.Pool(w, p), nil
 }
@@ -132,35 +136,43 @@ func checkBacking(k v1.ProviderKind, backing string) error {
 		Because("%s", reason).Fix("For kind %s, specify %s in '%s'.", k, caps.Backing.Help, model.KeyPoolBacking)
 }
 
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.StoragePool)
-	n, err := apicall.FindNode(tx.World, r.Param("node"))
+func create(tx *model.Tx, r *route.Request, in *v1.StoragePool) ([]v1.ApiCallRc, error) {
+	p, rcs, err := Create(tx, r.Param("node"), in)
+	if err == nil {
+		r.AwaitPools = append(r.AwaitPools, [2]string{p.Node, p.Name})
+	}
+	return rcs, err
+}
+
+// Create adds a storage pool to a node.
+func Create(tx *model.Tx, node string, in *v1.StoragePool) (*model.Pool, []v1.ApiCallRc, error) {
+	n, err := apicall.FindNode(tx.World, node)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if f := name.CheckStoragePool(in.StoragePoolName); f != nil {
-		return nil, f
+		return nil, nil, f
 	}
 	if _, ok := tx.Pools.Get(n.Name, in.StoragePoolName); ok {
-		return nil, apicall.AlreadyExists(v1.FailExistsStoragePool, describe.PoolName(n.Name, in.StoragePoolName)).
+		return nil, nil, apicall.AlreadyExists(v1.FailExistsStoragePool, describe.PoolName(n.Name, in.StoragePoolName)).
 			Ref("Node", n.Name).Ref("StorPoolDfn", in.StoragePoolName)
 	}
 	if !n.Type.HasSatellite() {
-		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot have storage pools.",
+		return nil, nil, apierror.New(v1.FailInvalidNodeType,
+			"Node '%s' has no satellite and cannot have storage pools.",
 			n.Name).
 			Because("its type is %s", n.Type).Fix("Change the node's type to Satellite or Combined.")
 	}
 	p, err := newPool(tx, n, in)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := sharedpool.CheckPool(tx.World, p); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ensureDefinition(tx, p.Name)
 	tx.PutPool(p)
-	r.AwaitPools = append(r.AwaitPools, [2]string{n.Name, p.Name})
-	return []v1.ApiCallRc{
+	return p, []v1.ApiCallRc{
 		apicall.Created(describe.PoolName(n.Name, p.Name), p.UUID, "Node", n.Name, "StorPoolDfn", p.Name),
 	}, nil
 }
@@ -219,8 +231,7 @@ func ensureDefinition(tx *model.Tx, p string) {
 	}
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.StoragePoolDefinitionModify)
+func modify(tx *model.Tx, r *route.Request, in *v1.StoragePoolDefinitionModify) ([]v1.ApiCallRc, error) {
 	p, err := route.FindPool(tx.World, r)
 	if err != nil {
 		return nil, err

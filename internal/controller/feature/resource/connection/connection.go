@@ -3,8 +3,11 @@
 package connection
 
 import (
+	"slices"
+
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
@@ -16,27 +19,37 @@ import (
 
 // Routes returns the connection endpoints.
 func Routes() []route.Route {
-	const path = "/resource-definitions/{resource}/resource-connections"
-	return append([]route.Route{
-		{Method: "GET", Path: "/node-connections", Read: listNodeConnections},
-		{
-			Method: "PUT",
-			Path:   "/node-connections/{node_a}/{node_b}",
-			Mask:   v1.MaskNodeConnection | v1.MaskModify,
-			Body:   route.New[v1.NodeConnectionModify],
-			Write:  modifyNodeConnection,
-		},
-		{Method: "GET", Path: path, Read: listResourceConnections},
-		{Method: "GET", Path: path + "/{node_a}/{node_b}", Read: getResourceConnection},
-		{
-			Method: "PUT",
-			Path:   path + "/{node_a}/{node_b}",
-			Mask:   v1.MaskResourceConnection | v1.MaskModify,
-			Body:   route.New[v1.ResourceConnectionModify],
-			Write:  modifyResourceConnection,
-		},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.ResourceConnection)},
-	}, proxyRoutes()...)
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/node-connections", listNodeConnections, route.Spec{
+			Access: authz.Readers, Query: "node_a node_b",
+			Summary: "List the settings of pairs of nodes.",
+		}),
+		route.Write("PUT /v1/node-connections/{node_a}/{node_b}", modifyNodeConnection, route.Spec{
+			Name: "Connection.ModifyNodes", Access: authz.Administrators,
+			Mask:    v1.MaskNodeConnection | v1.MaskModify,
+			Summary: "Change the properties of a pair of nodes.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/resource-connections", listResourceConnections, route.Spec{
+			Name: "Connection.Resources", Access: authz.Readers,
+			Summary: "List the connections between the replicas of a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}",
+			getResourceConnection, route.Spec{
+				Name: "Connection.Resource", Access: authz.Readers,
+				Summary: "Get the connection between two replicas.",
+			}),
+		route.Write("PUT /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}",
+			modifyResourceConnection, route.Spec{
+				Name: "Connection.ModifyResource", Access: authz.Tenants,
+				Mask:    v1.MaskResourceConnection | v1.MaskModify,
+				Summary: "Change the properties of a connection.",
+			}),
+		route.Read("GET /v1/resource-definitions/{resource}/resource-connections/properties/info",
+			route.PropertyInfoReader(prop.ResourceConnection), route.Spec{
+				Access:  authz.Readers,
+				Summary: "Describe the properties of resource connections.",
+			}),
+	}, proxyRoutes())
 }
 
 // sortedPair looks up two different nodes and returns their names in canonical order.
@@ -61,7 +74,7 @@ func sortedPair(w *model.World, first, second string) (a, b string, err error) {
 
 // listNodeConnections returns the node pairs that have properties. If the request names both nodes, it
 // returns that pair even without properties.
-func listNodeConnections(w *model.World, r *route.Request) (any, error) {
+func listNodeConnections(w *model.World, r *route.Request) ([]v1.NodeConnection, error) {
 	if r.Query.Get("node_a") != "" && r.Query.Get("node_b") != "" {
 		return getNodeConnection(w, r)
 	}
@@ -83,7 +96,7 @@ func listNodeConnections(w *model.World, r *route.Request) (any, error) {
 	return out, nil
 }
 
-func getNodeConnection(w *model.World, r *route.Request) (any, error) {
+func getNodeConnection(w *model.World, r *route.Request) ([]v1.NodeConnection, error) {
 	a, b, err := sortedPair(w, r.Query.Get("node_a"), r.Query.Get("node_b"))
 	if err != nil {
 		return nil, err
@@ -95,8 +108,7 @@ func getNodeConnection(w *model.World, r *route.Request) (any, error) {
 	return []v1.NodeConnection{out}, nil
 }
 
-func modifyNodeConnection(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.NodeConnectionModify)
+func modifyNodeConnection(tx *model.Tx, r *route.Request, in *v1.NodeConnectionModify) ([]v1.ApiCallRc, error) {
 	a, b, err := sortedPair(tx.World, r.Param("node_a"), r.Param("node_b"))
 	if err != nil {
 		return nil, err
@@ -145,7 +157,7 @@ func renderResourceConn(c *model.ResourceConnection) v1.ResourceConnection {
 }
 
 // listResourceConnections returns every pair of replicas, with or without properties.
-func listResourceConnections(w *model.World, r *route.Request) (any, error) {
+func listResourceConnections(w *model.World, r *route.Request) ([]v1.ResourceConnection, error) {
 	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
@@ -169,14 +181,14 @@ func listResourceConnections(w *model.World, r *route.Request) (any, error) {
 
 // getResourceConnection returns a single object, contrary to the API specification, because that is what
 // clients expect.
-func getResourceConnection(w *model.World, r *route.Request) (any, error) {
+func getResourceConnection(w *model.World, r *route.Request) (v1.ResourceConnection, error) {
 	d, err := findDefinition(w, r)
 	if err != nil {
-		return nil, err
+		return v1.ResourceConnection{}, err
 	}
 	a, b, err := sortedPair(w, r.Param("node_a"), r.Param("node_b"))
 	if err != nil {
-		return nil, err
+		return v1.ResourceConnection{}, err
 	}
 	if c, ok := w.ResourceConns.Get(d.Name, a, b); ok {
 		return renderResourceConn(c), nil
@@ -202,8 +214,7 @@ func findReplicaPair(w *model.World, r *route.Request) (d *model.Definition, a, 
 	return d, a, b, nil
 }
 
-func modifyResourceConnection(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceConnectionModify)
+func modifyResourceConnection(tx *model.Tx, r *route.Request, in *v1.ResourceConnectionModify) ([]v1.ApiCallRc, error) {
 	d, a, b, err := findReplicaPair(tx.World, r)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -20,33 +21,35 @@ const (
 )
 
 func proxyRoutes() []route.Route {
-	const path = "/resource-definitions/{resource}/drbd-proxy"
-	mask := v1.MaskResourceConnection | v1.MaskModify
 	return []route.Route{
-		{
-			Method: "PUT",
-			Path:   path,
-			Mask:   v1.MaskResourceDefinition | v1.MaskModify,
-			Body:   route.New[v1.DrbdProxyModify],
-			Write:  modifyProxy,
-		},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.DRBDProxy)},
-		{
-			Method:       "POST",
-			Path:         path + "/enable/{node_a}/{node_b}",
-			Mask:         mask,
-			Body:         route.New[v1.DrbdProxyEnable],
-			BodyOptional: true,
-			Write:        enableProxy,
-		},
-		{Method: "POST", Path: path + "/disable/{node_a}/{node_b}", Mask: mask, Write: disableProxy},
+		route.Write("PUT /v1/resource-definitions/{resource}/drbd-proxy", modifyProxy, route.Spec{
+			Name: "ResourceDefinition.ModifyProxy", Access: authz.Administrators,
+			Mask:    v1.MaskResourceDefinition | v1.MaskModify,
+			Summary: "Change the DRBD Proxy settings of a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/drbd-proxy/properties/info",
+			route.PropertyInfoReader(prop.DRBDProxy), route.Spec{
+				Access:  authz.Readers,
+				Summary: "Describe the properties of DRBD Proxy.",
+			}),
+		route.Write("POST /v1/resource-definitions/{resource}/drbd-proxy/enable/{node_a}/{node_b}",
+			enableProxy, route.Spec{
+				Name: "ResourceDefinition.EnableProxy", Access: authz.Administrators,
+				Mask: v1.MaskResourceConnection | v1.MaskModify, BodyOptional: true,
+				Summary: "Route a connection through DRBD Proxy.",
+			}),
+		route.Command("POST /v1/resource-definitions/{resource}/drbd-proxy/disable/{node_a}/{node_b}",
+			disableProxy, route.Spec{
+				Name: "ResourceDefinition.DisableProxy", Access: authz.Administrators,
+				Mask:    v1.MaskResourceConnection | v1.MaskModify,
+				Summary: "Stop routing a connection through DRBD Proxy.",
+			}),
 	}
 }
 
 // modifyProxy changes the DRBD Proxy settings of a resource. Setting a compression type removes the previous
 // compression settings.
-func modifyProxy(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.DrbdProxyModify)
+func modifyProxy(tx *model.Tx, r *route.Request, in *v1.DrbdProxyModify) ([]v1.ApiCallRc, error) {
 	d, err := findReplicated(tx.World, r)
 	if err != nil {
 		return nil, err
@@ -101,8 +104,8 @@ func setCompression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Cha
 	return changes, next, nil
 }
 
-func enableProxy(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	if in, ok := r.Body.(*v1.DrbdProxyEnable); ok && hasPort(in) {
+func enableProxy(tx *model.Tx, r *route.Request, in *v1.DrbdProxyEnable) ([]v1.ApiCallRc, error) {
+	if hasPort(in) {
 		return nil, apierror.New(v1.FailInvalidRequest, "A port cannot be chosen for DRBD Proxy.").
 			Because("the proxies listen on the DRBD port that the resource has on each node").
 			Fix("Omit the port, or change the resource's DRBD port.")

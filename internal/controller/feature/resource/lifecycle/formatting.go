@@ -1,6 +1,3 @@
-// Package lifecycle is the workflow that creates a file system on a new volume. The satellite creates it
-// once the device is usable. The grant to do so ends when the satellite reports the file system, so that it
-// is created only once.
 package lifecycle
 
 import (
@@ -14,7 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Formatting returns the workflow for registration in package all.
+// Formatting returns the workflow that creates a file system on a new volume. The satellite creates it
+// once the device is usable. The grant to do so ends when the satellite reports the file system, so that it
+// is created only once.
 func Formatting() operation.Workflow {
 	return operation.Workflow{Name: "record file systems", Advance: advanceFormatting, Waits: formatWaits}
 }

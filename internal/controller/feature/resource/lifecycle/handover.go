@@ -1,8 +1,3 @@
-// Package lifecycle is the workflow that transfers the volumes in a shared pool from their owner to the
-// replica on another node, the successor. It runs when that replica is activated, and when the owner is
-// deleted or lost. Package sharedpool explains ownership.
-//
-// Invariant: no satellite is instructed to destroy volumes that another replica still shares.
 package lifecycle
 
 import (
@@ -15,9 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Handover returns the workflow for registration in package all.
+// Handover returns the workflow that transfers the volumes in a shared pool from their owner to the
+// replica on another node, the successor. It runs when that replica is activated, and when the owner is
+// deleted or lost. Package sharedpool explains ownership.
+//
+// Invariant: no satellite is instructed to destroy volumes that another replica still shares.
 func Handover() operation.Workflow {
-	return operation.Workflow{Name: "hand over shared volumes", Advance: advanceHandover, DependsOnOnline: true, Waits: handoverWaits}
+	return operation.Workflow{Name: "hand over shared volumes", Advance: advanceHandover, DependsOnOnline: true,
+		Waits: handoverWaits}
 }
 
 func handoverWaits(w *model.World, d *model.Definition) (out []operation.Wait) {

@@ -1,6 +1,3 @@
-// Package lifecycle is the workflow that gives a replicated volume its initial data. The content of one
-// replica, the winner, is declared UpToDate. The other disks are either known to be identical or sync from
-// it. A volume that is added to a running resource starts Inconsistent on all nodes instead; see hotadd.go.
 package lifecycle
 
 import (
@@ -11,9 +8,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// InitialSync returns the workflow for registration in package all.
+// InitialSync returns the workflow that gives a replicated volume its initial data. The content of one
+// replica, the winner, is declared UpToDate. The other disks are either known to be identical or sync from
+// it. A volume that is added to a running resource starts Inconsistent on all nodes instead; see hotadd.go.
 func InitialSync() operation.Workflow {
-	return operation.Workflow{Name: "record initial data", Advance: advanceInitialSync, Waits: initialSyncWaits, Simulate: simulateInitialSync,
+	return operation.Workflow{Name: "record initial data", Advance: advanceInitialSync, Waits: initialSyncWaits,
+		Simulate:        simulateInitialSync,
 		DependsOnOnline: true}
 }
 

@@ -1,9 +1,3 @@
-// Package lifecycle is the workflow in which a replica starts to replicate, either as an additional replica of
-// existing data or after reactivation. Every connected node must first have the replica in its DRBD
-// configuration, because DRBD sends writes only to the peers in its local configuration.
-//
-// This package has no Advance function. The membership rule in package rules makes the replica a member,
-// because it decides for all peers at once.
 package lifecycle
 
 import (
@@ -14,7 +8,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Joining returns the workflow for registration in package all.
+// Joining returns the workflow in which a replica starts to replicate, either as an additional replica of
+// existing data or after reactivation. Every connected node must first have the replica in its DRBD
+// configuration, because DRBD sends writes only to the peers in its local configuration.
+//
+// It has no Advance function. The membership rule in package rules makes the replica a member,
+// because it decides for all peers at once.
 func Joining() operation.Workflow {
 	return operation.Workflow{Name: "join replicas", Waits: joinWaits, Simulate: simulateJoin}
 }

@@ -1,14 +1,3 @@
-// Package lifecycle is the workflow that resizes a replicated volume. Each step completes on all nodes before
-// the next step starts:
-//
-//  1. Every node grows the devices below DRBD.
-//  2. The DRBD metadata moves to the new end of each device.
-//  3. Every node zeroes the new area on its own disk, so that all disks are identical there.
-//  4. All nodes are notified that zeroing is complete.
-//  5. One node makes DRBD use the new size, without a resync.
-//
-// The volume keeps its size until the last step. If a disk is added, removed or replaced in the meantime, the
-// workflow starts over.
 package lifecycle
 
 import (
@@ -22,7 +11,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Resizing returns the workflow for registration in package all.
+// Resizing returns the workflow that resizes a replicated volume. Each step completes on all nodes before
+// the next step starts:
+//
+//  1. Every node grows the devices below DRBD.
+//  2. The DRBD metadata moves to the new end of each device.
+//  3. Every node zeroes the new area on its own disk, so that all disks are identical there.
+//  4. All nodes are notified that zeroing is complete.
+//  5. One node makes DRBD use the new size, without a resync.
+//
+// The volume keeps its size until the last step. If a disk is added, removed or replaced in the meantime, the
+// workflow starts over.
 func Resizing() operation.Workflow {
 	return operation.Workflow{
 		Name:            "grow volumes",

@@ -1,14 +1,13 @@
-// Package lifecycle is the workflow that adds a disk to a replica or removes its disk. Adding a disk goes
+package lifecycle
+
+import "github.com/holdfast-storage/holdfast/internal/controller/operation"
+
+// Toggling returns the workflow that adds a disk to a replica or removes its disk. Adding a disk goes
 // through the phases "add requested" and "adding", and removing a disk through "remove requested" and
 // "removing".
 //
 // A disk is created only after its peers expect it. Disks are removed one at a time, and only while another
 // replica is UpToDate.
-package lifecycle
-
-import "github.com/holdfast-storage/holdfast/internal/controller/operation"
-
-// Toggling returns the workflow for registration in package all.
 func Toggling() operation.Workflow {
 	return operation.Workflow{
 		Name:            "add and remove disks",

@@ -17,8 +17,7 @@ import (
 
 // modifyPassphrase changes the passphrase of a volume on all nodes. The previous passphrase is kept for each
 // node until that node has applied the change.
-func modifyPassphrase(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeDefinitionModifyPassphrase)
+func modifyPassphrase(tx *model.Tx, r *route.Request, in *v1.VolumeDefinitionModifyPassphrase) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/drbdalloc"
@@ -25,36 +26,45 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const path = "/resource-definitions"
-
 // Routes returns the resource definition and volume definition endpoints.
 func Routes() []route.Route {
-	const mask = v1.MaskResourceDefinition
-	return append([]route.Route{
-		{Method: "GET", Path: path, Read: list},
-		{Method: "GET", Path: path + "/{resource}", Read: get},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.ResourceDefinitionCreate],
-			Write:   create,
-		},
-		{
-			Method: "PUT",
-			Path:   path + "/{resource}",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.ResourceDefinitionModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: path + "/{resource}", Mask: mask | v1.MaskDelete, Write: Remove},
-		{Method: "GET", Path: path + "/{resource}/sync-status", Read: syncStatus},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.ResourceDefinition)},
-	}, volumeRoutes()...)
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/resource-definitions", list, route.Spec{
+			Access: authz.Readers, Query: "resource_definitions with_volume_definitions props offset limit",
+			Summary: "List resource definitions.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}", get, route.Spec{
+			Name: "ResourceDefinition.Get", Access: authz.Readers,
+			Summary: "Get a resource definition.",
+		}),
+		route.Write("POST /v1/resource-definitions", create, route.Spec{
+			Name: "ResourceDefinition.Create", Access: authz.Tenants, Status: 201,
+			Mask:    v1.MaskResourceDefinition | v1.MaskCreate,
+			Summary: "Create a resource definition.",
+		}),
+		route.Write("PUT /v1/resource-definitions/{resource}", modify, route.Spec{
+			Name: "ResourceDefinition.Modify", Access: authz.Tenants,
+			Mask:    v1.MaskResourceDefinition | v1.MaskModify,
+			Summary: "Change a resource definition.",
+		}),
+		route.Command("DELETE /v1/resource-definitions/{resource}", remove, route.Spec{
+			Name: "ResourceDefinition.Delete", Access: authz.Tenants,
+			Mask:    v1.MaskResourceDefinition | v1.MaskDelete,
+			Summary: "Delete a resource definition, with its replicas and their data.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/sync-status", syncStatus, route.Spec{
+			Name: "ResourceDefinition.SyncStatus", Access: authz.Readers,
+			Summary: "Get whether all replicas are in sync.",
+		}),
+		route.Read("GET /v1/resource-definitions/properties/info",
+			route.PropertyInfoReader(prop.ResourceDefinition), route.Spec{
+				Name: "ResourceDefinition.PropertiesInfo", Access: authz.Readers,
+				Summary: "Describe the properties of resource definitions.",
+			}),
+	}, volumeRoutes())
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) (route.Stream[v1.ResourceDefinition], error) {
 	filter := route.NameFilter(r, "resource_definitions")
 	withVolumes := r.Bool("with_volume_definitions", false)
 	offset, limit := route.PageOf(r)
@@ -65,25 +75,24 @@ func list(w *model.World, r *route.Request) (any, error) {
 			}
 		}
 	}
-	return route.Stream(func(yield func(any) bool) {
+	return func(yield func(v1.ResourceDefinition) bool) {
 		for d := range route.PageSeq(matching, offset, limit) {
 			if !yield(render.Definition(w, d, withVolumes)) {
 				return
 			}
 		}
-	}), nil
+	}, nil
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.ResourceDefinition, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
-		return nil, err
+		return v1.ResourceDefinition{}, err
 	}
 	return render.Definition(w, d, false), nil
 }
 
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceDefinitionCreate)
+func create(tx *model.Tx, _ *route.Request, in *v1.ResourceDefinitionCreate) ([]v1.ApiCallRc, error) {
 	if in.ResourceDefinition == nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "The resource definition is missing.").
 			Because("field 'resource_definition' is required").Fix(`Send {"resource_definition":{"name":"…"}}.`)
@@ -112,8 +121,7 @@ func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}, warnings...), nil
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceDefinitionModify)
+func modify(tx *model.Tx, r *route.Request, in *v1.ResourceDefinitionModify) ([]v1.ApiCallRc, error) {
 	d, err := apicall.FindDefinition(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -228,10 +236,18 @@ func cloneOf(w *model.World, s *model.SnapshotDefinition) *model.Definition {
 	return nil
 }
 
+func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+	for res := range tx.Resources.Under(r.Param("resource")) {
+		if res.Deleting != nil {
+			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{res.Definition, res.Node})
+		}
+	}
+	return Remove(tx, r.Param("resource"))
+}
+
 // Remove marks a resource definition and its replicas for deletion. Each replica is removed when its
 // satellite reports the deletion, and the definition is removed with the last replica.
-func Remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	n := r.Param("resource")
+func Remove(tx *model.Tx, n string) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(n)
 	if !ok {
 		return []v1.ApiCallRc{apicall.NothingToDelete(describe.DefinitionName(n), "RscDfn", n)}, nil
@@ -268,7 +284,6 @@ func Remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 			tx.PutResource(&next)
 		} else {
 			replica.RetryDeletion(tx, res)
-			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 		}
 	}
 	next := *d
@@ -285,10 +300,10 @@ func Remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Deleted(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil
 }
 
-func syncStatus(w *model.World, r *route.Request) (any, error) {
+func syncStatus(w *model.World, r *route.Request) (v1.ResourceDefinitionSyncStatus, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
-		return nil, err
+		return v1.ResourceDefinitionSyncStatus{}, err
 	}
 	synced := health.Of(w, d).IsSynced()
 	for res := range w.Resources.Under(d.Name) {

@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
@@ -21,33 +22,44 @@ import (
 )
 
 func volumeRoutes() []route.Route {
-	const mask, vd = v1.MaskVolumeDefinition, path + "/{resource}/volume-definitions"
 	return []route.Route{
-		{Method: "GET", Path: vd, Read: listVolumes},
-		{Method: "GET", Path: vd + "/{volume_number}", Read: getVolume},
-		{
-			Method: "POST",
-			Path:   vd,
-			Mask:   mask | v1.MaskCreate,
-			Body:   route.New[v1.VolumeDefinitionCreate],
-			Write:  CreateVolume,
-		},
-		{
-			Method:      "PUT",
-			Path:        vd + "/{volume_number}",
-			Mask:        mask | v1.MaskModify,
-			Body:        route.New[v1.VolumeDefinitionModify],
-			Write:       ModifyVolume,
-			ShouldDelay: growsDuringResync,
-		},
-		{Method: "PUT", Path: vd + "/{volume_number}/encryption-passphrase", Mask: mask | v1.MaskModify,
-			Body: route.New[v1.VolumeDefinitionModifyPassphrase], Write: modifyPassphrase},
-		{Method: "DELETE", Path: vd + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: RemoveVolume},
-		{Method: "GET", Path: vd + "/properties/info", Read: route.PropertyInfoReader(prop.VolumeDefinition)},
+		route.Read("GET /v1/resource-definitions/{resource}/volume-definitions", listVolumes, route.Spec{
+			Name: "VolumeDefinition.List", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the volume definitions of a resource.",
+		}),
+		route.Read("GET /v1/resource-definitions/{resource}/volume-definitions/{volume_number}", getVolume, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Get a volume definition.",
+		}),
+		route.Write("POST /v1/resource-definitions/{resource}/volume-definitions", CreateVolume, route.Spec{
+			Name: "VolumeDefinition.Create", Access: authz.Tenants,
+			Mask:    v1.MaskVolumeDefinition | v1.MaskCreate,
+			Summary: "Add a volume to a resource.",
+		}),
+		route.Write("PUT /v1/resource-definitions/{resource}/volume-definitions/{volume_number}",
+			modifyVolume, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskVolumeDefinition | v1.MaskModify, ShouldDelay: growsDuringResync,
+				Summary: "Resize a volume or change its properties.",
+			}),
+		route.Write("PUT /v1/resource-definitions/{resource}/volume-definitions/{volume_number}/encryption-passphrase",
+			modifyPassphrase, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskVolumeDefinition | v1.MaskModify,
+				Summary: "Change the passphrase of an encrypted volume.",
+			}),
+		route.Command("DELETE /v1/resource-definitions/{resource}/volume-definitions/{volume_number}",
+			removeVolume, route.Spec{
+				Access: authz.Tenants, Mask: v1.MaskVolumeDefinition | v1.MaskDelete,
+				Summary: "Delete a volume and its data.",
+			}),
+		route.Read("GET /v1/resource-definitions/{resource}/volume-definitions/properties/info",
+			route.PropertyInfoReader(prop.VolumeDefinition), route.Spec{
+				Name: "VolumeDefinition.PropertiesInfo", Access: authz.Readers,
+				Summary: "Describe the properties of volume definitions.",
+			}),
 	}
 }
 
-func listVolumes(w *model.World, r *route.Request) (any, error) {
+func listVolumes(w *model.World, r *route.Request) ([]v1.VolumeDefinition, error) {
 	d, err := apicall.FindDefinition(w, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -80,17 +92,16 @@ func findVolume(w *model.World, r *route.Request) (*model.Definition, model.Volu
 		describe.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
 }
 
-func getVolume(w *model.World, r *route.Request) (any, error) {
+func getVolume(w *model.World, r *route.Request) (v1.VolumeDefinition, error) {
 	d, v, err := findVolume(w, r)
 	if err != nil {
-		return nil, err
+		return v1.VolumeDefinition{}, err
 	}
 	return render.VolumeDefinition(d, v), nil
 }
 
 // CreateVolume creates a volume definition and adds the volume to all existing replicas.
-func CreateVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeDefinitionCreate)
+func CreateVolume(tx *model.Tx, r *route.Request, in *v1.VolumeDefinitionCreate) ([]v1.ApiCallRc, error) {
 	if in.VolumeDefinition == nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "The volume definition is missing.").
 			Because("field 'volume_definition' is required").Fix(`Send {"volume_definition":{"size_kib":…}}.`)
@@ -141,13 +152,18 @@ func CreateVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	return rcs, nil
 }
 
-// ModifyVolume changes the properties, flags or size of a volume definition.
-func ModifyVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeDefinitionModify)
+func modifyVolume(tx *model.Tx, r *route.Request, in *v1.VolumeDefinitionModify) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
+	return ModifyVolume(tx, d, v, in)
+}
+
+// ModifyVolume changes the properties, flags or size of a volume definition.
+func ModifyVolume(
+	tx *model.Tx, d *model.Definition, v model.VolumeDefinition, in *v1.VolumeDefinitionModify,
+) ([]v1.ApiCallRc, error) {
 	props, msgs, err := apicall.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps,
 		in.DeleteNamespaces)
 	if err != nil {
@@ -241,8 +257,7 @@ func hasReplicas(w *model.World, definition string) bool {
 	return false
 }
 
-// RemoveVolume marks a volume definition for deletion.
-func RemoveVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func removeVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundVolumeDefinition {
 		return []v1.ApiCallRc{
@@ -253,6 +268,11 @@ func RemoveVolume(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	return RemoveVolume(tx, d, v)
+}
+
+// RemoveVolume marks a volume definition for deletion.
+func RemoveVolume(tx *model.Tx, d *model.Definition, v model.VolumeDefinition) ([]v1.ApiCallRc, error) {
 	for res := range tx.Resources.Under(d.Name) {
 		if isInUseOnline(tx.World, res) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/placer"
@@ -15,28 +16,22 @@ import (
 
 func queryRoutes() []route.Route {
 	return []route.Route{
-		{Method: "GET", Path: path + "/{resource_group}/query-max-volume-size", Read: maxSizesOfGroup},
-		{
-			Method:       "OPTIONS",
-			Path:         "/query-max-volume-size",
-			Body:         route.New[v1.AutoSelectFilter],
-			BodyOptional: true,
-			Read:         maxSizes,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/{resource_group}/query-size-info",
-			Body:         route.New[v1.QuerySizeInfoRequest],
-			BodyOptional: true,
-			Read:         sizeInfo,
-		},
-		{
-			Method:       "POST",
-			Path:         "/queries/resource-groups/query-all-size-info",
-			Body:         route.New[v1.QueryAllSizeInfoRequest],
-			BodyOptional: true,
-			Read:         allSizeInfo,
-		},
+		route.Read("GET /v1/resource-groups/{resource_group}/query-max-volume-size", maxSizesOfGroup, route.Spec{
+			Name: "ResourceGroup.QueryMaxVolumeSize", Access: authz.Readers,
+			Summary: "Get the largest volumes that a group can place.",
+		}),
+		route.Query("OPTIONS /v1/query-max-volume-size", maxSizes, route.Spec{
+			Access: authz.Readers, BodyOptional: true,
+			Summary: "Get the largest volumes that fit the given placement rules.",
+		}),
+		route.Query("POST /v1/resource-groups/{resource_group}/query-size-info", sizeInfo, route.Spec{
+			Access: authz.Readers, BodyOptional: true,
+			Summary: "Get the capacity that is available to a group.",
+		}),
+		route.Query("POST /v1/queries/resource-groups/query-all-size-info", allSizeInfo, route.Spec{
+			Access: authz.Readers, BodyOptional: true,
+			Summary: "Get the capacity that is available to each group.",
+		}),
 	}
 }
 
@@ -55,39 +50,39 @@ func placerQuery(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (p
 	return q, err
 }
 
-func maxSizesOfGroup(w *model.World, r *route.Request) (any, error) {
+func maxSizesOfGroup(w *model.World, r *route.Request) (v1.MaxVolumeSizes, error) {
 	g, err := Find(w, r.Param("resource_group"))
 	if err != nil {
-		return nil, err
+		return v1.MaxVolumeSizes{}, err
 	}
 	return maxSizesFor(w, &g.Filter, &model.Definition{Group: g.Name})
 }
 
-func maxSizes(w *model.World, r *route.Request) (any, error) {
-	return maxSizesFor(w, r.Body.(*v1.AutoSelectFilter), &model.Definition{})
+func maxSizes(w *model.World, _ *route.Request, in *v1.AutoSelectFilter) (v1.MaxVolumeSizes, error) {
+	return maxSizesFor(w, in, &model.Definition{})
 }
 
 // maxSizesFor returns the maximum volume sizes for d, a resource definition that does not exist yet.
-func maxSizesFor(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (any, error) {
+func maxSizesFor(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (v1.MaxVolumeSizes, error) {
 	if err := placement.CheckNodesExist(w, f); err != nil {
-		return nil, err
+		return v1.MaxVolumeSizes{}, err
 	}
 	filter, err := placement.Overlay(v1.AutoSelectFilter{}, f)
 	if err != nil {
-		return nil, err
+		return v1.MaxVolumeSizes{}, err
 	}
 	if filter.PlaceCount == nil || *filter.PlaceCount < 1 {
-		return nil, apierror.New(v1.FailInvalidPlaceCount, "The number of replicas is missing.").
+		return v1.MaxVolumeSizes{}, apierror.New(v1.FailInvalidPlaceCount, "The number of replicas is missing.").
 			Because("field 'place_count' must be at least 1").Fix("Specify the place count.")
 	}
 	q, err := placerQuery(w, &filter, d)
 	if err != nil {
-		return nil, err
+		return v1.MaxVolumeSizes{}, err
 	}
 	pools := placement.PoolsForNewResource(w, q.LayerStack, q.PlaceCount)
 	sizes, err := placer.MaxVolumeSizes(placement.Nodes(w), pools, nil, q)
 	if err != nil {
-		return nil, err
+		return v1.MaxVolumeSizes{}, err
 	}
 	out := v1.MaxVolumeSizes{DefaultMaxOversubscriptionRatio: placer.DefaultRatio}
 	stack := q.LayerStack
@@ -105,22 +100,22 @@ func maxSizesFor(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (a
 	return out, nil
 }
 
-func sizeInfo(w *model.World, r *route.Request) (any, error) {
+func sizeInfo(w *model.World, r *route.Request, in *v1.QuerySizeInfoRequest) (v1.QuerySizeInfoResponse, error) {
 	g, err := Find(w, r.Param("resource_group"))
 	if err != nil {
-		return nil, err
+		return v1.QuerySizeInfoResponse{}, err
 	}
-	in := r.Body.(*v1.QuerySizeInfoRequest)
 	return sizeInfoOf(w, g, in.SelectFilter)
 }
 
-func allSizeInfo(w *model.World, r *route.Request) (any, error) {
-	in := r.Body.(*v1.QueryAllSizeInfoRequest)
+func allSizeInfo(
+	w *model.World, _ *route.Request, in *v1.QueryAllSizeInfoRequest,
+) (v1.QueryAllSizeInfoResponse, error) {
 	out := v1.QueryAllSizeInfoResponse{Result: map[string]v1.QuerySizeInfoResponse{}}
 	for g := range w.Groups.All {
 		info, err := sizeInfoOf(w, g, in.SelectFilter)
 		if err != nil {
-			return nil, err
+			return v1.QueryAllSizeInfoResponse{}, err
 		}
 		out.Result[g.Name] = info
 	}

@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/netoptions"
@@ -21,57 +22,52 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-const path = "/resource-groups"
-
 // Routes returns the resource group and volume group endpoints.
 func Routes() []route.Route {
-	const mask = v1.MaskResourceGroup
-	routes := []route.Route{
-		{Method: "GET", Path: path, Read: list},
-		{Method: "GET", Path: path + "/{resource_group}", Read: get},
-		{
-			Method:  "POST",
-			Path:    path,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.ResourceGroup],
-			Write:   create,
-		},
-		{
-			Method: "PUT",
-			Path:   path + "/{resource_group}",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.ResourceGroupModify],
-			Write:  modify,
-		},
-		{Method: "DELETE", Path: path + "/{resource_group}", Mask: mask | v1.MaskDelete, Write: remove},
-		{Method: "GET", Path: path + "/properties/info", Read: route.PropertyInfoReader(prop.ResourceGroup)},
-		{
-			Method:  "POST",
-			Path:    path + "/{resource_group}/spawn",
-			Success: 201,
+	return slices.Concat([]route.Route{
+		route.Read("GET /v1/resource-groups", list, route.Spec{
+			Access: authz.Readers, Query: "resource_groups props offset limit",
+			Summary: "List resource groups.",
+		}),
+		route.Read("GET /v1/resource-groups/{resource_group}", get, route.Spec{
+			Name: "ResourceGroup.Get", Access: authz.Readers,
+			Summary: "Get a resource group.",
+		}),
+		route.Write("POST /v1/resource-groups", create, route.Spec{
+			Name: "ResourceGroup.Create", Access: authz.Provisioners, AlsoFor: authz.Platform, Status: 201,
+			Mask:    v1.MaskResourceGroup | v1.MaskCreate,
+			Summary: "Create a resource group.",
+		}),
+		route.Write("PUT /v1/resource-groups/{resource_group}", modify, route.Spec{
+			Name: "ResourceGroup.Modify", Access: authz.Provisioners, AlsoFor: authz.Platform,
+			Mask:    v1.MaskResourceGroup | v1.MaskModify,
+			Summary: "Change a resource group.",
+		}),
+		route.Command("DELETE /v1/resource-groups/{resource_group}", remove, route.Spec{
+			Name: "ResourceGroup.Delete", Access: authz.Provisioners, AlsoFor: authz.Platform,
+			Mask:    v1.MaskResourceGroup | v1.MaskDelete,
+			Summary: "Delete a resource group.",
+		}),
+		route.Read("GET /v1/resource-groups/properties/info", route.PropertyInfoReader(prop.ResourceGroup), route.Spec{
+			Name: "ResourceGroup.PropertiesInfo", Access: authz.Readers,
+			Summary: "Describe the properties of resource groups.",
+		}),
+		route.Write("POST /v1/resource-groups/{resource_group}/spawn", spawn, route.Spec{
+			Name: "ResourceGroup.Spawn", Access: authz.Tenants, Status: 201,
 			Mask:    v1.MaskResourceDefinition | v1.MaskCreate,
-			Body:    route.New[v1.ResourceGroupSpawn],
-			Write:   spawn,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/{resource_group}/adjust",
-			Mask:         mask | v1.MaskModify,
-			Body:         route.New[v1.ResourceGroupAdjust],
+			Summary: "Create a resource from a group and place its replicas.",
+		}),
+		route.Write("POST /v1/resource-groups/{resource_group}/adjust", adjust, route.Spec{
+			Name: "ResourceGroup.Adjust", Access: authz.Tenants, Mask: v1.MaskResourceGroup | v1.MaskModify,
 			BodyOptional: true,
-			Write:        adjust,
-		},
-		{
-			Method:       "POST",
-			Path:         path + "/adjustall",
-			Mask:         mask | v1.MaskModify,
-			Body:         route.New[v1.ResourceGroupAdjust],
+			Summary:      "Make the resources of a group match its placement rules.",
+		}),
+		route.Write("POST /v1/resource-groups/adjustall", adjustAll, route.Spec{
+			Name: "ResourceGroup.AdjustAll", Access: authz.Operators, Mask: v1.MaskResourceGroup | v1.MaskModify,
 			BodyOptional: true,
-			Write:        adjustAll,
-		},
-	}
-	return append(append(routes, volumeGroupRoutes()...), queryRoutes()...)
+			Summary:      "Make the resources of all groups match their placement rules.",
+		}),
+	}, volumeGroupRoutes(), queryRoutes())
 }
 
 // Find returns the named resource group, or a not-found error.
@@ -82,7 +78,7 @@ func Find(w *model.World, n string) (*model.Group, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(n), "RscGrp", n)
 }
 
-func list(w *model.World, r *route.Request) (any, error) {
+func list(w *model.World, r *route.Request) ([]v1.ResourceGroup, error) {
 	filter := route.NameFilter(r, "resource_groups")
 	out := []v1.ResourceGroup{}
 	for g := range w.Groups.All {
@@ -93,16 +89,15 @@ func list(w *model.World, r *route.Request) (any, error) {
 	return route.Page(r, out), nil
 }
 
-func get(w *model.World, r *route.Request) (any, error) {
+func get(w *model.World, r *route.Request) (v1.ResourceGroup, error) {
 	g, err := Find(w, r.Param("resource_group"))
 	if err != nil {
-		return nil, err
+		return v1.ResourceGroup{}, err
 	}
 	return render.Group(g), nil
 }
 
-func create(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceGroup)
+func create(tx *model.Tx, _ *route.Request, in *v1.ResourceGroup) ([]v1.ApiCallRc, error) {
 	if f := name.CheckResourceGroup(in.Name); f != nil {
 		return nil, f
 	}
@@ -171,8 +166,7 @@ func setPeerSlots(g *model.Group, n *v1.FlexInt) error {
 	return nil
 }
 
-func modify(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceGroupModify)
+func modify(tx *model.Tx, r *route.Request, in *v1.ResourceGroupModify) ([]v1.ApiCallRc, error) {
 	g, err := Find(tx.World, r.Param("resource_group"))
 	if err != nil {
 		return nil, err
@@ -264,8 +258,10 @@ func adjustGroups(
 }
 
 // adjustWithSummary adjusts the groups. The response starts with success only if no replicas remain missing.
-func adjustWithSummary(tx *model.Tx, r *route.Request, success string, groups ...*model.Group) []v1.ApiCallRc {
-	messages, complete := adjustGroups(tx, r, filterOf(r), groups...)
+func adjustWithSummary(
+	tx *model.Tx, r *route.Request, in *v1.ResourceGroupAdjust, success string, groups ...*model.Group,
+) []v1.ApiCallRc {
+	messages, complete := adjustGroups(tx, r, in.SelectFilter, groups...)
 	summary := apicall.Info(v1.Modified, success)
 	if !complete {
 		summary = apicall.Info(v1.WarnInvalidConfig, "Some resources still have too few replicas.")
@@ -273,21 +269,14 @@ func adjustWithSummary(tx *model.Tx, r *route.Request, success string, groups ..
 	return append([]v1.ApiCallRc{summary}, messages...)
 }
 
-func adjust(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func adjust(tx *model.Tx, r *route.Request, in *v1.ResourceGroupAdjust) ([]v1.ApiCallRc, error) {
 	g, err := Find(tx.World, r.Param("resource_group"))
 	if err != nil {
 		return nil, err
 	}
-	return adjustWithSummary(tx, r, "Resource group '"+g.Name+"' adjusted.", g), nil
+	return adjustWithSummary(tx, r, in, "Resource group '"+g.Name+"' adjusted.", g), nil
 }
 
-func filterOf(r *route.Request) *v1.AutoSelectFilter {
-	if in, ok := r.Body.(*v1.ResourceGroupAdjust); ok && in != nil {
-		return in.SelectFilter
-	}
-	return nil
-}
-
-func adjustAll(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	return adjustWithSummary(tx, r, "All resource groups adjusted.", slices.Collect(tx.Groups.All)...), nil
+func adjustAll(tx *model.Tx, r *route.Request, in *v1.ResourceGroupAdjust) ([]v1.ApiCallRc, error) {
+	return adjustWithSummary(tx, r, in, "All resource groups adjusted.", slices.Collect(tx.Groups.All)...), nil
 }

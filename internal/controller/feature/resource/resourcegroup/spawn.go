@@ -16,16 +16,15 @@ import (
 
 // spawn creates a resource definition with its volumes and replicas. Errors carry the resource group mask,
 // because clients compare the complete return code.
-func spawn(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	out, err := spawnResource(tx, r)
+func spawn(tx *model.Tx, r *route.Request, in *v1.ResourceGroupSpawn) ([]v1.ApiCallRc, error) {
+	out, err := spawnResource(tx, r, in)
 	if f, ok := apierror.As(err); ok {
 		f.Code = f.Code.With(v1.MaskCreate, v1.MaskResourceGroup)
 	}
 	return out, err
 }
 
-func spawnResource(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.ResourceGroupSpawn)
+func spawnResource(tx *model.Tx, r *route.Request, in *v1.ResourceGroupSpawn) ([]v1.ApiCallRc, error) {
 	g, err := Find(tx.World, r.Param("resource_group"))
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -18,27 +19,35 @@ import (
 )
 
 func volumeGroupRoutes() []route.Route {
-	const mask, vg = v1.MaskVolumeGroup, path + "/{resource_group}/volume-groups"
 	return []route.Route{
-		{Method: "GET", Path: vg, Read: listVolumeGroups},
-		{Method: "GET", Path: vg + "/{volume_number}", Read: getVolumeGroup},
-		{
-			Method:  "POST",
-			Path:    vg,
-			Success: 201,
-			Mask:    mask | v1.MaskCreate,
-			Body:    route.New[v1.VolumeGroup],
-			Write:   createVolumeGroup,
-		},
-		{
-			Method: "PUT",
-			Path:   vg + "/{volume_number}",
-			Mask:   mask | v1.MaskModify,
-			Body:   route.New[v1.VolumeGroupModify],
-			Write:  modifyVolumeGroup,
-		},
-		{Method: "DELETE", Path: vg + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: removeVolumeGroup},
-		{Method: "GET", Path: vg + "/properties/info", Read: route.PropertyInfoReader(prop.VolumeGroup)},
+		route.Read("GET /v1/resource-groups/{resource_group}/volume-groups", listVolumeGroups, route.Spec{
+			Name: "ResourceGroup.VolumeGroups", Access: authz.Readers, Query: "offset limit",
+			Summary: "List the volume groups of a resource group.",
+		}),
+		route.Read("GET /v1/resource-groups/{resource_group}/volume-groups/{volume_number}", getVolumeGroup, route.Spec{
+			Access:  authz.Readers,
+			Summary: "Get a volume group.",
+		}),
+		route.Write("POST /v1/resource-groups/{resource_group}/volume-groups", createVolumeGroup, route.Spec{
+			Name: "ResourceGroup.CreateVolumeGroup", Access: authz.Administrators, AlsoFor: authz.Platform,
+			Status: 201, Mask: v1.MaskVolumeGroup | v1.MaskCreate,
+			Summary: "Create a volume group.",
+		}),
+		route.Write("PUT /v1/resource-groups/{resource_group}/volume-groups/{volume_number}",
+			modifyVolumeGroup, route.Spec{
+				Access: authz.Administrators, AlsoFor: authz.Platform, Mask: v1.MaskVolumeGroup | v1.MaskModify,
+				Summary: "Change a volume group.",
+			}),
+		route.Command("DELETE /v1/resource-groups/{resource_group}/volume-groups/{volume_number}",
+			removeVolumeGroup, route.Spec{
+				Access: authz.Administrators, AlsoFor: authz.Platform, Mask: v1.MaskVolumeGroup | v1.MaskDelete,
+				Summary: "Delete a volume group.",
+			}),
+		route.Read("GET /v1/resource-groups/{resource_group}/volume-groups/properties/info",
+			route.PropertyInfoReader(prop.VolumeGroup), route.Spec{
+				Access:  authz.Readers,
+				Summary: "Describe the properties of volume groups.",
+			}),
 	}
 }
 
@@ -56,7 +65,7 @@ func volumeNumber(r *route.Request) (int, error) {
 	return n, nil
 }
 
-func listVolumeGroups(w *model.World, r *route.Request) (any, error) {
+func listVolumeGroups(w *model.World, r *route.Request) ([]v1.VolumeGroup, error) {
 	g, err := Find(w, r.Param("resource_group"))
 	if err != nil {
 		return nil, err
@@ -84,10 +93,10 @@ func findVolumeGroup(w *model.World, r *route.Request) (*model.Group, model.Volu
 		"RscGrp", g.Name)
 }
 
-func getVolumeGroup(w *model.World, r *route.Request) (any, error) {
+func getVolumeGroup(w *model.World, r *route.Request) (v1.VolumeGroup, error) {
 	_, v, err := findVolumeGroup(w, r)
 	if err != nil {
-		return nil, err
+		return v1.VolumeGroup{}, err
 	}
 	return render.VolumeGroup(v), nil
 }
@@ -116,8 +125,7 @@ func applyGrossFlag(isGross bool, flags []string) (bool, error) {
 	return isGross, nil
 }
 
-func createVolumeGroup(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeGroup)
+func createVolumeGroup(tx *model.Tx, r *route.Request, in *v1.VolumeGroup) ([]v1.ApiCallRc, error) {
 	g, err := Find(tx.World, r.Param("resource_group"))
 	if err != nil {
 		return nil, err
@@ -148,8 +156,7 @@ func createVolumeGroup(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	}, nil
 }
 
-func modifyVolumeGroup(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.VolumeGroupModify)
+func modifyVolumeGroup(tx *model.Tx, r *route.Request, in *v1.VolumeGroupModify) ([]v1.ApiCallRc, error) {
 	g, v, err := findVolumeGroup(tx.World, r)
 	if err != nil {
 		return nil, err

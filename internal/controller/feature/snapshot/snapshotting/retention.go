@@ -1,4 +1,3 @@
-// Package snapshotting decides which snapshots and backups are kept because of their age.
 package snapshotting
 
 import (
@@ -9,8 +8,8 @@ import (
 // Day is the length of a daily period.
 const Day = 24 * time.Hour
 
-// Retained returns the indexes of the newest entry of each of the last count periods. times is in the order of creation,
-// and interval is the usual time between two entries.
+// Retained returns the indexes of the newest entry of each of the last count periods. times is in the order of
+// creation, and interval is the usual time between two entries.
 //
 // The age of an entry is the sum of the gaps between it and the newest. A gap counts for at most one period or
 // two intervals, so that neither a jump of the clock nor an outage expires many entries at once.

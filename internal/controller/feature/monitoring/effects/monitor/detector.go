@@ -32,6 +32,7 @@ func (m memory) clone() memory {
 // detector derives events from successive Worlds.
 type detector struct {
 	memory
+	status  func(*model.World) v1.ClusterStatus
 	started time.Time
 	// hasCheckedNodes is set once the nodes that did not connect to this leader have been recorded.
 	hasCheckedNodes bool

@@ -79,7 +79,7 @@ func (m *Monitor) Events() []v1.ClusterEvent {
 func (m *Monitor) recordEvents(ctx context.Context) {
 	host, _ := os.Hostname()
 	m.mu.Lock()
-	d := detector{started: time.Now(), memory: m.memory.clone(), syncing: map[[2]string]bool{}}
+	d := detector{status: m.cfg.Status, started: time.Now(), memory: m.memory.clone(), syncing: map[[2]string]bool{}}
 	m.mu.Unlock()
 	ticker := time.NewTicker(minInterval)
 	defer ticker.Stop()

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/notification"
-	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -86,7 +85,7 @@ type sighting struct {
 // recordAlerts records the start and the end of each critical alert and of each alert about a pool.
 func (d *detector) recordAlerts(w *model.World) {
 	if w != d.evaluated {
-		d.evaluated, d.alerts = w, status.Cluster(w).Alerts
+		d.evaluated, d.alerts = w, d.status(w).Alerts
 	}
 	previous := d.sightings
 	d.sightings = map[problem]sighting{}

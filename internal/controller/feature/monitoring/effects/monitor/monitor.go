@@ -32,6 +32,8 @@ const (
 // Config holds the dependencies of a Monitor.
 type Config struct {
 	World func() *model.World
+	// Status evaluates the alerts.
+	Status func(*model.World) v1.ClusterStatus
 	// Do is engine.Engine.Do.
 	Do func(context.Context, string, func(*model.Tx) error) (engine.Outcome, error)
 	// Peer returns the connection to an online node.

@@ -15,7 +15,6 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/monitoring/notification"
-	"github.com/holdfast-storage/holdfast/internal/controller/status"
 	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -37,6 +36,7 @@ const (
 // Notifier evaluates the alerts while there are receivers.
 type Notifier struct {
 	eng    *engine.Engine
+	status func(*model.World) v1.ClusterStatus
 	sender Sender
 	log    *slog.Logger
 	queue  *workqueue.Queue
@@ -50,8 +50,8 @@ type Notifier struct {
 }
 
 // New returns a Notifier. It registers a listener with the engine, so the engine must not be running yet.
-func New(eng *engine.Engine, sender Sender, log *slog.Logger) *Notifier {
-	n := &Notifier{eng: eng, sender: sender, log: log, firstSeen: map[string]time.Time{},
+func New(eng *engine.Engine, status func(*model.World) v1.ClusterStatus, sender Sender, log *slog.Logger) *Notifier {
+	n := &Notifier{eng: eng, status: status, sender: sender, log: log, firstSeen: map[string]time.Time{},
 		lastSeen: map[string]time.Time{}}
 	n.queue = workqueue.New(maxWorkers, func(ctx context.Context, key string) (time.Duration, error) {
 		if key == evaluateKey {
@@ -85,7 +85,7 @@ func (n *Notifier) evaluate(ctx context.Context) (time.Duration, error) {
 		return 0, nil
 	}
 	if w != n.evaluated {
-		n.evaluated, n.groups = w, notification.Groups(w, status.Cluster(w).Alerts, now)
+		n.evaluated, n.groups = w, notification.Groups(w, n.status(w).Alerts, now)
 	}
 	firing := map[string]notification.Group{}
 	for key, g := range n.groups {
