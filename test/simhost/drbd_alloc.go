@@ -85,6 +85,12 @@ func (l *drbdLink) pauseSync(c hostio.Cmd, o options) hostio.Result {
 		return fail(10, "%s: Failure: (134) Sync-pause flag is already set or cleared", l.res.name)
 	}
 	p.paused = pause
+	// A Primary refuses a state change that costs it quorum, and drops the connection on which that has arrived.
+	if peer := l.peer(); peer != nil {
+		if v := peer.vols[nr]; v != nil && v.quorum && !v.hasQuorum() {
+			peer.links[l.res.nodeID].disconnect(true)
+		}
+	}
 	l.res.d.m.noteChange()
 	return ok("")
 }

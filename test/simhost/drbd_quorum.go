@@ -156,11 +156,6 @@ func (v *drbdVol) primaryView() string {
 	view := "quorum " + v.res.options["quorum"]
 	for _, l := range v.res.sortedLinks() {
 		view += " " + l.state + " " + l.peerDisk(v.nr)
-		if peer := l.peer(); peer != nil {
-			if p := peer.links[v.res.nodeID].vols[v.nr]; p != nil && p.paused {
-				view += " paused"
-			}
-		}
 	}
 	return view
 }

@@ -32,3 +32,14 @@ func (v Version) CanForgetDisklessPeers() bool {
 	}
 	return v.AtLeast(Version{9, 1, 16})
 }
+
+// ResyncWithoutReplication is the peer device option with which a Primary sends no writes to a disk during most of
+// its resync. It is the default since DRBD 9.3.0. In 9.3.3, a disk that syncs from a Secondary never tells a diskless
+// Primary to send them again, and becomes UpToDate without the last ones.
+const ResyncWithoutReplication = "resync-without-replication"
+
+// ResyncsWithoutReplication reports whether the module uses ResyncWithoutReplication by default, and whether the tools
+// can turn it off.
+func (t Tools) ResyncsWithoutReplication() (isDefault, canTurnOff bool) {
+	return t.Kernel.AtLeast(branch93), t.Utils.AtLeast(Version{9, 32, 0})
+}

@@ -235,6 +235,7 @@ func zoneScenarios(drbd []string) []Scenario {
 		{Name: "failures/zone", Nodes: 4, Modules: drbd, Binaries: true, Run: zoneFailure},
 		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
+		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},
 		{Name: "failures/two-nodes", Modules: drbd, Binaries: true, Run: twoNodes},
 		{Name: "failures/addition-and-eviction", Nodes: 4, Modules: drbd, Binaries: true, Run: failureBeforeAddition},
 	}

@@ -23,6 +23,7 @@ func (f *collector) checkResource(d *model.Definition, h Health) {
 	if h.hasOutOfSync && len(f.w.KnownDifferences(d)) == 0 { // the scrub has an alert of its own
 		f.addOutOfSync(d)
 	}
+	f.checkResyncDefect(d, h)
 	if h.Unreplicated != nil {
 		f.addUnreplicated(d)
 	}

@@ -15,6 +15,10 @@ func (w *writer) connection(me, peer Node) {
 		// DRBD does not count the vote of a peer from which it must not read, and a client has nothing to read.
 		c.Net = withOption(c.Net, Option{Name: "allow-remote-read", Value: "no"})
 	}
+	isSet := slices.ContainsFunc(c.PeerDevice, func(o Option) bool { return o.Name == drbd.ResyncWithoutReplication })
+	if isDefault, canTurnOff := w.tools.ResyncsWithoutReplication(); isDefault && canTurnOff && !isSet {
+		c.PeerDevice = withOption(c.PeerDevice, Option{Name: drbd.ResyncWithoutReplication, Value: "no"})
+	}
 	w.open("connection")
 	w.block(drbd.SectionNet, c.Net)
 	w.block(drbd.SectionPeerDevice, c.PeerDevice)

@@ -21,7 +21,7 @@ func drbdPeerDeviceTable() []Property {
 			Help: "Whether the peer counts as a tiebreaker for quorum"},
 		{Key: ns + "resync-rate", Constraint: drbdNumber(1, 8388608, 'k'), Default: "250", Unit: "bytes/second", in: in,
 			Help: "Initial resync rate, or the fixed rate if c-plan-ahead is 0"},
-		{Key: ns + "resync-without-replication", Constraint: yesNo(), Default: "yes", in: in,
-			Help: "Whether two nodes may resync although they do not replicate to each other"},
+		{Key: ns + "resync-without-replication", Constraint: yesNo(), Default: "no", in: in,
+			Help: "Whether a disk gets no new writes during most of its resync; with DRBD 9.3.3, it can then miss some"},
 	}
 }

@@ -193,8 +193,8 @@ func TestClientThatNoticesAPartitionFirstLosesQuorum(t *testing.T) {
 		defer c.Close()
 		c.attach("n4")
 		c.HoldOpen("n4")
-		c.StopController()
 		for range 2 {
+			c.StopController()
 			for _, node := range []string{"n4", "n3"} {
 				c.Network.Cut(node, "n1")
 				c.Network.Cut(node, "n2")
@@ -202,8 +202,10 @@ func TestClientThatNoticesAPartitionFirstLosesQuorum(t *testing.T) {
 			time.Sleep(time.Second)
 			c.expectNoWrite("n4")
 			c.Network.HealAll()
-			time.Sleep(time.Second)
+			c.StartController()
+			time.Sleep(5 * time.Minute)
 			c.WriteData("n4", "after")
+			c.ExpectAlerts()
 		}
 	})
 }
@@ -237,5 +239,18 @@ func TestReturnOfAClientThatHasMissedWrites(t *testing.T) {
 		if err := c.Node("n4").Machine.WriteContent(clustertest.DRBDDevice, simhost.KeyUserData, "new"); err != nil {
 			t.Errorf("the client cannot write to a healthy resource: %v", err)
 		}
+	})
+}
+
+func TestResyncDefectOfOldToolsIsAnAlert(t *testing.T) {
+	run(t, "ABC", func(c fixture) {
+		c.useTools("9.22.0", "n1")
+		c.Spawn("two", "data")
+		c.attach("n3")
+		c.ExpectAlerts()
+		c.HoldOpen("n3")
+		c.ExpectAlerts("on n1 without writes of the diskless Primary")
+		c.useTools("9.34.0", "n1")
+		c.ExpectAlerts()
 	})
 }

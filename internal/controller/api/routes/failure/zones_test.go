@@ -74,7 +74,11 @@ func TestClientKeepsWitness(t *testing.T) {
 				c.attach("n4")
 				c.HoldOpen("n4")
 				c.WriteData("n4", "before")
-				c.ExpectAlerts()
+				if utils == "9.22.0" {
+					c.ExpectAlerts("A resync can leave", "A resync can leave")
+				} else {
+					c.ExpectAlerts()
+				}
 				c.expectTolerance(v1.ToleratesZone)
 				c.expectOutcome("zones=A", v1.FailureSurvived)
 				if isPartition {

@@ -57,10 +57,16 @@ resource "web" {
         node-id 2;
     }
     connection {
+        disk {
+            resync-without-replication no;
+        }
         host "n1" address ipv4 10.0.0.1:7000;
         host "n2" address ipv4 10.0.0.2:7001;
     }
     connection {
+        disk {
+            resync-without-replication no;
+        }
         host "n1" address ipv4 10.0.0.1:7000;
         host "n3" address ipv4 10.0.0.3:7002;
     }
