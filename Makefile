@@ -139,8 +139,8 @@ microbench: ## run the benchmarks of individual packages
 sim: require-sim ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
 	$(GO) test -C test/sim -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -predictions=10000 -days=30
-	$(GO) test -C internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
-	$(GO) test -C internal/controller/operations -run TestFaults -count=1 -timeout 0 -args -every-write
+	$(GO) test -C internal/controller/feature/backup -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
+	$(GO) test -C internal/controller/operation/runtime -run TestFaults -count=1 -timeout 0 -args -every-write
 
 torture: require-torture build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
 	$(GO) test ./test/torture -run 'TestFilePools|TestIOStatistics' -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)

@@ -12,7 +12,7 @@ export GOGC=${GOGC:-400} # the tests have small heaps, and would spend much of t
 module=github.com/holdfast-storage/holdfast
 
 # The stage "race" takes every package that these patterns do not match, so a new package is never left out.
-server_packages='internal/controller/(store|notifier)|test/(ha|s3)'
+server_packages='internal/controller/(store|feature/monitoring)|test/(ha|s3)'
 browser_packages='test/web'
 sim_packages='test/sim/replay'
 

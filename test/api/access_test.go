@@ -43,7 +43,7 @@ func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 			if strings.Contains(path, "/internal/backups/request") {
 				// LINSTOR controllers call these endpoints without credentials, so a token is not required.
 				// An empty request must still be rejected, except by the endpoints whose name ends in "Done".
-				// The tests of package backuprunner cover the checks that replace authentication.
+				// The tests of package backup cover the checks that replace authentication.
 				if status, body := e.Call(method, path, map[string]string{}); status < 400 &&
 					!strings.HasSuffix(path, "Done") {
 					t.Errorf("%s accepts any caller: %s", endpoint, body)

@@ -151,7 +151,7 @@ POST /v1/physical-storage/n1 {"provider_kind":"LVM","device_paths":["/dev/vdb"]}
 
 // skippedEndpoints lists the endpoints that are missing from mutatingRequests. Most of them need DRBD,
 // encryption or an offline node, which the test cluster does not have. TestDryRunOfBackups covers remotes,
-// schedules and backups, and TestDryRun in package scrubbing covers scrubs.
+// schedules and backups, and TestDryRun in package scrub covers scrubs.
 const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evict /encryption-passphrase /remotes " +
 	"/schedules /internal/backups /scrub"
 

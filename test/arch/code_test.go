@@ -13,7 +13,7 @@ import (
 func TestPureCode(t *testing.T) {
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
 	for _, s := range sources(t) {
-		if s.test || !matches(s.dir, purePackages()...) {
+		if s.test || !matches(s.dir, purePackages()...) || matches(s.dir, effects) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

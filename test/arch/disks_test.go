@@ -14,15 +14,26 @@ func TestOneOwnerOfDisks(t *testing.T) {
 	changes := []string{"replica.Add", "replica.Delete", "replica.StartAddDisk", "replica.StartRemoveDisk",
 		"placement.Autoplace", "placement.AddReplacement", "placement.AddManually", "placement.PlaceOnNode",
 		"placement.Adjust"}
+	const onRequest = "a user has asked for exactly that"
 	reasons := map[string]string{
-		"feature/redundancy/":        "it is the owner",
-		"api/routes/":                "a user has asked for exactly that",
-		"domain/placement/":          "it implements the placement for the others",
-		"domain/recovery/orphans.go": "it imports a volume on request",
-		"rules/tiebreaker.go":        "a tiebreaker has no disk, or keeps the vote of a disk that is being deleted",
-		"workflow/cloning/":          "it creates or undoes its own resource",
-		"workflow/restoring/":        "it creates or undoes its own resource",
-		"workflow/rollback/":         "it recreates the replicas of its own resource",
+		"feature/redundancy/":                                       "it is the owner",
+		"feature/backup/placement.go":                               onRequest,
+		"feature/gateway/create.go":                                 onRequest,
+		"feature/node/lifecycle.go":                                 onRequest,
+		"feature/resource/available.go":                             onRequest,
+		"feature/resource/resource.go":                              onRequest,
+		"feature/resource/resourcedefinition/resourcedefinition.go": onRequest,
+		"feature/resource/resourcegroup/resourcegroup.go":           onRequest,
+		"feature/resource/resourcegroup/spawn.go":                   onRequest,
+		"feature/resource/shared.go":                                onRequest,
+		"feature/resource/toggle.go":                                onRequest,
+		"feature/resource/truncate.go":                              onRequest,
+		"core/placement/":                                           "it implements the placement for the others",
+		"feature/recovery/orphans.go":                               "it imports a volume on request",
+		"rules/tiebreaker.go":                                       "a tiebreaker has no disk, or keeps the vote of a disk that is being deleted",
+		"feature/snapshot/cloning/":                                 "it creates or undoes its own resource",
+		"feature/snapshot/restoring/":                               "it creates or undoes its own resource",
+		"feature/snapshot/rollback/":                                "it recreates the replicas of its own resource",
 	}
 	isUsed := map[string]bool{}
 	for _, s := range sources(t) {

@@ -13,10 +13,10 @@ import (
 func TestDestructionGate(t *testing.T) {
 	const controller = "internal/controller/"
 	owners := map[string]string{
-		"a grant":           "domain/desired",
-		"Approve":           "api/rest",
-		"RecordDestruction": "domain/destruction",
-		"DeleteSegments":    "runner/backuprunner",
+		"a grant":           "core/desired",
+		"Approve":           "request",
+		"RecordDestruction": "core/destruction",
+		"DeleteSegments":    "feature/backup/effects",
 		"an engine":         "server",
 	}
 	found := map[string]bool{}

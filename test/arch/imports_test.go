@@ -21,13 +21,15 @@ func purePackages() []string {
 		platform + "apierror", platform + "redact", platform + "spelling",
 		shared + "capability", shared + "drbd/...", shared + "hostcheck", shared + "hostio", shared + "masterkey",
 		shared + "model/...", shared + "reactor/...",
-		controller + "adopt", controller + "api/authz", controller + "api/routes/...",
-		controller + "api/webui/page", controller + "domain/...", controller + "rules",
-		controller + "status/...", controller + "store", controller + "workflow/...",
-		controller + "core/...", controller + "feature/...",
+		controller + "adopt", controller + "api/webui/page", controller + "core/...", controller + "feature/...",
+		controller + "operation", controller + "route", controller + "rules", controller + "status/...",
+		controller + "store",
 		satellite + "layer", satellite + "provider", satellite + "reclaim",
 	}
 }
+
+// effects matches the packages in which the features perform I/O. They are not pure.
+const effects = controller + "feature/*/effects/..."
 
 // ioPackages returns the packages of the standard library that perform I/O or produce randomness.
 func ioPackages() []string {
@@ -89,7 +91,8 @@ func partRules() []importRule {
 	}, {
 		reason:   "pure packages compute on values only",
 		packages: purePackages(),
-		banned:   ioPackages(),
+		except:   []string{effects},
+		banned:   append(ioPackages(), effects, controller+"operation/runtime"),
 		fix:      "pass the value as an argument",
 	}}
 }
@@ -116,6 +119,22 @@ func controllerRules() []importRule {
 			controller + "store/sqldb", controller + "store/sqlite",
 		},
 		fix: "add a function to server.Config",
+	}, {
+		reason:   "a feature does not know who lists or serves it",
+		packages: []string{controller + "feature/..."},
+		banned: []string{controller + "api/...", controller + "feature/all", controller + "request",
+			controller + "rules", controller + "satlink", controller + "server", controller + "status/..."},
+		fix: "add a field to the Service of its effects",
+	}, {
+		reason:   "the HTTP layer and the runtime contain no logic of a feature",
+		packages: []string{controller + "api/rest", controller + "operation/..."},
+		banned:   []string{controller + "feature/..."},
+		fix:      "declare a route or a timer in the feature",
+	}, {
+		reason:   "the server only connects the features",
+		packages: []string{controller + "server"},
+		banned:   []string{controller + "feature/trash", controller + "feature/redundancy", controller + "feature/scrub"},
+		fix:      "declare a timer in the feature",
 	}, {
 		reason:   "the web UI makes changes only through the API",
 		packages: []string{controller + "api/webui/..."},
@@ -235,7 +254,7 @@ func TestRestrictedImports(t *testing.T) {
 		"beryju.io/ldap":                       {controller + "api/authn/ldap"},
 		"unsafe":                               {"test/lab/agent", satellite + "oshost"},
 		// New volumes of a replica must be set up through replica.CompleteVolume.
-		module + "/internal/controller/domain/layersetup": {controller + "domain/replica"},
+		module + "/internal/controller/core/layersetup": {controller + "core/replica"},
 	}
 	for _, p := range packages(t) {
 		for _, i := range p.Imports {
@@ -249,25 +268,6 @@ func TestRestrictedImports(t *testing.T) {
 	}
 }
 
-// TestObjectsHaveRoutes checks that every package in internal/controller/api/routes defines API endpoints.
-func TestObjectsHaveRoutes(t *testing.T) {
-	has := map[string]bool{}
-	for _, s := range sources(t) {
-		if s.test || !matches(s.dir, controller+"api/routes/*") {
-			continue
-		}
-		has[s.dir] = has[s.dir] || s.file.Scope.Lookup("Routes") != nil
-	}
-	for dir, ok := range has {
-		if !ok {
-			t.Errorf("%s has no func Routes, so it is not an API object; see ARCHITECTURE.md for where it belongs", dir)
-		}
-	}
-	if len(has) == 0 {
-		t.Error("no API object was found")
-	}
-}
-
 // TestBinaryDependencies keeps large or dangerous packages out of binaries that do not need them.
 func TestBinaryDependencies(t *testing.T) {
 	tests := map[string][]string{
@@ -276,8 +276,8 @@ func TestBinaryDependencies(t *testing.T) {
 			"modernc.org/...", "database/sql", "github.com/prometheus/..."},
 		"cmd/holdfast-satellite": {module + "/internal/controller/engine", module + "/internal/controller/api/rest",
 			module + "/internal/controller/store/...", module + "/test/simhost",
-			module + "/internal/controller/api/routes/...", module + "/internal/controller/domain/...",
-			module + "/internal/controller/workflow/...", module + "/internal/controller/status/...", "modernc.org/...",
+			module + "/internal/controller/route", module + "/internal/controller/core/...",
+			module + "/internal/controller/operation/...", module + "/internal/controller/status/...", "modernc.org/...",
 			module + "/internal/controller/feature/...", "database/sql", "github.com/prometheus/...", "testing"},
 		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost",
 			module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",

@@ -156,17 +156,16 @@ func walkProject() (names []string, err error) {
 }
 
 // matches reports whether a package or directory matches one of the patterns. "a/b" matches itself, "a/b/..."
-// also matches everything below it, and "a/b/*" matches only its direct children.
+// also matches everything below it, and "*" stands for one element of the path.
 func matches(name string, patterns ...string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
-		switch {
-		case strings.HasSuffix(p, "/..."):
-			p = strings.TrimSuffix(p, "/...")
-			return name == p || strings.HasPrefix(name, p+"/")
-		case strings.HasSuffix(p, "/*"):
-			return path.Dir(name) == strings.TrimSuffix(p, "/*")
+		p, includesBelow := strings.CutSuffix(p, "/...")
+		elements := strings.Split(name, "/")
+		if includesBelow {
+			elements = elements[:min(len(elements), strings.Count(p, "/")+1)]
 		}
-		return name == p
+		isMatch, _ := path.Match(p, strings.Join(elements, "/"))
+		return isMatch
 	})
 }
 

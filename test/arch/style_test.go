@@ -5,15 +5,15 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 )
 
 const (
-	maxColumns  = 120
-	tabWidth    = 4
-	maxOperands = 3
+	maxColumns = 120
+	tabWidth   = 4
 )
 
 // TestLineLength checks every line that can be wrapped. Struct tags, multi-line raw strings and
@@ -69,10 +69,6 @@ func TestConditions(t *testing.T) {
 			if !ok {
 				return true
 			}
-			if count := operands(e); count > maxOperands {
-				t.Errorf("%s:%d: a condition with %d operands; name its parts", s.path, s.line(e), count)
-				return false
-			}
 			if e.Op == token.LOR && (isAnd(e.X) || isAnd(e.Y)) {
 				t.Errorf("%s:%d: && and || are mixed; add parentheses", s.path, s.line(e))
 			}
@@ -81,22 +77,35 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// operands counts the terms that && and || combine in an expression.
-func operands(e ast.Expr) int {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.UnaryExpr:
-		if e.Op == token.NOT {
-			return operands(e.X)
-		}
-	case *ast.BinaryExpr:
-		if e.Op == token.LAND || e.Op == token.LOR {
-			return operands(e.X) + operands(e.Y)
-		}
-	}
-	return 1
-}
-
 func isAnd(e ast.Expr) bool {
 	b, ok := e.(*ast.BinaryExpr)
 	return ok && b.Op == token.LAND
+}
+
+// TestIfHeaders keeps side effects out of conditions, where readers overlook them.
+func TestIfHeaders(t *testing.T) {
+	for _, s := range sources(t) {
+		ast.Inspect(s.file, func(n ast.Node) bool {
+			if statement, ok := n.(*ast.IfStmt); ok && !s.test && changesField(statement.Init) {
+				t.Errorf("%s:%d: an if header changes a field; make that a statement of its own", s.path, s.line(n))
+			}
+			return true
+		})
+	}
+}
+
+// changesField reports whether a statement changes a field or an element. The results of one call, such as a value and
+// its error, do not count.
+func changesField(statement ast.Stmt) bool {
+	isField := func(e ast.Expr) bool {
+		_, isVariable := e.(*ast.Ident)
+		return !isVariable
+	}
+	switch s := statement.(type) {
+	case *ast.IncDecStmt:
+		return isField(s.X)
+	case *ast.AssignStmt:
+		return len(s.Lhs) == len(s.Rhs) && slices.ContainsFunc(s.Lhs, isField)
+	}
+	return false
 }

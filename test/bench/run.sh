@@ -21,10 +21,10 @@ for name; do
 	copy) measure ./test/bench Copy 3 ;;
 	scrub) measure ./internal/satellite/rangedigest ThinVolume 3 ;;
 	rebalance) measure ./internal/controller/feature/redundancy Rebalance 3 ;;
-	risk) measure ./internal/controller/status/alerts . 20 ;;
+	risk) measure ./internal/controller/status . 20 ;;
 	backups) measure ./test/s3 'Upload|Restic' 3 ;;
 	diskstats) measure ./internal/satellite/diskstats . 20 ;;
-	history) measure ./internal/controller/monitor . 20 ;;
+	history) measure ./internal/controller/feature/monitoring/effects/monitor . 20 ;;
 	pages) measure ./internal/controller/api/webui Pages 10 ;;
 	*)
 		echo "bench: unknown benchmark '$name'; use one of: ${all[*]}" >&2

@@ -108,7 +108,7 @@ func (w *watcher) checkOperations(old, now *model.World, mayHaveGap bool) {
 	}
 	for d := range now.Definitions.All {
 		if d.Rollback != nil && d.Deleting != nil {
-			// The data tracker cannot follow a rollback; TestFaults in package operations checks its data.
+			// The data tracker cannot follow a rollback; TestFaults in package runtime checks its data.
 			for _, v := range d.Volumes {
 				w.s.data.abandon(v.UUID)
 			}

@@ -98,7 +98,7 @@ func (c clusterDialer) identify(ctx context.Context, other *route.OtherCluster) 
 	return nil
 }
 
-// Receive implements backuprunner.Cluster.
+// Receive implements backupeffects.Cluster.
 func (o otherCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
 	_, err := o.api.Backups.Receive(ctx, r)
 	if client.HasCode(err, v1.FailNotFoundSnapshot) {
@@ -120,7 +120,7 @@ func isUnknownEndpoint(err error, path string) bool {
 	return len(apiErr.RCs) == 0 || strings.Contains(apiErr.RCs[0].Message, path)
 }
 
-// RequestReceiver implements backuprunner.Linstor. LINSTOR accepts only clusters of exactly its own version.
+// RequestReceiver implements backupeffects.Linstor. LINSTOR accepts only clusters of exactly its own version.
 func (o otherCluster) RequestReceiver(ctx context.Context, r v1.LinstorShipRequest) error {
 	version, err := o.api.Controller.Version(ctx)
 	if err != nil {
@@ -164,25 +164,25 @@ func linstorRejection(messages []v1.LinstorMessage) error {
 	return fmt.Errorf("%w: %s", backupeffects.ErrRejected, strings.Join(out, "; "))
 }
 
-// SendListenAddress implements backuprunner.Linstor.
+// SendListenAddress implements backupeffects.Linstor.
 func (o otherCluster) SendListenAddress(ctx context.Context, r v1.LinstorReceiveRequest) error {
 	_, err := o.api.Backups.LinstorReceive(ctx, r)
 	return classifyRejection(err)
 }
 
-// NotifyReceived implements backuprunner.Linstor.
+// NotifyReceived implements backupeffects.Linstor.
 func (o otherCluster) NotifyReceived(ctx context.Context, r v1.LinstorDone) error {
 	_, err := o.api.Backups.LinstorDone(ctx, r)
 	return classifyRejection(err)
 }
 
-// ReceiveStatus implements backuprunner.Cluster.
+// ReceiveStatus implements backupeffects.Cluster.
 func (o otherCluster) ReceiveStatus(ctx context.Context, id string) (v1.BackupReceived, error) {
 	got, err := o.api.Backups.ReceiveStatus(ctx, id)
 	return got, classifyRejection(err)
 }
 
-// AbortReceive implements backuprunner.Cluster.
+// AbortReceive implements backupeffects.Cluster.
 func (o otherCluster) AbortReceive(ctx context.Context, id string) error {
 	_, err := o.api.Backups.AbortReceive(ctx, id)
 	return classifyRejection(err)

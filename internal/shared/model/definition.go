@@ -361,7 +361,7 @@ type Volume struct {
 // HotAddStage is a node's part in adding a volume to a running resource. The values are part of the database format.
 type HotAddStage string
 
-// The stages, in order. See package initialsync.
+// The stages, in order. See package lifecycle.
 const (
 	// HotAddQueued withholds the volume from the node.
 	HotAddQueued HotAddStage = "queued"

@@ -73,7 +73,7 @@ type InitialSync struct {
 	WasInterrupted bool `json:",omitempty"`
 }
 
-// Scrub is the state of a running scrub. See package scrubbing.
+// Scrub is the state of a running scrub. See package scrub.
 type Scrub struct {
 	Operation string
 	Request   v1.ScrubRequest `json:",omitzero"`

@@ -27,7 +27,8 @@ func toggleRoutes() []route.Route {
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Remove the disk of a replica.",
 			})),
-		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskless/{pool}",
+		recordingCount(route.Write(
+			"PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskless/{pool}",
 			toggleToDiskless, route.Spec{
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Remove the disk of a replica, and use the given diskless pool.",
@@ -37,7 +38,8 @@ func toggleRoutes() []route.Route {
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Add a disk to a diskless replica.",
 			})),
-		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskful/{pool}",
+		recordingCount(route.Write(
+			"PUT /v1/resource-definitions/{resource}/resources/{node}/toggle-disk/diskful/{pool}",
 			toggleToDiskful, route.Spec{
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Add a disk in the given storage pool to a diskless replica.",
@@ -47,7 +49,8 @@ func toggleRoutes() []route.Route {
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Move a disk from another node to this one.",
 			})),
-		recordingCount(route.Write("PUT /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}/{pool}",
+		recordingCount(route.Write(
+			"PUT /v1/resource-definitions/{resource}/resources/{node}/migrate-disk/{from}/{pool}",
 			toggleToDiskful, route.Spec{
 				Access: authz.Tenants, Mask: v1.MaskResource | v1.MaskModify,
 				Summary: "Move a disk from another node into a storage pool of this one.",

@@ -1,5 +1,5 @@
 // Package backingup is the workflow that creates, restores and verifies backups at remotes, and moves
-// snapshots between nodes. Package backuprunner takes the steps, because they require I/O. Each phase is stored in a
+// snapshots between nodes. Package effects takes the steps, because they require I/O. Each phase is stored in a
 // transfer before any work is done for it, and is resumed after a controller restart.
 package backingup
 
