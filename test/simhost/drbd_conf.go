@@ -224,7 +224,8 @@ func (h *drbdHost) parseVolume(s stmt) error {
 		case sub.words[0] == "disk" && sub.hasBlock:
 			err = parseOptions(sub.block, v.opts)
 		case sub.words[0] == "disk":
-			if v.disk = last; last == "none" {
+			v.disk = last
+			if last == "none" {
 				v.disk = ""
 			}
 		case sub.words[0] == "meta-disk":

@@ -472,7 +472,8 @@ func (v *drbdVol) checkWritable() error {
 }
 
 func (v *drbdVol) onClose() {
-	if v.res.openCount = max(v.res.openCount-1, 0); v.res.openCount == 0 {
+	v.res.openCount = max(v.res.openCount-1, 0)
+	if v.res.openCount == 0 {
 		v.res.autoPromoted, v.res.failIO = false, false
 	}
 	v.res.d.net.settle()

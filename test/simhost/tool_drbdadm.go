@@ -160,7 +160,8 @@ func runSteps(steps []admStep, dryRun bool) hostio.Result {
 			continue
 		}
 		res.Stderr = fmt.Appendf(res.Stderr, "Command '%s' terminated with exit code %d\n", s.argv, r.ExitCode)
-		if res.ExitCode = 1; r.ExitCode == 11 || r.ExitCode == 17 {
+		res.ExitCode = 1
+		if r.ExitCode == 11 || r.ExitCode == 17 {
 			res.ExitCode = r.ExitCode
 		}
 	}

@@ -264,7 +264,8 @@ func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
 	switch o.args[0] {
 	case "connect":
 		// The discard flag survives a dropped connection, and also a later connect command without the flag.
-		if l.discardMyData = l.discardMyData || o.has("discard-my-data"); l.state == linkStandAlone {
+		l.discardMyData = l.discardMyData || o.has("discard-my-data")
+		if l.state == linkStandAlone {
 			l.state = linkConnecting
 			d.m.noteChange()
 		}

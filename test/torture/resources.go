@@ -222,7 +222,8 @@ func (w *worker) apply(ctx context.Context, res *resource) error {
 func (w *worker) grow(ctx context.Context, kind string, res *resource,
 	resize func(ctx context.Context, volume int, sizes []int, wait client.Option) error) error {
 	volume, sizes := w.random.IntN(len(res.data)), res.data.sizes()
-	if sizes[volume] += (1 + w.random.IntN(4)) * blocksPerMiB; sizes[volume] > maxBlocks {
+	sizes[volume] += (1 + w.random.IntN(4)) * blocksPerMiB
+	if sizes[volume] > maxBlocks {
 		return nil
 	}
 	return w.do(ctx, kind, res.name, func(request requester) error {

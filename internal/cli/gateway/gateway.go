@@ -142,7 +142,8 @@ func stateOf(s *v1.GatewayStatus, volume int) string {
 
 func statusCell(text, okText string) table.Cell {
 	cell := table.Text(text)
-	if cell.Color = table.Red; text == okText {
+	cell.Color = table.Red
+	if text == okText {
 		cell.Color = table.Lime
 	}
 	return cell
@@ -215,7 +216,8 @@ func checkNodes(ctx context.Context, c *cli.Call, api *client.Client) (int, erro
 	list, err := api.Gateway.Health(ctx)
 	nodes, capable := map[string]bool{}, map[string]bool{}
 	for _, h := range list {
-		if nodes[h.Node] = true; h.Problem == "" {
+		nodes[h.Node] = true
+		if h.Problem == "" {
 			capable[h.Node] = true
 			continue
 		}

@@ -83,7 +83,8 @@ func Read(r io.Reader) (*Dump, error) {
 	if dec.More() {
 		return nil, invalidDumpError("unexpected data follows the document")
 	}
-	if d.Version = stripControlChars(d.Version); d.Version == "" {
+	d.Version = stripControlChars(d.Version)
+	if d.Version == "" {
 		return nil, invalidDumpError("field 'linstor_version' is missing")
 	}
 	return d, nil

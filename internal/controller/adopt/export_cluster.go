@@ -110,7 +110,8 @@ func (e *exporter) exportPools() {
 	defined := map[string]bool{}
 	putDefinition := func(name, uuid string) {
 		r := row{"pool_name": key(name), "pool_dsp_name": name}
-		if r["uuid"] = uuid; uuid == "" {
+		r["uuid"] = uuid
+		if uuid == "" {
 			r["uuid"] = e.uuidFor("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)
 		}
 		e.put("STOR_POOL_DEFINITIONS", []string{"pool_name"}, r)

@@ -71,7 +71,8 @@ func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wir
 		installed, filesErr := peer.Files(requestCtx, files)
 		served, err := peer.Services(requestCtx, services)
 		cancel()
-		if installed.Fingerprint = files.Fingerprint; filesErr != nil {
+		installed.Fingerprint = files.Fingerprint
+		if filesErr != nil {
 			installed.Problem = filesErr.Error()
 		}
 		if err == nil {

@@ -243,7 +243,8 @@ func (s *session) runOnce(ctx context.Context) error {
 	}
 	host := hostInfo(welcome)
 	status := connStatus{state: model.ConnConnected, reason: "the satellite is receiving its desired state"}
-	if s.stalls++; s.stalls > maxStalls {
+	s.stalls++
+	if s.stalls > maxStalls {
 		// Requests and rules wait for a connecting node, and must not do so forever.
 		status = connStatus{state: model.ConnOffline, reason: "the satellite responds, but does not come online"}
 	}

@@ -89,7 +89,8 @@ func (c clusterDialer) identify(ctx context.Context, other *route.OtherCluster) 
 	if err != nil {
 		return err
 	}
-	if other.ID = props["Cluster/LocalID"]; other.ID == "" {
+	other.ID = props["Cluster/LocalID"]
+	if other.ID == "" {
 		return errors.New("it has no property Cluster/LocalID")
 	}
 	// Detect Holdfast by asking for a transfer that does not exist. LINSTOR does not have this endpoint.

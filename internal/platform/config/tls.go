@@ -48,7 +48,7 @@ const fixUsePEMFiles = "specify the paths of PEM files; convert a Java keystore 
 
 // VerifiesClients reports whether HTTPS is served with a CA or a truststore for client certificates.
 func (c *Controller) VerifiesClients() bool {
-	return c.HTTPS.Enabled && c.HTTPSPEM.CA+c.HTTPSKeystores.Truststore != ""
+	return c.HTTPS.Enabled && (c.HTTPSPEM.CA != "" || c.HTTPSKeystores.Truststore != "")
 }
 
 // resolveHTTPS selects the certificates for HTTPS. In LINSTOR, the keystore turns HTTPS on: https.enabled need not

@@ -62,7 +62,8 @@ func (l *Listener) acquire(host netip.Prefix) bool {
 func (l *Listener) release(host netip.Prefix) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conns[host]--; l.conns[host] == 0 {
+	l.conns[host]--
+	if l.conns[host] == 0 {
 		delete(l.conns, host)
 	}
 }

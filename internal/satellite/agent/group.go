@@ -94,7 +94,8 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 			continue
 		}
 		g.openDevices[resource] = devices
-		if out.InUse = append(out.InUse, resource); !canSuspend {
+		out.InUse = append(out.InUse, resource)
+		if !canSuspend {
 			out.Unsuspendable = append(out.Unsuspendable, resource)
 		}
 	}
@@ -420,7 +421,8 @@ func (a *Agent) runAsOwner(group, resource string, steps []plannedStep, execute 
 // countSnapshotSteps adjusts the number of running steps of each snapshot. The caller must hold mu.
 func (a *Agent) countSnapshotSteps(steps []plannedStep, n int) {
 	for _, st := range steps {
-		if a.snapshotSteps[st.snapshot] += n; a.snapshotSteps[st.snapshot] == 0 {
+		a.snapshotSteps[st.snapshot] += n
+		if a.snapshotSteps[st.snapshot] == 0 {
 			delete(a.snapshotSteps, st.snapshot)
 		}
 	}

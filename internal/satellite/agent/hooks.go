@@ -104,7 +104,8 @@ func (a *Agent) runPreHooks(ctx context.Context, c link.SnapshotRequest) (out li
 		post[resource] = a.hookCommand(g, resource, "post", timeout)
 	}
 	limit := timeout + hookGrace + 2*time.Duration(c.LimitMS)*time.Millisecond
-	if h.deadline = time.Now().Add(limit); a.cfg.StartWatchdog != nil {
+	h.deadline = time.Now().Add(limit)
+	if a.cfg.StartWatchdog != nil {
 		if h.stopWatchdog, err = a.cfg.StartWatchdog(limit, slices.Collect(maps.Values(post))); err != nil {
 			return out, fmt.Errorf("cannot start the watchdog that runs the post hooks: %w", err)
 		}
@@ -123,7 +124,8 @@ func (a *Agent) runPostHooks(ctx context.Context, h *snapshotHooks) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	post, isLate := h.post, time.Now().After(h.deadline)
-	if h.post, h.ended = nil, true; len(post) == 0 {
+	h.post, h.ended = nil, true
+	if len(post) == 0 {
 		return nil
 	}
 	if h.stopWatchdog != nil {

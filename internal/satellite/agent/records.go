@@ -21,7 +21,8 @@ func (a *Agent) applyRecords(set link.Set) {
 	}
 	a.records.Cluster = set.Fence.Cluster
 	for key, r := range set.Records {
-		if a.records.Items[key] = r; len(r.Data) == 0 {
+		a.records.Items[key] = r
+		if len(r.Data) == 0 {
 			delete(a.records.Items, key)
 		}
 	}
@@ -75,7 +76,8 @@ func (a *Agent) Inventory(ctx context.Context) link.Inventory {
 				if d.UUIDUnknown {
 					out.ScanProblem = "the ownership tag of " + d.Name + " cannot be read"
 				}
-				if sc.err = cmp.Or(sc.err, d.Err); d.UUID != "" && !d.Remnant {
+				sc.err = cmp.Or(sc.err, d.Err)
+				if d.UUID != "" && !d.Remnant {
 					out.Tags = append(out.Tags, d.UUID)
 					out.DeviceNames[d.UUID] = d.Name
 				}

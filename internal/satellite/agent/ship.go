@@ -41,7 +41,8 @@ func newTransferSet() *transferSet {
 func (s *transferSet) addReaders(path string, n int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.readers[path] += n; s.readers[path] == 0 {
+	s.readers[path] += n
+	if s.readers[path] == 0 {
 		delete(s.readers, path)
 	}
 	return s.readers[path]

@@ -50,7 +50,8 @@ func ratesBetween(old, now counters, seconds float64) *v1.IORates {
 	var ms [queueMS + 1]float64
 	for _, i := range []int{readMS, writeMS, busyMS, queueMS} {
 		// The kernel prints times with 32 bits, so they wrap within hours on a busy device.
-		if ms[i] = float64(int32(now[i] - old[i])); ms[i] < 0 {
+		ms[i] = float64(int32(now[i] - old[i]))
+		if ms[i] < 0 {
 			return nil
 		}
 	}

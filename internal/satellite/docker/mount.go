@@ -64,7 +64,8 @@ func (d *Driver) updateUsage(
 		return nil, err
 	}
 	ids := update(all[volume].Containers)
-	if all[volume] = (usage{resource, ids}); len(ids) == 0 {
+	all[volume] = (usage{resource, ids})
+	if len(ids) == 0 {
 		delete(all, volume)
 	}
 	text, err := json.Marshal(all)

@@ -58,7 +58,8 @@ func (s *Servers) Set(exporters []snippet.Exporter) {
 		if err != nil && !s.warned[e] {
 			s.log.Error("cannot serve DRBD metrics; correct the address in the [[prometheus]] section", "err", err)
 		}
-		if s.warned[e] = err != nil; err != nil {
+		s.warned[e] = err != nil
+		if err != nil {
 			continue
 		}
 		srv := &http.Server{

@@ -33,7 +33,8 @@ func (k *keyedMutex) lock(key string) (unlock func()) {
 		h.mu.Unlock()
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		if h.count--; h.count == 0 {
+		h.count--
+		if h.count == 0 {
 			delete(k.held, key)
 		}
 	}

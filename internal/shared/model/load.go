@@ -94,7 +94,8 @@ func (r reader) read(records []record) {
 			continue
 		}
 		put, err := k.read(rec.data, r.interner)
-		if rec.put = put; err != nil {
+		rec.put = put
+		if err != nil {
 			rec.put, rec.reason = nil, err.Error()
 		}
 	}

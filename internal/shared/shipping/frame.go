@@ -116,7 +116,8 @@ func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 		f.count.count(kindBegin)
 	}
 	for _, r := range j.ranges {
-		if f.err = e.read(src, r); f.err != nil {
+		f.err = e.read(src, r)
+		if f.err != nil {
 			return f
 		}
 		f.bytesRead += r.Length

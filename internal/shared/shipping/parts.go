@@ -92,7 +92,8 @@ func (c *partReader) Read(b []byte) (n int, err error) {
 			if c.verified {
 				return 0, io.EOF
 			}
-			if c.err = c.fill(c.parts[c.index]); c.err == nil {
+			c.err = c.fill(c.parts[c.index])
+			if c.err == nil {
 				c.plain, c.err = decrypt(&c.buffer, c.r.DataKey)
 			}
 			if c.err != nil {
@@ -139,10 +140,12 @@ func (c *partReader) fill(p Part) error {
 	} else {
 		c.sum.Write(c.buffer.Bytes())
 	}
-	if c.bytesRead += want; c.bytesRead < p.Bytes {
+	c.bytesRead += want
+	if c.bytesRead < p.Bytes {
 		return nil
 	}
-	if c.verified = bytes.Equal(c.sum.Sum(nil), p.Sum); !c.verified {
+	c.verified = bytes.Equal(c.sum.Sum(nil), p.Sum)
+	if !c.verified {
 		return damagedError("the checksum of a part of %d bytes is wrong", p.Bytes)
 	}
 	return nil

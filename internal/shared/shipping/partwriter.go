@@ -28,7 +28,8 @@ type partWriter struct {
 
 func newPartWriter(buffer []byte, size int, dataKey string) (*partWriter, error) {
 	p := &partWriter{buffer: bytes.NewBuffer(buffer), free: size}
-	if p.w = p.buffer; dataKey == "" {
+	p.w = p.buffer
+	if dataKey == "" {
 		return p, nil
 	}
 	identity, err := age.ParseHybridIdentity(dataKey)

@@ -90,7 +90,8 @@ func (p *prober) detectVersions(ctx context.Context, isWriteOnly bool) error {
 			Fix("Allow s3:GetBucketVersioning, or use 'backup restore --all --before' instead.")
 	}
 	needsOriginals := hasLock || isHistoric || isWriteOnly
-	if p.found.WriteOnce = isVersioned && needsOriginals; !p.found.WriteOnce {
+	p.found.WriteOnce = isVersioned && needsOriginals
+	if !p.found.WriteOnce {
 		return nil
 	}
 	return p.connect(ctx)

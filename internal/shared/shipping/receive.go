@@ -56,7 +56,8 @@ func (r *Receiver) Receive(
 	in := &objectReader{ctx: ctx, Receiver: r, key: key}
 	defer in.close()
 	for _, p := range parts[:r.From.Parts] {
-		if in.segment = parts[r.From.Parts].Segment; p.Segment == in.segment {
+		in.segment = parts[r.From.Parts].Segment
+		if p.Segment == in.segment {
 			in.offset += p.Bytes
 		}
 	}

@@ -133,7 +133,8 @@ func (u *uploader) put(ctx context.Context, number int, p Part, data []byte) err
 func (u *uploader) record(number int, p Part) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.outOfOrder[number] = p; number != u.recorded+1 {
+	u.outOfOrder[number] = p
+	if number != u.recorded+1 {
 		return nil
 	}
 	for arrived := true; arrived; p, arrived = u.outOfOrder[u.recorded+1] {

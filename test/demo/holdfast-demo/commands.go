@@ -56,7 +56,10 @@ func (d *demo) execute(ctx context.Context, words []string) (string, error) {
 	for j, word := range words[1:] {
 		if params[j] == "RESOURCE" {
 			t.resource = word
-		} else if t.node = d.nodes[word]; t.node == nil {
+			continue
+		}
+		t.node = d.nodes[word]
+		if t.node == nil {
 			return "", fmt.Errorf("there is no simulated node %s; the nodes are %s", word,
 				strings.Join(slices.Sorted(maps.Keys(d.nodes)), ", "))
 		}

@@ -91,7 +91,8 @@ func addMasterKey(env *adopt.Env, r *masterkey.Record, passphrase string) error 
 	if err != nil {
 		return err
 	}
-	if env.MasterKey = &key; env.Crypt == nil {
+	env.MasterKey = &key
+	if env.Crypt == nil {
 		env.Crypt = new(masterkey.Record)
 		*env.Crypt, err = key.WrapForLinstor(passphrase, entropy.Bytes)
 	}

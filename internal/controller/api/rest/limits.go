@@ -172,7 +172,8 @@ func (b BodyBuffer) reserve(ctx context.Context, client string, size int64) (fun
 		}
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if s.requests--; s.requests == 0 {
+		s.requests--
+		if s.requests == 0 {
 			delete(b.shares, client)
 		}
 	})

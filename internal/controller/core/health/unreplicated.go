@@ -14,7 +14,8 @@ func (h *Health) adjustForUnreplicated() {
 	for _, m := range h.members {
 		replicas = append(replicas, m.Resource)
 	}
-	if h.Unreplicated = replica.UnreplicatedNodesAmong(replicas); h.Unreplicated == nil || h.State == StateEmpty {
+	h.Unreplicated = replica.UnreplicatedNodesAmong(replicas)
+	if h.Unreplicated == nil || h.State == StateEmpty {
 		return
 	}
 	for i, r := range h.Replicas {

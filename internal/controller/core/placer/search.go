@@ -91,7 +91,8 @@ func (s *search) walk(from int, sum float64) {
 	}
 	for j := from; j <= len(s.p.cands)-need; j++ {
 		c := &s.p.cands[j]
-		if *s.budget--; *s.budget <= 0 {
+		*s.budget--
+		if *s.budget <= 0 {
 			return
 		}
 		if !s.fits(c) {

@@ -108,7 +108,8 @@ func FailOnNode(tx *model.Tx, t *model.Transfer, reason string, problem *v1.ApiC
 		name, found = backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	}
 	next := *t
-	if next.FoundDamage = found && t.From == nil && t.To == nil; next.FoundDamage {
+	next.FoundDamage = found && t.From == nil && t.To == nil
+	if next.FoundDamage {
 		d.Backup, d.Resource = name.ID(), name.Resource
 		editDamage(tx, t.Remote, nil, d)
 	}

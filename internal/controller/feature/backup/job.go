@@ -50,7 +50,8 @@ func describeJob(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (
 		job.Kind = link.ShipOffer
 	}
 	if t.Kind == model.TransferMove {
-		if job.Kind, job.Volumes = link.ShipOffer, backingup.MoveVolumes(w, t); t.From != nil {
+		job.Kind, job.Volumes = link.ShipOffer, backingup.MoveVolumes(w, t)
+		if t.From != nil {
 			job.Kind = link.ShipDownload
 		}
 		return job, nil

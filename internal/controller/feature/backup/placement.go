@@ -28,7 +28,8 @@ func placementOf(w *model.World, t *model.Transfer) (out backupmanifest.Placemen
 	out.Replicas, out.Group = replica.EventualDiskfulCount(w, d.Name), d.Group
 	if g, ok := w.Groups.Get(d.Group); ok {
 		out.PlaceCount, out.Layers, out.GroupProps = g.PlaceCount(), g.Filter.LayerStack, render.Props(g.Props)
-		if out.Pools = g.Filter.StoragePoolList; len(out.Pools) == 0 && g.Filter.StoragePool != "" {
+		out.Pools = g.Filter.StoragePoolList
+		if len(out.Pools) == 0 && g.Filter.StoragePool != "" {
 			out.Pools = []string{g.Filter.StoragePool}
 		}
 	}
@@ -67,7 +68,8 @@ func recreateGroup(tx *model.Tx, recorded backupmanifest.Placement, renamed map[
 	for _, pool := range recorded.Pools {
 		g.Filter.StoragePoolList = append(g.Filter.StoragePoolList, renamedPool(pool, renamed))
 	}
-	if g.Filter.LayerStack = recorded.Layers; placement.CheckFilter(&g.Filter) != nil {
+	g.Filter.LayerStack = recorded.Layers
+	if placement.CheckFilter(&g.Filter) != nil {
 		g.Filter = v1.AutoSelectFilter{}
 	}
 	if recorded.PlaceCount > 0 {

@@ -117,7 +117,8 @@ func selectForDelete(w *model.World, r *route.Request) (picked []*backupmanifest
 	id, prefix, key := q("id"), q("id_prefix"), q("s3key")
 	hasFilter := !before.IsZero() || q("resource_name") != "" || q("node_name") != ""
 	selectsAll := r.Bool("all", false) || r.Bool("all_local_cluster", false)
-	if id+prefix+key == "" && !hasFilter && !selectsAll {
+	namesBackups := id != "" || prefix != "" || key != ""
+	if !namesBackups && !hasFilter && !selectsAll {
 		return nil, nil, apierror.New(v1.FailInvalidRequest, "The request does not specify which backups to delete.").
 			Because("it has neither an ID nor a filter").Fix("Specify a backup, or use 'backup delete all'.")
 	}
@@ -134,7 +135,7 @@ func selectForDelete(w *model.World, r *route.Request) (picked []*backupmanifest
 		}
 		picked = append(picked, b)
 	}
-	if q("resource_name") != "" && id+prefix+key == "" {
+	if q("resource_name") != "" && !namesBackups {
 		err = checkSingleResource(r.Param("remote"), picked)
 	}
 	return picked, nil, err

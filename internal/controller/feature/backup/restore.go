@@ -71,7 +71,8 @@ func startDownload(
 		// The source snapshot has the same name, because it is shipped to another node of the same resource.
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped")
 	}
-	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
+	t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0
+	if t.Replace {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the backup's source snapshot may still exist
 	}
 	if _, exists := tx.Snapshots.Get(d.Name, s.Name); exists {

@@ -87,7 +87,7 @@ func history(w *model.World, r *route.Request) (v1.IOHistory, error) {
 		return v1.IOHistory{}, err
 	}
 	resource, node, pool := r.Query.Get("rsc"), r.Query.Get("node"), r.Query.Get("storage_pool")
-	if resource != "" && node+pool != "" {
+	if resource != "" && (node != "" || pool != "") {
 		return v1.IOHistory{}, invalid("rsc", "replicas have no history of their own",
 			"Omit 'node' and 'storage_pool'.")
 	}

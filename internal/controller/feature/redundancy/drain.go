@@ -108,7 +108,7 @@ func Move(tx *model.Tx, d *model.Definition, node string, in v1.MoveRequest) ([]
 
 func disksToMove(w *model.World, d *model.Definition, node, pool string) (out []*model.Resource) {
 	allowed := v1.AutoSelectFilter{StoragePoolList: []string{pool}}
-	if g, ok := w.Groups.Get(d.Group); ok && node+pool == "" {
+	if g, ok := w.Groups.Get(d.Group); ok && node == "" && pool == "" {
 		allowed = g.Filter
 	}
 	for r := range w.Resources.Under(d.Name) {

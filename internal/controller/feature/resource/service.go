@@ -21,7 +21,8 @@ func applyStorageServiceDefaults(w *model.World, spec *replica.Spec, layersGiven
 		if implied {
 			spec.Pool = p.Name
 		}
-		if spec.ServiceProvidesLayers = caps.Stack != nil; spec.ServiceProvidesLayers && !layersGiven {
+		spec.ServiceProvidesLayers = caps.Stack != nil
+		if spec.ServiceProvidesLayers && !layersGiven {
 			spec.Stack = caps.Stack
 		}
 		return

@@ -136,7 +136,8 @@ func scrubOf(w *model.World, op *model.Operation) (*model.Definition, *model.Scr
 func put(tx *model.Tx, definition string, change func(*model.Scrubs)) {
 	d, _ := tx.Definitions.Get(definition)
 	next := *d
-	if next.Scrubs = new(model.Scrubs); d.Scrubs != nil {
+	next.Scrubs = new(model.Scrubs)
+	if d.Scrubs != nil {
 		*next.Scrubs = *d.Scrubs
 	}
 	change(next.Scrubs)

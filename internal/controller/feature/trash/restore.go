@@ -221,7 +221,8 @@ func restoreDisk(tx *model.Tx, d *model.Definition, r model.Resource, nodes []st
 		if err != nil {
 			return nil, err
 		}
-		if r.DRBD.Membership = old.Membership; old.Membership.Stage == model.StageDeletionDeferred {
+		r.DRBD.Membership = old.Membership
+		if old.Membership.Stage == model.StageDeletionDeferred {
 			r.DRBD.Membership.Stage = model.StageMember
 		}
 	}

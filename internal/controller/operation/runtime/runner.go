@@ -134,7 +134,8 @@ func (r *Runner) track(op *model.Operation) {
 		if r.byResource[key] == nil {
 			r.byResource[key] = map[string]bool{}
 		}
-		if r.byResource[key][op.ID] = true; !op.Running() {
+		r.byResource[key][op.ID] = true
+		if !op.Running() {
 			delete(r.byResource[key], op.ID)
 		}
 		if len(r.byResource[key]) == 0 {

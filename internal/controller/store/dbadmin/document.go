@@ -166,7 +166,8 @@ func replace(ctx context.Context, d *sqlite.DB, path string, doc document, force
 	if out.Rev, err = d.Replace(ctx, doc.Rev, doc.Epoch, records); err != nil {
 		return out, err
 	}
-	if out.SafeModeReason = staleReason(snap, doc); out.SafeModeReason != "" {
+	out.SafeModeReason = staleReason(snap, doc)
+	if out.SafeModeReason != "" {
 		err = d.RequireConfirmation(ctx, out.SafeModeReason)
 	}
 	return out, err

@@ -51,7 +51,8 @@ func (d *DB) appendRecords(
 			value = []byte(responseValue(r.Responses[i]))
 		}
 		rec := store.Record{Kind: id.Kind, Key: id.Key}
-		if chunkKeys[key] = nil; len(value) > 0 {
+		chunkKeys[key] = nil
+		if len(value) > 0 {
 			if rec, chunkKeys[key], err = d.decodeWithChunks(ctx, h, key, value); err != nil {
 				return nil, err
 			}

@@ -42,7 +42,8 @@ func (f *Faults) ShouldPass(finish func(apply bool)) bool {
 		return false
 	}
 	f.flush()
-	if f.countdown--; f.countdown != 0 {
+	f.countdown--
+	if f.countdown != 0 {
 		return true
 	}
 	f.hit, f.stalled = true, f.stall

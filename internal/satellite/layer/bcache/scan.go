@@ -57,7 +57,8 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot check for bcache: %w", err)
 	}
-	if s.moduleLoaded = len(register) > 0; !s.moduleLoaded {
+	s.moduleLoaded = len(register) > 0
+	if !s.moduleLoaded {
 		return s, nil
 	}
 	sets, err := h.Glob(ctx, setDir+"/*-*-*-*-*")

@@ -303,7 +303,8 @@ func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) er
 		if err != nil {
 			return err
 		}
-		if dev.Present = p.in.Preview; dev.Present {
+		dev.Present = p.in.Preview
+		if dev.Present {
 			dev.SizeKiB = cachedSectors(lower) / 2
 		}
 		p.out.Devices[v.Number] = dev

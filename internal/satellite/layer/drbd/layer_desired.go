@@ -158,7 +158,8 @@ const placeholderPrefix = "/dev/storage-of/"
 // the existing resource file, so that the file does not change.
 func buildVolume(in layer.Input, v link.DRBDVolume, me link.DRBDNode, found *probeResult) Volume {
 	out := Volume{Number: v.Number, Minor: v.Minor, SizeKiB: v.ExactKiB}
-	if out.OmitLocalDisk = len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeepDisk; out.OmitLocalDisk ||
+	out.OmitLocalDisk = len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeepDisk
+	if out.OmitLocalDisk ||
 		me.Diskless {
 		return out
 	}

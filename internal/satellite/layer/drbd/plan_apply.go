@@ -40,7 +40,8 @@ func (p *planner) detach() error {
 	if keep && !p.stop {
 		p.out.KeptDisks = withDisk
 	}
-	if p.stop = p.stop || keep; p.stop {
+	p.stop = p.stop || keep
+	if p.stop {
 		return nil
 	}
 	if len(withDisk) > 0 {

@@ -22,7 +22,8 @@ func (b *Bucket) listVersions(ctx context.Context, prefix string, yield func(str
 	defer cancel()
 	opts := minio.ListObjectsOptions{Prefix: b.path(prefix), Recursive: true}
 	operation := "list its objects"
-	if opts.WithVersions = b.remote.Capabilities.WriteOnce; opts.WithVersions {
+	opts.WithVersions = b.remote.Capabilities.WriteOnce
+	if opts.WithVersions {
 		operation = "list the versions of its objects"
 	}
 	var versions []minio.ObjectInfo

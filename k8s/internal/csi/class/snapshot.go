@@ -85,7 +85,7 @@ func ParseSnapshotClass(params map[string]string) (SnapshotClass, error) {
 		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster",
 			snapshotPrefix)
 	}
-	namesRemote := s.Remote.RemoteName+s.Remote.Bucket+s.Target.URL != ""
+	namesRemote := s.Remote.RemoteName != "" || s.Remote.Bucket != "" || s.Target.URL != ""
 	if namesRemote && params[snapshotPrefix+"type"] == "" {
 		return s, fmt.Errorf("parameter %stype is missing, so no snapshot would be sent to the remote; "+
 			"set it to S3 or Linstor", snapshotPrefix)

@@ -225,14 +225,16 @@ func (a *Agent) quorumOptions(ctx context.Context, resources []string) (map[stri
 	}
 	out := map[string]string{}
 	for _, d := range all {
-		if out[d.Name] = d.Props[quorumKey]; out[d.Name] != "" {
+		out[d.Name] = d.Props[quorumKey]
+		if out[d.Name] != "" {
 			continue
 		}
 		g, err := a.cfg.Storage.ResourceGroups.Get(ctx, d.ResourceGroupName)
 		if err != nil {
 			return nil, fmt.Errorf("cannot get the quorum option of resource group %s: %w", d.ResourceGroupName, err)
 		}
-		if out[d.Name] = g.Props[quorumKey]; out[d.Name] != "" {
+		out[d.Name] = g.Props[quorumKey]
+		if out[d.Name] != "" {
 			continue
 		}
 		props, err := a.cfg.Storage.Controller.Properties(ctx)

@@ -54,7 +54,8 @@ func addBucketAction() Action {
 			body := v1.S3Remote{RemoteName: get("name"), Endpoint: get("endpoint"), Bucket: get("bucket"),
 				Region: get("region"), AccessKey: get("key"), SecretKey: get("secret"), EncryptionKey: get("identity")}
 			body.Prefix, body.LockDays, body.Access = o.text("prefix"), o.count("lock-days"), o.text("access-mode")
-			if body.AsOf = o.text("as-of"); body.EncryptionKey != "" {
+			body.AsOf = o.text("as-of")
+			if body.EncryptionKey != "" {
 				o.args = append(o.args, "--encryption-key-file", "FILE")
 			}
 			return Call{Method: "POST", Path: "/v1/remotes/s3", Body: body, Command: commandLine(o.args...)},

@@ -45,7 +45,8 @@ func poolCapacities(w *model.World) []Capacity {
 	for _, c := range byName {
 		total := float64(max(c.TotalKiB, 1))
 		c.Percent, c.ReservedPercent = 100*float64(c.UsedKiB)/total, min(100*float64(c.ReservedKiB)/total, 100)
-		if c.Tone = usageTone(c.FullestPercent); len(c.Full) > 0 {
+		c.Tone = usageTone(c.FullestPercent)
+		if len(c.Full) > 0 {
 			c.Tone = ToneBad
 		}
 		if c.FullestPercent < c.Percent+10 {

@@ -159,7 +159,8 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
 	if ok && st.Problem != nil {
 		out.Tone, out.Problem, out.Fix = ToneAttention, st.Problem.Message, st.Problem.Correction
-		if out.IsFull = st.IsFull(); out.IsFull {
+		out.IsFull = st.IsFull()
+		if out.IsFull {
 			out.Tone = ToneBad
 		}
 	}

@@ -71,7 +71,8 @@ func addReceiverAction() Action {
 			for _, to := range body.To {
 				o.args = append(o.args, "--to", to)
 			}
-			if body.CriticalOnly = v.Get("severity") == v1.AlertCritical; body.CriticalOnly {
+			body.CriticalOnly = v.Get("severity") == v1.AlertCritical
+			if body.CriticalOnly {
 				o.args = append(o.args, "--critical-only")
 			}
 			return Call{Method: "POST", Path: "/v1/notifications/receivers", Body: body,

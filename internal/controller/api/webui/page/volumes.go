@@ -120,7 +120,8 @@ func BuildVolumes(f Facts, filter Filter) Volumes {
 		}
 		x := match{d: d, h: h, l: l}
 		if filter.State == "misplaced" {
-			if x.violations = violationsOf(d); len(x.violations) == 0 && len(h.Replicas) >= h.Desired {
+			x.violations = violationsOf(d)
+			if len(x.violations) == 0 && len(h.Replicas) >= h.Desired {
 				continue
 			}
 		}

@@ -51,7 +51,8 @@ func Warn(tx *model.Tx, id string, rc v1.ApiCallRc) {
 // recordInBatch counts the result of a transfer, whose own record may be deleted before the batch ends.
 func recordInBatch(tx *model.Tx, t *model.Transfer) {
 	operation.Update(tx, t.Batch, func(op *model.Operation) {
-		if op.Args = maps.Clone(op.Args); t.Problem != "" {
+		op.Args = maps.Clone(op.Args)
+		if t.Problem != "" {
 			op.Args[argFailed] += " " + t.Definition
 			return
 		}

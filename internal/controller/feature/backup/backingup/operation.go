@@ -38,7 +38,8 @@ func kindName(k model.TransferKind) string {
 // Start stores a new transfer and starts the operation that tracks it. Both have the same ID, unless
 // another cluster has chosen that of the transfer.
 func Start(tx *model.Tx, t *model.Transfer) {
-	if t.Operation = t.ID; t.From != nil {
+	t.Operation = t.ID
+	if t.From != nil {
 		t.Operation = tx.NewUUID()
 	}
 	tx.PutTransfer(t)

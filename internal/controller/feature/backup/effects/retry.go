@@ -40,7 +40,8 @@ func (s *Runner) scheduleRetry(ctx context.Context, t *model.Transfer, cause err
 	if earlier := backingup.RetryOf(s.cfg.Engine.World(), t); earlier != nil {
 		retry = *earlier
 	}
-	if retry.Attempts++; retry.Attempts >= minAttempts && time.Since(retry.Since) >= outageTimeout {
+	retry.Attempts++
+	if retry.Attempts >= minAttempts && time.Since(retry.Since) >= outageTimeout {
 		return false
 	}
 	retry.Next = time.Now().Add(workqueue.Backoff(retry.Attempts))

@@ -35,7 +35,8 @@ func setOptions(o *link.S3Options, in v1.S3Options) (err error) {
 	o.ServerSideEncryption = *cmp.Or(in.ServerSideEncryption, &o.ServerSideEncryption)
 	o.CredentialChain = *cmp.Or(in.CredentialChain, &o.CredentialChain)
 	o.LockDays = *cmp.Or(in.LockDays, &o.LockDays)
-	if o.Access = *cmp.Or(in.Access, &o.Access); o.Access == v1.AccessReadWrite {
+	o.Access = *cmp.Or(in.Access, &o.Access)
+	if o.Access == v1.AccessReadWrite {
 		o.Access = ""
 	}
 	if in.AsOf != nil {

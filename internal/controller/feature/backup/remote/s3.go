@@ -55,14 +55,15 @@ func setS3Fields(next *model.Remote, in *v1.S3Remote, isNew bool) error {
 	}
 	next.CA = *cmp.Or(in.CACertificate, &next.CA)
 	next.PathStyle = next.PathStyle || in.UsePathStyle
-	if in.CredentialChain == nil && in.AccessKey+in.SecretKey != "" {
+	if in.CredentialChain == nil && (in.AccessKey != "" || in.SecretKey != "") {
 		next.Options.CredentialChain = false
 	}
 	if !next.Options.CredentialChain {
 		return setFields(next.AccessKey == "", field{"access_key", in.AccessKey, new(string)},
 			field{"secret_key", in.SecretKey, new(string)})
 	}
-	if next.AccessKey, next.SecretKey = "", ""; in.AccessKey+in.SecretKey != "" {
+	next.AccessKey, next.SecretKey = "", ""
+	if in.AccessKey != "" || in.SecretKey != "" {
 		return optionError("credential_chain", "it excludes 'access_key' and 'secret_key'", "Omit the keys.")
 	}
 	return nil

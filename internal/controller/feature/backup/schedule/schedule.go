@@ -167,7 +167,8 @@ func applyChanges(s *model.Schedule, in v1.ScheduleModify) error {
 	}
 	keep := &s.KeepByAge
 	if in.KeepRemote != nil && *in.KeepRemote < 0 {
-		if *keep = (v1.RetentionByAge{}); in.RetentionByAge != *keep {
+		*keep = (v1.RetentionByAge{})
+		if in.RetentionByAge != *keep {
 			return apierror.New(v1.FailInvalidBackupConfig, "The retention settings contradict each other.").
 				Because("field 'keep_remote' keeps all backups").Fix("Omit it, or the retention by age.")
 		}

@@ -560,7 +560,9 @@ func TestDiagnoseSplitBrainDetails(t *testing.T) {
 	if c := d.Choices[0]; !strings.Contains(c.Loss, "up to 8 KiB") || c.Command != "holdfast doctor web --survivor n1" {
 		t.Errorf("choice %+v", c)
 	}
-	thick := splitBrain().change("n2", func(n *diagnose.NodeFacts) { n.NoSnapshot = "storage pool 'p' is of kind LVM" }).f
+	thick := splitBrain().change("n2", func(n *diagnose.NodeFacts) {
+		n.NoSnapshot = "storage pool 'p' is of kind LVM"
+	}).f
 	if c := diagnose.Diagnose(thick).Choices[0]; len(c.NoSnapshot) != 1 || !strings.Contains(c.NoSnapshot[0],
 		"kind LVM") || c.Command != "holdfast doctor web --survivor n1 --without-snapshot" {
 		t.Errorf("choice without a snapshot %+v", c)

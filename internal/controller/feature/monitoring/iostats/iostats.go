@@ -63,7 +63,8 @@ func Combine(w *model.World, responses map[string]link.StatsResponse, now time.T
 		for _, v := range r.Volumes {
 			at := model.Location{Node: v.Node}
 			sums[at] = add(sums[at], v.IOUsage)
-			if at.Pool = model.Key(v.StoragePool); at.Pool != "" {
+			at.Pool = model.Key(v.StoragePool)
+			if at.Pool != "" {
 				sums[at] = add(sums[at], v1.IOUsage{Disk: v.Disk})
 			}
 		}

@@ -142,7 +142,8 @@ func (s *Series) Read(now time.Time, span time.Duration) v1.IOHistory {
 	t := all[i]
 	out := v1.IOHistory{StepSeconds: t.seconds, Points: make([]v1.IOPoint, max(seconds/t.seconds, 1))}
 	first := now.Unix()/t.seconds - int64(len(out.Points)) + 1
-	if out.Start = first * t.seconds * 1000; s == nil {
+	out.Start = first * t.seconds * 1000
+	if s == nil {
 		return out
 	}
 	for n := range out.Points {

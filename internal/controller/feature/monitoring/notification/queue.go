@@ -133,7 +133,8 @@ func summarize(key string, all []v1.Alert) (out model.FiringGroup) {
 		}
 		members := membersOf(a)
 		out.Members = append(out.Members, members[:min(len(members), maxMembers-len(out.Members))]...)
-		if out.Affected += max(a.Count, 1); len(out.Alerts) == maxAlerts {
+		out.Affected += max(a.Count, 1)
+		if len(out.Alerts) == maxAlerts {
 			out.MoreAlerts++
 			continue
 		}

@@ -112,7 +112,8 @@ func userExtents(backing v1.SnapshotExtents, stack []v1.LayerType, size int64) v
 	}
 	out := v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{}}
 	for _, e := range backing.Extents {
-		if e.Length = min(e.Length, size-e.Offset); e.Length > 0 {
+		e.Length = min(e.Length, size-e.Offset)
+		if e.Length > 0 {
 			out.Extents = append(out.Extents, e)
 		}
 	}

@@ -127,7 +127,8 @@ func AdvanceCopy(tx *model.Tx, definition string) error {
 			continue
 		}
 		offer := *rep.Offer
-		if offer.Addresses = source.Addresses(); !reflect.DeepEqual(c.Offer, &offer) {
+		offer.Addresses = source.Addresses()
+		if !reflect.DeepEqual(c.Offer, &offer) {
 			current, _ := tx.Resources.Get(definition, r.Node)
 			next := *current
 			next.Volumes = slices.Clone(current.Volumes)

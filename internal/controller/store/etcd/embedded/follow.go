@@ -125,7 +125,8 @@ func (f *trustFollower) expireInvitations(ctx context.Context, t *trust, now tim
 			continue
 		}
 		id := invitationID{uint64(m.ID), t.Members[uint64(m.ID)].Serial}
-		if f.invited[id] = cmp.Or(before[id], now); now.Sub(f.invited[id]) >= invitationTTL {
+		f.invited[id] = cmp.Or(before[id], now)
+		if now.Sub(f.invited[id]) >= invitationTTL {
 			_, removeErr := f.client.MemberRemove(ctx, id.member)
 			err = errors.Join(err, removeErr)
 		}

@@ -77,7 +77,8 @@ func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	if slices.ContainsFunc(s.Listeners, func(l listener) bool { return l.String() == x.String() }) {
 		return nil
 	}
-	if x.Family = "IPv4"; strings.Contains(x.Address, ":") {
+	x.Family = "IPv4"
+	if strings.Contains(x.Address, ":") {
 		x.Family = "IPv6"
 	}
 	// This fails if the transport already exists, so the error matters only if adding the listener also

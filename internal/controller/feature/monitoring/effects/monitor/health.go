@@ -95,7 +95,8 @@ func (d *detector) recordAlerts(w *model.World) {
 			return
 		}
 		s := previous[p]
-		if s.polls++; s.polls == minSightings {
+		s.polls++
+		if s.polls == minSightings {
 			s.message = message
 			d.add(v1.ClusterEvent{Warning: true, Node: a.Node, Resource: resource}, "%s", message)
 		}

@@ -160,7 +160,8 @@ func (m *Monitor) record(w *model.World, stats *v1.IOStats, elapsed time.Duratio
 			s, room = &iostats.Series{}, room-1
 		}
 		if s != nil {
-			if series[key] = s; charted != nil {
+			series[key] = s
+			if charted != nil {
 				s.Add(now, elapsed, *charted, replication)
 			}
 		}
