@@ -16,7 +16,8 @@ func TestOneOwnerOfDisks(t *testing.T) {
 		"placement.Adjust"}
 	const onRequest = "a user has asked for exactly that"
 	reasons := map[string]string{
-		"feature/redundancy/":                                       "it is the owner",
+		"feature/redundancy/": "it is the owner",
+
 		"feature/backup/placement.go":                               onRequest,
 		"feature/gateway/create.go":                                 onRequest,
 		"feature/node/lifecycle.go":                                 onRequest,
@@ -28,12 +29,13 @@ func TestOneOwnerOfDisks(t *testing.T) {
 		"feature/resource/shared.go":                                onRequest,
 		"feature/resource/toggle.go":                                onRequest,
 		"feature/resource/truncate.go":                              onRequest,
-		"core/placement/":                                           "it implements the placement for the others",
-		"feature/recovery/orphans.go":                               "it imports a volume on request",
-		"rules/tiebreaker.go":                                       "a tiebreaker has no disk, or keeps the vote of a disk that is being deleted",
-		"feature/snapshot/cloning/":                                 "it creates or undoes its own resource",
-		"feature/snapshot/restoring/":                               "it creates or undoes its own resource",
-		"feature/snapshot/rollback/":                                "it recreates the replicas of its own resource",
+
+		"core/placement/":             "it implements the placement for the others",
+		"feature/recovery/orphans.go": "it imports a volume on request",
+		"rules/tiebreaker.go":         "a tiebreaker has no disk, or keeps the vote of a disk that is being deleted",
+		"feature/snapshot/cloning/":   "it creates or undoes its own resource",
+		"feature/snapshot/restoring/": "it creates or undoes its own resource",
+		"feature/snapshot/rollback/":  "it recreates the replicas of its own resource",
 	}
 	isUsed := map[string]bool{}
 	for _, s := range sources(t) {

@@ -133,8 +133,9 @@ func controllerRules() []importRule {
 	}, {
 		reason:   "the server only connects the features",
 		packages: []string{controller + "server"},
-		banned:   []string{controller + "feature/trash", controller + "feature/redundancy", controller + "feature/scrub"},
-		fix:      "declare a timer in the feature",
+		banned: []string{controller + "feature/trash", controller + "feature/redundancy", controller +
+			"feature/scrub"},
+		fix: "declare a timer in the feature",
 	}, {
 		reason:   "the web UI makes changes only through the API",
 		packages: []string{controller + "api/webui/..."},
@@ -277,7 +278,8 @@ func TestBinaryDependencies(t *testing.T) {
 		"cmd/holdfast-satellite": {module + "/internal/controller/engine", module + "/internal/controller/api/rest",
 			module + "/internal/controller/store/...", module + "/test/simhost",
 			module + "/internal/controller/route", module + "/internal/controller/core/...",
-			module + "/internal/controller/operation/...", module + "/internal/controller/status/...", "modernc.org/...",
+			module + "/internal/controller/operation/...", module + "/internal/controller/status/...",
+			"modernc.org/...",
 			module + "/internal/controller/feature/...", "database/sql", "github.com/prometheus/...", "testing"},
 		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost",
 			module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",

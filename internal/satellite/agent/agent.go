@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/diskhealth"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/transfer"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
@@ -92,7 +93,7 @@ type Agent struct {
 	groups map[string]*snapshotGroup
 	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
 	snapshotSteps map[string]int
-	transfers     *transferSet
+	transfers     *transfer.Manager
 	// records belong to the current set. formerRecords are the last records of the node's previous cluster.
 	records, formerRecords link.Records
 }
@@ -120,7 +121,7 @@ type workItem struct {
 	// keyed by UUID, and their layers by UUID and layer kind.
 	completed map[string]bool
 	// copies holds the block copies that have been started, by volume UUID.
-	copies map[string]*volumeCopy
+	copies map[string]*transfer.Copy
 	// offers holds the snapshots that other nodes can read, by UUID.
 	offers map[string]*snapshotOffer
 	// digest is the current task of a scrub, or nil.
@@ -156,8 +157,8 @@ func New(cfg Config) *Agent {
 		lifecycle:     newLifecycle(),
 		groups:        map[string]*snapshotGroup{},
 		snapshotSteps: map[string]int{},
-		transfers:     newTransferSet(),
 	}
+	a.transfers = a.newTransfers()
 	for _, p := range cfg.Providers {
 		s := newScanner(providerScanFunc(p, cfg.Host), a.lifecycle)
 		s.provider, s.trash = p, newTrashState()

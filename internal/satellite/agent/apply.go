@@ -198,7 +198,7 @@ func (a *Agent) forget(name string) {
 	}
 	it.stopTimer()
 	for _, c := range it.copies {
-		c.cancel()
+		c.Cancel()
 	}
 	for _, o := range it.offers {
 		o.cancel()

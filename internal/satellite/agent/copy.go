@@ -6,35 +6,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/transfer"
 )
-
-// copyTask is a volume whose target device is ready to receive the data of a snapshot.
-type copyTask struct {
-	volume link.Volume
-	target layer.Device
-	pool   provider.PoolState
-}
-
-// volumeCopy is a block copy that runs in the background, because it may take hours.
-type volumeCopy struct {
-	copyTask
-	limiter bandwidthLimiter
-	started time.Time
-	cancel  context.CancelFunc
-	// resumedAt and position are offsets in the target. written counts the bytes since the copy was started.
-	resumedAt, position, written atomic.Int64
-	// maxWritten is the value of written at which the pool would be full.
-	maxWritten atomic.Int64
-	// err may be read once done is closed.
-	done chan struct{}
-	err  error
-}
 
 // isCopying reports whether a volume is waiting for the data of a snapshot.
 func isCopying(v link.Volume) bool { return v.Copy != nil && !v.Delete }
@@ -73,7 +50,8 @@ func (w *planner) planCopies(kept []link.Volume, devices map[int]layer.Device) {
 		pool, _, _, err := w.poolOf(poolDevice{volume: v.Number, pool: v.Pool})
 		d := devices[v.Number]
 		if exists := d.Present || d.Planned; err == nil && v.Create && exists {
-			w.plan.copies = append(w.plan.copies, copyTask{volume: v, target: d, pool: w.withTrashAsFree(pool)})
+			w.plan.copies = append(w.plan.copies,
+				transfer.CopyTask{Volume: v, Target: d, Pool: w.withTrashAsFree(pool)})
 		}
 	}
 	w.plan.inUse = nil // only the copy can have the devices open
@@ -87,13 +65,13 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 		return nil
 	}
 	for _, task := range p.copies {
-		c := it.copies[task.volume.UUID]
-		in := task.volume.Copy
+		c := it.copies[task.Volume.UUID]
+		in := task.Volume.Copy
 		if in.Node != "" && in.Offer == nil {
 			continue
 		}
-		if c != nil && !reflect.DeepEqual(c.volume.Copy.Offer, in.Offer) {
-			c.cancel() // the other node has restarted, so the connection may never time out
+		if c != nil && !reflect.DeepEqual(c.Volume.Copy.Offer, in.Offer) {
+			c.Cancel() // the other node has restarted, so the connection may never time out
 		}
 		if c == nil {
 			var err error
@@ -101,31 +79,21 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 				return err
 			}
 		}
-		c.applyLimits(task)
-		rep := c.report()
-		if rep.Done && c.err != nil {
-			delete(it.copies, task.volume.UUID) // the next pass resumes it
-			return c.err
+		c.ApplyLimits(task)
+		rep := c.Report()
+		if rep.Done && c.Err() != nil {
+			delete(it.copies, task.Volume.UUID) // the next pass resumes it
+			return c.Err()
 		}
-		i := slices.IndexFunc(p.volumes, func(v link.VolumeReport) bool { return v.Number == task.volume.Number })
+		i := slices.IndexFunc(p.volumes, func(v link.VolumeReport) bool { return v.Number == task.Volume.Number })
 		p.volumes[i].Copy = &rep
 	}
 	return nil
 }
 
 // startCopy starts a copy. The caller must hold mu.
-func (a *Agent) startCopy(name string, it *workItem, task copyTask) (*volumeCopy, error) {
-	if task.target.Open {
-		return nil, targetInUseError(name, task)
-	}
-	ctx, cancel := context.WithCancel(a.lifecycle.ctx)
-	c := &volumeCopy{copyTask: task, limiter: newBandwidthLimiter(), started: time.Now(), cancel: cancel,
-		done: make(chan struct{})}
-	c.applyLimits(task)
-	err := a.lifecycle.start(func() {
-		defer cancel()
-		c.err = a.copyVolume(ctx, name, c)
-		close(c.done)
+func (a *Agent) startCopy(name string, it *workItem, task transfer.CopyTask) (*transfer.Copy, error) {
+	c, err := a.transfers.StartCopy(name, task, func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if a.items[name] == it {
@@ -134,31 +102,13 @@ func (a *Agent) startCopy(name string, it *workItem, task copyTask) (*volumeCopy
 		}
 	})
 	if err != nil {
-		cancel()
 		return nil, err
 	}
 	if it.copies == nil {
-		it.copies = map[string]*volumeCopy{}
+		it.copies = map[string]*transfer.Copy{}
 	}
-	it.copies[task.volume.UUID] = c
+	it.copies[task.Volume.UUID] = c
 	return c, nil
-}
-
-func (c *volumeCopy) report() link.CopyReport {
-	total, position := c.target.SizeKiB<<10, c.position.Load()
-	rep := link.CopyReport{TotalKiB: total >> 10, CopiedKiB: position >> 10}
-	select {
-	case <-c.done:
-		rep.Done, rep.CopiedKiB = true, rep.TotalKiB
-		return rep
-	default:
-	}
-	ms, covered := time.Since(c.started).Milliseconds(), position-c.resumedAt.Load()
-	if ms > 0 && covered > 0 {
-		rep.RateKiB = (c.written.Load() >> 10) * 1000 / ms
-		rep.RemainingMS = int64(float64(total-position) / float64(covered) * float64(ms))
-	}
-	return rep
 }
 
 // discardCopies stops the copies of the volumes that match, and removes their saved progress.
@@ -176,15 +126,15 @@ func (a *Agent) discardCopies(
 		delete(it.copies, v.UUID)
 		a.mu.Unlock()
 		if c != nil {
-			c.cancel()
+			c.Cancel()
 			select {
-			case <-c.done:
+			case <-c.Done():
 			case <-ctx.Done():
 				return ctx.Err()
 			}
 			a.raiseFreshness(it, a.requireAllFreshScans())
 		}
-		errs = errors.Join(errs, a.cleanUpCopy(ctx, v))
+		errs = errors.Join(errs, a.transfers.CleanUpCopy(ctx, v))
 	}
 	return errs
 }

@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"io"
-	"math"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -50,7 +48,7 @@ func (a *Agent) ensureOffer(it *workItem, name string, s link.Snapshot) (*link.O
 	resource, _ := link.ParseInstructionName(name)
 	sources := map[string]shipping.Offered{}
 	for _, v := range s.Volumes {
-		sources[v.UUID] = a.blockSource(resource, s.Name, v)
+		sources[v.UUID] = a.transfers.BlockSource(resource, s.Name, v)
 	}
 	at, stop, err := a.cfg.Offer(sources, s.OfferPorts)
 	if err != nil {
@@ -67,19 +65,6 @@ func (a *Agent) ensureOffer(it *workItem, name string, s link.Snapshot) (*link.O
 	}
 	it.offers[s.UUID] = o
 	return &o.at, nil
-}
-
-func (a *Agent) blockSource(resource, snapshot string, v link.SnapshotVolume) shipping.BlockSource {
-	return func(ctx context.Context) (io.ReaderAt, []shipping.Extent, int64, func() error, error) {
-		t := &transfer{a: a, job: link.ShipJob{Resource: resource}}
-		whole := &link.Copy{Origin: link.Origin{Snapshot: snapshot, UUID: v.UUID}, SizeKiB: math.MaxInt64 >> 10}
-		disk, extents, done, err := t.openCopySource(ctx,
-			link.ShipVolume{Number: v.Number, Suffix: v.Suffix, Pool: v.Pool}, link.Volume{Copy: whole})
-		if err != nil {
-			return nil, nil, 0, nil, err
-		}
-		return disk, extents, disk.Size(), done, nil
-	}
 }
 
 // withdrawOffers ends the offers that an instruction no longer requests, and waits until their snapshots are

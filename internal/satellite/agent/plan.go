@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/transfer"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
@@ -34,7 +35,7 @@ type resourcePlan struct {
 	steps       []plannedStep
 	volumes     []link.VolumeReport
 	// copies lists the volumes that can receive their data once no steps remain.
-	copies []copyTask
+	copies []transfer.CopyTask
 	// completed lists the keys of the devices and layers that were observed as complete. Their create grants
 	// no longer apply.
 	completed []string
@@ -194,10 +195,10 @@ func (p *resourcePlan) toAPI() []link.PlanStep {
 			Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
 	}
 	for _, c := range p.copies {
-		in := c.volume.Copy
-		out = append(out, link.PlanStep{Resource: resource, Volume: c.volume.Number, Layer: in.Layer,
-			Command: fmt.Sprintf("write %s (%d KiB)", c.target.Path, in.SizeKiB), Reason: describeCopy(in),
-			Effect: string(provider.EffectModify), Destructive: !c.target.Planned})
+		in := c.Volume.Copy
+		out = append(out, link.PlanStep{Resource: resource, Volume: c.Volume.Number, Layer: in.Layer,
+			Command: fmt.Sprintf("write %s (%d KiB)", c.Target.Path, in.SizeKiB), Reason: describeCopy(in),
+			Effect: string(provider.EffectModify), Destructive: !c.Target.Planned})
 	}
 	if p.err != nil {
 		out = append(out, link.PlanStep{Resource: resource, Problem: toProblem(p.err)})

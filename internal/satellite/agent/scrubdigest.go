@@ -10,13 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/satellite/rangedigest"
+	"github.com/holdfast-storage/holdfast/internal/satellite/transfer"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
 // digestRun reads a snapshot or a disk for a scrub in the background.
 type digestRun struct {
-	limiter bandwidthLimiter
+	limiter transfer.BandwidthLimiter
 	// report and cancel are guarded by Agent.mu. cancel is nil while the run is paused.
 	report link.DigestReport
 	cancel context.CancelFunc
@@ -57,9 +58,9 @@ func digestTaskOf(spec link.Resource) *link.DigestTask {
 // advanceDigest makes sure that a task runs unless it is paused, and returns its progress. The caller must hold mu.
 func (a *Agent) advanceDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) *link.DigestReport {
 	if it.digest == nil {
-		it.digest = &digestRun{limiter: newBandwidthLimiter(), report: link.DigestReport{ID: task.ID}}
+		it.digest = &digestRun{limiter: transfer.NewBandwidthLimiter(), report: link.DigestReport{ID: task.ID}}
 	}
-	it.digest.limiter.setLimit(task.RateKiB)
+	it.digest.limiter.SetLimit(task.RateKiB)
 	if it.digest.cancel == nil && !task.Paused {
 		a.startDigest(name, it, task, open)
 	}
@@ -104,7 +105,7 @@ func (a *Agent) readDigests(ctx context.Context, open digestOpener, ranges []v1.
 		allocated[i] = v1.Extent(e)
 	}
 	reader := rangedigest.New(disk, allocated, func(bytes int64) error {
-		run.limiter.wait(ctx, bytes)
+		run.limiter.Wait(ctx, bytes)
 		return ctx.Err()
 	})
 	for _, at := range ranges {
@@ -165,8 +166,7 @@ func (a *Agent) snapshotOpener(instruction string, s link.Snapshot) digestOpener
 		}
 		last := s.Digest.Ranges[len(s.Digest.Ranges)-1]
 		source.Copy.SizeKiB = (last.Offset + last.Length) >> 10
-		t := &transfer{a: a, job: link.ShipJob{Resource: resource}}
-		return t.openCopySource(ctx, link.ShipVolume{Number: source.Number, Pool: source.Pool}, source)
+		return a.transfers.OpenSource(ctx, resource, source)
 	}
 }
 
@@ -225,7 +225,8 @@ func (a *Agent) closeDecryptedSnapshots(ctx context.Context, spec link.Resource)
 		if !s.Delete || !s.Decrypted {
 			continue
 		}
-		if err := a.closeDecrypted(ctx, link.Volume{UUID: s.UUID}); err != nil { // the deletion then fails too
+		if err := a.transfers.CloseDecrypted(ctx,
+			link.Volume{UUID: s.UUID}); err != nil { // the deletion then fails too
 			a.cfg.Log.Warn("cannot close a decrypted snapshot", "res", spec.Name, "snapshot", s.Name, "err", err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func TestShutdownDoesNotFailTransfers(t *testing.T) {
 	a := New(Config{})
 	a.lifecycle.stop()
-	got := a.startTransfer(link.ShipJob{ID: "restore", Kind: link.ShipDownload}).report()
+	got := a.Transfers().Ship(link.ShipRequest{Jobs: []link.ShipJob{{ID: "restore", Kind: link.ShipDownload}}}).Jobs[0]
 	if got.Problem != nil || got.Done {
 		t.Errorf("a stopping satellite reports %+v", got)
 	}

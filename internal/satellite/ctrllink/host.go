@@ -46,7 +46,7 @@ func (s *Service) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.Snap
 	if err := s.admit(ctx, req.Fence, false); err != nil {
 		return v1.SnapshotExtents{}, err
 	}
-	return s.cfg.Agent.Extents(ctx, req)
+	return s.cfg.Agent.Transfers().Extents(ctx, req)
 }
 
 // Inventory implements link.Peer. A controller in safe mode has no session, so only its cluster is checked.

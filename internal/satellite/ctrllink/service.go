@@ -349,5 +349,5 @@ func (s *Service) Ship(ctx context.Context, req wire.ShipRequest) (wire.ShipResp
 	if err := s.admit(ctx, req.Fence, false); err != nil {
 		return wire.ShipResponse{}, err
 	}
-	return s.cfg.Agent.Ship(req), nil
+	return s.cfg.Agent.Transfers().Ship(req), nil
 }

@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func (t *transfer) snapshotDigest(ctx context.Context, v link.ShipVolume) (strin
 	var done func(bool) error
 	// ZFS creates the device of a snapshot asynchronously, and another reader may just be hiding it.
 	err = shipping.RequestRetry().Do(ctx, func() (err error) {
-		disk, done, err = t.open(ctx, snap.shipDevice, snap.access, false)
+		disk, done, err = t.open(ctx, snap.Device, snap.access, false)
 		return err
 	})
 	if err != nil {

@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string)
 	// Without --usages, DRBD's metadata at the end of the volume hides the file system. A file system with an
 	// external journal cannot be checked on its own. For it, blkid prints a second line, so fsckCommand does
 	// not recognize the output and the check is skipped.
-	r, err := t.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value",
+	r, err := t.m.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value",
 		"--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
 	if err != nil {
 		return "", fmt.Errorf("cannot probe for a file system on volume %d: %w", volume, err)
@@ -49,11 +49,11 @@ func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string)
 	if argv == nil {
 		return "", nil
 	}
-	r, err = t.a.cfg.Host.Run(ctx, hostio.Command(argv...))
+	r, err = t.m.cfg.Host.Run(ctx, hostio.Command(argv...))
 	output := strings.TrimSpace(string(r.Stdout) + string(r.Stderr))
 	switch {
 	case err != nil, strings.Contains(output, dirtyLogMessage):
-		t.a.cfg.Log.Warn("skipped the file system check of a backup", "res", t.job.Resource, "type", kind, "err", err)
+		t.m.cfg.Log.Warn("skipped the file system check of a backup", "res", t.job.Resource, "type", kind, "err", err)
 		return "", ctx.Err()
 	case r.ExitCode > maxOKCode:
 		return "", apierror.New(v1.FailUnknownError, "The file system of volume %d is corrupt in the backup.", volume).

@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -11,14 +11,14 @@ import (
 // extents returns the ranges of a snapshot that must be read: all allocated ranges or, if there is a base
 // snapshot, the ranges that may differ from it. If the storage provides neither, the entire snapshot is read.
 func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]shipping.Extent, error) {
-	if differ, ok := snap.shipper.(provider.Differ); ok {
-		t.a.transfers.metadataMu.Lock()
-		got, err := differ.Differences(ctx, t.a.cfg.Host, snap.pool, snap.observed, base.observed)
-		t.a.transfers.metadataMu.Unlock()
+	if differ, ok := snap.Shipper.(provider.Differ); ok {
+		t.m.metadataMu.Lock()
+		got, err := differ.Differences(ctx, t.m.cfg.Host, snap.Pool, snap.Observed, base.Observed)
+		t.m.metadataMu.Unlock()
 		if err == nil {
 			return clipExtents(got, snap.disk.Size()), nil
 		}
-		t.a.cfg.Log.Warn("cannot get the allocated ranges of a snapshot; reading all of it", "res",
+		t.m.cfg.Log.Warn("cannot get the allocated ranges of a snapshot; reading all of it", "res",
 			t.job.Resource, "err", err)
 	}
 	if sharer, ok := snap.disk.(hostio.BlockSharer); ok && base.disk != nil {

@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -9,15 +9,15 @@ import (
 // burstBytes is the burst size of a rate limit.
 const burstBytes = 64 << 10
 
-// bandwidthLimiter limits network throughput.
-type bandwidthLimiter struct{ limiter *rate.Limiter }
+// BandwidthLimiter limits network throughput.
+type BandwidthLimiter struct{ limiter *rate.Limiter }
 
-func newBandwidthLimiter() bandwidthLimiter {
-	return bandwidthLimiter{rate.NewLimiter(rate.Inf, burstBytes)}
+func NewBandwidthLimiter() BandwidthLimiter {
+	return BandwidthLimiter{rate.NewLimiter(rate.Inf, burstBytes)}
 }
 
-// setLimit sets the rate in KiB per second. Zero means unlimited.
-func (b bandwidthLimiter) setLimit(kib int64) {
+// SetLimit sets the rate in KiB per second. Zero means unlimited.
+func (b BandwidthLimiter) SetLimit(kib int64) {
 	want := rate.Inf
 	if kib > 0 {
 		want = rate.Limit(kib) * 1024
@@ -32,13 +32,13 @@ func (t *transfer) throttle(ctx context.Context, n int64) {
 	t.transferredBytes.Add(n)
 	// Small steps let the two limits overlap instead of adding up.
 	for ; n > 0; n -= burstBytes {
-		t.a.transfers.limiter.wait(ctx, min(n, burstBytes))
-		t.limiter.wait(ctx, min(n, burstBytes))
+		t.m.limiter.Wait(ctx, min(n, burstBytes))
+		t.limiter.Wait(ctx, min(n, burstBytes))
 	}
 }
 
-// wait blocks until the limit allows n more bytes, or until ctx is canceled.
-func (b bandwidthLimiter) wait(ctx context.Context, n int64) {
+// Wait blocks until the limit allows n more bytes, or until ctx is canceled.
+func (b BandwidthLimiter) Wait(ctx context.Context, n int64) {
 	for n > 0 && ctx.Err() == nil {
 		// A step takes at most a second, so that a new limit applies promptly.
 		step := min(n, int64(min(b.limiter.Limit(), burstBytes)))

@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // offerVolumes serves the volumes of a snapshot to a node of another cluster until the transfer ends.
 func (t *transfer) offerVolumes(ctx context.Context) (err error) {
-	if t.a.cfg.Offer == nil {
+	if t.m.cfg.Offer == nil {
 		return apierror.New(v1.FailImplementationError, "This satellite cannot serve volumes to other clusters.").
 			Because("it was built without support for shipping between clusters").Fix("Use another node.")
 	}
@@ -32,7 +32,7 @@ func (t *transfer) offerVolumes(ctx context.Context) (err error) {
 		t.volumes = append(t.volumes, rep)
 		t.mu.Unlock()
 	}
-	offer, stop, err := t.a.cfg.Offer(streams, t.job.Remote.Ports)
+	offer, stop, err := t.m.cfg.Offer(streams, t.job.Remote.Ports)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (t *transfer) deliverAll(ctx context.Context, to link.Delivery, streams map
 			return apierror.New(v1.FailInvalidRequest, "The target cluster does not expect all volumes.").
 				Because("it returned no port for '%s'", key).Fix("Ship the resource again.")
 		}
-		g.Go(func() error { return t.a.cfg.Deliver(ctx, to.Host, port, s) })
+		g.Go(func() error { return t.m.cfg.Deliver(ctx, to.Host, port, s) })
 	}
 	return g.Wait()
 }

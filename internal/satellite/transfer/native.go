@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -11,17 +11,17 @@ import (
 // nativeStream returns a snapshot as a stream in its storage's native format, or nil if its blocks must be
 // read instead.
 func (t *transfer) nativeStream(ctx context.Context, snap, base sourceSnapshot) (*shipping.NativeStream, error) {
-	sender, ok := snap.shipper.(provider.Sender)
-	if !ok || t.a.cfg.Disks == nil {
+	sender, ok := snap.Shipper.(provider.Sender)
+	if !ok || t.m.cfg.Disks == nil {
 		return nil, nil
 	}
-	cmd, bytes, err := sender.SendCommand(ctx, t.a.cfg.Host, snap.pool, snap.observed, base.observed)
+	cmd, bytes, err := sender.SendCommand(ctx, t.m.cfg.Host, snap.Pool, snap.Observed, base.Observed)
 	if err != nil || cmd == nil {
 		return nil, err
 	}
 	return &shipping.NativeStream{
 		Bytes: bytes,
-		Open:  func(ctx context.Context) (io.ReadCloser, error) { return t.a.cfg.Disks.OpenOutput(ctx, *cmd) },
+		Open:  func(ctx context.Context) (io.ReadCloser, error) { return t.m.cfg.Disks.OpenOutput(ctx, *cmd) },
 	}, nil
 }
 
@@ -31,5 +31,5 @@ func (t *transfer) nativeKiB(ctx context.Context, snap sourceSnapshot) (int64, e
 	if err != nil {
 		return 0, err
 	}
-	return min(full.Bytes/1024, snap.observed.SizeKiB), nil
+	return min(full.Bytes/1024, snap.Observed.SizeKiB), nil
 }

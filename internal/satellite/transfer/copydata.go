@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -35,11 +35,11 @@ type copyProgress struct {
 }
 
 // copyVolume copies a snapshot to a volume, starting at the last checkpoint.
-func (a *Agent) copyVolume(ctx context.Context, name string, c *volumeCopy) (err error) {
-	in := c.volume.Copy
-	t := &transfer{a: a, job: link.ShipJob{ID: c.volume.UUID, Kind: copyKind, Resource: in.Resource}}
-	v := link.ShipVolume{Number: c.volume.Number, Pool: in.Pool}
-	to, err := a.cfg.Disks.OpenDisk(ctx, c.target.Path, true)
+func (m *Manager) copyVolume(ctx context.Context, name string, c *Copy) (err error) {
+	in := c.Volume.Copy
+	t := &transfer{m: m, job: link.ShipJob{ID: c.Volume.UUID, Kind: copyKind, Resource: in.Resource}}
+	v := link.ShipVolume{Number: c.Volume.Number, Pool: in.Pool}
+	to, err := m.cfg.Disks.OpenDisk(ctx, c.Target.Path, true)
 	if err != nil {
 		return fmt.Errorf("cannot open the target of the copy: %w", err)
 	}
@@ -54,11 +54,11 @@ func (a *Agent) copyVolume(ctx context.Context, name string, c *volumeCopy) (err
 	}
 	c.resumedAt.Store(saved.Offset)
 	c.position.Store(saved.Offset)
-	a.cfg.Log.Info("copying a snapshot", "res", name, "vol", v.Number, "source", in.Resource, "offset", saved.Offset)
+	m.cfg.Log.Info("copying a snapshot", "res", name, "vol", v.Number, "source", in.Resource, "offset", saved.Offset)
 	if in.Node != "" {
-		return a.copyFromNode(ctx, name, c, copier, saved.Offset)
+		return m.copyFromNode(ctx, name, c, copier, saved.Offset)
 	}
-	from, extents, closeSource, err := t.openCopySource(ctx, v, c.volume)
+	from, extents, closeSource, err := t.openCopySource(ctx, v, c.Volume)
 	if err != nil {
 		return err
 	}
@@ -75,9 +75,9 @@ func (a *Agent) copyVolume(ctx context.Context, name string, c *volumeCopy) (err
 }
 
 // copyFromNode copies a snapshot that another node offers.
-func (a *Agent) copyFromNode(ctx context.Context, name string, c *volumeCopy, to *shipping.Copier, offset int64) error {
-	in := c.volume.Copy
-	offer, err := a.cfg.OpenRemote(link.Remote{Offer: in.Offer})
+func (m *Manager) copyFromNode(ctx context.Context, name string, c *Copy, to *shipping.Copier, offset int64) error {
+	in := c.Volume.Copy
+	offer, err := m.cfg.OpenRemote(link.Remote{Offer: in.Offer})
 	if err == nil {
 		err = to.RunRemote(ctx, offset, offer, in.UUID, in.SizeKiB<<10)
 	}
@@ -94,37 +94,37 @@ func (a *Agent) copyFromNode(ctx context.Context, name string, c *volumeCopy, to
 }
 
 // copier returns a Copier for the target. resumed is set if an earlier attempt may have written to it.
-func (c *volumeCopy) copier(ctx context.Context, to hostio.Disk, resumed bool) *shipping.Copier {
+func (c *Copy) copier(ctx context.Context, to hostio.Disk, resumed bool) *shipping.Copier {
 	out := &shipping.Copier{To: to, Size: to.Size(), Sync: to.Sync}
-	chunkBytes := c.pool.UnzeroedChunkKiB << 10
+	chunkBytes := c.Pool.UnzeroedChunkKiB << 10
 	switch {
-	case c.volume.Copy.Layer != v1.LayerTypeStorage:
+	case c.Volume.Copy.Layer != v1.LayerTypeStorage:
 		out.Zeros = shipping.WriteZeros
 	case chunkBytes > 0:
 		out.To = shipping.ZeroingTarget(to, chunkBytes, to.Size())
 		if !resumed { // a power failure may have interrupted the zeroing of a chunk
 			out.Zeros = shipping.SkipZeros
 		}
-	case c.target.ZeroFilled:
+	case c.Target.ZeroFilled:
 		out.Zeros = shipping.SkipZeros
 	}
 	out.OnBlock = func(end, bytes int64) error {
 		if c.written.Add(bytes) > c.maxWritten.Load() && bytes > 0 {
 			return errPoolFull
 		}
-		c.limiter.wait(ctx, bytes)
+		c.limiter.Wait(ctx, bytes)
 		c.position.Store(end)
 		return nil
 	}
 	return out
 }
 
-// applyLimits takes the rate limit and the pool's free space from a current plan. Other volumes use that space
+// ApplyLimits takes the rate limit and the pool's free space from a current plan. Other volumes use that space
 // too.
-func (c *volumeCopy) applyLimits(task copyTask) {
-	c.limiter.setLimit(task.volume.Copy.RateKiB)
+func (c *Copy) ApplyLimits(task CopyTask) {
+	c.limiter.SetLimit(task.Volume.Copy.RateKiB)
 	limit := int64(math.MaxInt64)
-	if space := task.pool.Space; task.target.Thin {
+	if space := task.Pool.Space; task.Target.Thin {
 		limit = c.written.Load() + (space.FreeKiB-space.TotalKiB*reservePercent/100)<<10
 	}
 	c.maxWritten.Store(limit)
@@ -140,7 +140,7 @@ func (t *transfer) openCopySource(
 		return nil, nil, nil, err
 	}
 	var closeSnapshot func(bool) error
-	if snap.disk, closeSnapshot, err = t.open(ctx, snap.shipDevice, snap.access, false); err != nil {
+	if snap.disk, closeSnapshot, err = t.open(ctx, snap.Device, snap.access, false); err != nil {
 		return nil, nil, nil, err
 	}
 	disk, done = snap.disk, func() error { return closeSnapshot(true) }
@@ -148,7 +148,7 @@ func (t *transfer) openCopySource(
 		extents = []shipping.Extent{{Length: in.SizeKiB << 10}}
 		if disk, err = t.openDecrypted(ctx, snap.access.Path, target); err == nil {
 			done = func() error {
-				return errors.Join(disk.Close(), t.a.closeDecrypted(context.WithoutCancel(ctx), target),
+				return errors.Join(disk.Close(), t.m.CloseDecrypted(context.WithoutCancel(ctx), target),
 					closeSnapshot(true))
 			}
 		}
@@ -167,7 +167,7 @@ func (t *transfer) openDecrypted(ctx context.Context, path string, target link.V
 		return nil, apierror.New(v1.FailNotFoundCryptKey, "The snapshot cannot be decrypted.").
 			Because("the master passphrase has not been entered").Fix("Enter it with 'encryption enter-passphrase'.")
 	}
-	if err := t.a.closeDecrypted(ctx, target); err != nil {
+	if err := t.m.CloseDecrypted(ctx, target); err != nil {
 		return nil, err
 	}
 	open := hostio.Command("cryptsetup", "open", "--readonly", "--tries", "1", "--key-file", "-", path,
@@ -177,55 +177,56 @@ func (t *transfer) openDecrypted(ctx context.Context, path string, target link.V
 	if err != nil {
 		return nil, err
 	}
-	disk, err := t.a.cfg.Disks.OpenDisk(ctx, "/dev/mapper/"+decryptedName(target), false)
+	disk, err := t.m.cfg.Disks.OpenDisk(ctx, "/dev/mapper/"+decryptedName(target), false)
 	if err != nil {
-		return nil, errors.Join(err, t.a.closeDecrypted(context.WithoutCancel(ctx), target))
+		return nil, errors.Join(err, t.m.CloseDecrypted(context.WithoutCancel(ctx), target))
 	}
 	return disk, nil
 }
 
 func decryptedName(target link.Volume) string { return "holdfast-copy-" + target.UUID }
 
-func (a *Agent) closeDecrypted(ctx context.Context, target link.Volume) error {
-	return provider.Execute(ctx, a.cfg.Host, provider.Step{
+// CloseDecrypted closes the decrypted source of a volume, if it is open.
+func (m *Manager) CloseDecrypted(ctx context.Context, target link.Volume) error {
+	return provider.Execute(ctx, m.cfg.Host, provider.Step{
 		Cmd:         new(hostio.Command("cryptsetup", "close", decryptedName(target))),
 		Why:         "close the decrypted snapshot",
 		OKExitCodes: []int{cryptsetupNotActive},
 	})
 }
 
-// cleanUpCopy removes what a copy may have left behind if the satellite was killed.
-func (a *Agent) cleanUpCopy(ctx context.Context, v link.Volume) error {
+// CleanUpCopy removes what a copy may have left behind if the satellite was killed.
+func (m *Manager) CleanUpCopy(ctx context.Context, v link.Volume) error {
 	if v.Copy != nil && v.Copy.Decrypt {
-		if err := a.closeDecrypted(ctx, v); err != nil {
+		if err := m.CloseDecrypted(ctx, v); err != nil {
 			return err
 		}
 	}
-	if a.cfg.StateDir == "" {
+	if m.cfg.StateDir == "" {
 		return nil
 	}
-	file := a.progressFile(link.ShipJob{ID: v.UUID, Kind: copyKind}, link.ShipVolume{Number: v.Number})
-	if err := a.cfg.Host.Remove(ctx, file); err != nil {
+	file := m.progressFile(link.ShipJob{ID: v.UUID, Kind: copyKind}, link.ShipVolume{Number: v.Number})
+	if err := m.cfg.Host.Remove(ctx, file); err != nil {
 		return fmt.Errorf("cannot remove the progress of a copy: %w", err)
 	}
 	return nil
 }
 
 // copyError returns an error that makes the controller abort the copy, because a retry would fail again.
-func copyError(name string, c *volumeCopy, err error) error {
+func copyError(name string, c *Copy, err error) error {
 	f := apierror.New(v1.FailStoragePoolConfigurationError, "Cannot copy the data to volume %d of resource '%s'.",
-		c.volume.Number, name).Because("%v", err).Wrap(err).Ref(link.RefFailedCopy, strconv.Itoa(c.volume.Number))
+		c.Volume.Number, name).Because("%v", err).Wrap(err).Ref(link.RefFailedCopy, strconv.Itoa(c.Volume.Number))
 	if errors.Is(err, errPoolFull) {
 		f.Code = v1.FailNotEnoughFreeSpace
-		return f.Because("storage pool '%s' would become full", c.volume.Pool).
+		return f.Because("storage pool '%s' would become full", c.Volume.Pool).
 			Fix("Extend the pool or choose another pool, and repeat the command.")
 	}
 	return f.Fix("Check the node's kernel log for a failed disk, a full pool or an overflowed snapshot, " +
 		"and repeat the command.")
 }
 
-func targetInUseError(name string, task copyTask) error {
-	return apierror.New(v1.FailInUse, "Cannot copy the data to volume %d of resource '%s'.", task.volume.Number, name).
-		Because("%s is open", task.target.Path).
+func targetInUseError(name string, task CopyTask) error {
+	return apierror.New(v1.FailInUse, "Cannot copy the data to volume %d of resource '%s'.", task.Volume.Number, name).
+		Because("%s is open", task.Target.Path).
 		Fix("Stop the process that uses it. The copy then continues automatically.")
 }

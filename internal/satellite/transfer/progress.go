@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -53,26 +53,26 @@ func (d downloadProgress) completedBytes(v link.ShipVolume) (n int64) {
 // is the same and unmodified. It is therefore not used for a restore test, whose file system check writes to
 // the device, or for an incremental download, which starts from a new copy of its base.
 func (t *transfer) resumePosition(
-	ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access,
+	ctx context.Context, v link.ShipVolume, d Device, access provider.Access,
 ) (downloadProgress, error) {
-	isNewDevice := d.observed == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
+	isNewDevice := d.Observed == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
 		return s.Effect == provider.EffectCreate
 	})
 	resumable := !t.job.CheckFileSystem && v.BaseUUID == "" && access.UnzeroedChunkBytes == 0
 	if !isNewDevice && resumable {
 		return loadProgress[downloadProgress](ctx, t, v), nil
 	}
-	if t.a.cfg.StateDir == "" {
+	if t.m.cfg.StateDir == "" {
 		return downloadProgress{}, nil
 	}
-	if err := t.a.cfg.Host.Remove(ctx, t.a.progressFile(t.job, v)); err != nil {
+	if err := t.m.cfg.Host.Remove(ctx, t.m.progressFile(t.job, v)); err != nil {
 		return downloadProgress{}, fmt.Errorf("cannot remove the progress of an earlier download: %w", err)
 	}
 	return downloadProgress{}, nil
 }
 
-func (a *Agent) progressFile(job link.ShipJob, v link.ShipVolume) string {
-	return path.Join(a.cfg.StateDir, fmt.Sprintf("%s-%s-%d%s.json", job.Kind, fileID(job), v.Number, v.Suffix))
+func (m *Manager) progressFile(job link.ShipJob, v link.ShipVolume) string {
+	return path.Join(m.cfg.StateDir, fmt.Sprintf("%s-%s-%d%s.json", job.Kind, fileID(job), v.Number, v.Suffix))
 }
 
 // fileID escapes a job's ID for use in a file name, because another cluster may have chosen the ID.
@@ -81,7 +81,7 @@ func fileID(job link.ShipJob) string { return url.PathEscape(job.ID) }
 // progressSaver returns a function that saves the progress of a transfer, so that it can resume after a
 // restart. If flush is not nil, it is called first to make the transferred data durable.
 func progressSaver[P any](ctx context.Context, t *transfer, v link.ShipVolume, flush func() error) func(P) error {
-	if t.a.cfg.StateDir == "" {
+	if t.m.cfg.StateDir == "" {
 		return nil
 	}
 	var last time.Time
@@ -97,7 +97,7 @@ func progressSaver[P any](ctx context.Context, t *transfer, v link.ShipVolume, f
 		if err != nil {
 			return err
 		}
-		return t.a.cfg.Host.WriteFile(ctx, hostio.File{Path: t.a.progressFile(t.job, v), Data: data})
+		return t.m.cfg.Host.WriteFile(ctx, hostio.File{Path: t.m.progressFile(t.job, v), Data: data})
 	}
 }
 
@@ -119,15 +119,15 @@ func (t *transfer) uploadSaver(ctx context.Context, v link.ShipVolume) func(ship
 // starts from the beginning.
 func loadProgress[P any](ctx context.Context, t *transfer, v link.ShipVolume) P {
 	var p, zero P
-	if t.a.cfg.StateDir == "" {
+	if t.m.cfg.StateDir == "" {
 		return zero
 	}
-	data, err := t.a.cfg.Host.ReadFile(ctx, t.a.progressFile(t.job, v))
+	data, err := t.m.cfg.Host.ReadFile(ctx, t.m.progressFile(t.job, v))
 	if err == nil {
 		err = json.Unmarshal(data, &p)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		t.a.cfg.Log.Warn("cannot read the progress of a transfer; starting from the beginning", "res",
+		t.m.cfg.Log.Warn("cannot read the progress of a transfer; starting from the beginning", "res",
 			t.job.Resource, "err", err)
 		return zero
 	}
@@ -135,32 +135,32 @@ func loadProgress[P any](ctx context.Context, t *transfer, v link.ShipVolume) P 
 }
 
 // sweepProgress removes the progress files of transfers that are no longer requested.
-func (a *Agent) sweepProgress(jobs []link.ShipJob) {
-	if a.cfg.StateDir == "" {
+func (m *Manager) sweepProgress(jobs []link.ShipJob) {
+	if m.cfg.StateDir == "" {
 		return
 	}
 	for _, prefix := range []string{string(link.ShipUpload) + "-", string(link.ShipDownload) + "-"} {
-		files, err := a.cfg.Host.Glob(a.lifecycle.ctx, path.Join(a.cfg.StateDir, prefix+"*.json"))
+		files, err := m.cfg.Host.Glob(m.cfg.Lifetime, path.Join(m.cfg.StateDir, prefix+"*.json"))
 		for _, f := range files {
 			if err == nil && !slices.ContainsFunc(jobs, func(j link.ShipJob) bool {
 				return strings.HasPrefix(path.Base(f), prefix+fileID(j))
 			}) {
-				err = a.cfg.Host.Remove(a.lifecycle.ctx, f)
+				err = m.cfg.Host.Remove(m.cfg.Lifetime, f)
 			}
 		}
 		if err != nil {
-			a.cfg.Log.Warn("failed to remove the progress files of old transfers", "err", err)
+			m.cfg.Log.Warn("failed to remove the progress files of old transfers", "err", err)
 		}
 	}
 }
 
-func (a *Agent) removeProgress(job link.ShipJob) {
-	if a.cfg.StateDir == "" || (job.Kind != link.ShipUpload && job.Kind != link.ShipDownload) {
+func (m *Manager) removeProgress(job link.ShipJob) {
+	if m.cfg.StateDir == "" || (job.Kind != link.ShipUpload && job.Kind != link.ShipDownload) {
 		return
 	}
 	for _, v := range slices.Backward(job.Volumes) {
-		if err := a.cfg.Host.Remove(a.lifecycle.ctx, a.progressFile(job, v)); err != nil {
-			a.cfg.Log.Warn("failed to remove the progress file of a transfer", "res", job.Resource, "err", err)
+		if err := m.cfg.Host.Remove(m.cfg.Lifetime, m.progressFile(job, v)); err != nil {
+			m.cfg.Log.Warn("failed to remove the progress file of a transfer", "res", job.Resource, "err", err)
 		}
 	}
 }

@@ -1,75 +1,35 @@
-package agent
+package transfer
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
-	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// shipDevice is a snapshot device as observed by a fresh scan.
-type shipDevice struct {
-	shipper  provider.Shipper
-	pool     provider.Pool
-	state    provider.PoolState
-	snap     provider.Volume
-	observed *provider.ObservedDevice
-}
-
-// findSnapshotDevice scans the storage for the device of a snapshot.
-func (t *transfer) findSnapshotDevice(
-	ctx context.Context, v link.ShipVolume, snapshot, uuid string,
-) (d shipDevice, err error) {
-	spec := link.Resource{
-		Name:      link.SnapshotsOf(t.job.Resource),
-		Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}},
-	}
-	t.a.mu.Lock()
-	pools := maps.Clone(t.a.pools)
-	t.a.mu.Unlock()
-	planning := &planner{
-		a:    t.a,
-		ctx:  ctx,
-		spec: spec,
-		view: t.a.observeFor(ctx, spec, pools, t.a.requireFreshScans(spec, pools)),
-	}
-	pool, prov, obs, err := planning.poolOf(poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool})
-	if err != nil {
-		return d, err
-	}
-	shipper, ok := prov.(provider.Shipper)
-	if !ok {
-		return d, apierror.New(v1.FailSnapshotsNotSupported, "Snapshots in storage pool '%s' cannot be shipped.",
-			pool.Name).
-			Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of kind %s.",
-			capability.Names(capability.Shippable|capability.Thin)).Ref("StorPool", pool.Name)
-	}
-	name := shipper.SnapshotName(StorageName(t.job.Resource, v.Suffix, v.Number), snapshot)
-	return shipDevice{
-		shipper:  shipper,
-		pool:     pool,
-		state:    obs.Pools[pool.Name],
-		snap:     provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
-		observed: findDevice(obs, pool.Name, name),
-	}, nil
+// Device is a snapshot device as observed by a fresh scan.
+type Device struct {
+	Shipper  provider.Shipper
+	Pool     provider.Pool
+	State    provider.PoolState
+	Snap     provider.Volume
+	Observed *provider.ObservedDevice
 }
 
 // open opens the contents of a snapshot. The caller must call the returned function to close it, which also
 // finalizes a snapshot that was written.
 func (t *transfer) open(
-	ctx context.Context, d shipDevice, access provider.Access, write bool,
+	ctx context.Context, d Device, access provider.Access, write bool,
 ) (hostio.Disk, func(complete bool) error, error) {
-	disks := t.a.cfg.Disks
+	disks := t.m.cfg.Disks
 	if disks == nil {
 		return nil, nil, apierror.New(v1.FailImplementationError, "This satellite cannot read its volumes.").
 			Fix("Report this as a bug.")
@@ -77,9 +37,9 @@ func (t *transfer) open(
 	// Only the last of several readers may deactivate the device.
 	// ZFS exposes all snapshots of a volume together.
 	device, _, _ := strings.Cut(access.Path, "@")
-	t.a.transfers.addReaders(device, 1)
+	t.m.addReaders(device, 1)
 	release := func(deactivate bool) error {
-		if t.a.transfers.addReaders(device, -1) > 0 || !deactivate {
+		if t.m.addReaders(device, -1) > 0 || !deactivate {
 			return nil
 		}
 		return t.runSteps(context.WithoutCancel(ctx), access.Close)
@@ -88,10 +48,10 @@ func (t *transfer) open(
 		return nil, nil, errors.Join(err, release(false))
 	}
 	disk, err := disks.OpenDisk(ctx, access.Path, write)
-	if err == nil && !write && disk.Size() < d.observed.SizeKiB<<10 {
+	if err == nil && !write && disk.Size() < d.Observed.SizeKiB<<10 {
 		// The missing part would be restored as zeros, and no checksum would show it.
 		err = errors.Join(
-			fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.observed.SizeKiB),
+			fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.Observed.SizeKiB),
 			disk.Close())
 	}
 	if err != nil {
@@ -108,15 +68,6 @@ func (t *transfer) open(
 		}
 		return release(true)
 	}, nil
-}
-
-func (t *transfer) runSteps(ctx context.Context, steps []provider.Step) error {
-	for _, st := range steps {
-		if err := t.a.runStep(ctx, t.job.Resource, plannedStep{Step: st, layer: v1.LayerTypeStorage}); err != nil {
-			return stepError(t.job.Resource, plannedStep{Step: st, volume: -1}, err)
-		}
-	}
-	return nil
 }
 
 // upload uploads one volume of a snapshot as an object.
@@ -164,8 +115,8 @@ func (t *transfer) openSource(
 	rep = link.ShipVolumeReport{
 		Number:       v.Number,
 		Suffix:       v.Suffix,
-		SizeKiB:      snap.observed.SizeKiB,
-		AllocatedKiB: snap.observed.AllocatedKiB,
+		SizeKiB:      snap.Observed.SizeKiB,
+		AllocatedKiB: snap.Observed.AllocatedKiB,
 	}
 	if err == nil && src.Native != nil {
 		// The size that ZFS reports for a snapshot excludes the blocks that it shares with its volume.
@@ -179,12 +130,12 @@ func (t *transfer) openBlocks(
 	ctx context.Context, snap, base sourceSnapshot,
 ) (src shipping.Source, done func() error, err error) {
 	var closeSnap, closeBase func(bool) error
-	if snap.disk, closeSnap, err = t.open(ctx, snap.shipDevice, snap.access, false); err != nil {
+	if snap.disk, closeSnap, err = t.open(ctx, snap.Device, snap.access, false); err != nil {
 		return src, nil, err
 	}
 	src.Data, done = snap.disk, func() error { return closeSnap(true) }
-	if base.observed != nil {
-		if base.disk, closeBase, err = t.open(ctx, base.shipDevice, base.access, false); err != nil {
+	if base.Observed != nil {
+		if base.disk, closeBase, err = t.open(ctx, base.Device, base.access, false); err != nil {
 			return src, nil, errors.Join(err, done())
 		}
 		src.Base, done = base.disk, func() error { return errors.Join(closeBase(true), closeSnap(true)) }
@@ -197,7 +148,7 @@ func (t *transfer) openBlocks(
 
 // sourceSnapshot is a complete snapshot with the expected UUID. The zero value means no snapshot.
 type sourceSnapshot struct {
-	shipDevice
+	Device
 	access provider.Access
 	// disk is nil until the device is opened.
 	disk hostio.Disk
@@ -217,15 +168,15 @@ func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot
 	if err != nil {
 		return sourceSnapshot{}, err
 	}
-	access, err := d.shipper.PlanRead(d.pool, d.snap, d.observed)
-	return sourceSnapshot{shipDevice: d, access: access}, err
+	access, err := d.Shipper.PlanRead(d.Pool, d.Snap, d.Observed)
+	return sourceSnapshot{Device: d, access: access}, err
 }
 
 // download restores one volume of a snapshot from its objects.
 func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	var d shipDevice
+	var d Device
 	var access provider.Access
-	err = t.a.withRoom(ctx, t.job.Resource, func() (err error) {
+	err = t.m.cfg.WithRoom(ctx, t.job.Resource, func() (err error) {
 		d, err = t.findSnapshotDevice(ctx, v, t.job.Snapshot, v.UUID)
 		if err == nil {
 			access, err = t.planTarget(ctx, v, d)
@@ -236,13 +187,13 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		return rep, err
 	}
 	if access.Path == "" {
-		rep.SizeKiB = d.observed.SizeKiB
+		rep.SizeKiB = d.Observed.SizeKiB
 		return rep, nil
 	}
 	defer func() {
 		// Scan again. According to an earlier scan, a complete snapshot would be lost, and an incomplete one
 		// would need no cleanup.
-		_, scanErr := t.findSnapshotDevice(t.a.lifecycle.ctx, v, t.job.Snapshot, v.UUID)
+		_, scanErr := t.findSnapshotDevice(t.m.cfg.Lifetime, v, t.job.Snapshot, v.UUID)
 		err = cmp.Or(err, scanErr)
 	}()
 	from, err := t.resumePosition(ctx, v, d, access)
@@ -255,7 +206,7 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 	}
 	// An earlier attempt may have been interrupted while it zeroed a chunk, or may have replayed a journal.
 	mayHaveStrayData := access.UnzeroedChunkBytes > 0 || t.job.CheckFileSystem
-	if mayHaveStrayData && d.observed != nil && v.BaseUUID == "" {
+	if mayHaveStrayData && d.Observed != nil && v.BaseUUID == "" {
 		err = disk.ZeroRange(0, disk.Size())
 	}
 	if err == nil {
@@ -276,22 +227,22 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 
 // planTarget plans write access to a snapshot device. The device starts out zeroed or as a copy of the base
 // snapshot.
-func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevice) (provider.Access, error) {
+func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d Device) (provider.Access, error) {
 	if v.BaseUUID == "" {
-		return d.shipper.PlanReceive(d.pool, d.state, d.snap, d.observed)
+		return d.Shipper.PlanReceive(d.Pool, d.State, d.Snap, d.Observed)
 	}
 	base, err := t.findSnapshotDevice(ctx, v, v.BaseSnapshot, v.BaseUUID)
 	if err != nil {
 		return provider.Access{}, err
 	}
-	receiver, ok := d.shipper.(provider.IncrementalReceiver)
+	receiver, ok := d.Shipper.(provider.IncrementalReceiver)
 	if !ok {
 		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported,
-			"Storage pool '%s' cannot receive an incremental snapshot.", d.pool.Name).
-			Because("the pool is of kind %s", d.pool.Kind).
-			Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.pool.Name)
+			"Storage pool '%s' cannot receive an incremental snapshot.", d.Pool.Name).
+			Because("the pool is of kind %s", d.Pool.Kind).
+			Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.Pool.Name)
 	}
-	return receiver.PlanReceiveIncremental(d.pool, d.state, d.snap, d.observed, base.snap, base.observed)
+	return receiver.PlanReceiveIncremental(d.Pool, d.State, d.Snap, d.Observed, base.Snap, base.Observed)
 }
 
 // writeTarget returns the target through which a snapshot's disk is written.
@@ -352,4 +303,12 @@ func explainReadError(key string, err error) error {
 		return apiErr.Fix("Use another backup: object %s does not match its manifest.", key)
 	}
 	return apiErr.Fix("Check that the remote is reachable from this node, and run the command again.")
+}
+
+func (t *transfer) findSnapshotDevice(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (Device, error) {
+	return t.m.cfg.FindSnapshot(ctx, t.job.Resource, v, snapshot, uuid)
+}
+
+func (t *transfer) runSteps(ctx context.Context, steps []provider.Step) error {
+	return t.m.cfg.RunSteps(ctx, t.job.Resource, steps)
 }

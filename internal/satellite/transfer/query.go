@@ -1,4 +1,4 @@
-package agent
+package transfer
 
 import (
 	"context"
@@ -15,13 +15,13 @@ const maxExtents = 1 << 16
 // Extents returns the ranges of a snapshot device that a backup would read. It fails while a backup of the
 // resource is running on this node, because Extents deactivates the snapshot devices afterwards and the
 // backup may be reading them.
-func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error) {
-	if a.isTransferring(req.Resource) {
+func (m *Manager) Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error) {
+	if m.isTransferring(req.Resource) {
 		return v1.SnapshotExtents{}, apierror.New(v1.FailInUse, "The snapshots of resource '%s' are being read.",
 			req.Resource).
 			Because("a backup is in progress").Fix("Try again when the backup has finished.")
 	}
-	t := &transfer{a: a, job: link.ShipJob{Resource: req.Resource, Snapshot: req.Snapshot}}
+	t := &transfer{m: m, job: link.ShipJob{Resource: req.Resource, Snapshot: req.Snapshot}}
 	snap, base, err := t.findWithBase(ctx, req.Volume)
 	if err != nil {
 		return v1.SnapshotExtents{}, err
@@ -30,7 +30,7 @@ func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.Snapsh
 	if err != nil {
 		return v1.SnapshotExtents{}, err
 	}
-	out := v1.SnapshotExtents{SizeBytes: snap.observed.SizeKiB * 1024}
+	out := v1.SnapshotExtents{SizeBytes: snap.Observed.SizeKiB * 1024}
 	for _, e := range src.Extents {
 		out.Extents = append(out.Extents, v1.Extent(e))
 	}
@@ -38,10 +38,10 @@ func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.Snapsh
 	return out, done()
 }
 
-func (a *Agent) isTransferring(resource string) bool {
-	a.transfers.mu.Lock()
-	defer a.transfers.mu.Unlock()
-	for _, t := range a.transfers.byID {
+func (m *Manager) isTransferring(resource string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.byID {
 		if t.job.Resource == resource && !t.isFinished() {
 			return true
 		}

@@ -1,7 +1,13 @@
-package agent
+// Package transfer moves the data of snapshots: to and from remotes for backups, and into new volumes for clones.
+//
+// This work takes hours, so it runs beside the agent's reconciliation, and saves its progress to resume after a
+// restart. It reaches the storage only through the agent, which finds the devices and executes the steps that open
+// them.
+package transfer
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +17,8 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
@@ -18,13 +26,39 @@ import (
 // a transfer may have been unable to notify the node.
 const transferLease = 5 * time.Minute
 
-// transferSet holds the node's backup transfers.
-type transferSet struct {
+// Config holds the dependencies of a Manager.
+type Config struct {
+	// These fields are those of agent.Config.
+	Host       hostio.Host
+	Disks      hostio.DiskOpener
+	Log        *slog.Logger
+	StateDir   string
+	OpenRemote func(link.Remote) (shipping.Store, error)
+	Offer      func(streams map[string]shipping.Offered, ports []link.PortRange) (at link.Offer, stop func(), err error)
+	Deliver    func(ctx context.Context, host string, port int, s shipping.Offered) error
+
+	// FindSnapshot scans the storage for the device of a snapshot.
+	FindSnapshot func(ctx context.Context, resource string, v link.ShipVolume, snapshot, uuid string) (Device, error)
+	// RunSteps executes steps of a storage provider.
+	RunSteps func(ctx context.Context, resource string, steps []provider.Step) error
+	// WithRoom calls f, and purges trash if f needs its space.
+	WithRoom func(ctx context.Context, resource string, f func() error) error
+	// Problem converts an error for a report.
+	Problem func(error) *v1.ApiCallRc
+	// Go starts a goroutine for which the satellite waits when it stops. Lifetime ends at that time.
+	Go       func(func()) error
+	Lifetime context.Context
+}
+
+// Manager runs the transfers and the block copies of a node.
+type Manager struct {
+	cfg Config
+
 	mu    sync.Mutex
 	byID  map[string]*transfer
 	lease *time.Timer
 	// limiter limits the combined bandwidth of all transfers.
-	limiter bandwidthLimiter
+	limiter BandwidthLimiter
 	// metadataMu is held while a thin pool's metadata is read.
 	metadataMu sync.Mutex
 	// readers counts the transfers and copies that have a snapshot device open, by path. It is guarded by mu.
@@ -33,31 +67,32 @@ type transferSet struct {
 	swept bool
 }
 
-func newTransferSet() *transferSet {
-	return &transferSet{byID: map[string]*transfer{}, limiter: newBandwidthLimiter(), readers: map[string]int{}}
+// New returns a Manager.
+func New(cfg Config) *Manager {
+	return &Manager{cfg: cfg, byID: map[string]*transfer{}, limiter: NewBandwidthLimiter(), readers: map[string]int{}}
 }
 
 // addReaders changes the number of readers of a device, and returns the new number.
-func (s *transferSet) addReaders(path string, n int) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.readers[path] += n
-	if s.readers[path] == 0 {
-		delete(s.readers, path)
+func (m *Manager) addReaders(path string, n int) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.readers[path] += n
+	if m.readers[path] == 0 {
+		delete(m.readers, path)
 	}
-	return s.readers[path]
+	return m.readers[path]
 }
 
 // transfer is a job that has been started.
 type transfer struct {
-	a      *Agent
+	m      *Manager
 	job    link.ShipJob
 	store  shipping.Store
 	cancel context.CancelFunc
 	// limiter enforces the job's share of its remote's bandwidth limit.
-	limiter bandwidthLimiter
+	limiter BandwidthLimiter
 	// leaseExpired is true if the transfer was stopped because no controller renewed it. It is guarded by
-	// transferSet.mu.
+	// Manager.mu.
 	leaseExpired bool
 	// totalBytes, readBytes and transferredBytes track the progress.
 	totalBytes, readBytes, transferredBytes atomic.Int64
@@ -73,20 +108,20 @@ type transfer struct {
 }
 
 // Ship sets the node's backup jobs. It starts new jobs and stops jobs that are no longer requested.
-func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
-	a.transfers.mu.Lock()
-	defer a.transfers.mu.Unlock()
-	if a.transfers.lease != nil {
-		a.transfers.lease.Stop()
+func (m *Manager) Ship(req link.ShipRequest) link.ShipResponse {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.lease != nil {
+		m.lease.Stop()
 	}
-	a.transfers.limiter.setLimit(req.RateKiB)
+	m.limiter.SetLimit(req.RateKiB)
 	var out link.ShipResponse
-	if !a.transfers.swept {
-		a.sweepProgress(req.Jobs)
-		a.transfers.swept = true
+	if !m.swept {
+		m.sweepProgress(req.Jobs)
+		m.swept = true
 	}
 	for _, job := range req.Jobs {
-		t, started := a.transfers.byID[job.ID]
+		t, started := m.byID[job.ID]
 		if started && t.leaseExpired {
 			if !t.isFinished() {
 				// Wait for the old transfer to stop, because two transfers would overwrite each other's data.
@@ -96,14 +131,14 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 			started = false
 		}
 		if !started {
-			t = a.startTransfer(job)
-			a.transfers.byID[job.ID] = t
+			t = m.startTransfer(job)
+			m.byID[job.ID] = t
 		}
-		t.limiter.setLimit(job.RateKiB)
+		t.limiter.SetLimit(job.RateKiB)
 		t.sendTo(job.Deliver)
 		out.Jobs = append(out.Jobs, t.report())
 	}
-	for id, t := range a.transfers.byID {
+	for id, t := range m.byID {
 		if slices.ContainsFunc(req.Jobs, func(j link.ShipJob) bool { return j.ID == id }) {
 			continue
 		}
@@ -112,38 +147,38 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 			out.CleaningUp = append(out.CleaningUp, id)
 			continue
 		}
-		delete(a.transfers.byID, id)
-		a.removeProgress(t.job)
+		delete(m.byID, id)
+		m.removeProgress(t.job)
 	}
 	slices.Sort(out.CleaningUp)
-	if len(a.transfers.byID) > 0 {
-		a.transfers.lease = time.AfterFunc(transferLease, a.expireTransfers)
+	if len(m.byID) > 0 {
+		m.lease = time.AfterFunc(transferLease, m.expireTransfers)
 	}
 	return out
 }
 
 // expireTransfers stops all transfers. They resume if a controller requests them again.
-func (a *Agent) expireTransfers() {
-	a.transfers.mu.Lock()
-	defer a.transfers.mu.Unlock()
-	for _, t := range a.transfers.byID {
+func (m *Manager) expireTransfers() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.byID {
 		t.leaseExpired = true
 		t.cancel()
 	}
 }
 
-func (a *Agent) startTransfer(job link.ShipJob) *transfer {
+func (m *Manager) startTransfer(job link.ShipJob) *transfer {
 	job.Kind = link.ShipKind(strings.TrimSuffix(string(job.Kind), link.ShipExtended))
-	t := &transfer{a: a, job: job, limiter: newBandwidthLimiter(), destination: make(chan link.Delivery, 1)}
-	t.limiter.setLimit(job.RateKiB)
+	t := &transfer{m: m, job: job, limiter: NewBandwidthLimiter(), destination: make(chan link.Delivery, 1)}
+	t.limiter.SetLimit(job.RateKiB)
 	for _, v := range job.Volumes {
 		for _, o := range v.Objects {
 			t.totalBytes.Add(o.Bytes)
 		}
 	}
 	var ctx context.Context
-	ctx, t.cancel = context.WithCancel(a.lifecycle.ctx)
-	err := a.lifecycle.start(func() { t.finish(t.run(ctx)) })
+	ctx, t.cancel = context.WithCancel(m.cfg.Lifetime)
+	err := m.cfg.Go(func() { t.finish(t.run(ctx)) })
 	if err != nil {
 		t.finish(err)
 	}
@@ -153,15 +188,15 @@ func (a *Agent) startTransfer(job link.ShipJob) *transfer {
 // finish records the result of the transfer. A transfer that is interrupted by the satellite's shutdown has
 // no result, because a reported failure would abort a transfer that the next process can resume.
 func (t *transfer) finish(err error) {
-	if err != nil && t.a.lifecycle.ctx.Err() != nil {
+	if err != nil && t.m.cfg.Lifetime.Err() != nil {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.finished = true
 	if err != nil {
-		t.problem = toProblem(err)
-		t.a.cfg.Log.Warn("backup transfer failed", "res", t.job.Resource, "snapshot", t.job.Snapshot, "op",
+		t.problem = t.m.cfg.Problem(err)
+		t.m.cfg.Log.Warn("backup transfer failed", "res", t.job.Resource, "snapshot", t.job.Snapshot, "op",
 			t.job.Kind, "err", err)
 	}
 	t.cancel()
@@ -194,12 +229,12 @@ func (t *transfer) run(ctx context.Context) error {
 	if t.job.Kind == link.ShipOffer {
 		return t.offerVolumes(ctx)
 	}
-	if t.a.cfg.OpenRemote == nil {
+	if t.m.cfg.OpenRemote == nil {
 		return apierror.New(v1.FailImplementationError, "This satellite cannot access remotes.").
 			Because("it was built without support for remotes").Fix("Use another node.")
 	}
 	var err error
-	if t.store, err = t.a.cfg.OpenRemote(t.job.Remote); err != nil {
+	if t.store, err = t.m.cfg.OpenRemote(t.job.Remote); err != nil {
 		return err
 	}
 	if l, ok := t.store.(shipping.Listener); ok {
