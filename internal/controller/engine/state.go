@@ -34,7 +34,9 @@ func loadState(ctx context.Context, db store.Store) (*storedState, error) {
 				s.journal[r.Key] = abridged(decodeJournalEntry(r.Data))
 				continue
 			case store.KindSafeMode:
-				s.bad = append(s.bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
+				if store.RequiresSafeMode(r.Kind, r.Key) {
+					s.bad = append(s.bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
+				}
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {

@@ -71,7 +71,7 @@ func Update(tx *model.Tx, id string, change func(*model.Operation)) {
 // marked as canceled. Its result supersedes the alerts of earlier operations of its kind for its resources.
 func End(tx *model.Tx, id string, err error) {
 	Update(tx, id, func(op *model.Operation) {
-		op.Ended, op.Effect, op.Args, op.Retry = &tx.Now, "", nil, nil
+		op.Ended, op.Effect, op.Params, op.Retry = &tx.Now, "", model.OperationParams{}, nil
 		if err != nil {
 			op.Problem = ProblemOf(err)
 		}

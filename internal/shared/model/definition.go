@@ -35,7 +35,7 @@ type Definition struct {
 	// BackupOverdue is set while the newest intact backup is older than the resource's RPO.
 	BackupOverdue bool `json:",omitempty"`
 	// AutoSnapshotFailure is set while automatic snapshots are failing; nil otherwise.
-	AutoSnapshotFailure *AutoSnapshotFailure `json:"Unsnapped,omitempty"`
+	AutoSnapshotFailure *AutoSnapshotFailure `json:",omitempty"`
 	// DataLost is when the last diskful replica was removed. It is nil if the resource has a diskful replica
 	// or has never had one.
 	DataLost *time.Time `json:",omitempty"`
@@ -56,7 +56,7 @@ type AutoSnapshotFailure struct {
 	// Since is when the first snapshot failed.
 	Since time.Time
 	// Reason is why the first snapshot failed.
-	Reason string `json:"Why"`
+	Reason string
 }
 
 // Rollback is the state of a rollback to a snapshot. A rollback deletes the replicas and creates new replicas
@@ -68,15 +68,15 @@ type Rollback struct {
 	Snapshot string
 	// SafetySnapshot is the name of the snapshot that preserves the data from before the rollback. It is
 	// deleted once the new replicas exist.
-	SafetySnapshot string `json:"Safety,omitempty"`
+	SafetySnapshot string `json:",omitempty"`
 	// MissingReplicas lists the former replicas that have not been replaced yet.
-	MissingReplicas []Resource `json:"Lacking,omitempty"`
+	MissingReplicas []Resource `json:",omitempty"`
 	// RestoredUUIDs lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that
 	// the rollback has taken effect.
-	RestoredUUIDs []string `json:"Restored,omitempty"`
+	RestoredUUIDs []string `json:",omitempty"`
 	// BlockedReason is why the missing replicas cannot be created now; the controller retries. It is empty if
 	// nothing blocks them.
-	BlockedReason string `json:"Blocked,omitempty"`
+	BlockedReason string `json:",omitempty"`
 }
 
 // Clone describes the source and the progress of a cloned resource.
@@ -108,7 +108,7 @@ type DRBDDefinition struct {
 	// Transport is the DRBD transport type; empty selects the default.
 	Transport string `json:",omitempty"`
 	// FormerPeers lists deleted replicas that may still occupy a slot in DRBD's metadata.
-	FormerPeers []FormerPeer `json:"Former,omitempty"`
+	FormerPeers []FormerPeer `json:",omitempty"`
 }
 
 // FormerPeer is a deleted replica that all diskful nodes must forget (drbdsetup forget-peer). Until they do,
@@ -120,12 +120,12 @@ type FormerPeer struct {
 	// NodeID is the DRBD node ID that the replica had.
 	NodeID int
 	// Sequence identifies the current request to forget the peer.
-	Sequence int64 `json:"Order"`
+	Sequence int64
 	// SecondPass is set for the second request, which is sent after all nodes have completed the first.
-	SecondPass bool `json:"Again,omitempty"`
+	SecondPass bool `json:",omitempty"`
 	// HadDisk is set if the replica was ever diskful. Its peers may then have a bitmap for it, which is not
 	// valid for any other replica.
-	HadDisk bool `json:"Disk,omitempty"`
+	HadDisk bool `json:",omitempty"`
 }
 
 // VolumeDefinition is one volume of a resource definition.
@@ -167,13 +167,13 @@ type Resize struct {
 	NetKiB int64 `json:",omitempty"`
 	// PreviousEndKiB is the previous size of the largest device below DRBD. No data was ever written beyond
 	// this offset. It is 0 if unknown.
-	PreviousEndKiB int64 `json:"EndKiB,omitempty"`
+	PreviousEndKiB int64 `json:",omitempty"`
 	// DiskUUIDs lists the UUIDs of the diskful volumes that existed when the step that zeroes the new space
 	// started. If the set of disks changes after that, the resize restarts from the first step.
-	DiskUUIDs []string `json:"Disks,omitempty"`
+	DiskUUIDs []string `json:",omitempty"`
 	// Coordinator is the node that performs the steps that run once for the whole resource; empty if there is
 	// none.
-	Coordinator string `json:"Node,omitempty"`
+	Coordinator string `json:",omitempty"`
 }
 
 // Volume returns the volume definition with the given number.
@@ -207,7 +207,7 @@ type Resource struct {
 	// BorrowedSharedSpace is set if the replica uses volumes that a replica on another node owns. It is the name of
 	// the shared space that holds these volumes. It is empty for a replica that owns its storage. See package
 	// sharedpool.
-	BorrowedSharedSpace string `json:"Standby,omitempty"`
+	BorrowedSharedSpace string `json:",omitempty"`
 	// EBSInitiator is set if the replica attaches the volumes that were created by the replica on an EBS
 	// target node.
 	EBSInitiator bool `json:",omitempty"`
@@ -216,10 +216,10 @@ type Resource struct {
 	// DeletionCount counts how often deletion was requested. A deletion can be canceled and requested again;
 	// the count keeps a report about the earlier deletion from being mistaken for a report about the current
 	// one.
-	DeletionCount int `json:"Deletions,omitempty"`
+	DeletionCount int `json:",omitempty"`
 	// DiskRemovalCount counts how often the removal of the disk was started, for the same purpose as
 	// DeletionCount.
-	DiskRemovalCount int `json:"Removals,omitempty"`
+	DiskRemovalCount int `json:",omitempty"`
 	// Created is when the satellite first reported the replica; nil until then.
 	Created *time.Time `json:",omitempty"`
 	// DRBD holds the replica's DRBD settings; nil if the layer stack has no DRBD.
@@ -231,7 +231,7 @@ type Resource struct {
 	ToggleTo DisklessKind `json:",omitempty"`
 	// MayHaveFormerDisk is set while the replica is about to get a disk after the removal of its previous
 	// disk was canceled halfway. The previous disk may then still exist with its data.
-	MayHaveFormerDisk bool `json:"FormerDisk,omitempty"`
+	MayHaveFormerDisk bool `json:",omitempty"`
 	// LayerIDs holds the identifiers of devices that were taken over from LINSTOR; see link.VolumeReport.
 	LayerIDs map[string]string `json:",omitempty"`
 }
@@ -261,29 +261,29 @@ type ReplicaDRBD struct {
 	Discard   []string `json:",omitempty"`
 	// RetractDiscard lists the peers for which a discard did not take effect and must be canceled. Otherwise
 	// DRBD might keep the discard-my-data flag and apply it as soon as it reaches the peer.
-	RetractDiscard []string `json:"Retract,omitempty"`
+	RetractDiscard []string `json:",omitempty"`
 	// Restart requests that a diskless replica is taken down and brought up again. DRBD then forgets the
 	// newest data generation that the replica has seen, so the replica can connect to peers with older data.
 	Restart bool `json:",omitempty"`
 	// MarkUpToDate requests that the replica declares its data UpToDate. It is used if all replicas have the
 	// same data and all are Outdated.
-	MarkUpToDate bool `json:"Trust,omitempty"`
+	MarkUpToDate bool `json:",omitempty"`
 	// RepairRequested is when the actions above were requested, so that a request without effect can expire.
 	// It is nil if no action is pending.
-	RepairRequested *time.Time `json:"RejoinOrdered,omitempty"`
+	RepairRequested *time.Time `json:",omitempty"`
 	// Attempts counts the unsuccessful reconnect attempts by peer.
 	Attempts map[string]ReconnectAttempts `json:",omitempty"`
 	// PendingDiscard is a request to discard the replica's data that waits until a snapshot has preserved the
 	// data; nil if there is none.
-	PendingDiscard *PendingDiscard `json:"Yield,omitempty"`
+	PendingDiscard *PendingDiscard `json:",omitempty"`
 }
 
 // ReconnectAttempts counts how often two nodes were reconnected while their state did not change.
 type ReconnectAttempts struct {
 	// StateKey identifies the state of the two nodes during the attempts.
-	StateKey string `json:"Situation"`
+	StateKey string
 	// Count is the number of attempts, and Last is the time of the latest attempt.
-	Count int `json:"Times"`
+	Count int
 	Last  time.Time
 }
 
@@ -291,14 +291,14 @@ type ReconnectAttempts struct {
 // peers.
 type PendingDiscard struct {
 	// Survivors lists the nodes whose data replaces the replica's data. They all have the same data.
-	Survivors []string `json:"To"`
+	Survivors []string
 	// Snapshot is the name of the snapshot that preserves the discarded data.
 	Snapshot string
 	// Requested is when the discard was requested.
-	Requested time.Time `json:"Ordered"`
+	Requested time.Time
 	// Modified is set if the replica was in use after the snapshot was taken. The snapshot does not contain
 	// those writes, so the discard is not executed.
-	Modified bool `json:"Used,omitempty"`
+	Modified bool `json:",omitempty"`
 }
 
 // Toggle is the phase of a change between diskful and diskless. The values are the API's resource flags.

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"errors"
+	"reflect"
 	"runtime"
 	"sync"
 
@@ -104,6 +106,20 @@ func (r reader) read(records []record) {
 // decodeOptions select the behavior of encoding/json, except that a record is not validated in a separate pass.
 var decodeOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// unmarshal decodes a record. It uses the successor of encoding/json, because decoding dominates the start of a
-// large cluster.
-func unmarshal(data []byte, v any) error { return json.Unmarshal(data, v, decodeOptions) }
+// currentOptions fail for a record that may have to be migrated.
+var currentOptions = json.JoinOptions(decodeOptions, json.RejectUnknownMembers(true))
+
+// Decode decodes a record, or any value that contains stored types, from the current or an earlier format. It uses the
+// successor of encoding/json, because decoding dominates the start of a large cluster.
+func Decode[T any](data []byte, v *T) error {
+	err := json.Unmarshal(data, v, currentOptions)
+	if !errors.Is(err, json.ErrUnknownName) {
+		return err
+	}
+	data, err = migrate(data, reflect.TypeFor[T]())
+	if err != nil {
+		return err
+	}
+	*v = *new(T)
+	return json.Unmarshal(data, v, decodeOptions)
+}

@@ -12,9 +12,9 @@ type Membership struct {
 	// DiskHiddenFrom lists the nodes whose DRBD configuration must still list the replica as diskless
 	// although it is getting an empty disk, because DRBD on those nodes would count the vote of that disk.
 	// The list may contain AllNodes.
-	DiskHiddenFrom []string `json:"Unannounced,omitempty"`
+	DiskHiddenFrom []string `json:",omitempty"`
 	// Isolated lists the peers to which the replica must not connect for now. It is sorted.
-	Isolated []Isolation `json:"Apart,omitempty"`
+	Isolated []Isolation `json:",omitempty"`
 }
 
 // Stage determines whether the other nodes include a replica in replication.
@@ -38,7 +38,7 @@ const AllNodes = "*"
 // Isolation is a peer to which a replica deliberately does not connect.
 type Isolation struct {
 	Node   string
-	Reason IsolationReason `json:"Why"`
+	Reason IsolationReason
 }
 
 // IsolationReason is why a replica does not connect to a peer. Package membership explains each reason.

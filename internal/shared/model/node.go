@@ -39,14 +39,14 @@ type Node struct {
 	Interfaces []NetInterface    `json:",omitempty"`
 	// ActiveInterface is the name of the interface through which the controller connects to the satellite;
 	// empty if there is none.
-	ActiveInterface string `json:"Active,omitempty"`
+	ActiveInterface string `json:",omitempty"`
 	// Identity is the fingerprint of the satellite's key. Once it is set, no other host is accepted as this
 	// node. It is empty before the first connection and without TLS.
 	Identity string `json:",omitempty"`
 	// TrustsOldCA is set from a rotation of the cluster's CA until the satellite presents a new certificate.
 	TrustsOldCA bool `json:",omitempty"`
 	// HostReplacedAt is when another host was allowed to take the node's place; nil if that never happened.
-	HostReplacedAt *time.Time `json:"Adopted,omitempty"`
+	HostReplacedAt *time.Time `json:",omitempty"`
 	// RecoveredFrom is the ID of the former cluster whose records on this node have been recovered or skipped.
 	RecoveredFrom string `json:",omitempty"`
 	// MergedRecords is, in safe mode, the digest of the node's records that have been recovered or skipped.

@@ -28,8 +28,8 @@ type Operation struct {
 	Transfer string `json:",omitempty"`
 	// Retry is set while the operation is waiting for a remote that has failed.
 	Retry *Retry `json:",omitempty"`
-	// Args holds the parameters that the kind needs in later steps. Secrets must be encrypted.
-	Args map[string]string `json:",omitempty"`
+	// Params holds what the kind needs in later steps. Secrets must be encrypted.
+	Params OperationParams `json:",omitzero"`
 
 	Started time.Time
 	// Rev is the revision in which the operation was requested. It orders operations with the same start time.

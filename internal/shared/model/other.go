@@ -13,9 +13,11 @@ import (
 type Controller struct {
 	Props map[string]string
 	// WrappedKey is the wrapped master key; nil until a master passphrase is set. The API never exposes it.
-	WrappedKey *masterkey.Record `json:"Crypt,omitempty"`
+	WrappedKey *masterkey.Record `json:",omitempty"`
 	// KeyRecoveredFrom is the ID of the former cluster from which the master key was recovered, if it was.
 	KeyRecoveredFrom string `json:",omitempty"`
+	// Format is the newest format that the records may have; 0 means 1.
+	Format int `json:",omitempty"`
 }
 
 // Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and
@@ -80,10 +82,10 @@ type SnapshotDefinition struct {
 	// Group are taken together.
 	Group string `json:",omitempty"`
 	// ScheduledAt is the scheduled time of an automatic snapshot; nil for other snapshots.
-	ScheduledAt *time.Time `json:"Automatic,omitempty"`
+	ScheduledAt *time.Time `json:",omitempty"`
 	// ReplicasIdentical is set if the snapshot was taken on all nodes at a moment when all their disks held the same
 	// data.
-	ReplicasIdentical bool `json:"Same,omitempty"`
+	ReplicasIdentical bool `json:",omitempty"`
 	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
 	Taken *time.Time `json:",omitempty"`
 	// Sources is set for a snapshot that was fetched from a backup. It holds the identity of the resource that was
@@ -187,9 +189,9 @@ type Origin struct {
 	Source string
 	// DataID is equal for all replicas that have identical data in the range that DRBD replicates. It is
 	// empty if DRBD has to compare the replicas.
-	DataID string `json:"Same,omitempty"`
+	DataID string `json:",omitempty"`
 	// ExternalMetadata is set if DRBD's metadata was not on the same device as the data.
-	ExternalMetadata bool `json:"MetaApart,omitempty"`
+	ExternalMetadata bool `json:",omitempty"`
 	// OldMetadata is that of link.DRBDVolume.
 	OldMetadata link.Range `json:",omitzero"`
 	// Copy is set while the data must be copied, because the volume cannot share the snapshot's blocks. Copied

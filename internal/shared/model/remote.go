@@ -41,7 +41,7 @@ type Remote struct {
 	// Cluster is the ID of the remote cluster.
 	Cluster string `json:",omitempty"`
 	// RunsHoldfast is set if the remote cluster runs Holdfast rather than LINSTOR.
-	RunsHoldfast bool `json:"Holdfast,omitempty"`
+	RunsHoldfast bool `json:",omitempty"`
 	// Fingerprint pins the SHA-256 hash of the remote controller's certificate if no trusted CA has signed
 	// it.
 	Fingerprint string `json:",omitempty"`
@@ -99,7 +99,7 @@ type Damage struct {
 	// Backup is the backup's ID on the remote, and Resource is the name of its resource.
 	Backup, Resource string
 	Kind             DamageKind
-	Reason           string `json:"Why"`
+	Reason           string
 	// Since is when the damage was detected.
 	Since time.Time
 }

@@ -44,7 +44,7 @@ func replayIndexed[T any, P interface {
 		return nil
 	}
 	v := P(new(T))
-	if err := unmarshal(c.Data, v); err != nil {
+	if err := Decode(c.Data, v); err != nil {
 		return fmt.Errorf("cannot read %s: %w", c.Kind, err)
 	}
 	v.intern(s)

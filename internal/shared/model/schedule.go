@@ -10,7 +10,7 @@ type Schedule struct {
 	FullCron string
 	IncCron  string `json:",omitempty"`
 	// RestoreTestCron is the cron expression for restore tests of the newest backup; empty disables them.
-	RestoreTestCron string `json:"DrillCron,omitempty"`
+	RestoreTestCron string `json:",omitempty"`
 	// KeepLocal and KeepRemote are the numbers of full backups to keep, each with its incrementals; nil keeps
 	// all.
 	KeepLocal  *int `json:",omitempty"`

@@ -43,7 +43,7 @@ type Target struct {
 	// ReplacedChecksum is set if the target was adopted from LINSTOR Gateway. It is the checksum of the
 	// configuration file that LINSTOR Gateway wrote, and permits nodes to overwrite a file with that
 	// checksum.
-	ReplacedChecksum string `json:"Replaces,omitempty"`
+	ReplacedChecksum string `json:",omitempty"`
 	// Stopped is set if the target must not be served on any node.
 	Stopped bool `json:",omitempty"`
 	// Deleting is when deletion was requested; nil if the target is not being deleted.

@@ -52,12 +52,12 @@ type Transfer struct {
 	// SnapshotUUID is the UUID of the snapshot. OwnsSnapshot is set if the snapshot was created for this
 	// transfer.
 	SnapshotUUID string `json:",omitempty"`
-	OwnsSnapshot bool   `json:"Own,omitempty"`
+	OwnsSnapshot bool   `json:",omitempty"`
 	// Backup is the backup's ID on the remote.
 	Backup string `json:",omitempty"`
 	// Node is the node that executes the transfer. PreferredNode is the node that the user requested, if any.
 	Node          string `json:",omitempty"`
-	PreferredNode string `json:"Wanted,omitempty"`
+	PreferredNode string `json:",omitempty"`
 	// Incremental allows sending only the changes since the last backup. Base is the ID of the transfer that
 	// created that backup; it is empty until a base has been chosen.
 	Incremental bool   `json:",omitempty"`
@@ -70,7 +70,7 @@ type Transfer struct {
 	// Schedule is the schedule that started the transfer, if any. Retries is the number of earlier failed
 	// attempts.
 	Schedule string `json:",omitempty"`
-	Retries  int    `json:"Try,omitempty"`
+	Retries  int    `json:",omitempty"`
 	// Objects lists the objects that a backup creates on the remote, or that a deletion removes.
 	Objects []string `json:",omitempty"`
 	// DownloadOnly makes a restore keep the downloaded snapshot without creating replicas from it.
@@ -89,11 +89,11 @@ type Transfer struct {
 	Rollback string `json:",omitempty"`
 	// CreatedDefinition is the UUID of the resource definition that a restore created; empty if it created
 	// none.
-	CreatedDefinition string `json:"Made,omitempty"`
+	CreatedDefinition string `json:",omitempty"`
 	Phase             TransferPhase
 	// Requested is when the transfer was requested. Started and Ended are when it started and ended; nil
 	// until then.
-	Requested time.Time  `json:"Begun"`
+	Requested time.Time
 	Started   *time.Time `json:",omitempty"`
 	Ended     *time.Time `json:",omitempty"`
 	// Taken is the time of the data in a backup of an existing snapshot; nil if the snapshot was taken for
@@ -146,7 +146,7 @@ type Destination struct {
 // LinstorReceiver is the node of a LINSTOR cluster that waits for a snapshot.
 type LinstorReceiver struct {
 	// CallbackID identifies the transfer in that cluster's callbacks. It is known only to the two clusters.
-	CallbackID string `json:"Call"`
+	CallbackID string
 	// Host and Ports are set once the node is listening. Ports is indexed by volume number.
 	Host  string      `json:",omitempty"`
 	Ports map[int]int `json:",omitempty"`
@@ -171,9 +171,9 @@ type Sender struct {
 type LinstorSender struct {
 	// Remote is the sender's name for this cluster, and CallbackID is its name for the transfer.
 	Remote     string
-	CallbackID string `json:"Call"`
+	CallbackID string
 	// Notified is set once the sender has been notified of the destination.
-	Notified bool `json:"Told,omitempty"`
+	Notified bool `json:",omitempty"`
 }
 
 // Active reports whether the transfer has not ended yet.

@@ -214,7 +214,7 @@ type recordKind struct {
 func kindOf[T any](name string, put func(*World, *T), table func(*World) sortedMap) recordKind {
 	return recordKind{name: name, table: table, read: func(data []byte, s *interner) (func(*World), error) {
 		v := new(T)
-		if err := unmarshal(data, v); err != nil {
+		if err := Decode(data, v); err != nil {
 			return nil, fmt.Errorf("cannot read %s: %w", name, err)
 		}
 		if v, ok := any(v).(internable); ok {

@@ -14,10 +14,8 @@ import (
 )
 
 const (
-	kindName = "gateway"
-	// The arguments of an operation identify its target and the state that it waits for.
-	argKind, argID, argGoal = "kind", "id", "goal"
-	goalDeleted             = "deleted"
+	kindName    = "gateway"
+	goalDeleted = "deleted"
 )
 
 func workflow() operation.Workflow {
@@ -57,13 +55,13 @@ func Start(tx *model.Tx, t *model.Target) string {
 	tx.PutTarget(&next)
 	for _, op := range slices.Collect(tx.Operations.All) {
 		sameTarget := op.Kind == kindName && op.Resources[0] == t.Definition
-		if op.Running() && sameTarget && op.Args[argGoal] != goal(t) {
+		if op.Running() && sameTarget && op.Params.Gateway.Goal != goal(t) {
 			supersede(tx, op)
 		}
 	}
 	op := model.Operation{ID: tx.NewUUID(), Kind: kindName, Resources: []string{t.Definition},
 		Subject: string(t.Kind) + " " + t.ID,
-		Args:    map[string]string{argKind: string(t.Kind), argID: t.ID, argGoal: goal(t)},
+		Params:  model.OperationParams{Gateway: model.GatewayParams{Kind: string(t.Kind), ID: t.ID, Goal: goal(t)}},
 		// The request reports a failure, and the alert "service" covers a target that is not served.
 		Background: true, NoAlert: true}
 	operation.Start(tx, op)
@@ -87,9 +85,9 @@ func goal(t *model.Target) string {
 }
 
 func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Duration, error) {
-	t, exists := tx.Targets.Get(op.Args[argKind], op.Args[argID])
+	t, exists := tx.Targets.Get(op.Params.Gateway.Kind, op.Params.Gateway.ID)
 	switch {
-	case !exists && op.Args[argGoal] != goalDeleted:
+	case !exists && op.Params.Gateway.Goal != goalDeleted:
 		supersede(tx, op) // for example, the target was reverted to an external file
 		return 0, nil
 	case !exists || IsSettled(tx.World, t):
@@ -102,7 +100,7 @@ func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Du
 }
 
 func phase(w *model.World, op *model.Operation) string {
-	t, exists := w.Targets.Get(op.Args[argKind], op.Args[argID])
+	t, exists := w.Targets.Get(op.Params.Gateway.Kind, op.Params.Gateway.ID)
 	if !exists {
 		return ""
 	}

@@ -308,7 +308,7 @@ func (m *merge) updateOperation(id string, ended *time.Time) {
 	}
 	next := *op
 	if ended != nil {
-		next.Ended, next.Effect, next.Args, next.Retry = ended, "", nil, nil
+		next.Ended, next.Effect, next.Params, next.Retry = ended, "", model.OperationParams{}, nil
 	}
 	next.NoAlert = true
 	next.Problem = &v1.ApiCallRc{RetCode: v1.FailUnknownError,

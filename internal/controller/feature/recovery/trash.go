@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -60,7 +59,7 @@ func isEncrypted(e *model.TrashEntry) bool {
 func decodeTrash(node, key string, data []byte) (*trashRecord, error) {
 	const maxIDBytes = 64
 	r := new(trashRecord)
-	c := checker{json.Unmarshal(data, r)}
+	c := checker{model.Decode(data, r)}
 	e, k := &r.Entry, &r.Disk
 	c.require(key == link.TrashRecordPrefix+e.ID && e.ID != "" && len(e.ID) <= maxIDBytes, "its ID is invalid")
 	c.require(k.Node == node && len(e.Disks)+len(e.Purging) == 0, "it describes the disk of another node")

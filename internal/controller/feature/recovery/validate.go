@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,11 +49,11 @@ func (w *witness) decode(records link.Records) error {
 		}
 		var c checker
 		if key == link.NodeRecord {
-			c.err = json.Unmarshal(r.Data, &w.node)
+			c.err = model.Decode(r.Data, &w.node)
 			c.node(&w.node)
 		} else {
 			record := new(resourceRecord)
-			c.err = json.Unmarshal(r.Data, record)
+			c.err = model.Decode(r.Data, record)
 			c.require(model.Key(record.Resource.Definition.Name) == key, "it describes another resource")
 			c.require(contains(record.Resource.members(), w.name), "it does not mention the node")
 			c.resource(&record.Resource, &record.Group)

@@ -47,7 +47,7 @@ func Drain(tx *model.Tx, pool *model.Pool, in v1.MoveRequest) ([]v1.ApiCallRc, e
 		}
 	}
 	return p.start(model.Operation{Kind: kindDrain, Subject: pool.Location().String(),
-		Args: map[string]string{argNode: pool.Node, argPool: pool.Name}},
+		Params: model.OperationParams{Moves: model.MoveParams{Drained: pool.Location()}}},
 		"Storage pool "+pool.Location().String()+" has no replicas or snapshots, and is excluded from placement.")
 }
 

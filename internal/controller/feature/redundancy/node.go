@@ -2,7 +2,6 @@ package redundancy
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/operation"
@@ -73,7 +72,7 @@ func ensureOperation(tx *model.Tx, n Need) string {
 		}
 	}
 	op.ID = tx.NewUUID()
-	op.Args = map[string]string{argCount: strconv.Itoa(len(unplanned(tx.World, &op)))}
+	op.Params.Moves.Count = len(unplanned(tx.World, &op))
 	operation.Start(tx, op)
 	return op.ID
 }

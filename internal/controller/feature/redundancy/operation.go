@@ -26,13 +26,6 @@ const (
 	kindRebalance   = "rebalance"
 )
 
-// Keys in Operation.Args. argCount is the initial number of moves; argNode and argPool name a drained pool.
-const (
-	argCount = "moves"
-	argNode  = "node"
-	argPool  = "pool"
-)
-
 // kindsByPriority returns the names of the kinds, most urgent first.
 func kindsByPriority() []string {
 	return []string{kindRebuild, kindEviction, kindEvacuation, kindAdjustment, kindDrain, kindMove, kindAutoDiskful,
@@ -116,7 +109,7 @@ func phase(w *model.World, op *model.Operation) string {
 }
 
 func progress(w *model.World, op *model.Operation) *v1.BackupProgress {
-	total := max(1, numberOr(op.Args[argCount], 1))
+	total := max(1, op.Params.Moves.Count)
 	done := 100 * (total - len(unplanned(w, op)))
 	for _, d := range planned(w, op.ID) {
 		done -= 100 * len(d.Moves.Moves)
@@ -201,8 +194,7 @@ func endFinished(tx *model.Tx) {
 			operation.Update(tx, op.ID, func(op *model.Operation) { op.Canceled = true })
 			operation.End(tx, op.ID, nil)
 		case op.Kind == kindDrain && op.Problem == nil && !op.Canceled:
-			drained := model.Location{Node: op.Args[argNode], Pool: op.Args[argPool]}
-			operation.End(tx, op.ID, checkEmpty(tx.World, drained))
+			operation.End(tx, op.ID, checkEmpty(tx.World, op.Params.Moves.Drained))
 		default:
 			operation.End(tx, op.ID, nil)
 		}

@@ -244,11 +244,11 @@ func (p *planner) start(op model.Operation, nothingToDo string) ([]v1.ApiCallRc,
 			steps = append(steps, describeMove(resource, m))
 		}
 	}
-	op.Args = replica.WithProp(op.Args, argCount, strconv.Itoa(len(steps)))
+	op.Params.Moves.Count = len(steps)
 	operation.Start(p.tx, op)
 	out := []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + op.Kind + " of " + op.Subject + " has started.",
 		ObjRefs: map[string]string{v1.RefOperation: op.ID}},
-		{RetCode: v1.MaskInfo, Message: "Planned steps: " + op.Args[argCount] + ".",
+		{RetCode: v1.MaskInfo, Message: "Planned steps: " + strconv.Itoa(len(steps)) + ".",
 			Details: strings.Join(steps, "\n"), ObjRefs: map[string]string{v1.RefPlanDetail: "moves"}}}
 	if len(p.skipped) > 0 {
 		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Details: strings.Join(p.skipped, "\n"),

@@ -151,7 +151,8 @@ func cloneStatus(w *model.World, r *route.Request) (v1.ResourceDefinitionCloneSt
 func missingCloneReason(w *model.World, source, name string) string {
 	for op := range w.Operations.All {
 		isClone := op.Kind == cloning.KindName && op.RaisesAlert()
-		if isClone && model.Key(op.Resources[0]) == model.Key(source) && model.Key(op.Resources[1]) == model.Key(name) {
+		if isClone && model.Key(op.Resources[0]) == model.Key(source) &&
+			model.Key(op.Destination()) == model.Key(name) {
 			return "the last attempt failed: " + op.Problem.Cause
 		}
 	}

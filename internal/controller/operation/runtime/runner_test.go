@@ -162,7 +162,8 @@ func TestClonePassphraseIsStoredEncrypted(t *testing.T) {
 			v1.ResourceDefinitionCloneRequest{Name: "cc", VolumePassphrases: []string{"top secret"}})
 		time.Sleep(time.Second) // simulated time
 		op := slices.Collect(c.World().Operations.All)[0]
-		if stored, _ := json.Marshal(op); len(op.Args) != 1 || strings.Contains(string(stored), "top secret") {
+		if stored, _ := json.Marshal(op); len(op.Params.Clone.Passphrases) != 1 ||
+			strings.Contains(string(stored), "top secret") {
 			t.Errorf("the operation is stored as %s", stored)
 		}
 	})

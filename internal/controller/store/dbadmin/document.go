@@ -280,14 +280,14 @@ func parse(r io.Reader) (document, error) {
 			return doc, invalidExport("record %d: %s %q is a duplicate", i, r.Kind, r.Key)
 		}
 		seen[id] = true
-		if r.Kind == store.KindSafeMode {
+		if store.RequiresSafeMode(r.Kind, r.Key) {
 			doc.safeModeReason = decodeSafeModeReason(r.Data)
 		}
 	}
 	if i := slices.IndexFunc(doc.Bad, Problem.requiresSafeMode); i >= 0 {
 		doc.safeModeReason = doc.Bad[i].Reason
 	}
-	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return r.Kind == store.KindSafeMode })
+	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return store.RequiresSafeMode(r.Kind, r.Key) })
 	return doc, nil
 }
 

@@ -2,9 +2,7 @@ package backingup
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,8 +15,6 @@ import (
 // A batch is an operation that waits for the restores of many resources. Each of them also has its own operation.
 const (
 	batchKindName = "restore-all"
-	// argTotal is the number of restores, argDone the number of successes, and argFailed the names of the others.
-	argTotal, argDone, argFailed = "total", "done", "failed"
 	// maxWarnings bounds the size of an operation's record.
 	maxWarnings = 100
 )
@@ -28,15 +24,15 @@ func batchKind() operation.Kind {
 		Cancel: cancelBatch, Phase: func(w *model.World, op *model.Operation) string {
 			left := slices.DeleteFunc(activeInBatch(w, op.ID),
 				func(t *model.Transfer) bool { return !IsDownloading(t) })
-			return fmt.Sprintf("%d of %s resources remain to be downloaded", len(left), op.Args[argTotal])
+			return fmt.Sprintf("%d of %d resources remain to be downloaded", len(left), op.Params.Batch.Total)
 		}}
 }
 
 // StartBatch starts the operation for the transfers whose Batch is id. failed names the resources without a transfer.
 func StartBatch(tx *model.Tx, id, remote string, transfers int, failed []string) {
 	operation.Start(tx, model.Operation{ID: id, Kind: batchKindName, Resources: []string{""}, Background: true,
-		Subject: "resources from " + remote, Args: map[string]string{
-			argTotal: strconv.Itoa(transfers + len(failed)), argDone: "0", argFailed: strings.Join(failed, " ")}})
+		Subject: "resources from " + remote,
+		Params:  model.OperationParams{Batch: model.BatchParams{Total: transfers + len(failed), Failed: failed}}})
 }
 
 // Warn adds a warning to an operation, if it is running.
@@ -51,13 +47,11 @@ func Warn(tx *model.Tx, id string, rc v1.ApiCallRc) {
 // recordInBatch counts the result of a transfer, whose own record may be deleted before the batch ends.
 func recordInBatch(tx *model.Tx, t *model.Transfer) {
 	operation.Update(tx, t.Batch, func(op *model.Operation) {
-		op.Args = maps.Clone(op.Args)
-		if t.Problem != "" {
-			op.Args[argFailed] += " " + t.Definition
-			return
+		if batch := &op.Params.Batch; t.Problem != "" {
+			batch.Failed = append(slices.Clip(batch.Failed), t.Definition)
+		} else {
+			batch.Succeeded++
 		}
-		done, _ := strconv.Atoi(op.Args[argDone])
-		op.Args[argDone] = strconv.Itoa(done + 1)
 	})
 }
 
@@ -77,9 +71,9 @@ func stepBatch(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (ti
 		return time.Minute, nil
 	}
 	var err error
-	if done, total := op.Args[argDone], op.Args[argTotal]; done != total {
-		err = apierror.New(v1.FailUnknownError, "Only %s of %s resources were restored.", done, total).
-			Because("these have failed: %.1000s", strings.Join(strings.Fields(op.Args[argFailed]), ", ")).
+	if batch := op.Params.Batch; batch.Succeeded != batch.Total {
+		err = apierror.New(v1.FailUnknownError, "Only %d of %d resources were restored.", batch.Succeeded, batch.Total).
+			Because("these have failed: %.1000s", strings.Join(batch.Failed, ", ")).
 			Fix("See 'operation list' for the causes. Repeating the command restores only the missing resources.")
 	}
 	operation.End(tx, op.ID, err)

@@ -6,7 +6,6 @@ package maintenance
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -20,9 +19,6 @@ import (
 const (
 	kindEnter = "maintenance-start"
 	kindExit  = "maintenance-end"
-	// Keys in Operation.Args. argServices lists the resources whose services have to run elsewhere.
-	argForce    = "force"
-	argServices = "services"
 	// moveTimeout limits how long services may take to stop, and to start on another node.
 	moveTimeout = 3 * time.Minute
 	// pollInterval is needed because the operations are not woken by the reports about replicas.
@@ -54,7 +50,6 @@ func waits(w *model.World, d *model.Definition) (out []operation.Wait) {
 // Enter puts a node into maintenance mode. It returns the ID of the operation that waits for its services to move,
 // and warnings about the resources that would be interrupted if the node went offline.
 func Enter(tx *model.Tx, n *model.Node, in v1.MaintenanceEnter) (id string, warnings []v1.ApiCallRc, err error) {
-	args := map[string]string{}
 	switch risks := risksOf(tx.World, n.Name); {
 	case n.Maintenance != nil:
 		return "", nil, refusal(n.Name).Because("it is in that mode already").
@@ -67,17 +62,14 @@ func Enter(tx *model.Tx, n *model.Node, in v1.MaintenanceEnter) (id string, warn
 		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: risks,
 			Message: "Resources are at risk while node '" + n.Name + "' is offline."})
 	}
-	if in.Force {
-		args[argForce] = "true"
-	}
 	services, others := usersOf(tx.World, n.Name)
-	args[argServices] = strings.Join(services, " ")
+	params := model.MaintenanceParams{Force: in.Force, Services: services}
 	if len(others) > 0 {
 		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.MaskWarn, Details: summarize(others),
 			Message:    "Applications on node '" + n.Name + "' are using resources.",
 			Correction: "Move or stop them before you take the node offline."})
 	}
-	return start(tx, n, kindEnter, sessionOf(tx.World, n.Name), args), warnings, nil
+	return start(tx, n, kindEnter, sessionOf(tx.World, n.Name), params), warnings, nil
 }
 
 func refusal(node string) *apierror.Error {
@@ -90,12 +82,12 @@ func riskError(node, risks string) error {
 }
 
 // start starts an operation, which supersedes the node's previous operation.
-func start(tx *model.Tx, n *model.Node, kind, session string, args map[string]string) string {
+func start(tx *model.Tx, n *model.Node, kind, session string, params model.MaintenanceParams) string {
 	next := *n
 	next.Maintenance = &model.Maintenance{Operation: tx.NewUUID(), Session: session}
 	tx.PutNode(&next)
 	operation.Start(tx, model.Operation{ID: next.Maintenance.Operation, Kind: kind, Subject: n.Name,
-		Resources: []string{""}, Background: true, Args: args})
+		Resources: []string{""}, Background: true, Params: model.OperationParams{Maintenance: params}})
 	return next.Maintenance.Operation
 }
 
@@ -155,7 +147,7 @@ func stepEnter(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (ti
 	if pending := pendingService(tx.World, op); pending != "" {
 		problem = refusal(op.Subject).Because("it timed out %s", pending).
 			Fix("Check the satellites' logs. If drbd-reactor runs the services, evict them with it first.")
-	} else if risks := risksOf(tx.World, op.Subject); risks != "" && op.Args[argForce] == "" {
+	} else if risks := risksOf(tx.World, op.Subject); risks != "" && !op.Params.Maintenance.Force {
 		problem = riskError(op.Subject, risks) // something has failed since the request
 	}
 	switch {
@@ -172,14 +164,14 @@ func pendingService(w *model.World, op *model.Operation) string {
 	if services, _ := usersOf(w, op.Subject); len(services) > 0 {
 		return "waiting for the services of '" + services[0] + "' to stop"
 	}
-	for name := range strings.FieldsSeq(op.Args[argServices]) {
+	for _, name := range op.Params.Maintenance.Services {
 		isRunning := slices.ContainsFunc(replica.Replicas(w, name), func(r *model.Resource) bool {
 			return r.Node != op.Subject && replica.IsInUse(w, r)
 		})
 		if t, ok := w.TargetOf(name); ok {
 			isRunning = gateway.IsSettled(w, t)
 		}
-		if !isRunning && op.Args[argForce] == "" {
+		if !isRunning && !op.Params.Maintenance.Force {
 			return "waiting for the services of '" + name + "' to start on another node"
 		}
 	}

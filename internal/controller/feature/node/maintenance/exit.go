@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// Keys in Operation.Args. argReadySince is when a restarted node became ready.
-	argAfterRestart = "after-restart"
-	argReadySince   = "ready-since"
 	// returnTimeout limits how long an exit waits for the satellite. The resync has no limit.
 	returnTimeout = 30 * time.Minute
 	// settleTime is how long a restarted node must stay ready. An upgrade restarts the satellite shortly before the
@@ -25,17 +22,12 @@ const (
 // Exit starts the operation that ends the maintenance mode of a node, and returns its ID. The node must be in
 // that mode.
 func Exit(tx *model.Tx, n *model.Node, in v1.MaintenanceExit) (string, error) {
-	args := map[string]string{}
-	switch {
-	case in.Force && in.AfterRestart:
+	if in.Force && in.AfterRestart {
 		return "", apierror.New(v1.FailInvalidRequest, "Cannot end the maintenance of node '%s'.", n.Name).
 			Because("the fields 'force' and 'after_restart' exclude each other").Fix("Omit one of them.")
-	case in.Force:
-		args[argForce] = "true"
-	case in.AfterRestart:
-		args[argAfterRestart] = "true"
 	}
-	return start(tx, n, kindExit, n.Maintenance.Session, args), nil
+	params := model.MaintenanceParams{Force: in.Force, AfterRestart: in.AfterRestart}
+	return start(tx, n, kindExit, n.Maintenance.Session, params), nil
 }
 
 func stepExit(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Duration, error) {
@@ -44,10 +36,10 @@ func stepExit(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (tim
 	}
 	satellite := pendingSatellite(tx.World, op)
 	isReady := satellite == "" && pendingReplica(tx.World, op.Subject) == ""
-	if op.Args[argAfterRestart] != "" {
+	if op.Params.Maintenance.AfterRestart {
 		isReady = hasSettled(tx, op, isReady)
 	}
-	if isReady || op.Args[argForce] != "" {
+	if isReady || op.Params.Maintenance.Force {
 		leave(tx, op)
 		operation.End(tx, op.ID, nil)
 		return 0, nil
@@ -63,16 +55,14 @@ func stepExit(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (tim
 
 // hasSettled records since when the node has been ready, and reports whether that is long enough.
 func hasSettled(tx *model.Tx, op *model.Operation, isReady bool) bool {
-	since := ""
+	var since time.Time
 	if isReady {
-		since = cmp.Or(op.Args[argReadySince], tx.Now.Format(time.RFC3339))
+		since = cmp.Or(op.Params.Maintenance.ReadySince, tx.Now)
 	}
-	if since != op.Args[argReadySince] {
-		args := replica.WithProp(op.Args, argReadySince, since)
-		operation.Update(tx, op.ID, func(op *model.Operation) { op.Args = args })
+	if !since.Equal(op.Params.Maintenance.ReadySince) {
+		operation.Update(tx, op.ID, func(op *model.Operation) { op.Params.Maintenance.ReadySince = since })
 	}
-	at, err := time.Parse(time.RFC3339, since)
-	return err == nil && tx.Now.Sub(at).Abs() >= settleTime
+	return isReady && tx.Now.Sub(since).Abs() >= settleTime
 }
 
 func exitPhase(w *model.World, op *model.Operation) string {
@@ -84,7 +74,7 @@ func pendingSatellite(w *model.World, op *model.Operation) string {
 	switch {
 	case n == nil || !w.Online(n.Name):
 		return "waiting for the node to come online"
-	case op.Args[argAfterRestart] != "" && sessionOf(w, n.Name) == n.Maintenance.Session:
+	case op.Params.Maintenance.AfterRestart && sessionOf(w, n.Name) == n.Maintenance.Session:
 		return "waiting for the satellite to restart"
 	}
 	return ""

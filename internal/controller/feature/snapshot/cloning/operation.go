@@ -3,8 +3,6 @@ package cloning
 import (
 	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -21,10 +19,6 @@ import (
 const (
 	// KindName is the kind of the operation.
 	KindName = "clone"
-	// poolArg is the name of the argument with the storage pool.
-	poolArg = "pool"
-	// nodesArg is the name of the argument with the nodes, separated by spaces.
-	nodesArg = "nodes"
 )
 
 func kind() operation.Kind {
@@ -45,7 +39,6 @@ func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequ
 		Resources: []string{d.Clone.Source, d.Name},
 		Subject:   d.Clone.Source + " to " + d.Name,
 		Effect:    model.EffectTakeSnapshots,
-		Args:      map[string]string{},
 	}
 	for _, node := range in.TargetNodes {
 		if _, exists := tx.Nodes.Get(node); !exists {
@@ -53,15 +46,10 @@ func Start(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionCloneRequ
 				Because("field 'target_nodes' names a node that does not exist").
 				Fix("Choose nodes from 'node list'.").Ref("Node", node)
 		}
-		op.Args[nodesArg] += node + " "
 	}
-	if pool := cmp.Or(in.StoragePool, groupPool(tx.World, s, d, in.TargetNodes)); pool != "" {
-		op.Args[poolArg] = pool
-	}
-	for number, key := range keys {
-		op.Args[keyArg(number)] = key
-	}
-	if err := addSizes(op.Args, s, in.VolumeSizes); err != nil {
+	op.Params.Clone = model.CloneParams{Pool: cmp.Or(in.StoragePool, groupPool(tx.World, s, d, in.TargetNodes)),
+		Nodes: in.TargetNodes, Passphrases: keys, SizesKiB: map[int]int64{}}
+	if err := addSizes(op.Params.Clone.SizesKiB, s, in.VolumeSizes); err != nil {
 		return err
 	}
 	operation.Start(tx, op)
@@ -112,14 +100,8 @@ func groupPool(w *model.World, s *model.SnapshotDefinition, d *model.Definition,
 	return elsewhere
 }
 
-// keyArg returns the name of the argument with the encrypted passphrase of a volume.
-func keyArg(number int) string { return "key/" + strconv.Itoa(number) }
-
-// sizeArg returns the name of the argument with the size of a volume in KiB.
-func sizeArg(number int) string { return "size/" + strconv.Itoa(number) }
-
-// addSizes validates the requested volume sizes and stores them in the arguments of an operation.
-func addSizes(args map[string]string, s *model.SnapshotDefinition, sizesKiB []int64) error {
+// addSizes validates the requested volume sizes and stores them by volume number.
+func addSizes(byNumber map[int]int64, s *model.SnapshotDefinition, sizesKiB []int64) error {
 	invalid := apierror.New(v1.FailInvalidVolumeSize, "Field 'volume_sizes' does not fit resource '%s'.", s.Definition)
 	if len(sizesKiB) > 0 && len(sizesKiB) != len(s.Volumes) {
 		return invalid.Because("sizes: %d, volumes: %d", len(sizesKiB), len(s.Volumes)).
@@ -131,14 +113,14 @@ func addSizes(args map[string]string, s *model.SnapshotDefinition, sizesKiB []in
 			return invalid.Because("volume %d has %d KiB and cannot shrink to %d KiB", v.Number, v.SizeKiB, kib).
 				Fix("Specify a larger size, or 0 to keep the size.")
 		}
-		args[sizeArg(v.Number)] = strconv.FormatInt(kib, 10)
+		byNumber[v.Number] = kib
 	}
 	return nil
 }
 
 // cloneOf returns the definition that an operation creates, or nil if it has been deleted.
 func cloneOf(w *model.World, op *model.Operation) *model.Definition {
-	if d, ok := w.Definitions.Get(op.Resources[1]); ok && d.Clone != nil && d.Clone.Operation == op.ID {
+	if d, ok := w.Definitions.Get(op.Destination()); ok && d.Clone != nil && d.Clone.Operation == op.ID {
 		return d
 	}
 	return nil
@@ -147,26 +129,22 @@ func cloneOf(w *model.World, op *model.Operation) *model.Definition {
 // step creates the replicas once the snapshot has been taken. The rest is up to the nodes and to advance.
 func step(tx *model.Tx, op *model.Operation, result *operation.EffectResult) (time.Duration, error) {
 	if result == nil {
-		return 0, restoring.AdvanceCopy(tx, op.Resources[1])
+		return 0, restoring.AdvanceCopy(tx, op.Destination())
 	}
 	d := cloneOf(tx.World, op)
 	if d == nil {
-		return 0, notClonedError(op.Resources[1], "it was deleted in the meantime")
+		return 0, notClonedError(op.Destination(), "it was deleted in the meantime")
 	}
 	if err := snapshotting.CompleteGroup(tx, op.ID, result, d.Clone.Source); err != nil {
 		return 0, err
 	}
 	s, _ := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
-	keys, sizes := map[int]string{}, map[int]int64{}
-	for _, v := range s.Volumes {
-		keys[v.Number] = op.Args[keyArg(v.Number)]
-		sizes[v.Number], _ = strconv.ParseInt(op.Args[sizeArg(v.Number)], 10, 64) // 0 if it is not set
-	}
+	p := op.Params.Clone
 	next, started := *d, *d.Clone
 	started.Copying, next.Clone = true, &started
 	tx.PutDefinition(&next)
-	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: keys, SizesKiB: sizes,
-		Pool: op.Args[poolArg], Nodes: strings.Fields(op.Args[nodesArg]), MayCopy: true})
+	rcs, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Keys: p.Passphrases,
+		SizesKiB: p.SizesKiB, Pool: p.Pool, Nodes: slices.Clone(p.Nodes), MayCopy: true})
 	for _, rc := range rcs {
 		tx.Note(rc)
 	}

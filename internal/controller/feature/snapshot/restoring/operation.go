@@ -30,7 +30,7 @@ func Start(tx *model.Tx, s *model.SnapshotDefinition, to *model.Definition) (id 
 }
 
 func step(tx *model.Tx, op *model.Operation, _ *operation.EffectResult) (time.Duration, error) {
-	name, restored := op.Resources[1], false
+	name, restored := op.Destination(), false
 	if err := AdvanceCopy(tx, name); err != nil {
 		return 0, err
 	}
@@ -62,16 +62,16 @@ func isRestoring(r *model.Resource) bool {
 
 // undo deletes the replicas if they have never been usable. The definition belongs to the user.
 func undo(tx *model.Tx, op *model.Operation) {
-	if len(CopyingReplicas(tx.World, op.Resources[1])) == 0 {
+	if len(CopyingReplicas(tx.World, op.Destination())) == 0 {
 		return
 	}
-	for _, r := range tx.Resources.AppendUnder(nil, op.Resources[1]) {
+	for _, r := range tx.Resources.AppendUnder(nil, op.Destination()) {
 		replica.Delete(tx, r)
 	}
 }
 
 func cancel(tx *model.Tx, op *model.Operation) error {
-	if len(CopyingReplicas(tx.World, op.Resources[1])) == 0 {
+	if len(CopyingReplicas(tx.World, op.Destination())) == 0 {
 		return operation.TooLateError(op, "the data has been copied, and the resource may be in use")
 	}
 	kind().Abort(tx, op.ID, nil)
@@ -80,11 +80,11 @@ func cancel(tx *model.Tx, op *model.Operation) error {
 
 // CopyProgress implements Kind.Progress for an operation that restores into its second resource.
 func CopyProgress(w *model.World, op *model.Operation) *v1.BackupProgress {
-	return Progress(w, op.Resources[1])
+	return Progress(w, op.Destination())
 }
 
 // Phase implements Kind.Phase for an operation that restores into its second resource.
-func Phase(w *model.World, op *model.Operation) string { return Activity(w, op.Resources[1]) }
+func Phase(w *model.World, op *model.Operation) string { return Activity(w, op.Destination()) }
 
 // Activity says what the restore into a definition is doing or waiting for.
 func Activity(w *model.World, definition string) string {

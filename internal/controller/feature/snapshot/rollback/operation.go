@@ -14,11 +14,6 @@ import (
 
 const (
 	kindName = "rollback"
-	// The arguments of the operation: the names of both snapshots, and the ID of the forced restore that has
-	// requested the rollback, if any.
-	argSnapshot = "snapshot"
-	argSafety   = "safety"
-	argTransfer = "transfer"
 	// retryInterval is how often a rollback checks for changes outside its resource, such as free space.
 	retryInterval = 10 * time.Second
 )
@@ -32,7 +27,7 @@ func kind() operation.Kind {
 func Start(tx *model.Tx, safety *model.SnapshotDefinition, transfer string) {
 	op := newOperation(safety.Group, safety.Definition, safety.Safety.Target)
 	op.Effect, op.NoAlert = model.EffectTakeSnapshots, transfer != "" // the restore reports the failure
-	op.Args = map[string]string{argSnapshot: safety.Safety.Target, argSafety: safety.Name, argTransfer: transfer}
+	op.Params.Rollback = model.RollbackParams{Snapshot: safety.Safety.Target, Safety: safety.Name, Transfer: transfer}
 	operation.Start(tx, op)
 }
 
@@ -75,7 +70,7 @@ func step(tx *model.Tx, op *model.Operation, result *operation.EffectResult) (ti
 
 func begin(tx *model.Tx, op *model.Operation, result *operation.EffectResult) error {
 	name := op.Resources[0]
-	if id := op.Args[argTransfer]; id != "" {
+	if id := op.Params.Rollback.Transfer; id != "" {
 		t, ok := tx.Transfers.Get(name, id)
 		if !ok || t.Phase != model.TransferReplacing {
 			kind().Abort(tx, op.ID, nil) // the restore has been aborted
@@ -88,13 +83,13 @@ func begin(tx *model.Tx, op *model.Operation, result *operation.EffectResult) er
 	if err := snapshotting.CompleteGroup(tx, op.ID, result, name); err != nil {
 		return err
 	}
-	s, ok := tx.Snapshots.Get(name, op.Args[argSnapshot])
+	s, ok := tx.Snapshots.Get(name, op.Params.Rollback.Snapshot)
 	if !ok {
-		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(name, op.Args[argSnapshot]),
-			"RscDfn", name, "Snapshot", op.Args[argSnapshot])
+		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(name, op.Params.Rollback.Snapshot),
+			"RscDfn", name, "Snapshot", op.Params.Rollback.Snapshot)
 	}
 	d, _ := tx.Definitions.Get(name)
-	safety, _ := tx.Snapshots.Get(name, op.Args[argSafety])
+	safety, _ := tx.Snapshots.Get(name, op.Params.Rollback.Safety)
 	return removeReplicas(tx, d, s, safety, op.ID, result.InUse[model.Key(name)])
 }
 

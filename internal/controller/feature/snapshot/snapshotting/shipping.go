@@ -28,7 +28,7 @@ func IsTemporary(w *model.World, s *model.SnapshotDefinition) bool {
 		if !op.Running() || len(op.Resources) < 2 || op.Resources[0] != s.Definition {
 			continue
 		}
-		if d, ok := w.Definitions.Get(op.Resources[1]); ok && d.Clone != nil && d.Clone.Snapshot == s.Name {
+		if d, ok := w.Definitions.Get(op.Destination()); ok && d.Clone != nil && d.Clone.Snapshot == s.Name {
 			return true
 		}
 	}
