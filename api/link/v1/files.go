@@ -1,6 +1,6 @@
 package link
 
-// PathFiles is the endpoint for inspecting external files. Before VersionFiles, it also installed them.
+// PathFiles is the endpoint for inspecting external files.
 const PathFiles = "/link/files"
 
 // FilesRequest lists the external files that a node should have.

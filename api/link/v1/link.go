@@ -16,11 +16,7 @@ import (
 // MinVersion through Version.
 const (
 	Version    = 2
-	MinVersion = 1
-	// VersionFiles introduced Set.Services and Set.Files.
-	VersionFiles = 2
-	// VersionRemoteCopy introduced Copy.Node and Snapshot.OfferPorts.
-	VersionRemoteCopy = 2
+	MinVersion = 2
 )
 
 // Paths of the satellite's HTTP server.

@@ -1,6 +1,6 @@
 package link
 
-// PathServices is the endpoint for checks of gateway targets. Before VersionFiles, it also installed their files.
+// PathServices is the endpoint for checks of gateway targets.
 const PathServices = "/link/services"
 
 // ServicesRequest contains the configuration files for a node's promoter.

@@ -3,12 +3,10 @@ package satlink
 import (
 	"context"
 	"reflect"
-	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/gateway"
-	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -49,40 +47,6 @@ func (s *session) addFileChanges(w *model.World, set *wire.Set) {
 	if req := desired.Files(w, s.node.Name); set.Full || req.Fingerprint != s.sentFiles {
 		set.Files, s.sentFiles = &req, req.Fingerprint
 	}
-}
-
-// legacyPollInterval and legacyTimeout apply to pollLegacyFiles.
-const (
-	legacyPollInterval = 2 * time.Second
-	legacyTimeout      = time.Minute
-)
-
-// pollLegacyFiles keeps the files of a satellite up to date that is older than wire.VersionFiles, and therefore
-// ignores those in a set. It is needed only during an upgrade.
-func (s *session) pollLegacyFiles(ctx context.Context, peer link.Peer, fence wire.Fence) error {
-	for pause(ctx, legacyPollInterval) {
-		if s.m.cfg.Engine.CanInstruct() != nil {
-			continue
-		}
-		w := s.m.cfg.Engine.World()
-		services, files := gateway.Request(w, s.node.Name), desired.Files(w, s.node.Name)
-		services.Fence, files.Fence = fence, fence
-		requestCtx, cancel := context.WithTimeout(ctx, legacyTimeout)
-		installed, filesErr := peer.Files(requestCtx, files)
-		served, err := peer.Services(requestCtx, services)
-		cancel()
-		installed.Fingerprint = files.Fingerprint
-		if filesErr != nil {
-			installed.Problem = filesErr.Error()
-		}
-		if err == nil {
-			served.Fingerprints = services.Fingerprints
-		}
-		if err := s.applyReport(ctx, wire.Report{Services: &served, Files: &installed}); err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
 }
 
 // applyFileReport stores the state of the node's files, if a report changes it.

@@ -291,9 +291,6 @@ func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if host.Protocol < wire.VersionFiles {
-		wg.Go(func() { cancel(s.pollLegacyFiles(ctx, peer, fence)) })
-	}
 	s.attempts, s.stalls = 0, 0
 	s.setState(ctx, connStatus{state: model.ConnOnline}, host)
 	for {

@@ -2,7 +2,6 @@ package gateway_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"maps"
 	"net/http"
@@ -13,12 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
-	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
-	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
@@ -188,36 +184,6 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 		if _, exists := c.World().File(file); exists || len(c.Services[node].Running()) > 0 {
 			t.Error("the deleted target left its file or services behind")
 		}
-	})
-}
-
-// oldSatellite is a satellite of protocol version 1, which ignores the files in a set.
-type oldSatellite struct{ link.Peer }
-
-func (p oldSatellite) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
-	h.Version = 1
-	return p.Peer.Hello(ctx, h)
-}
-
-func (p oldSatellite) Apply(ctx context.Context, set wire.Set) (wire.SetResponse, error) {
-	set.Services, set.Files = nil, nil
-	return p.Peer.Apply(ctx, set)
-}
-
-func TestTargetOnOldSatellites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newGatewayCluster(t)
-		defer c.Close()
-		node := c.mustCallGateway("POST", "iscsi", diskBody).Status.Primary
-		c.StopController()
-		c.WrapLink = func(_ *cluster.Node, p link.Peer) link.Peer { return oldSatellite{p} }
-		c.StartController()
-		time.Sleep(time.Minute) // simulated time
-		status, _, text := c.callGateway("POST", "iscsi/"+diskTarget+"/stop", "")
-		if status >= 400 || len(c.Services[node].Running()) > 0 {
-			t.Errorf("stop returned %d %s, and %s runs %v", status, text, node, c.Services[node].Running())
-		}
-		c.mustCallGateway("POST", "iscsi/"+diskTarget+"/start", "")
 	})
 }
 

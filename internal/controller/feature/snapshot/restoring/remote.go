@@ -20,10 +20,6 @@ import (
 // checkRemoteCopy rejects a copy between two nodes that cannot work.
 func checkRemoteCopy(w *model.World, in Request, to destination) error {
 	reject := func(code v1.Code) *apierror.Error { return copyRefusal(code, in, to.node) }
-	isOld := func(node string) bool {
-		st, _ := w.NodeStatus.Get(node)
-		return st.Host == nil || st.Host.Protocol < link.VersionRemoteCopy
-	}
 	switch {
 	case replica.IsNodeVacating(w, to.node):
 		return reject(v1.FailEvacuating).Because("the node is being evacuated or deleted, or has been evicted").
@@ -31,9 +27,6 @@ func checkRemoteCopy(w *model.World, in Request, to destination) error {
 	case !w.Online(to.node):
 		return reject(v1.FailNotConnected).Because("the node is not online: %s", describe.OfflineReason(w, to.node)).
 			Fix("Bring its satellite back online, or choose another node.")
-	case isOld(to.node) || isOld(to.from.Node):
-		return reject(v1.FailSnapshotsNotSupported).Because("a satellite is too old to copy data between nodes").
-			Fix("Upgrade the satellites on '%s' and '%s'.", to.from.Node, to.node)
 	case model.HasLayer(to.from.Stack, v1.LayerTypeLuks) && !model.HasLayer(in.stackOf(to.from), v1.LayerTypeLuks):
 		return reject(v1.FailInvalidLayerStack).Because("data can be decrypted only on a node that has it").
 			Fix("Restore or clone it with its own layers first, and then clone the result with --layer-list.")
