@@ -210,9 +210,10 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// TestKubernetesPart restricts the Kubernetes components, a separate module in k8s/, to the public packages.
-// Their tests are exempt, because they run a complete cluster.
+// TestKubernetesPart restricts the Kubernetes components, a separate module in k8s/, to the public packages
+// and the constructor of HTTP servers. Their tests are exempt, because they run a complete cluster.
 func TestKubernetesPart(t *testing.T) {
+	allowed := []string{"k8s/...", "client", "api/v1", platform + "httplimit"}
 	seen := false
 	for _, s := range sources(t) {
 		if s.test || !matches(s.dir, "k8s/...") {
@@ -221,7 +222,7 @@ func TestKubernetesPart(t *testing.T) {
 		seen = true
 		for _, i := range s.file.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
-			if inModule(path) && !matches(strings.TrimPrefix(path, module+"/"), "k8s/...", "client", "api/v1") {
+			if inModule(path) && !matches(strings.TrimPrefix(path, module+"/"), allowed...) {
 				t.Errorf("%s:%d: imports %s; the Kubernetes components must use package client",
 					s.path, s.line(i), path)
 			}

@@ -324,9 +324,8 @@ func serve(
 	ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t *tls.Config, handler http.Handler,
 	closeStreams func(),
 ) {
-	srv := httplimit.NewServer(handler, idleTimeout, cfg.Log)
+	srv, limited := httplimit.NewServer(l, handler, idleTimeout, cfg.Log)
 	srv.TLSConfig = t
-	limited := httplimit.Limit(l, cfg.Log)
 	g.Go(func() error {
 		var err error
 		if t != nil {

@@ -4,6 +4,7 @@ package httplimit
 
 import (
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -18,14 +19,16 @@ const (
 	headerTimeout = 20 * time.Second
 )
 
-// NewServer returns an HTTP server with header limits. It closes connections that are idle for longer than
-// idleTimeout.
-func NewServer(h http.Handler, idleTimeout time.Duration, log *slog.Logger) *http.Server {
+// NewServer returns an HTTP server with header limits, and the listener that it must serve instead of l,
+// which limits the connections of each host. It closes connections that are idle for longer than idleTimeout.
+func NewServer(
+	l net.Listener, h http.Handler, idleTimeout time.Duration, log *slog.Logger,
+) (*http.Server, net.Listener) {
 	return &http.Server{
 		Handler:           h,
 		ReadHeaderTimeout: headerTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		IdleTimeout:       idleTimeout,
 		ErrorLog:          logging.NewHTTPErrorLogger(log),
-	}
+	}, Limit(l, log)
 }

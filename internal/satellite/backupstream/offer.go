@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
@@ -42,14 +44,13 @@ func Offer(streams map[string]shipping.Offered, ports []link.PortRange) (offer l
 	}
 	offer = link.Offer{Port: l.Addr().(*net.TCPAddr).Port, Fingerprint: certs.Fingerprint(leaf), Token: rand.Text()}
 	var readers sync.WaitGroup
-	srv := &http.Server{
-		Handler:           trackRequests(&readers, handler(streams, offer.Token)),
-		ReadHeaderTimeout: headerTimeout,
-		MaxHeaderBytes:    8 << 10,
-	}
+	// The receiver reports failed connections, and those of strangers are of no interest.
+	srv, limited := httplimit.NewServer(l, trackRequests(&readers, handler(streams, offer.Token)), time.Minute,
+		slog.New(slog.DiscardHandler))
+	srv.ReadHeaderTimeout, srv.MaxHeaderBytes = headerTimeout, 8<<10
 	go func() {
 		// Serve returns when stop is called. The receiver detects any other failure.
-		_ = srv.Serve(tls.NewListener(l, &tls.Config{
+		_ = srv.Serve(tls.NewListener(limited, &tls.Config{
 			Certificates: []tls.Certificate{pair},
 			MinVersion:   tls.VersionTLS13,
 		}))

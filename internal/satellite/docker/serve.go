@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 )
 
 // LoadConfig reads the driver's configuration file, which may be missing, and creates the API client. The
@@ -90,7 +91,7 @@ func Serve(ctx context.Context, cfg Config, socket string) error {
 	if err := os.Chmod(socket, 0o600); err != nil {
 		return errors.Join(err, l.Close())
 	}
-	srv := &http.Server{Handler: New(cfg).Handler(), ReadHeaderTimeout: time.Minute}
+	srv, limited := httplimit.NewServer(l, New(cfg).Handler(), time.Hour, cfg.Log)
 	go func() {
 		<-ctx.Done()
 		// Let running operations, such as a mount, complete.
@@ -98,7 +99,7 @@ func Serve(ctx context.Context, cfg Config, socket string) error {
 	}()
 	cfg.Log.Info("serving volumes to Docker", "driver", strings.TrimSuffix(filepath.Base(socket), ".sock"),
 		"node", cfg.Node)
-	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	if err := srv.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
@@ -62,13 +63,10 @@ func (s *Servers) Set(exporters []snippet.Exporter) {
 		if err != nil {
 			continue
 		}
-		srv := &http.Server{
-			Handler:      &handler{host: s.host, enums: e.Enums},
-			ReadTimeout:  requestTimeout,
-			WriteTimeout: requestTimeout,
-		}
+		srv, limited := httplimit.NewServer(l, &handler{host: s.host, enums: e.Enums}, requestTimeout, s.log)
+		srv.ReadTimeout, srv.WriteTimeout, srv.MaxHeaderBytes = requestTimeout, requestTimeout, 8<<10
 		s.running[e] = srv
-		go func() { _ = srv.Serve(l) }() // returns when the server is closed
+		go func() { _ = srv.Serve(limited) }() // returns when the server is closed
 	}
 }
 

@@ -123,12 +123,13 @@ func Run(ctx context.Context, cfg Config) error {
 		dirty: make(chan struct{}, 1),
 	}
 	fence := fenceFile{path: filepath.Join(cfg.StateDir, identity.FenceFile), log: cfg.Log}
-	link, handler, err := secureLink(cfg, httplimit.Limit(l, cfg.Log), ag, cache.markDirty, fence)
+	srv, limited := httplimit.NewServer(l, nil, 2*time.Minute, cfg.Log)
+	link, handler, err := secureLink(cfg, limited, ag, cache.markDirty, fence)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
 	cache.load()
-	srv := httplimit.NewServer(handler, 2*time.Minute, cfg.Log)
+	srv.Handler = handler
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { ag.Run(gctx); return nil })
 	g.Go(func() error { cache.run(gctx); return nil })

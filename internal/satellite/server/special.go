@@ -41,14 +41,14 @@ func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *
 		Node:      node,
 		Version:   version,
 	})
-	srv := httplimit.NewServer(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
+	srv, limited := httplimit.NewServer(l, ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { ag.Run(ctx) })
 	context.AfterFunc(ctx, func() { _ = srv.Close() })
-	return serve(srv, l)
+	return serve(srv, limited)
 }
 
 // serviceCommandTimeout limits a command for a storage service.

@@ -7,12 +7,14 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/agent"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
@@ -68,9 +70,13 @@ func run(ctx context.Context, s settings) error {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
-	srv := &http.Server{Addr: s.healthAddr, Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	l, err := net.Listen("tcp", s.healthAddr)
+	if err != nil {
+		return fmt.Errorf("cannot listen for health checks: %w", err)
+	}
+	srv, limited := httplimit.NewServer(l, mux, 2*time.Minute, slog.Default())
 	serveErr := make(chan error, 1)
-	go func() { serveErr <- srv.ListenAndServe() }()
+	go func() { serveErr <- srv.Serve(limited) }()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {

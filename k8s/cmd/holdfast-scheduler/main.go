@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -15,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler/extender"
@@ -53,9 +55,13 @@ func run(ctx context.Context, s *extender.Server, conn connect.Settings, address
 	if s.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
-	srv := &http.Server{Addr: address, Handler: s.Handler(), ReadHeaderTimeout: 5 * time.Second}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return fmt.Errorf("cannot listen for scheduler requests: %w", err)
+	}
+	srv, limited := httplimit.NewServer(l, s.Handler(), 2*time.Minute, slog.Default())
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
-	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+	if err := srv.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("cannot serve scheduler requests: %w", err)
 	}
 	return nil
