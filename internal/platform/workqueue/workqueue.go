@@ -18,7 +18,16 @@ const (
 )
 
 // Backoff returns the delay after a number of consecutive errors, which is at least 1.
-func Backoff(failures int) time.Duration { return min(minBackoff<<min(failures-1, 16), maxBackoff) }
+func Backoff(failures int) time.Duration { return Doubling(failures, minBackoff, maxBackoff) }
+
+// Doubling is like Backoff for other limits: the delay is first after one error, and doubles up to longest.
+func Doubling(failures int, first, longest time.Duration) time.Duration {
+	delay := first
+	for ; failures > 1 && delay < longest; failures-- {
+		delay *= 2
+	}
+	return min(delay, longest)
+}
 
 // Func processes a key. If again is positive, the key is processed again after that time at the latest. After
 // an error, it is retried with backoff. The function must log its errors.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 )
 
 // ErrNotFound is returned if an object is not in the store.
@@ -84,7 +86,6 @@ func (p RetryPolicy) Do(ctx context.Context, op func() error) error {
 	if p.MaxAttempts == 0 {
 		p = DefaultRetryPolicy()
 	}
-	delay := p.InitialDelay
 	for attempt := 1; ; attempt++ {
 		err := op()
 		if err == nil || ctx.Err() != nil || attempt >= p.MaxAttempts {
@@ -96,8 +97,7 @@ func (p RetryPolicy) Do(ctx context.Context, op func() error) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(delay):
+		case <-time.After(workqueue.Doubling(attempt, p.InitialDelay, max(p.InitialDelay, p.MaxDelay))):
 		}
-		delay = min(2*delay, p.MaxDelay)
 	}
 }

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 )
 
@@ -20,6 +22,9 @@ type inbox struct {
 	hangs   atomic.Bool
 	isDown  atomic.Bool
 	arrived chan string
+	// refused is the beginning of the messages that get status 400. paused counts the requests that get status 429.
+	refused atomic.Pointer[string]
+	paused  atomic.Pointer[atomic.Int64]
 }
 
 func withInbox(t *testing.T, test func(*inbox)) {
@@ -35,6 +40,14 @@ func withInbox(t *testing.T, test func(*inbox)) {
 			}
 			var n v1.Notification
 			err := json.NewDecoder(r.Body).Decode(&n)
+			if prefix := c.refused.Load(); prefix != nil && strings.HasPrefix(n.Status+" "+n.Group, *prefix) {
+				return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}, nil
+			}
+			if count := c.paused.Load(); count != nil {
+				count.Add(1)
+				return &http.Response{StatusCode: http.StatusTooManyRequests, Body: http.NoBody,
+					Header: http.Header{"Retry-After": {"420"}}}, nil
+			}
 			if n.Group != v1.AlertUnauthenticated && n.Group != v1.AlertConfig {
 				c.arrived <- n.Status + " " + n.Group
 			}
@@ -127,5 +140,43 @@ func TestSilenceDoesNotHideSecondOutage(t *testing.T) {
 		c.Node("n2").Stop()
 		c.Node("n2").Machine.PowerLoss(0)
 		c.expect("firing offline/n2")
+	})
+}
+
+func TestRefusedNotificationBlocksNoOther(t *testing.T) {
+	withInbox(t, func(c *inbox) {
+		c.refused.Store(new("firing " + v1.AlertUnauthenticated))
+		c.expect()
+		c.failNode()
+		c.expect("firing offline/n3")
+		got := cluster.Get[[]v1.NotificationReceiver](c, "/v1/notifications/receivers")[0].Status
+		if got.Pending != 0 || got.Problem != "" {
+			c.t.Errorf("status = %+v", got)
+		}
+	})
+}
+
+func TestReceiverThatRefusedEverythingMissesNothing(t *testing.T) {
+	for offset := range 3 {
+		withInbox(t, func(c *inbox) {
+			c.refused.Store(new(""))
+			c.failNode()
+			c.expect()
+			time.Sleep(time.Duration(offset) * 30 * time.Second) // another notification is next
+			c.refused.Store(nil)
+			c.expect("firing offline/n3")
+		})
+	}
+}
+
+func TestRetryAfterIsHonored(t *testing.T) {
+	withInbox(t, func(c *inbox) {
+		c.paused.Store(new(atomic.Int64))
+		c.failNode()
+		c.expect()
+		if requests := c.paused.Swap(nil).Load(); requests != 1 {
+			c.t.Errorf("the receiver got %d requests during its pause", requests)
+		}
+		c.expect("firing offline/n3")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -40,6 +41,8 @@ type Notifier struct {
 	sender Sender
 	log    *slog.Logger
 	queue  *workqueue.Queue
+	// attempts holds the attempts of each receiver by its UUID.
+	attempts sync.Map
 
 	// The remaining fields belong to the worker of evaluateKey.
 	started   time.Time
@@ -126,7 +129,17 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 	if !ok {
 		return 0, nil
 	}
-	batch := notification.NextBatch(r)
+	stored, _ := n.attempts.Load(r.UUID)
+	earlier, _ := stored.(attempts)
+	if pause := time.Until(earlier.notBefore); pause > 0 {
+		return pause, nil
+	}
+	remaining := *r
+	if earlier.skipped >= len(r.Queue) {
+		earlier.skipped = 0
+	}
+	remaining.Queue = r.Queue[earlier.skipped:]
+	batch := notification.NextBatch(&remaining)
 	if len(batch) == 0 {
 		return 0, nil
 	}
@@ -134,10 +147,18 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
+	next, settled := earlier.after(failure, r.Queue)
+	n.attempts.Store(r.UUID, next)
+	if isRefusal(failure) && len(settled) > 0 {
+		n.log.Error("dropped a notification that its receiver refuses", "receiver", r.Name, "title", batch[0].Title)
+	}
 	if failure != nil && r.Status.Problem == "" {
 		n.log.Warn("notification failed; retrying", "receiver", r.Name, "err", failure)
 	}
-	_, err := n.eng.DoIfChanges(ctx, "", func(tx *model.Tx) error { recordDelivery(tx, r, failure); return nil })
+	_, err := n.eng.DoIfChanges(ctx, "", func(tx *model.Tx) error {
+		recordDelivery(tx, r, settled, failure)
+		return nil
+	})
 	if errors.Is(failure, errPartlyDelivered) {
 		failure = nil // the other recipients must not wait for a backoff
 	}
@@ -147,21 +168,21 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 	return again, cmp.Or(failure, err)
 }
 
-func recordDelivery(tx *model.Tx, sent *model.Receiver, failure error) {
+func recordDelivery(tx *model.Tx, sent *model.Receiver, settled []string, failure error) {
 	current, ok := tx.Receivers.Get(sent.Name)
 	if !ok || current.UUID != sent.UUID {
 		return
 	}
 	next := *current
-	if failure == nil {
+	if isDropped := isRefusal(failure) && len(settled) > 0; failure == nil || isDropped {
 		next.Status.Problem = ""
 	} else if !isSameProblem(failure.Error(), current.Status.Problem) {
 		next.Status.Problem = failure.Error()
 	}
-	if len(sent.Queue) > 0 && (failure == nil || errors.Is(failure, errPartlyDelivered)) {
-		next.Queue = slices.DeleteFunc(slices.Clone(next.Queue), func(n v1.Notification) bool {
-			return n.ID == sent.Queue[0].ID
-		})
+	next.Queue = slices.DeleteFunc(slices.Clone(next.Queue), func(n v1.Notification) bool {
+		return slices.Contains(settled, n.ID)
+	})
+	if len(settled) > 0 && isDelivered(failure) {
 		next.Status.Delivered = tx.Now.UnixMilli()
 	}
 	if next.Status != current.Status || len(next.Queue) != len(current.Queue) {

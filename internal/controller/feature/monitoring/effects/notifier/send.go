@@ -57,6 +57,9 @@ func (s Sender) Send(ctx context.Context, r v1.NotificationReceiver, batch ...v1
 	if err == nil || errors.Is(err, errPartlyDelivered) {
 		return err
 	}
+	if status, ok := errors.AsType[*statusError](err); ok {
+		return fmt.Errorf("%s: %w", target.Host, status)
+	}
 	if ctx.Err() != nil {
 		err = fmt.Errorf("no response within %s", sendTimeout)
 	} else if inner, ok := errors.AsType[*net.OpError](err); ok {
@@ -95,7 +98,7 @@ func (s Sender) post(ctx context.Context, target *url.URL, body any) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("HTTP status %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return &statusError{code: resp.StatusCode, retryAfter: parseRetryAfter(resp.Header.Get("Retry-After"))}
 	}
 	return nil
 }
