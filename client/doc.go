@@ -1,6 +1,7 @@
 // Package client is the public Go client of the REST API.
 //
-//	c, err := client.New(client.Config{Controllers: []string{"linstor://ctrl1,ctrl2"}})
+//	token := os.Getenv("HOLDFAST_TOKEN") // from "holdfast token create NAME"
+//	c, err := client.New(client.Config{Controllers: []string{"linstor://ctrl1,ctrl2"}, Token: token})
 //	nodes, err := c.Nodes.List(ctx, client.Filter("nodes", "alpha"))
 //	reply, err := c.ResourceDefinitions.Delete(ctx, "db", client.DryRun())
 //

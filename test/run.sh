@@ -62,7 +62,7 @@ short_tests() {
 	# The additional job uses the time in which others wait.
 	go_test -short -p $(($(nproc) + 1)) ./api/... ./client/... ./cmd/... ./internal/... \
 		./test/api ./test/integration/... ./test/sim || status=1
-	uncached -short ./test/arch ./test/script || status=1
+	uncached -short ./test/arch ./test/reference ./test/script || status=1
 	return $status
 }
 

@@ -30,12 +30,14 @@ func consumers() map[string]consumer {
 			"no endpoint with a dry run changes them":                 "WebSessions SpaceDays",
 		}},
 		"export to LINSTOR": {files: "adopt/export*", omitted: map[string]string{
-			unknownToLinstor: "Authorities Receivers Silences Tokens WebSessions Transfers SpaceDays",
+			unknownToLinstor: "Authorities Receivers Silences " +
+				"Tokens WebSessions Transfers SpaceDays",
 
 			"it is exported through World.Props": "Controllers",
 		}},
 		"adoption from LINSTOR": {files: "adopt/*", exclude: "adopt/export*", omitted: map[string]string{
-			unknownToLinstor: "Authorities Receivers Silences WebSessions Transfers SpaceDays Operations Trash",
+			unknownToLinstor: "Authorities Receivers Silences " +
+				"WebSessions Transfers SpaceDays Operations Trash",
 
 			"they are adopted as external files": "Targets",
 		}},

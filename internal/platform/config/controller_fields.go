@@ -87,6 +87,7 @@ func (c *Controller) ignoredFields() []*field {
 		{key: "db.k8s.request_retries", ptr: new(3), ignoreReason: reasonNoK8sDB},
 		{key: "db.k8s.max_rollback_entries", ptr: new(100), ignoreReason: reasonNoK8sDB},
 		{key: "db.etcd.operations_per_transaction", ptr: new(0), ignoreReason: reasonNoEtcdLimit},
+		{key: "db.etcd.ops_per_transaction", ptr: new(0), ignoreReason: reasonNoEtcdLimit},
 		{key: "logging.rest_access_log_path", ptr: &c.accessLogPath, ignoreReason: reasonNoAccessLog},
 		{key: "logging.rest_access_log_mode", ptr: &c.accessLogMode, ignoreReason: reasonNoAccessLog},
 		{key: "logging.print_stack_trace", ptr: new(bool), ignoreReason: reasonNoStackTrace},

@@ -66,9 +66,9 @@ func TestLongHeadersAreRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := NewServer(http.NotFoundHandler(), time.Minute, slog.New(slog.DiscardHandler))
+	srv, limited := NewServer(l, http.NotFoundHandler(), time.Minute, slog.New(slog.DiscardHandler))
 	defer srv.Close()
-	go func() { _ = srv.Serve(l) }()
+	go func() { _ = srv.Serve(limited) }()
 	for length, want := range map[int]int{
 		maxHeaderBytes / 2: http.StatusNotFound,
 		2 * maxHeaderBytes: http.StatusRequestHeaderFieldsTooLarge,

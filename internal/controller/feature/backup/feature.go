@@ -28,7 +28,7 @@ const Title = "Backups, remotes and schedules"
 func Feature() feature.Feature {
 	return feature.Feature{
 		Title:     Title,
-		Routes:    slices.Concat(remote.Routes(), routes(), schedule.Routes()),
+		Routes:    slices.Concat(remote.Routes(schedule.CheckRemoteUnused), routes(), schedule.Routes()),
 		Workflows: []operation.Workflow{backingup.Workflow()},
 		Alerts:    alerts(),
 	}

@@ -221,3 +221,42 @@ func TestDeletingABackupSparesARollback(t *testing.T) {
 type permanentError struct{ error }
 
 func (permanentError) Is(target error) bool { return target == shipping.ErrPermanent }
+
+func TestRemoteOfAScheduleIsNotDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clusterWithSchedule(t, v1.Schedule{})
+		defer c.Close()
+		c.ExpectRejected("DELETE", "/v1/remotes?remote_name=S3R", nil, "backup schedule delete s3r often")
+		// Earlier versions have allowed it.
+		if _, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
+			tx.DeleteRemote("s3r")
+			return nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(11 * time.Minute)
+		if _, found := c.AlertAbout("failed"); !found {
+			t.Error("the missing backups raise no alert")
+		}
+	})
+}
+
+func TestSilentRemoteDelaysNoSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		silence := make(chan struct{})
+		defer close(silence)
+		c.Bucket.Fail(func(string, string) error { <-silence; return nil })
+		c.Must("POST", "/v1/schedules",
+			v1.Schedule{ScheduleName: "tests", FullCron: "0 0 1 6 *", RestoreTestCron: "* * * * *"})
+		c.Must("PUT", "/v1/remotes/s3r/backups/schedule/tests/enable", v1.BackupSchedule{})
+		time.Sleep(2 * time.Minute)
+		c.Must("PUT", "/v1/resource-definitions/aa",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"AutoSnapshot/RunEvery": "1"}})
+		time.Sleep(5 * time.Minute)
+		if got := cluster.Get[[]v1.Snapshot](c, "/v1/resource-definitions/aa/snapshots"); len(got) < 4 {
+			t.Errorf("%d snapshots were taken in five minutes", len(got))
+		}
+	})
+}

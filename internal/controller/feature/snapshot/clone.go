@@ -141,7 +141,7 @@ func cloneStatus(w *model.World, r *route.Request) (v1.ResourceDefinitionCloneSt
 	switch {
 	case d.Clone.Failed, isOutOfSpace(w, d):
 		out.Status = "FAILED"
-	case d.Clone.Snapshot == "" || cloning.IsComplete(w, d):
+	case !cloning.IsRunning(w, d):
 		out.Status = "COMPLETE"
 	}
 	return out, nil

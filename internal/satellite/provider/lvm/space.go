@@ -190,7 +190,7 @@ func inactiveThinPoolError(p provider.Pool, b backing) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError, "thin pool %s of storage pool %s is not active",
 		b.qualifiedName(b.thinPool), p.Name).
 		Because("its usage is unknown while it is inactive").
-		Fix("Activate it with lvchange -ay -K %s. Creating a volume in it also activates it.",
+		Fix("Activate it with lvchange -ay -K %s.",
 			b.qualifiedName(b.thinPool)).
 		Ref("StorPool", p.Name)
 }

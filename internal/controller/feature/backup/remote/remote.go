@@ -4,6 +4,7 @@
 package remote
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
@@ -18,14 +19,17 @@ import (
 
 const mask = v1.MaskRemote
 
+// UseCheck returns an error if something outside of this package depends on a remote.
+type UseCheck func(w *model.World, remote string) error
+
 // Routes returns the remote endpoints.
-func Routes() []route.Route {
+func Routes(checkUnused UseCheck) []route.Route {
 	return slices.Concat([]route.Route{
 		route.Read("GET /v1/remotes", list, route.Spec{
 			Name: "Remote.List", Access: authz.Readers,
 			Summary: "List all remotes.",
 		}),
-		route.Command("DELETE /v1/remotes", remove, route.Spec{
+		route.Command("DELETE /v1/remotes", checkUnused.remove, route.Spec{
 			Access: authz.Administrators, Mask: mask | v1.MaskDelete, NoWait: true, Query: "remote_name",
 			Summary: "Delete a remote.",
 		}),
@@ -147,7 +151,7 @@ func putRemote(tx *model.Tx, r *model.Remote, created bool) []v1.ApiCallRc {
 	return []v1.ApiCallRc{apicall.Modified(DisplayName(r.Name), r.UUID, "Remote", r.Name)}
 }
 
-func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
+func (checkUnused UseCheck) remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	n := r.Query.Get("remote_name")
 	if n == "" {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request does not specify which remote to delete.").
@@ -157,7 +161,7 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if !ok {
 		return []v1.ApiCallRc{apicall.NothingToDelete(DisplayName(n), "Remote", n)}, nil
 	}
-	if err := checkAdministrator(r, old, &model.Remote{}); err != nil {
+	if err := cmp.Or(checkAdministrator(r, old, &model.Remote{}), checkUnused(tx.World, old.Name)); err != nil {
 		return nil, err
 	}
 	for _, p := range ebsPools(tx.World, n) {

@@ -102,7 +102,8 @@ func nextRuns(w *model.World, d *model.Definition, plan func(*Run, binding, *mod
 	for _, b := range bindingsOn(levels) {
 		props, enabled := b.resolve(levels)
 		s, known := w.Schedules.Get(b.schedule)
-		if _, hasRemote := w.Remotes.Get(b.remote); !enabled || !known || !hasRemote {
+		// A run whose remote does not exist fails, which raises an alert.
+		if !enabled || !known {
 			continue
 		}
 		run := Run{

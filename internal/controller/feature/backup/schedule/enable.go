@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Properties below Schedule/REMOTE/SCHEDULE/.
@@ -214,4 +216,26 @@ func removeBindings(tx *model.Tx, match func(binding) bool) {
 			tx.PutDefinition(&next)
 		}
 	}
+}
+
+// CheckRemoteUnused returns an error if a schedule is enabled for a remote on any level.
+func CheckRemoteUnused(w *model.World, remote string) error {
+	check := func(props map[string]string, owner, option string) error {
+		for _, b := range bindingsOn([]prop.Level{{Props: props}}) {
+			if enabled := b.enabledIn(props); model.Key(b.remote) == model.Key(remote) && enabled != nil && *enabled {
+				return apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", remote).
+					Because("schedule '%s' backs up %s to it", b.schedule, owner).
+					Fix("Run 'backup schedule delete %s %s%s' first.", remote, b.schedule, option).Ref("Remote", remote)
+			}
+		}
+		return nil
+	}
+	err := check(w.Props(), "all resources", "")
+	for g := range w.Groups.All {
+		err = cmp.Or(err, check(g.Props, describe.GroupName(g.Name), " --rg "+g.Name))
+	}
+	for d := range w.Definitions.All {
+		err = cmp.Or(err, check(d.Props, describe.DefinitionName(d.Name), " --rd "+d.Name))
+	}
+	return err
 }

@@ -75,13 +75,9 @@ func advance(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// IsComplete reports whether a clone has a usable replica with all of its data.
-func IsComplete(w *model.World, d *model.Definition) bool {
-	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting == nil && r.Diskless == model.Diskful &&
-			!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created }) {
-			return replica.UnusableReason(w, r) == "" && !replica.AreConnecting(w, d.Name)
-		}
-	}
-	return false
+// IsRunning reports whether the operation that creates a clone has yet to end, which it does when all replicas exist.
+func IsRunning(w *model.World, d *model.Definition) bool {
+	op, ok := w.Operations.Get(d.Clone.Operation)
+	// A canceled operation, or one that was lost with the database, has not completed the clone.
+	return (ok && op.Running()) || d.Clone.Snapshot != ""
 }

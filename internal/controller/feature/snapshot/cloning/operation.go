@@ -186,7 +186,7 @@ func undo(tx *model.Tx, op *model.Operation) {
 // cancel deletes a clone that cannot have been used yet.
 func cancel(tx *model.Tx, op *model.Operation) error {
 	d := cloneOf(tx.World, op)
-	if IsComplete(tx.World, d) {
+	if isUsable(tx.World, d) {
 		return operation.TooLateError(op, "one of its replicas is complete and may be in use")
 	}
 	deleteClone(tx, d)
@@ -200,4 +200,15 @@ func deleteClone(tx *model.Tx, d *model.Definition) {
 	next := *d
 	next.Deleting = &tx.Now
 	tx.PutDefinition(&next)
+}
+
+// isUsable reports whether a clone has a usable replica with all of its data.
+func isUsable(w *model.World, d *model.Definition) bool {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Deleting == nil && r.Diskless == model.Diskful &&
+			!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created }) {
+			return replica.UnusableReason(w, r) == "" && !replica.AreConnecting(w, d.Name)
+		}
+	}
+	return false
 }
