@@ -33,7 +33,8 @@ func Example() {
 }
 
 func ExampleDryRun() {
-	reply, err := exampleClient().ResourceGroups.Create(context.Background(), v1.ResourceGroup{Name: "web"}, client.DryRun())
+	reply, err := exampleClient().ResourceGroups.Create(context.Background(), v1.ResourceGroup{Name: "web"},
+		client.DryRun())
 	if err != nil {
 		log.Fatal(err)
 	}

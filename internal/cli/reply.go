@@ -34,7 +34,7 @@ func (c *Call) ChangeEach(names []string, change func(name string) (*client.Repl
 				return errors.Join(showErr, err)
 			}
 			return err
-		case c.Globals.Curl:
+		case c.Globals.Curl: // the request was only printed
 		case r.Plan != nil:
 			if err := c.showPlan(r.Plan, r.Raw); err != nil {
 				return err

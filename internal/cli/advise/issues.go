@@ -30,7 +30,7 @@ type issue struct {
 func (s clusterState) replicas(name string) (diskful, diskless []v1.ResourceWithVolumes) {
 	for _, r := range s.resources {
 		switch {
-		case !cli.SameName(r.Name, name):
+		case !cli.SameName(r.Name, name): // a replica of another resource
 		case cli.HasFlag(r.Flags, "DISKLESS") || cli.HasFlag(r.Flags, "DRBD_DISKLESS"):
 			diskless = append(diskless, r)
 		default:

@@ -162,7 +162,7 @@ func (c *Cluster) check() error {
 	var err error
 	checkName := func(kind, name string) {
 		switch key := kind + "\x00" + strings.ToUpper(name); {
-		case err != nil:
+		case err != nil: // the first error stands
 		case name == "":
 			err = fmt.Errorf("a %s has no name; set its 'name' field", kind)
 		case seen[key]:

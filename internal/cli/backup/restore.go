@@ -42,7 +42,7 @@ func restoreUsageProblem(c *cli.Call) string {
 		return "--all excludes --" + single[i] + "; its filters are --match, --groups and --before"
 	case c.Args.Bool("all") && c.Args.Str("target_node") != "":
 		return "--all chooses the nodes and the names; pass only the remote"
-	case c.Args.Bool("all"):
+	case c.Args.Bool("all"): // needs no further arguments
 	case slices.ContainsFunc([]string{"match", "groups", "before"}, c.Args.Given):
 		return "--match, --groups and --before require --all"
 	case c.Args.Str("target_resource") == "":

@@ -262,7 +262,7 @@ func (p protocol) showResult(c *cli.Call, r *client.Reply, err error, id, outcom
 		return err
 	case r.Plan != nil:
 		return c.ShowChange(r, nil)
-	case c.Globals.Curl:
+	case c.Globals.Curl: // the request was only printed
 	case c.Globals.MachineReadable:
 		return c.PrintJSON(r.Raw)
 	default:

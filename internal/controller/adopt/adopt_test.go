@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -79,7 +80,8 @@ func get(t *testing.T, w *model.World, request string) any {
 		if r.Method() != http.MethodGet || !ok || r.Read == nil {
 			continue
 		}
-		response, err := r.Read(w, &route.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})
+		response, err := r.Read(w, &route.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0),
+			Caller: authz.Principal{Role: authz.Administrator}})
 		if err != nil {
 			t.Fatal(err)
 		}

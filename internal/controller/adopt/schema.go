@@ -77,6 +77,7 @@ func checkValue(column string, value any, known []string, flags flagColumn) (rea
 	n, _ := number.Int64()
 	switch {
 	case slices.Contains([]string{"<nil>", "", "0", "false", "[]", "{}"}, fmt.Sprint(value)):
+		// An unused column loses nothing.
 	case !slices.Contains(known, column):
 		return "the unknown column '" + column + "' is in use", upgrade
 	case flags.known != 0 && n&^flags.known != 0:

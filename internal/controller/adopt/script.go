@@ -34,7 +34,7 @@ func ReadScript(text string) (*Dump, error) {
 	complete := false
 	for _, token := range sqlToken.FindAllString(text, -1) {
 		switch {
-		case strings.HasPrefix(token, "--"):
+		case strings.HasPrefix(token, "--"): // a comment
 		case token != ";":
 			s.rest = append(s.rest, token)
 		default:

@@ -71,7 +71,7 @@ func (e *Engine) renewLease(ctx context.Context) {
 	case errors.Is(err, store.ErrLeaseHeld), errors.Is(err, store.ErrDeposed):
 		e.depose()
 		e.cfg.Log.Error("another controller has taken over the database; this controller no longer makes changes")
-	case errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(ctx.Err(), context.Canceled): // the controller is stopping
 	default:
 		if last := e.renewErr.Swap(&err); last == nil || (*last).Error() != err.Error() {
 			e.cfg.Log.Error("failed to renew the database lease", "err", err)

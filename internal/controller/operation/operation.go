@@ -168,7 +168,7 @@ func Prune(tx *model.Tx) {
 	var scheduled, requested, alerts []*model.Operation
 	for op := range tx.Operations.All {
 		switch {
-		case op.Running():
+		case op.Running(): // never pruned
 		case op.RaisesAlert():
 			alerts = append(alerts, op)
 		case op.Scheduled:

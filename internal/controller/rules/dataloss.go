@@ -22,7 +22,7 @@ func recordDataLoss(tx *model.Tx, d *model.Definition) {
 		next := *d
 		next.DataLost = nil
 		tx.PutDefinition(&next)
-	case d.DataLost != nil || d.Rollback != nil:
+	case d.DataLost != nil || d.Rollback != nil: // already recorded, or a rollback replaces the disks
 	case noDisks && hadData(tx.Base(), d):
 		next := *d
 		next.DataLost = new(tx.Now)

@@ -74,6 +74,7 @@ func advanceFormerPeers(tx *model.Tx, definition string, former []model.FormerPe
 		case len(withMetadata) == 0 || members[f.NodeID]: // a member again if it was undeleted or activated
 			continue
 		case slices.ContainsFunc(withMetadata, func(r *model.Resource) bool { return !hasForgotten(tx, r, f) }):
+			// Kept until all have forgotten it.
 		case f.SecondPass:
 			continue
 		default:

@@ -53,7 +53,7 @@ func workflowRules() []engine.Rule {
 	var out []engine.Rule
 	for _, f := range all.Workflows() {
 		switch {
-		case f.Advance == nil:
+		case f.Advance == nil: // the feature has no workflow
 		case f.DependsOnOnline:
 			out = append(out, forEach(f.Name, touchedOrOnChangedNode, f.Advance))
 		default:

@@ -147,7 +147,7 @@ func checkResourceReport(w *model.World, node string, r *wire.ResourceReport) (k
 		return false, violationf("the report about resource '%s' has %d KiB", definition, size>>10)
 	}
 	switch model.Progress(r.Progress) {
-	case model.ProgressWorking, model.ProgressReady, model.ProgressFailed, model.ProgressDeleted:
+	case model.ProgressWorking, model.ProgressReady, model.ProgressFailed, model.ProgressDeleted: // valid
 	default:
 		return false, violationf("resource '%s' has the invalid progress %.40q", definition, r.Progress)
 	}

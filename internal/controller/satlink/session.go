@@ -11,6 +11,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -158,7 +159,7 @@ func pause(ctx context.Context, wait time.Duration) bool {
 
 func (s *session) run(ctx context.Context) {
 	wait := time.Duration(0)
-	for {
+	for failures := 1; ; failures++ {
 		if !pause(ctx, wait) {
 			return
 		}
@@ -178,9 +179,9 @@ func (s *session) run(ctx context.Context) {
 		}
 		s.attempts++
 		if s.m.cfg.Now().Sub(began) > maxReconnectDelay {
-			wait = 0
+			failures = 1
 		}
-		wait = min(max(wait*2, 500*time.Millisecond), maxReconnectDelay)
+		wait = workqueue.Doubling(failures, 500*time.Millisecond, maxReconnectDelay)
 	}
 }
 

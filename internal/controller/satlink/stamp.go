@@ -101,7 +101,7 @@ func (s *session) checkRefusal(ctx context.Context, err error) error {
 		return err
 	}
 	switch model.ConnState(r.State) {
-	case "", model.ConnVersionMismatch, model.ConnAuthError, model.ConnHostname, model.ConnOtherController:
+	case "", model.ConnVersionMismatch, model.ConnAuthError, model.ConnHostname, model.ConnOtherController: // valid
 	default:
 		return violationf("it rejected the controller with the invalid state %.40q", r.State)
 	}

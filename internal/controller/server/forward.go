@@ -39,7 +39,8 @@ func (m *member) handler(secure bool) http.Handler {
 		}
 		switch {
 		case m.serveAsLeader(w, r, func(c *Controller) http.Handler { return c.handler(secure) }):
-		case m.serveLocal(w, r):
+			// The call has served it.
+		case m.serveLocal(w, r): // the call has served it
 		case m.secure && !secure:
 			redirect(w, r, securePort(m.listeners))
 		default:

@@ -157,7 +157,7 @@ func (a *Agent) runHooks(ctx context.Context, commands map[string]hostio.Cmd) (a
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case err != nil, result.ExitCode == hookNotApplicable:
+			case err != nil, result.ExitCode == hookNotApplicable: // an error is recorded below
 			case result.ExitCode == 0:
 				applied = append(applied, resource)
 			case result.ExitCode == timedOut, result.ExitCode == killed:

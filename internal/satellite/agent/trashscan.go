@@ -123,10 +123,10 @@ func findTrashDisk(p provider.Pool, listed link.TrashDisk, obs provider.Observat
 	d := reclaim.Disk{TrashDisk: listed, Pool: p}
 	for _, want := range listed.Devices {
 		switch have := findDevice(obs, p.Name, StorageName(link.TrashName(d.Replica), want.Suffix, want.Volume)); {
-		case have == nil:
+		case have == nil: // gone
 		case have.Err != nil || have.UUIDUnknown:
 			d.Problem = "the state or the ownership tag of its storage cannot be read"
-		case have.UUID != want.UUID:
+		case have.UUID != want.UUID: // another device with the same name
 		case have.Open:
 			d.Problem = have.Path + " is open"
 		default:

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/platform/workqueue"
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
@@ -19,24 +20,22 @@ const maxWatchBackoff = 30 * time.Second
 func (a *Agent) watch(ctx context.Context, l scannedLayer, w layer.Watcher) {
 	batch := &eventBatch{agent: a, layer: l, names: map[string]bool{}}
 	defer batch.stop()
-	pause := time.Second
-	for ctx.Err() == nil {
+	for failures := 1; ctx.Err() == nil; failures++ {
 		start := time.Now()
 		err := w.Watch(ctx, a.cfg.Host, batch.add)
 		if ctx.Err() != nil {
 			return
 		}
 		if time.Since(start) > maxWatchBackoff {
-			pause = time.Second
+			failures = 1
 		}
 		a.cfg.Log.Debug("layer event stream ended; reopening it", "layer", l.layer.Kind(), "err", err)
 		batch.add("")
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(workqueue.Doubling(failures, time.Second, maxWatchBackoff)):
 		}
-		pause = min(2*pause, maxWatchBackoff)
 	}
 }
 

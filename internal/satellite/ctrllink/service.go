@@ -118,7 +118,7 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 	switch {
 	case s.fence == f:
 		return nil
-	case s.fence.Cluster == "":
+	case s.fence.Cluster == "": // the first controller is accepted
 	case f.Cluster == s.fence.Cluster && f.Epoch < s.fence.Epoch:
 		return rejectStaleEpoch(s.fence.Epoch, f.Epoch, s.stamp)
 	case !isHello:

@@ -118,7 +118,7 @@ func (d *Driver) find(ctx context.Context, volume string) (v1.ResourceDefinition
 	for _, resource := range resourceNames(volume) {
 		rd, err := d.cfg.API.ResourceDefinitions.Get(ctx, resource)
 		switch {
-		case client.IsNotFound(err):
+		case client.IsNotFound(err): // try the next name
 		case err != nil:
 			return rd, err
 		case d.checkOwned(rd) != nil:

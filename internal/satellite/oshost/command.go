@@ -87,7 +87,7 @@ func (h *Host) await(ctx context.Context, p *exec.Cmd, done <-chan error, stallT
 func exitError(p *exec.Cmd, err error) error {
 	var exit *exec.ExitError
 	switch {
-	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+	case err == nil || errors.Is(err, exec.ErrWaitDelay): // the command itself has succeeded
 	case !errors.As(err, &exit):
 		return err
 	}

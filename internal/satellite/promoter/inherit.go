@@ -59,7 +59,7 @@ func (s *supervisor) inherit(ctx context.Context, seen reactor.Observation) (res
 func (s *supervisor) stopServices(ctx context.Context, reason string) {
 	previous := worker{cfg: s.startedConfig(), host: s.host, log: s.log}
 	switch {
-	case previous.cfg == nil:
+	case previous.cfg == nil: // nothing was started
 	case s.startedByReactor(ctx):
 		s.removeRecord(ctx)
 	default:

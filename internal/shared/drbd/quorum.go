@@ -111,7 +111,7 @@ func countMembers(members []Member) memberCount {
 		switch {
 		case !m.Diskless:
 			c.diskful++
-		case m.Client:
+		case m.Client: // has no vote
 		case m.Tiebreaker:
 			c.tiebreakers++
 		case m.InTiedZone:

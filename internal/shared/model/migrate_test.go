@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// values returns the sorted values in a JSON document, without the names of their fields.
+// values returns the sorted values in a JSON document, without the names of their fields. They are in upper case,
+// to which decoding converts enumerations.
 func values(data []byte) []string {
-	withoutNames := regexp.MustCompile(`"\w+":`).ReplaceAllString(string(data), "")
+	withoutNames := regexp.MustCompile(`"\w+":`).ReplaceAllString(strings.ToUpper(string(data)), "")
 	isSyntax := func(c rune) bool { return strings.ContainsRune("{}[],\n", c) }
-	isZero := func(value string) bool { return slices.Contains([]string{"null", "0", "false", `""`}, value) }
+	isZero := func(value string) bool { return slices.Contains([]string{"NULL", "0", "FALSE", `""`}, value) }
 	return slices.Sorted(slices.Values(slices.DeleteFunc(strings.FieldsFunc(withoutNames, isSyntax), isZero)))
 }
 

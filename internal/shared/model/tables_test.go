@@ -10,7 +10,7 @@ import (
 func TestEveryTableIsRegistered(t *testing.T) {
 	stored := 0
 	for field, table := range reflect.ValueOf(NewWorld().copy()).Elem().Fields() {
-		if !field.IsExported() || !strings.HasPrefix(field.Type.Name(), "Table[") {
+		if !field.IsExported() || !strings.HasPrefix(field.Type.Name(), "TableOf[") {
 			continue
 		}
 		if table.IsZero() {

@@ -94,7 +94,7 @@ func CollectNode(ctx context.Context, h hostio.Host, since time.Time) []link.Col
 			name := path.Join(dir, path.Base(file))
 			data, err := h.ReadFile(ctx, file)
 			switch {
-			case errors.Is(err, fs.ErrNotExist):
+			case errors.Is(err, fs.ErrNotExist): // the file is optional
 			case err != nil:
 				add(name+".io_exc", []byte(err.Error()+"\n"))
 			default:

@@ -85,7 +85,7 @@ func (f *finder) add(backing, tags string, kind v1.ProviderKind, skipReason stri
 	switch {
 	case len(names) == 0:
 		return
-	case skipReason != "":
+	case skipReason != "": // the first reason stands
 	case len(names) > 1:
 		skipReason = "it has several tags: " + tagPrefix + strings.Join(names, ", "+tagPrefix)
 	case !validPoolName.MatchString(names[0]):

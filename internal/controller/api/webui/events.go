@@ -89,7 +89,7 @@ func isOnlyReconnectAttempt(old, now *model.World, t model.Touched) bool {
 
 func (l *listener) isAffected(old, now *model.World, t model.Touched) bool {
 	switch {
-	case t.All, t.Credentials:
+	case t.All, t.Credentials: // these concern every page
 	case l.kind == "definition":
 		return affectsDefinition(old, now, t, l.key)
 	case l.kind == "node":

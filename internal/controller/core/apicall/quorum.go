@@ -19,7 +19,7 @@ const (
 // other properties does not count as setting it.
 func recordQuorumSetBy(class prop.Class, current, override, next map[string]string, remove []string) map[string]string {
 	switch class {
-	case prop.Controller, prop.ResourceGroup, prop.ResourceDefinition:
+	case prop.Controller, prop.ResourceGroup, prop.ResourceDefinition: // only these have the option
 	default:
 		return next
 	}

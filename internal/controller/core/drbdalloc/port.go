@@ -175,8 +175,8 @@ func SetPort(tx *model.Tx, d *model.Definition, port int) error {
 	var move []*model.Resource
 	for r := range tx.Resources.Under(d.Name) {
 		switch {
-		case r.DRBD == nil || r.Deleting != nil:
-		case len(r.DRBD.Ports) > 0 && r.DRBD.Ports[0] == port:
+		case r.DRBD == nil || r.Deleting != nil: // needs no port
+		case len(r.DRBD.Ports) > 0 && r.DRBD.Ports[0] == port: // has the port already
 		case tx.PortUsed(r.Node, port):
 			return portInUseError(tx.World, r.Node, port, "drbd_port")
 		default:

@@ -59,7 +59,7 @@ func countReplicas(w *model.World, d string) replicaCounts {
 	}
 	for r := range w.Resources.Under(d) {
 		switch {
-		case r.Deleting != nil:
+		case r.Deleting != nil: // does not count
 		case leaving[model.Key(r.Node)]:
 			n.leaving++
 		case r.Toggle == model.ToggleAddRequested || r.Toggle == model.ToggleAdding:

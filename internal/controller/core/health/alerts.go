@@ -59,7 +59,7 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 		f.addUnknown(d, h)
 	case StateDegraded:
 		f.addDegraded(d, h)
-	case StateHealthy, StateUnreplicated, StatePending, StateCreating, StateSyncing, StateEmpty:
+	case StateHealthy, StateUnreplicated, StatePending, StateCreating, StateSyncing, StateEmpty: // no alert
 	}
 }
 

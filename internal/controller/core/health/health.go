@@ -137,7 +137,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 			inProgress++
 		case ReplicaPending:
 			pending++
-		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated:
+		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated: // not a working replica
 		}
 	}
 	h.hasDifferences = h.hasDifferences || len(w.KnownDifferences(d)) > 0 || len(d.UnverifiedNodes()) > 0

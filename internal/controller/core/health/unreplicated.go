@@ -31,7 +31,7 @@ func (h *Health) adjustForUnreplicated() {
 		h.State = StateCreating
 	case StateDegraded:
 		h.State = stateWithoutUsableReplica(*h)
-	case StateUnreplicated, StatePending, StateCreating, StateUnavailable, StateUnknown, StateEmpty:
+	case StateUnreplicated, StatePending, StateCreating, StateUnavailable, StateUnknown, StateEmpty: // keeps its state
 	}
 }
 

@@ -127,7 +127,7 @@ func Instruction(w *model.World, node string) (out link.NodeToken) {
 	}
 	for t := range w.Tokens.All {
 		switch {
-		case t.NodeUUID != n.UUID:
+		case t.NodeUUID != n.UUID: // the token of another node
 		case t.Revoked != nil:
 			out.RevokedHashes = append(out.RevokedHashes, t.Hash)
 		case model.HashToken(secret(w, t)) == t.Hash:

@@ -30,7 +30,7 @@ func FallbackPool(w *model.World, d *model.Definition, node string, stack []v1.L
 			return !slices.ContainsFunc(names, func(n string) bool { return model.Key(n) == model.Key(p) })
 		})
 		switch len(matching) {
-		case 0:
+		case 0: // try the next source
 		case 1:
 			return matching[0]
 		default:

@@ -128,7 +128,7 @@ func refines(a, b *limitSet) bool {
 		switch in[g] {
 		case -1:
 			in[g] = b.group[i]
-		case b.group[i]:
+		case b.group[i]: // consistent so far
 		default:
 			return false
 		}

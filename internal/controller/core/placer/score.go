@@ -32,7 +32,7 @@ func (s *scorer) finish(w Weights) {
 	s.weight = strategyValues{w.MaxFreeSpace, -w.MinReservedSpace, -w.MinRscCount, w.MaxThroughput}
 	for i := range s.highest {
 		switch {
-		case s.highest[i] > 0:
+		case s.highest[i] > 0: // usable as the divisor
 		case s.lowest[i] < 0:
 			// No value is positive. Divide by the magnitude of the lowest value, so that a less negative
 			// value still scores higher.

@@ -74,7 +74,7 @@ func totalVolumeKiB(r *Result, space func(*Pool) int64) int64 {
 	for i := range r.Decisions {
 		v := &r.Decisions[i]
 		switch {
-		case v.State == Rejected || v.Diskless:
+		case v.State == Rejected || v.Diskless: // offers no space
 		case v.SharedSpace != "":
 			in["shared "+v.SharedSpace] = max(space(v.Pool), 0)
 		default:

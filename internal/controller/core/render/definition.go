@@ -16,7 +16,7 @@ func Definition(w *model.World, d *model.Definition, withVolumes bool) v1.Resour
 		out.Flags = []string{"DELETE"}
 	}
 	switch {
-	case d.Clone == nil:
+	case d.Clone == nil: // not a clone
 	case d.Clone.Failed:
 		out.Flags = append(out.Flags, "FAILED")
 	case d.Clone.Snapshot != "":

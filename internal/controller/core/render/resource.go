@@ -49,7 +49,7 @@ func ResourceProps(r *model.Resource) map[string]string {
 // onlyPool returns the pool that holds all volumes of a replica, or "" if they are in several pools.
 func onlyPool(r *model.Resource) string {
 	switch {
-	case len(r.Volumes) > 0:
+	case len(r.Volumes) > 0: // the volumes decide
 	case r.Diskless != model.Diskful:
 		return model.DefaultDisklessPool
 	default:
@@ -80,7 +80,7 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 	}
 	flags = append(flags, toggleFlags(r.Toggle)...)
 	switch r.Diskless {
-	case model.Diskful:
+	case model.Diskful: // has no flag
 	case model.Tiebreaker:
 		flags = append(flags, string(model.DRBDDiskless), string(model.Tiebreaker))
 	default:

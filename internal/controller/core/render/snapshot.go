@@ -39,7 +39,7 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 		taken = taken && n.Created != nil
 	}
 	switch {
-	case !taken || s.Group != "":
+	case !taken || s.Group != "": // no result yet
 	case lost == len(s.Nodes):
 		out.Flags = append(out.Flags, flagFailed)
 	default:

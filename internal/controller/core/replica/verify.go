@@ -41,7 +41,7 @@ func commonAlgorithms(w *model.World, d *model.Definition) []string {
 	for i, r := range Replicas(w, d.Name) {
 		st, ok := w.NodeStatus.Get(r.Node)
 		switch {
-		case !ok || st.Host == nil || st.Host.HashAlgorithms == nil:
+		case !ok || st.Host == nil || st.Host.HashAlgorithms == nil: // unknown, so it excludes nothing
 		case i == 0 || all == nil:
 			all = slices.Clone(st.Host.HashAlgorithms)
 		default:

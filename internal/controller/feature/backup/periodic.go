@@ -94,6 +94,7 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
 		case run.Node != "" && model.Key(r.Node) != model.Key(run.Node), model.Key(r.Node) == model.Key(run.To.Node):
+			// Not a possible source.
 		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node),
 			r.DRBD != nil && !replica.IsUpToDate(w, r):
 		case source == nil:

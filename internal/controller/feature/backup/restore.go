@@ -98,30 +98,35 @@ func startDownload(
 		t.CreatedDefinition = d.UUID
 	}
 	backingup.Start(tx, t)
+	return downloadStarted(t), nil
+}
+
+func downloadStarted(t *model.Transfer) []v1.ApiCallRc {
 	out := []v1.ApiCallRc{{
 		RetCode: v1.Created,
 		Message: fmt.Sprintf("Restore of backup '%s' into resource '%s' on node '%s' started.",
-			b.ID(), d.Name, node.Name),
-		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote +
+			t.Backup, t.Definition, t.Node),
+		Details: "See 'resource list -r " + t.Definition + "'; 'backup list " + t.Remote +
 			"' shows the progress and any error.",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": t.Remote, "Node": node.Name},
+		ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": t.Remote, "Node": t.Node},
 	}}
 	if t.Replace {
 		out = append(out, v1.ApiCallRc{
 			RetCode: v1.MaskWarn,
-			Message: "The data of resource '" + d.Name + "' will be replaced once the backup has been downloaded, " +
+			Message: "The data of resource '" + t.Definition +
+				"' will be replaced once the backup has been downloaded, " +
 				"unless the resource is in use at that time.",
-			Correction: "Until then, 'backup abort " + t.Remote + " " + d.Name + "' leaves it unchanged.",
+			Correction: "Until then, 'backup abort " + t.Remote + " " + t.Definition + "' leaves it unchanged.",
 		})
 	}
-	if in.DownloadOnly {
+	if t.DownloadOnly {
 		out = append(out, v1.ApiCallRc{
 			RetCode:    v1.WarnBackupDownloadOnly,
 			Message:    "Only the snapshot is downloaded; no resource is created from it.",
 			Correction: "Use 'snapshot resource restore' after the download has finished.",
 		})
 	}
-	return out, nil
+	return out
 }
 
 // warnAboutGroup warns if a restore cannot use the resource group that the request specifies.

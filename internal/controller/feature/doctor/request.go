@@ -78,7 +78,7 @@ func Heal(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis) int {
 	for _, a := range diagnosis.SafeActions {
 		r, ok := tx.Resources.Get(d.Name, a.Node)
 		switch {
-		case !ok || r.DRBD == nil:
+		case !ok || r.DRBD == nil: // deleted since the diagnosis
 		case a.Kind == v1.DoctorRestart:
 			updateDRBD(tx, r, func(d *model.ReplicaDRBD) { d.Restart = true })
 		case a.Kind == v1.DoctorMarkUpToDate:

@@ -122,7 +122,7 @@ func Problems(w *model.World, t *model.Target) map[string]string {
 	for r := range w.Resources.Under(t.Definition) {
 		st, reported := w.NodeStatus.Get(r.Node)
 		switch {
-		case !reported:
+		case !reported: // unknown
 		case st.TargetProblems[path] != "":
 			out[st.Node] = st.TargetProblems[path]
 		case slices.Contains(st.Stopping, path):

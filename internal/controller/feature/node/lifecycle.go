@@ -91,7 +91,7 @@ func checkReplicas(w *model.World, n *model.Node, replicas []*model.Resource) er
 	var inUse, lastUpToDate []*model.Resource
 	for _, res := range replicas {
 		switch {
-		case res.Deleting != nil:
+		case res.Deleting != nil: // on its way out
 		case replica.IsInUse(w, res) || len(desired.Initiators(w, res)) > 0:
 			inUse = append(inUse, res)
 		case isLastUpToDate(w, res):

@@ -28,7 +28,7 @@ func (m *merge) confirm(object string, holders, settings []string) bool {
 func describeProps(props map[string]string, include func(key string) bool) (out []string) {
 	for _, key := range slices.Sorted(maps.Keys(props)) {
 		switch {
-		case !include(key):
+		case !include(key): // not of interest
 		case prop.IsSecret(key):
 			out = append(out, fmt.Sprintf("%q", key))
 		default:

@@ -14,31 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Blocker is why a change of disks cannot proceed now.
-type Blocker struct {
-	// Cause is a clause. Correction is a sentence, and may be empty.
-	Cause, Correction string
-	// IsQueued is set if the change only waits for its turn, which needs no attention.
-	IsQueued bool
-}
-
-// blocked returns nil if cause is empty.
-func blocked(cause, correction string) *Blocker {
-	if cause == "" {
-		return nil
-	}
-	return &Blocker{Cause: cause, Correction: correction}
-}
-
-func queued() *Blocker { return &Blocker{IsQueued: true} }
-
-// problem returns what needs attention, or "". b may be nil.
-func (b *Blocker) problem() string {
-	if b == nil {
-		return ""
-	}
-	return b.Cause
-}
+func queued() *replica.Blocker { return &replica.Blocker{IsQueued: true} }
 
 const (
 	fixStorage   = "Add a node or storage that meets the constraints of the resource group, or allow more target nodes."
@@ -57,7 +33,7 @@ type change struct {
 }
 
 // admit decides whether background work may start a change. All reasons for a change pass it. nil means go ahead.
-func admit(tx *model.Tx, s slots, c change) *Blocker {
+func admit(tx *model.Tx, s slots, c change) *replica.Blocker {
 	if !s.isFreeFor(c) {
 		return queued()
 	}
@@ -71,18 +47,18 @@ func admit(tx *model.Tx, s slots, c change) *Blocker {
 }
 
 // admitCopy checks that the data may be copied, regardless of where to.
-func admitCopy(w *model.World, c change) *Blocker {
+func admitCopy(w *model.World, c change) *replica.Blocker {
 	source, hasSource := w.Resources.Get(c.d.Name, c.From.Node)
 	if hasSource {
 		if b := checkMovable(source); b != nil {
 			return b
 		}
 		if replica.MigrationTarget(replica.Replicas(w, c.d.Name), source.Node) != nil {
-			return blocked("the replica is already being migrated to another node", "")
+			return replica.Blocked("the replica is already being migrated to another node", "")
 		}
 	}
 	if len(c.d.Volumes) > 0 && replica.OtherUpToDate(w, c.d.Name, "") == nil {
-		return blocked("no replica is known to be UpToDate", fixReconnect)
+		return replica.Blocked("no replica is known to be UpToDate", fixReconnect)
 	}
 	if c.isRepair {
 		return nil
@@ -90,30 +66,30 @@ func admitCopy(w *model.World, c change) *Blocker {
 	if b := checkUndisturbed(w, c); b != nil || c.From.Pool == "" {
 		return b
 	}
-	return cmp.Or(blocked(offline(w, source.Node), ""), checkPeers(w, c, source))
+	return cmp.Or(replica.Blocked(offline(w, source.Node), ""), checkPeers(w, c, source))
 }
 
 // admitTarget checks the location of a new disk.
-func admitTarget(tx *model.Tx, c change) *Blocker {
+func admitTarget(tx *model.Tx, c change) *replica.Blocker {
 	stored, ok := tx.Pools.Get(c.To.Node, c.To.Pool)
 	if !ok {
-		return blocked("storage pool "+c.To.String()+" was deleted", fixStorage)
+		return replica.Blocked("storage pool "+c.To.String()+" was deleted", fixStorage)
 	}
 	pool, stack := placement.Pool(tx.World, stored), replica.StackForDisk(tx.World, c.d, c.From.Node)
 	if b := checkPool(tx.World, pool, footprintOf(tx.World, c.d, stack)); b != nil {
 		return b
 	}
 	if r, exists := tx.Resources.Get(c.d.Name, c.To.Node); exists && r.Diskless == model.Diskful {
-		return blocked("node '"+r.Node+"' already has a disk of the resource", "")
+		return replica.Blocked("node '"+r.Node+"' already has a disk of the resource", "")
 	}
 	if err := checkConstraints(tx.World, c, pool, stack); err != nil {
-		return blocked(causeOf(err), fixStorage)
+		return replica.Blocked(causeOf(err), fixStorage)
 	}
 	if b := checkZones(tx.World, c); b != nil {
 		return b
 	}
 	if err := addTarget(tx.Trial(), c); err != nil { // a failed attempt may write part of the replica
-		return blocked(causeOf(err), correctionOf(err))
+		return replica.Blocked(causeOf(err), correctionOf(err))
 	}
 	return nil
 }
@@ -125,18 +101,18 @@ func correctionOf(err error) string {
 	return fixStorage
 }
 
-func checkPool(w *model.World, p *placer.Pool, size footprint) *Blocker {
+func checkPool(w *model.World, p *placer.Pool, size footprint) *replica.Blocker {
 	name := "storage pool " + locationOfPool(p).String()
 	switch {
 	case !w.Online(p.Node):
-		return blocked(offline(w, p.Node), "")
+		return replica.Blocked(offline(w, p.Node), "")
 	case p.HasFailingDisk:
-		return blocked(name+" has a failing disk", fixStorage)
+		return replica.Blocked(name+" has a failing disk", fixStorage)
 	case !fits(p, size.in(p)):
-		return blocked(name+" is unusable or too full", fixStorage)
+		return replica.Blocked(name+" is unusable or too full", fixStorage)
 	}
 	if cause := placement.WhyNoRoom(w, p, size.thinKiB, placement.MaxBackgroundPercent); cause != "" {
-		return blocked(name+" is receiving other data: "+cause, fixStorage)
+		return replica.Blocked(name+" is receiving other data: "+cause, fixStorage)
 	}
 	return nil
 }
@@ -156,21 +132,21 @@ func checkConstraints(w *model.World, c change, pool *placer.Pool, stack []v1.La
 
 // checkZones checks that a resource survives the loss of a zone after a move, if it does before. The constraints do
 // not ensure that if they allow several disks in a zone.
-func checkZones(w *model.World, c change) *Blocker {
+func checkZones(w *model.World, c change) *replica.Blocker {
 	if c.isRepair || c.Returns || c.From.Node == "" {
 		return nil
 	}
 	before := zone.DiskNodes(w, c.d.Name)
 	after := slices.DeleteFunc(slices.Clone(before), func(node string) bool { return node == c.From.Node })
 	if fatal := risk.NewFatalZone(w, c.d, before, append(after, c.To.Node)); fatal != "" {
-		return blocked("it would no longer survive the failure of "+fatal,
+		return replica.Blocked("it would no longer survive the failure of "+fatal,
 			"Add a node or storage in the zone of node '"+c.From.Node+"', or create the new replica yourself.")
 	}
 	return nil
 }
 
 // admitRemoval decides whether the disk at c.From may be removed now. A disk at c.To must be complete.
-func admitRemoval(w *model.World, c change) *Blocker {
+func admitRemoval(w *model.World, c change) *replica.Blocker {
 	source, _ := w.Resources.Get(c.d.Name, c.From.Node)
 	if b := checkReleasable(w, c, source); b != nil {
 		return b
@@ -183,10 +159,11 @@ func admitRemoval(w *model.World, c change) *Blocker {
 	}
 	switch {
 	case !replica.HasDataElsewhere(w, source):
-		return blocked("none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
+		return replica.Blocked(
+			"none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
 			fixReconnect+" 'node lost "+source.Node+"' discards that data.")
 	case len(replica.NodesNeedingDisk(w, source)) > 0:
-		return blocked("other nodes would lose quorum", fixReconnect)
+		return replica.Blocked("other nodes would lose quorum", fixReconnect)
 	case c.isRepair:
 		return nil // a failed disk adds no redundancy
 	case !c.ByPolicy:
@@ -197,52 +174,52 @@ func admitRemoval(w *model.World, c change) *Blocker {
 	return nil
 }
 
-func checkMovable(r *model.Resource) *Blocker {
+func checkMovable(r *model.Resource) *replica.Blocker {
 	switch {
 	case !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
-		return blocked("it has no replication layer, so it cannot be migrated",
+		return replica.Blocked("it has no replication layer, so it cannot be migrated",
 			"Copy its data to another resource and delete it.")
 	case r.IsCopying():
-		return blocked("its data is still being copied from a snapshot", "")
+		return replica.Blocked("its data is still being copied from a snapshot", "")
 	case r.Inactive:
-		return blocked("it is inactive", "Activate or delete it.")
+		return replica.Blocked("it is inactive", "Activate or delete it.")
 	}
 	return nil
 }
 
 // checkReleasable checks the node of a disk. Deleting a replica can wait for the node, but needs the device closed.
 // For making it diskless, the opposite is true.
-func checkReleasable(w *model.World, c change, r *model.Resource) *Blocker {
+func checkReleasable(w *model.World, c change, r *model.Resource) *replica.Blocker {
 	if b := checkMovable(r); b != nil {
 		return b
 	}
 	if !c.ByPolicy {
-		return blocked(cmp.Or(offline(w, r.Node), poolProblem(w, c.From)), "")
+		return replica.Blocked(cmp.Or(offline(w, r.Node), poolProblem(w, c.From)), "")
 	}
 	if replica.IsInUse(w, r) {
-		return blocked("it is in use", fixInUse)
+		return replica.Blocked("it is in use", fixInUse)
 	}
 	return nil
 }
 
 // checkWitness checks that a resource still survives the loss of a zone without a diskless replica.
-func checkWitness(w *model.World, d *model.Definition, r *model.Resource) *Blocker {
+func checkWitness(w *model.World, d *model.Definition, r *model.Resource) *replica.Blocker {
 	if !risk.IsIrreplaceableWitness(w, d, r) {
 		return nil
 	}
-	return blocked("it breaks the tie between two zones, and no other node is outside of them",
+	return replica.Blocked("it breaks the tie between two zones, and no other node is outside of them",
 		"Add a node to a third zone, or give up the witness with 'resource delete "+r.Node+" "+d.Name+"'.")
 }
 
 // checkUndisturbed checks for findings of a scrub, and for a peer in maintenance mode.
-func checkUndisturbed(w *model.World, c change) *Blocker {
-	return blocked(replica.RemovalBlocker(w, c.d.Name, c.From.Node))
+func checkUndisturbed(w *model.World, c change) *replica.Blocker {
+	return replica.RemovalBlocker(w, c.d.Name, c.From.Node)
 }
 
 // checkPeers checks that all other working disks replicate with source.
-func checkPeers(w *model.World, c change, source *model.Resource) *Blocker {
+func checkPeers(w *model.World, c change, source *model.Resource) *replica.Blocker {
 	if slices.ContainsFunc(c.d.Volumes, func(vd model.VolumeDefinition) bool { return vd.Resize != nil }) {
-		return blocked("a volume is being resized", "")
+		return replica.Blocked("a volume is being resized", "")
 	}
 	for _, r := range replica.Replicas(w, c.d.Name) {
 		isExcused := c.To.Node != "" && replica.HasFailedDisk(w, r)
@@ -250,16 +227,17 @@ func checkPeers(w *model.World, c change, source *model.Resource) *Blocker {
 			continue
 		}
 		if !replica.IsUpToDate(w, r) || replica.IsDisconnected(w, c.d.Name, source.Node, r.Node) {
-			return blocked("the replica on node '"+r.Node+"' is not known to be connected and UpToDate", fixReconnect)
+			return replica.Blocked("the replica on node '"+r.Node+"' is not known to be connected and UpToDate",
+				fixReconnect)
 		}
 	}
 	return nil
 }
 
 // checkSurplus checks that the requested redundancy remains without a disk that gets no replacement.
-func checkSurplus(w *model.World, d *model.Definition, source *model.Resource) *Blocker {
+func checkSurplus(w *model.World, d *model.Definition, source *model.Resource) *replica.Blocker {
 	if isOnlyDiskInZone(w, d, source) {
-		return blocked("no other disk is in its zone", "Move one of the other disks there.")
+		return replica.Blocked("no other disk is in its zone", "Move one of the other disks there.")
 	}
 	if !replica.WasUpToDate(w, source) {
 		return nil
@@ -268,7 +246,7 @@ func checkSurplus(w *model.World, d *model.Definition, source *model.Resource) *
 		return r.Node == source.Node || !replica.HasActiveDisk(r) || !replica.IsUpToDate(w, r)
 	})
 	if len(remaining) < replica.DesiredCount(w, d) {
-		return blocked("too few other replicas are UpToDate", fixReconnect)
+		return replica.Blocked("too few other replicas are UpToDate", fixReconnect)
 	}
 	return nil
 }

@@ -140,7 +140,7 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 			fmt.Sprintf("%d replicas have a failed disk (DrbdOptions/SkipDisk is set), but property %s allows only %d",
 				skipped, keySkipDiskLimit, limit))
 	}
-	if cause, _ := replica.RemovalBlocker(w, definition, ""); cause != "" {
+	if cause := replica.RemovalBlocker(w, definition, "").Problem(); cause != "" {
 		blockers = append(blockers, cause)
 	}
 	if d, ok := w.Definitions.Get(definition); ok && d.Moves != nil {

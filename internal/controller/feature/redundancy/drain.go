@@ -53,7 +53,7 @@ func Drain(tx *model.Tx, pool *model.Pool, in v1.MoveRequest) ([]v1.ApiCallRc, e
 
 func (p *planner) move(r *model.Resource, in v1.MoveRequest) error {
 	k, cause := diskOf(p.tx.World, r)
-	blocker, _ := replica.RemovalBlocker(p.tx.World, r.Definition, r.Node)
+	blocker := replica.RemovalBlocker(p.tx.World, r.Definition, r.Node).Problem()
 	switch cause = cmp.Or(cause, blocker); {
 	case cause != "":
 		p.skip(r, cause)

@@ -97,7 +97,7 @@ func cancelMigration(tx *model.Tx, source, target *model.Resource) {
 	target = replica.SetProp(tx, target, replica.KeyMigrateFrom, "")
 	targetComplete := replica.HasActiveDisk(target) && replica.IsUpToDate(tx.World, target)
 	switch {
-	case !replica.HasActiveDisk(source) || targetComplete || replica.IsInUse(tx.World, target):
+	case !replica.HasActiveDisk(source) || targetComplete || replica.IsInUse(tx.World, target): // both stay
 	case replica.IsAddingDisk(target):
 		// Removing a disk that is still being added cannot fail.
 		_, _ = replica.StartRemoveDisk(tx, target, model.DRBDDiskless)

@@ -48,12 +48,12 @@ type Outcome struct {
 	Log []string
 	// IsQueued is set if needs are waiting for their turn, so that another round should follow soon.
 	IsQueued bool
-	blockers map[string]*Blocker
+	blockers map[string]*replica.Blocker
 }
 
 // Meet starts the changes that can be admitted, and records why the others are blocked.
 func Meet(tx *model.Tx, needs []Need) Outcome {
-	out := Outcome{blockers: map[string]*Blocker{}}
+	out := Outcome{blockers: map[string]*replica.Blocker{}}
 	if len(needs) == 0 {
 		return out
 	}
@@ -98,7 +98,7 @@ func describeNeed(w *model.World, n Need) string {
 	return n.Reason + ": delete " + describe.ResourceName(n.Resource, n.From)
 }
 
-func (p *planner) meet(s slots, n Need) *Blocker {
+func (p *planner) meet(s slots, n Need) *replica.Blocker {
 	if isRepair(n.Reason) {
 		yieldToRepair(p.tx, n.Resource)
 	}
@@ -128,20 +128,20 @@ func (p *planner) meet(s slots, n Need) *Blocker {
 }
 
 // chooseTarget completes a change with the best location that is admitted.
-func (p *planner) chooseTarget(s slots, n Need, c change) (change, *Blocker) {
+func (p *planner) chooseTarget(s slots, n Need, c change) (change, *replica.Blocker) {
 	w := p.tx.World
 	stack := replica.StackForDisk(w, c.d, n.From)
 	relocation, err := placement.NewRelocation(w, c.d, stack)
 	if err != nil {
-		return c, blocked(causeOf(err), "")
+		return c, replica.Blocked(causeOf(err), "")
 	}
 	relocation.Restrict(w, n.Targets, n.Excluded)
 	size := footprintOf(w, c.d, stack)
 	pools, err := p.findTargets(relocation, model.Location{Node: n.node(), Pool: poolName(w, n)}, size)
 	if err != nil {
-		return c, blocked(causeOf(err), fixStorage)
+		return c, replica.Blocked(causeOf(err), fixStorage)
 	}
-	var mildest *Blocker
+	var mildest *replica.Blocker
 	for _, pool := range pools {
 		c.To, c.SizeKiB = locationOfPool(pool), size.in(pool)
 		b := admit(p.tx, s, c)
@@ -167,7 +167,7 @@ func poolName(w *model.World, n Need) (name string) {
 }
 
 // deleteSource deletes the replica that a policy no longer needs, or that has been migrated.
-func deleteSource(tx *model.Tx, c change) *Blocker {
+func deleteSource(tx *model.Tx, c change) *replica.Blocker {
 	source, _ := tx.Resources.Get(c.d.Name, c.From.Node)
 	if replica.IsAddingDisk(source) {
 		_, _ = replica.StartRemoveDisk(tx, source, model.DRBDDiskless) // that cannot fail for a disk without data
@@ -187,7 +187,7 @@ func deleteSource(tx *model.Tx, c change) *Blocker {
 	return nil
 }
 
-func unmetNeed(tx *model.Tx, n Need, b *Blocker) *model.UnmetNeed {
+func unmetNeed(tx *model.Tx, n Need, b *replica.Blocker) *model.UnmetNeed {
 	return &model.UnmetNeed{Reason: n.Reason, Node: n.node(), Cause: b.Cause, Correction: b.Correction, Updated: tx.Now}
 }
 

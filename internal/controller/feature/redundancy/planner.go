@@ -110,7 +110,7 @@ func (p *planner) findTarget(k disk) (*placer.Pool, error) {
 	return nil, errors.New(p.checkZones(k, pools[0]).Cause)
 }
 
-func (p *planner) checkZones(k disk, to *placer.Pool) *Blocker {
+func (p *planner) checkZones(k disk, to *placer.Pool) *replica.Blocker {
 	return checkZones(p.tx.World, change{d: k.d, Move: model.Move{From: k.at, To: locationOfPool(to)}})
 }
 

@@ -181,7 +181,7 @@ func (t *tier) choose(from, to *placer.Pool, maxChecks int) *candidate {
 		fromAfter := usage(from) - float64(c.freedKiB)/float64(from.TotalKiB)
 		toAfter := usage(to) + float64(c.size.in(to))/float64(to.TotalKiB)
 		switch {
-		case toAfter-fromAfter > gap/2 || toAfter >= usage(from) || !fits(to, c.size.in(to)):
+		case toAfter-fromAfter > gap/2 || toAfter >= usage(from) || !fits(to, c.size.in(to)): // no gain
 		case max(t.mean-fromAfter, toAfter-t.mean) > t.threshold/2:
 			overshooting = append(overshooting, c)
 		default:
@@ -244,6 +244,5 @@ func isSettled(w *model.World, d *model.Definition) bool {
 			return false
 		}
 	}
-	cause, _ := replica.RemovalBlocker(w, d.Name, "")
-	return cause == ""
+	return replica.RemovalBlocker(w, d.Name, "") == nil
 }

@@ -69,6 +69,7 @@ func AbandonStorage(tx *model.Tx, pool *model.Pool) error {
 			return refuse.Because("its replica of resource '%s' is inactive, so its state is unknown", r.Definition).
 				Fix("Activate or delete that replica.")
 		case !replica.HasActiveDisk(r) || (replica.HasFailedDisk(tx.World, r) && !isAttached(tx.World, r)):
+			// Nothing to detach.
 		case isReplicated || prop.IsTrue(r.Props[replica.KeySkipDisk]):
 			replica.SetProp(tx, r, replica.KeySkipDisk, "True")
 		default:
@@ -155,7 +156,7 @@ func RebuildElsewhere(tx *model.Tx, resources []string) []string {
 		k, _ := diskOf(tx.World, r)
 		to, err := p.findTarget(k)
 		if err != nil {
-			recordUnmet(tx, needs[0], unmetNeed(tx, needs[0], blocked(causeOf(err), fixStorage)))
+			recordUnmet(tx, needs[0], unmetNeed(tx, needs[0], replica.Blocked(causeOf(err), fixStorage)))
 			continue
 		}
 		recordUnmet(tx, needs[0], nil)

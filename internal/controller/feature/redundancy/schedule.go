@@ -30,7 +30,7 @@ func Schedule(tx *model.Tx) {
 		if b == nil {
 			s.take(q.change)
 		}
-		recordBlocker(tx, q.d.Name, b.problem())
+		recordBlocker(tx, q.d.Name, b.Problem())
 	}
 	endFinished(tx)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // startMove starts the first move of a queued plan.
-func startMove(tx *model.Tx, s slots, c change) *Blocker {
+func startMove(tx *model.Tx, s slots, c change) *replica.Blocker {
 	source := diskAt(tx.World, c.d.Name, c.From)
 	switch {
 	case c.From.Node != "" && source == nil:
@@ -94,7 +94,7 @@ func advanceMove(tx *model.Tx, d *model.Definition) string {
 	if b := admitRemoval(tx.World, c); b != nil {
 		return b.Cause
 	}
-	return removeSource(tx, c, source).problem()
+	return removeSource(tx, c, source).Problem()
 }
 
 // isComplete reports whether a new disk has all the data.
@@ -122,21 +122,21 @@ func moveSnapshots(tx *model.Tx, d *model.Definition) (isPending bool) {
 }
 
 // removeSource makes the source of an admitted change diskless. That also works while it is in use.
-func removeSource(tx *model.Tx, c change, source *model.Resource) *Blocker {
+func removeSource(tx *model.Tx, c change, source *model.Resource) *replica.Blocker {
 	if moves := c.d.Moves.Moves; !c.isRepair && len(moves) > 1 && moves[1].Returns {
 		if b := tryReturn(tx, c.d, source, moves[1]); b != nil {
 			return b
 		}
 	}
 	if _, err := replica.StartRemoveDisk(tx, source, model.DRBDDiskless); err != nil {
-		return blocked(causeOf(err), "")
+		return replica.Blocked(causeOf(err), "")
 	}
 	setPhase(tx, c.d, model.MoveRemoving)
 	return nil
 }
 
 // tryReturn simulates that a replica loses its disk and gets another disk through a move.
-func tryReturn(tx *model.Tx, d *model.Definition, r *model.Resource, m model.Move) *Blocker {
+func tryReturn(tx *model.Tx, d *model.Definition, r *model.Resource, m model.Move) *replica.Blocker {
 	trial := tx.Trial()
 	replica.FinishRemoveDisk(trial, r)
 	return admitTarget(trial, change{d: d, Move: m})
@@ -146,13 +146,13 @@ func awaitRemoval(tx *model.Tx, d *model.Definition) string {
 	m := d.RunningMove()
 	source, exists := tx.Resources.Get(d.Name, m.From.Node)
 	switch {
-	case !exists:
+	case !exists: // already removed
 	case source.Deleting != nil || replica.IsRemovingDisk(source):
 		return cmp.Or(replicaProblem(tx.World, source), "waiting for the old disk to be removed")
 	case replica.NeedsMetadata(source):
 		fail(tx, d, "another request has canceled the removal of the old disk")
 		return ""
-	case m.KeepsAccess || source.Diskless == model.Tiebreaker:
+	case m.KeepsAccess || source.Diskless == model.Tiebreaker: // stays as a diskless replica
 	case !isUsed(tx.World, source):
 		replica.Delete(tx, source)
 	}
@@ -191,8 +191,8 @@ func abandon(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	switch {
-	case !replica.WillBeDiskful(tx.World, target) || replica.IsUpToDate(tx.World, target):
-	case replica.OtherUpToDate(tx.World, d.Name, target.Node) == nil:
+	case !replica.WillBeDiskful(tx.World, target) || replica.IsUpToDate(tx.World, target): // nothing to undo
+	case replica.OtherUpToDate(tx.World, d.Name, target.Node) == nil: // possibly the last copy
 	case d.Moves.TargetIsNew && !isUsed(tx.World, target):
 		replica.Delete(tx, target)
 	default:

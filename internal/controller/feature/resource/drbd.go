@@ -63,8 +63,9 @@ func checkLastDisk(tx *model.Tx, d *model.Definition, res *model.Resource) error
 	for r := range tx.Resources.Under(d.Name) {
 		switch {
 		case r.Deleting != nil || model.Key(r.Node) == model.Key(res.Node) || r.DRBD == nil:
+			// Neither holds nor needs the data.
 		case r.Diskless == model.Diskful && r.Toggle != model.ToggleRemoving && r.Toggle != model.ToggleRemoveRequested:
-			if cause, _ := replica.RemovalBlocker(tx.World, d.Name, res.Node); cause != "" {
+			if cause := replica.RemovalBlocker(tx.World, d.Name, res.Node).Problem(); cause != "" {
 				tx.Note(v1.ApiCallRc{RetCode: v1.MaskWarn, Cause: cause,
 					Message: "The remaining replicas may be no substitute for the disk on node '" + res.Node + "'."})
 			}

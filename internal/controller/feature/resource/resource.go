@@ -242,7 +242,7 @@ func ParseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKin
 				return out, flagNeedsLayerError(f, v1.LayerTypeNvme)
 			}
 			out = model.NVMeInitiator
-		case "INACTIVE", "EBS_INITIATOR":
+		case "INACTIVE", "EBS_INITIATOR": // valid, but no kind of diskless replica
 		default:
 			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid flag for a new resource.", f).
 				Because("field 'resource.flags' has an unknown value").

@@ -22,9 +22,9 @@ func truncate(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if !exists {
 		return []v1.ApiCallRc{apicall.NothingToDelete(describe.DefinitionName(name), "RscDfn", name)}, nil
 	}
-	if cause, fix := resourcedefinition.BusyReason(tx.World, d); cause != "" {
+	if b := resourcedefinition.BusyReason(tx.World, d); b != nil {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' cannot be truncated.", d.Name).
-			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name)
+			Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", d.Name)
 	}
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if !tx.Online(res.Node) && snapshotting.MayBePrimary(tx.World, res) {

@@ -46,7 +46,7 @@ func (r *run) startDigest() error {
 
 func (r *run) requestSnapshot() error {
 	isOptional := r.op.Scheduled && r.Phase == model.ScrubCompare
-	if cause, _ := snapshotRefusal(r.tx.World, r.d, r.Nodes, isOptional); cause != "" {
+	if cause := snapshotRefusal(r.tx.World, r.d, r.Nodes, isOptional).Problem(); cause != "" {
 		return r.interrupt(cause)
 	}
 	r.beginComparison()

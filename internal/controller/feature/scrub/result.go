@@ -225,7 +225,7 @@ func (r *run) finish(outcome v1.ScrubOutcome) {
 	details := "'holdfast scrub status " + r.d.Name + "' shows the ranges."
 	operation.Update(r.tx, r.op.ID, func(op *model.Operation) {
 		switch outcome {
-		case v1.ScrubClean:
+		case v1.ScrubClean: // nothing to warn about
 		case v1.ScrubInconclusive:
 			op.Warnings = append(slices.Clip(op.Warnings), v1.ApiCallRc{RetCode: v1.MaskWarn,
 				Message: "The scrub is inconclusive.", Cause: result.Cause, Correction: result.Correction})

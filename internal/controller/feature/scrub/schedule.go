@@ -77,11 +77,10 @@ func isInDoubt(w *model.World, d *model.Definition) bool {
 
 func automaticRefusal(w *model.World, d *model.Definition) string {
 	nodes, _ := disksOf(w, d)
-	cause, _ := refusal(w, d, &model.Scrub{Nodes: nodes})
-	if cause == "" {
-		cause, _ = snapshotRefusal(w, d, nodes, true)
+	if b := refusal(w, d, &model.Scrub{Nodes: nodes}); b != nil {
+		return b.Cause
 	}
-	return cause
+	return snapshotRefusal(w, d, nodes, true).Problem()
 }
 
 // overdueReason returns why a resource has gone without its scheduled scrub for too long, or "".

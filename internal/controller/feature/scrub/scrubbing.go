@@ -45,9 +45,9 @@ func Start(tx *model.Tx, d *model.Definition, in v1.ScrubRequest) (*model.Scrub,
 	if r, ok := tx.Resources.Get(d.Name, in.Keep); ok {
 		s.Request.Keep = r.Node
 	}
-	if cause, fix := refusal(tx.World, d, s); cause != "" {
+	if b := refusal(tx.World, d, s); b != nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot scrub resource '%s'.", d.Name).
-			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name)
+			Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", d.Name)
 	}
 	s.Operation = tx.NewUUID()
 	operation.Start(tx, model.Operation{ID: s.Operation, Kind: kindName, Resources: []string{d.Name}, Subject: d.Name,
@@ -56,27 +56,30 @@ func Start(tx *model.Tx, d *model.Definition, in v1.ScrubRequest) (*model.Scrub,
 	return s, nil
 }
 
-func refusal(w *model.World, d *model.Definition, s *model.Scrub) (cause, fix string) {
+func refusal(w *model.World, d *model.Definition, s *model.Scrub) *replica.Blocker {
 	in := s.Request
 	hasRepairOptions := in.Keep != "" || in.WithoutSnapshot
 	switch {
 	case in.NoRepair && hasRepairOptions:
-		return "field 'no_repair' excludes 'keep' and 'without_snapshot'", "Omit --no-repair, or the other options."
+		return replica.Blocked("field 'no_repair' excludes 'keep' and 'without_snapshot'",
+			"Omit --no-repair, or the other options.")
 	case d.RunningScrub() != nil:
-		return "it is already being scrubbed", "Wait, or run 'scrub cancel " + d.Name + "'."
+		return replica.Blocked("it is already being scrubbed", "Wait, or run 'scrub cancel "+d.Name+"'.")
 	case len(s.Nodes) < 2:
-		return "it does not have two active diskful DRBD replicas to compare", "See 'resource list -r " + d.Name + "'."
+		return replica.Blocked("it does not have two active diskful DRBD replicas to compare",
+			"See 'resource list -r "+d.Name+"'.")
 	case in.Keep != "" && !slices.Contains(s.Nodes, in.Keep):
-		return fmt.Sprintf("field 'keep': node %q has no diskful replica", in.Keep),
-			"Name one of these nodes: " + strings.Join(s.Nodes, ", ") + "."
+		return replica.Blocked(fmt.Sprintf("field 'keep': node %q has no diskful replica", in.Keep),
+			"Name one of these nodes: "+strings.Join(s.Nodes, ", ")+".")
 	}
 	if cause := obstacle(w, d, s.Nodes); cause != "" {
-		return cause, "Repeat the command when the resource is healthy; see 'explain resource " + d.Name + "'."
+		return replica.Blocked(cause,
+			"Repeat the command when the resource is healthy; see 'explain resource "+d.Name+"'.")
 	}
 	if !in.Online {
 		return snapshotRefusal(w, d, s.Nodes, false)
 	}
-	return "", ""
+	return nil
 }
 
 // disksOf returns the values of Scrub.Nodes and Scrub.Disks for the current replicas.

@@ -18,16 +18,18 @@ const reservePercent = 10
 
 // snapshotRefusal returns why the replicas cannot be compared by snapshots. An automatic scrub must be harmless
 // even if the controller fails meanwhile, so it needs room for the case that all data is rewritten.
-func snapshotRefusal(w *model.World, d *model.Definition, nodes []string, isAutomatic bool) (cause, fix string) {
+func snapshotRefusal(w *model.World, d *model.Definition, nodes []string, isAutomatic bool) *replica.Blocker {
 	online := "'scrub start " + d.Name + " --online', which needs no snapshot."
 	for _, node := range nodes {
 		r, _ := w.Resources.Get(d.Name, node)
 		if reason := unsupportedReason(w, r, isAutomatic); reason != "" {
-			return "the replica on node '" + node + "' cannot be snapshotted: " + strings.TrimSuffix(reason, "."),
-				"Run " + online
+			return replica.Blocked("the replica on node '"+node+"' cannot be snapshotted: "+strings.TrimSuffix(reason,
+				"."),
+				"Run "+online)
 		}
 		if _, isUnlocked := w.MasterKey(); !isUnlocked && model.HasLayer(r.Stack, v1.LayerTypeLuks) {
-			return "the master passphrase has not been entered", "Enter it with 'encryption enter-passphrase'."
+			return replica.Blocked("the master passphrase has not been entered",
+				"Enter it with 'encryption enter-passphrase'.")
 		}
 		cause := shortage(w, r, func(volume int) int64 {
 			if isAutomatic {
@@ -36,10 +38,10 @@ func snapshotRefusal(w *model.World, d *model.Definition, nodes []string, isAuto
 			return 0
 		})
 		if cause != "" {
-			return cause, "Extend the pool, or run " + online
+			return replica.Blocked(cause, "Extend the pool, or run "+online)
 		}
 	}
-	return "", ""
+	return nil
 }
 
 // unsupportedReason accepts a snapshot of a thick volume only on request, because it slows down all writes.

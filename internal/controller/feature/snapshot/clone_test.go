@@ -2,6 +2,7 @@ package snapshot_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -162,5 +163,30 @@ func TestCloneRejected(t *testing.T) {
 		if status, _ := c.Call("GET", path+"/copy", nil); status != 404 {
 			t.Errorf("status of a nonexistent clone returned %d, want 404", status)
 		}
+	})
+}
+
+// Drivers use a clone on any of its nodes as soon as it is COMPLETE.
+func TestCloneIsCompleteOnlyWithAllReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewSnapshotFixture(t, nil)
+		defer c.Close()
+		c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if command := fmt.Sprint(p.Cmd); strings.Contains(command, "lvcreate") &&
+				strings.Contains(command, "copy_0") {
+				return simhost.Fault{Kind: simhost.Hang}
+			}
+			return simhost.Fault{}
+		}))
+		started := mustClone(t, c, "aa", v1.ResourceDefinitionCloneRequest{Name: "copy"})
+		for range 60 {
+			if cloneStatus(c, started.Location) == "COMPLETE" {
+				t.Fatal("the clone is COMPLETE, although it has no device on n2")
+			}
+			time.Sleep(time.Second) // simulated time
+		}
+		c.Node("n2").Machine.SetFaults(simhost.NoFaults{})
+		clustertest.Await(t, "a complete clone", func() bool { return cloneStatus(c, started.Location) == "COMPLETE" })
+		c.ExpectData("copy", "before", "n1", "n2")
 	})
 }

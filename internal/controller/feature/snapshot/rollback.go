@@ -24,7 +24,7 @@ func rollBack(tx *model.Tx, r *route.Request, in *v1.SnapshotRollback) ([]v1.Api
 	}
 	if in != nil {
 		switch strings.ToLower(in.ZfsRollbackStrategy) {
-		case "", "rollback", "clone", "dynamic":
+		case "", "rollback", "clone", "dynamic": // valid
 		default:
 			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid rollback strategy.",
 				in.ZfsRollbackStrategy).

@@ -88,10 +88,10 @@ func lastDisks(tx *model.Tx, d *model.Definition) (out []*model.Resource) {
 	for r := range tx.Resources.Under(d.Name) {
 		old, existed := tx.Base().Resources.Get(d.Name, r.Node)
 		switch {
-		case r.Diskless != model.Diskful || !existed || !hasData:
+		case r.Diskless != model.Diskful || !existed || !hasData: // holds no data
 		case r.Deleting == nil && r.DRBD != nil: // without DRBD, every disk has data of its own
 			return nil
-		case r.Deleting == nil || r.Trash != "" || membership.IsLeaving(old):
+		case r.Deleting == nil || r.Trash != "" || membership.IsLeaving(old): // not removed by this change
 		case old.Created != nil && !old.IsCopying():
 			out = append(out, old)
 		}
@@ -206,7 +206,7 @@ func Confirm(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 		vs, _ := st.Volume(v.Number)
 		hasStorage = hasStorage || vs.Trashed || len(v.Parts) > 0
 		switch {
-		case vs.Trashed:
+		case vs.Trashed: // confirmed
 		case v.Created || k.Deleting != nil:
 			isComplete = false
 		default:

@@ -93,7 +93,7 @@ func (d *DB) readContent(ctx context.Context, h *head) (store.Snapshot, error) {
 	}
 	for id, e := range latestEntries(append(changes, h.tail)...) {
 		switch {
-		case e.Data == nil:
+		case e.Data == nil: // a deletion
 		case !json.Valid(e.Data):
 			snap.Bad = append(snap.Bad, store.BadRecord{
 				Kind:     id.kind,

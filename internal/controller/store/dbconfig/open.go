@@ -25,7 +25,7 @@ func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	switch {
 	case c.DB.InMemory:
 		return all.Memory(), nil
-	case c.DB.IsRemote():
+	case c.DB.IsRemote(): // opened by its URL, below
 	case MemberDir(c).IsMember():
 		return all.Members(MemberDir(c), log), nil
 	default:

@@ -46,7 +46,7 @@ func (d *DB) write(ctx context.Context, b batch) error {
 	writes := []clientv3.Op{d.put(keyRev, strconv.FormatUint(b.base+1, 10)), d.put(keyBatchID, b.id)}
 	p := stagedBatch{BatchID: b.id, Groups: len(b.groups)}
 	switch len(b.groups) {
-	case 0:
+	case 0: // nothing to write
 	case 1:
 		writes = append(writes, d.ops(b.groups[0])...)
 	default:

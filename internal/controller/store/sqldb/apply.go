@@ -82,7 +82,7 @@ func splitChanges(changes []store.Change) (puts, deletes []store.Change) {
 	}
 	for i, c := range changes {
 		switch {
-		case last[[2]string{c.Kind, c.Key}] != i:
+		case last[[2]string{c.Kind, c.Key}] != i: // a later change replaces it
 		case c.Data == nil:
 			deletes = append(deletes, c)
 		default:

@@ -164,7 +164,7 @@ func formatCommands(r *link.Resource, v *link.Volume) (cache, data []string, err
 		cache = append(cache, "--discard")
 	}
 	switch p := v.Props[keyPolicy]; p {
-	case "":
+	case "": // the default of the tool
 	case "lru", "fifo":
 		cache = append(cache, "--cache_replacement_policy="+p)
 	default:

@@ -80,7 +80,7 @@ func (p *planner) planUp(v *link.Volume) error {
 	part := lower.Parts[cacheSuffix]
 	planned := lower.Planned || (p.in.Preview && part.Planned)
 	switch {
-	case planned:
+	case planned: // an earlier step creates the devices
 	case !lower.Present:
 		p.wait("The device below the BCACHE layer of volume %d does not exist yet.", v.Number)
 		return nil

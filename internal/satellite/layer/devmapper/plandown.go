@@ -72,7 +72,7 @@ func (p *planner) releaseStopped(v *link.Volume) error {
 	header, probed := p.headers[v.Number]
 	mayHoldData := !part.Present || !probed || header == headerUsed
 	switch {
-	case !v.DataElsewhere, p.in.Released[v.Number]:
+	case !v.DataElsewhere, p.in.Released[v.Number]: // the cache holds nothing that is needed
 	case !scanned:
 		return p.stateError(v, "it is unknown whether its cache holds data that was not written back, "+
 			"because its storage pool cannot be scanned").

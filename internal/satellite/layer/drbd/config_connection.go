@@ -63,7 +63,7 @@ func (w *writer) host(n Node, e Endpoint, proxy bool) {
 		w.line("outside %s;", formatAddress(e.Addr, e.Port))
 		w.close()
 		return
-	case !e.Outside.IsValid():
+	case !e.Outside.IsValid(): // written below
 	case w.tools.Utils.AtLeast(drbd.SinceOutsideAddress):
 		w.line("host %s address %s via outside-address %s;",
 			host, formatAddress(e.Addr, e.Port), formatAddress(e.Outside, e.Port))

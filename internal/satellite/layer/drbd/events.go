@@ -219,7 +219,7 @@ func removeObject(f *fields, s *State, object string) {
 	case "connection":
 		delete(s.Connections, f.requiredInt("peer-node-id"))
 		return
-	case "peer-device", "path":
+	case "peer-device", "path": // removed below
 	default:
 		return
 	}

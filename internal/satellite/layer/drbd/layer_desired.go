@@ -187,7 +187,7 @@ func buildDesiredMetadata(v link.DRBDVolume, mayCreate bool) (DesiredMetadata, e
 	c := &CreateGrant{Start: drbd.Start(v.Start), Reinitialize: v.Reinitialize, KeepsData: v.KeepsData,
 		OldMetadata: v.OldMetadata}
 	switch c.Start {
-	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull:
+	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull: // valid
 	default:
 		return m, apierror.New(v1.FailImplementationError, "Volume %d has the unknown initial sync mode '%s'.",
 			v.Number, v.Start)

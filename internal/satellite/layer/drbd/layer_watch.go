@@ -27,7 +27,7 @@ func (l *Layer) Watch(ctx context.Context, h hostio.Host, changed func(resource 
 		l.observeHistory(line)
 		action, names := changedResources(line)
 		switch {
-		case action == "":
+		case action == "": // not an event
 		case initialDumpDone:
 			for _, n := range names {
 				changed(n)

@@ -186,7 +186,7 @@ func (d *dumpParser) parseKeyValue(l string) error {
 		var flags uint64
 		flags, err = strconv.ParseUint(val, 0, 32)
 		switch {
-		case err != nil:
+		case err != nil: // returned below
 		case d.peer < 0:
 			md.Inconsistent = flags&flagDiskConsistent == 0
 		case flags&(flagPeerSeen|flagPeerExists) != 0:

@@ -231,7 +231,7 @@ func (p *planner) createInitialMetadata(v Volume, l BackingDevice, create *Creat
 	case create == nil:
 		return p.diskError(v, "it has no DRBD metadata, although the replica is not new",
 			"Check that this is the correct device. If peers have the data, delete this replica and recreate it.")
-	case create.KeepsData:
+	case create.KeepsData: // the existing data is to be kept
 	case !l.SignatureKnown:
 		return p.diskError(v, "it could not be checked for existing data",
 			"Run blkid -p to find the cause. Nothing is written until the check succeeds.")

@@ -24,7 +24,7 @@ func (p *planner) recoverFromStall() error {
 	}
 	for _, stall := range p.o.Stalls {
 		switch {
-		case stall == suspendedStall, stall.IsReconciliation && p.w.Resource.usesFencing():
+		case stall == suspendedStall, stall.IsReconciliation && p.w.Resource.usesFencing(): // reconnecting is no remedy
 		case p.shouldTolerate(stall):
 			p.out.Stalled = true
 			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+

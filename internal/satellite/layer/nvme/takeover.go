@@ -38,7 +38,7 @@ func (p *planner) identify(sub *subsystem) error {
 		have := sub.namespaces[n]
 		lower, known := p.in.Lower[n-1]
 		switch {
-		case sub.serial == p.serial() && (!have.enabled || have.uuid == p.namespaceUUID(n-1)):
+		case sub.serial == p.serial() && (!have.enabled || have.uuid == p.namespaceUUID(n-1)): // verified as ours
 		case known && !lower.Present:
 			p.wait("The device below the NVME layer of volume %d has not been taken over yet.", n-1)
 			p.out.LayerIDs = nil // the serial number would claim namespaces that have not been verified

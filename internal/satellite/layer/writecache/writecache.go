@@ -136,7 +136,7 @@ func options(props map[string]string) ([]string, error) {
 		}
 	}
 	switch fua := props["Writecache/Options/Fua"]; strings.ToLower(fua) {
-	case "":
+	case "": // the default of the kernel
 	case "on":
 		out = append(out, "fua")
 	case "off":

@@ -36,7 +36,7 @@ func parseSidecar(data []byte) (sidecar, error) {
 		return sidecar{}, fmt.Errorf("invalid ownership file: %w", err)
 	}
 	switch s.Phase {
-	case phaseReserved, phaseAllocating, phaseReady:
+	case phaseReserved, phaseAllocating, phaseReady: // valid
 	default:
 		return sidecar{}, fmt.Errorf("invalid ownership file: unknown phase %q", s.Phase)
 	}

@@ -115,7 +115,7 @@ func parseDifferences(text []byte) ([]hostio.Extent, error) {
 			continue
 		case "same":
 			continue
-		case "different", "left_only", "right_only":
+		case "different", "left_only", "right_only": // a range that differs
 		case "range_mapping":
 			begin = n["origin_begin"]
 		case "single_mapping":

@@ -87,7 +87,7 @@ func uuidOf(tags []string) (uuid string, several bool) {
 	for _, t := range tags {
 		u, ok := strings.CutPrefix(t, uuidTagPrefix)
 		switch {
-		case !ok || !isValidUUID(u):
+		case !ok || !isValidUUID(u): // not an ownership tag
 		case uuid != "":
 			return "", true
 		default:

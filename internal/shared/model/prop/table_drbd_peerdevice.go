@@ -22,6 +22,6 @@ func drbdPeerDeviceTable() []Property {
 		{Key: ns + "resync-rate", Constraint: drbdNumber(1, 8388608, 'k'), Default: "250", Unit: "bytes/second", in: in,
 			Help: "Initial resync rate, or the fixed rate if c-plan-ahead is 0"},
 		{Key: ns + "resync-without-replication", Constraint: yesNo(), Default: "no", in: in,
-			Help: "Whether a disk gets no new writes during most of its resync; with DRBD 9.3.3, it can then miss some"},
+			Help: "Whether a disk gets no new writes during most of its resync; with DRBD 9.3.3, it can miss some"},
 	}
 }

@@ -121,7 +121,7 @@ func (c *Class) resolve(cfg Config) error {
 	switch {
 	case !remoteAccess:
 		c.Access = access.Local()
-	case c.Access != nil:
+	case c.Access != nil: // the class overrides the default
 	case cfg.Access != nil:
 		c.Access = cfg.Access
 	default:

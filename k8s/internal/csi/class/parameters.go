@@ -151,7 +151,7 @@ func setPlacementPolicy(c *Class, v string) error {
 	switch strings.ToLower(v) {
 	case "autoplace":
 		c.IgnoreTopology = true
-	case "autoplacetopology", "followtopology", "balanced", "manual", "":
+	case "autoplacetopology", "followtopology", "balanced", "manual", "": // valid
 	default:
 		return fmt.Errorf("unknown policy %q; valid policies are AutoPlaceTopology, AutoPlace, FollowTopology, "+
 			"Balanced, Manual", v)

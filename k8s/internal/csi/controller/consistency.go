@@ -81,7 +81,7 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 	}
 	complete := rd.Props[propCompleted] != ""
 	switch {
-	case err != nil:
+	case err != nil: // the group does not exist yet
 	case rd.Props[propOrigin] != spec.origin && (spec.origin != "" || !complete):
 		return 0, status.Errorf(codes.FailedPrecondition,
 			"consistency group %s was created from a different source; restore all claims from one group snapshot, "+
@@ -135,7 +135,7 @@ func memberNumber(have []v1.VolumeDefinition, member string) int32 {
 func (s *Server) assignMember(ctx context.Context, spec volumeSpec) error {
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
 	switch owner := vd.Props[propMember]; {
-	case err != nil:
+	case err != nil: // returned below
 	case owner == "":
 		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number,
 			v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.memberName}})

@@ -196,6 +196,7 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 func (s *Server) rollBack(ctx context.Context, spec volumeSpec, cause error) {
 	switch status.Code(cause) {
 	case codes.ResourceExhausted, codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.AlreadyExists:
+		// A retry cannot succeed.
 	default:
 		return
 	}

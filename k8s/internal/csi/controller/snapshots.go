@@ -50,7 +50,7 @@ func (s *Server) CreateSnapshot(
 	}
 	for _, snap := range all {
 		switch {
-		case snap.Name != name:
+		case snap.Name != name: // another snapshot
 		case !strings.EqualFold(snap.ResourceName, volume):
 			return nil, status.Errorf(codes.AlreadyExists, "snapshot %s already exists for volume %s",
 				name, snap.ResourceName)

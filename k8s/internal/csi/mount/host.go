@@ -125,7 +125,7 @@ func (h Host) inspectDevice(ctx context.Context, r Request) (deviceState, error)
 	targets, err := h.Targets(r.Device)
 	o := deviceState{inUse: len(targets) > 0}
 	switch {
-	case err != nil, r.FS == "", o.inUse:
+	case err != nil, r.FS == "", o.inUse: // nothing more to inspect
 	case r.ReadOnly:
 		o.needsReplay, err = needsReplay(ctx, r.FS, r.Device)
 	default:

@@ -164,7 +164,7 @@ func skipReason(pod *corev1.Pod, claims map[types.NamespacedName]bool, volumes [
 	for claim, readOnly := range claims {
 		i := slices.IndexFunc(volumes, func(v Volume) bool { return v.Claim == claim })
 		switch {
-		case readOnly, i >= 0 && (volumes[i].Lost || volumes[i].Shared):
+		case readOnly, i >= 0 && (volumes[i].Lost || volumes[i].Shared): // no obstacle
 		case i >= 0 && volumes[i].Reason != "":
 			return "its claim " + claim.Name + " cannot fail over: " + volumes[i].Reason
 		default:

@@ -186,7 +186,7 @@ func apiCertificateRequests(s Settings, c *v1.LinstorClusterSpec) []*unstructure
 	}
 	for _, p := range components(c) {
 		switch {
-		case p.disabled || p.tlsSecret == "" || p.tlsSecret == out[0].GetName():
+		case p.disabled || p.tlsSecret == "" || p.tlsSecret == out[0].GetName(): // needs no certificate of its own
 		case p.name == "linstor-controller":
 			out = append(out, newRequest(p.tlsSecret, "server auth", p.name, p.name+"."+s.Namespace,
 				p.name+"."+s.Namespace+".svc"))

@@ -256,7 +256,7 @@ func nodeOptions(w *model.World, match func(*model.Node) bool) []Option {
 	var online, offline []Option
 	for n := range w.Nodes.All {
 		switch {
-		case !n.Type.HasSatellite() || !match(n):
+		case !n.Type.HasSatellite() || !match(n): // not a choice
 		case w.Online(n.Name):
 			online = append(online, Option{n.Name, n.Name})
 		default:

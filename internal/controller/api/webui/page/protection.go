@@ -173,7 +173,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 	for t := range w.Transfers.Under(d.Name) {
 		irrelevant := t.Kind == model.TransferRestore || t.Kind == model.TransferDelete
 		switch {
-		case t.Active() || t.Aborted || irrelevant:
+		case t.Active() || t.Aborted || irrelevant: // says nothing about the latest backup
 		case t.Problem != "":
 			if t.Requested.After(failed) {
 				failed, row.Problem = t.Requested, t.Problem

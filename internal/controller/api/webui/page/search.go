@@ -30,7 +30,7 @@ func BuildSearch(f Facts, text string) Search {
 	var prefixHits, substringHits []Hit
 	match := func(kind, name, href string) {
 		switch i := strings.Index(model.Key(name), key); {
-		case i < 0:
+		case i < 0: // no match
 		case i == 0:
 			prefixHits = append(prefixHits, Hit{kind, name, href})
 		default:

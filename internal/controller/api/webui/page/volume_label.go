@@ -43,7 +43,7 @@ func volumeLabel(d *model.Definition, h health.Health) Label {
 			return Label{ToneAttention, "attention", "No replica"}
 		}
 		return Label{ToneUnknown, "none", "Not placed"}
-	case health.StateHealthy:
+	case health.StateHealthy: // returned below
 	}
 	return Label{ToneHealthy, "good", "Healthy"}
 }
@@ -65,7 +65,7 @@ func replicaLabel(c health.ReplicaState) Label {
 		return Label{ToneBad, "bad", "failed"}
 	case health.ReplicaStale:
 		return Label{ToneAttention, "attention", "not up to date"}
-	case health.ReplicaHealthy:
+	case health.ReplicaHealthy: // returned below
 	}
 	return Label{ToneHealthy, "good", "up to date"}
 }
@@ -81,7 +81,7 @@ func severity(t Tone) int {
 		return 2
 	case ToneUnknown:
 		return 3
-	case ToneHealthy:
+	case ToneHealthy: // sorts last
 	}
 	return 4
 }

@@ -23,6 +23,7 @@ func StallReason(w *model.World, t *model.Transfer) string {
 	for _, n := range s.Nodes {
 		switch {
 		case t.Kind == model.TransferMove && model.Key(n.Node) != model.Key(t.PreferredNode):
+			// Not the source of this move.
 		case !w.Online(n.Node):
 			reasons = append(reasons, "node '"+n.Node+"' is offline")
 		case prop.FirstNonEmpty(KeyMaxTransfers, w.NodeScope(n.Node).NodeOptions()...) == "0":

@@ -234,7 +234,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 			backup.FailOnNode(tx, t, reason, r.Problem)
 			return nil
 		})
-	case !r.Done || t.To != nil:
+	case !r.Done || t.To != nil: // still running, or the receiving side ends it
 	case t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest:
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 			backup.FinishVerification(tx, t, r)

@@ -199,7 +199,7 @@ func setEncryptionKeys(tx *model.Tx, next *model.Remote, in *v1.S3Remote) error 
 	}
 	keys, err := backupkey.Parse(in.EncryptionKey)
 	switch {
-	case err != nil:
+	case err != nil: // reported below
 	case len(keys) == 0:
 		err = errors.New("it contains no key")
 	case !in.ForgetOldKeys:

@@ -83,7 +83,7 @@ func NextBackups(w *model.World, d *model.Definition, now, since time.Time) []Ru
 func NextRestoreTests(w *model.World, d *model.Definition, now, since time.Time) []Run {
 	return nextRuns(w, d, func(r *Run, b binding, s *model.Schedule) {
 		// Restore tests apply only to backups in a bucket.
-		if rem, _ := w.Remotes.Get(b.remote); rem.Kind == model.RemoteS3 {
+		if rem, ok := w.Remotes.Get(b.remote); ok && rem.Kind == model.RemoteS3 {
 			r.At = nextTick(s.RestoreTestCron, lastRun(b.lastTime(d, keyLastRestoreTest, since), now))
 		}
 	})

@@ -158,7 +158,7 @@ func applyChanges(s *model.Schedule, in v1.ScheduleModify) error {
 		}
 	}
 	switch strings.ToUpper(in.OnFailure) {
-	case "":
+	case "": // unchanged
 	case "RETRY", "SKIP":
 		s.RetryOnFail = strings.EqualFold(in.OnFailure, "RETRY")
 	default:
@@ -180,7 +180,7 @@ func applyChanges(s *model.Schedule, in v1.ScheduleModify) error {
 
 func setKeep(field string, given *int32, to **int32) error {
 	switch {
-	case given == nil:
+	case given == nil: // unchanged
 	case *given < 0:
 		return apierror.New(v1.FailInvalidBackupConfig, "%d is not a valid number of periods.", *given).
 			Because("field '%s' is negative", field).Fix("Specify a positive number, or 0 to remove the setting.")

@@ -171,7 +171,7 @@ func wasInUse(w *model.World, r *model.Resource) bool {
 func add(sum, u v1.IOUsage) v1.IOUsage {
 	addRates := func(to, r *v1.IORates) *v1.IORates {
 		switch {
-		case r == nil:
+		case r == nil: // nothing to add
 		case to == nil:
 			return new(*r)
 		default:

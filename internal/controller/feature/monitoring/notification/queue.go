@@ -93,12 +93,12 @@ func fire(tx *model.Tx, r *model.Receiver, key string, g Group) {
 	switch {
 	case !isKnown && (isUnwanted || len(r.Firing) >= maxFiring):
 		return
-	case !isKnown, isCritical && last.Severity != v1.AlertCritical:
-	case next.Severity != last.Severity && !isTooSoon:
+	case !isKnown, isCritical && last.Severity != v1.AlertCritical: // news, which is sent at once
+	case next.Severity != last.Severity && !isTooSoon: // sent as an update
 	case !hasSpread:
 		r.Firing[key] = shrink(last, next, r.Kind, len(audible))
 		return
-	case isCritical && next.Affected > last.Affected && age >= criticalUpdateInterval:
+	case isCritical && next.Affected > last.Affected && age >= criticalUpdateInterval: // sent as an update
 	case g.isOutage && !isCritical, isUnwanted, isTooSoon:
 		return
 	}

@@ -129,7 +129,7 @@ func usersOf(w *model.World, node string) (services, others []string) {
 	st, _ := w.NodeStatus.Get(node)
 	for r := range w.ResourcesOn(node) {
 		switch {
-		case !w.Online(node) || !replica.IsInUse(w, r):
+		case !w.Online(node) || !replica.IsInUse(w, r): // nothing to move away
 		case slices.Contains(st.Services, r.Definition):
 			services = append(services, r.Definition)
 		default:

@@ -18,7 +18,7 @@ func advanceInitialSync(tx *model.Tx, d *model.Definition) {
 	}
 	for _, vd := range d.Volumes {
 		switch {
-		case vd.Initialized || vd.Deleting != nil:
+		case vd.Initialized || vd.Deleting != nil: // nothing left to decide
 		case hasData(tx, d.Name, vd.Number):
 			vd.Initialized = true
 			tx.PutVolumeDefinition(d.Name, vd)
@@ -85,7 +85,7 @@ func electWinner(tx *model.Tx, definition string, vd model.VolumeDefinition) {
 		active := r.Deleting == nil && !r.Inactive
 		diskful := r.DRBD != nil && replica.NeedsMetadata(r) && r.Toggle == model.ToggleNone
 		switch {
-		case !has || !active || !diskful:
+		case !has || !active || !diskful: // not a candidate
 		case v.Created || v.Start != string(drbd.StartFull):
 			// A replica that skips the initial sync is equivalent to a winner. An existing volume cannot
 			// change its start mode.

@@ -47,7 +47,7 @@ func advanceVolume(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 	case hasRequestedDisk(tx, d) || hasIsolatedDisks(disks),
 		resize.Coordinator != "" && !canStillCoordinate(tx, disks, resize.Coordinator, vd.Number):
 		resize = resetToFirstStep(resize)
-	case !reported.allReported:
+	case !reported.allReported: // wait for the other replicas
 	case !reported.backingGrown, resize.DiskUUIDs != nil && !slices.Equal(resize.DiskUUIDs, identities),
 		resize.Step != link.GrowStorage && reported.grewImplicitly(resize):
 		resize = resetToFirstStep(resize)

@@ -6,22 +6,24 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// BusyReason returns the gateway target or operation that needs the replicas of a resource, or "" if there is none.
+// BusyReason returns the gateway target or operation that needs the replicas of a resource, or nil if there is none.
 // Operations that only read a snapshot do not need them.
-func BusyReason(w *model.World, d *model.Definition) (cause, fix string) {
+func BusyReason(w *model.World, d *model.Definition) *replica.Blocker {
 	if t, ok := w.TargetOf(d.Name); ok {
-		return fmt.Sprintf("it holds the data of the %s target '%s'", t.Kind, t.ID),
-			"Delete the target with 'holdfast gateway'."
+		return replica.Blocked(fmt.Sprintf("it holds the data of the %s target '%s'", t.Kind, t.ID),
+			"Delete the target with 'holdfast gateway'.")
 	}
 	isCloning := d.Clone != nil && d.Clone.Snapshot != ""
 	if isCloning || d.Rollback != nil {
-		return "it is being cloned or rolled back", "Wait for the operation, or cancel it; see 'operation list'."
+		return replica.Blocked("it is being cloned or rolled back",
+			"Wait for the operation, or cancel it; see 'operation list'.")
 	}
-	return "", ""
+	return nil
 }
 
 // RemoveIfEmpty implements the query parameter delete_empty_resource_definition. It deletes the definition in the
@@ -31,7 +33,7 @@ func RemoveIfEmpty(tx *model.Tx, r *route.Request) []v1.ApiCallRc {
 	if !exists || d.Deleting != nil || !r.Bool("delete_empty_resource_definition", false) {
 		return nil
 	}
-	cause, _ := BusyReason(tx.World, d)
+	cause := BusyReason(tx.World, d).Problem()
 	for res := range tx.Resources.Under(d.Name) {
 		if res.Deleting == nil {
 			cause = "it has replicas"

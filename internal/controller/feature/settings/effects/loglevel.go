@@ -37,7 +37,7 @@ func requestedLevel(given ...v1.LogLevel) (v1.LogLevel, error) {
 	var level v1.LogLevel
 	for _, l := range given {
 		switch {
-		case l == "" || l == level:
+		case l == "" || l == level: // no conflict
 		case level != "":
 			return "", apierror.New(v1.FailInvalidRequest, "Conflicting log levels %s and %s.", level, l).
 				Because("a process has only one log level").Fix("Specify only one level.")

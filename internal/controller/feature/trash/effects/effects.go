@@ -64,7 +64,7 @@ func (s *Service) WithOutcome(ctx context.Context, out engine.Outcome, rcs []v1.
 		e, remains := out.World.Trash.Get(id)
 		old, existed := out.Base.Trash.Get(id)
 		switch {
-		case !remains:
+		case !remains: // purged meanwhile
 		case !existed:
 			trash.CorrectNotice(s.World(), e, rcs)
 		case len(e.Purging) > len(old.Purging):

@@ -46,7 +46,7 @@ func (d Dir) currentPeers(ctx context.Context, id identity) (map[string]string, 
 		out := map[string]string{}
 		for i, m := range all {
 			switch {
-			case len(m.PeerURLs) == 0, m.PeerURLs[0] == id.URL:
+			case len(m.PeerURLs) == 0, m.PeerURLs[0] == id.URL: // no address, or this member
 			case m.Name == "":
 				out[fmt.Sprintf("invited-%d", i)] = m.PeerURLs[0]
 			default:

@@ -56,7 +56,7 @@ func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error)
 		return false, nil
 	}
 	switch a.Param("implementation") {
-	case "lio-t":
+	case "lio-t": // requested explicitly
 	case "":
 		for _, tool := range otherTargetTools() {
 			if found, err := h.Glob(ctx, "/usr/*bin/"+tool); err != nil || len(found) > 0 {

@@ -168,7 +168,7 @@ func (d *detector) recordUser(w *model.World, r *model.Resource) {
 	}
 	e := v1.ClusterEvent{Node: r.Node, Resource: r.Definition}
 	switch last := d.LastUser[definition.UUID]; {
-	case last == "" || last == r.Node || r.DRBD == nil:
+	case last == "" || last == r.Node || r.DRBD == nil: // not a change of its user
 	case d.hasFailed(w, last):
 		d.add(e, "%s failed over from %s to %s.", r.Definition, last, r.Node)
 	default:
