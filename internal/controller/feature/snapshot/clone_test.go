@@ -1,14 +1,16 @@
 package snapshot_test
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -169,24 +171,41 @@ func TestCloneRejected(t *testing.T) {
 // Drivers use a clone on any of its nodes as soon as it is COMPLETE.
 func TestCloneIsCompleteOnlyWithAllReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.NewSnapshotFixture(t, nil)
+		c := clustertest.New(t)
 		defer c.Close()
-		c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
-			if command := fmt.Sprint(p.Cmd); strings.Contains(command, "lvcreate") &&
-				strings.Contains(command, "copy_0") {
-				return simhost.Fault{Kind: simhost.Hang}
+		c.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
+			if n.Name == "n2" {
+				return slowCloneHost{h.(*simhost.Process)}
 			}
-			return simhost.Fault{}
-		}))
-		started := mustClone(t, c, "aa", v1.ResourceDefinitionCloneRequest{Name: "copy"})
-		for range 60 {
-			if cloneStatus(c, started.Location) == "COMPLETE" {
-				t.Fatal("the clone is COMPLETE, although it has no device on n2")
+			return h
+		}
+		c.StartWithDRBD(3)
+		c.DefineResource("aa", nil)
+		for _, n := range []string{"n1", "n2", "n3"} {
+			c.Must("POST", "/v1/resource-definitions/aa/resources",
+				[]v1.ResourceCreate{clustertest.ReplicaRequest(n, "pool")})
+		}
+		c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
+		c.WriteData("n3", "before")
+		const path = "/v1/resource-definitions/aa/clone"
+		go c.Call("POST", path, v1.ResourceDefinitionCloneRequest{Name: "copy"}) // the response waits for the nodes
+		for range 600 {
+			if _, body := c.Call("GET", path+"/copy", nil); strings.Contains(string(body), `"COMPLETE"`) {
+				c.ExpectData("copy", "before", "n1", "n2", "n3")
+				return
 			}
 			time.Sleep(time.Second) // simulated time
 		}
-		c.Node("n2").Machine.SetFaults(simhost.NoFaults{})
-		clustertest.Await(t, "a complete clone", func() bool { return cloneStatus(c, started.Location) == "COMPLETE" })
-		c.ExpectData("copy", "before", "n1", "n2")
+		t.Error("the clone was not completed")
 	})
+}
+
+// slowCloneHost takes minutes to attach the disk of the resource "copy".
+type slowCloneHost struct{ *simhost.Process }
+
+func (h slowCloneHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if c.Argv[0] == "losetup" && slices.Contains(c.Argv, "/pool/copy_00000.img") {
+		time.Sleep(3 * time.Minute) // simulated time
+	}
+	return h.Process.Run(ctx, c)
 }
