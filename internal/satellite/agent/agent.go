@@ -15,7 +15,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -72,10 +71,14 @@ type Agent struct {
 	scanners      []*scanner
 	scannerByKind map[v1.ProviderKind]*scanner
 	layers        map[v1.LayerType]scannedLayer
-	// disks holds the result of the latest disk check, by the backing storage of the pool.
-	disks atomic.Pointer[map[string][]v1.DiskHealth]
-	// diskHistory is used only by checkDisks.
-	diskHistory diskhealth.History
+
+	// These do the work beside the reconciliation.
+	snapshots *snapshotter
+	digests   *digester
+	purger    *purger
+	copies    *copier
+	upkeep    *upkeep
+	transfers *transfer.Manager
 
 	mu            sync.Mutex
 	setNumber     uint64
@@ -89,11 +92,6 @@ type Agent struct {
 	// poolFailures holds the ongoing unexpected failures, by pool name.
 	poolFailures map[string]poolFailure
 	lifecycle    *lifecycle
-	// groups holds the snapshot groups that are in progress, by group ID.
-	groups map[string]*snapshotGroup
-	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
-	snapshotSteps map[string]int
-	transfers     *transfer.Manager
 	// records belong to the current set. formerRecords are the last records of the node's previous cluster.
 	records, formerRecords link.Records
 }
@@ -143,7 +141,6 @@ func (it *workItem) stopTimer() {
 // New returns an agent. Call Run to start it.
 func New(cfg Config) *Agent {
 	a := &Agent{
-		diskHistory:   diskhealth.History{},
 		cfg:           cfg,
 		attachOnly:    cfg.AttachOnly,
 		scannerByKind: map[v1.ProviderKind]*scanner{},
@@ -155,9 +152,12 @@ func New(cfg Config) *Agent {
 		outbox:        newOutbox(),
 		errorReporter: errorReporter{node: cfg.Node, version: cfg.Version},
 		lifecycle:     newLifecycle(),
-		groups:        map[string]*snapshotGroup{},
-		snapshotSteps: map[string]int{},
 	}
+	a.snapshots = &snapshotter{agent: a, groups: map[string]*snapshotGroup{}, snapshotSteps: map[string]int{}}
+	a.digests = &digester{agent: a}
+	a.purger = &purger{agent: a}
+	a.copies = &copier{agent: a}
+	a.upkeep = &upkeep{agent: a, diskHistory: diskhealth.History{}}
 	a.transfers = a.newTransfers()
 	for _, p := range cfg.Providers {
 		s := newScanner(providerScanFunc(p, cfg.Host), a.lifecycle)
@@ -177,19 +177,19 @@ func New(cfg Config) *Agent {
 
 // Run reconciles resources until the context is canceled and all workers have stopped.
 func (a *Agent) Run(ctx context.Context) {
-	go a.thawAbandoned()
+	go a.snapshots.thawAbandoned()
 	var wg sync.WaitGroup
-	wg.Go(func() { <-ctx.Done(); a.expireAll() })
+	wg.Go(func() { <-ctx.Done(); a.snapshots.expireAll() })
 	for range max(1, a.cfg.Workers) {
 		wg.Go(func() { a.runWorker(ctx, ctx) })
 	}
 	wg.Go(func() { a.rescanLoop(ctx) })
 	wg.Go(func() { a.pollHealth(ctx) })
-	wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.checkDisks) })
-	wg.Go(func() { a.trimLoop(ctx) })
+	wg.Go(func() { repeat(ctx, diskCheckDelay, diskCheckInterval, a.upkeep.checkDisks) })
+	wg.Go(func() { a.upkeep.trimLoop(ctx) })
 	for _, s := range a.scanners {
 		if r, ok := s.provider.(provider.Renamer); ok {
-			wg.Go(func() { a.superviseTrash(ctx, s, r) })
+			wg.Go(func() { a.purger.superviseTrash(ctx, s, r) })
 		}
 	}
 	for _, l := range a.layers {

@@ -13,6 +13,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/transfer"
 )
 
+// copier fills new volumes from snapshots, and offers snapshots to other nodes.
+type copier struct {
+	agent *Agent
+}
+
 // isCopying reports whether a volume is waiting for the data of a snapshot.
 func isCopying(v link.Volume) bool { return v.Copy != nil && !v.Delete }
 
@@ -58,10 +63,10 @@ func (w *planner) planCopies(kept []link.Volume, devices map[int]layer.Device) {
 }
 
 // runCopies starts the copies of a plan that has no steps left, and adds their progress to its reports.
-func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.attachOnly || it.forgotten {
+func (cp *copier) runCopies(it *workItem, p *resourcePlan) error {
+	cp.agent.mu.Lock()
+	defer cp.agent.mu.Unlock()
+	if cp.agent.attachOnly || it.forgotten {
 		return nil
 	}
 	for _, task := range p.copies {
@@ -75,7 +80,7 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 		}
 		if c == nil {
 			var err error
-			if c, err = a.startCopy(p.spec.Name, it, task); err != nil {
+			if c, err = cp.startCopy(p.spec.Name, it, task); err != nil {
 				return err
 			}
 		}
@@ -92,13 +97,13 @@ func (a *Agent) runCopies(it *workItem, p *resourcePlan) error {
 }
 
 // startCopy starts a copy. The caller must hold mu.
-func (a *Agent) startCopy(name string, it *workItem, task transfer.CopyTask) (*transfer.Copy, error) {
-	c, err := a.transfers.StartCopy(name, task, func() {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.items[name] == it {
-			it.freshness = a.requireAllFreshScans() // earlier scans show the target as open
-			a.enqueue(name, it)
+func (cp *copier) startCopy(name string, it *workItem, task transfer.CopyTask) (*transfer.Copy, error) {
+	c, err := cp.agent.transfers.StartCopy(name, task, func() {
+		cp.agent.mu.Lock()
+		defer cp.agent.mu.Unlock()
+		if cp.agent.items[name] == it {
+			it.freshness = cp.agent.requireAllFreshScans() // earlier scans show the target as open
+			cp.agent.enqueue(name, it)
 		}
 	})
 	if err != nil {
@@ -112,7 +117,7 @@ func (a *Agent) startCopy(name string, it *workItem, task transfer.CopyTask) (*t
 }
 
 // discardCopies stops the copies of the volumes that match, and removes their saved progress.
-func (a *Agent) discardCopies(
+func (cp *copier) discardCopies(
 	ctx context.Context, it *workItem, spec link.Resource, match func(link.Volume) bool,
 ) error {
 	var errs error
@@ -121,10 +126,10 @@ func (a *Agent) discardCopies(
 		if (v.Copy == nil && !wasCopied) || !match(v) {
 			continue
 		}
-		a.mu.Lock()
+		cp.agent.mu.Lock()
 		c := it.copies[v.UUID]
 		delete(it.copies, v.UUID)
-		a.mu.Unlock()
+		cp.agent.mu.Unlock()
 		if c != nil {
 			c.Cancel()
 			select {
@@ -132,9 +137,9 @@ func (a *Agent) discardCopies(
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			a.raiseFreshness(it, a.requireAllFreshScans())
+			cp.agent.raiseFreshness(it, cp.agent.requireAllFreshScans())
 		}
-		errs = errors.Join(errs, a.transfers.CleanUpCopy(ctx, v))
+		errs = errors.Join(errs, cp.agent.transfers.CleanUpCopy(ctx, v))
 	}
 	return errs
 }

@@ -14,26 +14,26 @@ import (
 )
 
 // rateDisks compares disks with their history. That is stored, so that a restart does not make a failing disk healthy.
-func (a *Agent) rateDisks(ctx context.Context, disks []v1.DiskHealth) error {
-	if a.cfg.StateDir == "" {
-		a.diskHistory.Rate(disks)
+func (up *upkeep) rateDisks(ctx context.Context, disks []v1.DiskHealth) error {
+	if up.agent.cfg.StateDir == "" {
+		up.diskHistory.Rate(disks)
 		return nil
 	}
-	file, stored := path.Join(a.cfg.StateDir, "disk-defects.json"), diskhealth.History{}
-	data, err := a.cfg.Host.ReadFile(ctx, file)
+	file, stored := path.Join(up.agent.cfg.StateDir, "disk-defects.json"), diskhealth.History{}
+	data, err := up.agent.cfg.Host.ReadFile(ctx, file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.diskHistory.Rate(disks)
+		up.diskHistory.Rate(disks)
 		return err
 	}
 	var damage error
 	if err == nil {
 		damage = json.Unmarshal(data, &stored)
 	}
-	maps.Copy(a.diskHistory, stored)
-	a.diskHistory.Rate(disks)
-	if maps.Equal(a.diskHistory, stored) {
+	maps.Copy(up.diskHistory, stored)
+	up.diskHistory.Rate(disks)
+	if maps.Equal(up.diskHistory, stored) {
 		return damage
 	}
-	data, _ = json.Marshal(a.diskHistory) // a map of numbers cannot fail
-	return errors.Join(damage, a.cfg.Host.WriteFile(ctx, hostio.File{Path: file, Data: data}))
+	data, _ = json.Marshal(up.diskHistory) // a map of numbers cannot fail
+	return errors.Join(damage, up.agent.cfg.Host.WriteFile(ctx, hostio.File{Path: file, Data: data}))
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/satellite/diskhealth"
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
@@ -12,9 +11,9 @@ func TestDefectsGrowAcrossRestarts(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	m.MakeDir("/state")
 	rateAfterRestart := func(device string, defects uint64) v1.DiskHealth {
-		a := &Agent{cfg: Config{Host: m, StateDir: "/state"}, diskHistory: diskhealth.History{}}
+		a := New(Config{Host: m, StateDir: "/state"})
 		disks := []v1.DiskHealth{{Serial: "S1", Device: device, State: v1.DiskHealthy, Defects: defects}}
-		if err := a.rateDisks(t.Context(), disks); err != nil {
+		if err := a.upkeep.rateDisks(t.Context(), disks); err != nil {
 			t.Fatal(err)
 		}
 		return disks[0]

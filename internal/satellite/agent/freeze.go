@@ -28,19 +28,21 @@ const thawTimeout = 20 * time.Second
 // freezeGroup freezes the mounted file systems of the resources. Freezing may take up to half of the
 // request's limit on blocked writes. After an error, the file systems that were frozen stay frozen until the
 // resume phase.
-func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) (out link.SnapshotResponse, errs error) {
-	a.mu.Lock()
-	g, ok := a.groups[c.Group]
-	a.mu.Unlock()
+func (sn *snapshotter) freezeGroup(
+	ctx context.Context, c link.SnapshotRequest,
+) (out link.SnapshotResponse, errs error) {
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[c.Group]
+	sn.agent.mu.Unlock()
 	if !ok {
 		return out, unknownGroupError()
 	}
-	if a.isExpired(g) {
+	if sn.isExpired(g) {
 		return out, groupExpiredError()
 	}
 	// A freeze writes to the device, which would invalidate the full copies that the prepare phase has
 	// already made.
-	if a.cfg.Freezer == nil || len(g.copySources) > 0 {
+	if sn.agent.cfg.Freezer == nil || len(g.copySources) > 0 {
 		return out, nil
 	}
 	limit, start := time.Duration(c.LimitMS)*time.Millisecond, time.Now()
@@ -49,16 +51,16 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) (out li
 	var wg sync.WaitGroup
 	frozen := map[string]bool{}
 	for _, resource := range c.Resources {
-		if a.freezesOnSuspend(ctx, resource) {
+		if sn.freezesOnSuspend(ctx, resource) {
 			continue
 		}
 		for _, device := range g.openDevices[resource] {
 			wg.Go(func() {
 				// The group's timer ends the freeze. The limit that is passed to the Freezer's helper process
 				// is only a fallback.
-				thaw, err := a.cfg.Freezer.Freeze(ctx, device, limit+time.Second)
-				a.mu.Lock()
-				defer a.mu.Unlock()
+				thaw, err := sn.agent.cfg.Freezer.Freeze(ctx, device, limit+time.Second)
+				sn.agent.mu.Lock()
+				defer sn.agent.mu.Unlock()
 				errs = errors.Join(errs, err)
 				if thaw != nil {
 					g.thaws, frozen[device] = append(g.thaws, thaw), true
@@ -68,12 +70,12 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) (out li
 	}
 	wg.Wait()
 	if len(frozen) > 0 {
-		a.startTimers(g, c, start)
+		sn.startTimers(g, c, start)
 	}
 	for _, resource := range c.Resources {
-		byLayer := a.freezesOnSuspend(ctx, resource)
+		byLayer := sn.freezesOnSuspend(ctx, resource)
 		staysLive := func(device string) bool {
-			isMounted, freezesItself := a.cfg.Freezer.Inspect(device)
+			isMounted, freezesItself := sn.agent.cfg.Freezer.Inspect(device)
 			isFrozenLater := isMounted && (byLayer || freezesItself)
 			return !frozen[device] && !isFrozenLater
 		}
@@ -85,23 +87,25 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) (out li
 }
 
 // freezesOnSuspend reports whether a layer of the resource freezes the file system in the suspend phase.
-func (a *Agent) freezesOnSuspend(ctx context.Context, resource string) bool {
+func (sn *snapshotter) freezesOnSuspend(ctx context.Context, resource string) bool {
 	var targets []suspendTarget
-	a.mu.Lock()
-	if it, ok := a.items[resource]; ok {
-		targets = a.suspendTargets(it.spec)
+	sn.agent.mu.Lock()
+	if it, ok := sn.agent.items[resource]; ok {
+		targets = sn.suspendTargets(it.spec)
 	}
-	a.mu.Unlock()
-	return slices.ContainsFunc(targets, func(h suspendTarget) bool { return h.layer.FreezesOnSuspend(ctx, a.cfg.Host) })
+	sn.agent.mu.Unlock()
+	return slices.ContainsFunc(targets, func(h suspendTarget) bool {
+		return h.layer.FreezesOnSuspend(ctx, sn.agent.cfg.Host)
+	})
 }
 
 // thaw thaws the file systems of a group. Their devices must have been resumed.
-func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
+func (sn *snapshotter) thaw(ctx context.Context, g *snapshotGroup) error {
 	ctx, cancel := context.WithTimeout(ctx, thawTimeout)
 	defer cancel()
-	a.mu.Lock()
+	sn.agent.mu.Lock()
 	thaws := g.thaws
-	a.mu.Unlock()
+	sn.agent.mu.Unlock()
 	errs := make([]error, len(thaws))
 	var wg sync.WaitGroup
 	for i, thaw := range thaws {
@@ -110,7 +114,7 @@ func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		// If a freeze helper process was killed, its file system is still frozen.
-		go a.thawAbandoned()
+		go sn.thawAbandoned()
 		return err
 	}
 	return nil
@@ -118,11 +122,12 @@ func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
 
 // thawAbandoned thaws file systems whose helper was killed. It runs outside the agent's lifecycle, because it
 // blocks for as long as a device is suspended.
-func (a *Agent) thawAbandoned() {
-	if a.cfg.Freezer == nil {
+func (sn *snapshotter) thawAbandoned() {
+	if sn.agent.cfg.Freezer == nil {
 		return
 	}
-	if err := a.cfg.Freezer.ThawAbandoned(); err != nil {
-		a.cfg.Log.Error("a file system may still be frozen; run 'fsfreeze --unfreeze' on its mount point", "err", err)
+	if err := sn.agent.cfg.Freezer.ThawAbandoned(); err != nil {
+		sn.agent.cfg.Log.Error("a file system may still be frozen; run 'fsfreeze --unfreeze' on its mount point", "err",
+			err)
 	}
 }

@@ -35,16 +35,18 @@ func splitFullCopies(steps []plannedStep) (fullCopies, rest []plannedStep) {
 }
 
 // runFullCopies runs the full copies and records the write counters that their sources had beforehand.
-func (a *Agent) runFullCopies(ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep) error {
+func (sn *snapshotter) runFullCopies(
+	ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep,
+) error {
 	for _, st := range steps {
 		if st.CopySource != "" {
-			n, err := a.writeCounters(ctx, st.CopySource)
+			n, err := sn.writeCounters(ctx, st.CopySource)
 			if err != nil {
 				return err
 			}
 			g.copySources = append(g.copySources, copySource{st.CopySource, n})
 		}
-		if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
+		if err := provider.Execute(ctx, sn.agent.cfg.Host, st.Step); err != nil {
 			return stepError(resource, st, err)
 		}
 	}
@@ -52,9 +54,9 @@ func (a *Agent) runFullCopies(ctx context.Context, g *snapshotGroup, resource st
 }
 
 // checkSourcesUnchanged returns an error if a source device was written to after its copy started.
-func (a *Agent) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) error {
+func (sn *snapshotter) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) error {
 	for _, c := range g.copySources {
-		now, err := a.writeCounters(ctx, c.device)
+		now, err := sn.writeCounters(ctx, c.device)
 		if err != nil {
 			return err
 		}
@@ -70,8 +72,8 @@ func (a *Agent) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) err
 }
 
 // writeCounters returns the kernel's write and discard counters for a block device.
-func (a *Agent) writeCounters(ctx context.Context, device string) (string, error) {
-	data, err := a.cfg.Host.ReadFile(ctx, "/sys/class/block/"+path.Base(device)+"/stat")
+func (sn *snapshotter) writeCounters(ctx context.Context, device string) (string, error) {
+	data, err := sn.agent.cfg.Host.ReadFile(ctx, "/sys/class/block/"+path.Base(device)+"/stat")
 	if err != nil {
 		return "", fmt.Errorf("cannot read the write counters of %s: %w", device, err)
 	}

@@ -20,6 +20,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
+// snapshotter takes the snapshots of a group at one instant: it runs hooks, freezes file systems and suspends I/O.
+// The agent's mutex guards its state, which changes together with that of the resources.
+type snapshotter struct {
+	agent *Agent
+	// groups holds the snapshot groups that are in progress, by group ID.
+	groups map[string]*snapshotGroup
+	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
+	snapshotSteps map[string]int
+}
+
 // snapshotGroup is this node's state for a set of snapshots that are taken at the same point in time.
 type snapshotGroup struct {
 	// steps holds the steps that take the snapshots, by resource. They are planned before I/O is suspended.
@@ -57,20 +67,20 @@ const quiescePollInterval = 2 * time.Millisecond
 func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
 	switch c.Phase {
 	case link.SnapshotPrepare:
-		return a.prepareGroup(ctx, c)
+		return a.snapshots.prepareGroup(ctx, c)
 	case link.SnapshotHooks:
-		return a.runPreHooks(ctx, c)
+		return a.snapshots.runPreHooks(ctx, c)
 	case link.SnapshotFreeze:
-		return a.freezeGroup(ctx, c)
+		return a.snapshots.freezeGroup(ctx, c)
 	case link.SnapshotSuspend:
-		return a.suspendGroup(ctx, c)
+		return a.snapshots.suspendGroup(ctx, c)
 	case link.SnapshotKeepSuspended:
-		a.heartbeat(c.Group)
+		a.snapshots.heartbeat(c.Group)
 		return link.SnapshotResponse{}, nil
 	case link.SnapshotTake:
-		return link.SnapshotResponse{}, a.takeGroup(ctx, c.Group)
+		return link.SnapshotResponse{}, a.snapshots.takeGroup(ctx, c.Group)
 	case link.SnapshotResume:
-		return a.resumeGroup(ctx, c.Group)
+		return a.snapshots.resumeGroup(ctx, c.Group)
 	}
 	return link.SnapshotResponse{}, apierror.New(v1.FailInvalidRequest, "Unknown snapshot phase '%s'.", c.Phase).
 		Because("this satellite is older than the controller").Fix("Update the satellite.")
@@ -78,18 +88,18 @@ func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotRequest) (link.Snap
 
 // findInUse determines which resources are in use on this node, from a fresh scan rather than the last
 // report.
-func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []string) link.SnapshotResponse {
+func (sn *snapshotter) findInUse(ctx context.Context, g *snapshotGroup, resources []string) link.SnapshotResponse {
 	var out link.SnapshotResponse
 	for _, resource := range resources {
-		a.mu.Lock()
-		it, ok := a.items[resource]
-		canSuspend := ok && len(a.suspendTargets(it.spec)) > 0
-		snapshots, ok := a.items[link.SnapshotsOf(resource)]
+		sn.agent.mu.Lock()
+		it, ok := sn.agent.items[resource]
+		canSuspend := ok && len(sn.suspendTargets(it.spec)) > 0
+		snapshots, ok := sn.agent.items[link.SnapshotsOf(resource)]
 		findUsers := ok && slices.ContainsFunc(snapshots.spec.Snapshots,
 			func(s link.Snapshot) bool { return s.FindUsers })
-		pools := maps.Clone(a.pools)
-		a.mu.Unlock()
-		inUse, devices := a.usage(ctx, resource, pools, findUsers)
+		pools := maps.Clone(sn.agent.pools)
+		sn.agent.mu.Unlock()
+		inUse, devices := sn.agent.usage(ctx, resource, pools, findUsers)
 		if !inUse {
 			continue
 		}
@@ -103,21 +113,21 @@ func (a *Agent) findInUse(ctx context.Context, g *snapshotGroup, resources []str
 }
 
 // prepareGroup plans the steps in advance, so that no scan is needed while I/O is suspended.
-func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
+func (sn *snapshotter) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
 	g := &snapshotGroup{
 		steps:       map[string][]plannedStep{},
 		volumes:     map[string][]int{},
 		openDevices: map[string][]string{},
 	}
 	for _, resource := range c.Resources {
-		a.mu.Lock()
-		it, ok := a.items[link.SnapshotsOf(resource)]
+		sn.agent.mu.Lock()
+		it, ok := sn.agent.items[link.SnapshotsOf(resource)]
 		var spec link.Resource
 		if ok {
 			spec = it.spec
 		}
-		pools := maps.Clone(a.pools)
-		a.mu.Unlock()
+		pools := maps.Clone(sn.agent.pools)
+		sn.agent.mu.Unlock()
 		if !ok {
 			continue // this node only suspends I/O and takes no snapshot
 		}
@@ -127,39 +137,39 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		})
 		g.volumes[resource] = volumeNumbers(spec.Snapshots)
 		var w *planner
-		if err := a.withRoom(ctx, resource, func() error {
-			v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
-			w = &planner{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
+		if err := sn.agent.withRoom(ctx, resource, func() error {
+			v := sn.agent.observeFor(ctx, spec, pools, sn.agent.requireFreshScans(spec, pools))
+			w = &planner{a: sn.agent, ctx: ctx, spec: spec, view: v, group: c.Group}
 			return w.planSnapshots(resource).err
 		}); err != nil {
 			return link.SnapshotResponse{}, err
 		}
-		a.makeRoomForSnapshots(ctx, resource, spec, w.view)
+		sn.agent.makeRoomForSnapshots(ctx, resource, spec, w.view)
 		fullCopies, rest := splitFullCopies(groupSteps(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
 		if len(fullCopies) == 0 {
 			continue
 		}
-		err := a.runAsOwner(c.Group, resource, fullCopies, func() error {
-			return a.runFullCopies(ctx, g, resource, fullCopies)
+		err := sn.runAsOwner(c.Group, resource, fullCopies, func() error {
+			return sn.runFullCopies(ctx, g, resource, fullCopies)
 		})
-		a.rescanSnapshots(resource)
+		sn.rescanSnapshots(resource)
 		if err != nil {
 			return link.SnapshotResponse{}, err
 		}
 	}
-	used := a.findInUse(ctx, g, c.Resources)
-	if err := a.findHooks(ctx, g); err != nil {
+	used := sn.findInUse(ctx, g, c.Resources)
+	if err := sn.findHooks(ctx, g); err != nil {
 		return used, fmt.Errorf("cannot use the snapshot hooks: %w", err)
 	}
 	used.HasHooks = len(g.hooks.paths) > 0
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
 	// No controller will ask about groups that expired long ago.
-	maps.DeleteFunc(a.groups, func(_ string, old *snapshotGroup) bool {
+	maps.DeleteFunc(sn.groups, func(_ string, old *snapshotGroup) bool {
 		return old.expired && time.Since(old.resumedAt) > expiredGroupTTL
 	})
-	a.groups[c.Group] = g
+	sn.groups[c.Group] = g
 	return used, nil
 }
 
@@ -184,44 +194,44 @@ func groupSteps(steps []plannedStep, spec link.Resource, group string) []planned
 }
 
 // suspendGroup suspends I/O on all local devices of the resources and waits for in-flight writes to complete.
-func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
+func (sn *snapshotter) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
 	var empty link.SnapshotResponse
 	limit := time.Duration(c.LimitMS) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	a.mu.Lock()
-	g, ok := a.groups[c.Group]
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[c.Group]
 	if !ok {
-		a.mu.Unlock()
+		sn.agent.mu.Unlock()
 		return empty, unknownGroupError()
 	}
 	if g.expired {
-		a.mu.Unlock()
+		sn.agent.mu.Unlock()
 		return empty, groupExpiredError()
 	}
 	var targets []suspendTarget
 	for _, resource := range c.Resources {
-		if it, ok := a.items[resource]; ok && !it.forgotten {
-			targets = append(targets, a.suspendTargets(it.spec)...)
+		if it, ok := sn.agent.items[resource]; ok && !it.forgotten {
+			targets = append(targets, sn.suspendTargets(it.spec)...)
 		}
 	}
 	for _, target := range targets {
 		g.resume = append(g.resume, target.resume)
 	}
-	a.mu.Unlock()
-	if len(targets) > 0 && a.cfg.StartWatchdog != nil {
-		stop, err := a.cfg.StartWatchdog(limit, g.resume)
+	sn.agent.mu.Unlock()
+	if len(targets) > 0 && sn.agent.cfg.StartWatchdog != nil {
+		stop, err := sn.agent.cfg.StartWatchdog(limit, g.resume)
 		if err != nil {
 			return empty, apierror.New(v1.FailUnknownError, "Cannot suspend I/O for the snapshot.").
 				Because("cannot start the watchdog that resumes I/O if the satellite dies: %v", err).
 				Fix("Fix the cause on the node and run the command again.")
 		}
-		a.mu.Lock()
+		sn.agent.mu.Lock()
 		g.stopWatchdog = sync.OnceFunc(stop)
-		a.mu.Unlock()
+		sn.agent.mu.Unlock()
 	}
 	if len(targets) > 0 {
-		a.startTimers(g, c, time.Now())
+		sn.startTimers(g, c, time.Now())
 	}
 	eg, ctx := errgroup.WithContext(ctx)
 	var mu sync.Mutex
@@ -229,7 +239,7 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 	for _, target := range targets {
 		eg.Go(func() error {
 			volumes := g.volumes[target.spec.Name]
-			inSync, err := a.suspendIO(ctx, target, volumes)
+			inSync, err := sn.suspendIO(ctx, target, volumes)
 			mu.Lock()
 			defer mu.Unlock()
 			if len(volumes) > 0 {
@@ -239,9 +249,9 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		})
 	}
 	err := eg.Wait()
-	if a.isExpired(g) {
+	if sn.isExpired(g) {
 		// Devices that were suspended after the group expired must be resumed too.
-		return empty, errors.Join(groupExpiredError(), a.resumeIO(ctx, g))
+		return empty, errors.Join(groupExpiredError(), sn.resumeIO(ctx, g))
 	}
 	if err != nil {
 		return empty, apierror.New(v1.FailUnknownError, "Failed to suspend I/O for the snapshot.").Because("%v", err).
@@ -255,41 +265,41 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 //
 // A node must not resume I/O just because its own snapshots are done. New writes would reach replicas and
 // volumes whose snapshots other nodes have not taken yet.
-func (a *Agent) startTimers(g *snapshotGroup, c link.SnapshotRequest, since time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (sn *snapshotter) startTimers(g *snapshotGroup, c link.SnapshotRequest, since time.Time) {
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
 	if g.limitTimer != nil {
 		return
 	}
 	g.blockedAt = since
 	limit := time.Duration(c.LimitMS) * time.Millisecond
-	g.limitTimer = time.AfterFunc(limit-time.Since(since), func() { a.expire(c.Group, "time limit exceeded") })
-	a.expectHeartbeats(g, c)
+	g.limitTimer = time.AfterFunc(limit-time.Since(since), func() { sn.expire(c.Group, "time limit exceeded") })
+	sn.expectHeartbeats(g, c)
 }
 
 // expectHeartbeats makes the group expire if the controller is lost. The caller must hold mu.
-func (a *Agent) expectHeartbeats(g *snapshotGroup, c link.SnapshotRequest) {
+func (sn *snapshotter) expectHeartbeats(g *snapshotGroup, c link.SnapshotRequest) {
 	if g.heartbeatTimer != nil {
 		return
 	}
 	g.heartbeatTimeout = time.Duration(cmp.Or(c.SilenceMS, c.LimitMS)) * time.Millisecond
 	g.heartbeatTimer = time.AfterFunc(g.heartbeatTimeout, func() {
-		a.expire(c.Group, "no heartbeat from the controller")
+		sn.expire(c.Group, "no heartbeat from the controller")
 	})
 }
 
 // heartbeat records that the controller is still alive.
-func (a *Agent) heartbeat(group string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if g, ok := a.groups[group]; ok && g.heartbeatTimer != nil && !g.expired {
+func (sn *snapshotter) heartbeat(group string) {
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	if g, ok := sn.groups[group]; ok && g.heartbeatTimer != nil && !g.expired {
 		g.heartbeatTimer.Reset(g.heartbeatTimeout)
 	}
 }
 
-func (a *Agent) isExpired(g *snapshotGroup) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (sn *snapshotter) isExpired(g *snapshotGroup) bool {
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
 	return g.expired
 }
 
@@ -306,10 +316,10 @@ type suspendTarget struct {
 	suspend, resume hostio.Cmd
 }
 
-func (a *Agent) suspendTargets(spec link.Resource) []suspendTarget {
+func (sn *snapshotter) suspendTargets(spec link.Resource) []suspendTarget {
 	var out []suspendTarget
 	for _, kind := range spec.Stack {
-		s, canSuspend := a.layers[kind].layer.(layer.Suspender)
+		s, canSuspend := sn.agent.layers[kind].layer.(layer.Suspender)
 		if !canSuspend {
 			continue
 		}
@@ -322,12 +332,12 @@ func (a *Agent) suspendTargets(spec link.Resource) []suspendTarget {
 
 // suspendIO suspends I/O on a resource, waits for in-flight writes, and returns the nodes that then have the
 // same data in the given volumes.
-func (a *Agent) suspendIO(ctx context.Context, target suspendTarget, volumes []int) ([]string, error) {
-	if _, err := hostio.RunChecked(ctx, a.cfg.Host, target.suspend); err != nil {
+func (sn *snapshotter) suspendIO(ctx context.Context, target suspendTarget, volumes []int) ([]string, error) {
+	if _, err := hostio.RunChecked(ctx, sn.agent.cfg.Host, target.suspend); err != nil {
 		return nil, err
 	}
 	for {
-		quiesced, inSync, err := target.layer.CheckQuiesced(ctx, a.cfg.Host, &target.spec, volumes)
+		quiesced, inSync, err := target.layer.CheckQuiesced(ctx, sn.agent.cfg.Host, &target.spec, volumes)
 		if err != nil || quiesced {
 			return inSync, err
 		}
@@ -340,36 +350,36 @@ func (a *Agent) suspendIO(ctx context.Context, target suspendTarget, volumes []i
 }
 
 // takeGroup takes the snapshots. Different resources are handled concurrently.
-func (a *Agent) takeGroup(ctx context.Context, group string) error {
-	a.mu.Lock()
-	g, ok := a.groups[group]
-	a.mu.Unlock()
+func (sn *snapshotter) takeGroup(ctx context.Context, group string) error {
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[group]
+	sn.agent.mu.Unlock()
 	if !ok {
 		return unknownGroupError()
 	}
-	if a.isExpired(g) {
+	if sn.isExpired(g) {
 		return groupExpiredError()
 	}
-	a.heartbeat(group)
-	if err := a.checkSourcesUnchanged(ctx, g); err != nil {
+	sn.heartbeat(group)
+	if err := sn.checkSourcesUnchanged(ctx, g); err != nil {
 		return err
 	}
 	eg, ctx := errgroup.WithContext(ctx)
 	for resource, steps := range g.steps {
 		eg.Go(func() error {
-			return a.runAsOwner(group, resource, steps, func() error { return a.takeDevices(ctx, resource, steps) })
+			return sn.runAsOwner(group, resource, steps, func() error { return sn.takeDevices(ctx, resource, steps) })
 		})
 	}
 	err := eg.Wait()
-	if a.isExpired(g) {
-		a.rescanGroup(g)
+	if sn.isExpired(g) {
+		sn.rescanGroup(g)
 	}
 	return err
 }
 
 // takeDevices snapshots the devices of a resource concurrently, because writes are suspended until the last is
 // done. The steps of one device run in order.
-func (a *Agent) takeDevices(ctx context.Context, resource string, steps []plannedStep) error {
+func (sn *snapshotter) takeDevices(ctx context.Context, resource string, steps []plannedStep) error {
 	byDevice := map[string][]plannedStep{}
 	for _, st := range steps {
 		byDevice[st.snapshot] = append(byDevice[st.snapshot], st)
@@ -378,7 +388,7 @@ func (a *Agent) takeDevices(ctx context.Context, resource string, steps []planne
 	for _, steps := range byDevice {
 		eg.Go(func() error {
 			for _, st := range steps {
-				if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
+				if err := provider.Execute(ctx, sn.agent.cfg.Host, st.Step); err != nil {
 					return stepError(resource, st, err)
 				}
 			}
@@ -392,140 +402,140 @@ func (a *Agent) takeDevices(ctx context.Context, resource string, steps []planne
 // does not remove these snapshots or report them as deleted, because a running tool may still create them.
 // runAsOwner fails if the controller has aborted the group, since nothing would remove the snapshots
 // afterwards.
-func (a *Agent) runAsOwner(group, resource string, steps []plannedStep, execute func() error) error {
+func (sn *snapshotter) runAsOwner(group, resource string, steps []plannedStep, execute func() error) error {
 	if len(steps) == 0 {
 		return nil
 	}
-	a.mu.Lock()
-	it, ok := a.items[link.SnapshotsOf(resource)]
+	sn.agent.mu.Lock()
+	it, ok := sn.agent.items[link.SnapshotsOf(resource)]
 	if !ok || len(groupSteps(steps, it.spec, group)) != len(steps) {
-		a.mu.Unlock()
+		sn.agent.mu.Unlock()
 		return apierror.New(v1.FailUnknownError, "The snapshot was not taken.").
 			Because("the controller aborted it").Fix("Run the command again.")
 	}
-	a.countSnapshotSteps(steps, 1)
-	a.mu.Unlock()
+	sn.countSnapshotSteps(steps, 1)
+	sn.agent.mu.Unlock()
 
 	err := execute()
 
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.countSnapshotSteps(steps, -1)
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	sn.countSnapshotSteps(steps, -1)
 	// A pass that started earlier has an outdated scan. No new pass is queued here, because I/O may still be
 	// suspended.
 	it.generation++
-	it.freshness = a.requireAllFreshScans()
+	it.freshness = sn.agent.requireAllFreshScans()
 	return err
 }
 
 // countSnapshotSteps adjusts the number of running steps of each snapshot. The caller must hold mu.
-func (a *Agent) countSnapshotSteps(steps []plannedStep, n int) {
+func (sn *snapshotter) countSnapshotSteps(steps []plannedStep, n int) {
 	for _, st := range steps {
-		a.snapshotSteps[st.snapshot] += n
-		if a.snapshotSteps[st.snapshot] == 0 {
-			delete(a.snapshotSteps, st.snapshot)
+		sn.snapshotSteps[st.snapshot] += n
+		if sn.snapshotSteps[st.snapshot] == 0 {
+			delete(sn.snapshotSteps, st.snapshot)
 		}
 	}
 }
 
 // isBeingTaken reports whether a snapshot device is currently being created.
-func (a *Agent) isBeingTaken(uuid string) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.snapshotSteps[uuid] > 0
+func (sn *snapshotter) isBeingTaken(uuid string) bool {
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	return sn.snapshotSteps[uuid] > 0
 }
 
 // rescanGroup queues a new scan of the group's snapshots.
-func (a *Agent) rescanGroup(g *snapshotGroup) {
+func (sn *snapshotter) rescanGroup(g *snapshotGroup) {
 	for resource, steps := range g.steps {
 		if len(steps) > 0 {
-			a.rescanSnapshots(resource)
+			sn.rescanSnapshots(resource)
 		}
 	}
 }
 
 // resumeGroup resumes I/O and reports how long writes were blocked.
-func (a *Agent) resumeGroup(ctx context.Context, group string) (link.SnapshotResponse, error) {
-	a.mu.Lock()
-	g, ok := a.groups[group]
-	delete(a.groups, group)
-	a.mu.Unlock()
+func (sn *snapshotter) resumeGroup(ctx context.Context, group string) (link.SnapshotResponse, error) {
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[group]
+	delete(sn.groups, group)
+	sn.agent.mu.Unlock()
 	if !ok {
 		return link.SnapshotResponse{}, unknownGroupError()
 	}
-	if err := a.resumeIO(ctx, g); err != nil {
+	if err := sn.resumeIO(ctx, g); err != nil {
 		return link.SnapshotResponse{}, err
 	}
 	out := link.SnapshotResponse{TimedOut: g.expired}
 	if !g.blockedAt.IsZero() {
 		out.WaitedUS = g.resumedAt.Sub(g.blockedAt).Microseconds()
 	}
-	a.rescanGroup(g)
+	sn.rescanGroup(g)
 	return out, nil
 }
 
 // rescanSnapshots queues a new scan of a resource's snapshots after steps that ran outside the reconciler.
-func (a *Agent) rescanSnapshots(resource string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if it, ok := a.items[link.SnapshotsOf(resource)]; ok {
-		it.freshness = a.requireAllFreshScans()
-		a.enqueue(link.SnapshotsOf(resource), it)
+func (sn *snapshotter) rescanSnapshots(resource string) {
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	if it, ok := sn.agent.items[link.SnapshotsOf(resource)]; ok {
+		it.freshness = sn.agent.requireAllFreshScans()
+		sn.agent.enqueue(link.SnapshotsOf(resource), it)
 	}
 }
 
 // expire resumes I/O without a request from the controller. The group is kept, so that the controller can
 // still ask for its result.
-func (a *Agent) expire(group, reason string) {
-	a.mu.Lock()
-	g, ok := a.groups[group]
+func (sn *snapshotter) expire(group, reason string) {
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[group]
 	first := ok && !g.expired
 	if first {
 		g.expired = true
 	}
-	a.mu.Unlock()
+	sn.agent.mu.Unlock()
 	if !first {
 		return
 	}
-	a.cfg.Log.Warn("snapshot group expired; resuming I/O", "group", group, "reason", reason)
-	if err := a.resumeIO(a.lifecycle.ctx, g); err != nil {
-		a.cfg.Log.Error("failed to resume I/O after a snapshot group expired", "group", group, "err", err)
+	sn.agent.cfg.Log.Warn("snapshot group expired; resuming I/O", "group", group, "reason", reason)
+	if err := sn.resumeIO(sn.agent.lifecycle.ctx, g); err != nil {
+		sn.agent.cfg.Log.Error("failed to resume I/O after a snapshot group expired", "group", group, "err", err)
 	}
-	a.rescanGroup(g)
+	sn.rescanGroup(g)
 }
 
 // resumeIO runs all resume commands and retries each failed command once. If a command still fails, the
 // watchdog is left running. It then thaws the file systems, and runs the post hooks.
-func (a *Agent) resumeIO(ctx context.Context, g *snapshotGroup) error {
-	a.mu.Lock()
+func (sn *snapshotter) resumeIO(ctx context.Context, g *snapshotGroup) error {
+	sn.agent.mu.Lock()
 	for _, timer := range []*time.Timer{g.limitTimer, g.heartbeatTimer} {
 		if timer != nil {
 			timer.Stop()
 		}
 	}
 	resume, stopGuard := g.resume, g.stopWatchdog
-	a.mu.Unlock()
+	sn.agent.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
 	var resumeErr error
 	for _, c := range resume {
-		_, err := hostio.RunChecked(ctx, a.cfg.Host, c)
+		_, err := hostio.RunChecked(ctx, sn.agent.cfg.Host, c)
 		if err != nil {
-			_, err = hostio.RunChecked(ctx, a.cfg.Host, c)
+			_, err = hostio.RunChecked(ctx, sn.agent.cfg.Host, c)
 		}
 		if err != nil {
 			resumeErr = err
 		}
 	}
-	thawErr := a.thaw(ctx, g)
-	a.mu.Lock()
+	thawErr := sn.thaw(ctx, g)
+	sn.agent.mu.Lock()
 	if g.resumedAt.IsZero() {
 		g.resumedAt = time.Now()
 	}
-	a.mu.Unlock()
+	sn.agent.mu.Unlock()
 	if stopGuard != nil && resumeErr == nil {
 		stopGuard()
 	}
-	hookErr := a.runPostHooks(ctx, &g.hooks)
+	hookErr := sn.runPostHooks(ctx, &g.hooks)
 	if resumeErr != nil {
 		return apierror.New(v1.FailUnknownError, "I/O is still suspended on this node.").Because("%v", resumeErr).
 			Fix("Run 'drbdsetup resume-io' on the node for each minor of the resource.")
@@ -541,17 +551,17 @@ func (a *Agent) resumeIO(ctx context.Context, g *snapshotGroup) error {
 
 // expireAll resumes I/O before the satellite exits. In a container, the watchdog and the freeze helpers are
 // killed together with the satellite.
-func (a *Agent) expireAll() {
-	a.mu.Lock()
+func (sn *snapshotter) expireAll() {
+	sn.agent.mu.Lock()
 	var blockingGroups []string
-	for name, g := range a.groups {
+	for name, g := range sn.groups {
 		if g.stopWatchdog != nil || len(g.thaws) > 0 || len(g.hooks.paths) > 0 {
 			blockingGroups = append(blockingGroups, name)
 		}
 	}
-	a.mu.Unlock()
+	sn.agent.mu.Unlock()
 	for _, name := range blockingGroups {
-		a.expire(name, "the satellite is stopping")
+		sn.expire(name, "the satellite is stopping")
 	}
 }
 

@@ -45,12 +45,12 @@ type snapshotHooks struct {
 }
 
 // findHooks selects RESOURCE.hook, or else the default hook, for each resource that is in use.
-func (a *Agent) findHooks(ctx context.Context, g *snapshotGroup) error {
+func (sn *snapshotter) findHooks(ctx context.Context, g *snapshotGroup) error {
 	// A hook would come too late for the full copies, which the prepare phase has already made.
-	if a.cfg.HookDir == "" || len(g.openDevices) == 0 || len(g.copySources) > 0 {
+	if sn.agent.cfg.HookDir == "" || len(g.openDevices) == 0 || len(g.copySources) > 0 {
 		return nil
 	}
-	files, err := a.cfg.Host.Glob(ctx, path.Join(a.cfg.HookDir, "*"))
+	files, err := sn.agent.cfg.Host.Glob(ctx, path.Join(sn.agent.cfg.HookDir, "*"))
 	g.hooks.paths = map[string]string{}
 	for resource := range g.openDevices {
 		for _, file := range files {
@@ -64,9 +64,9 @@ func (a *Agent) findHooks(ctx context.Context, g *snapshotGroup) error {
 		return err
 	}
 	// Hooks run as root, so no other user may be able to change them.
-	argv := slices.Concat([]string{"find", "-L", a.cfg.HookDir}, slices.Collect(maps.Values(g.hooks.paths)),
+	argv := slices.Concat([]string{"find", "-L", sn.agent.cfg.HookDir}, slices.Collect(maps.Values(g.hooks.paths)),
 		[]string{"-maxdepth", "0", "!", "-uid", "0", "-o", "-perm", "/022"})
-	result, err := hostio.RunChecked(ctx, a.cfg.Host, hostio.Command(argv...))
+	result, err := hostio.RunChecked(ctx, sn.agent.cfg.Host, hostio.Command(argv...))
 	if unsafe := strings.Fields(string(result.Stdout)); len(unsafe) > 0 {
 		return fmt.Errorf("%s must belong to root, and be writable only by root", unsafe[0])
 	}
@@ -75,19 +75,19 @@ func (a *Agent) findHooks(ctx context.Context, g *snapshotGroup) error {
 
 // hookCommand returns a command that is safe without the satellite: the timeout still applies, and the lock keeps the
 // watchdog's post hook from overtaking the pre hook.
-func (a *Agent) hookCommand(g *snapshotGroup, resource, action string, timeout time.Duration) hostio.Cmd {
+func (sn *snapshotter) hookCommand(g *snapshotGroup, resource, action string, timeout time.Duration) hostio.Cmd {
 	return hostio.Cmd{Timeout: 2 * (timeout + hookGrace), Argv: []string{
-		"flock", "--close", path.Join(a.cfg.StateDir, "hook-"+resource+".lock"),
+		"flock", "--close", path.Join(sn.agent.cfg.StateDir, "hook-"+resource+".lock"),
 		"timeout", "--kill-after=2", fmt.Sprint(timeout.Seconds()),
 		"env", "HOLDFAST_RESOURCE=" + resource, "HOLDFAST_DEVICES=" + strings.Join(g.openDevices[resource], " "),
 		g.hooks.paths[resource], action}}
 }
 
 // runPreHooks runs the hooks phase. From then on, the post hooks run whatever happens.
-func (a *Agent) runPreHooks(ctx context.Context, c link.SnapshotRequest) (out link.SnapshotResponse, err error) {
-	a.mu.Lock()
-	g, ok := a.groups[c.Group]
-	a.mu.Unlock()
+func (sn *snapshotter) runPreHooks(ctx context.Context, c link.SnapshotRequest) (out link.SnapshotResponse, err error) {
+	sn.agent.mu.Lock()
+	g, ok := sn.groups[c.Group]
+	sn.agent.mu.Unlock()
 	if !ok {
 		return out, unknownGroupError()
 	}
@@ -100,27 +100,27 @@ func (a *Agent) runPreHooks(ctx context.Context, c link.SnapshotRequest) (out li
 	timeout := time.Duration(c.HookTimeoutMS) * time.Millisecond
 	pre, post := map[string]hostio.Cmd{}, map[string]hostio.Cmd{}
 	for resource := range h.paths {
-		pre[resource] = a.hookCommand(g, resource, "pre", timeout)
-		post[resource] = a.hookCommand(g, resource, "post", timeout)
+		pre[resource] = sn.hookCommand(g, resource, "pre", timeout)
+		post[resource] = sn.hookCommand(g, resource, "post", timeout)
 	}
 	limit := timeout + hookGrace + 2*time.Duration(c.LimitMS)*time.Millisecond
 	h.deadline = time.Now().Add(limit)
-	if a.cfg.StartWatchdog != nil {
-		if h.stopWatchdog, err = a.cfg.StartWatchdog(limit, slices.Collect(maps.Values(post))); err != nil {
+	if sn.agent.cfg.StartWatchdog != nil {
+		if h.stopWatchdog, err = sn.agent.cfg.StartWatchdog(limit, slices.Collect(maps.Values(post))); err != nil {
 			return out, fmt.Errorf("cannot start the watchdog that runs the post hooks: %w", err)
 		}
 	}
 	h.post = post
-	out.Quiesced, err = a.runHooks(ctx, pre)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.expectHeartbeats(g, c)
+	out.Quiesced, err = sn.runHooks(ctx, pre)
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	sn.expectHeartbeats(g, c)
 	return out, err
 }
 
 // runPostHooks runs the post hooks that are due, with one retry. It fails if the watchdog may have run them before the
 // snapshot was taken.
-func (a *Agent) runPostHooks(ctx context.Context, h *snapshotHooks) error {
+func (sn *snapshotter) runPostHooks(ctx context.Context, h *snapshotHooks) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	post, isLate := h.post, time.Now().After(h.deadline)
@@ -131,10 +131,10 @@ func (a *Agent) runPostHooks(ctx context.Context, h *snapshotHooks) error {
 	if h.stopWatchdog != nil {
 		defer h.stopWatchdog()
 	}
-	done, err := a.runHooks(ctx, post)
+	done, err := sn.runHooks(ctx, post)
 	if err != nil {
 		maps.DeleteFunc(post, func(resource string, _ hostio.Cmd) bool { return slices.Contains(done, resource) })
-		_, err = a.runHooks(ctx, post)
+		_, err = sn.runHooks(ctx, post)
 	}
 	if err != nil {
 		return apierror.New(v1.FailUnknownError, "An application may still be paused on this node.").Because("%v", err).
@@ -147,13 +147,13 @@ func (a *Agent) runPostHooks(ctx context.Context, h *snapshotHooks) error {
 }
 
 // runHooks runs hooks concurrently and to their end, and returns the resources to which they applied.
-func (a *Agent) runHooks(ctx context.Context, commands map[string]hostio.Cmd) (applied []string, errs error) {
+func (sn *snapshotter) runHooks(ctx context.Context, commands map[string]hostio.Cmd) (applied []string, errs error) {
 	const timedOut, killed = 124, 137 // see timeout(1)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for resource, cmd := range commands {
 		wg.Go(func() {
-			result, err := a.cfg.Host.Run(context.WithoutCancel(ctx), cmd)
+			result, err := sn.agent.cfg.Host.Run(context.WithoutCancel(ctx), cmd)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

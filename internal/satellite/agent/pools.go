@@ -27,7 +27,7 @@ func (a *Agent) reportPools(s *scanner, sc *scan) {
 		rep.LeftoverResources = a.leftoverResources(obs.Devices[p.Name])
 		rep.Orphans = a.orphans(a.withoutKnownTrash(p, obs))
 		rep.Trash = s.trashReports(trash, p.Name)
-		if disks := a.disks.Load(); disks != nil {
+		if disks := a.upkeep.disks.Load(); disks != nil {
 			rep.Disks = (*disks)[p.Backing]
 		}
 		a.outbox.putPool(rep)

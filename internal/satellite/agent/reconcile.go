@@ -26,12 +26,12 @@ func (a *Agent) reconcile(
 	ctx context.Context, it *workItem, spec link.Resource, generation uint64,
 ) link.ResourceReport {
 	// A failed cleanup leaves only a small file, or is repeated before the copy is.
-	if err := a.discardCopies(ctx, it, spec, func(v link.Volume) bool { return !isCopying(v) }); err != nil {
+	if err := a.copies.discardCopies(ctx, it, spec, func(v link.Volume) bool { return !isCopying(v) }); err != nil {
 		a.cfg.Log.Warn("cannot clean up after a copy", "res", spec.Name, "err", err)
 	}
-	a.withdrawOffers(it, spec)
-	a.stopDigest(it, spec)
-	a.closeDecryptedSnapshots(ctx, spec)
+	a.copies.withdrawOffers(it, spec)
+	a.digests.stopDigest(it, spec)
+	a.digests.closeDecryptedSnapshots(ctx, spec)
 	a.mu.Lock()
 	forgetFinisherResults(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
@@ -51,20 +51,20 @@ func (a *Agent) reconcile(
 			p.restrictToAttach()
 		}
 		it.rescanAfter = p.rescanAfter
-		a.offerSnapshots(it, p)
-		a.runDigest(it, p)
+		a.copies.offerSnapshots(it, p)
+		a.digests.runDigest(it, p)
 		if p.err != nil && len(p.steps) == 0 {
 			it.noteShortage(p.err)
 			return p.report(progressFailed, p.err)
 		}
 		completed = a.recordCompleted(it, p)
 		if len(p.steps) == 0 {
-			if err := a.runCopies(it, p); err != nil {
+			if err := a.copies.runCopies(it, p); err != nil {
 				return p.report(progressFailed, err)
 			}
 			return p.report(p.progress(), nil)
 		}
-		if err := a.discardCopies(ctx, it, spec, p.rebuilds); err != nil {
+		if err := a.copies.discardCopies(ctx, it, spec, p.rebuilds); err != nil {
 			return p.report(progressFailed, err)
 		}
 		if p.isDestructive() && (len(fresh) == 0 || !isAtLeastAsFresh(required, fresh)) {

@@ -15,6 +15,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
+// digester computes the digests by which a scrub compares replicas.
+type digester struct {
+	agent *Agent
+}
+
 // digestRun reads a snapshot or a disk for a scrub in the background.
 type digestRun struct {
 	limiter transfer.BandwidthLimiter
@@ -26,19 +31,19 @@ type digestRun struct {
 }
 
 // runDigest starts or resumes the digest task of an instruction, and adds its progress to the plan's reports.
-func (a *Agent) runDigest(it *workItem, p *resourcePlan) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.attachOnly || it.forgotten {
+func (dg *digester) runDigest(it *workItem, p *resourcePlan) {
+	dg.agent.mu.Lock()
+	defer dg.agent.mu.Unlock()
+	if dg.agent.attachOnly || it.forgotten {
 		return
 	}
 	for i, s := range p.spec.Snapshots {
 		if s.Digest != nil && p.snapshots[i].Created {
-			p.snapshots[i].Digest = a.advanceDigest(p.spec.Name, it, s.Digest, a.snapshotOpener(p.spec.Name, s))
+			p.snapshots[i].Digest = dg.advanceDigest(p.spec.Name, it, s.Digest, dg.snapshotOpener(p.spec.Name, s))
 		}
 	}
 	if task := digestTaskOf(p.spec); task != nil && p.drbd != nil && p.drbd.Scrub != nil {
-		p.drbd.Scrub.Digest = a.advanceDigest(p.spec.Name, it, task, a.diskOpener(p.backingPath(task.Volume)))
+		p.drbd.Scrub.Digest = dg.advanceDigest(p.spec.Name, it, task, dg.diskOpener(p.backingPath(task.Volume)))
 	}
 }
 
@@ -56,42 +61,46 @@ func digestTaskOf(spec link.Resource) *link.DigestTask {
 }
 
 // advanceDigest makes sure that a task runs unless it is paused, and returns its progress. The caller must hold mu.
-func (a *Agent) advanceDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) *link.DigestReport {
+func (dg *digester) advanceDigest(
+	name string, it *workItem, task *link.DigestTask, open digestOpener,
+) *link.DigestReport {
 	if it.digest == nil {
 		it.digest = &digestRun{limiter: transfer.NewBandwidthLimiter(), report: link.DigestReport{ID: task.ID}}
 	}
 	it.digest.limiter.SetLimit(task.RateKiB)
 	if it.digest.cancel == nil && !task.Paused {
-		a.startDigest(name, it, task, open)
+		dg.startDigest(name, it, task, open)
 	}
 	return new(it.digest.report)
 }
 
 // startDigest starts to read at the first range without a digest. The caller must hold mu.
-func (a *Agent) startDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) {
-	ctx, cancel := context.WithCancel(a.lifecycle.ctx)
+func (dg *digester) startDigest(name string, it *workItem, task *link.DigestTask, open digestOpener) {
+	ctx, cancel := context.WithCancel(dg.agent.lifecycle.ctx)
 	run, done := it.digest, make(chan struct{})
 	run.cancel, run.done = cancel, done
 	remaining := task.Ranges[len(run.report.Digests):]
-	err := a.lifecycle.start(func() {
+	err := dg.agent.lifecycle.start(func() {
 		defer close(done)
-		err := a.readDigests(ctx, open, remaining, run)
-		a.mu.Lock()
-		defer a.mu.Unlock()
+		err := dg.readDigests(ctx, open, remaining, run)
+		dg.agent.mu.Lock()
+		defer dg.agent.mu.Unlock()
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
 			run.report.Problem = fmt.Sprintf("volume %d: %v", task.Volume, err)
 		}
-		a.enqueue(name, it)
+		dg.agent.enqueue(name, it)
 	})
 	if err != nil { // the satellite is stopping
 		close(done)
 	}
 }
 
-func (a *Agent) readDigests(ctx context.Context, open digestOpener, ranges []v1.Extent, run *digestRun) (err error) {
+func (dg *digester) readDigests(
+	ctx context.Context, open digestOpener, ranges []v1.Extent, run *digestRun,
+) (err error) {
 	if len(ranges) == 0 {
 		return nil
 	}
@@ -113,10 +122,10 @@ func (a *Agent) readDigests(ctx context.Context, open digestOpener, ranges []v1.
 		if err != nil {
 			return err
 		}
-		a.mu.Lock()
+		dg.agent.mu.Lock()
 		run.report.Digests = append(run.report.Digests, digest)
 		run.report.DataKiB += dataKiB
-		a.mu.Unlock()
+		dg.agent.mu.Unlock()
 	}
 	return nil
 }
@@ -125,12 +134,12 @@ func (a *Agent) readDigests(ctx context.Context, open digestOpener, ranges []v1.
 type digestOpener func(context.Context) (disk hostio.Disk, extents []shipping.Extent, done func() error, err error)
 
 // diskOpener opens the disk that DRBD is using.
-func (a *Agent) diskOpener(path string) digestOpener {
+func (dg *digester) diskOpener(path string) digestOpener {
 	return func(ctx context.Context) (disk hostio.Disk, extents []shipping.Extent, done func() error, err error) {
-		if path == "" || a.cfg.Disks == nil {
+		if path == "" || dg.agent.cfg.Disks == nil {
 			return nil, nil, nil, errors.New("its disk is not available")
 		}
-		if disk, err = a.cfg.Disks.OpenDisk(ctx, path, false); err != nil {
+		if disk, err = dg.agent.cfg.Disks.OpenDisk(ctx, path, false); err != nil {
 			return nil, nil, nil, err
 		}
 		err = disk.DataRanges(func(offset, length int64) bool {
@@ -157,26 +166,26 @@ func (p *resourcePlan) backingPath(volume int) string {
 	return ""
 }
 
-func (a *Agent) snapshotOpener(instruction string, s link.Snapshot) digestOpener {
+func (dg *digester) snapshotOpener(instruction string, s link.Snapshot) digestOpener {
 	return func(ctx context.Context) (hostio.Disk, []shipping.Extent, func() error, error) {
 		resource, _ := link.ParseInstructionName(instruction)
-		source, ok := a.digestSource(resource, s, s.Digest.Volume)
+		source, ok := dg.digestSource(resource, s, s.Digest.Volume)
 		if !ok {
 			return nil, nil, nil, errors.New("it is missing from the replica or the snapshot")
 		}
 		last := s.Digest.Ranges[len(s.Digest.Ranges)-1]
 		source.Copy.SizeKiB = (last.Offset + last.Length) >> 10
-		return a.transfers.OpenSource(ctx, resource, source)
+		return dg.agent.transfers.OpenSource(ctx, resource, source)
 	}
 }
 
 // digestSource describes a snapshot volume for openCopySource. Each replica has its own LUKS volume key, so only
 // the decrypted data can be compared.
-func (a *Agent) digestSource(resource string, s link.Snapshot, number int) (link.Volume, bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (dg *digester) digestSource(resource string, s link.Snapshot, number int) (link.Volume, bool) {
+	dg.agent.mu.Lock()
+	defer dg.agent.mu.Unlock()
 	i := slices.IndexFunc(s.Volumes, func(v link.SnapshotVolume) bool { return v.Number == number && v.Suffix == "" })
-	replica := a.items[resource]
+	replica := dg.agent.items[resource]
 	if i < 0 || replica == nil {
 		return link.Volume{}, false
 	}
@@ -191,8 +200,8 @@ func (a *Agent) digestSource(resource string, s link.Snapshot, number int) (link
 
 // stopDigest stops a digest that an instruction has paused or no longer requests, and waits until its device is
 // closed.
-func (a *Agent) stopDigest(it *workItem, spec link.Resource) {
-	a.mu.Lock()
+func (dg *digester) stopDigest(it *workItem, spec link.Resource) {
+	dg.agent.mu.Lock()
 	run, task := it.digest, digestTaskOf(spec)
 	isRequested := run != nil && task != nil && task.ID == run.report.ID
 	if !isRequested {
@@ -200,12 +209,12 @@ func (a *Agent) stopDigest(it *workItem, spec link.Resource) {
 	}
 	isWanted := isRequested && !task.Paused
 	wasStarted := !isWanted && run.stop()
-	a.mu.Unlock()
+	dg.agent.mu.Unlock()
 	if wasStarted {
 		<-run.done
 	}
 	if wasStarted && spec.DRBD == nil { // closing a snapshot deactivates it
-		a.raiseFreshness(it, a.requireAllFreshScans())
+		dg.agent.raiseFreshness(it, dg.agent.requireAllFreshScans())
 	}
 }
 
@@ -220,14 +229,14 @@ func (r *digestRun) stop() bool {
 }
 
 // closeDecryptedSnapshots closes what a killed satellite has left open on the snapshots that are to be deleted.
-func (a *Agent) closeDecryptedSnapshots(ctx context.Context, spec link.Resource) {
+func (dg *digester) closeDecryptedSnapshots(ctx context.Context, spec link.Resource) {
 	for _, s := range spec.Snapshots {
 		if !s.Delete || !s.Decrypted {
 			continue
 		}
-		if err := a.transfers.CloseDecrypted(ctx,
+		if err := dg.agent.transfers.CloseDecrypted(ctx,
 			link.Volume{UUID: s.UUID}); err != nil { // the deletion then fails too
-			a.cfg.Log.Warn("cannot close a decrypted snapshot", "res", spec.Name, "snapshot", s.Name, "err", err)
+			dg.agent.cfg.Log.Warn("cannot close a decrypted snapshot", "res", spec.Name, "snapshot", s.Name, "err", err)
 		}
 	}
 }

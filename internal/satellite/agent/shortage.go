@@ -43,7 +43,7 @@ func (a *Agent) retryWithRoom(ctx context.Context, s *scanner, group string, att
 			return err
 		}
 		hasGrown := false
-		purged := a.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk {
+		purged := a.purger.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk {
 			gained := t.Observed.Pools[shortage.Pool].Space.FreeKiB - before.Pools[shortage.Pool].Space.FreeKiB
 			hasGrown = shortage.MissingKiB > 0 && gained >= shortage.MissingKiB
 			if hasGrown {
@@ -127,7 +127,7 @@ func (a *Agent) reconcileWithRoom(
 	// The report must not call data kept that a nearly full pool is about to purge.
 	for _, s := range a.scanners {
 		if t := s.trashOf(s.latest()); slices.ContainsFunc(t.Pools, t.IsShort) {
-			a.purgeDue(ctx, s, spec.Group)
+			a.purger.purgeDue(ctx, s, spec.Group)
 		}
 	}
 	return a.reconcile(ctx, it, spec, generation)
@@ -153,7 +153,7 @@ func (a *Agent) makeRoomForSnapshots(ctx context.Context, resource string, spec 
 		}
 	}
 	for _, pool := range slices.Sorted(maps.Keys(needKiB)) {
-		a.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk {
+		a.purger.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk {
 			missing := min(needKiB[pool]-t.Observed.Pools[pool].Space.FreeKiB, t.AsFree().Pools[pool].TrashKiB)
 			if missing <= 0 {
 				return nil

@@ -173,7 +173,7 @@ func (w *planner) planSnapshotDelete(
 	if state.DeleteErr() != nil {
 		return nil, state.Err
 	}
-	if w.a.isBeingTaken(snap.UUID) {
+	if w.a.snapshots.isBeingTaken(snap.UUID) {
 		return nil, apierror.New(v1.FailResourceBusy, "Snapshot '%s' cannot be removed yet.", snap.Name).
 			Because("it is still being taken").Fix("No action is required. It is removed afterwards.")
 	}

@@ -13,6 +13,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/reclaim"
 )
 
+// purger deletes the disks in the trash when they expire or their pool needs the space.
+type purger struct {
+	agent *Agent
+}
+
 const (
 	purgeRetryDelay = time.Minute
 	// freeingDelay is the time that a file system gets to free the blocks of a removed file.
@@ -35,7 +40,7 @@ func (t turn) release() { <-t }
 
 // superviseTrash purges the trash of a provider whenever a scan calls for it, and polls the thin pools that hold
 // trash. It needs no controller, and also runs on the saved set after a restart.
-func (a *Agent) superviseTrash(ctx context.Context, s *scanner, renamer provider.Renamer) {
+func (pg *purger) superviseTrash(ctx context.Context, s *scanner, renamer provider.Renamer) {
 	var t reclaim.Trash
 	var usage string
 	for {
@@ -49,7 +54,7 @@ func (a *Agent) superviseTrash(ctx context.Context, s *scanner, renamer provider
 			return
 		case <-poll:
 			// If the poll fails, the scan shows why.
-			if now, err := renamer.PollUsage(ctx, a.cfg.Host, pools); err != nil || now != usage {
+			if now, err := renamer.PollUsage(ctx, pg.agent.cfg.Host, pools); err != nil || now != usage {
 				usage = now
 				s.observe(ctx, s.invalidate())
 			}
@@ -61,19 +66,19 @@ func (a *Agent) superviseTrash(ctx context.Context, s *scanner, renamer provider
 			before := t.Observed
 			t = s.trashOf(sc)
 			if len(t.Due("")) > 0 {
-				a.purgeDue(ctx, s, a.fastestGrowingGroup(before, t.Observed))
+				pg.purgeDue(ctx, s, pg.fastestGrowingGroup(before, t.Observed))
 			}
 		}
 	}
 }
 
 // fastestGrowingGroup returns the resource group of the volume that has allocated most between two scans, or "".
-func (a *Agent) fastestGrowingGroup(before, now provider.Observation) (group string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (pg *purger) fastestGrowingGroup(before, now provider.Observation) (group string) {
+	pg.agent.mu.Lock()
+	defer pg.agent.mu.Unlock()
 	var most int64
-	for _, name := range slices.Sorted(maps.Keys(a.items)) {
-		spec := &a.items[name].spec
+	for _, name := range slices.Sorted(maps.Keys(pg.agent.items)) {
+		spec := &pg.agent.items[name].spec
 		for _, v := range spec.Volumes {
 			device := StorageName(name, "", v.Number)
 			kib := now.Devices[v.Pool][device].AllocatedKiB - before.Devices[v.Pool][device].AllocatedKiB
@@ -86,15 +91,15 @@ func (a *Agent) fastestGrowingGroup(before, now provider.Observation) (group str
 }
 
 // purgeDue purges until the thin pools are safe and the controller's requests are done.
-func (a *Agent) purgeDue(ctx context.Context, s *scanner, writer string) {
+func (pg *purger) purgeDue(ctx context.Context, s *scanner, writer string) {
 	for again := true; again; {
-		again = a.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk { return t.Due(writer) })
+		again = pg.purge(ctx, s, func(t reclaim.Trash) []reclaim.Disk { return t.Due(writer) })
 	}
 }
 
 // purge destroys the disks that choose selects from a new scan, and reports whether it selected any. A disk that
 // remains is not offered again for a while, so repeated calls come to an end.
-func (a *Agent) purge(ctx context.Context, s *scanner, choose func(reclaim.Trash) []reclaim.Disk) bool {
+func (pg *purger) purge(ctx context.Context, s *scanner, choose func(reclaim.Trash) []reclaim.Disk) bool {
 	if !s.trash.purging.take(ctx) {
 		return false
 	}
@@ -107,15 +112,15 @@ func (a *Agent) purge(ctx context.Context, s *scanner, choose func(reclaim.Trash
 	failures := map[trashKey]error{}
 	for _, d := range disks {
 		s.trash.update(d, func(n *trashNote) { n.reclaimed = n.reclaimed || !d.Purge })
-		failures[trashKey{d.Pool.Name, d.Entry}] = a.destroyTrash(ctx, s.provider, d)
+		failures[trashKey{d.Pool.Name, d.Entry}] = pg.destroyTrash(ctx, s.provider, d)
 	}
 	if !disks[0].Purge || t.IsShort(disks[0].Pool) {
-		a.awaitFreed(ctx, s, t, disks)
+		pg.awaitFreed(ctx, s, t, disks)
 	}
 	for _, d := range s.trashOf(s.observe(ctx, s.invalidate())).Disks {
 		if err, wasChosen := failures[trashKey{d.Pool.Name, d.Entry}]; wasChosen && len(d.Found) > 0 {
 			err = cmp.Or(err, errTrashRemains)
-			a.cfg.Log.Warn("cannot purge a disk from the trash; will retry", "entry", d.Entry, "err", err)
+			pg.agent.cfg.Log.Warn("cannot purge a disk from the trash; will retry", "entry", d.Entry, "err", err)
 			s.trash.update(d, func(n *trashNote) {
 				n.failure, n.retryAt = err.Error(), time.Now().Add(purgeRetryDelay)
 			})
@@ -128,18 +133,18 @@ func (a *Agent) purge(ctx context.Context, s *scanner, choose func(reclaim.Trash
 
 var errTrashRemains = errors.New("its storage still exists")
 
-func (a *Agent) destroyTrash(ctx context.Context, prov provider.Provider, d reclaim.Disk) error {
-	a.cfg.Log.Info("purging a disk from the trash", "entry", d.Entry, "pool", d.Pool.Name, "requested", d.Purge)
+func (pg *purger) destroyTrash(ctx context.Context, prov provider.Provider, d reclaim.Disk) error {
+	pg.agent.cfg.Log.Info("purging a disk from the trash", "entry", d.Entry, "pool", d.Pool.Name, "requested", d.Purge)
 	for _, have := range d.Found {
 		steps, err := prov.PlanDelete(d.Pool, provider.Volume{UUID: have.UUID, Name: have.Name}, &have)
 		if err != nil {
 			return err
 		}
 		for _, st := range steps {
-			if !a.mayPurge(d) {
+			if !pg.mayPurge(d) {
 				return errOutdated
 			}
-			if err := a.sweepOne(ctx, []provider.Step{st}); err != nil {
+			if err := pg.agent.sweepOne(ctx, []provider.Step{st}); err != nil {
 				return err
 			}
 		}
@@ -148,21 +153,21 @@ func (a *Agent) destroyTrash(ctx context.Context, prov provider.Provider, d recl
 }
 
 // mayPurge reports whether the grant for a disk still holds. A restore ends it.
-func (a *Agent) mayPurge(d reclaim.Disk) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	isListed := slices.ContainsFunc(a.pools[d.Pool.Name].Trash,
+func (pg *purger) mayPurge(d reclaim.Disk) bool {
+	pg.agent.mu.Lock()
+	defer pg.agent.mu.Unlock()
+	isListed := slices.ContainsFunc(pg.agent.pools[d.Pool.Name].Trash,
 		func(o link.TrashDisk) bool { return o.Entry == d.Entry })
-	return isListed && !a.hasReplica(func(r *link.Resource) bool { return r.UUID == d.Replica && !r.Delete })
+	return isListed && !pg.agent.hasReplica(func(r *link.Resource) bool { return r.UUID == d.Replica && !r.Delete })
 }
 
 // awaitFreed waits while the space of purged disks is still being freed. More disks would otherwise be purged for the
 // same shortage.
-func (a *Agent) awaitFreed(ctx context.Context, s *scanner, before reclaim.Trash, disks []reclaim.Disk) {
+func (pg *purger) awaitFreed(ctx context.Context, s *scanner, before reclaim.Trash, disks []reclaim.Disk) {
 	pool := disks[0].Pool
 	if lazy, ok := s.provider.(provider.LazyFreer); ok {
-		if err := provider.Execute(ctx, a.cfg.Host, lazy.PlanAwaitFree(pool)); err != nil {
-			a.cfg.Log.Warn("cannot wait for the space of purged disks", "pool", pool.Name, "err", err)
+		if err := provider.Execute(ctx, pg.agent.cfg.Host, lazy.PlanAwaitFree(pool)); err != nil {
+			pg.agent.cfg.Log.Warn("cannot wait for the space of purged disks", "pool", pool.Name, "err", err)
 		}
 	}
 	exclusive := slices.DeleteFunc(slices.Clone(disks), func(d reclaim.Disk) bool { return d.SharesBlocks })

@@ -23,9 +23,10 @@ func TestTrimSchedule(t *testing.T) {
 			items: map[string]*workItem{"db": {spec: link.Resource{Name: "db", Volumes: []link.Volume{volume}}}},
 			outbox: &outbox{resources: map[string]link.ResourceReport{
 				"db": {Volumes: []link.VolumeReport{{DevicePath: "/dev/drbd1000"}}}}}}
+		a.upkeep = &upkeep{agent: a}
 		for hour := range int64(28 * 24) {
 			from := time.Unix(1e9+hour*3600, 0)
-			if err := a.trim(t.Context(), a.dueForTrim(from, from.Add(time.Hour))); err != nil {
+			if err := a.upkeep.trim(t.Context(), a.upkeep.dueForTrim(from, from.Add(time.Hour))); err != nil {
 				t.Fatal(err)
 			}
 		}
