@@ -117,3 +117,12 @@ func TestAuthentication(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPermanentErrorsRefuseMail(t *testing.T) {
+	for reply, want := range map[string]bool{"554 spam": true, "451 try later": false} {
+		_, err := converse(t, "", "220 \n250 \n250 \n250 \n354 \n"+reply+"\n", "b@example.com")
+		if err == nil || strings.Contains(err.Error(), "refuses the content") != want {
+			t.Errorf("%s: got %v", reply, err)
+		}
+	}
+}

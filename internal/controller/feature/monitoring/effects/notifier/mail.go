@@ -116,11 +116,22 @@ func submit(c *smtp.Client, r v1.NotificationReceiver, n v1.Notification) error 
 	body := quotedprintable.NewWriter(w)
 	fmt.Fprintf(body, "%s\n%s\n", notification.Subject(n), notification.Text(n))
 	if err := errors.Join(body.Close(), w.Close()); err != nil {
-		return err
+		return markRefusedMail(err)
 	}
 	_ = c.Quit() // the server has accepted the message
 	if len(refused) > 0 {
 		return fmt.Errorf("%.300s; %w", refused[0].Error(), errPartlyDelivered)
 	}
 	return nil
+}
+
+// errRefusedMail marks a permanent error in response to the content of a mail (RFC 5321, 4.2.1).
+var errRefusedMail = errors.New("the mail server refuses the content")
+
+func markRefusedMail(err error) error {
+	const firstPermanentCode = 500
+	if reply, ok := errors.AsType[*textproto.Error](err); ok && reply.Code >= firstPermanentCode {
+		return fmt.Errorf("%w: %.300s", errRefusedMail, err.Error())
+	}
+	return err
 }

@@ -54,7 +54,7 @@ func (s Sender) Send(ctx context.Context, r v1.NotificationReceiver, batch ...v1
 	default:
 		err = s.post(ctx, target, n)
 	}
-	if err == nil || errors.Is(err, errPartlyDelivered) {
+	if err == nil || errors.Is(err, errPartlyDelivered) || errors.Is(err, errRefusedMail) {
 		return err
 	}
 	if status, ok := errors.AsType[*statusError](err); ok {

@@ -39,7 +39,7 @@ func parseRetryAfter(header string) time.Duration {
 func isRefusal(failure error) bool {
 	status, ok := errors.AsType[*statusError](failure)
 	refusals := []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
-	return ok && slices.Contains(refusals, status.code)
+	return (ok && slices.Contains(refusals, status.code)) || errors.Is(failure, errRefusedMail)
 }
 
 // attempts is what the earlier deliveries to a receiver mean for the next.
