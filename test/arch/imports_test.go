@@ -316,3 +316,31 @@ func TestRulesMatchPackages(t *testing.T) {
 		}
 	}
 }
+
+// TestFeaturesHaveNoCycles treats a feature and its subpackages as one unit, which the compiler does not.
+func TestFeaturesHaveNoCycles(t *testing.T) {
+	featureOf := func(path string) string {
+		_, below, _ := strings.Cut(path, "/internal/controller/feature/")
+		feature, _, _ := strings.Cut(below, "/")
+		return feature
+	}
+	imports := map[string][]string{}
+	for _, p := range packages(t) {
+		from := featureOf(p.ImportPath)
+		for _, i := range p.Imports {
+			if to := featureOf(i); to != "" && to != from && !slices.Contains(imports[from], to) {
+				imports[from] = append(imports[from], to)
+			}
+		}
+	}
+	var visit func(path []string)
+	visit = func(path []string) {
+		for _, next := range imports[path[len(path)-1]] {
+			if slices.Contains(path, next) {
+				t.Fatalf("the features %v import %s again; move what they share to core", path, next)
+			}
+			visit(append(slices.Clone(path), next))
+		}
+	}
+	visit([]string{"all"})
+}

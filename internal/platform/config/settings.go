@@ -192,7 +192,7 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 		}
 		for _, n := range []string{o.long, o.short} {
 			switch {
-			case n == "": // the option lacks this form
+			case n == "": // the option does not have this form
 			case o.arg == "":
 				fset.BoolFunc(n, "", apply)
 			default:

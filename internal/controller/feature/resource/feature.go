@@ -5,7 +5,7 @@
 // nodes and toggles their disks. Package connection has the settings of a pair of nodes or replicas.
 //
 // An endpoint only stores the first phase of a change. Package lifecycle takes it through the others, and the rules add
-// its consequences, such as a tiebreaker. Changes of disks that nobody has asked for belong to the feature redundancy.
+// its consequences, such as a tiebreaker. Changes of disks that no user has asked for belong to the feature redundancy.
 package resource
 
 import (

@@ -5,9 +5,9 @@ import (
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/trash"
 	"github.com/holdfast-storage/holdfast/internal/controller/route"
@@ -22,7 +22,7 @@ func truncate(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if !exists {
 		return []v1.ApiCallRc{apicall.NothingToDelete(describe.DefinitionName(name), "RscDfn", name)}, nil
 	}
-	if b := resourcedefinition.BusyReason(tx.World, d); b != nil {
+	if b := definition.BusyReason(tx.World, d); b != nil {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' cannot be truncated.", d.Name).
 			Because("%s", b.Cause).Fix("%s", b.Correction).Ref("RscDfn", d.Name)
 	}
@@ -45,5 +45,9 @@ func truncate(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	tx.PutDefinition(&next)
 	done := v1.ApiCallRc{RetCode: v1.Deleted, Message: "Resource '" + d.Name + "' truncated.",
 		ObjRefs: map[string]string{"RscDfn": d.Name}}
-	return append([]v1.ApiCallRc{done}, resourcedefinition.RemoveIfEmpty(tx, r)...), nil
+	rcs := []v1.ApiCallRc{done}
+	if r.Bool("delete_empty_resource_definition", false) {
+		rcs = append(rcs, definition.RemoveIfEmpty(tx, r.Param("resource"))...)
+	}
+	return rcs, nil
 }

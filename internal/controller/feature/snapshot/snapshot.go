@@ -6,9 +6,9 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
-	"github.com/holdfast-storage/holdfast/internal/controller/feature/resource/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/snapshot/snapshotting"
@@ -116,7 +116,10 @@ func remove(tx *model.Tx, r *route.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(rcs, resourcedefinition.RemoveIfEmpty(tx, r)...), nil
+	if r.Bool("delete_empty_resource_definition", false) {
+		rcs = append(rcs, definition.RemoveIfEmpty(tx, r.Param("resource"))...)
+	}
+	return rcs, nil
 }
 
 // markDeleted marks a snapshot for deletion on all nodes or on the requested nodes. A node is removed from the

@@ -1,4 +1,4 @@
-package resourcedefinition
+package definition
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/route"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -26,11 +25,10 @@ func BusyReason(w *model.World, d *model.Definition) *replica.Blocker {
 	return nil
 }
 
-// RemoveIfEmpty implements the query parameter delete_empty_resource_definition. It deletes the definition in the
-// request's path if all of its replicas and snapshots are deleted or being deleted.
-func RemoveIfEmpty(tx *model.Tx, r *route.Request) []v1.ApiCallRc {
-	d, exists := tx.Definitions.Get(r.Param("resource"))
-	if !exists || d.Deleting != nil || !r.Bool("delete_empty_resource_definition", false) {
+// RemoveIfEmpty deletes a definition if all of its replicas and snapshots are deleted or being deleted.
+func RemoveIfEmpty(tx *model.Tx, definition string) []v1.ApiCallRc {
+	d, exists := tx.Definitions.Get(definition)
+	if !exists || d.Deleting != nil {
 		return nil
 	}
 	cause := BusyReason(tx.World, d).Problem()
