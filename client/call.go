@@ -73,6 +73,9 @@ func doJSON[T any](ctx context.Context, c *Client, method, path string, body any
 // change sends a mutating request.
 func (c *Client) change(ctx context.Context, method, path string, body any, opts []Option) (*Reply, error) {
 	o := applyOptions(opts)
+	if ctx.Value(dryRunOnlyKey{}) != nil && !o.dryRun {
+		return nil, fmt.Errorf("%s %s was not sent, because it is not a dry run", method, path)
+	}
 	res, err := c.roundTrip(ctx, method, path, body, o)
 	if err != nil {
 		return nil, err

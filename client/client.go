@@ -10,33 +10,7 @@ import (
 
 // Client sends requests to the controllers of one cluster. It is safe for concurrent use.
 type Client struct {
-	Nodes               *NodeService
-	StoragePools        *StoragePoolService
-	PhysicalStorage     *PhysicalStorageService
-	ResourceGroups      *ResourceGroupService
-	ResourceDefinitions *ResourceDefinitionService
-	VolumeDefinitions   *VolumeDefinitionService
-	Resources           *ResourceService
-	Connections         *ConnectionService
-	Snapshots           *SnapshotService
-	Controller          *ControllerService
-	KeyValues           *KeyValueService
-	Operations          *OperationService
-	Scrubs              *ScrubService
-	Monitoring          *MonitoringService
-	Moves               *MoveService
-	Trash               *TrashService
-	ErrorReports        *ErrorReportService
-	Encryption          *EncryptionService
-	Files               *FileService
-	Gateway             *GatewayService
-	Remotes             *RemoteService
-	Backups             *BackupService
-	Schedules           *ScheduleService
-	Statistics          *StatisticsService
-	Explain             *ExplainService
-	Doctor              *DoctorService
-	Events              *EventService
+	Services
 
 	cfg       Config
 	http      *http.Client
@@ -66,38 +40,8 @@ func New(cfg Config) (*Client, error) {
 		Transport:     cfg.transport(),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	c.addServices()
+	c.Services = newServices(c)
 	return c, nil
-}
-
-func (c *Client) addServices() {
-	c.Nodes = &NodeService{c}
-	c.StoragePools = &StoragePoolService{c}
-	c.PhysicalStorage = &PhysicalStorageService{c}
-	c.ResourceGroups = &ResourceGroupService{c}
-	c.ResourceDefinitions = &ResourceDefinitionService{c}
-	c.VolumeDefinitions = &VolumeDefinitionService{c}
-	c.Resources = &ResourceService{c}
-	c.Connections = &ConnectionService{c}
-	c.Snapshots = &SnapshotService{c}
-	c.Controller = &ControllerService{c}
-	c.KeyValues = &KeyValueService{c}
-	c.Operations = &OperationService{c}
-	c.Scrubs = &ScrubService{c}
-	c.Monitoring = &MonitoringService{c}
-	c.Moves = &MoveService{c}
-	c.Trash = &TrashService{c}
-	c.ErrorReports = &ErrorReportService{c}
-	c.Encryption = &EncryptionService{c}
-	c.Files = &FileService{c}
-	c.Gateway = &GatewayService{c}
-	c.Remotes = &RemoteService{c}
-	c.Backups = &BackupService{c}
-	c.Schedules = &ScheduleService{c}
-	c.Statistics = &StatisticsService{c}
-	c.Explain = &ExplainService{c}
-	c.Doctor = &DoctorService{c}
-	c.Events = &EventService{c}
 }
 
 // Endpoint returns the controller that is currently in use.

@@ -57,3 +57,9 @@ func ExampleAPIError() {
 	}
 	// Output: 404 Node 'missing' not found.
 }
+
+func ExampleRequireDryRun() {
+	_, err := exampleClient().ResourceGroups.Delete(client.RequireDryRun(context.Background()), "web")
+	fmt.Println(err)
+	// Output: DELETE /v1/resource-groups/web was not sent, because it is not a dry run
+}

@@ -9,6 +9,69 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
+// Services groups the methods of a Client by subject.
+type Services struct {
+	Backups             *BackupService
+	Connections         *ConnectionService
+	Controller          *ControllerService
+	Doctor              *DoctorService
+	Encryption          *EncryptionService
+	ErrorReports        *ErrorReportService
+	Events              *EventService
+	Explain             *ExplainService
+	Files               *FileService
+	Gateway             *GatewayService
+	KeyValues           *KeyValueService
+	Monitoring          *MonitoringService
+	Moves               *MoveService
+	Nodes               *NodeService
+	Operations          *OperationService
+	PhysicalStorage     *PhysicalStorageService
+	Remotes             *RemoteService
+	Resources           *ResourceService
+	ResourceDefinitions *ResourceDefinitionService
+	ResourceGroups      *ResourceGroupService
+	Schedules           *ScheduleService
+	Scrubs              *ScrubService
+	Snapshots           *SnapshotService
+	Statistics          *StatisticsService
+	StoragePools        *StoragePoolService
+	Trash               *TrashService
+	VolumeDefinitions   *VolumeDefinitionService
+}
+
+func newServices(c *Client) Services {
+	return Services{
+		Backups:             &BackupService{c},
+		Connections:         &ConnectionService{c},
+		Controller:          &ControllerService{c},
+		Doctor:              &DoctorService{c},
+		Encryption:          &EncryptionService{c},
+		ErrorReports:        &ErrorReportService{c},
+		Events:              &EventService{c},
+		Explain:             &ExplainService{c},
+		Files:               &FileService{c},
+		Gateway:             &GatewayService{c},
+		KeyValues:           &KeyValueService{c},
+		Monitoring:          &MonitoringService{c},
+		Moves:               &MoveService{c},
+		Nodes:               &NodeService{c},
+		Operations:          &OperationService{c},
+		PhysicalStorage:     &PhysicalStorageService{c},
+		Remotes:             &RemoteService{c},
+		Resources:           &ResourceService{c},
+		ResourceDefinitions: &ResourceDefinitionService{c},
+		ResourceGroups:      &ResourceGroupService{c},
+		Schedules:           &ScheduleService{c},
+		Scrubs:              &ScrubService{c},
+		Snapshots:           &SnapshotService{c},
+		Statistics:          &StatisticsService{c},
+		StoragePools:        &StoragePoolService{c},
+		Trash:               &TrashService{c},
+		VolumeDefinitions:   &VolumeDefinitionService{c},
+	}
+}
+
 // Get sends GET /v1/resource-groups/{resource_group}.
 // Get a resource group.
 func (s *ResourceGroupService) Get(ctx context.Context, resourceGroup string, opts ...Option) (v1.ResourceGroup, error) {

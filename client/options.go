@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"net/url"
 	"strconv"
 	"time"
@@ -98,4 +99,11 @@ func (r *Reply) Ref(key string) string {
 		}
 	}
 	return ""
+}
+
+type dryRunOnlyKey struct{}
+
+// RequireDryRun returns a context in which the methods that return a Reply fail unless they have the option DryRun.
+func RequireDryRun(ctx context.Context) context.Context {
+	return context.WithValue(ctx, dryRunOnlyKey{}, true)
 }

@@ -129,6 +129,9 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 				strings.Join(path, " ")))
 	}
 	defer call.close()
+	if call.Globals.DryRun {
+		ctx = client.RequireDryRun(ctx) // in case the command forgets Opts
+	}
 	return a.reportResult(call, cmd.Run(ctx, call))
 }
 

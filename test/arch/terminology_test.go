@@ -44,7 +44,8 @@ func retiredTerms(t *testing.T) map[string]string {
 func allowedTerms() map[string][]string {
 	storedValue, unixUser := []string{"drill"}, []string{"nobody"}
 	return map[string][]string{
-		controller + "api/routes/schedule/enable.go":      storedValue,
+		shared + "model/migrate.go":                       storedValue,
+		controller + "feature/backup/schedule/enable.go":  storedValue,
 		shared + "model/transfer.go":                      storedValue,
 		satellite + "layer/filesystem/filesystem.go":      unixUser,
 		satellite + "layer/filesystem/filesystem_test.go": unixUser,

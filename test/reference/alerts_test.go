@@ -3,6 +3,7 @@ package reference
 import (
 	"fmt"
 	"go/ast"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,11 @@ func alertTables(t *testing.T, types apiTypes) string {
 		if _, text, ok := strings.Cut(commentText(c.Doc), " means that "); ok &&
 			strings.HasPrefix(c.Names[0].Name, "Alert") {
 			meanings[stringValue(c.Values[0])] = sentence(strings.ReplaceAll(text, ", or that ", ", or "))
+		}
+	}
+	for value := range meanings {
+		if !slices.Contains(append(v1.AlertKinds(), v1.AlertCritical, v1.AlertWarning), value) {
+			t.Errorf("add the kind %q to v1.AlertKinds", value)
 		}
 	}
 	out := "\n## Severities\n" + tableHead("Severity", "Meaning")

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"go/format"
 	"net/http"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,7 +28,7 @@ import (
 func clientMethods(t *testing.T, list []endpoint) string {
 	t.Helper()
 	var source strings.Builder
-	source.WriteString(clientHead)
+	source.WriteString(clientHead + clientServices(t, list))
 	for _, e := range list {
 		if e.Name == "" {
 			continue
@@ -72,4 +74,37 @@ func clientMethod(e endpoint) string {
 
 func camelCase(name string) string {
 	return regexp.MustCompile(`_.`).ReplaceAllStringFunc(name, func(s string) string { return strings.ToUpper(s[1:]) })
+}
+
+// clientServices lists the services that are declared by hand or named by an endpoint, and declares the latter.
+func clientServices(t *testing.T, list []endpoint) string {
+	t.Helper()
+	files, _ := filepath.Glob(root + "/client/*.go") // the pattern is valid
+	var services []string
+	for _, file := range slices.DeleteFunc(files, func(f string) bool { return filepath.Base(f) == "generated.go" }) {
+		for _, m := range regexp.MustCompile(`type (\w+)Service struct`).FindAllStringSubmatch(readText(t, file), -1) {
+			services = append(services, m[1])
+		}
+	}
+	var types, fields, values strings.Builder
+	for _, e := range list {
+		if name, _, _ := strings.Cut(e.Name, "."); name != "" && !slices.Contains(services, name) {
+			services = append(services, name)
+			fmt.Fprintf(&types, "\n// %sService calls the endpoints at %s.\ntype %[1]sService struct{ c *Client }\n",
+				name, e.path)
+		}
+	}
+	slices.Sort(services)
+	withoutPlural := strings.Fields("Controller Doctor Encryption Explain Gateway Monitoring PhysicalStorage " +
+		"Statistics Trash")
+	for _, name := range services {
+		field := name
+		if !slices.Contains(withoutPlural, name) {
+			field += "s"
+		}
+		fmt.Fprintf(&fields, "%s *%sService\n", field, name)
+		fmt.Fprintf(&values, "%s: &%sService{c},\n", field, name)
+	}
+	return fmt.Sprintf("\n// Services groups the methods of a Client by subject.\ntype Services struct {\n%s}\n\n"+
+		"func newServices(c *Client) Services {\nreturn Services{\n%s}\n}\n%s", &fields, &values, &types)
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
 	"time"
@@ -163,10 +164,11 @@ func alertLabel(alert v1.Alert) Label {
 		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
 		v1.AlertScrub:        "Scrub",
 		v1.AlertUnreplicated: "Not replicated", v1.AlertOperation: "Failed"}
+	text := cmp.Or(texts[alert.Kind], alert.Kind)
 	if alert.Severity == v1.AlertCritical {
-		return Label{ToneBad, "bad", texts[alert.Kind]}
+		return Label{ToneBad, "bad", text}
 	}
-	return Label{ToneAttention, "attention", texts[alert.Kind]}
+	return Label{ToneAttention, "attention", text}
 }
 
 // Step is a setup step for an empty cluster.
