@@ -12,6 +12,7 @@ const burstBytes = 64 << 10
 // BandwidthLimiter limits network throughput.
 type BandwidthLimiter struct{ limiter *rate.Limiter }
 
+// NewBandwidthLimiter returns a BandwidthLimiter.
 func NewBandwidthLimiter() BandwidthLimiter {
 	return BandwidthLimiter{rate.NewLimiter(rate.Inf, burstBytes)}
 }

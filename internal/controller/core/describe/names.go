@@ -73,6 +73,7 @@ func List(names []string) string {
 	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
 
+// WithFinalPeriod returns text that ends like a sentence.
 func WithFinalPeriod(s string) string {
 	if s = strings.TrimSpace(s); s == "" || strings.HasSuffix(s, ".") {
 		return s

@@ -22,6 +22,7 @@ const (
 	FillCriticalPercent = 95
 )
 
+// CheckAlerts raises the alerts of storage pools.
 func CheckAlerts(f *health.Collector) {
 	for p := range f.World.Pools.All {
 		st, ok := f.World.PoolStatus.Get(p.Node, p.Name)
