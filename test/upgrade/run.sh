@@ -55,3 +55,12 @@ settled 'the new controller on the older one'\''s database'
 cli resource-group spawn-resources replicated db 64M >/dev/null
 cli resource-definition delete demo >/dev/null
 echo 'ok   the new controller works with the older version'\''s database and satellites'
+
+# An older controller that ignored what it cannot read would overwrite it, for example the master key.
+format() { grep -hs '^const Format = ' "$1/internal/controller/store/format.go" || true; }
+if [ "$(format .)" != "$(format "$work/src")" ]; then
+  replace controller /bin/true
+  timeout 30 "$work/old/holdfast-controller" -c "$HOLDFAST_DEMO_DIR/etc" --logs "$HOLDFAST_DEMO_DIR/log" >"$work/out" 2>&1 || true
+  grep -q 'cannot be used by this version' "$work/out" || { cat "$work/out" >&2; echo 'upgrade: the older controller accepts the new database' >&2; exit 1; }
+  echo 'ok   the older controller refuses the new database'
+fi

@@ -34,9 +34,7 @@ func loadState(ctx context.Context, db store.Store) (*storedState, error) {
 				s.journal[r.Key] = abridged(decodeJournalEntry(r.Data))
 				continue
 			case store.KindSafeMode:
-				if store.RequiresSafeMode(r.Kind, r.Key) {
-					s.bad = append(s.bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
-				}
+				s.bad = append(s.bad, store.BadRecord{Reason: decodeSafeModeReason(r.Data), DataLost: true})
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {

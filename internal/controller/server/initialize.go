@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/core/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -26,7 +25,7 @@ const (
 // test cluster starts as a user's cluster does.
 func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 	fresh := eng.World().Props()[keyClusterID] == ""
-	if !fresh && !needsNewAuthority(eng.World()) && eng.World().Controller().Format == model.Format {
+	if !fresh && !needsNewAuthority(eng.World()) {
 		return nil
 	}
 	authority, err := newAuthority()
@@ -38,7 +37,6 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 			tx.SetAuthority(authority)
 		}
 		if !fresh {
-			tx.SetFormat(store.KindSafeMode, store.KeyNewerFormat)
 			return nil
 		}
 		props := map[string]string{
@@ -52,7 +50,6 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 				"sha512-generic;sha256-generic;md5-generic",
 		}
 		tx.SetController(&model.Controller{Props: props})
-		tx.SetFormat(store.KindSafeMode, store.KeyNewerFormat)
 		for name, id := range map[string]string{
 			model.DefaultPool:         uuidDefaultPool,
 			model.DefaultDisklessPool: uuidDisklessPool,

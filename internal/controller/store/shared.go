@@ -54,7 +54,7 @@ type Viewer interface {
 // the database. The record's data is the reason, as a string.
 const KindSafeMode = "held-back"
 
-// KeySafeMode is the key of the KindSafeMode record with the reason.
+// KeySafeMode is the key of the only KindSafeMode record.
 const KeySafeMode = "import"
 
 // Notice is the stored form of a message from the leader to the other controllers. It is valid only during
@@ -90,9 +90,3 @@ func (w *LeaseWatcher) IsExpired(l Lease, now time.Time, ttl time.Duration) bool
 	}
 	return now.Sub(w.since) >= ttl
 }
-
-// KeyNewerFormat is the key of a KindSafeMode record that is meant only for older versions, which do not check the key.
-const KeyNewerFormat = "format-2"
-
-// RequiresSafeMode reports whether a record keeps this version in safe mode.
-func RequiresSafeMode(kind, key string) bool { return kind == KindSafeMode && key != KeyNewerFormat }

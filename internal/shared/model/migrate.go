@@ -10,10 +10,8 @@ import (
 )
 
 // Records of format 1 are migrated whenever they are read, because they remain in database backups, in the change log
-// and on the nodes. A record is stored in the current format with its next change.
-
-// Format is the format of the records that this version writes.
-const Format = 2
+// and on the nodes. A record is stored in the current format with its next change. store.Format keeps older
+// controllers, which would ignore the renamed fields, from using the database.
 
 // renamedFields maps, for each type, the names of its fields in format 1 to their current names.
 var renamedFields = map[reflect.Type]map[string]string{
@@ -196,14 +194,4 @@ func (a formerArgs) clone() CloneParams {
 		}
 	}
 	return out
-}
-
-// SetFormat records that the database has records of the current Format. It also stores a notice under the given kind
-// and key, for which older versions enter safe mode, because they would silently ignore the renamed fields.
-func (tx *Tx) SetFormat(kind, key string) {
-	next := *tx.Controller()
-	next.Format = Format
-	tx.SetController(&next)
-	tx.record(kind, key, "a newer version of Holdfast has changed the database; do not confirm, but upgrade this "+
-		"controller or restore a backup from before the upgrade")
 }

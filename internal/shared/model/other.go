@@ -16,8 +16,6 @@ type Controller struct {
 	WrappedKey *masterkey.Record `json:",omitempty"`
 	// KeyRecoveredFrom is the ID of the former cluster from which the master key was recovered, if it was.
 	KeyRecoveredFrom string `json:",omitempty"`
-	// Format is the newest format that the records may have; 0 means 1.
-	Format int `json:",omitempty"`
 }
 
 // Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and

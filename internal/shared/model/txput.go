@@ -14,9 +14,6 @@ func (tx *Tx) SetController(c *Controller) {
 	if old := tx.Controller(); old != nil && c.KeyRecoveredFrom == "" {
 		c.KeyRecoveredFrom = old.KeyRecoveredFrom
 	}
-	if old := tx.Controller(); old != nil {
-		c.Format = max(c.Format, old.Format)
-	}
 	tx.putController(c)
 	tx.record(kindController, Key(controllerKey), c)
 	tx.touched.All = true

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -32,11 +31,11 @@ const (
 
 // head is the root object, which determines the committed state.
 type head struct {
-	Format   int          `json:"format"`
-	Revision uint64       `json:"revision"`
-	WriteID  string       `json:"mark,omitempty"` // identifies the last write
-	Lease    lease        `json:"lease"`
-	Notice   store.Notice `json:"notice"`
+	Format   int               `json:"format"`
+	Revision uint64            `json:"revision"`
+	WriteID  string            `json:"mark,omitempty"` // identifies the last write
+	Lease    store.StoredLease `json:"lease"`
+	Notice   store.Notice      `json:"notice"`
 	// Segments hold the changes that precede the tail, oldest first.
 	Segments []segment `json:"pieces,omitempty"`
 	Tail     []byte    `json:"tail,omitempty"`
@@ -44,12 +43,6 @@ type head struct {
 	// version is the resource version, and tail is the decoded form of Tail.
 	version string
 	tail    []entry
-}
-
-type lease struct {
-	Epoch  uint64    `json:"epoch"`
-	Holder string    `json:"holder,omitempty"`
-	Until  time.Time `json:"until,omitzero"`
 }
 
 // segment is an immutable sequence of changes.

@@ -35,9 +35,9 @@ func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Le
 	return next, nil
 }
 
-func storedLease(l store.Lease) lease {
+func storedLease(l store.Lease) store.StoredLease {
 	l.Until = l.Until.UTC()
-	return lease(l)
+	return store.StoredLease(l)
 }
 
 // Leader implements store.Shared.

@@ -181,7 +181,7 @@ func TestImportRejectsInvalidDocument(t *testing.T) {
 		"truncated":        head + rec,
 		"trailing":         head + rec + `]} {}`,
 		"other format":     `{"format":"x","version":1,"records":[]}`,
-		"newer version":    `{"format":"holdfast-database","version":2,"records":[]}`,
+		"newer version":    `{"format":"holdfast-database","version":99,"records":[]}`,
 		"duplicate record": head + rec + "," + rec + `]}`,
 		"no key":           head + `{"kind":"k","data":1}]}`,
 		"no data":          head + `{"kind":"k","key":"a"}]}`,

@@ -22,7 +22,7 @@ import (
 // Format and Version identify the format of an export document.
 const (
 	Format  = "holdfast-database"
-	Version = 1
+	Version = store.Format
 )
 
 // document is an export of the database. It contains all of the database's secrets.
@@ -280,14 +280,14 @@ func parse(r io.Reader) (document, error) {
 			return doc, invalidExport("record %d: %s %q is a duplicate", i, r.Kind, r.Key)
 		}
 		seen[id] = true
-		if store.RequiresSafeMode(r.Kind, r.Key) {
+		if r.Kind == store.KindSafeMode {
 			doc.safeModeReason = decodeSafeModeReason(r.Data)
 		}
 	}
 	if i := slices.IndexFunc(doc.Bad, Problem.requiresSafeMode); i >= 0 {
 		doc.safeModeReason = doc.Bad[i].Reason
 	}
-	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return store.RequiresSafeMode(r.Kind, r.Key) })
+	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return r.Kind == store.KindSafeMode })
 	return doc, nil
 }
 

@@ -82,7 +82,7 @@ func (s Server) Check(ctx context.Context) (Report, error) {
 	}
 	for _, rec := range snap.Records {
 		r.Kinds[rec.Kind]++
-		if store.RequiresSafeMode(rec.Kind, rec.Key) {
+		if rec.Kind == store.KindSafeMode {
 			r.Unresolved = append(r.Unresolved, Problem{Reason: decodeSafeModeReason(rec.Data), DataLost: true})
 		}
 	}

@@ -12,13 +12,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// leaseValue is the stored form of the lease. A free lease has no holder.
-type leaseValue struct {
-	Epoch  uint64    `json:"epoch"`
-	Holder string    `json:"holder,omitempty"`
-	Until  time.Time `json:"until,omitzero"`
-}
-
 // owner returns the value of keyOwner for a lease.
 func owner(l store.Lease) string {
 	if l.Holder == "" {
@@ -64,7 +57,7 @@ func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Le
 // writeLease replaces the lease stored, whose key was last modified at the etcd revision modRev.
 func (d *DB) writeLease(ctx context.Context, stored, next store.Lease, modRev int64) error {
 	next.Until = next.Until.UTC()
-	text, err := json.Marshal(leaseValue(next))
+	text, err := json.Marshal(store.StoredLease(next))
 	if err != nil {
 		return fmt.Errorf("cannot encode the lease: %w", err)
 	}
@@ -85,7 +78,7 @@ func (d *DB) readLease(ctx context.Context) (store.Lease, int64, error) {
 	if err != nil {
 		return store.Lease{}, 0, err
 	}
-	var l leaseValue
+	var l store.StoredLease
 	if len(r.Kvs) == 0 {
 		return store.Lease{}, 0, fmt.Errorf("the key %s%s is missing in etcd", d.prefix, keyLease)
 	}
@@ -97,7 +90,7 @@ func (d *DB) readLease(ctx context.Context) (store.Lease, int64, error) {
 
 // Leader implements store.Shared.
 func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
-	var l leaseValue
+	var l store.StoredLease
 	var n store.Notice
 	err := d.retry(ctx, 1, func(ctx context.Context) error {
 		r, err := d.client.Txn(ctx).Then(d.get(keyLease), d.get(keyNotice)).Commit()
@@ -162,7 +155,7 @@ func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) 
 		}
 		next, nextRev = stored, max(storedRev, rev)+1
 		next.Epoch = max(stored.Epoch, epoch) + 1
-		text, err := json.Marshal(leaseValue(next))
+		text, err := json.Marshal(store.StoredLease(next))
 		if err != nil {
 			return fmt.Errorf("cannot encode the lease: %w", err)
 		}

@@ -67,7 +67,7 @@ func (d *DB) staleError(ctx context.Context, tx *sql.Tx, lease store.Lease, base
 // fence returns an error unless the writer holds the lease. It also prevents other controllers from acquiring
 // the lease until the transaction ends.
 func (d *DB) fence(ctx context.Context, tx *sql.Tx, lease store.Lease) error {
-	var stored leaseRow
+	var stored store.StoredLease
 	if err := d.readMeta(ctx, tx, metaLease, d.lockShared, &stored); err != nil {
 		return err
 	}

@@ -26,13 +26,6 @@ type state struct {
 	BatchID string `json:"mark,omitempty"`
 }
 
-// leaseRow is the stored form of the lease. A free lease has no holder.
-type leaseRow struct {
-	Epoch  uint64    `json:"epoch"`
-	Holder string    `json:"holder,omitempty"`
-	Until  time.Time `json:"until,omitzero"`
-}
-
 // lockExclusive locks the selected row until the transaction ends.
 const lockExclusive = " FOR UPDATE"
 
@@ -76,14 +69,14 @@ func (d *DB) Resign(ctx context.Context, held store.Lease) error {
 func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Lease, error)) (store.Lease, error) {
 	var next store.Lease
 	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-		var row leaseRow
+		var row store.StoredLease
 		if err := d.readMeta(ctx, tx, metaLease, lockExclusive, &row); err != nil {
 			return err
 		}
 		if next, err = change(store.Lease(row)); err != nil {
 			return err
 		}
-		row = leaseRow(next)
+		row = store.StoredLease(next)
 		row.Until = row.Until.UTC()
 		return d.writeMeta(ctx, tx, metaLease, row)
 	})
@@ -95,7 +88,7 @@ func (d *DB) ChangeLease(ctx context.Context, change func(store.Lease) (store.Le
 
 // Leader implements store.Shared.
 func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
-	var l leaseRow
+	var l store.StoredLease
 	var n store.Notice
 	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		if err := d.readMeta(ctx, tx, metaNotice, "", &n); err != nil {
@@ -120,10 +113,10 @@ func (d *DB) PublishNotice(ctx context.Context, lease store.Lease, notice []byte
 // Advance implements store.Shared.
 func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
 	var st state
-	var l leaseRow
+	var l store.StoredLease
 	batchID := rand.Text()
 	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		st, l = state{}, leaseRow{}
+		st, l = state{}, store.StoredLease{}
 		if err := d.readMeta(ctx, tx, metaState, lockExclusive, &st); err != nil {
 			return err
 		}

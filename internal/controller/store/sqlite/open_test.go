@@ -174,13 +174,14 @@ func TestUpgradeCreatesBackup(t *testing.T) {
 	seed(t, d, 5)
 	mustClose(t, d)
 	next := options{
-		now:        time.Now,
-		migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)"}}),
+		now: time.Now,
+		migrations: append(migrations(), migration{version: store.Format + 1,
+			statements: []string{"CREATE TABLE more (a)"}}),
 	}
 	broken := options{
 		now: time.Now,
 		migrations: append(migrations(), migration{
-			version:    2,
+			version:    store.Format + 1,
 			statements: []string{"CREATE TABLE more (a)", "nonsense"},
 		}),
 	}
@@ -197,7 +198,7 @@ func TestUpgradeCreatesBackup(t *testing.T) {
 		t.Errorf("%d records, bad %v (%v)", len(snap.Records), snap.Bad, err)
 	}
 	mustClose(t, d)
-	backups := labeledFiles(path, "before-v2")
+	backups := labeledFiles(path, fmt.Sprint("before-v", store.Format+1))
 	if len(backups) == 0 {
 		t.Fatal("no backup was created")
 	}

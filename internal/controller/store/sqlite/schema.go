@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -30,7 +31,7 @@ func migrations() []migration {
 		`CREATE TABLE quarantine (id INTEGER NOT NULL PRIMARY KEY, kind TEXT NOT NULL, key TEXT NOT NULL,
 			data BLOB NOT NULL, why TEXT NOT NULL, at INTEGER NOT NULL, acked INTEGER NOT NULL,
 			sum INTEGER NOT NULL) WITHOUT ROWID`,
-	}}}
+	}}, {version: store.Format}} // only the records have changed
 }
 
 // latestVersion returns the schema version that a list of migrations produces.
