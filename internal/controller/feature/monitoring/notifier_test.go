@@ -1,7 +1,9 @@
 package monitoring_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -178,5 +180,32 @@ func TestRetryAfterIsHonored(t *testing.T) {
 			c.t.Errorf("the receiver got %d requests during its pause", requests)
 		}
 		c.expect("firing offline/n3")
+	})
+}
+
+func TestRefusedReminderBlocksNoAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &inbox{Cluster: clustertest.New(t)}
+		var hasArrived atomic.Bool
+		c.Webhook = func(r *http.Request) (*http.Response, error) {
+			body, err := io.ReadAll(r.Body)
+			if bytes.Contains(body, []byte(v1.AlertUnauthenticated)) {
+				return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}, err
+			}
+			if bytes.Contains(body, []byte("offline/n3")) {
+				hasArrived.Store(true)
+			}
+			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
+		}
+		c.StartWithDRBD(3)
+		defer c.Close()
+		c.Must("POST", "/v1/notifications/receivers",
+			v1.NotificationReceiver{Name: "ops", Kind: v1.ReceiverAlertmanager, SecretURL: "https://alerts"})
+		time.Sleep(5 * time.Minute)
+		c.failNode()
+		time.Sleep(2 * time.Minute)
+		if !hasArrived.Load() {
+			t.Error("the outage was not reported")
+		}
 	})
 }

@@ -143,7 +143,7 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 	if len(batch) == 0 {
 		return 0, nil
 	}
-	failure := n.sender.Send(ctx, r.NotificationReceiver, batch...)
+	failure := n.send(ctx, r, batch)
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
@@ -159,6 +159,12 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 		recordDelivery(tx, r, settled, failure)
 		return nil
 	})
+	if isRefusal(failure) && (next.skipped > 0 || len(settled) > 0) {
+		return time.Second, err // the next notification must not wait for a backoff
+	}
+	if isRefusal(failure) {
+		return refusalInterval, err
+	}
 	if errors.Is(failure, errPartlyDelivered) {
 		failure = nil // the other recipients must not wait for a backoff
 	}
@@ -166,6 +172,24 @@ func (n *Notifier) deliver(ctx context.Context, name string) (again time.Duratio
 		again = time.Second // Slack accepts one message per second
 	}
 	return again, cmp.Or(failure, err)
+}
+
+// refusalInterval is the pause after a receiver has refused all that is queued.
+const refusalInterval = 30 * time.Second
+
+// send sends a batch. If that is refused, it sends each notification alone, and returns the result of the first.
+func (n *Notifier) send(ctx context.Context, r *model.Receiver, batch []v1.Notification) error {
+	failure := n.sender.Send(ctx, r.NotificationReceiver, batch...)
+	if !isRefusal(failure) || len(batch) == 1 {
+		return failure
+	}
+	failure = n.sender.Send(ctx, r.NotificationReceiver, batch[0])
+	for _, reminder := range batch[1:] {
+		if err := n.sender.Send(ctx, r.NotificationReceiver, reminder); err != nil && !isRefusal(err) {
+			return err
+		}
+	}
+	return failure
 }
 
 func recordDelivery(tx *model.Tx, sent *model.Receiver, settled []string, failure error) {

@@ -26,7 +26,7 @@ func (e *statusError) Error() string {
 
 // parseRetryAfter accepts seconds or a date (RFC 9110, 10.2.3), and returns 0 for anything else.
 func parseRetryAfter(header string) time.Duration {
-	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
 		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 	}
 	if at, err := http.ParseTime(header); err == nil {
