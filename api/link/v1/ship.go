@@ -76,6 +76,8 @@ type Offer struct {
 type ShipRequest struct {
 	Fence Fence     `json:"fence"`
 	Jobs  []ShipJob `json:"jobs,omitempty"`
+	// Keep lists the IDs of further jobs, which the satellite neither starts nor aborts.
+	Keep []string `json:"keep,omitempty"`
 	// RateKiB limits the combined network traffic of all jobs, in KiB/s. 0 means unlimited.
 	RateKiB int64 `json:"rate_kib,omitempty"`
 }

@@ -116,7 +116,7 @@ func (m *Manager) Ship(req link.ShipRequest) link.ShipResponse {
 	}
 	m.limiter.SetLimit(req.RateKiB)
 	var out link.ShipResponse
-	if !m.swept {
+	if !m.swept && len(req.Keep) == 0 {
 		m.sweepProgress(req.Jobs)
 		m.swept = true
 	}
@@ -139,7 +139,8 @@ func (m *Manager) Ship(req link.ShipRequest) link.ShipResponse {
 		out.Jobs = append(out.Jobs, t.report())
 	}
 	for id, t := range m.byID {
-		if slices.ContainsFunc(req.Jobs, func(j link.ShipJob) bool { return j.ID == id }) {
+		isRequested := slices.ContainsFunc(req.Jobs, func(j link.ShipJob) bool { return j.ID == id })
+		if isRequested || slices.Contains(req.Keep, id) {
 			continue
 		}
 		t.cancel()

@@ -3,11 +3,13 @@ package backup
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/health"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/schedule"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -16,6 +18,7 @@ func alerts() health.Checks {
 	return health.Checks{
 		Resource: func(f *health.Collector, d *model.Definition, _ health.Health) {
 			checkRPO(f, d)
+			checkIncompleteSchedules(f, d)
 		},
 		Cluster: func(f *health.Collector) {
 			checkFailedBackups(f)
@@ -97,7 +100,11 @@ func checkFailedBackups(f *health.Collector) {
 		if t.Kind != model.TransferBackup {
 			alert.Message = "A backup of " + t.Definition + " at " + t.Remote +
 				" failed its restore test or verification."
-			alert.Command = "holdfast backup list " + t.Remote
+			alert.Correction = "Fix the cause, create a new backup if necessary, and repeat the check."
+			alert.Command = "holdfast backup verify " + t.Remote + " --resource " + t.Definition
+		}
+		if t.Kind == model.TransferRestoreTest {
+			alert.Command += " --restore"
 		}
 		f.Add("backup "+key, t.Definition, func() v1.Alert { return alert })
 	}
@@ -139,5 +146,25 @@ func checkUnconfirmedSchedules(f *health.Collector) {
 				Cause:      "it is from a restored database",
 				Correction: "Set the retention again with 'schedule modify " + s.Name + " --keep-remote N'."}
 		})
+	}
+}
+
+// checkIncompleteSchedules reports backups that are enabled, but can never become due.
+func checkIncompleteSchedules(f *health.Collector, d *model.Definition) {
+	add := func(cause, correction string) {
+		f.Add("incomplete "+cause, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: cause, Correction: correction,
+				Message: "Backups are enabled, but never run.",
+				Command: "holdfast resource-definition list-properties " + d.Name}
+		})
+	}
+	for _, name := range schedule.Missing(f.World, d) {
+		add("schedule '"+name+"' does not exist",
+			"Create it with 'schedule create'. Deleting it afterwards ends its backups.")
+	}
+	// A group may set the interval as a default for those resources that have a target.
+	if minutes, _ := strconv.Atoi(cmp.Or(d.Props[keyRunEvery], "0")); minutes > 0 &&
+		inheritedProp(f.World, d, keyTargetNode) == "" {
+		add("property "+keyTargetNode+" is not set", "Set it, or remove property "+keyRunEvery+".")
 	}
 }

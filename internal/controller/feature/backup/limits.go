@@ -16,21 +16,36 @@ const keyMaxRateKiB = "BackupShipping/MaxRate"
 // share the same network.
 const defaultMaxTransfers = 3
 
-// nodeBusyReason returns why a node cannot start another transfer, or "" if it can.
-func nodeBusyReason(w *model.World, node string) string {
+// Stalled marks the transfers that make no progress, by ID. They use no bandwidth, so they count against the limit of
+// their node only for transfers with the same remote.
+type Stalled map[string]bool
+
+// nodeBusyReason returns why a node cannot start another transfer with a remote, or "" if it can.
+func nodeBusyReason(w *model.World, node, rem string, stalled Stalled) string {
 	if !w.Online(node) {
 		return "node '" + node + "' is offline"
 	}
-	if n, limit := countRunningOnNode(w, node), maxTransfersOnNode(w, node); limit >= 0 && n >= limit {
+	n := 0
+	for t := range w.Transfers.All {
+		competes := !stalled[t.ID] || model.Key(t.Remote) == model.Key(rem)
+		if competes && isRunningOn(t, node) {
+			n++
+		}
+	}
+	if limit := maxTransfersOnNode(w, node); limit >= 0 && n >= limit {
 		return fmt.Sprintf("node '%s' is already running %d transfers", node, n)
 	}
 	return ""
 }
 
+func isRunningOn(t *model.Transfer, node string) bool {
+	return t.Phase == model.TransferRunning && model.Key(t.Node) == model.Key(node)
+}
+
 func countRunningOnNode(w *model.World, node string) int {
 	n := 0
 	for t := range w.Transfers.All {
-		if t.Phase == model.TransferRunning && model.Key(t.Node) == model.Key(node) {
+		if isRunningOn(t, node) {
 			n++
 		}
 	}

@@ -219,7 +219,7 @@ func listQueue(w *model.World, r *route.Request) (v1.BackupQueues, error) {
 		if last := LastSuccessful(w, t.Definition, t.Remote); t.Incremental && last != nil {
 			q.BasedOn = last.Snapshot
 		}
-		_, q.Reason = pickNode(w, t)
+		_, q.Reason = pickNode(w, t, nil)
 		s, ok := w.Snapshots.Get(t.Definition, t.Snapshot)
 		if !ok {
 			continue

@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
@@ -259,4 +261,56 @@ func TestSilentRemoteDelaysNoSnapshot(t *testing.T) {
 			t.Errorf("%d snapshots were taken in five minutes", len(got))
 		}
 	})
+}
+
+func TestSilentRemoteDelaysNoOtherBackup(t *testing.T) {
+	// The remote falls silent before the upload, during it, or after it.
+	for _, object := range []string{"", "_00000_", ".meta"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.NewBackupFixture(t)
+			defer c.Close()
+			c.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "silent", Endpoint: "http://other", Bucket: "b",
+				Region: "r", AccessKey: "a", SecretKey: "s"})
+			c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{
+				OverrideProps: map[string]string{backingup.KeyMaxTransfers: "0"}})
+			c.Must("PUT", "/v1/nodes/n1",
+				v1.NodeModify{OverrideProps: map[string]string{backingup.KeyMaxTransfers: "1"}})
+			silence := make(chan struct{})
+			defer close(silence)
+			var isWaiting atomic.Bool
+			c.Bucket.Fail(func(op, key string) error {
+				if !strings.EqualFold(op, "list") && strings.Contains(key, "bb_") && strings.Contains(key, object) {
+					isWaiting.Store(true)
+					<-silence
+				}
+				return nil
+			})
+			c.Must("POST", "/v1/remotes/silent/backups", v1.BackupCreate{RscName: "bb"})
+			clustertest.Await(t, "a request for "+object, isWaiting.Load)
+			start := time.Now()
+			if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); !b.Success || time.Since(start) > 30*time.Second {
+				t.Errorf("silent at %q: after %s, got %+v", object, time.Since(start), b)
+			}
+		})
+	}
+}
+
+func TestBackupsThatNeverRunAreAnAlert(t *testing.T) {
+	for key, value := range map[string]string{"SnapshotShipping/RunEvery": "1", "Schedule/s3r/gone/Enabled": "True"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.NewBackupFixture(t)
+			defer c.Close()
+			_, err := c.Controller().Engine().Do(t.Context(), "test", func(tx *model.Tx) error {
+				d, _ := tx.Definitions.Get("aa")
+				next := *d
+				next.Props = maps.Clone(d.Props)
+				next.Props[key] = value
+				tx.PutDefinition(&next)
+				return nil
+			})
+			if _, ok := c.AlertAbout("never run"); err != nil || !ok {
+				t.Errorf("%s raises no alert (%v)", key, err)
+			}
+		})
+	}
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // StartQueued starts the queued transfers for which a node is available.
-func StartQueued(tx *model.Tx) {
+func StartQueued(tx *model.Tx, stalled Stalled) {
 	for _, t := range Queue(tx.World) {
-		if node, reason := pickNode(tx.World, t); reason == "" {
+		if node, reason := pickNode(tx.World, t, stalled); reason == "" {
 			next := *t
 			next.Node, next.Phase, next.Started = node, model.TransferRunning, &tx.Now
 			setBase(tx.World, &next)
@@ -35,9 +35,9 @@ func Queue(w *model.World) []*model.Transfer {
 
 // pickNode returns the node that should run a backup now. If there is none, it returns the reason for
 // waiting.
-func pickNode(w *model.World, t *model.Transfer) (node, reason string) {
+func pickNode(w *model.World, t *model.Transfer, stalled Stalled) (node, reason string) {
 	if t.Kind == model.TransferRestore {
-		return t.Node, nodeBusyReason(w, t.Node)
+		return t.Node, nodeBusyReason(w, t.Node, t.Remote, stalled)
 	}
 	for _, o := range transfersOf(w, t.Definition, t.Remote, t.Kind) {
 		if o.ID != t.ID && (o.Phase == model.TransferRunning || o.Phase == model.TransferCleaning) {
@@ -62,7 +62,7 @@ func pickNode(w *model.World, t *model.Transfer) (node, reason string) {
 		if !isAvailable(n) || excluded || isAvoided {
 			continue
 		}
-		if busyReason := nodeBusyReason(w, n.Node); busyReason != "" {
+		if busyReason := nodeBusyReason(w, n.Node, t.Remote, stalled); busyReason != "" {
 			if bestScore < 0 {
 				reason = busyReason
 			}

@@ -46,7 +46,7 @@ func TestSourceNodeSelection(t *testing.T) {
 				Phase:         model.TransferQueued,
 				PreferredNode: c.requested,
 			})
-			backup.StartQueued(tx)
+			backup.StartQueued(tx, nil)
 			if got, _ := tx.Transfers.Get("db", "t"); got.Node != c.want {
 				t.Errorf("node = %q, want %q", got.Node, c.want)
 			}

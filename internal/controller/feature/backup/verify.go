@@ -170,11 +170,11 @@ func RecordMissedRestoreTest(tx *model.Tx, run schedule.Run, reason string) {
 	})
 }
 
-// RestoreTestMustWait reports whether too many restore tests are running. Each uses scratch space and
+// RestoreTestMustWait reports whether too many restore tests use a remote. Each uses scratch space and
 // bandwidth.
-func RestoreTestMustWait(w *model.World) bool {
+func RestoreTestMustWait(w *model.World, rem string) bool {
 	return len(slices.DeleteFunc(allTransfers(w), func(t *model.Transfer) bool {
-		return t.Kind != model.TransferRestoreTest || !t.Active()
+		return t.Kind != model.TransferRestoreTest || !t.Active() || model.Key(t.Remote) != model.Key(rem)
 	})) >= defaultMaxTransfers
 }
 

@@ -63,7 +63,8 @@ func (s *Runner) nodePollTask(name string, transfers []*model.Transfer) func(con
 			return
 		}
 		for _, r := range resp.Jobs {
-			if i := slices.IndexFunc(transfers, func(t *model.Transfer) bool { return t.ID == r.ID }); i >= 0 {
+			i := slices.IndexFunc(transfers, func(t *model.Transfer) bool { return t.ID == r.ID })
+			if i >= 0 && !endsOnRemote(transfers[i], r) {
 				s.applyReport(ctx, transfers[i], r)
 			}
 		}
@@ -84,15 +85,15 @@ func (s *Runner) sendJobs(
 	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.NodeRateLimitKiB(s.cfg.Engine.World(), name)}
 	var ids []string
 	for _, t := range transfers {
-		job, err := s.jobFor(ctx, t)
-		if errors.Is(err, errRetryLater) {
-			continue
+		if !usesBucket(t) {
+			s.prepareJob(ctx, t)
 		}
-		if err != nil {
-			s.fail(ctx, t, err)
-			continue
+		ids = append(ids, t.ID)
+		if job, isReady := s.readyJob(t); isReady {
+			req.Jobs = append(req.Jobs, backup.RefreshJob(s.cfg.Engine.World(), t, job))
+		} else {
+			req.Keep = append(req.Keep, t.ID)
 		}
-		req.Jobs, ids = append(req.Jobs, backup.RefreshJob(s.cfg.Engine.World(), t, job)), append(ids, job.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -122,17 +123,14 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// jobFor returns the job for a transfer. The job is built when the transfer is first sent to its node; at that
-// point its base must exist and its name must be unused.
-func (s *Runner) jobFor(ctx context.Context, t *model.Transfer) (wire.ShipJob, error) {
+// prepareJob builds the job of a transfer, unless that has been done. At that point its base must exist and its name
+// must be unused.
+func (s *Runner) prepareJob(ctx context.Context, t *model.Transfer) {
 	s.mu.Lock()
 	job, cached := s.jobs[t.ID]
 	s.mu.Unlock()
 	if cached {
-		return job, nil
-	}
-	if s.isBackingOff(t) && t.To == nil && t.From == nil {
-		return job, errRetryLater
+		return
 	}
 	w := s.cfg.Engine.World()
 	c, err := s.prepare(ctx, w, t)
@@ -140,13 +138,15 @@ func (s *Runner) jobFor(ctx context.Context, t *model.Transfer) (wire.ShipJob, e
 		job, err = backup.BuildJob(w, t, c)
 	}
 	if err != nil {
-		return job, s.deferIfTemporary(ctx, t, err)
+		if err = s.deferIfTemporary(ctx, t, err); !errors.Is(err, errRetryLater) {
+			s.fail(ctx, t, err)
+		}
+		return
 	}
 	s.setRetry(ctx, t, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobs[t.ID] = job
-	return job, nil
 }
 
 // prepare reads the catalog of a transfer's remote or, for a new backup, reserves its name.
@@ -250,7 +250,7 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 		}) {
 			s.fail(ctx, t, reason)
 		}
-	case !s.isBackingOff(t):
+	default:
 		s.writeManifest(ctx, t, r)
 	}
 }

@@ -56,3 +56,12 @@ func (s *Runner) Progress() map[string]v1.BackupProgress {
 	}
 	return out
 }
+
+func (h History) hasProgressSince(since time.Time) bool {
+	for i := len(h) - 1; i > 0 && h[i].at.After(since); i-- {
+		if h[i].readKiB != h[i-1].readKiB || h[i].transferredKiB != h[i-1].transferredKiB {
+			return true
+		}
+	}
+	return false
+}

@@ -129,10 +129,11 @@ func (s *Runner) replace(ctx context.Context, t *model.Transfer) {
 // dueTasks advances the state of the transfers and returns the slow operations that must run next.
 func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
 	if len(activeTransfers(s.cfg.Engine.World())) > 0 {
+		stalled := s.stalledTransfers(s.cfg.Engine.World())
 		s.update(ctx, "advance transfers", func(tx *model.Tx) error {
 			backup.FailOrphaned(tx)
 			backup.FinishRestores(tx)
-			backup.StartQueued(tx)
+			backup.StartQueued(tx, stalled)
 			return nil
 		})
 	}
@@ -153,12 +154,7 @@ func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
 			out = append(out, s.exclusiveTask(t, s.deleteBackups))
 		case t.Phase == model.TransferRunning:
 			byNode[t.Node] = append(byNode[t.Node], t)
-			if t.To != nil {
-				out = append(out, s.exclusiveTask(t, s.pollCluster))
-			}
-			if t.From != nil && t.From.Linstor != nil && !t.From.Linstor.Notified {
-				out = append(out, s.exclusiveTask(t, s.requestLinstorSend))
-			}
+			out = append(out, s.remoteTask(t))
 		}
 	}
 	s.mu.Lock()
@@ -203,7 +199,10 @@ func (s *Runner) exclusiveTask(t *model.Transfer, fn func(context.Context, *mode
 			defer s.mu.Unlock()
 			delete(s.busy, t.ID)
 		}()
-		fn(ctx, t)
+		// The previous task may have changed the transfer after t was read.
+		if current, ok := s.cfg.Engine.World().Transfers.Get(t.Definition, t.ID); ok && current.Phase == t.Phase {
+			fn(ctx, current)
+		}
 	}
 }
 

@@ -23,7 +23,7 @@ func (s *Service) schedule(w *model.World, d *model.Definition, now, started tim
 	for _, run := range schedule.NextRestoreTests(w, d, now, started) {
 		job := operation.Job{Name: "restore test from remote " + run.Remote, Due: run.At, Remote: run.Remote,
 			Grace: restoreTestGrace, Run: func(ctx context.Context) error { return s.startRestoreTest(ctx, run) }}
-		if !run.At.After(now) && backup.RestoreTestMustWait(w) {
+		if !run.At.After(now) && backup.RestoreTestMustWait(w, run.Remote) {
 			job.Obstacle = "too many other restore tests are running"
 		}
 		out = append(out, job)
@@ -64,7 +64,7 @@ func (s *Service) startRestoreTest(ctx context.Context, run schedule.Run) error 
 	c, err := s.Transfers.Catalog(ctx, run.Remote)
 	if err == nil {
 		_, err = s.Engine.Do(ctx, "schedule", func(tx *model.Tx) error {
-			if backup.RestoreTestMustWait(tx.World) {
+			if backup.RestoreTestMustWait(tx.World, run.Remote) {
 				return nil
 			}
 			return backup.StartRestoreTest(tx, run, c)

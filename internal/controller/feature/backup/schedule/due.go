@@ -20,7 +20,14 @@ import (
 func bindingsOn(levels []prop.Level) []binding {
 	var out []binding
 	for _, l := range levels {
-		for _, k := range slices.Sorted(maps.Keys(l.Props)) {
+		var keys []string
+		for k := range l.Props {
+			if strings.HasPrefix(k, propNamespace) {
+				keys = append(keys, k)
+			}
+		}
+		slices.Sort(keys)
+		for _, k := range keys {
 			if b, rest, ok := parseKey(k); ok && rest == keyEnabled && !slices.ContainsFunc(out, b.equal) {
 				out = append(out, b)
 			}
@@ -315,4 +322,16 @@ func shouldRetry(s *model.Schedule, t *model.Transfer) bool {
 		return false
 	}
 	return s.MaxRetries == nil || t.Retries < *s.MaxRetries
+}
+
+// Missing returns the schedules that are enabled for a resource but do not exist, as after a recovery from the nodes.
+func Missing(w *model.World, d *model.Definition) (names []string) {
+	levels := w.Scope(d).DefinitionOptions()
+	for _, b := range bindingsOn(levels) {
+		_, enabled := b.resolve(levels)
+		if _, known := w.Schedules.Get(b.schedule); enabled && !known {
+			names = append(names, b.schedule)
+		}
+	}
+	return names
 }
