@@ -50,13 +50,14 @@ func (w *worker) undelete(ctx context.Context, res *resource) error {
 func (w *worker) keepRestored(ctx context.Context, res *resource, deleted time.Time) error {
 	// A full pool purges only its own disk, which may be the one of two unrelated disks that was written to.
 	if res.home != "" && w.faults.hadFullPoolSince(deleted) {
-		disks, err := w.API.Resources.View(ctx, client.Filter("resources", res.name), client.Filter("nodes", res.home))
+		disks, err := w.API.Resources.View(ctx, client.Filter("resources", res.name))
 		if err != nil {
 			return err
 		}
-		if len(disks) == 0 {
+		if !slices.ContainsFunc(disks, func(r v1.ResourceWithVolumes) bool { return r.NodeName == res.home }) {
 			return cmp.Or(w.remove(ctx, res.name), errNotApplicable)
 		}
+		res.disks = len(disks)
 	}
 	if err := w.complete(ctx, res); err != nil {
 		return err
