@@ -39,8 +39,8 @@ func TestBackupAndRestore(t *testing.T) {
 				NodeName:      "n3",
 			})
 		}
-		c.AwaitDisks("old", map[string]string{"n3": "UpToDate"})
-		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
+		awaitRestored(t, c, "old", "n3")
+		awaitRestored(t, c, "new", "n3")
 		c.ExpectData("old", "before", "n3")
 		c.ExpectData("new", "later", "n3")
 		time.Sleep(time.Minute)
@@ -151,7 +151,7 @@ func TestTwentyBackupsAtOnce(t *testing.T) {
 				[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool")})
 		}
 		for _, n := range names {
-			c.AwaitDisks(n, map[string]string{"n1": "UpToDate"})
+			awaitRestored(t, c, n, "n1")
 			c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: n})
 		}
 		time.Sleep(5 * time.Minute)
@@ -292,8 +292,8 @@ func TestBackupOfZFS(t *testing.T) {
 				NodeName:      "n3",
 			})
 		}
-		c.AwaitDisks("old", map[string]string{"n3": "UpToDate"})
-		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
+		awaitRestored(t, c, "old", "n3")
+		awaitRestored(t, c, "new", "n3")
 		c.ExpectData("old", "before", "n3")
 		c.ExpectData("new", "later", "n3")
 		time.Sleep(time.Minute)
@@ -348,4 +348,10 @@ func expectEmptyZpool(t *testing.T, c *clustertest.Cluster) {
 	if err != nil || len(left.Stdout) > 0 {
 		t.Errorf("leftover datasets in the pool: %s, %v", left.Stdout, err)
 	}
+}
+
+// awaitRestored waits for the first replica of a restore. Further replicas follow within a second.
+func awaitRestored(t *testing.T, c *clustertest.Cluster, resource, node string) {
+	t.Helper()
+	clustertest.Await(t, "the restore of "+resource, func() bool { return c.DiskStates(resource)[node] == "UpToDate" })
 }
