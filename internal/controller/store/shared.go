@@ -90,3 +90,7 @@ func (w *LeaseWatcher) IsExpired(l Lease, now time.Time, ttl time.Duration) bool
 	}
 	return now.Sub(w.since) >= ttl
 }
+
+// MissedEpochs exceeds the number of leaders that an export or a lagging member can have missed. The satellites would
+// reject an epoch below theirs even after the operator has confirmed the database.
+const MissedEpochs = 1 << 20

@@ -154,7 +154,7 @@ func (s Server) importDocument(ctx context.Context, doc document, force bool) (I
 		}
 		// Advance before changing the content, so that no controller starts on the new content in an old
 		// epoch.
-		lease, rev, err := s.Store.Advance(ctx, lease, doc.Rev, doc.Epoch)
+		lease, rev, err := s.Store.Advance(ctx, lease, doc.Rev, doc.Epoch+store.MissedEpochs)
 		if err != nil {
 			return err
 		}

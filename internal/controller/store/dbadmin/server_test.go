@@ -35,7 +35,8 @@ func TestConvert(t *testing.T) {
 	}
 	r, err := server.Check(t.Context())
 	complete := r.OK && r.Records == 3
-	leaseReleased := r.Epoch > 1 && r.Holder == ""
+	// The satellites may have seen many leaders since the export.
+	leaseReleased := r.Epoch > 1000 && r.Holder == ""
 	if err != nil || !complete || !leaseReleased {
 		t.Errorf("Check = %+v, %v", r, err)
 	}

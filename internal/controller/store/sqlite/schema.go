@@ -44,7 +44,7 @@ func checkVersion(path string, version, supported int) error {
 	}
 	return apierror.New(v1.FailSQL, "The database %s cannot be used by this version of Holdfast.", path).
 		Because("Its schema version is %d; this version supports schema versions up to %d.", version, supported).
-		Fix("Start the newer version again, or restore the backup from before the upgrade (%s.before-v*).", path)
+		Fix("Start the newer version again, or move %s* away and import the backup from before the upgrade.", path)
 }
 
 // migrate upgrades the schema from the given version to the latest, in one transaction.

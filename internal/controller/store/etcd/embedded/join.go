@@ -227,14 +227,10 @@ func (d Dir) ForceNewCluster(ctx context.Context, log *slog.Logger) error {
 	}
 	// Unlike Advance, this keeps the revision, so that the satellites can still prove that the database is stale.
 	_, err = s.ChangeLease(ctx, func(stored store.Lease) (store.Lease, error) {
-		return store.Lease{Epoch: stored.Epoch + missedEpochs}, nil
+		return store.Lease{Epoch: stored.Epoch + store.MissedEpochs}, nil
 	})
 	return errors.Join(err, s.Close())
 }
-
-// missedEpochs exceeds the number of leaders that a lagging member can have missed. The satellites would reject
-// an epoch below theirs even after the operator has confirmed the database.
-const missedEpochs = 1 << 20
 
 func notMemberError() error {
 	return apierror.New(v1.FailNotFoundNode,
