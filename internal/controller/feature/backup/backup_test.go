@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -354,4 +355,37 @@ func expectEmptyZpool(t *testing.T, c *clustertest.Cluster) {
 func awaitRestored(t *testing.T, c *clustertest.Cluster, resource, node string) {
 	t.Helper()
 	clustertest.Await(t, "the restore of "+resource, func() bool { return c.DiskStates(resource)[node] == "UpToDate" })
+}
+
+// An upload that has begun as an incremental must never get the manifest of a full backup.
+func TestBaseLostDuringRestartOfController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewBackupFixture(t)
+		defer c.Close()
+		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
+		resume := make(chan struct{})
+		var isUploading atomic.Bool
+		c.Bucket.Fail(func(_, key string) error {
+			if strings.Contains(key, "_00000_") {
+				isUploading.Store(true)
+				<-resume
+			}
+			return nil
+		})
+		snapshot := c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
+		clustertest.Await(t, "the upload", isUploading.Load)
+		c.StopController()
+		if err := c.Bucket.Delete(t.Context(), full.ID+".meta"); err != nil {
+			t.Error(err)
+		}
+		close(resume)
+		c.StartController()
+		c.Must("PATCH", "/v1/encryption/passphrase", "hush")
+		if b := c.AwaitBackup(snapshot); b.Success {
+			t.Errorf("an incremental without its base is shown as successful: %+v", b)
+		}
+		if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); !b.Success || b.BasedOnID != "" {
+			t.Errorf("the next backup is %+v, want a full one", b)
+		}
+	})
 }

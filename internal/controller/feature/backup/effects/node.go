@@ -10,6 +10,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/feature/backup/backingup"
@@ -173,26 +174,24 @@ const outageTimeout = 10 * time.Minute
 // prepareUpload ensures that a backup does not overwrite another backup, and that its entire chain of bases
 // still exists. A base can disappear because bucket lifecycle rules delete the oldest objects, starting with
 // the full backup.
+//
+// The base is final once the name is claimed, because the node may then have uploaded an incremental stream.
 func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Transfer) error {
-	if !backup.OwnsName(t) {
-		return s.claimName(ctx, store, t)
+	isClaimed := backup.OwnsName(t)
+	if isClaimed {
+		// An earlier controller may have written the manifest. Another upload would not match its keys and checksums.
+		if isComplete, err := s.finishIfComplete(ctx, store, t); isComplete || err != nil {
+			return cmp.Or(err, errRetryLater)
+		}
 	}
-	// An earlier controller may have written the manifest. Another upload would not match its keys and checksums.
-	if isComplete, err := s.finishIfComplete(ctx, store, t); isComplete || err != nil {
-		return cmp.Or(err, errRetryLater)
-	}
-	if t.BaseBackup == "" {
-		return nil
-	}
-	c, err := s.readCatalog(ctx, t.Remote, store, t.Definition+"_")
-	if err != nil {
+	switch isUsable, err := s.hasUsableBase(ctx, store, t); {
+	case err != nil, isUsable && isClaimed:
 		return err
-	}
-	base, exists := c.Find(t.BaseBackup)
-	// A chain has a single key, so that an old key is not needed for new backups.
-	isUsable := exists && base.Manifest.KeyID == store.currentKeyID()
-	if isUsable && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base) {
-		return nil
+	case isUsable:
+		return s.claimName(ctx, store, t)
+	case isClaimed:
+		return apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' is no longer usable as a base.", t.BaseBackup).
+			Fix("Repeat the backup; it will be a full one.")
 	}
 	s.cfg.Log.Warn("the previous backup is incomplete, is damaged or has another key; creating a full backup",
 		"res", t.Definition, "remote", t.Remote)
@@ -203,6 +202,21 @@ func (s *Runner) prepareUpload(ctx context.Context, store bucket, t *model.Trans
 		return nil
 	})
 	return errRetryLater
+}
+
+// hasUsableBase reports whether the chain below a backup is intact. A full backup needs none.
+func (s *Runner) hasUsableBase(ctx context.Context, store bucket, t *model.Transfer) (bool, error) {
+	if t.BaseBackup == "" {
+		return true, nil
+	}
+	c, err := s.readCatalog(ctx, t.Remote, store, t.Definition+"_")
+	if err != nil {
+		return false, err
+	}
+	base, exists := c.Find(t.BaseBackup)
+	// A chain has a single key, so that an old key is not needed for new backups.
+	hasSameKey := exists && base.Manifest.KeyID == store.currentKeyID()
+	return hasSameKey && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base), nil
 }
 
 // applyReport processes a node's report about a transfer.
