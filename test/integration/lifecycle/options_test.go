@@ -86,6 +86,7 @@ func readResourceFile(t *testing.T, c *clustertest.Cluster, node string) string 
 // TestEveryOptionOnEveryObject sets each DRBD option on each object that accepts it. The option must either
 // appear in the DRBD resource file or cause a warning, and unsetting it must restore the file.
 func TestEveryOptionOnEveryObject(t *testing.T) {
+	utils := installedUtils()
 	for _, class := range prop.Classes() {
 		values := testValuesFor(class)
 		if len(values) == 0 {
@@ -93,19 +94,24 @@ func TestEveryOptionOnEveryObject(t *testing.T) {
 		}
 		t.Run(string(class), func(t *testing.T) {
 			var text string
-			synctest.Test(t, func(t *testing.T) { text = setAndUnsetOptions(t, class, values) })
+			synctest.Test(t, func(t *testing.T) { text = setAndUnsetOptions(t, class, values, utils) })
 			parseWithDrbdadm(t, text)
 		})
 	}
 }
 
-func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string) string {
+func setAndUnsetOptions(t *testing.T, class prop.Class, values map[string]string, utils string) string {
 	endpoint, ok := optionEndpoints[class]
 	if !ok {
 		t.Fatalf("%s accepts DRBD options but is missing from optionEndpoints", class)
 	}
 	c := clustertest.WithDRBD(t, 2)
 	defer c.Close()
+	for _, node := range []string{"n1", "n2"} {
+		c.Node(node).Stop()
+		c.Node(node).DRBD.Utils = utils
+	}
+	c.PowerOn("n1", "n2")
 	count := v1.FlexInt(2)
 	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
 		Name:         "opts",
@@ -161,4 +167,12 @@ func parseWithDrbdadm(t *testing.T, text string) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("drbdadm cannot parse the file: %v\n%s\n%s", err, out, text)
 	}
+}
+
+// installedUtils returns the version of the drbdadm that parses the files, or "" for the default of the simulator.
+func installedUtils() string {
+	out, _ := exec.Command("drbdadm", "--version").Output() // empty if it is not installed
+	_, rest, _ := strings.Cut(string(out), "DRBDADM_VERSION=")
+	version, _, _ := strings.Cut(rest, "\n")
+	return version
 }
