@@ -37,6 +37,7 @@ func All() []engine.Rule {
 		forEach("record creation", touchedDefinitions, recordCreation),
 		forEach("remove deleted replicas", touchedDefinitions, reapResources),
 		forEach("forget former peers", touchedDefinitions, forgetPeers),
+		forEach("retire ports", touchedDefinitions, retirePorts),
 		forEach("reset volumes without data", touchedLiveDefinitions, lifecycle.ResetLostVolumes),
 		forEach("record the loss of the last disk", touchedLiveDefinitions, recordDataLoss),
 		forEach("remove deleted volumes", touchedDefinitions, reapVolumes),

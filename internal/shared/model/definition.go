@@ -109,6 +109,8 @@ type DRBDDefinition struct {
 	Transport string `json:",omitempty"`
 	// FormerPeers lists deleted replicas that may still occupy a slot in DRBD's metadata.
 	FormerPeers []FormerPeer `json:",omitempty"`
+	// RetiredPorts lists ports that no replica uses anymore, but that a node may still have as a peer's address.
+	RetiredPorts []NodePort `json:",omitempty"`
 }
 
 // FormerPeer is a deleted replica that all diskful nodes must forget (drbdsetup forget-peer). Until they do,
@@ -126,6 +128,12 @@ type FormerPeer struct {
 	// HadDisk is set if the replica was ever diskful. Its peers may then have a bitmap for it, which is not
 	// valid for any other replica.
 	HadDisk bool `json:",omitempty"`
+}
+
+// NodePort is a TCP port on a node.
+type NodePort struct {
+	Node string
+	Port int
 }
 
 // VolumeDefinition is one volume of a resource definition.

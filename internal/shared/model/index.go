@@ -35,7 +35,7 @@ func (w *World) buildIndexes() {
 
 func (w *World) indexDefinitions() {
 	for d := range w.Definitions.All {
-		w.indexMinors(d)
+		w.indexNumbers(d)
 		w.byGroup.m.load(Key(d.Group, d.Name), d)
 	}
 }

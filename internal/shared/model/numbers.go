@@ -114,7 +114,23 @@ func (w *World) PortUsed(node string, n int) bool { return w.ports.has(Key(node)
 // FreePort returns the lowest TCP port that is at least n and is not used by a replica on the node.
 func (w *World) FreePort(node string, n int) int { return w.ports.nextFree(Key(node), n) }
 
-func (w *World) indexMinors(d *Definition) {
+// PortRetired reports whether TCP port n of the node is among the RetiredPorts of a definition.
+func (w *World) PortRetired(node string, n int) bool { return w.retiredPorts.has(Key(node), n) }
+
+// PortsOf returns the TCP ports of a definition's replicas.
+func (w *World) PortsOf(definition string) (out []NodePort) {
+	for r := range w.Resources.Under(definition) {
+		for _, p := range r.ports() {
+			out = append(out, NodePort{r.Node, p})
+		}
+	}
+	return out
+}
+
+func (w *World) indexNumbers(d *Definition) {
+	for _, p := range d.DRBD.RetiredPorts {
+		w.retiredPorts.add(Key(p.Node), p.Port)
+	}
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 {
 			w.minors.add(clusterOwner, d.Volumes[i].Minor)
@@ -122,7 +138,10 @@ func (w *World) indexMinors(d *Definition) {
 	}
 }
 
-func (w *World) dropMinors(d *Definition) {
+func (w *World) dropNumbers(d *Definition) {
+	for _, p := range d.DRBD.RetiredPorts {
+		w.retiredPorts.release(Key(p.Node), p.Port)
+	}
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 {
 			w.minors.release(clusterOwner, d.Volumes[i].Minor)

@@ -28,7 +28,7 @@ func (w *World) putDefinition(d *Definition) {
 	s.accountAll(d.Name, -1)
 	w.dropDefinitionIndex(d.Name)
 	w.Definitions.m.set(Key(d.Name), d)
-	w.indexMinors(d)
+	w.indexNumbers(d)
 	w.byGroup.m.set(Key(d.Group, d.Name), d)
 	s.accountAll(d.Name, 1)
 	s.flush()
@@ -37,7 +37,7 @@ func (w *World) putDefinition(d *Definition) {
 func (w *World) dropDefinitionIndex(name string) {
 	if old, ok := w.Definitions.Get(name); ok {
 		w.byGroup.m.delete(Key(old.Group, old.Name))
-		w.dropMinors(old)
+		w.dropNumbers(old)
 	}
 }
 

@@ -63,6 +63,8 @@ type World struct {
 	}
 	// minors holds the DRBD minor numbers in use, and ports holds the TCP ports in use on each node.
 	minors, ports numberSet
+	// retiredPorts holds the RetiredPorts of all definitions, by node.
+	retiredPorts numberSet
 	// copyMu serializes copies of this World, because copying a B-tree writes to the original.
 	copyMu sync.Mutex
 }
@@ -106,6 +108,7 @@ func NewWorld() *World {
 		sharedCache:     &sync.Map{},
 		minors:          newNumberSet(),
 		ports:           newNumberSet(),
+		retiredPorts:    newNumberSet(),
 	}
 }
 
@@ -152,6 +155,7 @@ func (w *World) copy() *World {
 		sharedCache:     w.sharedCache,
 		minors:          w.minors.copy(),
 		ports:           w.ports.copy(),
+		retiredPorts:    w.retiredPorts.copy(),
 	}
 }
 

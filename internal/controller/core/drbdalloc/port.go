@@ -49,7 +49,7 @@ func portInUseError(w *model.World, node string, p int, field string) error {
 func freePort(w *model.World, d *model.Definition, node string, addedNodes []string, assigned []int) (int, error) {
 	blocked := append(blockedPorts(w, node), leftoverPorts(w.NodeStatus.All)...)
 	isUsable := func(p int) bool {
-		if p <= 0 {
+		if p <= 0 || isRetiredByOther(w, d, node, p) {
 			return false
 		}
 		return !w.PortUsed(node, p) && !blocked.Contains(p) && !slices.Contains(assigned, p)
@@ -75,13 +75,13 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 			n = next
 		}
 	}
-	if p, ok := lowestFree(ranges, blocked, nextFreeOnAllNodes(w, node, addedNodes, nextFree)); ok {
+	if p, ok := lowestFree(ranges, blocked, nextFreeOnNodes(w, append([]string{node}, addedNodes...), nextFree)); ok {
 		return p, nil
 	}
-	if p, ok := lowestFree(ranges, blocked, nextFree); ok {
+	if p, ok := lowestFree(ranges, blocked, nextFreeOnNodes(w, []string{node}, nextFree)); ok {
 		return p, nil
 	}
-	// The leftovers that other nodes report must not exhaust the ports of this node.
+	// Other nodes must not exhaust the ports of this node by reporting leftovers, or by staying offline.
 	if p, ok := lowestFree(ranges, blockedPorts(w, node), nextFree); ok {
 		return p, nil
 	}
@@ -92,14 +92,20 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 			keyPortRange).Ref("Node", node).Ref("RscDfn", d.Name)
 }
 
-// nextFreeOnAllNodes wraps nextFree so that it returns only ports that are free on all of addedNodes.
-func nextFreeOnAllNodes(w *model.World, node string, addedNodes []string, nextFree func(int) int) func(int) int {
+// isRetiredByOther reports whether a peer may still use a port for another resource than d.
+func isRetiredByOther(w *model.World, d *model.Definition, node string, port int) bool {
+	return w.PortRetired(node, port) && !slices.Contains(d.DRBD.RetiredPorts, model.NodePort{Node: node, Port: port})
+}
+
+// nextFreeOnNodes wraps nextFree so that it returns only ports that are neither used nor retired on any of the nodes.
+func nextFreeOnNodes(w *model.World, nodes []string, nextFree func(int) int) func(int) int {
 	return func(n int) int {
 		for {
 			next := nextFree(n)
-			for _, o := range addedNodes {
-				if model.Key(o) != model.Key(node) {
-					next = max(next, w.FreePort(o, next))
+			for _, node := range nodes {
+				next = w.FreePort(node, next)
+				if w.PortRetired(node, next) {
+					next++
 				}
 			}
 			if next == n {
@@ -117,9 +123,9 @@ func CheckPortsInRange(tx *model.Tx) error {
 		before := portsOf(tx.Base(), definition)
 		for _, p := range portsOf(tx.World, definition) {
 			// A port that an administrator has chosen may be extended to another node.
-			isKnown := slices.ContainsFunc(before, func(b nodePort) bool { return b.port == p.port })
-			if ranges := portRanges(tx.World, p.node); !isKnown && !ranges.Contains(p.port) {
-				return apierror.New(v1.FailAccessDeniedCommand, "Permission denied for TCP port %d.", p.port).
+			isKnown := slices.ContainsFunc(before, func(b model.NodePort) bool { return b.Port == p.Port })
+			if ranges := portRanges(tx.World, p.Node); !isKnown && !ranges.Contains(p.Port) {
+				return apierror.New(v1.FailAccessDeniedCommand, "Permission denied for TCP port %d.", p.Port).
 					Because("users who are limited to resource groups may use only the ports %s", ranges).
 					Fix("Omit the port, so that it is allocated automatically.")
 			}
@@ -128,22 +134,12 @@ func CheckPortsInRange(tx *model.Tx) error {
 	return nil
 }
 
-// nodePort is a port of a replica, or the preferred port of a definition if node is empty.
-type nodePort struct {
-	node string
-	port int
-}
-
-func portsOf(w *model.World, definition string) (out []nodePort) {
+// portsOf returns the ports of the replicas, and the preferred port of the definition with an empty node.
+func portsOf(w *model.World, definition string) (out []model.NodePort) {
 	if d, ok := w.Definitions.Get(definition); ok && d.DRBD.Port != 0 {
-		out = append(out, nodePort{port: d.DRBD.Port})
+		out = append(out, model.NodePort{Port: d.DRBD.Port})
 	}
-	for r := range w.Resources.Under(definition) {
-		for i := 0; r.DRBD != nil && i < len(r.DRBD.Ports); i++ {
-			out = append(out, nodePort{r.Node, r.DRBD.Ports[i]})
-		}
-	}
-	return out
+	return append(out, w.PortsOf(definition)...)
 }
 
 func portRanges(w *model.World, node string) name.Ranges {
