@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
+	"github.com/holdfast-storage/holdfast/internal/satellite/drbdcompat"
 	"github.com/holdfast-storage/holdfast/internal/satellite/nodecheck"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost/logged"
@@ -140,7 +141,7 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 		ExtFileDirs:   s.ExtFileDirs,
 		Log:           log,
 		Version:       version.Get().Number,
-		Host:          logged.Host(oshost.New(), log),
+		Host:          logged.Host(drbdcompat.Host(oshost.New()), log),
 		Disks:         oshost.New(),
 		StartWatchdog: oshost.StartWatchdog,
 		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},

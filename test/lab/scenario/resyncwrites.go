@@ -2,15 +2,13 @@ package scenario
 
 import (
 	"context"
-	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
 // resyncUnderClient lets a disk return first to a diskless Primary that is writing, and then to its sync source. The
-// disks must be equal afterwards. Tools that cannot ensure that must raise an alert.
+// disks must be equal afterwards.
 func resyncUnderClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.runCLI(ctx, t, "resource-group", "spawn-resources", twoReplicaGroup, "vol", "40M", "--definition-only")
@@ -18,12 +16,6 @@ func resyncUnderClient(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.runCLI(ctx, t, "resource", "make-available", "n1", "vol")
 	client, returning := l.Node(1), l.Node(2)
 	c.startLoad(ctx, t, client, "vol")
-	if help := mustShell(ctx, t, returning, "drbdsetup xml-help peer-device-options"); !strings.Contains(help,
-		drbd.ResyncWithoutReplication) {
-		c.awaitOutput(ctx, t, "without writes of the diskless Primary", "status")
-		c.stopLoad(ctx, t, client)
-		return
-	}
 	for range 2 {
 		for _, step := range [][2]string{{"disconnect", "n1"}, {"disconnect", "n3"}, {"connect", "n1"}} {
 			setConnection(ctx, t, returning, step[0], step[1])

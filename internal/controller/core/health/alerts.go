@@ -23,7 +23,6 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 	if h.hasOutOfSync && len(f.World.KnownDifferences(d)) == 0 { // the scrub has an alert of its own
 		f.addOutOfSync(d)
 	}
-	f.checkResyncDefect(d, h)
 	if h.Unreplicated != nil {
 		f.addUnreplicated(d)
 	}

@@ -241,16 +241,3 @@ func TestReturnOfAClientThatHasMissedWrites(t *testing.T) {
 		}
 	})
 }
-
-func TestResyncDefectOfOldToolsIsAnAlert(t *testing.T) {
-	runInZones(t, "ABC", func(c zoneFixture) {
-		c.useTools("9.22.0", "n1")
-		c.Spawn("two", "data")
-		c.attach("n3")
-		c.ExpectAlerts()
-		c.HoldOpen("n3")
-		c.ExpectAlerts("on n1 without writes of the diskless Primary")
-		c.useTools("9.34.0", "n1")
-		c.ExpectAlerts()
-	})
-}
