@@ -50,6 +50,9 @@ func hideDiskFromAllNodes(tx *model.Tx, r *model.Resource) {
 // endangersQuorum reports whether a node with data has no quorum, or would lose it if the vote of r's empty
 // disk counted now.
 func endangersQuorum(w *model.World, r *model.Resource) bool {
+	if replica.AwaitedThirdVote(w, r) != "" {
+		return true
+	}
 	return len(replica.NodesWithoutQuorum(w, r.Definition, r.Node))+len(replica.NodesLosingQuorum(w, r)) > 0
 }
 

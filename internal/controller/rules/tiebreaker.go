@@ -91,8 +91,11 @@ func keepOpenedTiebreakers(tx *model.Tx, d *model.Definition) {
 func countJoiningAsActive(w *model.World, d *model.Definition, members []drbd.Member) bool {
 	found := false
 	for i := range members {
-		if r, ok := w.Resources.Get(d.Name, members[i].Node); ok && membership.IsJoining(r) {
+		switch r, ok := w.Resources.Get(d.Name, members[i].Node); {
+		case ok && membership.IsJoining(r):
 			members[i].Inactive, found = false, true
+		case ok && replica.IsSecondDiskVote(w, r):
+			members[i].Diskless, found = false, true
 		}
 	}
 	return found

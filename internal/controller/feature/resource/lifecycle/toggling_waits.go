@@ -36,6 +36,13 @@ func toggleWait(w *model.World, r *model.Resource) operation.Wait {
 				Correction: howToCancel,
 			}
 		}
+		if node := replica.AwaitedThirdVote(w, r); node != "" && !membership.IsDiskVisible(r) {
+			return operation.Wait{
+				Missing:    "the disk is waiting until the replica on node '" + node + "' is connected",
+				Reason:     "without a third vote, a failure of the new disk would cause a loss of quorum",
+				Correction: howToCancel,
+			}
+		}
 		return operation.Wait{Missing: "the disk is about to be created", Correction: howToCancel}
 	case model.ToggleAdding:
 		return operation.Wait{
