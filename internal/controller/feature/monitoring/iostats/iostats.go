@@ -48,7 +48,11 @@ type volumeKey struct {
 // Combine builds the statistics from the responses, by node name. It uses only plausible values for volumes that a
 // node really has. The resources are sorted by name.
 func Combine(w *model.World, responses map[string]link.StatsResponse, now time.Time) *v1.IOStats {
-	measured := make(map[volumeKey]v1.IOUsage, w.Resources.Len())
+	reported := 0
+	for _, response := range responses {
+		reported += len(response.Volumes)
+	}
+	measured := make(map[volumeKey]v1.IOUsage, min(reported, w.Resources.Len()))
 	for node, response := range responses {
 		for _, v := range response.Volumes {
 			if isPlausible(v.IOUsage) {
@@ -119,7 +123,9 @@ func Claim(d *model.Definition) string {
 func combineResource(w *model.World, d *model.Definition, measured map[volumeKey]v1.IOUsage) v1.ResourceIO {
 	out := v1.ResourceIO{Name: d.Name, Claim: Claim(d)}
 	missesUser, lostUser, hasUser := false, false, false
-	for r := range w.Resources.Under(d.Name) {
+	replicas := w.Resources.AppendUnder(make([]*model.Resource, 0, 4), d.Name)
+	out.Volumes = slices.Grow(out.Volumes, len(replicas)*len(d.Volumes))
+	for _, r := range replicas {
 		if r.Inactive {
 			continue
 		}
@@ -135,7 +141,7 @@ func combineResource(w *model.World, d *model.Definition, measured map[volumeKey
 				v1.VolumeIO{Volume: v.Number, NodeIO: v1.NodeIO{Node: r.Node, StoragePool: v.Pool, IOUsage: usage}})
 			if usage.Application == nil {
 				missesUser = missesUser || r.DRBD == nil || snapshotting.MayBePrimary(w, r)
-				lostUser = lostUser || wasInUse(w, r)
+				lostUser = lostUser || (!missesUser && wasInUse(w, r))
 			} else if !hasUser {
 				hasUser = usage.Application.ReadIOPS+usage.Application.WriteIOPS > 0 || wasInUse(w, r)
 			}

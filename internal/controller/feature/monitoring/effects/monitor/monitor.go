@@ -21,7 +21,7 @@ const (
 	// minInterval is the shortest time between two samples.
 	minInterval = 5 * time.Second
 	// replicasPerSecond bounds the controller's load: a larger cluster is sampled less often, down to maxInterval.
-	replicasPerSecond = 3000
+	replicasPerSecond = 2000
 	maxInterval       = 2 * time.Minute
 	// maxSeries bounds the history to about 130 MB. If there are more objects, resources get a series at their first
 	// I/O, while there is room.
