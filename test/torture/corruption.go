@@ -37,6 +37,8 @@ func (r *run) scrubCorrupted(ctx context.Context) error {
 		interrupt,
 		func() error { return r.scrubUntil(ctx, v1.ScrubDifferent, v1.ScrubRequest{NoRepair: true}) },
 		interrupt,
+		func() error { return r.awaitResynced(ctx, intact[0]) },
+		func() error { return r.expectDisks(ctx, intact, want) },
 		func() error { return r.scrubUntil(ctx, v1.ScrubRepaired, v1.ScrubRequest{Keep: intact[0]}) },
 	} {
 		if err := step(); err != nil {
@@ -75,16 +77,38 @@ func (r *run) createCorrupted(ctx context.Context, nodes []string, script string
 		readLastMiB+"\n"+damageLastMiB+"\n"+script, nil)
 }
 
-// verifyCorrupted reads the disks of some nodes, and then deletes the resource.
-func (r *run) verifyCorrupted(ctx context.Context, nodes []string, want []byte) error {
+// awaitResynced waits until the kernel of a node shows all disks as UpToDate.
+func (r *run) awaitResynced(ctx context.Context, node string) error {
+	return r.await(ctx, "the resync of "+node, func(ctx context.Context) error {
+		status, err := r.Shell(ctx, node, "drbdsetup status "+corrupted, nil)
+		if err == nil && strings.Count(string(status), "disk:UpToDate") != len(r.Nodes) {
+			err = fmt.Errorf("the status is %s", status)
+		}
+		return err
+	})
+}
+
+// expectDisks reads the disks of some nodes.
+func (r *run) expectDisks(ctx context.Context, nodes []string, want []byte) error {
 	for _, node := range nodes {
-		got, err := r.Shell(ctx, node, corruptedDevices+"rm -f /run/corrupted\n"+readLastMiB, nil)
+		got, err := r.Shell(ctx, node, corruptedDevices+readLastMiB, nil)
 		if err != nil {
 			return err
 		}
 		if string(got) != string(want) {
 			return newViolation("after a scrub, the disk of %s on %s has wrong data", corrupted, node)
 		}
+	}
+	return nil
+}
+
+// verifyCorrupted stops the writer, reads the disks of some nodes, and then deletes the resource.
+func (r *run) verifyCorrupted(ctx context.Context, nodes []string, want []byte) error {
+	if _, err := r.Shell(ctx, r.Nodes[0], "rm -f /run/corrupted", nil); err != nil {
+		return err
+	}
+	if err := r.expectDisks(ctx, nodes, want); err != nil {
+		return err
 	}
 	return r.await(ctx, "delete "+corrupted, r.deleteCorrupted)
 }

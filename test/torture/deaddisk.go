@@ -4,10 +4,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
+
+// idleTime is how long after the last write DRBD may still update its metadata, and would notice a dead disk on its
+// own. Its status does not show that.
+const idleTime = 20 * time.Second
 
 // killIdleDisk takes a disk away while nothing writes. The resources on it must not pass for healthy, and their other
 // replicas must not be deleted in its favor.
@@ -27,6 +32,11 @@ func (r *run) killIdleDisk(ctx context.Context) error {
 	}
 	i := slices.IndexFunc(disks, func(d device) bool { return slices.Contains(r.DeadDisk.Nodes, d.node) })
 	dead := disks[i].node
+	if r.Replicated {
+		if err := sleep(ctx, idleTime); err != nil {
+			return err
+		}
+	}
 	err = r.faults.during(ctx, r.DeadDisk, dead, func() error {
 		survivors := slices.Delete(disks, i, i+1)
 		// The first attempt comes before the node's next periodic scan.
@@ -70,6 +80,7 @@ func (r *run) checkIrremovable(ctx context.Context, res *resource, survivors []d
 			if err == nil {
 				return newViolation("the removal of the last good replica of %s was accepted", res.name)
 			}
+			r.logf("refused: %s", detailedMessage(err))
 			r.count("check: last good replica kept", 1)
 		}
 	}
