@@ -177,7 +177,7 @@ func satelliteRules() []importRule {
 		reason:   "layers are used through the interface of package layer",
 		packages: []string{satellite + "..."},
 		except: []string{satellite + "layer/...", satellite + "drbdmetrics", satellite + "promoter",
-			satellite + "server"},
+			satellite + "drbdcompat", satellite + "server"},
 		banned: []string{satellite + "layer/*"},
 		fix:    "extend the interface, or move the code to internal/shared/drbd",
 	}, {

@@ -74,11 +74,7 @@ func TestClientKeepsWitness(t *testing.T) {
 				c.attach("n4")
 				c.HoldOpen("n4")
 				c.WriteData("n4", "before")
-				if utils == "9.22.0" {
-					c.ExpectAlerts("A resync can leave", "A resync can leave")
-				} else {
-					c.ExpectAlerts()
-				}
+				c.ExpectAlerts()
 				c.expectTolerance(v1.ToleratesZone)
 				c.expectOutcome("zones=A", v1.FailureSurvived)
 				if isPartition {
