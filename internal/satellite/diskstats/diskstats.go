@@ -1,5 +1,5 @@
-// Package diskstats measures the I/O of a node's volumes from the kernel's counters. It starts no process and opens no
-// device, so it also works while a disk hangs.
+// Package diskstats measures the I/O of a node's volumes from the kernel's counters. It opens no device, so it also
+// works while a disk hangs.
 package diskstats
 
 import (
@@ -23,18 +23,20 @@ type Sampler struct {
 	mu      sync.Mutex
 	at      time.Time
 	devices map[string]device
-	traffic map[volumeID]*traffic
+	traffic traffic
 }
 
 type device struct {
 	// volume is needed because a loop device keeps its counters when another volume reuses it.
-	volume volumeID
+	volume VolumeID
 	number [2]uint32
 	counters
 }
 
 // New returns a Sampler.
-func New(host hostio.Host) *Sampler { return &Sampler{host: host} }
+func New(host hostio.Host, replication CounterReader) *Sampler {
+	return &Sampler{host: host, traffic: traffic{read: replication}}
+}
 
 // Sample returns the I/O of the reported volumes since the last call.
 func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (out link.StatsResponse, err error) {
@@ -53,7 +55,7 @@ func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (ou
 	}
 	all := parse(text)
 	s.at, s.devices = now, make(map[string]device, len(previous))
-	measure := func(volume volumeID, path string) *v1.IORates {
+	measure := func(volume VolumeID, path string) *v1.IORates {
 		number, exists := resolver.DeviceNumber(path)
 		current, isListed := all[number]
 		if !exists || !isListed {
@@ -70,7 +72,7 @@ func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (ou
 	for _, r := range reports {
 		for _, v := range r.Volumes {
 			stats := link.VolumeStats{Resource: r.Name, Number: v.Number}
-			id := volumeID{r.Name, v.Number}
+			id := VolumeID{r.Name, v.Number}
 			stats.Application = measure(id, v.DevicePath)
 			for _, l := range v.Layers {
 				if l.Layer == v1.LayerTypeStorage && l.Suffix == "" {
@@ -83,6 +85,6 @@ func (s *Sampler) Sample(ctx context.Context, reports []link.ResourceReport) (ou
 			out.Volumes = append(out.Volumes, stats)
 		}
 	}
-	s.addReplication(ctx, out.Volumes, replicated)
+	s.traffic.addRates(ctx, out.Volumes, replicated)
 	return out, nil
 }

@@ -45,16 +45,19 @@ func TestRates(t *testing.T) {
 // busyHost serves the counters of busy volumes from real files below root. It cannot start processes.
 type busyHost struct {
 	hostio.Host
-	root    string
-	reports []link.ResourceReport
+	root     string
+	reports  []link.ResourceReport
+	counters map[VolumeID]PeerCounters
+	reads    int
 }
 
 func (h *busyHost) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return oshost.New().ReadFile(ctx, h.root+strings.TrimPrefix(path, h.root))
 }
 
-func (h *busyHost) Glob(_ context.Context, pattern string) ([]string, error) {
-	return filepath.Glob(h.root + pattern)
+func (h *busyHost) readCounters(context.Context) (map[VolumeID]PeerCounters, error) {
+	h.reads++
+	return h.counters, nil
 }
 
 func (h *busyHost) DeviceNumber(path string) ([2]uint32, bool) {
@@ -73,13 +76,12 @@ func (h *busyHost) set(t testing.TB, volumes, value int) {
 		}
 	}
 	var text strings.Builder
-	h.reports = nil
+	h.reports, h.counters = nil, map[VolumeID]PeerCounters{}
 	for i := range volumes {
 		for n := range 2 {
 			fmt.Fprintln(&text, 1, 2*i+n, "x", strings.Repeat(fmt.Sprint(value, " "), 17))
-			write(fmt.Sprintf("/sys/kernel/debug/drbd/resources/r%d/connections/n%d/0/proc_drbd", i, n),
-				fmt.Sprintf(" 0: cs:Established\n    ns:%d nr:0 dw:0", value))
 		}
+		h.counters[VolumeID{Resource: fmt.Sprint("r", i)}] = PeerCounters{1: {int64(value)}, 2: {int64(value)}}
 		h.reports = append(h.reports, link.ResourceReport{Name: fmt.Sprint("r", i), DRBD: &link.DRBDReport{},
 			Volumes: []link.VolumeReport{{DevicePath: fmt.Sprint(2 * i),
 				Layers: []link.LayerReport{{Layer: v1.LayerTypeStorage, DevicePath: fmt.Sprint(2*i + 1)}}}}})
@@ -87,15 +89,18 @@ func (h *busyHost) set(t testing.TB, volumes, value int) {
 	write("/proc/diskstats", text.String())
 }
 
-func TestReplicationIsReadInTurn(t *testing.T) {
+func TestReplicationOfManyVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &busyHost{root: t.TempDir()}
-		s := New(h)
+		s := New(h, h.readCounters)
 		var got link.StatsResponse
 		for i := range 5 {
-			h.set(t, maxVolumesPerSample+10, 50*i)
+			h.set(t, volumesPerSample+10, 50*i)
 			time.Sleep(5 * time.Second) // simulated time
 			got, _ = s.Sample(t.Context(), h.reports)
+		}
+		if h.reads != 2 {
+			t.Errorf("the counters were read %d times, want 2", h.reads)
 		}
 		for i := range h.reports {
 			v := got.Volumes[i]
@@ -106,9 +111,44 @@ func TestReplicationIsReadInTurn(t *testing.T) {
 	})
 }
 
+func TestIdleVolumesNeedNoCounters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &busyHost{root: t.TempDir()}
+		s := New(h, h.readCounters)
+		h.set(t, 1, 0)
+		for range 10 {
+			time.Sleep(5 * time.Second) // simulated time
+			_, _ = s.Sample(t.Context(), h.reports)
+		}
+		if h.reads != 2 {
+			t.Errorf("the counters were read %d times, want 2", h.reads)
+		}
+	})
+}
+
+func TestHangingCounterReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, started := &busyHost{root: t.TempDir()}, make(chan bool, 5)
+		s := New(h, func(context.Context) (map[VolumeID]PeerCounters, error) {
+			started <- true
+			<-t.Context().Done()
+			return nil, t.Context().Err()
+		})
+		var got link.StatsResponse
+		for i := range cap(started) {
+			h.set(t, 1, 50*i)
+			time.Sleep(5 * time.Second) // simulated time
+			got, _ = s.Sample(t.Context(), h.reports)
+		}
+		if v := got.Volumes[0]; v.Disk == nil || v.Replication != nil || len(started) != 1 {
+			t.Errorf("got %+v after %d reads, want only the disk's rates after one", v, len(started))
+		}
+	})
+}
+
 func TestReusedDeviceStartsWithGap(t *testing.T) {
 	h := &busyHost{root: t.TempDir()}
-	s := New(h)
+	s := New(h, h.readCounters)
 	for i, name := range []string{"old", "new"} {
 		h.set(t, 1, 50*i)
 		h.reports[0].Name = name
@@ -118,10 +158,10 @@ func TestReusedDeviceStartsWithGap(t *testing.T) {
 	}
 }
 
-// BenchmarkSample reports the share of a core that 1,000 busy volumes cost, including the encoding.
+// BenchmarkSample reports the share of a core that 1,000 busy volumes cost, with the encoding, without drbdsetup.
 func BenchmarkSample(b *testing.B) {
 	h := &busyHost{root: b.TempDir()}
-	s := New(h)
+	s := New(h, h.readCounters)
 	for i := 0; b.Loop(); i++ {
 		b.StopTimer()
 		h.set(b, 1000, 1_000_000+777*i)

@@ -1,92 +1,108 @@
 package diskstats
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Without a process, DRBD's counters are available only in debugfs, with a file for each volume and peer. To bound the
-// cost, a sample reads them for a limited number of volumes in turn. The others repeat their last rate.
 const (
-	peerFiles           = "/sys/kernel/debug/drbd/resources/%s/connections/*"
-	maxVolumesPerSample = 100
+	// To bound the cost, a node with more than volumesPerSample volumes reads the counters only for some samples. The
+	// others repeat the last rates.
+	volumesPerSample = 100
+	// readWait is how long a sample waits for the counters. A later sample uses them if they take longer.
+	readWait = 2 * time.Second
 )
 
-type volumeID struct {
-	resource string
-	number   int
+// VolumeID names a volume of a resource.
+type VolumeID struct {
+	Resource string
+	Number   int
 }
 
-// traffic is the last reading of a volume's counters.
+// PeerCounters holds the KiB that a volume has sent and received, by the node ID of the peer.
+type PeerCounters map[int][2]int64
+
+// CounterReader returns DRBD's counters of all volumes.
+//
+// It must not use debugfs. Opening one of DRBD's files there while its peer or volume is being deleted deadlocks the
+// kernel, and the resource cannot be changed until a reboot (DRBD 9.3.3).
+type CounterReader func(context.Context) (map[VolumeID]PeerCounters, error)
+
+type reading struct {
+	at       time.Time
+	counters map[VolumeID]PeerCounters
+}
+
+// traffic measures the replication of all volumes.
 type traffic struct {
-	at time.Time
-	// kib holds the sent and the received KiB by file.
-	kib   map[string][2]uint32
-	rates *v1.ReplicationRates
+	read    CounterReader
+	pending chan reading
+	skipped int
+	last    reading
+	rates   map[VolumeID]*v1.ReplicationRates
 }
 
-func (s *Sampler) addReplication(ctx context.Context, volumes []link.VolumeStats, replicated []int) {
-	previous, of := s.traffic, make([]*traffic, len(volumes))
-	s.traffic = make(map[volumeID]*traffic, len(replicated))
-	var due []int
-	for _, i := range replicated {
-		v := &volumes[i]
-		id := volumeID{v.Resource, v.Number}
-		t := cmp.Or(previous[id], &traffic{})
-		s.traffic[id], of[i] = t, t
+// addRates completes the volumes with the given indexes.
+func (t *traffic) addRates(ctx context.Context, volumes []link.VolumeStats, replicated []int) {
+	ratesOf := func(i int) *v1.ReplicationRates { return t.rates[VolumeID{volumes[i].Resource, volumes[i].Number}] }
+	mayChange := func(i int) bool {
+		v, rates := volumes[i], ratesOf(i)
 		isIdle := v.Application.IOPS() == 0 && (v.Disk == nil || v.Disk.IOPS() == 0)
-		if isIdle && t.rates != nil && *t.rates == (v1.ReplicationRates{}) {
-			t.at = s.at // there is no traffic without I/O
-		} else {
-			due = append(due, i)
-		}
+		return !isIdle || rates == nil || *rates != v1.ReplicationRates{}
 	}
-	slices.SortFunc(due, func(a, b int) int { return of[a].at.Compare(of[b].at) })
-	for _, i := range due[:min(len(due), maxVolumesPerSample)] {
-		of[i].update(s.at, s.readPeers(ctx, volumes[i]))
+	switch {
+	case !slices.ContainsFunc(replicated, mayChange):
+		t.last.at = time.Now() // there is no traffic without I/O
+	case t.pending == nil && t.skipped < (len(replicated)-1)/volumesPerSample:
+		t.skipped++
+	default:
+		t.update(ctx)
 	}
 	for _, i := range replicated {
-		volumes[i].Replication = of[i].rates
+		volumes[i].Replication = ratesOf(i)
 	}
 }
 
-func (s *Sampler) readPeers(ctx context.Context, v link.VolumeStats) map[string][2]uint32 {
-	peers, _ := s.host.Glob(ctx, fmt.Sprintf(peerFiles, v.Resource)) // without debugfs, the traffic is unknown
-	out := map[string][2]uint32{}
-	for _, dir := range peers {
-		text, _ := s.host.ReadFile(ctx, fmt.Sprintf("%s/%d/proc_drbd", dir, v.Number))
-		_, rest, _ := strings.Cut(string(text), " ns:")
-		var kib [2]uint32
-		if _, err := fmt.Sscanf(rest, "%d nr:%d", &kib[0], &kib[1]); err == nil {
-			out[dir] = kib
+// update leaves the rates unknown while the reader fails or hangs, and never has two reads in progress.
+func (t *traffic) update(ctx context.Context) {
+	if t.pending == nil {
+		done := make(chan reading, 1)
+		t.pending, t.skipped = done, 0
+		go func() {
+			counters, _ := t.read(context.WithoutCancel(ctx))
+			done <- reading{time.Now(), counters}
+		}()
+	}
+	t.rates = map[VolumeID]*v1.ReplicationRates{}
+	select {
+	case current := <-t.pending:
+		for id, counters := range current.counters {
+			t.rates[id] = replicationRates(t.last.counters[id], counters, current.at.Sub(t.last.at))
 		}
+		t.last, t.pending = current, nil
+	case <-time.After(readWait):
 	}
-	return out
 }
 
-// update leaves a gap if a counter has decreased, which happens at a reconnect and after 2 TiB.
-func (t *traffic) update(now time.Time, kib map[string][2]uint32) {
-	old := *t
-	*t = traffic{at: now, kib: kib}
+// replicationRates returns nil if a counter has decreased, which happens at a reconnect and after 2 TiB.
+func replicationRates(old, current PeerCounters, elapsed time.Duration) *v1.ReplicationRates {
+	if elapsed <= 0 {
+		return nil
+	}
 	var rates v1.ReplicationRates
-	for peer, current := range kib {
-		before, ok := old.kib[peer]
-		if !ok || current[0] < before[0] || current[1] < before[1] {
-			return
+	for peer, kib := range current {
+		before, ok := old[peer]
+		if !ok || kib[0] < before[0] || kib[1] < before[1] {
+			return nil
 		}
-		perSecond := 1024 / now.Sub(old.at).Seconds()
-		rates.SentBytes += math.Round(float64(current[0]-before[0]) * perSecond)
-		rates.ReceivedBytes += math.Round(float64(current[1]-before[1]) * perSecond)
+		perSecond := 1024 / elapsed.Seconds()
+		rates.SentBytes += math.Round(float64(kib[0]-before[0]) * perSecond)
+		rates.ReceivedBytes += math.Round(float64(kib[1]-before[1]) * perSecond)
 	}
-	if len(kib) > 0 {
-		t.rates = &rates
-	}
+	return &rates
 }

@@ -3,7 +3,7 @@
 // Package drbdcompat turns off drbd.ResyncWithoutReplication on hosts whose drbd-utils do not know that option.
 //
 // DRBD tells a peer about the option only when they connect, and "drbdadm adjust" creates and connects a peer in one
-// run. Its connect commands are therefore held back until the option has been set through the kernel's netlink
+// run. Its connect commands are therefore deferred until the option has been set through the kernel's netlink
 // interface. They are drbdadm's last stage, so the order of all other commands stays the same.
 package drbdcompat
 

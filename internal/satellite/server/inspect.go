@@ -35,3 +35,27 @@ func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectRe
 		resource).
 		Because("it has not received the latest instructions yet").Fix("Try again in a moment.")
 }
+
+func counterReader(h hostio.Host) diskstats.CounterReader {
+	return func(ctx context.Context) (map[diskstats.VolumeID]diskstats.PeerCounters, error) {
+		result, err := hostio.RunChecked(ctx, h, hostio.Command("drbdsetup", "status", "--json", "--statistics"))
+		if err != nil {
+			return nil, err
+		}
+		states, err := drbd.ParseStatus(result.Stdout)
+		if err != nil {
+			return nil, err
+		}
+		out := map[diskstats.VolumeID]diskstats.PeerCounters{}
+		for name, s := range states {
+			for number := range s.Devices {
+				counters := diskstats.PeerCounters{}
+				for peer, c := range s.Connections {
+					counters[peer] = [2]int64{c.Volumes[number].SentKiB, c.Volumes[number].ReceivedKiB}
+				}
+				out[diskstats.VolumeID{Resource: name, Number: number}] = counters
+			}
+		}
+		return out, nil
+	}
+}

@@ -230,7 +230,7 @@ func newService(
 		InitialStamp:     fence.readStamp(),
 		Agent:            ag,
 		Devices:          deviceHandler{cfg.Host},
-		Inspector:        inspector{cfg.Host, ag, diskstats.New(cfg.Host)},
+		Inspector:        inspector{cfg.Host, ag, diskstats.New(cfg.Host, counterReader(cfg.Host))},
 		ServiceInstaller: targetfile.New(cfg.Host),
 		Host:             newHostTools(cfg, capabilities),
 		Log:              cfg.Log,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"path"
@@ -35,7 +36,6 @@ const (
 	loadMajor    = 250
 	requestKiB   = 16
 	spareDevices = 64
-	debugDir     = "/sys/kernel/debug/drbd/resources/"
 	// fillDelay is how long a volume stays empty, so that the examples in the documentation are reproducible.
 	fillDelay = 3 * time.Minute
 )
@@ -53,32 +53,32 @@ func (h host) DeviceNumber(device string) ([2]uint32, bool) {
 	return [2]uint32{loadMajor, uint32(i)}, device != ""
 }
 
-// Glob adds DRBD's directory in debugfs, with one peer that stands for all.
-func (h host) Glob(ctx context.Context, pattern string) ([]string, error) {
-	if strings.HasPrefix(pattern, debugDir) {
-		return []string{pattern}, nil
+// replicationStatus returns the counters in the format of drbdsetup, with one peer that stands for all.
+func (h host) replicationStatus() []byte {
+	const format = `{"name": %q, "node-id": 0, "role": "Secondary",
+		"devices": [{"volume": 0, "minor": 0, "disk-state": "UpToDate"}],
+		"connections": [{"peer-node-id": 1, "connection-state": "Connected",
+			"peer_devices": [{"volume": 0, "sent": %.0f, "received": %.0f}]}]}`
+	g := h.node.load
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	resources := map[string]string{}
+	for _, d := range g.devices[h.node] {
+		if name := d.resource(); name != "" {
+			resources[name] = fmt.Sprintf(format, name, d.replicated[0], d.replicated[1])
+		}
 	}
-	return h.Process.Glob(ctx, pattern)
+	return []byte("[" + strings.Join(slices.Collect(maps.Values(resources)), ",") + "]")
 }
 
-// ReadFile adds the files with the counters.
+// ReadFile adds the file with the counters.
 func (h host) ReadFile(ctx context.Context, file string) ([]byte, error) {
-	rest, isDebug := strings.CutPrefix(file, debugDir)
-	if !isDebug && file != "/proc/diskstats" {
+	if file != "/proc/diskstats" {
 		return h.Process.ReadFile(ctx, file)
 	}
 	g := h.node.load
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if isDebug {
-		var kib [2]float64
-		for _, d := range g.devices[h.node] {
-			if strings.HasPrefix(rest, d.resource()+"/") && strings.Contains(rest, "/0/") {
-				kib = d.replicated
-			}
-		}
-		return fmt.Appendf(nil, " ns:%d nr:%d", int64(kib[0])%(1<<31), int64(kib[1])%(1<<31)), nil
-	}
 	for _, d := range g.devices[h.node] {
 		g.advance(h.node, d)
 	}

@@ -135,6 +135,9 @@ type host struct {
 
 // Run runs one command.
 func (h host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if slices.Equal(c.Argv, []string{"drbdsetup", "status", "--json", "--statistics"}) {
+		return hostio.Result{Stdout: h.replicationStatus()}, nil
+	}
 	if !slices.Equal(c.Argv, []string{"dmsetup", "status", "--noflush", "--target", "thin-pool"}) {
 		return h.Process.Run(ctx, c)
 	}
