@@ -49,6 +49,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return helperExitCode(st, oshost.RunWatchdog(st.In, oshost.New())), true
 	case command == oshost.FreezeCommand:
 		return helperExitCode(st, oshost.RunFreeze(rest, st.In, st.Out)), true
+	case command == watchdogCommand:
+		return runWatchdog(st, rest), true
 	case command == reactorCommand:
 		return runReactor(st, rest), true
 	case command == dockerCommand:
@@ -129,6 +131,7 @@ func load(args []string) (*config.Satellite, error) {
 }
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
+	helpers := oshost.Helpers{Socket: watchdogSocket(s)}
 	cfg := server.Config{
 		Listen:        daemon.AdaptWildcard(s.Addr()),
 		Node:          s.Node,
@@ -143,8 +146,8 @@ func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 		Version:       version.Get().Number,
 		Host:          logged.Host(drbdcompat.Host(oshost.New()), log),
 		Disks:         oshost.New(),
-		StartWatchdog: oshost.StartWatchdog,
-		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},
+		StartWatchdog: helpers.StartWatchdog,
+		Freezer:       oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen"), Helpers: helpers},
 	}
 	if s.WriteToken {
 		cfg.TokenFile = client.TokenFile

@@ -51,5 +51,28 @@ job "linstor-satellite" {
         memory = 256
       }
     }
+
+    # Resumes I/O and thaws file systems if the satellite's container is killed during a snapshot.
+    task "watchdog" {
+      driver = "docker"
+      config {
+        image        = "holdfast-satellite:dev"
+        args         = ["watchdog"]
+        privileged   = true
+        network_mode = "host"
+      }
+      volume_mount {
+        volume      = "dev"
+        destination = "/dev"
+      }
+      volume_mount {
+        volume      = "linstor"
+        destination = "/var/lib/linstor.d"
+      }
+      resources {
+        cpu    = 20
+        memory = 256
+      }
+    }
   }
 }

@@ -91,7 +91,7 @@ func newHost(t *testing.T) *host {
 		Disks:         osHost,
 		OpenRemote:    openStore,
 		HookDir:       hookDir,
-		StartWatchdog: oshost.StartWatchdog,
+		StartWatchdog: oshost.Helpers{}.StartWatchdog,
 		Freezer:       oshost.Freezer{Dir: t.TempDir()},
 		StateDir:      t.TempDir(),
 		Providers:     all.Providers(),

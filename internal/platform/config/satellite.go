@@ -152,6 +152,7 @@ func (s *Satellite) Usage(w io.Writer) {
        holdfast-satellite status|join|leave ... [options]
        holdfast-satellite check [--device PATH] [--controller] [--json]
        holdfast-satellite reactor COMMAND ...
+       holdfast-satellite watchdog [options]
        holdfast-satellite config show [--json] [options]
 
 `)

@@ -23,7 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	runAsFreezeHelper()
+	runAsHelper()
 	goleak.VerifyTestMain(m)
 }
 

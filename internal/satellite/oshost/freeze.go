@@ -4,17 +4,14 @@ package oshost
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -33,6 +30,8 @@ type Freezer struct {
 	// Dir contains a record file for each device that may be frozen, so that the device can be thawed if the
 	// helper is killed.
 	Dir string
+	// Helpers starts the helper processes.
+	Helpers Helpers
 }
 
 // Freeze syncs and freezes the file system on a block device for at most limit. It returns a nil thaw
@@ -44,14 +43,11 @@ func (f Freezer) Freeze(
 	if err != nil || fileSystemOf(name) == "" || isLogicalVolume(name) {
 		return nil, err
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("cannot find the freeze helper: %w", err)
-	}
-	h, err := startHelper(exec.Command(self, FreezeCommand, filepath.Join(f.Dir, name), limit.String()))
+	p, err := f.Helpers.start(FreezeCommand, filepath.Join(f.Dir, name), limit.String())
 	if err != nil {
 		return nil, fmt.Errorf("cannot start the freeze helper: %w", err)
 	}
+	h := watchFreeze(p)
 	select {
 	case <-h.frozen:
 		return h.release, nil
@@ -101,45 +97,30 @@ func thawRecorded(record string) error {
 	return root.thaw(record)
 }
 
-// helper is a running freeze helper.
-type helper struct {
+// freezeHelper is the state of a process that runs RunFreeze.
+type freezeHelper struct {
 	stdin          io.Closer
 	frozen, exited chan struct{}
 	// err is valid once exited is closed.
 	err error
 }
 
-func startHelper(cmd *exec.Cmd) (*helper, error) {
-	// A signal to the satellite's process group must not reach the helper.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	h := &helper{stdin: stdin, frozen: make(chan struct{}), exited: make(chan struct{})}
+func watchFreeze(p helperProcess) *freezeHelper {
+	h := &freezeHelper{stdin: p.stdin, frozen: make(chan struct{}), exited: make(chan struct{})}
 	go func() {
 		defer close(h.exited)
-		if line, _ := bufio.NewReader(stdout).ReadString('\n'); line == frozenLine {
+		if line, _ := bufio.NewReader(p.stdout).ReadString('\n'); line == frozenLine {
 			close(h.frozen)
 		}
-		if err := cmd.Wait(); err != nil {
-			h.err = fmt.Errorf("freeze helper: %w: %s", err, strings.TrimSpace(stderr.String()))
+		if err := p.wait(); err != nil {
+			h.err = fmt.Errorf("freeze helper: %w", err)
 		}
 	}()
-	return h, nil
+	return h
 }
 
 // release tells the helper to thaw and waits for it to exit. It may be called more than once.
-func (h *helper) release(ctx context.Context) error {
+func (h *freezeHelper) release(ctx context.Context) error {
 	_ = h.stdin.Close() // fails if already closed
 	select {
 	case <-h.exited:

@@ -5,7 +5,6 @@ package oshost
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,18 +16,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
-
-// runAsFreezeHelper runs the freeze helper and exits if Freezer started the test binary.
-func runAsFreezeHelper() {
-	if len(os.Args) < 2 || os.Args[1] != FreezeCommand {
-		return
-	}
-	if err := RunFreeze(os.Args[2:], os.Stdin, os.Stdout); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
-}
 
 // testFS is a real file system on a loop device.
 type testFS struct {
@@ -140,10 +127,11 @@ func TestFreezeAlwaysThaws(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m, f := mount(t, "ext4", "rw"), Freezer{Dir: t.TempDir()}
 			cmd := exec.Command(os.Args[0], FreezeCommand, filepath.Join(f.Dir, filepath.Base(m.device)), tt.limit)
-			h, err := startHelper(cmd)
+			p, err := startHelper(cmd)
 			if err != nil {
 				t.Fatal(err)
 			}
+			h := watchFreeze(p)
 			defer func() { _ = h.release(context.Background()) }()
 			if tt.signal != nil {
 				<-h.frozen

@@ -9,10 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -35,34 +32,24 @@ const releasedLine = "released\n"
 
 // StartWatchdog starts a watchdog process that runs cmds after the given time, or immediately if the calling
 // process dies before it calls stop. This ensures that I/O that was suspended for a snapshot resumes.
-func StartWatchdog(after time.Duration, cmds []hostio.Cmd) (stop func(), err error) {
-	self, err := os.Executable()
+func (h Helpers) StartWatchdog(after time.Duration, cmds []hostio.Cmd) (stop func(), err error) {
+	p, err := h.start(WatchdogCommand)
 	if err != nil {
-		return nil, fmt.Errorf("cannot find the satellite's executable: %w", err)
-	}
-	p := exec.Command(self, WatchdogCommand)
-	// A signal to the satellite's process group must not reach the watchdog.
-	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	in, err := p.StdinPipe()
-	if err != nil {
-		return nil, fmt.Errorf("cannot create a pipe to the I/O watchdog: %w", err)
-	}
-	if err := p.Start(); err != nil {
 		return nil, fmt.Errorf("cannot start the I/O watchdog: %w", err)
 	}
 	request := watchdogRequest{AfterMS: after.Milliseconds()}
 	for _, c := range cmds {
 		request.Argvs, request.Timeout = append(request.Argvs, c.Argv), max(request.Timeout, c.Timeout)
 	}
-	if err := json.NewEncoder(in).Encode(request); err != nil {
+	if err := json.NewEncoder(p.stdin).Encode(request); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot send the commands to the I/O watchdog: %w",
-			err), in.Close(), p.Wait())
+			err), p.stdin.Close(), p.wait())
 	}
 	return func() {
 		// Errors are ignored: a watchdog that has exited has already run the commands.
-		_, _ = io.WriteString(in, releasedLine)
-		_ = in.Close()
-		_ = p.Wait()
+		_, _ = io.WriteString(p.stdin, releasedLine)
+		_ = p.stdin.Close()
+		_ = p.wait()
 	}, nil
 }
 

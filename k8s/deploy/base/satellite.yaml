@@ -10,6 +10,8 @@ spec:
       app.kubernetes.io/component: linstor-satellite
   template:
     metadata:
+      annotations:
+        kubectl.kubernetes.io/default-container: linstor-satellite
       labels:
         app.kubernetes.io/component: linstor-satellite
     spec:
@@ -79,6 +81,20 @@ spec:
         - {name: var-lib-linstor-d, mountPath: /var/lib/linstor.d}
         - {name: var-lib-drbd, mountPath: /var/lib/drbd}
         - {name: pools, mountPath: /var/lib/linstor-pools, mountPropagation: HostToContainer}
+      # Resumes I/O and thaws file systems if the satellite's container is killed during a snapshot.
+      - name: watchdog
+        image: holdfast-satellite:dev
+        args: [watchdog]
+        env:
+        - name: HOLDFAST_SATELLITE_STATE_DIRECTORY
+          value: /var/lib/linstor.d/holdfast-satellite
+        resources:
+          requests: {cpu: 10m, memory: 16Mi}
+        securityContext:
+          privileged: true
+        volumeMounts:
+        - {name: dev, mountPath: /dev}
+        - {name: var-lib-linstor-d, mountPath: /var/lib/linstor.d}
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
       - {key: drbd.linbit.com/force-io-error, effect: NoSchedule}

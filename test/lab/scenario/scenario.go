@@ -132,6 +132,7 @@ func snapshotScenarios(drbd []string) []Scenario {
 			Run: copiesBetweenNodes},
 		{Name: "snapshots/follow-evacuation", Modules: drbd, Binaries: true, Run: snapshotFollowsEvacuation},
 		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
+		{Name: "snapshots/container-killed", Modules: drbd, Binaries: true, Run: containerKilledInSnapshot},
 	}
 }
 

@@ -14,6 +14,7 @@ func adaptPod(u *unstructured.Unstructured) {
 	if pod, ok := spec.(object); ok {
 		mergeRegistrarIntoDriver(pod)
 		dropModulesMount(pod)
+		alignWatchdog(pod)
 	}
 }
 
@@ -47,6 +48,20 @@ func dropModulesMount(pod object) {
 	const volume = "lib-modules"
 	if c := findByName(pod["containers"], satelliteName); c != nil && findByName(pod["volumes"], volume) == nil {
 		c["volumeMounts"] = removeByName(c["volumeMounts"], volume)
+	}
+}
+
+// alignWatchdog applies patches of the satellite's container to the watchdog, which must find the same state
+// directory, tools and snapshot hooks.
+func alignWatchdog(pod object) {
+	satellite, watchdog := findByName(pod["containers"], satelliteName), findByName(pod["containers"], "watchdog")
+	if satellite == nil || watchdog == nil {
+		return
+	}
+	for _, field := range []string{"image", "imagePullPolicy", "env", "envFrom", "volumeMounts", "securityContext"} {
+		if value, ok := satellite[field]; ok {
+			watchdog[field] = value
+		}
 	}
 }
 

@@ -70,6 +70,20 @@ func TestTalosPatch(t *testing.T) {
 	checkPods(t, all)
 }
 
+func TestWatchdogFollowsSatellitePatches(t *testing.T) {
+	s := &v1.LinstorSatelliteSpec{}
+	s.Patches = []v1.Patch{templatePatch("DaemonSet", satelliteName, []byte(`{spec: {
+  containers: [{name: linstor-satellite, image: example.com/own, volumeMounts: [{name: hooks, mountPath: /own-hooks}]}],
+  volumes: [{name: hooks, configMap: {name: hooks}}]}}`))}
+	all, err := RenderSatellite(testSettings(), "n1", s, nil)
+	got := toYAML(t, all, err)
+	for _, want := range []string{"example.com/own", "/own-hooks"} {
+		if strings.Count(got, want) != 2 {
+			t.Errorf("want %q in both containers of\n%s", want, got)
+		}
+	}
+}
+
 func TestLoaderByOperatingSystem(t *testing.T) {
 	for _, tt := range []struct{ osImage, how, want string }{
 		{"Debian GNU/Linux 12 (bookworm)", "compile", "drbd9-bookworm:"},

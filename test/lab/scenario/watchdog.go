@@ -1,0 +1,38 @@
+package scenario
+
+import (
+	"context"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// containerKilledInSnapshot kills a satellite and its children while the file system is frozen and I/O is suspended.
+// The watchdog service must let the writes continue, although the satellite does not return.
+func containerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.allowSlowSnapshots(ctx, t)
+	c.runCLI(ctx, t, "resource-group", "spawn-resources", threeReplicaGroup, "vol", "100M")
+	primary := l.Node(2)
+	mustShell(ctx, t, primary, `lvcreate=$(command -v lvcreate); rm $lvcreate
+cat >$lvcreate <<'END'
+#!/bin/sh
+drbdsetup status vol >/run/at-kill
+ls /var/lib/holdfast-satellite/frozen >>/run/at-kill
+kill -STOP $PPID
+kill -KILL $(pgrep -P $PPID | grep -vx $$) $PPID
+END
+chmod +x $lvcreate`)
+	_, err := primary.Daemon(ctx, "watchdog", nil, vm.BinarySatellite, "watchdog")
+	noError(t, err)
+	c.startLoad(ctx, t, primary, "vol")
+	if _, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut"); err == nil {
+		t.Error("snapshot create succeeded although a satellite was killed")
+	}
+	mustShell(ctx, t, primary, "cat /run/at-kill >&2; grep -q suspended:user /run/at-kill && grep -q ^drbd /run/at-kill")
+	c.awaitWrites(ctx, t, primary)
+	c.stopLoad(ctx, t, primary)
+	for _, n := range l.Nodes() {
+		c.verifyLoad(ctx, t, n, "vol")
+	}
+}
