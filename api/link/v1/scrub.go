@@ -33,8 +33,8 @@ type ScrubReport struct {
 	Digest *DigestReport `json:"digest,omitempty"`
 }
 
-// LostMarks reports that out-of-sync marks have vanished in a reconnect without a resync, so that peers may have
-// missed writes although they are UpToDate.
+// LostMarks reports that peers may have missed writes although they are UpToDate, for example because out-of-sync
+// marks have vanished in a reconnect without a resync.
 type LostMarks struct {
 	// ID changes with each occurrence.
 	ID string `json:"id"`

@@ -236,6 +236,7 @@ func zoneScenarios(drbd []string) []Scenario {
 		{Name: "failures/zone-partition", Nodes: 4, Modules: drbd, Binaries: true, Run: zonePartition},
 		{Name: "failures/diskless-votes", Nodes: 4, Modules: drbd, Binaries: true, Run: disklessVotes},
 		{Name: "failures/resync-under-client", Modules: drbd, Binaries: true, Run: resyncUnderClient},
+		{Name: "failures/resync-by-hand", Modules: drbd, Binaries: true, Run: resyncByHand},
 		{Name: "failures/two-nodes", Modules: drbd, Binaries: true, Run: twoNodes},
 		{Name: "failures/addition-and-eviction", Nodes: 4, Modules: drbd, Binaries: true, Run: failureBeforeAddition},
 	}

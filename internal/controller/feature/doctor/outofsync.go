@@ -28,7 +28,7 @@ func outOfSyncFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	}
 	for _, node := range d.UnverifiedNodes() {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorOutOfSync, Nodes: []string{node}, Advice: scrub,
-			Message: "The replica on " + node + " may have missed writes: DRBD cleared their marks without a resync."})
+			Message: "The replica on " + node + " may have missed writes that DRBD has not resynced."})
 	}
 	for _, m := range replica.OutOfSyncPairs(w, d.Name, (*model.World).Online) {
 		f := v1.DoctorFinding{Kind: v1.DoctorOutOfSync, Nodes: []string{m.A.Node, m.B.Node}, OutOfSyncKiB: &m.KiB}

@@ -36,6 +36,7 @@ type Layer struct {
 	forgetRequests forgetRequests
 	marks          map[markedVolume]markHistory
 	returning      quorumReturn
+	resyncEnds     resyncEnds
 	// lostMarks and resyncStamps are keyed by resource name. The latter is nil while no events are received.
 	lostMarks    map[string]link.LostMarks
 	resyncStamps map[string]string
@@ -63,7 +64,8 @@ var (
 func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
 		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
-		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{}}
+		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
+		resyncEnds: resyncEnds{unchecked: map[markedVolume]bool{}, reported: map[markedVolume]string{}}}
 }
 
 // Kind returns v1.LayerTypeDrbd.

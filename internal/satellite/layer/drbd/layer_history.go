@@ -26,6 +26,7 @@ func (l *Layer) observeHistory(line string) {
 	}
 	l.observeMarks(e)
 	l.observeReturn(e)
+	l.resyncEnds.observe(e)
 }
 
 // setWatching records whether events are being received. Without them, any replica may be resynced unnoticed.

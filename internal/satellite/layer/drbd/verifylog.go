@@ -25,10 +25,15 @@ func kernelLog(ctx context.Context, h hostio.Host) (string, error) {
 	return string(r.Stdout), nil
 }
 
+// logPrefix returns the text with which the kernel starts its messages about one volume and peer.
+func logPrefix(s *State, at peerVolume) string {
+	return fmt.Sprintf("drbd %s/%d drbd%d %s: ",
+		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)
+}
+
 // parseVerifyLog evaluates the log lines about one volume and peer of a resource.
 func parseVerifyLog(log string, s *State, at peerVolume) verifyLog {
-	prefix := fmt.Sprintf("drbd %s/%d drbd%d %s: ",
-		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)
+	prefix := logPrefix(s, at)
 	var out verifyLog
 	foundDifference := false
 	for line := range strings.Lines(log) {

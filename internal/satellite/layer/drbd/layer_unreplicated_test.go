@@ -1,0 +1,49 @@
+package drbd
+
+import (
+	"context"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// loggingHost responds to every command with a kernel log.
+type loggingHost struct {
+	hostio.Host
+	log string
+}
+
+func (h loggingHost) Run(context.Context, hostio.Cmd) (hostio.Result, error) {
+	return hostio.Result{Stdout: []byte(h.log)}, nil
+}
+
+func TestUnreplicatedResyncIsReportedOnce(t *testing.T) {
+	const (
+		n2      = "\n[   91.5] drbd db/0 drbd1000 n2: "
+		n3      = "\n[   91.5] drbd db/0 drbd1000 n3: "
+		ended   = "pdsk( Inconsistent -> UpToDate ) "
+		enabled = "replication( no -> yes ) "
+	)
+	for name, tt := range map[string]struct {
+		role, log string
+		want      bool
+	}{
+		"enabled by the end of the resync": {"Primary", n3 + ended + enabled, true},
+		"enabled in time":                  {"Primary", n3 + enabled + n3 + ended, false},
+		"another peer":                     {"Primary", n2 + ended + enabled, false},
+		"disconnected":                     {"Primary", n3 + "pdsk( Inconsistent -> DUnknown ) " + enabled, false},
+		"tiebreaker":                       {"Secondary", n3 + ended + enabled, false},
+	} {
+		l := New()
+		states := map[string]State{"db": {Name: "db", Role: tt.role, Connections: map[int]Link{2: {Name: "n3"}},
+			Devices: map[int]Device{0: {Minor: 1000, Disk: "Diskless"}}}}
+		for _, want := range []bool{tt.want, false} {
+			clear(l.lostMarks)
+			l.observeHistory("change peer-device name:db peer-node-id:2 conn-name:n3 volume:0 peer-disk:UpToDate")
+			l.findUnreplicatedResyncs(t.Context(), loggingHost{log: tt.log}, states)
+			if got := l.reportLostMarks("db"); (got != nil) != want {
+				t.Errorf("%s: got %+v, want a report: %t", name, got, want)
+			}
+		}
+	}
+}
