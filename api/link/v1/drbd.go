@@ -216,6 +216,8 @@ type DRBDReport struct {
 	// Adjusting reports that the configuration is still being applied, which connects all peers. A StandAlone
 	// connection during that time does not indicate a split brain.
 	Adjusting bool `json:"adjusting,omitempty"`
+	// SuspendedForSnapshot is set if the reason "user" may stem from a snapshot that is within its time limit.
+	SuspendedForSnapshot bool `json:"suspended_for_snapshot,omitempty"`
 	// AwaitsPeer reports that the node cannot be promoted until one of DRBD.AwaitPeers has connected.
 	AwaitsPeer bool `json:"awaits_peer,omitempty"`
 	// Stalled reports that a handshake or resync makes no progress.

@@ -130,6 +130,8 @@ type workItem struct {
 	shortage error
 	// rescanAfter is that of the last plan. Only the worker of the current pass uses it.
 	rescanAfter time.Duration
+	// resumeBy is when the last snapshot has to have resumed I/O.
+	resumeBy time.Time
 }
 
 func (it *workItem) stopTimer() {

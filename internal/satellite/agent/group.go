@@ -213,6 +213,7 @@ func (sn *snapshotter) suspendGroup(ctx context.Context, c link.SnapshotRequest)
 	for _, resource := range c.Resources {
 		if it, ok := sn.agent.items[resource]; ok && !it.forgotten {
 			targets = append(targets, sn.suspendTargets(it.spec)...)
+			it.resumeBy = time.Now().Add(limit)
 		}
 	}
 	for _, target := range targets {

@@ -50,6 +50,7 @@ func (a *Agent) reconcile(
 		if attachOnly {
 			p.restrictToAttach()
 		}
+		a.snapshots.explainSuspension(it, p)
 		it.rescanAfter = p.rescanAfter
 		a.copies.offerSnapshots(it, p)
 		a.digests.runDigest(it, p)

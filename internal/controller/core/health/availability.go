@@ -102,7 +102,7 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 			continue
 		}
 		reasons := m.ioBlockReasons()
-		if len(reasons) == 0 || (slices.Equal(reasons, []string{"user"}) && isTakingSnapshot(w, d)) {
+		if len(reasons) == 0 || (slices.Equal(reasons, []string{"user"}) && m.isTakingSnapshot(w, d)) {
 			writable = true
 			continue
 		}
@@ -122,13 +122,13 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 // isLinkOverdue reports whether an online replica has been disconnected from a peer for too long.
 func (m member) isLinkOverdue() bool { return m.isReporting() && m.status.LinkDownOverdue }
 
-func isTakingSnapshot(w *model.World, d *model.Definition) bool {
+func (m member) isTakingSnapshot(w *model.World, d *model.Definition) bool {
 	for s := range w.Snapshots.Under(d.Name) {
 		if s.Group != "" {
 			return true
 		}
 	}
-	return false
+	return m.status.DRBD.SuspendedForSnapshot
 }
 
 // disconnectedNodes returns the online nodes that have no connection to an online peer. Offline nodes and
