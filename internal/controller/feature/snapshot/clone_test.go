@@ -200,6 +200,43 @@ func TestCloneIsCompleteOnlyWithAllReplicas(t *testing.T) {
 	})
 }
 
+func TestCloneIsCompleteOnlyWithTiebreaker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.Close()
+		c.WrapHost = func(n *cluster.Node, h hostio.Host) hostio.Host {
+			if n.Name == "n3" {
+				return slowTiebreakerHost{h.(*simhost.Process)}
+			}
+			return h
+		}
+		c.StartWithDRBD(3)
+		c.DefineResource("aa", nil)
+		c.Must("POST", "/v1/resource-definitions/aa/resources",
+			[]v1.ResourceCreate{clustertest.ReplicaRequest("n1", "pool"), clustertest.ReplicaRequest("n2", "pool")})
+		c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
+		const path = "/v1/resource-definitions/aa/clone"
+		go c.Call("POST", path, v1.ResourceDefinitionCloneRequest{Name: "copy"}) // the response waits for the nodes
+		clustertest.Await(t, "a complete clone", func() bool {
+			_, body := c.Call("GET", path+"/copy", nil)
+			return strings.Contains(string(body), `"COMPLETE"`)
+		})
+		if r, ok := c.World().Resources.Get("copy", "n3"); !ok || r.Created == nil {
+			t.Errorf("the tiebreaker has not been created: %+v", r)
+		}
+	})
+}
+
+// slowTiebreakerHost takes seconds to bring up the resource "copy".
+type slowTiebreakerHost struct{ *simhost.Process }
+
+func (h slowTiebreakerHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if slices.Contains(c.Argv, "adjust") && slices.Contains(c.Argv, "copy") {
+		time.Sleep(3 * time.Second) // simulated time
+	}
+	return h.Process.Run(ctx, c)
+}
+
 // slowCloneHost takes minutes to attach the disk of the resource "copy".
 type slowCloneHost struct{ *simhost.Process }
 
