@@ -50,3 +50,25 @@ func TestSnapshotPrepareTimeoutFollowsMaxPause(t *testing.T) {
 		})
 	}
 }
+
+func TestSnapshotHeartbeatFollowsMaxPause(t *testing.T) {
+	for maxPause, want := range map[string]int{"10": 500, "30": 201} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.NewSnapshotFixture(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+				return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {},
+					Reject: func(phase wire.SnapshotPhase) error {
+						if phase == wire.SnapshotKeepSuspended || phase == wire.SnapshotTake {
+							time.Sleep(4 * time.Second) // simulated time
+						}
+						return nil
+					}}
+			})
+			defer c.Close()
+			c.Must("PUT", "/v1/resource-definitions/aa",
+				v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Snapshot/MaxPause": maxPause}})
+			if got, body := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"}); got != want {
+				t.Errorf("with %s seconds, got %d, want %d: %s", maxPause, got, want, body)
+			}
+		})
+	}
+}

@@ -36,16 +36,16 @@ const (
 	keyMaxPause     = "Snapshot/MaxPause"
 	defaultMaxPause = 10 * time.Second
 	// heartbeatTimeout is how long writes stay suspended without a heartbeat from the controller, which sends
-	// one every heartbeatInterval.
+	// one every heartbeatInterval. Both are scaled.
 	heartbeatTimeout  = 3 * time.Second
 	heartbeatInterval = 200 * time.Millisecond
 	// groupTimeout limits the time for a group, starting when writes are suspended.
 	groupTimeout = 2 * time.Minute
-	// minPrepareTimeout is the minimum time that nodes get to scan their pools and plan their steps.
-	minPrepareTimeout = 2 * defaultMaxPause
+	// prepareTimeout is the time that nodes get to scan their pools twice and plan their steps. It is scaled.
+	prepareTimeout = 2 * defaultMaxPause
 	// copyTimeout replaces the timeout of the preparation if the nodes must also copy all data of a volume.
 	copyTimeout = 24 * time.Hour
-	// ackTimeout is how long satellites may take to acknowledge the new snapshots.
+	// ackTimeout is how long satellites may take to acknowledge the new snapshots. It is scaled.
 	ackTimeout = 15 * time.Second
 )
 
@@ -157,12 +157,19 @@ func maxPause(w *model.World, group string) time.Duration {
 	return cmp.Or(out, defaultMaxPause)
 }
 
+// scaled extends a timeout by the factor by which the user has raised the pause limit. A node that needs longer to take
+// a snapshot also needs longer to respond.
+func scaled(timeout, pause time.Duration) time.Duration {
+	return time.Duration(float64(timeout) * max(pause, defaultMaxPause).Seconds() / defaultMaxPause.Seconds())
+}
+
 // pauseExpiredError explains why writes were resumed before all parts were taken.
 func pauseExpiredError(waited, limit time.Duration) error {
 	f := apierror.New(v1.FailUnknownError, "The snapshot was not created.")
 	if waited < limit {
 		return f.Because("a node received no heartbeat from the controller for %s and resumed writes",
-			heartbeatTimeout).Fix("Run the command again when the nodes are less busy.")
+			scaled(heartbeatTimeout, limit)).
+			Fix("Run the command again when the nodes are less busy, or raise %s.", keyMaxPause)
 	}
 	return f.Because("snapshotting all of its volumes took more than %s, the limit for suspending writes", limit).
 		Fix("Run the command again when the nodes are less busy, or raise the limit with 'resource-definition "+
@@ -172,9 +179,7 @@ func pauseExpiredError(waited, limit time.Duration) error {
 // prepare has the nodes plan their steps and copy the volumes that cannot share blocks with a snapshot.
 func (t *Taker) prepare(ctx context.Context, group string, nodes map[string][]string) (phaseResult, error) {
 	w := t.cfg.Engine.World()
-	// A node with slow storage tools needs a higher MaxPause. The preparation scans the node twice, so its
-	// timeout grows accordingly.
-	timeout := max(minPrepareTimeout, 2*maxPause(w, group))
+	timeout := scaled(prepareTimeout, maxPause(w, group))
 	if needsFullCopy(w, group) {
 		timeout = copyTimeout
 	}
@@ -218,7 +223,7 @@ func (t *Taker) startHeartbeat(ctx context.Context, group string, nodes map[stri
 	var wg sync.WaitGroup
 	for node := range nodes {
 		wg.Go(func() {
-			tick := time.NewTicker(heartbeatInterval)
+			tick := time.NewTicker(scaled(heartbeatInterval, maxPause(t.cfg.Engine.World(), group)))
 			defer tick.Stop()
 			for {
 				select {
@@ -240,7 +245,8 @@ func (t *Taker) startHeartbeat(ctx context.Context, group string, nodes map[stri
 
 // awaitAcknowledged waits until all participating satellites have acknowledged the snapshots.
 func (t *Taker) awaitAcknowledged(ctx context.Context, group string) error {
-	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
+	timeout := scaled(ackTimeout, maxPause(t.cfg.Engine.World(), group))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := t.cfg.Engine.Await(ctx, func(w *model.World) bool {
 		return len(snapshotting.UnacknowledgedNodes(w, group)) == 0
@@ -250,7 +256,7 @@ func (t *Taker) awaitAcknowledged(ctx context.Context, group string) error {
 	}
 	missing := snapshotting.UnacknowledgedNodes(t.cfg.Engine.World(), group)
 	return apierror.New(v1.FailNotConnected, "The snapshot was not created.").
-		Because("the satellites on %s did not respond within %s", strings.Join(missing, ", "), ackTimeout).
+		Because("the satellites on %s did not respond within %s", strings.Join(missing, ", "), timeout).
 		Fix("See 'node list'. Take the snapshot on the other nodes only, " +
 			"or run the command again when these nodes respond.")
 }
@@ -334,7 +340,7 @@ func (t *Taker) runPhase(
 				Resources:     resources,
 				LimitMS:       pause.Milliseconds(),
 				HookTimeoutMS: hookTimeout(t.cfg.Engine.World(), group).Milliseconds(),
-				SilenceMS:     heartbeatTimeout.Milliseconds(),
+				SilenceMS:     scaled(heartbeatTimeout, pause).Milliseconds(),
 			})
 			mu.Lock()
 			defer mu.Unlock()
