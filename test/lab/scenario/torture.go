@@ -107,7 +107,12 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	for _, n := range c.lab.Nodes() {
 		names = append(names, n.Name())
 	}
-	return torture.Testbed{API: api, Nodes: names, Replicated: true, Timeout: 5 * time.Minute,
+	timeout := 5 * time.Minute
+	if c.lab.Emulated() {
+		// With four emulated VMs on two cores, a copy that two faults interrupt makes steady progress for six minutes.
+		timeout *= 2
+	}
+	return torture.Testbed{API: api, Nodes: names, Replicated: true, Timeout: timeout,
 		Faults: c.tortureFaults(names), Leftovers: c.leftovers,
 		DeadDisk: torture.Fault{Name: "dead disk", Nodes: names[1:], Inject: c.pullDataDisk},
 		Connect: func(token string) (*client.Client, error) {
