@@ -209,7 +209,7 @@ dist: build ## build an archive of the binaries, units and examples into dist/
 	tar -C . --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w --transform 'flags=rSH;s,^,holdfast-$(VERSION)/,' -cf - \
 	  LICENSE CHANGELOG.md $(BINARIES:%=bin/%) bin/linstor packaging/systemd/*.service packaging/examples packaging/monitoring docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
 
-docs: ## regenerate the reference, the man pages, the OpenAPI document and docs/compatibility.md
+docs: ## regenerate the client's methods, the reference, the man pages, the OpenAPI document and docs/compatibility.md
 	$(GO) test ./test/reference -run TestReference -update
 	$(GO) test ./internal/cli/all -run TestReference -update
 	$(GO) test ./test/guide -run TestGuide -update
