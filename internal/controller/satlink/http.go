@@ -168,11 +168,19 @@ func (p *httpPeer) Stats(ctx context.Context, req wire.StatsRequest) (wire.Stats
 }
 
 func (p *httpPeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
-	timeout := requestTimeout
+	return roundTrip[wire.SnapshotResponse](ctx, p, wire.PathSnapshot, c, snapshotTimeout(c))
+}
+
+// snapshotTimeout outlasts the limit that the node applies to a phase.
+func snapshotTimeout(c wire.SnapshotRequest) time.Duration {
+	limitMS := c.LimitMS
 	if c.Phase == wire.SnapshotPrepare {
-		timeout = 0 // preparing may copy data, so the caller sets the deadline
+		return 0 // preparing may copy data, so the caller sets the deadline
 	}
-	return roundTrip[wire.SnapshotResponse](ctx, p, wire.PathSnapshot, c, timeout)
+	if c.Phase == wire.SnapshotHooks || c.Phase == wire.SnapshotResume {
+		limitMS = max(limitMS, c.HookTimeoutMS)
+	}
+	return max(requestTimeout, time.Duration(limitMS)*time.Millisecond+requestTimeout/2)
 }
 
 func (p *httpPeer) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesResponse, error) {
