@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -131,7 +132,7 @@ func load(args []string) (*config.Satellite, error) {
 }
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
-	helpers := oshost.Helpers{Socket: watchdogSocket(s)}
+	helpers := oshost.Helpers{Socket: watchdogSocket(s), Owner: rand.Text(), Log: log}
 	cfg := server.Config{
 		Listen:        daemon.AdaptWildcard(s.Addr()),
 		Node:          s.Node,

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os/signal"
 	"path/filepath"
 	"syscall"
@@ -30,7 +31,8 @@ func runWatchdog(st daemon.Streams, args []string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	return helperExitCode(st, oshost.ServeHelpers(ctx, watchdogSocket(s), func(socket string) {
-		fmt.Fprintln(st.Out, "Listening on", socket)
+	log := slog.New(slog.NewTextHandler(st.Err, nil))
+	return helperExitCode(st, oshost.ServeHelpers(ctx, watchdogSocket(s), log, func(socket string) {
+		log.Info("watchdog is ready", "socket", socket)
 	}))
 }

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"log/slog"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -16,6 +18,10 @@ import (
 type Helpers struct {
 	// Socket is where ServeHelpers may be listening. If it is not, the helpers are children of the caller.
 	Socket string
+	// Owner is unique for each run of the satellite.
+	Owner string
+	// Log is required with Socket.
+	Log *slog.Logger
 }
 
 // helperProcess is a running helper.
@@ -27,8 +33,15 @@ type helperProcess struct {
 }
 
 func (h Helpers) start(args ...string) (helperProcess, error) {
-	if p, err := startServedHelper(h.Socket, args); err == nil {
-		return p, nil
+	if h.Socket == "" {
+		return startChildHelper(args)
+	}
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: h.Socket})
+	if err == nil {
+		return startServedHelper(conn, helperRequest{Owner: h.Owner, Args: args})
+	}
+	if _, statErr := os.Stat(h.Socket); statErr == nil {
+		h.Log.Warn("the watchdog service is not running; using a child process", "err", err)
 	}
 	return startChildHelper(args)
 }

@@ -10,36 +10,57 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 )
 
-// The server greets with one byte, and the client sends a line with the helper's arguments as JSON. The connection is
-// then the helper's standard input and output. After the exit, the server sends exitMarker and the error, if any.
+// The client sends a helperRequest as a line of JSON, and waits for the acknowledgment. The connection is then the
+// helper's standard input and output. After the exit, the server sends exitMarker and the error, if any.
 const (
-	greeting        = "+"
-	exitMarker      = "\x00"
-	greetingTimeout = time.Second
+	acknowledgment = "+"
+	exitMarker     = "\x00"
+	requestTimeout = 5 * time.Second
 )
+
+type helperRequest struct {
+	Owner string
+	Args  []string
+}
+
+type helperServer struct {
+	// mu guards owner, to whom all running watchdogs belong.
+	mu        sync.Mutex
+	owner     string
+	watchdogs sync.WaitGroup
+}
 
 // ServeHelpers starts helpers for the clients of a Unix socket. It runs beside a satellite in a container, whose own
 // children are killed together with it. When ctx ends, it waits for the running helpers.
-func ServeHelpers(ctx context.Context, socket string, onReady func(socket string)) error {
-	listener, err := listenPrivately(socket)
+func ServeHelpers(ctx context.Context, socket string, log *slog.Logger, onReady func(socket string)) error {
+	lock, err := claimSocket(socket)
 	if err != nil {
-		return fmt.Errorf("cannot listen on %s: %w", socket, err)
+		return fmt.Errorf("cannot use %s; is another watchdog running? %w", socket, err)
 	}
+	defer lock.Close()
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
+	if err != nil {
+		return fmt.Errorf("cannot listen: %w", err)
+	}
+	listener.SetUnlinkOnClose(false) // so that the satellite warns
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	onReady(socket)
+	var server helperServer
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		conn, err := listener.Accept()
+		conn, err := listener.AcceptUnix()
 		if errors.Is(err, net.ErrClosed) {
 			return nil
 		}
@@ -48,66 +69,87 @@ func ServeHelpers(ctx context.Context, socket string, onReady func(socket string
 		}
 		running.Go(func() {
 			defer conn.Close()
-			result := exitMarker
-			if err := serveHelper(conn); err != nil {
-				result += err.Error()
+			result, failure := exitMarker, server.serve(conn)
+			if failure != nil {
+				result += failure.Error()
 			}
-			_, _ = io.WriteString(conn, result) // fails if the satellite has died
+			if _, err := io.WriteString(conn, result); err != nil {
+				log.Warn("a snapshot helper has ended without its satellite", "err", failure)
+			}
 		})
 	}
 }
 
-// listenPrivately restricts the socket's directory to its owner, because a client can run any command.
-func listenPrivately(socket string) (*net.UnixListener, error) {
+// claimSocket removes a stale socket. It restricts the directory to its owner, because a client can run any command.
+func claimSocket(socket string) (lock *os.File, err error) {
 	dir := filepath.Dir(socket)
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Chmod(dir, 0o700), os.RemoveAll(socket)); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Chmod(dir, 0o700)); err != nil {
 		return nil, err
 	}
-	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
-	if err != nil {
+	if lock, err = lockRecord(socket + ".lock"); err != nil {
 		return nil, err
 	}
-	// By the time this server stops, the path may belong to its successor.
-	listener.SetUnlinkOnClose(false)
-	return listener, nil
+	if err := os.RemoveAll(socket); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
 }
 
-func serveHelper(conn net.Conn) error {
-	if _, err := io.WriteString(conn, greeting); err != nil {
+func (s *helperServer) serve(conn *net.UnixConn) error {
+	line, err := bufio.NewReader(conn).ReadBytes('\n')
+	if err != nil {
+		return fmt.Errorf("cannot read the request: %w", err)
+	}
+	var request helperRequest
+	if err := json.Unmarshal(line, &request); err != nil || len(request.Args) == 0 {
+		return errors.Join(errors.New("invalid request"), err)
+	}
+	if request.Args[0] == WatchdogCommand {
+		s.admitWatchdog(request.Owner)
+		defer s.watchdogs.Done()
+	}
+	if _, err := io.WriteString(conn, acknowledgment); err != nil {
 		return err
 	}
-	in := bufio.NewReader(conn)
-	line, err := in.ReadBytes('\n')
-	if err != nil {
-		return fmt.Errorf("cannot read the arguments: %w", err)
+	if !slices.Contains([]string{WatchdogCommand, FreezeCommand}, request.Args[0]) {
+		return fmt.Errorf("unknown helper %q", request.Args[0])
 	}
-	var args []string
-	if err := json.Unmarshal(line, &args); err != nil {
-		return fmt.Errorf("cannot parse the arguments: %w", err)
-	}
-	if len(args) == 0 || !slices.Contains([]string{WatchdogCommand, FreezeCommand}, args[0]) {
-		return fmt.Errorf("unknown helper %q", args)
-	}
-	p, err := startChildHelper(args)
-	if err != nil {
-		return err
-	}
-	// The copies fail if the satellite has died, which the helper learns from the end of its input.
-	go func() {
-		_, _ = io.Copy(p.stdin, in)
-		_ = p.stdin.Close()
-	}()
-	_, _ = io.Copy(conn, p.stdout)
-	return p.wait()
+	return runHelperOn(conn, request.Args)
 }
 
-func startServedHelper(socket string, args []string) (helperProcess, error) {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket})
-	if err != nil {
-		return helperProcess{}, err
+// admitWatchdog waits for the watchdogs of an earlier satellite, which would resume I/O during the new snapshot.
+func (s *helperServer) admitWatchdog(owner string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if owner != s.owner {
+		s.watchdogs.Wait()
+		s.owner = owner
 	}
-	if err := requestHelper(conn, args); err != nil {
-		return helperProcess{}, errors.Join(err, conn.Close())
+	s.watchdogs.Add(1)
+}
+
+// runHelperOn passes the connection itself. With a pipe, the helper would take the server's death for the satellite's,
+// and resume I/O too early.
+func runHelperOn(conn *net.UnixConn, args []string) error {
+	file, err := conn.File()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	var stderr bytes.Buffer
+	cmd := exec.Command("/proc/self/exe", args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = file, file, &stderr
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return nil
+}
+
+// startServedHelper fails if the server hangs, because its earlier watchdogs may still act.
+func startServedHelper(conn *net.UnixConn, request helperRequest) (helperProcess, error) {
+	if err := requestHelper(conn, request); err != nil {
+		return helperProcess{}, fmt.Errorf("the watchdog service hangs, or is still ending an earlier snapshot: %w",
+			errors.Join(err, conn.Close()))
 	}
 	var received bytes.Buffer
 	wait := func() error {
@@ -125,18 +167,17 @@ func startServedHelper(socket string, args []string) (helperProcess, error) {
 	return helperProcess{stdin: writeHalf{conn}, stdout: io.TeeReader(conn, &received), wait: wait}, nil
 }
 
-// requestHelper waits for the greeting first, so that a server that hangs starts no helper later.
-func requestHelper(conn net.Conn, args []string) error {
-	if err := conn.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
+func requestHelper(conn net.Conn, request helperRequest) error {
+	if err := conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
-	if _, err := io.ReadFull(conn, make([]byte, len(greeting))); err != nil {
+	if err := json.NewEncoder(conn).Encode(request); err != nil {
 		return err
 	}
-	if err := conn.SetDeadline(time.Time{}); err != nil {
+	if _, err := io.ReadFull(conn, make([]byte, len(acknowledgment))); err != nil {
 		return err
 	}
-	return json.NewEncoder(conn).Encode(args)
+	return conn.SetDeadline(time.Time{})
 }
 
 type writeHalf struct{ *net.UnixConn }

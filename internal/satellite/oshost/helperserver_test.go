@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -58,7 +60,7 @@ func serveHelpers(t *testing.T) (socket string, stop func()) {
 	t.Chdir(t.TempDir()) // the length of a socket's path is limited
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, done := make(chan string), make(chan error)
-	go func() { done <- ServeHelpers(ctx, "watchdog/socket", func(s string) { ready <- s }) }()
+	go func() { done <- ServeHelpers(ctx, "watchdog/socket", slog.Default(), func(s string) { ready <- s }) }()
 	select {
 	case socket = <-ready:
 	case err := <-done:
@@ -93,7 +95,7 @@ func TestServedHelperReportsFailure(t *testing.T) {
 	socket, stop := serveHelpers(t)
 	defer stop()
 	for command, want := range map[string]string{FreezeCommand: "requires the path", "leave": "unknown helper"} {
-		p, err := startServedHelper(socket, []string{command})
+		p, err := Helpers{Socket: socket}.start(command)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -107,7 +109,8 @@ func TestFreezeWithAndWithoutServer(t *testing.T) {
 	m := mount(t, "ext4", "rw")
 	socket, stop := serveHelpers(t)
 	freezeAndThaw := func() {
-		thaw, err := Freezer{Dir: t.TempDir(), Helpers: Helpers{socket}}.Freeze(t.Context(), m.device, time.Hour)
+		f := Freezer{Dir: t.TempDir(), Helpers: Helpers{Socket: socket, Log: slog.Default()}}
+		thaw, err := f.Freeze(t.Context(), m.device, time.Hour)
 		if thaw == nil {
 			t.Fatalf("not frozen: %v", err)
 		}
@@ -120,4 +123,28 @@ func TestFreezeWithAndWithoutServer(t *testing.T) {
 	freezeAndThaw()
 	stop()
 	freezeAndThaw()
+}
+
+func TestSecondServerIsRefused(t *testing.T) {
+	socket, stop := serveHelpers(t)
+	defer stop()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := ServeHelpers(ctx, socket, slog.Default(), func(string) { cancel() }); err == nil {
+		t.Error("a second server has taken the socket")
+	}
+}
+
+func TestNewSatelliteWaitsForEarlierWatchdogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s helperServer
+		s.admitWatchdog("old")
+		time.AfterFunc(time.Minute, s.watchdogs.Done)
+		start := time.Now()
+		s.admitWatchdog("new")
+		s.admitWatchdog("new")
+		if waited := time.Since(start); waited != time.Minute {
+			t.Errorf("waited for %s, want a minute", waited)
+		}
+	})
 }
