@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// The satellite turns drbd.ResyncWithoutReplication off, but a connection keeps the value with which it was established,
-// for example by LINSTOR or by hand. A peer can then become UpToDate while a diskless Primary still sends it no writes.
-// Only the Primary's kernel log shows that. The controller has such a peer compared.
+// The satellite turns drbd.ResyncWithoutReplication off, but a connection keeps the value with which it was made, for
+// example by LINSTOR or by hand. A resync can then miss writes of a diskless Primary. Only the kernel log shows that
+// the Primary has stopped replicating. The controller has such a peer compared.
 
 // resyncEnds tracks the peers that have become UpToDate.
 type resyncEnds struct {
@@ -43,8 +43,8 @@ func (l *Layer) takeResyncEnds(states map[string]State) []markedVolume {
 	})
 }
 
-// findUnreplicatedResyncs records the peers that got no writes until their resync had ended. If the kernel log cannot be
-// read, the next scan tries again.
+// findUnreplicatedResyncs records the peers that got no writes during their resync. If the kernel log cannot be read,
+// the next scan tries again.
 func (l *Layer) findUnreplicatedResyncs(ctx context.Context, h hostio.Host, states map[string]State) {
 	peers := l.takeResyncEnds(states)
 	if len(peers) == 0 {
@@ -69,12 +69,10 @@ func (l *Layer) findUnreplicatedResyncs(ctx context.Context, h hostio.Host, stat
 	}
 }
 
-// unreplicatedResyncs returns the log lines in which only the end of a resync enables replication, newest first.
+// unreplicatedResyncs returns the log lines about resyncs that have disabled replication, newest first.
 func unreplicatedResyncs(log string) (lines []string) {
 	for line := range strings.Lines(log) {
-		hasEnded := strings.Contains(line, "pdsk( Inconsistent -> UpToDate )") ||
-			strings.Contains(line, "pdsk( Inconsistent -> Outdated )")
-		if hasEnded && strings.Contains(line, " replication( no -> yes )") {
+		if strings.Contains(line, " replication( yes -> no )") {
 			lines = append(lines, line)
 		}
 	}

@@ -19,20 +19,19 @@ func (h loggingHost) Run(context.Context, hostio.Cmd) (hostio.Result, error) {
 
 func TestUnreplicatedResyncIsReportedOnce(t *testing.T) {
 	const (
-		n2      = "\n[   91.5] drbd db/0 drbd1000 n2: "
-		n3      = "\n[   91.5] drbd db/0 drbd1000 n3: "
-		ended   = "pdsk( Inconsistent -> UpToDate ) "
-		enabled = "replication( no -> yes ) "
+		n2       = "\n[   91.5] drbd db/0 drbd1000 n2: "
+		n3       = "\n[   91.5] drbd db/0 drbd1000 n3: "
+		resync   = "pdsk( Outdated -> Inconsistent ) resync-susp( no -> peer ) "
+		disabled = resync + "replication( yes -> no ) [peer-state]"
 	)
 	for name, tt := range map[string]struct {
 		role, log string
 		want      bool
 	}{
-		"enabled by the end of the resync": {"Primary", n3 + ended + enabled, true},
-		"enabled in time":                  {"Primary", n3 + enabled + n3 + ended, false},
-		"another peer":                     {"Primary", n2 + ended + enabled, false},
-		"disconnected":                     {"Primary", n3 + "pdsk( Inconsistent -> DUnknown ) " + enabled, false},
-		"tiebreaker":                       {"Secondary", n3 + ended + enabled, false},
+		"without replication": {"Primary", n3 + disabled, true},
+		"with replication":    {"Primary", n3 + resync, false},
+		"another peer":        {"Primary", n2 + disabled, false},
+		"tiebreaker":          {"Secondary", n3 + disabled, false},
 	} {
 		l := New()
 		states := map[string]State{"db": {Name: "db", Role: tt.role, Connections: map[int]Link{2: {Name: "n3"}},
