@@ -17,8 +17,5 @@ func runEBSHelper(st daemon.Streams, args []string) int {
 	if err == nil {
 		err = ec2.RunCommand(ctx, m, args, st.In, st.Out)
 	}
-	if err != nil {
-		return daemon.Fail(st.Err, 1, binaryName, err)
-	}
-	return daemon.ExitOK
+	return helperExitCode(st, err)
 }

@@ -50,8 +50,8 @@ func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
 		return helperExitCode(st, oshost.RunWatchdog(st.In, oshost.New())), true
 	case command == oshost.FreezeCommand:
 		return helperExitCode(st, oshost.RunFreeze(rest, st.In, st.Out)), true
-	case command == watchdogCommand:
-		return runWatchdog(st, rest), true
+	case command == oshost.WatchdogServiceCommand:
+		return oshost.RunWatchdogService(st, rest, load), true
 	case command == reactorCommand:
 		return runReactor(st, rest), true
 	case command == dockerCommand:
@@ -132,7 +132,7 @@ func load(args []string) (*config.Satellite, error) {
 }
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
-	helpers := oshost.Helpers{Socket: watchdogSocket(s), Owner: rand.Text(), Log: log}
+	helpers := oshost.Helpers{Socket: oshost.WatchdogSocket(s), Owner: rand.Text(), Log: log}
 	cfg := server.Config{
 		Listen:        daemon.AdaptWildcard(s.Addr()),
 		Node:          s.Node,

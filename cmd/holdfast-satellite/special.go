@@ -31,10 +31,7 @@ func runSpecial(st daemon.Streams, node string) int {
 			new(slog.LevelVar))
 		err = server.RunSpecial(ctx, l, node, version.Get().Number, log.With("node", node))
 	}
-	if err != nil {
-		return daemon.Fail(st.Err, 1, binaryName, err)
-	}
-	return daemon.ExitOK
+	return helperExitCode(st, err)
 }
 
 // runSPDKHelper manages the volumes of an SPDK target. The SPDK storage provider runs it as a subprocess.

@@ -1,4 +1,6 @@
-package main
+//go:build linux
+
+package oshost
 
 import (
 	"context"
@@ -11,17 +13,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
-	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 )
 
-const watchdogCommand = "watchdog"
+// WatchdogServiceCommand is the satellite's subcommand for RunWatchdogService.
+const WatchdogServiceCommand = "watchdog"
 
-func watchdogSocket(s *config.Satellite) string {
+// WatchdogSocket returns the path on which the watchdog service of a satellite listens.
+func WatchdogSocket(s *config.Satellite) string {
 	return filepath.Join(s.StateDir, "watchdog", "socket")
 }
 
-// runWatchdog serves the satellite that has the same state directory; see oshost.ServeHelpers.
-func runWatchdog(st daemon.Streams, args []string) int {
+// RunWatchdogService serves the satellite that has the same state directory; see ServeHelpers. It returns the exit
+// code.
+func RunWatchdogService(st daemon.Streams, args []string, load func([]string) (*config.Satellite, error)) int {
+	const binaryName = "holdfast-satellite"
 	s, err := load(args)
 	if err == nil && len(s.Args) > 0 {
 		err = &config.UsageError{Message: fmt.Sprintf("unexpected argument %q", s.Args[0])}
@@ -32,7 +37,9 @@ func runWatchdog(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	log := slog.New(slog.NewTextHandler(st.Err, nil))
-	return helperExitCode(st, oshost.ServeHelpers(ctx, watchdogSocket(s), log, func(socket string) {
-		log.Info("watchdog is ready", "socket", socket)
-	}))
+	onReady := func(socket string) { log.Info("watchdog is ready", "socket", socket) }
+	if err := ServeHelpers(ctx, WatchdogSocket(s), log, onReady); err != nil {
+		return daemon.Fail(st.Err, 1, binaryName, err)
+	}
+	return daemon.ExitOK
 }

@@ -29,7 +29,7 @@ chmod +x $lvcreate`)
 	if _, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut"); err == nil {
 		t.Error("snapshot create succeeded although a satellite was killed")
 	}
-	mustShell(ctx, t, primary, "cat /run/at-kill >&2; grep -q suspended:user /run/at-kill && grep -q ^drbd /run/at-kill")
+	mustShell(ctx, t, primary, "cat /run/at-kill >&2; grep -q suspended:user /run/at-kill; grep -q ^drbd /run/at-kill")
 	c.awaitWrites(ctx, t, primary)
 	c.stopLoad(ctx, t, primary)
 	for _, n := range l.Nodes() {

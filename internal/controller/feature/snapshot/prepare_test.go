@@ -66,7 +66,8 @@ func TestSnapshotHeartbeatFollowsMaxPause(t *testing.T) {
 			defer c.Close()
 			c.Must("PUT", "/v1/resource-definitions/aa",
 				v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Snapshot/MaxPause": maxPause}})
-			if got, body := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"}); got != want {
+			got, body := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+			if got != want {
 				t.Errorf("with %s seconds, got %d, want %d: %s", maxPause, got, want, body)
 			}
 		})
