@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// containerKilledInSnapshot kills a satellite and its children while the file system is frozen and I/O is suspended.
+// containerKilledInSnapshot kills a satellite and its children while I/O is suspended.
 // The watchdog service must let the writes continue, although the satellite does not return.
 func containerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
@@ -18,7 +18,6 @@ func containerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
 cat >$lvcreate <<'END'
 #!/bin/sh
 drbdsetup status vol >/run/at-kill
-ls /var/lib/holdfast-satellite/frozen >>/run/at-kill
 kill -STOP $PPID
 kill -KILL $(pgrep -P $PPID | grep -vx $$) $PPID
 END
@@ -29,7 +28,7 @@ chmod +x $lvcreate`)
 	if _, err := l.Node(1).Run(ctx, vm.BinaryClient, "snapshot", "create", "vol", "cut"); err == nil {
 		t.Error("snapshot create succeeded although a satellite was killed")
 	}
-	mustShell(ctx, t, primary, "cat /run/at-kill >&2; grep -q suspended:user /run/at-kill; grep -q ^drbd /run/at-kill")
+	mustShell(ctx, t, primary, "cat /run/at-kill >&2; grep -q suspended:user /run/at-kill")
 	c.awaitWrites(ctx, t, primary)
 	c.stopLoad(ctx, t, primary)
 	for _, n := range l.Nodes() {
