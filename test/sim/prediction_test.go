@@ -41,6 +41,29 @@ func TestPredictions(t *testing.T) {
 	}
 }
 
+// The tiebreaker must stay with the two remaining disks while the node of a failed disk is gone.
+func TestTiebreakerOutlastsFailedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.Close()
+		c.StartWithDRBD(5)
+		c.DefineResource("db", nil)
+		var replicas []v1.ResourceCreate
+		want := map[string]string{"n5": "Diskless"}
+		for _, node := range []string{"n1", "n2", "n3", "n4"} {
+			replicas, want[node] = append(replicas, clustertest.ReplicaRequest(node, "pool")), "UpToDate"
+		}
+		c.Must("POST", "/v1/resource-definitions/db/resources", replicas)
+		c.AwaitDisks("db", want)
+		c.PowerOff("n3")
+		c.Node("n4").DRBD.FailDisk("db", 0)
+		c.WriteData("n1", "before")
+		time.Sleep(15 * time.Second)
+		c.PowerOff("n4")
+		c.WriteData("n1", "after")
+	})
+}
+
 // trial is one failure of one cluster.
 type trial struct {
 	*clustertest.Cluster

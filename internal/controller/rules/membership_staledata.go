@@ -54,7 +54,34 @@ func possiblyStalePeersOfDiskless(w *model.World, r *model.Resource) []string {
 			out = append(out, peersIsolatedToProtectQuorum(o)...)
 		}
 	}
-	return slices.DeleteFunc(out, func(node string) bool { return model.Key(node) == model.Key(r.Node) })
+	return slices.DeleteFunc(out, func(node string) bool {
+		return model.Key(node) == model.Key(r.Node) || keepsQuorumWith(w, r, node)
+	})
+}
+
+// keepsQuorumWith reports whether a disk has quorum together with another UpToDate disk, and is still connected
+// to the diskless replica r. It has missed no write, and may lose quorum if r withdraws its vote.
+func keepsQuorumWith(w *model.World, r *model.Resource, node string) bool {
+	d, ok := w.Definitions.Get(r.Definition)
+	if !ok || slices.Contains(peersIsolatedToProtectQuorum(r), node) {
+		return false
+	}
+	if quorum, _ := w.Prop(d, replica.KeyQuorum); quorum != drbd.QuorumMajority {
+		return false
+	}
+	isCurrent, hasPartner := false, false
+	for _, o := range replica.Replicas(w, r.Definition) {
+		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
+		if !ok || !holdsData(o) || !replica.IsUpToDate(w, o) || !replica.ReportsQuorum(st) {
+			continue
+		}
+		if o.Node == node {
+			isCurrent = replica.IsConnected(w, o.Definition, node, r.Node)
+		} else if replica.IsConnected(w, o.Definition, node, o.Node) {
+			hasPartner = true
+		}
+	}
+	return isCurrent && hasPartner
 }
 
 // diskJustFailed reports whether, in this transaction, a disk that was attached is reported as failed, or
