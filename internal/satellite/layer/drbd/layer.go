@@ -65,7 +65,7 @@ func New(handlers ...string) *Layer {
 	return &Layer{handlers: append(toolopt.BuiltinHandlers(), handlers...), scrubRuns: map[string]scrubRun{},
 		marks: map[markedVolume]markHistory{}, lostMarks: map[string]link.LostMarks{},
 		blankVolumes: map[string]map[int]blankVolume{}, returning: quorumReturn{},
-		resyncEnds: resyncEnds{unchecked: map[markedVolume]bool{}, reported: map[markedVolume]string{}}}
+		resyncEnds: newResyncEnds()}
 }
 
 // Kind returns v1.LayerTypeDrbd.

@@ -21,14 +21,37 @@ type resyncEnds struct {
 	unchecked map[markedVolume]bool
 	// reported holds the last log line that has been reported for a peer.
 	reported map[markedVolume]string
+	// resynced holds the peers that have been Inconsistent since their last check.
+	resynced map[markedVolume]bool
+	// promoted holds the resources that have been Primary. They may be demoted before a resync ends.
+	promoted map[string]bool
 }
 
-// observe records the peer of an event if it is UpToDate.
+func newResyncEnds() resyncEnds {
+	return resyncEnds{unchecked: map[markedVolume]bool{}, reported: map[markedVolume]string{},
+		resynced: map[markedVolume]bool{}, promoted: map[string]bool{}}
+}
+
 func (r resyncEnds) observe(e Event) {
+	name := e.Fields["name"]
+	if e.Object == "resource" && e.Action == "destroy" {
+		delete(r.promoted, name)
+		maps.DeleteFunc(r.resynced, func(at markedVolume, _ bool) bool { return at.resource == name })
+	}
+	if e.Object == "resource" && e.Fields["role"] == drbd.RolePrimary {
+		r.promoted[name] = true
+	}
 	peer, peerErr := strconv.Atoi(e.Fields["peer-node-id"])
 	volume, volumeErr := strconv.Atoi(e.Fields["volume"])
-	if peerErr == nil && volumeErr == nil && e.Fields["peer-disk"] == drbd.DiskUpToDate {
-		r.unchecked[markedVolume{e.Fields["name"], peerVolume{peer, volume}}] = true
+	if peerErr != nil || volumeErr != nil {
+		return
+	}
+	at := markedVolume{name, peerVolume{peer, volume}}
+	switch e.Fields["peer-disk"] {
+	case drbd.DiskInconsistent:
+		r.resynced[at] = true
+	case drbd.DiskUpToDate:
+		r.unchecked[at] = true
 	}
 }
 
@@ -39,12 +62,13 @@ func (l *Layer) takeResyncEnds(states map[string]State) []markedVolume {
 	defer clear(l.resyncEnds.unchecked)
 	return slices.DeleteFunc(slices.Collect(maps.Keys(l.resyncEnds.unchecked)), func(at markedVolume) bool {
 		s := states[at.resource]
-		return s.Role != drbd.RolePrimary || s.Devices[at.volume].Disk != drbd.DiskDiskless
+		hasWritten := s.Role == drbd.RolePrimary || l.resyncEnds.promoted[at.resource]
+		return !hasWritten || s.Devices[at.volume].Disk != drbd.DiskDiskless
 	})
 }
 
 // findUnreplicatedResyncs records the peers that got no writes during their resync. If the kernel log cannot be read,
-// the next scan tries again.
+// every resync is suspect, and the next scan tries again for the other peers.
 func (l *Layer) findUnreplicatedResyncs(ctx context.Context, h hostio.Host, states map[string]State) {
 	peers := l.takeResyncEnds(states)
 	if len(peers) == 0 {
@@ -55,6 +79,12 @@ func (l *Layer) findUnreplicatedResyncs(ctx context.Context, h hostio.Host, stat
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, at := range peers {
+		wasResynced := l.resyncEnds.resynced[at]
+		delete(l.resyncEnds.resynced, at)
+		if err != nil && wasResynced {
+			l.addLostMarks(at)
+			continue
+		}
 		if err != nil {
 			l.resyncEnds.unchecked[at] = true
 			continue
