@@ -181,6 +181,7 @@ func New(cfg Config) *Agent {
 func (a *Agent) Run(ctx context.Context) {
 	go a.snapshots.thawAbandoned()
 	var wg sync.WaitGroup
+	a.snapshots.startAbandonedReleases(ctx, &wg)
 	wg.Go(func() { <-ctx.Done(); a.snapshots.expireAll() })
 	for range max(1, a.cfg.Workers) {
 		wg.Go(func() { a.runWorker(ctx, ctx) })

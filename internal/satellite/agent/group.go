@@ -28,6 +28,8 @@ type snapshotter struct {
 	groups map[string]*snapshotGroup
 	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
 	snapshotSteps map[string]int
+	// abandoned holds the files of an earlier satellite's releases that have not finished.
+	abandoned sync.Map
 }
 
 // snapshotGroup is this node's state for a set of snapshots that are taken at the same point in time.
@@ -41,6 +43,8 @@ type snapshotGroup struct {
 	// openDevices holds the device paths of the resources that are in use, by resource.
 	openDevices map[string][]string
 	hooks       snapshotHooks
+	// releaseFiles holds the paths of the stored releases.
+	releaseFiles []string
 	// thaws release the frozen file systems.
 	thaws []func(context.Context) error
 	// resume holds the commands that resume I/O. stopWatchdog stops the watchdog that runs them if the
@@ -220,18 +224,11 @@ func (sn *snapshotter) suspendGroup(ctx context.Context, c link.SnapshotRequest)
 		g.resume = append(g.resume, target.resume)
 	}
 	sn.agent.mu.Unlock()
-	if len(targets) > 0 && sn.agent.cfg.StartWatchdog != nil {
-		stop, err := sn.agent.cfg.StartWatchdog(limit, g.resume)
-		if err != nil {
-			return empty, apierror.New(v1.FailUnknownError, "Cannot suspend I/O for the snapshot.").
-				Because("cannot start the watchdog that resumes I/O if the satellite dies: %v", err).
+	if len(targets) > 0 {
+		if err := sn.guardSuspension(ctx, g, targets, limit); err != nil {
+			return empty, apierror.New(v1.FailUnknownError, "Cannot suspend I/O for the snapshot.").Because("%v", err).
 				Fix("Fix the cause on the node and run the command again.")
 		}
-		sn.agent.mu.Lock()
-		g.stopWatchdog = sync.OnceFunc(stop)
-		sn.agent.mu.Unlock()
-	}
-	if len(targets) > 0 {
 		sn.startTimers(g, c, time.Now())
 	}
 	eg, ctx := errgroup.WithContext(ctx)
@@ -312,6 +309,7 @@ func groupExpiredError() error {
 
 // suspendTarget is a resource together with the layer that can suspend its I/O.
 type suspendTarget struct {
+	kind            v1.LayerType
 	layer           layer.Suspender
 	spec            link.Resource
 	suspend, resume hostio.Cmd
@@ -325,7 +323,7 @@ func (sn *snapshotter) suspendTargets(spec link.Resource) []suspendTarget {
 			continue
 		}
 		if suspend, resume, ok := s.Suspend(&spec); ok {
-			out = append(out, suspendTarget{s, spec, suspend, resume})
+			out = append(out, suspendTarget{kind, s, spec, suspend, resume})
 		}
 	}
 	return out
@@ -541,6 +539,7 @@ func (sn *snapshotter) resumeIO(ctx context.Context, g *snapshotGroup) error {
 		return apierror.New(v1.FailUnknownError, "I/O is still suspended on this node.").Because("%v", resumeErr).
 			Fix("Run 'drbdsetup resume-io' on the node for each minor of the resource.")
 	}
+	sn.forgetReleases(ctx, g)
 	if thawErr != nil {
 		return apierror.New(v1.FailUnknownError, "A file system may still be frozen on this node.").
 			Because("%v", thawErr).

@@ -27,6 +27,8 @@ const (
 	hookNotApplicable = 3
 	// hookGrace is added to the time limits that enclose a hook, so that its own timeout takes effect first.
 	hookGrace = 5 * time.Second
+
+	stillPausedMessage = "An application may still be paused on this node."
 )
 
 // snapshotHooks is the state of the hooks of a snapshot group.
@@ -63,8 +65,12 @@ func (sn *snapshotter) findHooks(ctx context.Context, g *snapshotGroup) error {
 	if err != nil || len(g.hooks.paths) == 0 {
 		return err
 	}
-	// Hooks run as root, so no other user may be able to change them.
-	argv := slices.Concat([]string{"find", "-L", sn.agent.cfg.HookDir}, slices.Collect(maps.Values(g.hooks.paths)),
+	return sn.checkHookOwner(ctx, slices.Collect(maps.Values(g.hooks.paths))...)
+}
+
+// checkHookOwner fails if a user other than root can change one of the hooks, which run as root.
+func (sn *snapshotter) checkHookOwner(ctx context.Context, hooks ...string) error {
+	argv := slices.Concat([]string{"find", "-L", sn.agent.cfg.HookDir}, hooks,
 		[]string{"-maxdepth", "0", "!", "-uid", "0", "-o", "-perm", "/022"})
 	result, err := hostio.RunChecked(ctx, sn.agent.cfg.Host, hostio.Command(argv...))
 	if unsafe := strings.Fields(string(result.Stdout)); len(unsafe) > 0 {
@@ -99,9 +105,13 @@ func (sn *snapshotter) runPreHooks(ctx context.Context, c link.SnapshotRequest) 
 	}
 	timeout := time.Duration(c.HookTimeoutMS) * time.Millisecond
 	pre, post := map[string]hostio.Cmd{}, map[string]hostio.Cmd{}
-	for resource := range h.paths {
+	for resource, hook := range h.paths {
 		pre[resource] = sn.hookCommand(g, resource, "pre", timeout)
 		post[resource] = sn.hookCommand(g, resource, "post", timeout)
+		r := release{Resource: resource, Hook: hook, Argv: post[resource].Argv, Timeout: post[resource].Timeout}
+		if err := sn.storeRelease(ctx, g, r); err != nil {
+			return out, err
+		}
 	}
 	limit := timeout + hookGrace + 2*time.Duration(c.LimitMS)*time.Millisecond
 	h.deadline = time.Now().Add(limit)
@@ -137,7 +147,7 @@ func (sn *snapshotter) runPostHooks(ctx context.Context, h *snapshotHooks) error
 		_, err = sn.runHooks(ctx, post)
 	}
 	if err != nil {
-		return apierror.New(v1.FailUnknownError, "An application may still be paused on this node.").Because("%v", err).
+		return apierror.New(v1.FailUnknownError, stillPausedMessage).Because("%v", err).
 			Fix("Check the application, and fix the hook.")
 	}
 	if isLate {

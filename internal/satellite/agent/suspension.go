@@ -2,7 +2,11 @@ package agent
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -18,4 +22,28 @@ func (sn *snapshotter) explainSuspension(it *workItem, p *resourcePlan) {
 		p.drbd.SuspendedForSnapshot = true
 		p.rescanAfter = min(cmp.Or(p.rescanAfter, remaining), remaining)
 	}
+}
+
+// guardSuspension ensures that I/O resumes if the satellite is killed.
+func (sn *snapshotter) guardSuspension(
+	ctx context.Context, g *snapshotGroup, targets []suspendTarget, limit time.Duration,
+) error {
+	if err := sn.storeResumes(ctx, g, targets); err != nil {
+		return err
+	}
+	// If the group has expired during a slow write, nothing would resume I/O.
+	if sn.isExpired(g) {
+		return errors.New("the snapshot timed out while the satellite wrote to its state directory")
+	}
+	if sn.agent.cfg.StartWatchdog == nil {
+		return nil
+	}
+	stop, err := sn.agent.cfg.StartWatchdog(limit, g.resume)
+	if err != nil {
+		return fmt.Errorf("cannot start the watchdog that resumes I/O if the satellite dies: %w", err)
+	}
+	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
+	g.stopWatchdog = sync.OnceFunc(stop)
+	return nil
 }

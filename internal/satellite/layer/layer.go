@@ -58,6 +58,8 @@ type Suspender interface {
 	// Suspend returns the commands that suspend and resume I/O. Both are idempotent. ok is false if the node
 	// has no device for the resource. Suspend has no side effects.
 	Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool)
+	// IsSuspended reports whether the suspend command is in effect for a resource.
+	IsSuspended(ctx context.Context, h hostio.Host, resource string) (bool, error)
 	// FreezesOnSuspend reports whether the suspend command also freezes a mounted file system.
 	FreezesOnSuspend(ctx context.Context, h hostio.Host) bool
 	// CheckQuiesced reports whether all writes that started before the suspension have completed. It also

@@ -133,6 +133,7 @@ func snapshotScenarios(drbd []string) []Scenario {
 		{Name: "snapshots/follow-evacuation", Modules: drbd, Binaries: true, Run: snapshotFollowsEvacuation},
 		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
 		{Name: "snapshots/container-killed", Modules: drbd, Binaries: true, Run: containerKilledInSnapshot},
+		{Name: "snapshots/pod-killed", Modules: drbd, Binaries: true, Run: podKilledInSnapshot},
 	}
 }
 

@@ -23,6 +23,15 @@ func (l *Layer) Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool) 
 	return hostio.Command("drbdsetup", "suspend-io", minor), hostio.Command("drbdsetup", "resume-io", minor), true
 }
 
+// IsSuspended implements layer.Suspender.
+func (l *Layer) IsSuspended(ctx context.Context, h hostio.Host, resource string) (bool, error) {
+	tree, err := readKernelState(ctx, h)
+	if err != nil {
+		return false, err
+	}
+	return tree.Resources[resource].Suspended.User, nil
+}
+
 // FreezesOnSuspend implements layer.Suspender. Since DRBD 9.3.0, suspend-io also freezes the file system, so
 // the satellite must not freeze it first. If the file system is already frozen, older kernels reject the
 // request, and drbdsetup exits with 0 although nothing is suspended.

@@ -2,9 +2,10 @@ package drbd
 
 import (
 	"cmp"
-	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"net/netip"
 	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
 // Resource is one DRBD resource as seen from one node.
