@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -127,7 +128,6 @@ func (sn *snapshotter) thawAbandoned() {
 		return
 	}
 	if err := sn.agent.cfg.Freezer.ThawAbandoned(); err != nil {
-		sn.agent.cfg.Log.Error("a file system may still be frozen; run 'fsfreeze --unfreeze' on its mount point", "err",
-			err)
+		sn.reportFailedRelease(fmt.Errorf("a file system may still be frozen: %w", err))
 	}
 }

@@ -148,7 +148,8 @@ func resumeIfSuspended(ctx context.Context, h hostio.Host, l layer.Suspender, re
 func (sn *snapshotter) reportFailedRelease(err error) {
 	sn.agent.cfg.Log.Error("cannot end an interrupted snapshot", "err", err)
 	problem := &v1.ApiCallRc{Message: stillPausedMessage, Cause: err.Error(),
-		Correction: "Check the application. Run its hook with 'post', or 'drbdadm resume-io RESOURCE', on the node."}
+		Correction: "Check the application. On the node, run 'drbdadm resume-io RESOURCE', " +
+			"'fsfreeze --unfreeze MOUNT_POINT' or its hook with 'post', depending on the cause."}
 	sn.agent.mu.Lock()
 	defer sn.agent.mu.Unlock()
 	if report, ok := sn.agent.errorReporter.report("", "end an interrupted snapshot", problem, time.Now()); ok {

@@ -117,6 +117,20 @@ func TestFreezeSkipsReadOnlyAndFrozen(t *testing.T) {
 	}
 }
 
+func TestThawWithReadOnlyRecords(t *testing.T) {
+	m, f := mount(t, "ext4", "rw"), Freezer{Dir: t.TempDir()}
+	m.run("touch", filepath.Join(f.Dir, filepath.Base(m.device)))
+	m.run("mount", "-o", "bind,ro", f.Dir, f.Dir)
+	defer m.run("umount", f.Dir)
+	if err := m.ioctl(ioctlFreeze); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.ThawAbandoned(); !errors.Is(err, unix.EROFS) {
+		t.Errorf("got %v, want an error about the remaining record", err)
+	}
+	m.wantFrozen(false)
+}
+
 func TestFreezeAlwaysThaws(t *testing.T) {
 	for name, tt := range map[string]struct {
 		limit  string

@@ -124,6 +124,9 @@ func (s *superblock) thaw(record string) error {
 // lockRecord creates and locks a record file. If a record file is not locked, its helper process has died.
 func lockRecord(record string) (*os.File, error) {
 	f, err := os.OpenFile(record, os.O_CREATE|os.O_WRONLY, 0o600)
+	if errors.Is(err, unix.EROFS) { // must not prevent a thaw
+		f, err = os.OpenFile(record, os.O_CREATE|os.O_RDONLY, 0o600)
+	}
 	if err != nil {
 		return nil, err
 	}
