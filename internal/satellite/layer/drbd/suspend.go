@@ -29,7 +29,8 @@ func (l *Layer) IsSuspended(ctx context.Context, h hostio.Host, resource string)
 	if err != nil {
 		return false, err
 	}
-	return tree.Resources[resource].Suspended.User, nil
+	state, _, err := tree.State(resource)
+	return state.Suspended.User, err
 }
 
 // FreezesOnSuspend implements layer.Suspender. Since DRBD 9.3.0, suspend-io also freezes the file system, so
