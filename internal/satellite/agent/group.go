@@ -504,7 +504,7 @@ func (sn *snapshotter) expire(group, reason string) {
 }
 
 // resumeIO runs all resume commands and retries each failed command once. If a command still fails, the
-// watchdog is left running. It then thaws the file systems, and runs the post hooks.
+// watchdog is left running, and the attempts continue. It then thaws the file systems, and runs the post hooks.
 func (sn *snapshotter) resumeIO(ctx context.Context, g *snapshotGroup) error {
 	sn.agent.mu.Lock()
 	for _, timer := range []*time.Timer{g.limitTimer, g.heartbeatTimer} {
@@ -536,8 +536,9 @@ func (sn *snapshotter) resumeIO(ctx context.Context, g *snapshotGroup) error {
 	}
 	hookErr := sn.runPostHooks(ctx, &g.hooks)
 	if resumeErr != nil {
+		sn.retryReleases(g)
 		return apierror.New(v1.FailUnknownError, "I/O is still suspended on this node.").Because("%v", resumeErr).
-			Fix("Run 'drbdsetup resume-io' on the node for each minor of the resource.")
+			Fix("The satellite keeps trying. Remove the cause, or run 'drbdadm resume-io RESOURCE' on the node.")
 	}
 	sn.forgetReleases(ctx, g)
 	if thawErr != nil {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"sync"
 	"time"
@@ -15,11 +17,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// An abandoned release is retried, because a hook can fail while its volume is still frozen.
+// An abandoned release is retried, because a hook can fail while its volume is still frozen. After releaseAttempts, the
+// failure is reported, and only the attempts to resume I/O continue.
 const (
 	releaseAttempts   = 6
 	releaseRetryDelay = 10 * time.Second
 )
+
+// errBadRelease marks the failures that need an administrator: those of a hook, and a damaged or missing record.
+var errBadRelease = errors.New("the satellite does not try again")
 
 // release is a command that ends a snapshot's pause: it resumes I/O, or is a post hook. It is stored from before the
 // pause until it has run, because the watchdog can be killed together with the satellite. The next satellite then runs
@@ -62,13 +68,25 @@ func (sn *snapshotter) storeResumes(ctx context.Context, g *snapshotGroup, targe
 	return eg.Wait()
 }
 
-func (sn *snapshotter) forgetReleases(ctx context.Context, g *snapshotGroup) {
+func (sn *snapshotter) takeReleases(g *snapshotGroup) []string {
 	sn.agent.mu.Lock()
+	defer sn.agent.mu.Unlock()
 	files := g.releaseFiles
 	g.releaseFiles = nil
-	sn.agent.mu.Unlock()
-	for _, file := range files {
+	return files
+}
+
+func (sn *snapshotter) forgetReleases(ctx context.Context, g *snapshotGroup) {
+	for _, file := range sn.takeReleases(g) {
 		sn.removeRelease(ctx, file)
+	}
+}
+
+// retryReleases continues in the background with a group whose I/O could not be resumed.
+func (sn *snapshotter) retryReleases(g *snapshotGroup) {
+	for _, file := range sn.takeReleases(g) {
+		sn.abandoned.Store(file, true)
+		go sn.finishRelease(sn.agent.lifecycle.ctx, file)
 	}
 }
 
@@ -94,41 +112,48 @@ func (sn *snapshotter) startAbandonedReleases(ctx context.Context, wg *sync.Wait
 }
 
 func (sn *snapshotter) finishRelease(ctx context.Context, file string) {
-	err := sn.runRelease(ctx, file)
-	for attempt := 1; err != nil && attempt < releaseAttempts; attempt++ {
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		err := sn.runRelease(ctx, file)
+		if ctx.Err() != nil {
+			return
+		}
+		givesUp := attempt >= releaseAttempts && errors.Is(err, errBadRelease)
+		if givesUp || (err != nil && attempt == releaseAttempts) {
+			sn.reportFailedRelease(err)
+		}
+		if err == nil || givesUp {
+			sn.removeRelease(ctx, file)
+			sn.abandoned.Delete(file)
+			return
+		}
 		select {
 		case <-ctx.Done():
-			return
 		case <-time.After(releaseRetryDelay):
 		}
-		err = sn.runRelease(ctx, file)
 	}
-	if err != nil {
-		sn.reportFailedRelease(err)
-	}
-	sn.removeRelease(ctx, file)
-	sn.abandoned.Delete(file)
 }
 
 func (sn *snapshotter) runRelease(ctx context.Context, file string) error {
 	data, err := sn.agent.cfg.Host.ReadFile(ctx, file)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	var r release
 	if err := json.Unmarshal(data, &r); err != nil || len(r.Argv) < 2 {
-		return fmt.Errorf("%s is damaged", file)
+		return fmt.Errorf("%s is damaged or missing; %w", file, errBadRelease)
 	}
 	sn.agent.cfg.Log.Info("ending an interrupted snapshot", "resource", r.Resource, "step", cmp.Or(r.Hook, "resume"))
 	cmd := hostio.Cmd{Argv: r.Argv, Timeout: r.Timeout}
 	if suspender, ok := sn.agent.layers[r.Layer].layer.(layer.Suspender); ok {
 		return resumeIfSuspended(ctx, sn.agent.cfg.Host, suspender, r.Resource, cmd)
 	}
-	if err := sn.checkHookOwner(ctx, r.Hook); err != nil {
-		return err
+	if err = sn.checkHookOwner(ctx, r.Hook); err == nil {
+		_, err = sn.runHooks(ctx, map[string]hostio.Cmd{r.Resource: cmd})
 	}
-	_, err = sn.runHooks(ctx, map[string]hostio.Cmd{r.Resource: cmd})
-	return err
+	if err != nil {
+		return fmt.Errorf("%w; %w", err, errBadRelease)
+	}
+	return nil
 }
 
 // resumeIfSuspended checks first, because the watchdog or a reboot may have ended the pause, and the command would

@@ -4,12 +4,15 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
@@ -60,6 +63,44 @@ func TestNextSatelliteRunsPostHook(t *testing.T) {
 			posts, reports := host.posts.Load(), next.errorReporter.nextNumber
 			if posts != tt.posts || reports != tt.reports || len(files) > 0 {
 				t.Errorf("%+v: got %d calls, %d error reports and the files %v", tt, posts, reports, files)
+			}
+		})
+	}
+}
+
+type suspendedLayer struct {
+	layer.Layer
+	layer.Suspender
+}
+
+func (suspendedLayer) IsSuspended(context.Context, hostio.Host, string) (bool, error) {
+	return true, nil
+}
+
+func TestResumeIsRetriedUntilItSucceeds(t *testing.T) {
+	for name, begin := range map[string]func(*snapshotter, *snapshotGroup){
+		"next satellite": func(sn *snapshotter, _ *snapshotGroup) {
+			sn.startAbandonedReleases(sn.agent.lifecycle.ctx, new(sync.WaitGroup))
+		},
+		"same satellite": func(sn *snapshotter, g *snapshotGroup) { _ = sn.resumeIO(sn.agent.lifecycle.ctx, g) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			host := &hookHost{Host: oshost.New(), failures: 100}
+			a := New(Config{Host: host, StateDir: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+			a.lifecycle.ctx = t.Context()
+			a.layers[v1.LayerTypeDrbd] = scannedLayer{layer: suspendedLayer{}}
+			r := release{Resource: "db", Layer: v1.LayerTypeDrbd, Argv: []string{"resume", "post"}}
+			g := &snapshotGroup{resume: []hostio.Cmd{{Argv: r.Argv}}}
+			if err := a.snapshots.storeRelease(t.Context(), g, r); err != nil {
+				t.Fatal(err)
+			}
+			begin(a.snapshots, g)
+			time.Sleep(time.Hour)
+			synctest.Wait()
+			files, _ := os.ReadDir(a.cfg.StateDir)
+			calls, reports := host.posts.Load(), a.errorReporter.nextNumber
+			if calls != host.failures+1 || reports != 1 || len(files) > 0 {
+				t.Errorf("%s: got %d calls, %d error reports and the files %v", name, calls, reports, files)
 			}
 		})
 	}
