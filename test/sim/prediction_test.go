@@ -14,6 +14,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -61,6 +62,25 @@ func TestTiebreakerOutlastsFailedDisk(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		c.PowerOff("n4")
 		c.WriteData("n1", "after")
+		for range 5 {
+			c.StopController()
+			c.StartController()
+			time.Sleep(time.Minute)
+			c.WriteData("n1", "after a restart of the controller")
+		}
+		for _, node := range []string{"n1", "n2", "n5"} {
+			c.Node(node).Stop()
+			time.Sleep(time.Minute)
+			c.Node(node).Start(c.Logger())
+			time.Sleep(time.Minute)
+			c.WriteData("n1", "after a restart of the satellite on "+node)
+		}
+		c.PowerOff("n2")
+		time.Sleep(time.Minute)
+		tiebreaker, _ := c.World().Resources.Get("db", "n5")
+		if got := tiebreaker.DRBD.Membership.IsolatedFrom(model.IsolationStaleData); !slices.Contains(got, "n2") {
+			t.Errorf("the tiebreaker still trusts a disk that has left; it is isolated from %v", got)
+		}
 	})
 }
 

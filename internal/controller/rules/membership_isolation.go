@@ -100,7 +100,7 @@ func quorumIsolations(tx *model.Tx, r *model.Resource) []model.Isolation {
 		return newIsolations(model.IsolationUnawareOfOwnDisk, peersUnawareOfOwnDisk(tx.World, r))
 	}
 	// r has no active disk. A peer that is both stale and unaware of the removed disk is recorded as stale.
-	stalePeers := possiblyStalePeersOfDiskless(tx.World, r)
+	stalePeers := possiblyStalePeersOfDiskless(tx, r)
 	unawarePeers := peersIsolatedToProtectQuorum(r)
 	if wasDiskJustRemoved(tx, r) {
 		unawarePeers = disconnectedDiskfulPeers(tx, r)

@@ -46,7 +46,22 @@ func possiblyStalePeers(tx *model.Tx, r *model.Resource) []string {
 // possiblyStalePeersOfDiskless returns the nodes to which a diskless replica must not connect, because a
 // replica with a failed disk is isolated from them. The diskless replica could otherwise have quorum through
 // the replica with the failed disk and read stale data from such a node.
-func possiblyStalePeersOfDiskless(w *model.World, r *model.Resource) []string {
+func possiblyStalePeersOfDiskless(tx *model.Tx, r *model.Resource) []string {
+	var wereSuspect []string
+	if previous, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && !replica.HasActiveDisk(previous) {
+		wereSuspect = peersIsolatedFromFailedDisks(tx.Base(), r)
+	}
+	return slices.DeleteFunc(peersIsolatedFromFailedDisks(tx.World, r), func(node string) bool {
+		if model.Key(node) == model.Key(r.Node) {
+			return true
+		}
+		isIsolated := slices.Contains(peersIsolatedToProtectQuorum(r), node)
+		return !isIsolated && keepsQuorumWith(tx.World, r, node, slices.Contains(wereSuspect, node))
+	})
+}
+
+// peersIsolatedFromFailedDisks returns the nodes from which the peers of r that have a failed disk are isolated.
+func peersIsolatedFromFailedDisks(w *model.World, r *model.Resource) []string {
 	var out []string
 	for _, o := range replica.Replicas(w, r.Definition) {
 		diskFailed := replica.HasActiveDisk(o) && o.DRBD != nil && hasSkipDisk(o)
@@ -54,34 +69,48 @@ func possiblyStalePeersOfDiskless(w *model.World, r *model.Resource) []string {
 			out = append(out, peersIsolatedToProtectQuorum(o)...)
 		}
 	}
-	return slices.DeleteFunc(out, func(node string) bool {
-		return model.Key(node) == model.Key(r.Node) || keepsQuorumWith(w, r, node)
-	})
+	return out
 }
 
 // keepsQuorumWith reports whether a disk has quorum together with another UpToDate disk, and is still connected
 // to the diskless replica r. It has missed no write, and may lose quorum if r withdraws its vote.
-func keepsQuorumWith(w *model.World, r *model.Resource, node string) bool {
-	d, ok := w.Definitions.Get(r.Definition)
-	if !ok || slices.Contains(peersIsolatedToProtectQuorum(r), node) {
+//
+// If that has been proven before, it holds until a report contradicts it. Reports are missing whenever the controller
+// or a satellite restarts, which must not stop I/O.
+func keepsQuorumWith(w *model.World, r *model.Resource, node string, wasProven bool) bool {
+	d, isDefined := w.Definitions.Get(r.Definition)
+	disk, exists := w.Resources.Get(r.Definition, node)
+	if !isDefined || !exists || !holdsData(disk) {
 		return false
 	}
 	if quorum, _ := w.Prop(d, replica.KeyQuorum); quorum != drbd.QuorumMajority {
 		return false
 	}
-	isCurrent, hasPartner := false, false
-	for _, o := range replica.Replicas(w, r.Definition) {
-		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-		if !ok || !holdsData(o) || !replica.IsUpToDate(w, o) || !replica.ReportsQuorum(st) {
-			continue
-		}
-		if o.Node == node {
-			isCurrent = replica.IsConnected(w, o.Definition, node, r.Node)
-		} else if replica.IsConnected(w, o.Definition, node, o.Node) {
-			hasPartner = true
-		}
+	others := slices.DeleteFunc(slices.Clone(replica.Replicas(w, r.Definition)),
+		func(o *model.Resource) bool { return sameNode(o, disk) })
+	if !hasFinalReport(w, disk) {
+		return wasProven && !slices.ContainsFunc(others, func(o *model.Resource) bool {
+			isWitness := hasQuorateDisk(w, o) || (sameNode(o, r) && hasFinalReport(w, r))
+			return isWitness && !replica.IsConnected(w, o.Definition, o.Node, node)
+		})
 	}
-	return isCurrent && hasPartner
+	hasPartner := slices.ContainsFunc(others, func(o *model.Resource) bool {
+		isSilent := holdsData(o) && !hasFinalReport(w, o)
+		return replica.IsConnected(w, o.Definition, node, o.Node) && (hasQuorateDisk(w, o) || (wasProven && isSilent))
+	})
+	return hasPartner && hasQuorateDisk(w, disk) && replica.IsConnected(w, r.Definition, node, r.Node)
+}
+
+// hasFinalReport reports whether the node of r is online, has reported on r, and is not changing it.
+func hasFinalReport(w *model.World, r *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	return ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
+}
+
+// hasQuorateDisk reports whether r is known to be UpToDate and to have quorum.
+func hasQuorateDisk(w *model.World, r *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	return ok && holdsData(r) && replica.IsUpToDate(w, r) && replica.ReportsQuorum(st)
 }
 
 // diskJustFailed reports whether, in this transaction, a disk that was attached is reported as failed, or
