@@ -17,3 +17,9 @@ spec:
   storagePools:
   - name: pool1
     fileThinPool: {directory: /var/lib/linstor-pools/pool1}
+  podTemplate:
+    spec:
+      containers:
+      - {name: linstor-satellite, volumeMounts: [{name: hooks, mountPath: /etc/holdfast/snapshot-hooks}]}
+      volumes:
+      - {name: hooks, hostPath: {path: /var/lib/linstor.d/hooks, type: DirectoryOrCreate}}

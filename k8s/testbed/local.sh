@@ -31,6 +31,9 @@ step "a snapshot was restored, and a volume was cloned"
 ./frozen.sh
 step "a snapshot contains data that was never synced"
 
+./killed.sh
+step "the watchdog ended a snapshot whose satellite pod was killed"
+
 ./shared.sh
 step "two nodes wrote to one file system, its NFS server was replaced, and it was expanded"
 

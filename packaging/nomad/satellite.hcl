@@ -51,8 +51,19 @@ job "linstor-satellite" {
         memory = 256
       }
     }
+  }
 
-    # Resumes I/O and thaws file systems if the satellite's container is killed during a snapshot.
+  # Resumes I/O and thaws file systems if the satellite's allocation is killed during a snapshot.
+  group "watchdog" {
+    volume "dev" {
+      type   = "host"
+      source = "dev"
+    }
+    volume "linstor" {
+      type   = "host"
+      source = "linstor"
+    }
+
     task "watchdog" {
       driver = "docker"
       config {

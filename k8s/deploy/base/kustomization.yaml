@@ -11,6 +11,7 @@ resources:
 - node-rbac.yaml
 - satellite.yaml
 - satellite-metrics.yaml
+- watchdog.yaml
 - csi-driver.yaml
 - csi-controller.yaml
 - csi-controller-rbac.yaml

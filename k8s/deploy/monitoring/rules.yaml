@@ -139,7 +139,7 @@ spec:
         description: "Run 'kubectl -n {{ $labels.namespace }} describe deployment {{ $labels.deployment }}' and check the conditions of the LinstorCluster."
         runbook_url: "https://github.com/holdfast-storage/holdfast/blob/main/docs/howto/kubernetes.md#troubleshooting"
     - alert: linstorNodeAgentUnavailable
-      expr: kube_daemonset_status_number_unavailable{daemonset=~"linstor-csi-node|ha-controller"} > 0
+      expr: kube_daemonset_status_number_unavailable{daemonset=~"linstor-csi-node|ha-controller|linstor-watchdog.*"} > 0
       for: 10m
       labels: {severity: warning}
       annotations:

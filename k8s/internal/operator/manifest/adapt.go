@@ -10,12 +10,17 @@ import (
 // adaptPod adjusts a patched pod so that patches written for the pods of the Piraeus operator have their
 // intended effect.
 func adaptPod(u *unstructured.Unstructured) {
-	spec, _, _ := unstructured.NestedFieldNoCopy(u.Object, "spec", "template", "spec")
-	if pod, ok := spec.(object); ok {
+	if pod := podOf(u); pod != nil {
 		mergeRegistrarIntoDriver(pod)
 		dropModulesMount(pod)
-		alignWatchdog(pod)
 	}
+}
+
+// podOf returns the pod specification of a workload without copying it, or nil.
+func podOf(u *unstructured.Unstructured) object {
+	spec, _, _ := unstructured.NestedFieldNoCopy(u.Object, "spec", "template", "spec")
+	pod, _ := spec.(object)
+	return pod
 }
 
 // mergeRegistrarIntoDriver handles patches that were written for the registrar sidecar of Piraeus, such as
@@ -48,20 +53,6 @@ func dropModulesMount(pod object) {
 	const volume = "lib-modules"
 	if c := findByName(pod["containers"], satelliteName); c != nil && findByName(pod["volumes"], volume) == nil {
 		c["volumeMounts"] = removeByName(c["volumeMounts"], volume)
-	}
-}
-
-// alignWatchdog applies patches of the satellite's container to the watchdog, which must find the same state
-// directory, tools and snapshot hooks.
-func alignWatchdog(pod object) {
-	satellite, watchdog := findByName(pod["containers"], satelliteName), findByName(pod["containers"], "watchdog")
-	if satellite == nil || watchdog == nil {
-		return
-	}
-	for _, field := range []string{"image", "imagePullPolicy", "env", "envFrom", "volumeMounts", "securityContext"} {
-		if value, ok := satellite[field]; ok {
-			watchdog[field] = value
-		}
 	}
 }
 

@@ -82,6 +82,27 @@ func TestWatchdogFollowsSatellitePatches(t *testing.T) {
 			t.Errorf("want %q in both containers of\n%s", want, got)
 		}
 	}
+	checkPods(t, all)
+}
+
+func TestWatchdogHasItsOwnPod(t *testing.T) {
+	s := &v1.LinstorSatelliteSpec{}
+	s.Patches = []v1.Patch{
+		{Target: &v1.Selector{Kind: "DaemonSet"},
+			Patch: `[{"op": "remove", "path": "/spec/template/spec/initContainers"}]`},
+		templatePatch("DaemonSet", watchdogName, []byte(`{metadata: {labels: {team: storage}}}`)),
+	}
+	s.Patches[1].Target = &v1.Selector{Name: watchdogName}
+	all, err := RenderSatellite(testSettings(), "n1", s, nil)
+	if err != nil || len(all) != 2 {
+		t.Fatalf("got %d objects, %v", len(all), err)
+	}
+	satellite, watchdog := toYAML(t, all[:1], nil), toYAML(t, all[1:], nil)
+	for _, want := range []string{"name: linstor-watchdog.n1", WatchdogNodeLabel + ": n1", "team: storage"} {
+		if !strings.Contains(watchdog, want) || strings.Contains(satellite, want) {
+			t.Errorf("want %q only in the second of\n%s\n%s", want, satellite, watchdog)
+		}
+	}
 }
 
 func TestLoaderByOperatingSystem(t *testing.T) {

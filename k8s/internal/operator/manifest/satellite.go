@@ -50,24 +50,37 @@ func RenderSatellite(
 	if err != nil {
 		return nil, err
 	}
+	watchdog, err := renderWatchdog(s, node, all, spec.Patches)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(labelPods(all, NodeLabel, node), labelPods(watchdog, WatchdogNodeLabel, node)); err != nil {
+		return nil, err
+	}
+	all = append(all, watchdog...)
 	for _, u := range all {
 		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + node)
-		// The DaemonSet of each node must select only its own pods.
-		for _, path := range [][]string{{"spec", "selector", "matchLabels"},
-			{"spec", "template", "metadata", "labels"}} {
-			if u.GetKind() != "DaemonSet" {
-				continue
-			}
-			if err := unstructured.SetNestedField(u.Object, node, append(path, NodeLabel)...); err != nil {
-				return nil, fmt.Errorf("cannot label the pods of node %s: %w", node, err)
-			}
-		}
 	}
 	if t := spec.InternalTLS; t != nil && t.CertManager != nil {
 		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"),
 			[]any{"server auth"}, node))
 	}
 	return all, nil
+}
+
+// labelPods makes the DaemonSets of a node select only their own pods.
+func labelPods(all []*unstructured.Unstructured, label, node string) error {
+	for _, u := range all {
+		if u.GetKind() != "DaemonSet" {
+			continue
+		}
+		err := cmp.Or(unstructured.SetNestedField(u.Object, node, "spec", "selector", "matchLabels", label),
+			unstructured.SetNestedField(u.Object, node, "spec", "template", "metadata", "labels", label))
+		if err != nil {
+			return fmt.Errorf("cannot label the pods of node %s: %w", node, err)
+		}
+	}
+	return nil
 }
 
 // NodeLabel is set on satellite pods and holds the name of their node.

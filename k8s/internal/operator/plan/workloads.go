@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 // Workload is the observed state of a Deployment or DaemonSet of the storage cluster.
 type Workload struct {
 	Name string
-	// Node is the node of a satellite. It is empty for other components.
+	// Node is the node of a satellite or its watchdog. It is empty for other components.
 	Node string
 	// IsCurrent is set if this version of the operator has applied the workload. Otherwise the workload is
 	// outdated.
@@ -54,11 +55,14 @@ func WaitingForController(all []Workload) []string {
 // satellite is ready. A failure therefore stops the upgrade. A rollback can still reach the failed satellite,
 // because an outdated workload does not have to be ready.
 func UpgradeBlocker(all []Workload, node string) string {
-	self := slices.IndexFunc(all, func(w Workload) bool { return w.Node == node })
-	if self < 0 || all[self].IsCurrent {
+	exists := slices.ContainsFunc(all, func(w Workload) bool { return w.Node == node })
+	hasBegun := slices.ContainsFunc(all, func(w Workload) bool { return w.Node == node && w.IsCurrent })
+	if !exists || hasBegun {
 		return ""
 	}
-	ordered := slices.SortedFunc(slices.Values(all), func(a, b Workload) int { return strings.Compare(a.Node, b.Node) })
+	ordered := slices.SortedFunc(slices.Values(all), func(a, b Workload) int {
+		return cmp.Or(strings.Compare(a.Node, b.Node), strings.Compare(a.Name, b.Name))
+	})
 	ordered = slices.DeleteFunc(ordered, func(w Workload) bool { return w.Node == "" && w.Name != controllerWorkload })
 	for _, w := range ordered {
 		switch {

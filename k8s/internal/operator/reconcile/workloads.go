@@ -62,6 +62,8 @@ func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Worklo
 			w.Problem = cmp.Or(w.Problem,
 				"the satellite is not online; see 'kubectl describe linstorsatellite "+w.Node+"'")
 		}
+		// A watchdog is upgraded together with its satellite.
+		w.Node = cmp.Or(w.Node, o.selector.MatchLabels[manifest.WatchdogNodeLabel])
 		out = append(out, w)
 	}
 	return out, nil
