@@ -1,6 +1,8 @@
 package risk
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/zone"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -16,8 +18,21 @@ func TiebreakerInput(w *model.World, d *model.Definition) drbd.QuorumInput {
 	for i := range in.Members {
 		in.Members[i].InTiedZone = tied.MayContain(w, in.Members[i].Node)
 	}
-	in.MayAddWitness = !drbd.HasWitness(in.Members) && isIntact(w, d) && hasNodeOutside(w, d, tied)
+	if !drbd.HasWitness(in.Members) {
+		in.MayAddWitness = mayKeepAsWitness(w, d, in.Members) || (isIntact(w, d) && hasNodeOutside(w, d, tied))
+	}
 	return in
+}
+
+// mayKeepAsWitness reports whether a replica that is being deleted could keep its vote. Deleting it first would lower
+// the tolerance until a new witness has connected.
+func mayKeepAsWitness(w *model.World, d *model.Definition, members []drbd.Member) bool {
+	i := slices.IndexFunc(members, func(m drbd.Member) bool {
+		return m.Deleting && !m.Inactive && !m.Client && !m.InTiedZone
+	})
+	isOffline := func(m drbd.Member) bool { return !m.Online }
+	return i >= 0 && !slices.ContainsFunc(members, isOffline) &&
+		!replica.HasDisconnectedDisks(w, d.Name, members[i].Node)
 }
 
 // isIntact reports whether all disks are up to date and connected. The votes of other resources are left alone.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -178,5 +179,36 @@ func TestEvacuationKeepsLastWitness(t *testing.T) {
 		c.Must("PUT", "/v1/nodes/n3/evacuate", nil)
 		time.Sleep(10 * time.Minute)
 		c.expectTolerance(v1.ToleratesZone)
+	})
+}
+
+// A client in a data zone must not make the only possible witness leave, and return as a new replica.
+func TestDeletedReplicaStaysAsWitness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := zoneFixture{clustertest.WithZones(t, "ABCA"), t}
+		defer c.Close()
+		c.Must("DELETE", "/v1/nodes/n4/storage-pools/pool", nil)
+		c.Spawn("zonal3", "data")
+		c.attach("n4")
+		c.HoldOpen("n4")
+		before, _ := c.World().Resources.Get("data", "n3")
+		expectWitness := func() {
+			t.Helper()
+			time.Sleep(time.Minute)
+			r, _ := c.World().Resources.Get("data", "n3")
+			if r == nil || r.UUID != before.UUID || r.Diskless != model.Tiebreaker {
+				t.Fatalf("replica %s has become %+v", before.UUID, r)
+			}
+			c.expectTolerance(v1.ToleratesZone)
+			c.WriteData("n4", "data")
+		}
+		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{ReplicaCount: new(int32(2))})
+		expectWitness()
+		c.attach("n3")
+		c.Must("DELETE", "/v1/resource-definitions/data/resources/n3", nil)
+		expectWitness()
+		c.PowerOff("n1", "n4")
+		c.ExpectReads("data", "n2")
+		c.WriteData("n2", "after")
 	})
 }
