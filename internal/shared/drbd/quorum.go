@@ -292,7 +292,7 @@ func addTiebreaker(in QuorumInput, members []Member, reason string) TiebreakerDe
 	if len(candidates) == 0 {
 		return TiebreakerDecision{
 			Action: TiebreakerCreate,
-			Reason: fmt.Sprintf("Resource '%s' gets a tiebreaker: %s.", in.Resource, reason),
+			Reason: fmt.Sprintf("Resource '%s' needs a tiebreaker: %s.", in.Resource, reason),
 		}
 	}
 	m := candidates[0]

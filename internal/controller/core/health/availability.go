@@ -113,7 +113,8 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 	}
 	isOverdue := slices.ContainsFunc(h.members, member.isLinkOverdue) ||
 		slices.ContainsFunc(h.members, member.awaitsPeer)
-	if writable || !isOverdue {
+	// A peer that is offline is not about to connect.
+	if writable || (!isOverdue && len(h.nodesIn(ReplicaOffline)) == 0) {
 		return inUse
 	}
 	return all

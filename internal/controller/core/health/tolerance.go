@@ -104,7 +104,8 @@ func (f *Collector) addAwaitedPeer(d *model.Definition, node string) {
 			Message: "I/O is suspended on " + node + " until its peer has connected.",
 			Cause:   "the node has started alone, and without quorum it cannot know whether its peer has newer data",
 			Correction: "Start the peer, and restore it if it was evicted. To use the data on " + node + " anyway, " +
-				"make sure that the peer is off, and run 'resource-definition drbd-options --quorum off RESOURCE'.",
+				"make sure that the peer is off, and run 'resource-definition drbd-options --quorum off RESOURCE'. " +
+				"Then repeat it with --unset-quorum instead, or the next start is not protected.",
 			Command: "holdfast explain resource " + d.Name}
 	})
 }

@@ -109,6 +109,21 @@ func TestTotalOutageIsCritical(t *testing.T) {
 	})
 }
 
+func TestUnusedVolumeWithoutQuorumIsCriticalAtOnce(t *testing.T) {
+	runInZones(t, "ABC", func(c zoneFixture) {
+		c.Spawn("two", "data")
+		for _, node := range []string{"n2", "n3"} {
+			c.Node(node).Stop()
+			c.Network.Isolate(node)
+		}
+		time.Sleep(10 * time.Second)
+		c.expectNoWrite("n1")
+		if alert, _ := c.AlertAbout("suspended"); alert.Severity != v1.AlertCritical {
+			t.Errorf("got the alert %+v", alert)
+		}
+	})
+}
+
 func TestDefectiveVersionIsAnAlert(t *testing.T) {
 	runInZones(t, "ABC", func(c zoneFixture) {
 		for _, node := range []string{"n1", "n2"} {

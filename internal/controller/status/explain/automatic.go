@@ -75,7 +75,8 @@ func explainWarnings(w *model.World, d *model.Definition, r *model.Resource) (mi
 	}
 	if st.DRBD.AwaitsPeer {
 		return "a connection to another diskful node", "the node has started alone, and its peer may have newer data",
-			"Start the peer. To use this data, run 'resource-definition drbd-options --quorum off " + d.Name + "'."
+			"Start the peer. To use this data, run 'resource-definition drbd-options --quorum off " + d.Name +
+				"'. Then repeat it with --unset-quorum instead, or the next start is not protected."
 	}
 	var out []string
 	for _, warning := range st.DRBD.Warnings {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/core/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/core/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/core/risk"
@@ -321,6 +322,9 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 	}
 	if t.Action == drbd.TiebreakerCreate {
 		e.Missing, e.Correction = "a node for the tiebreaker", replica.TiebreakerAdvice(w, d)
+		if _, ok := placement.PlaceTiebreaker(w, d, replica.Stack(w, d, nil), nil); ok {
+			e.Correction = "The search for a node is repeated within two minutes. If it finds none: " + e.Correction
+		}
 	}
 	return append(out, e)
 }
