@@ -242,6 +242,10 @@ func checkSurplus(w *model.World, d *model.Definition, source *model.Resource) *
 	if !replica.WasUpToDate(w, source) {
 		return nil
 	}
+	if d.RunningScrub() != nil {
+		return replica.Blocked("a scrub is running, and may need this disk for a repair",
+			"See 'scrub status "+d.Name+"'.")
+	}
 	remaining := slices.DeleteFunc(replica.Replicas(w, d.Name), func(r *model.Resource) bool {
 		return r.Node == source.Node || !replica.HasActiveDisk(r) || !replica.IsUpToDate(w, r)
 	})

@@ -80,6 +80,9 @@ func removalCases() []admissionCase {
 		{draft.remove, "latest data", false, func(d draft) { d.setOffline("n2", "n3") }},
 		{draft.remove, "lose quorum", false, draft.disconnectPeers},
 		{draft.remove, "too few other replicas", true, func(draft) {}},
+		{draft.remove, "scrub is running", true, func(d draft) {
+			d.definition().Scrubs = &model.Scrubs{Running: &model.Scrub{}}
+		}},
 		{draft.remove, "in its zone", true, func(d draft) { d.setZones("ABBB", 2) }},
 		{draft.remove, "breaks the tie", false, func(d draft) {
 			d.setZones("ABCB", 1)
