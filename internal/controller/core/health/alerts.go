@@ -29,7 +29,10 @@ func (f *Collector) checkResource(d *model.Definition, h Health) {
 	if h.StandAlone {
 		f.addStandAlone(d)
 	}
-	switch waiting := slices.IndexFunc(h.members, member.awaitsPeer); {
+	isWaiting := func(m member) bool {
+		return m.awaitsPeer() || (m.isReporting() && m.status.DRBD.AwaitsPeer && slices.Contains(h.Suspended, m.Node))
+	}
+	switch waiting := slices.IndexFunc(h.members, isWaiting); {
 	case waiting >= 0:
 		f.addAwaitedPeer(d, h.members[waiting].Node)
 	case h.hasStalledIO:

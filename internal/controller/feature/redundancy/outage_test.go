@@ -86,6 +86,18 @@ func TestStaleNodeWaitsForItsPeer(t *testing.T) {
 	}
 }
 
+func TestLoneStartIsExplainedAtOnce(t *testing.T) {
+	runInZones(t, "AB", func(c zoneFixture) {
+		c.Spawn("two", "data")
+		c.PowerOff("n2", "n1")
+		c.Node("n2").Start(c.Logger())
+		time.Sleep(20 * time.Second)
+		if alert, _ := c.AlertAbout("suspended"); !strings.Contains(alert.Correction, "--unset-quorum") {
+			t.Errorf("got the alert %+v", alert)
+		}
+	})
+}
+
 func TestNewerNodeDoesNotWait(t *testing.T) {
 	runInZones(t, "AB", func(c zoneFixture) {
 		c.Spawn("two", "data")
