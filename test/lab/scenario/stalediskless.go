@@ -33,7 +33,8 @@ func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 			return err == nil, fmt.Sprint(err)
 		})
 	}
-	checkFirstRead(l.Node(3), "drbdsetup status vol | grep -q '^  disk:UpToDate'")
+	// Turning quorum off overrides the wait for a peer, so the old disk counts as UpToDate until n2 has connected.
+	checkFirstRead(l.Node(3), "[[ $(drbdsetup status vol) = *' disk:UpToDate'*' peer-disk:UpToDate'* ]]")
 	for _, n := range []int{3, 2} {
 		noError(t, l.Node(n).KillDaemon(ctx, vm.BinarySatellite))
 		mustShell(ctx, t, l.Node(n), "drbdsetup detach "+strings.TrimPrefix(dev, "/dev/drbd"))

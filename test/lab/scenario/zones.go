@@ -171,7 +171,11 @@ func twoNodes(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.takeOver(ctx, t, newer, "vol", sum)
 	newer.PowerOff()
 	start(older)
-	checkWriteFails(ctx, t, older, c.device(ctx, t, older, "vol"))
+	device := c.device(ctx, t, older, "vol")
+	checkWriteFails(ctx, t, older, device)
+	if _, err := older.Shell(ctx, "head -c 4K "+device+" >/dev/null"); err == nil {
+		t.Error("the stale disk can be read before its peer has connected")
+	}
 	c.outputOf(ctx, "resource", "create", "n1", "vol", "--drbd-client", "--async")
 	c.await(ctx, t, "the client to connect", func() (bool, string) {
 		out, _ := l.Node(1).Shell(ctx, "drbdsetup status vol")
