@@ -168,9 +168,11 @@ func evictedResources(ctx context.Context, h hostio.Host) ([]string, error) {
 	return names, err
 }
 
+const reactorUnit = "drbd-reactor.service"
+
 // IsReactorActive reports whether drbd-reactor is running or enabled on the node.
 func IsReactorActive(ctx context.Context, h hostio.Host) (bool, error) {
-	states, err := unitStates(ctx, h, "drbd-reactor.service")
+	states, err := unitStates(ctx, h, reactorUnit)
 	return slices.ContainsFunc(states, func(s string) bool {
 		return isActiveState(s) || s == "UnitFileState=enabled" || s == "UnitFileState=enabled-runtime"
 	}), err

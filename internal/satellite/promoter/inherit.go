@@ -78,7 +78,24 @@ func (s *supervisor) stopServices(ctx context.Context, reason string) {
 // systemd starts and stops them.
 func (s *supervisor) startedByReactor(ctx context.Context) bool {
 	running, _ := IsRunning(ctx, s.host, s.reactorTargetUnit(), s.cfg.Resource)
-	return running
+	return running || s.takenOverByReactor(ctx)
+}
+
+// takenOverByReactor reports whether a running drbd-reactor has begun to start its units for the resource. On the
+// Primary, it does that right after its own start, on top of the services that are running. Stopping them would race
+// with those units, which would then offer clients a target whose volumes are gone.
+func (s *supervisor) takenOverByReactor(ctx context.Context) bool {
+	for _, unit := range []string{reactorUnit, s.reactorPromoteUnit()} {
+		states, err := unitStates(ctx, s.host, unit)
+		if err != nil || !slices.ContainsFunc(states, isActiveState) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *supervisor) reactorPromoteUnit() string {
+	return "drbd-promote@" + s.cfg.Resource + ".service"
 }
 
 func (s *supervisor) reactorTargetUnit() reactor.Entry {
@@ -107,6 +124,6 @@ func (s *supervisor) hasUnrecordedServices(ctx context.Context) bool {
 // stops last. Resuming services that are being stopped could offer clients a gateway target that has no
 // volumes.
 func (s *supervisor) promotedBySystemd(ctx context.Context) bool {
-	states, err := unitStates(ctx, s.host, "drbd-promote@"+s.cfg.Resource+".service")
+	states, err := unitStates(ctx, s.host, s.reactorPromoteUnit())
 	return err != nil || slices.ContainsFunc(states, isActiveState)
 }

@@ -2,7 +2,7 @@
 // drbd-reactor's configuration files. Package reactor makes the decisions; this package observes the state
 // and carries them out.
 //
-// Invariants: nothing is started on a node on which drbd-reactor itself is active. If the state cannot be
+// Invariants: nothing is promoted on a node on which drbd-reactor itself is active. If the state cannot be
 // determined, nothing is changed and running services keep running.
 package promoter
 
@@ -247,12 +247,13 @@ func (m *manager) shutdown() {
 	wg.Wait()
 }
 
-// blockReason returns why a resource's services must not run on this node, or "".
-func (m *manager) blockReason(resource string) string {
+// blockReason returns why a resource's services must not run on this node, or "". If the satellite has
+// started them, drbd-reactor is no reason to stop them; see takenOverByReactor.
+func (m *manager) blockReason(resource string, started bool) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case m.reactorActive:
+	case m.reactorActive && !started:
 		return "drbd-reactor is active on this node"
 	case slices.Contains(m.evicted, allResources):
 		return "the node is in maintenance mode"

@@ -189,10 +189,11 @@ func TestChangedAndRemovedFiles(t *testing.T) {
 // TestPromoterYieldsToReactor checks that Holdfast starts nothing on a node that runs drbd-reactor.
 func TestPromoterYieldsToReactor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newPromoterCluster(t, webFile)
+		c := newPromoterCluster(t, "")
 		defer c.Close()
-		for _, s := range c.Services {
+		for n, s := range c.Services {
 			s.Enable("drbd-reactor.service")
+			c.writeConfig(n, webFile)
 		}
 		time.Sleep(time.Minute) // simulated time
 		for n, s := range c.Services {

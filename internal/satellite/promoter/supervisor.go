@@ -32,7 +32,7 @@ type supervisor struct {
 	worker
 	state reactor.State
 	// blockReason returns why the services must not run on this node, or "".
-	blockReason func(resource string) string
+	blockReason func(resource string, started bool) string
 	node        func(context.Context) string
 	// isManaged reports whether the satellite itself brings the resource up.
 	isManaged func(resource string) bool
@@ -84,6 +84,14 @@ func (s *supervisor) step(ctx context.Context) time.Duration {
 	if s.fenceIfSuspended(ctx, seen) {
 		seen.BlockedReason = cmp.Or(seen.BlockedReason, "quorum or access to up-to-date data is lost")
 	}
+	// Without quorum, the stop must not wait for an answer from systemd.
+	isServing := s.state.Phase == reactor.Active && seen.Primary && seen.Quorum && !seen.Suspended
+	if isServing && s.takenOverByReactor(ctx) {
+		s.log.Info("drbd-reactor has taken over the running services")
+		s.removeRecord(ctx)
+		s.state = s.state.AfterStop()
+		return 0
+	}
 	inherits := s.inherited != nil
 	if inherits && !s.inherit(ctx, seen) {
 		return 0
@@ -125,7 +133,7 @@ func (s *supervisor) observe(ctx context.Context) (reactor.Observation, error) {
 		}
 		seen, _, err = observeResource(ctx, s.host, s.cfg.Resource)
 	}
-	seen.Node, seen.BlockedReason = s.node(ctx), s.blockReason(s.cfg.Resource)
+	seen.Node, seen.BlockedReason = s.node(ctx), s.blockReason(s.cfg.Resource, s.startedConfig() != nil)
 	if !seen.Primary {
 		// A file is removed on all nodes at once. The node that notices last must not take over the services.
 		if _, err := s.host.ReadFile(ctx, s.cfg.Path); errors.Is(err, fs.ErrNotExist) {
