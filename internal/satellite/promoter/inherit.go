@@ -81,11 +81,33 @@ func (s *supervisor) startedByReactor(ctx context.Context) bool {
 	return running || s.takenOverByReactor(ctx)
 }
 
+// shouldHandOver reports whether to leave the running services to drbd-reactor. If systemd does not answer in time,
+// the satellite keeps them.
+func (s *supervisor) shouldHandOver(ctx context.Context, seen reactor.Observation) bool {
+	isServing := s.state.Phase == reactor.Active && seen.Primary && seen.Quorum && !seen.Suspended
+	if !isServing {
+		return false
+	}
+	timeout := routineQueryTimeout
+	if seen.FailedEntry != "" || seen.BlockedReason != "" {
+		timeout = finalQueryTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return s.takenOverByReactor(ctx)
+}
+
 // takenOverByReactor reports whether a running drbd-reactor has begun to start its units for the resource. On the
 // Primary, it does that right after its own start, on top of the services that are running. Stopping them would race
 // with those units, which would then offer clients a target whose volumes are gone.
 func (s *supervisor) takenOverByReactor(ctx context.Context) bool {
-	for _, unit := range []string{reactorUnit, s.reactorPromoteUnit()} {
+	units := []string{reactorUnit}
+	// With the shell runner, drbd-reactor runs the commands itself and has no units for the resource.
+	usesShell := slices.ContainsFunc(s.cfg.Start, func(e reactor.Entry) bool { return e.Script != "" })
+	if !usesShell {
+		units = append(units, s.reactorPromoteUnit())
+	}
+	for _, unit := range units {
 		states, err := unitStates(ctx, s.host, unit)
 		if err != nil || !slices.ContainsFunc(states, isActiveState) {
 			return false

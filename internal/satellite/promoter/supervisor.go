@@ -23,6 +23,12 @@ const (
 	retryDelay = 5 * time.Second
 	// eventDelay batches DRBD events, which arrive in bursts.
 	eventDelay = 50 * time.Millisecond
+	// routineQueryTimeout limits a query to systemd that the next step repeats. A loss of quorum goes unnoticed for
+	// that long.
+	routineQueryTimeout = time.Second
+	// finalQueryTimeout limits the last query before a stop. It outlasts the reload of systemd that drbd-reactor
+	// causes when it starts.
+	finalQueryTimeout = 15 * time.Second
 	// exitTimeout limits the time for stopping services when the satellite exits.
 	exitTimeout = 50 * time.Second
 )
@@ -84,9 +90,7 @@ func (s *supervisor) step(ctx context.Context) time.Duration {
 	if s.fenceIfSuspended(ctx, seen) {
 		seen.BlockedReason = cmp.Or(seen.BlockedReason, "quorum or access to up-to-date data is lost")
 	}
-	// Without quorum, the stop must not wait for an answer from systemd.
-	isServing := s.state.Phase == reactor.Active && seen.Primary && seen.Quorum && !seen.Suspended
-	if isServing && s.takenOverByReactor(ctx) {
+	if s.shouldHandOver(ctx, seen) {
 		s.log.Info("drbd-reactor has taken over the running services")
 		s.removeRecord(ctx)
 		s.state = s.state.AfterStop()

@@ -1,7 +1,11 @@
 package promoter_test
 
 import (
+	"context"
+	"path"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestReactorTakesOverRunningServices starts drbd-reactor on the active node. Whenever its first unit starts, the
@@ -84,4 +89,61 @@ func TestServicesAreSupervisedUntilReactorTakesOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestQuorumLossDetectedWhileQueryAboutReactorHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPromoterCluster(t, gatewayLikeFile)
+		defer c.Close()
+		var hangs atomic.Bool
+		node := c.injectFaults(func(ctx context.Context, command string) bool {
+			if hangs.Load() && strings.HasSuffix(command, "drbd-reactor.service") {
+				<-ctx.Done()
+				return true
+			}
+			return false
+		})
+		hangs.Store(true)
+		c.activeNode(time.Minute)
+		for _, peer := range clustertest.OtherNodes(node) {
+			c.Network.Cut(node, peer)
+		}
+		if active := c.activeNode(20 * time.Second); !slices.Contains(clustertest.OtherNodes(node), active) {
+			t.Errorf("after %s was cut off, the services run on %q", node, active)
+		}
+	})
+}
+
+// shellHost accepts every shell command without running it.
+type shellHost struct{ *simhost.Process }
+
+func (h shellHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	if path.Base(c.Argv[0]) == "sh" {
+		return hostio.Result{}, nil
+	}
+	return h.Process.Run(ctx, c)
+}
+
+func TestReactorTakesOverShellCommands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPromoterCluster(t, "")
+		defer c.Close()
+		machine := c.Node("n1").Machine
+		c.StopPromoter("n1")
+		c.writeConfig("n1", "[[promoter]]\n[promoter.resources.data]\nrunner = 'shell'\nstart = ['serve']\n")
+		c.StartPromoterOn("n1", shellHost{machine.Process()})
+		wantManaged := func(want int) {
+			t.Helper()
+			time.Sleep(time.Minute) // simulated time
+			if files, err := promoter.StartedFiles(t.Context(), machine); len(files) != want || err != nil {
+				t.Fatalf("the satellite manages %v (%v), want %d files", files, err, want)
+			}
+		}
+		wantManaged(1)
+		c.Services["n1"].Enable("drbd-reactor.service")
+		wantManaged(0)
+		if !c.Node("n1").DRBD.Inspect("data", 0).Primary {
+			t.Error("the resource was demoted under drbd-reactor")
+		}
+	})
 }
