@@ -221,15 +221,39 @@ func (c cluster) checkZpoolFaults(ctx context.Context, t *testing.T, setups []zf
 	c.spawnIn(ctx, t, mirror.storage, "degraded", "32M")
 	mustShell(ctx, t, mirror.node, "zpool online "+mirror.zpool+" "+lost)
 	c.runCLI(ctx, t, "resource-definition", "delete", "degraded")
+	c.checkExportedZpool(ctx, t, single)
+}
 
+// checkExportedZpool requests volumes in a pool that is not imported. The first request races with the satellite's
+// next scan: it is stored if it arrives earlier, and refused otherwise. The second one is always refused.
+func (c cluster) checkExportedZpool(ctx context.Context, t *testing.T, single zfsSetup) {
+	t.Helper()
+	spawn := func(name string) (isStored bool) {
+		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
+			"in-"+single.storage, name, "32M")
+		answer := fmt.Sprint(err, out)
+		if !strings.Contains(answer, "zpool import") || !strings.Contains(answer, "'"+single.zpool+"'") {
+			t.Errorf("with the pool exported, spawn returned %s; want the pool's name and 'zpool import'", answer)
+		}
+		return !strings.Contains(answer, "Not enough available nodes")
+	}
+	awaitFault := func(want bool) {
+		c.await(ctx, t, "the new state of the pool", func() (bool, string) {
+			out := fmt.Sprint(c.lab.Node(1).Run(ctx, vm.BinaryClient, "storage-pool", "list"))
+			return strings.Contains(out, "zpool import") == want, out
+		})
+	}
 	mustShell(ctx, t, single.node, "udevadm settle; zpool export "+single.zpool)
-	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
-		"in-"+single.storage, "away", "32M")
-	if !strings.Contains(fmt.Sprint(err, out), "zpool import") ||
-		!strings.Contains(fmt.Sprint(err, out), "'"+single.zpool+"'") {
-		t.Errorf("with the pool exported, spawn returned %v %s; want the pool's name and 'zpool import'", err, out)
+	isStored := spawn("away")
+	awaitFault(true)
+	if spawn("refused") {
+		t.Error("a volume was placed in a pool that is known to be exported")
 	}
 	mustShell(ctx, t, single.node, "zpool import "+single.zpool+"; "+awaitLink(single.volume()))
+	awaitFault(false)
+	if !isStored {
+		c.spawnIn(ctx, t, single.storage, "away", "32M")
+	}
 	c.await(ctx, t, "the volume that was requested while the pool was exported", func() (bool, string) {
 		out, err := single.node.Run(ctx, "zfs", "list", "-H", "-o", "name", single.zpool+"/away_00000")
 		return err == nil, out

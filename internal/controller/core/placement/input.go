@@ -159,6 +159,7 @@ func describePool(u poolInputs) *placer.Pool {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes, out.HasFailingDisk = st.MinIOSizeBytes, st.HasFailingDisk()
 		out.IsFull = st.IsFull()
+		out.Problem = st.Problem
 	}
 	if out.Thin {
 		u.setThinLimits(out)

@@ -86,7 +86,7 @@ func (g *rejectionGroup) tip() string {
 	case CodeFull:
 		return "free or add space on " + nodes
 	case CodeNoCapacity:
-		return "check the satellite on " + nodes + ", which reports no capacity"
+		return "make the pool on " + nodes + " available ('storage-pool list' shows its state)"
 	case CodeAutoplaceTarget:
 		return "set AutoplaceTarget to true on " + nodes
 	case CodeLayer, CodeProvider:

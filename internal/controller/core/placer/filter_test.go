@@ -95,6 +95,10 @@ func TestFilters(t *testing.T) {
 		{"capacity unknown", func(x in) {
 			x.p.CapacityKnown = false
 		}, CodeNoCapacity, "the capacity of the pool is unknown"},
+		{"pool unusable", func(x in) {
+			x.p.CapacityKnown = false
+			x.p.Problem = &v1.ApiCallRc{Cause: "no such pool", Correction: "Run zpool import tank."}
+		}, CodeNoCapacity, "the pool cannot be used (no such pool. Run zpool import tank.)"},
 		{"space", func(x in) { x.p.FreeKiB = 3*gib + gib/4 }, CodeNotEnoughSpace,
 			"needs 10 GiB, 3.25 GiB usable: free 3.25 GiB"},
 		{"space pending", func(x in) { x.p.FreeKiB, x.p.PendingKiB = 12*gib, 3*gib }, CodeNotEnoughSpace,

@@ -15,6 +15,8 @@ type Pool struct {
 	CapacityKnown bool
 	FreeKiB       int64
 	TotalKiB      int64
+	// Problem is why the satellite cannot use the pool; nil if it has reported no problem.
+	Problem *v1.ApiCallRc
 	// ReservedKiB is the provisioned space: the usable sizes of all volumes plus the space that snapshots
 	// occupy.
 	ReservedKiB int64

@@ -1,8 +1,10 @@
 package placer
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // Reason explains why the placer chose, passed over or rejected the pool.
@@ -39,7 +41,7 @@ func (c *cause) text(p *Pool) string {
 	case CodeFull:
 		return "the pool is full"
 	case CodeNoCapacity:
-		return "the capacity of the pool is unknown"
+		return noCapacityText(p)
 	case CodeNotEnoughSpace:
 		return "needs " + sizeText(c.want) + ", " + usableText(p)
 	case CodeThinFree:
@@ -163,4 +165,14 @@ func plural(n int64, word string) string {
 		return "1 " + word
 	}
 	return strconv.FormatInt(n, 10) + " " + word + "s"
+}
+
+// noCapacityText passes on the satellite's diagnosis, if there is one. It includes the correction, which differs
+// from pool to pool.
+func noCapacityText(p *Pool) string {
+	if p.Problem == nil {
+		return "the capacity of the pool is unknown"
+	}
+	why := strings.TrimSuffix(cmp.Or(p.Problem.Cause, p.Problem.Message), ".")
+	return "the pool cannot be used (" + strings.TrimSpace(why+". "+p.Problem.Correction) + ")"
 }
