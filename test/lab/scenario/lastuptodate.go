@@ -16,6 +16,8 @@ func lastUpToDateDeleted(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := twoReplicasAndClient(ctx, t, l)
 	l.Node(3).PowerOff()
 	want := overwrite(ctx, t, l.Node(2), c.device(ctx, t, l.Node(2), "vol"))
+	// While n3 still counts as online, the deletion is refused, because n3 cannot confirm that its disk works.
+	c.awaitOutput(ctx, t, "OFFLINE", "node", "list")
 	c.runCLI(ctx, t, "resource", "delete", "n2", "vol")
 	const waits = "no remaining replica is connected and UpToDate" // from the controller or from the satellite
 	c.awaitExplained(ctx, t, waits)
