@@ -26,13 +26,21 @@ func replicaAddedSatelliteDown(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 
 	noError(t, l.Node(2).KillDaemon(ctx, vm.BinarySatellite))
-	c.runCLI(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool, "--async")
+	created := make(chan error, 1)
+	go func() {
+		_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource", "create", "n3", "vol", "--storage-pool", pool)
+		created <- err
+	}()
 	c.awaitExplained(ctx, t, "the replica is waiting for node 'n2'")
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	want := overwrite(ctx, t, l.Node(2), dev)
 	c.awaitDisks(ctx, t, "vol", upToDate+" Connecting", upToDate, "")
+	if len(created) > 0 {
+		t.Fatalf("the creation ended before its device existed: %v", <-created)
+	}
 
 	noError(t, l.Node(2).StartSatellite(ctx))
+	noError(t, <-created)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.checkData(ctx, t, want, 1, 2, 3)
 }
