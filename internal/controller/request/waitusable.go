@@ -49,9 +49,7 @@ func (s *Service) awaitUsable(ctx context.Context, devices []replicaRef) (out []
 		})
 	}
 	awaitNone(peerTimeout, replica.IsConnecting)
-	awaitNone(quorumTimeout, func(w *model.World, r *model.Resource) bool {
-		return replica.UnusableReason(w, r) != "" && len(replica.OfflineDiskfulNodes(w, r.Definition)) == 0
-	})
+	awaitNone(quorumTimeout, awaitsPeers)
 	w := s.World()
 	running := runningReplicas(w, devices)
 	for _, r := range running {
@@ -167,8 +165,11 @@ func (s *Service) awaitCreation(ctx context.Context, c pendingWork, limit time.D
 		isZeroing = c.isZeroing(w)
 		return isZeroing || !c.isCreating(w)
 	})
-	if err != nil || !isZeroing {
+	if err != nil {
 		return err
+	}
+	if !isZeroing {
+		return s.awaitBusyNodes(limited, c)
 	}
 	if err := s.Engine.Await(ctx, func(w *model.World) bool { return !c.isZeroing(w) }); err != nil {
 		return err
