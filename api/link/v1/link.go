@@ -330,12 +330,14 @@ type ResourceReport struct {
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint"`
 	// Progress is "working", "ready", "failed" or "gone".
-	Progress string         `json:"progress"`
-	Activity string         `json:"doing,omitempty"`
-	Problem  *v1.ApiCallRc  `json:"problem,omitempty"`
-	InUse    *bool          `json:"in_use,omitempty"`
-	Volumes  []VolumeReport `json:"volumes,omitempty"`
-	DRBD     *DRBDReport    `json:"drbd,omitempty"`
+	Progress string `json:"progress"`
+	Activity string `json:"doing,omitempty"`
+	// Waiting means that a "working" replica has no steps to run until something else happens.
+	Waiting bool           `json:"waiting,omitempty"`
+	Problem *v1.ApiCallRc  `json:"problem,omitempty"`
+	InUse   *bool          `json:"in_use,omitempty"`
+	Volumes []VolumeReport `json:"volumes,omitempty"`
+	DRBD    *DRBDReport    `json:"drbd,omitempty"`
 	// Snapshots holds the state of the instruction's snapshots.
 	Snapshots []SnapshotReport `json:"snapshots,omitempty"`
 }

@@ -114,21 +114,49 @@ func (s *Service) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	}
 	out, nodes := s.Nodes.IssueJoinTokens(c.nodes)
 	s.awaitHandshakes(ctx, nodes)
-	err := s.Engine.Await(ctx, func(w *model.World) bool { return c.isDone(w) })
-	w := s.World()
+	w := s.awaitReports(ctx, c)
 	for _, n := range nodes {
 		out = append(out, nodeOutcome(w, n))
 	}
+	hasTimedOut := ctx.Err() != nil
+	out = append(out, c.outcome(w, hasTimedOut)...)
+	if v1.HasError(out) {
+		return out
+	}
+	unusable := unusableOutcomes(w, c.devices)
+	if hasTimedOut {
+		unusable = asWarnings(unusable) // the requester has chosen not to wait longer
+	}
+	return append(out, unusable...)
+}
+
+// awaitReports waits until the satellites have applied a change and DRBD has connected. The whole response derives
+// from the state that it returns, so that no failure falls between two checks.
+func (s *Service) awaitReports(ctx context.Context, c pendingWork) *model.World {
+	awaitDone := func() (last *model.World) {
+		// The caller evaluates the state after a timeout.
+		_ = s.Engine.Await(ctx, func(w *model.World) bool {
+			last = w
+			return c.isDone(w)
+		})
+		return last
+	}
+	if w := awaitDone(); len(c.devices) == 0 || v1.HasError(c.outcome(w, false)) {
+		return w
+	}
+	s.awaitPeers(ctx, c.devices)
+	return awaitDone() // a connection can change the instructions
+}
+
+// outcome describes how far the satellites have come with the pools and replicas.
+func (c pendingWork) outcome(w *model.World, hasTimedOut bool) (out []v1.ApiCallRc) {
 	for _, p := range c.pools {
 		out = append(out, poolOutcome(w, p)...)
 	}
 	for _, r := range c.replicas {
-		out = append(out, replicaOutcome(w, r, err != nil))
+		out = append(out, replicaOutcome(w, r, hasTimedOut))
 	}
-	if v1.HasError(out) {
-		return out
-	}
-	return append(out, s.awaitUsable(ctx, c.devices)...)
+	return out
 }
 
 // handshakeTimeout is how long a request waits for new satellites. An unresponsive host is detected only

@@ -141,7 +141,7 @@ func invalidateReports(tx *model.Tx, node string) {
 				next.Volumes[i].DiskState = "" // the disk may have been repaired
 			}
 		}
-		next.Progress, next.Since = model.ProgressWorking, tx.Now
+		next.Progress, next.Waiting, next.Since = model.ProgressWorking, false, tx.Now
 		next.Activity, next.Problem = "the satellite has restarted and is scanning its devices", nil
 		tx.SetResourceStatus(&next)
 	}
@@ -284,6 +284,7 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 		Fingerprint: r.Fingerprint,
 		Progress:    model.Progress(r.Progress),
 		Activity:    r.Activity,
+		Waiting:     r.Waiting,
 		Problem:     r.Problem,
 		InUse:       r.InUse,
 		DRBD:        r.DRBD,

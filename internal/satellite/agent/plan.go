@@ -107,7 +107,7 @@ func (p *resourcePlan) report(progress string, err error) link.ResourceReport {
 		rep.Activity = p.steps[0].Why
 		rep.Problem = nil
 	case progress == progressWorking && len(p.waiting) > 0:
-		rep.Activity = p.waiting[0]
+		rep.Activity, rep.Waiting = p.waiting[0], true
 	}
 	return rep
 }

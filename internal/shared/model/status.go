@@ -154,6 +154,8 @@ type ResourceStatus struct {
 	Progress    Progress
 	// Activity describes what the satellite is doing or waiting for.
 	Activity string
+	// Waiting means that the satellite has no steps to run for ProgressWorking until something else happens.
+	Waiting bool
 	// Problem is the error that the satellite reported; nil if there is none.
 	Problem *v1.ApiCallRc
 	// InUse is whether the device is in use; nil if unknown.

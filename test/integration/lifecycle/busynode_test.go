@@ -3,7 +3,9 @@ package lifecycle_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,5 +84,100 @@ func TestIdleNodesDoNotProlongAFailingCreation(t *testing.T) {
 		if waited := time.Since(start); waited > 30*time.Second {
 			t.Errorf("the request took %s of simulated time", waited)
 		}
+	})
+}
+
+func stopSatellites(c *clustertest.Cluster) {
+	var wg sync.WaitGroup
+	for _, node := range []string{"n1", "n2", "n3"} {
+		wg.Go(c.Node(node).Stop)
+	}
+	wg.Wait()
+}
+
+func TestCreationFailsIfItsNodesGoOfflineBeforeTheyConnect(t *testing.T) {
+	for _, after := range []time.Duration{5 * time.Second, 18 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c := slowDisconnectedNodes(t, 0)
+			defer c.Close()
+			time.AfterFunc(after, func() { stopSatellites(c) })
+			c.ExpectActionableError("POST", spawnThree, smallSpawn("data"), "cannot be written yet")
+		})
+	}
+}
+
+func TestCreationWaitsForNodesThatGoOfflineBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := slowDisconnectedNodes(t, 0)
+		defer c.Close()
+		time.AfterFunc(5*time.Second, func() { stopSatellites(c) })
+		time.AfterFunc(time.Minute, func() {
+			c.Network.HealAll()
+			for _, node := range []string{"n1", "n2", "n3"} {
+				c.Node(node).Start(c.Logger())
+			}
+		})
+		c.Must("POST", spawnThree, smallSpawn("data"))
+		c.WriteData("n1", "first")
+	})
+}
+
+func TestWaitingReplicaDoesNotMakeItsNodeBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		c.Spawn("three", "other")
+		for _, node := range []string{"n1", "n2", "n3"} {
+			c.Network.Isolate(node)
+		}
+		c.Must("POST", "/v1/resource-definitions/other/volume-definitions?wait=false",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		start := time.Now()
+		c.ExpectActionableError("POST", spawnThree, smallSpawn("data"), "DRBD ports")
+		if waited := time.Since(start); waited > 30*time.Second {
+			t.Errorf("the request took %s of simulated time", waited)
+		}
+	})
+}
+
+// snapshotOnSlowNodes returns nodes with a snapshot of "data", on which other creations outlast the default wait.
+func snapshotOnSlowNodes(t *testing.T) *clustertest.Cluster {
+	t.Helper()
+	c := slowDisconnectedNodes(t, 20*time.Second)
+	c.Network.HealAll()
+	c.Spawn("three", "data")
+	c.WriteData("n1", "first")
+	c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "snap"})
+	return c
+}
+
+func TestRestoreOnBusyNodesReturnsAUsableDevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := snapshotOnSlowNodes(t)
+		defer c.Close()
+		spawnOthersSoon(c)
+		time.Sleep(2 * time.Second) // simulated time
+		c.Must("POST", "/v1/resource-definitions/data/snapshot-restore-resource/snap", c.NewRestoreTarget("copy"))
+		c.ExpectData("copy", "first", "n1")
+	})
+}
+
+func TestCloneOnBusyNodesIsCompleteOnlyWithItsData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := snapshotOnSlowNodes(t)
+		defer c.Close()
+		spawnOthersSoon(c)
+		code, body := c.Call("POST", "/v1/resource-definitions/data/clone", map[string]any{"name": "copy"})
+		if code != http.StatusCreated {
+			t.Fatalf("the clone returned %d %s", code, body)
+		}
+		for range 600 {
+			status := cluster.Get[v1.ResourceDefinitionCloneStatus](c, "/v1/resource-definitions/data/clone/copy")
+			if status.Status != "CLONING" {
+				break
+			}
+			time.Sleep(time.Second) // simulated time
+		}
+		c.ExpectData("copy", "first", "n1")
 	})
 }
