@@ -106,9 +106,16 @@ func (c cluster) scrub(ctx context.Context, t *testing.T, want string, options .
 func benchScrub(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.allowSlowSnapshots(ctx, t)
+	// By default, a pool may be oversubscribed 20 times.
+	noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error { return n.GrowDisk(ctx, 2, 64<<30) }))
+	shellOnAll(ctx, t, l, `vgcreate -qq large /dev/disk/by-id/virtio-$(hostname)-data2
+lvcreate -qq --type thin-pool --zero n -L 60G -n pool large`)
+	for _, n := range l.Nodes() {
+		c.runCLI(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), "large", "large/pool")
+	}
 	c.runCLI(ctx, t, "resource-definition", "create", "vol")
 	c.runCLI(ctx, t, "volume-definition", "create", "vol", "1T")
-	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", pool)
+	c.runCLI(ctx, t, "resource", "create", "n1", "n2", "vol", "--storage-pool", "large")
 	measure := func(script string) float64 {
 		start := time.Now()
 		mustShell(ctx, t, l.Node(1), script)
@@ -116,8 +123,18 @@ func benchScrub(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	measure(`head -c 64M /dev/urandom >/run/data
 for i in $(seq 0 15); do dd if=/run/data of=/dev/drbd/by-res/vol/0 bs=4M seek=$((16*i)) oflag=direct; done`)
-	read := measure("dd if=/dev/vg/vol_00000 of=/dev/null bs=1M count=1024")
+	read := measure("dd if=/dev/large/vol_00000 of=/dev/null bs=1M count=1024")
 	scrub := measure("holdfast scrub start vol --wait")
 	t.Logf("reading: %.1f s; scrub: %.1f s; ratio: %.2f", read, scrub, scrub/read)
 	speed.AtMost(t, "duration of a scrub relative to reading its data", scrub/read, 2)
+
+	// Compare would read the whole TiB, which takes hours. Check the part that was written instead.
+	want := mustShell(ctx, t, l.Node(1), "for i in $(seq 16); do cat /run/data; done | cksum")
+	for i, got := range c.onEach(ctx, t, "dd if=/dev/large/vol_00000 bs=4M count=256 iflag=direct | cksum") {
+		if got != want {
+			t.Errorf("%s has %s, want %s", l.Node(i+1).Name(), got, want)
+		}
+	}
+	c.runCLI(ctx, t, "resource-definition", "delete", "vol")
+	c.awaitDisks(ctx, t, "vol", "", "")
 }

@@ -62,13 +62,29 @@ func (l *Lab) Dial(ctx context.Context, network, address string) (net.Conn, erro
 
 // ThrottleDisk limits data disk 1 or 2 to a number of I/O operations per second; 0 removes the limit.
 func (n *Node) ThrottleDisk(ctx context.Context, disk, iops int) error {
+	return n.monitor(ctx, "block_set_io_throttle", map[string]any{"device": fmt.Sprint("data", disk),
+		"iops": iops, "iops_rd": 0, "iops_wr": 0, "bps": 0, "bps_rd": 0, "bps_wr": 0})
+}
+
+// GrowDisk enlarges data disk 1 or 2, which remains sparse, and waits until the VM sees the new size.
+func (n *Node) GrowDisk(ctx context.Context, disk int, sizeBytes int64) error {
+	err := n.monitor(ctx, "block_resize", map[string]any{"device": fmt.Sprint("data", disk), "size": sizeBytes})
+	if err != nil {
+		return err
+	}
+	_, err = n.Shell(ctx, fmt.Sprintf("until [[ $(blockdev --getsize64 %s) == %d ]]; do sleep 0.1; done",
+		n.Disk(disk), sizeBytes))
+	return err
+}
+
+// monitor sends a QMP command to the VM's QEMU process.
+func (n *Node) monitor(ctx context.Context, command string, arguments map[string]any) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.proc == nil {
 		return fmt.Errorf("%s: %w", n.Name(), ErrPowerOff)
 	}
-	return n.proc.qmp.call(ctx, "block_set_io_throttle", map[string]any{"device": fmt.Sprint("data", disk),
-		"iops": iops, "iops_rd": 0, "iops_wr": 0, "bps": 0, "bps_rd": 0, "bps_wr": 0}, nil)
+	return n.proc.qmp.call(ctx, command, arguments, nil)
 }
 
 // Disk is the stable path of a data disk, 1 or 2.
